@@ -49,7 +49,7 @@ def keys_page() -> str:
     key_heading = "###"
     is_code = False
 
-    for line in manual[manual.index(".SH DESCRIPTION"):].splitlines():
+    for line in manual[manual.index(".SH DESCRIPTION") :].splitlines():
         request, _, rest = without_escapes(line).partition(" ")
         match request:
             case ".nf" | ".fi":
@@ -102,12 +102,16 @@ def commands_page() -> str:
 
 def alerts_page() -> str:
     alerts = sorted(json.loads(output_of("lvsd", "--print-alerts")), key=lambda alert: alert["kind"])
-    page = ("# Alerts\n\nAn alert is urgent if clients fail, or would after a failover or a restart. `lvsctl doctor` shows the current "
-            "alerts, each with its cause and a command that helps. [On call](../on-call.md) says how to get paged.\n")
+    page = (
+        "# Alerts\n\nAn alert is urgent if clients fail, or would after a failover or a restart. `lvsctl doctor` shows the current "
+        "alerts, each with its cause and a command that helps. [On call](../on-call.md) says how to get paged.\n"
+    )
 
     for title, is_urgent in (("Urgent alerts", True), ("Warnings", False)):
         page += f"\n## {title}\n"
-        page += "".join(f"\n### `{alert['kind']}`\n\n{alert['meaning']}\n" for alert in alerts if alert["urgent"] == is_urgent)
+        page += "".join(
+            f"\n### `{alert['kind']}`\n\n{alert['meaning']}\n" for alert in alerts if alert["urgent"] == is_urgent
+        )
     return page
 
 

@@ -58,8 +58,11 @@ def costs(address: str, listeners, resolvers) -> dict[str, float]:
             ready([client]).recv(1)
 
     pairs = [connect() for _ in range(LONG)]
-    return {"a short TCP connection": cost(short), "a UDP query and its answer": cost(query),
-            "two packets of a long connection": cost(lambda number: exchange(*pairs[number % LONG]))}
+    return {
+        "a short TCP connection": cost(short),
+        "a UDP query and its answer": cost(query),
+        "two packets of a long connection": cost(lambda number: exchange(*pairs[number % LONG])),
+    }
 
 
 @contextlib.contextmanager
@@ -76,7 +79,9 @@ def main() -> list[dict]:
     rows, directors = [], {}
     lab.SHARE_UDP.write_text("1")
     with leaps_of_at_most(0.01), Cluster(lab.network(4)) as cluster:
-        servers = [[lab.listen(cluster[name], *where) for name in ("s1", "s2")] for where in ((80,), (53, socket.SOCK_DGRAM))]
+        servers = [
+            [lab.listen(cluster[name], *where) for name in ("s1", "s2")] for where in ((80,), (53, socket.SOCK_DGRAM))
+        ]
         direct = cluster["c1"].in_namespace(lambda: costs(cluster["s1"].address(), *servers))
         for name in ("d1", "d2", "d3", "d4"):
             directors[name] = lab.start(cluster[name])
@@ -86,7 +91,10 @@ def main() -> list[dict]:
             cluster["c1"].sysctl({"net.ipv4.ip_local_port_range": f"{first} {first + 9999}"})
             with paused(directors.values()):
                 found = cluster["c1"].in_namespace(lambda: costs(lab.VIP, *servers))
-            rows += [{"traffic": what, "directors": len(directors), "instructions": round(found[what] - direct[what])} for what in found]
+            rows += [
+                {"traffic": what, "directors": len(directors), "instructions": round(found[what] - direct[what])}
+                for what in found
+            ]
             print(rows[-3:], file=sys.stderr)
     return rows
 

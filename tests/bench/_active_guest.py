@@ -34,8 +34,11 @@ def is_sent(out: socket.socket, segment: bytes) -> bool:
 def flood(cluster, target: str, first_port: int) -> int:
     """Sends the client's half of SHORT connections, and returns the instructions that took. Nobody looks at checksums:
     the servers drop the packets."""
-    segments = [struct.pack("!HHIIBBHI", port, 80, 1, 1, 0x50, flags, 8192, 0)
-                for port in range(first_port, first_port + SHORT) for flags in (SYN, ACK, PUSH, ACK, FIN, ACK)]
+    segments = [
+        struct.pack("!HHIIBBHI", port, 80, 1, 1, 0x50, flags, 8192, 0)
+        for port in range(first_port, first_port + SHORT)
+        for flags in (SYN, ACK, PUSH, ACK, FIN, ACK)
+    ]
     with cluster["c1"].in_namespace(lambda: socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_TCP)) as out:
         out.connect((target, 0))
         began = time.monotonic_ns()
@@ -69,7 +72,9 @@ def scale() -> list[dict]:
             for sync in (True, False):
                 for name, director in directors.items():
                     director.accept(active.config(name, [1, 2], check=False, sync=sync))
-                    wait_for(lambda: bool(director.status()["daemon"]["ipvs"]["sync"]) == sync, 30, "the daemons follow")
+                    wait_for(
+                        lambda: bool(director.status()["daemon"]["ipvs"]["sync"]) == sync, 30, "the daemons follow"
+                    )
                 port = 1024 + SHORT * len(rows)
                 before = sum(connections(cluster[name]) for name in directors)
                 cost = flood(cluster, active.VIP, port) - flood(cluster, DROPPED, port)
@@ -97,8 +102,14 @@ def moves() -> list[dict]:
                 active.spread(cluster, name)
                 broken.append(crowd.everybody_speaks())
             crowd.close()
-        rows.append({"scheduler": scheduler, "sync": sync, "broken: same servers": broken[0],
-                     "broken: a server added": broken[1] - broken[0]})
+        rows.append(
+            {
+                "scheduler": scheduler,
+                "sync": sync,
+                "broken: same servers": broken[0],
+                "broken: a server added": broken[1] - broken[0],
+            }
+        )
     return rows
 
 

@@ -59,8 +59,13 @@ def keepalived(folder, count, interval, port):
     text = "global_defs {\n    checker_log_all_failures\n}\n"
     for service in range(SERVICES):
         text += f"virtual_server 198.51.100.1 {1000 + service} {{\n    delay_loop {interval}\n    lvs_method NAT\n    protocol TCP\n"
-        text += "".join(f"    real_server {server(number)} {port} {{ TCP_CHECK {{ connect_timeout 3\n warmup {interval} }} }}\n"
-                        for number in range(service, count, SERVICES)) + "}\n"
+        text += (
+            "".join(
+                f"    real_server {server(number)} {port} {{ TCP_CHECK {{ connect_timeout 3\n warmup {interval} }} }}\n"
+                for number in range(service, count, SERVICES)
+            )
+            + "}\n"
+        )
     path = folder / "keepalived.conf"
     path.write_text(text)
     return ["keepalived", "-n", "-C", "-f", path, "-p", folder / "k.pid", "-c", folder / "c.pid"]
@@ -70,11 +75,23 @@ def lvsd(folder, count, interval, port):
     text = ""
     for service in range(SERVICES):
         servers = ", ".join(f'"{server(number)}:{port}"' for number in range(service, count, SERVICES))
-        text += (f'[virtual_service.s{service}]\naddress = "198.51.100.1:{1000 + service}"\nforward = "nat"\nservers = [{servers}]\n'
-                 f'check = {{ kind = "tcp", interval = "{interval}s", timeout = "3s" }}\n')
+        text += (
+            f'[virtual_service.s{service}]\naddress = "198.51.100.1:{1000 + service}"\nforward = "nat"\nservers = [{servers}]\n'
+            f'check = {{ kind = "tcp", interval = "{interval}s", timeout = "3s" }}\n'
+        )
     path = folder / "lvsd.toml"
     path.write_text(text)
-    return ["lvsd", "--config", path, "--socket", folder / "lvsd.sock", "--state-dir", folder / "state", "--log-level", "error"]
+    return [
+        "lvsd",
+        "--config",
+        path,
+        "--socket",
+        folder / "lvsd.sock",
+        "--state-dir",
+        folder / "state",
+        "--log-level",
+        "error",
+    ]
 
 
 def family(pid):
@@ -115,9 +132,20 @@ def measure(name, command, count, interval, seconds, servers):
         memory = resident(process.pid)
         process.terminate()
         process.wait(60)
-    print(json.dumps({"kind": f"tcp, {name}", "checks": count, "interval_ms": interval * 1000, "runs_per_s": round(runs / passed),
-                      "cpu_percent": round(100 * cpu / passed, 1), "runs_per_cpu_s": round(runs / cpu) if cpu else 0,
-                      "rss_MiB": round(memory, 1)}), flush=True)
+    print(
+        json.dumps(
+            {
+                "kind": f"tcp, {name}",
+                "checks": count,
+                "interval_ms": interval * 1000,
+                "runs_per_s": round(runs / passed),
+                "cpu_percent": round(100 * cpu / passed, 1),
+                "runs_per_cpu_s": round(runs / cpu) if cpu else 0,
+                "rss_MiB": round(memory, 1),
+            }
+        ),
+        flush=True,
+    )
 
 
 def main():

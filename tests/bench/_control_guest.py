@@ -43,8 +43,10 @@ def lvsd_file(services, servers, weight=1):
     for i in range(services):
         rows = [f'"{server(i, n)}:80"' for n in range(servers)]
         if i == 0:
-            rows[0] = f'{{ address = {rows[0]}, weight = {weight} }}'
-        out.append(f'[virtual_service.s{i}]\naddress = "{vip(i)}:80"\nforward = "nat"\nscheduler = "wlc"\nservers = [{", ".join(rows)}]\n')
+            rows[0] = f"{{ address = {rows[0]}, weight = {weight} }}"
+        out.append(
+            f'[virtual_service.s{i}]\naddress = "{vip(i)}:80"\nforward = "nat"\nscheduler = "wlc"\nservers = [{", ".join(rows)}]\n'
+        )
     return "".join(out)
 
 
@@ -101,7 +103,9 @@ def keepalived_reload(process, log):
 def bench_keepalived(total):
     log = open(HERE / "keepalived.log", "w+")
     begin = time.monotonic()
-    process = subprocess.Popen(["keepalived", "-n", "-l", "-D", "-C", "-f", HERE / "keepalived.conf"], stdout=log, stderr=log)
+    process = subprocess.Popen(
+        ["keepalived", "-n", "-l", "-D", "-C", "-f", HERE / "keepalived.conf"], stdout=log, stderr=log
+    )
 
     def full():
         time.sleep(0.2)
@@ -131,8 +135,11 @@ class Lvsd:
     def cold(self, total):
         with open(self.log, "w") as log:
             begin = time.monotonic()
-            self.process = subprocess.Popen(["lvsd", "--config", HERE / "lvsd.toml", *self.words, "--state-dir",
-                                             HERE / f"state-{self.module}"], stdout=log, stderr=log)
+            self.process = subprocess.Popen(
+                ["lvsd", "--config", HERE / "lvsd.toml", *self.words, "--state-dir", HERE / f"state-{self.module}"],
+                stdout=log,
+                stderr=log,
+            )
         until(lambda: self.applied() > 0 or self.process.poll() is not None, "lvsd's cold start")
         tell("lvsd, cold start", self.module, time.monotonic() - begin)
         assert entries() == total, (entries(), self.log.read_text()[-2000:])

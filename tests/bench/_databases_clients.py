@@ -53,8 +53,14 @@ class Postgres(Sql):
     PORT = 5432
 
     def __init__(self, address: str):
-        self.connection = psycopg2.connect(host=address, user="app", password=PASSWORD, dbname="postgres", gssencmode="disable",
-                                           connect_timeout=CONNECT_TIMEOUT)
+        self.connection = psycopg2.connect(
+            host=address,
+            user="app",
+            password=PASSWORD,
+            dbname="postgres",
+            gssencmode="disable",
+            connect_timeout=CONNECT_TIMEOUT,
+        )
         self.connection.autocommit = True
 
     def is_open(self) -> bool:
@@ -66,7 +72,11 @@ class Mysql(Sql):
 
     def __init__(self, address: str):
         """With the path of a socket, it logs in as root."""
-        login = dict(unix_socket=address, user="root") if address.startswith("/") else dict(host=address, user="app", password=PASSWORD)
+        login = (
+            dict(unix_socket=address, user="root")
+            if address.startswith("/")
+            else dict(host=address, user="app", password=PASSWORD)
+        )
         self.connection = pymysql.connect(**login, connect_timeout=CONNECT_TIMEOUT, autocommit=True)
 
     def is_open(self) -> bool:
@@ -107,13 +117,17 @@ class Kubernetes:
     PORT = 6443
 
     def __init__(self, address: str):
-        self.connection = http.client.HTTPSConnection(address, self.PORT, timeout=CONNECT_TIMEOUT, context=ssl._create_unverified_context())
+        self.connection = http.client.HTTPSConnection(
+            address, self.PORT, timeout=CONNECT_TIMEOUT, context=ssl._create_unverified_context()
+        )
         self.connection.auto_open = False
         self.connection.connect()
         self.connection.sock.settimeout(None)
 
     def ask(self, method: str, body: str | None = None) -> dict:
-        self.connection.request(method, "/api/v1/namespaces/default/configmaps", body, {"Authorization": f"Bearer {PASSWORD}"})
+        self.connection.request(
+            method, "/api/v1/namespaces/default/configmaps", body, {"Authorization": f"Bearer {PASSWORD}"}
+        )
         response = self.connection.getresponse()
         text = response.read()
         if response.status >= 300:
@@ -162,11 +176,17 @@ class Writers:
             self.stopped.wait(PAUSE)
 
     def work(self) -> bool:
-        return len(self.answered) == self.sessions and any(at > time.monotonic() - OUTAGE for at, _ in self.acknowledged[-1:])
+        return len(self.answered) == self.sessions and any(
+            at > time.monotonic() - OUTAGE for at, _ in self.acknowledged[-1:]
+        )
 
     def figures(self, begin: float, end: float, kept: set[int]) -> dict:
         """`kept`: the numbers that the real primary has afterwards. An acknowledged write that it lacks is lost."""
         writes = {number: at for at, number in self.acknowledged if begin <= at < end}
         gaps = [later - earlier for earlier, later in itertools.pairwise(sorted([begin, end, *writes.values()]))]
-        return {"writes": len(writes), "lost": len(writes.keys() - kept), "sessions_cut": sum(begin <= at < end for at in self.cuts),
-                "no_write_s": round(sum(gap for gap in gaps if gap > OUTAGE), 1)}
+        return {
+            "writes": len(writes),
+            "lost": len(writes.keys() - kept),
+            "sessions_cut": sum(begin <= at < end for at in self.cuts),
+            "no_write_s": round(sum(gap for gap in gaps if gap > OUTAGE), 1),
+        }

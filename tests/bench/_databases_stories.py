@@ -20,9 +20,19 @@ FAULT = 15  # seconds; a check replaces its connection after 10 s, and then has 
 REPEATS = 3  # planned changes of the primary
 CLOSES = "on-marked-down shutdown-sessions"
 TABLE = ("create schema app", "create table app.numbers (n int primary key)")
-POSTGRES_SETUP = ";".join((*TABLE, *(f"create role {user} login password '{PASSWORD}'" for user in ("lvsd", "app")),
-                           "grant all on schema app to app", "grant all on app.numbers to app"))
-MYSQL_SETUP = (*TABLE, *(f"create user {user} identified by '{PASSWORD}'" for user in ("lvsd", "app")), "grant all on app.* to app")
+POSTGRES_SETUP = ";".join(
+    (
+        *TABLE,
+        *(f"create role {user} login password '{PASSWORD}'" for user in ("lvsd", "app")),
+        "grant all on schema app to app",
+        "grant all on app.numbers to app",
+    )
+)
+MYSQL_SETUP = (
+    *TABLE,
+    *(f"create user {user} identified by '{PASSWORD}'" for user in ("lvsd", "app")),
+    "grant all on app.* to app",
+)
 
 
 def server_lines(nodes: list, port: int, options: str) -> str:
@@ -50,8 +60,11 @@ def postgres(site: Site) -> None:
     first, second = _databases.postgres(site.folder, s1, s2)
     psql(s1, POSTGRES_SETUP)
     site.start_lvsd(Postgres, [s1, s2], checks_in("databases", "virtual_service.pg]"))
-    site.start_haproxy(" option pgsql-check user lvsd\n stick-table type ip size 1\n stick on dst\n" +
-                       server_lines([s1], 5432, CLOSES) + server_lines([s2], 5432, f"backup {CLOSES}"))
+    site.start_haproxy(
+        " option pgsql-check user lvsd\n stick-table type ip size 1\n stick on dst\n"
+        + server_lines([s1], 5432, CLOSES)
+        + server_lines([s2], 5432, f"backup {CLOSES}")
+    )
     with site.event("others use up max_connections", lambda: s1):
         site.fill([s1.address()], FAULT)
     with site.event("the clients use up max_connections", lambda: s1):
@@ -80,8 +93,10 @@ def patroni(site: Site) -> None:
     agent, _ = _databases.patroni(site.folder, [leader, replica], store)
     psql(leader, POSTGRES_SETUP)
     site.start_lvsd(Postgres, [leader, replica], checks_in("databases", "virtual_service.patroni]"))
-    site.start_haproxy(" option httpchk\n http-check expect status 200\n" +
-                       server_lines([leader, replica], 5432, f"port 8008 inter 3s fall 3 rise 2 {CLOSES}"))
+    site.start_haproxy(
+        " option httpchk\n http-check expect status 200\n"
+        + server_lines([leader, replica], 5432, f"port 8008 inter 3s fall 3 rise 2 {CLOSES}")
+    )
     with site.event("others use up max_connections", lambda: leader):
         site.fill([leader.address()], FAULT)
     with site.event("Patroni stalls for 5 s", lambda: leader):
@@ -113,16 +128,26 @@ def sentinel(site: Site) -> None:
         return f' option tcp-check\n tcp-check send "{command}\\r\\n"\n tcp-check expect min-recv 1 string {expected}\n'
 
     site.start_haproxy(dialogue("info replication", "role:master") + server_lines(pair, 6379, f"inter 1s {CLOSES}"))
-    site.start_haproxy("".join(f" server {node.name} {node.address()}:6379 track {node.name}/s3 {CLOSES}\n" for node in pair) +
-                       "".join(f"backend {node.name}\n" + dialogue("sentinel get-master-addr-by-name main", node.address()) +
-                               server_lines(site.servers[2:], 26379, "inter 200 fall 1 rise 1") for node in pair),
-                       "HAProxy, asks a Sentinel", "h2")
+    site.start_haproxy(
+        "".join(f" server {node.name} {node.address()}:6379 track {node.name}/s3 {CLOSES}\n" for node in pair)
+        + "".join(
+            f"backend {node.name}\n"
+            + dialogue("sentinel get-master-addr-by-name main", node.address())
+            + server_lines(site.servers[2:], 26379, "inter 200 fall 1 rise 1")
+            for node in pair
+        ),
+        "HAProxy, asks a Sentinel",
+        "h2",
+    )
 
     def ask_sentinel(command: str) -> str:
         return site.servers[2].run(["redis-cli", "-p", "26379", "sentinel", command, "main"]).stdout
 
     def wait_replicates(node) -> None:
-        until(lambda: "master_link_status:up" in node.run(["redis-cli", "info", "replication"]).stdout, f"{node.name} replicates")
+        until(
+            lambda: "master_link_status:up" in node.run(["redis-cli", "info", "replication"]).stdout,
+            f"{node.name} replicates",
+        )
 
     wait_replicates(replica)
     for _ in range(REPEATS):
@@ -147,13 +172,20 @@ def galera(site: Site) -> None:
     _databases.galera(site.folder, [s1, s2], "--wsrep-sst-auth=mysql:", "--innodb-flush-log-at-trx-commit=2")
     as_root(site, s1, *MYSQL_SETUP, "create user haproxy")
     site.start_lvsd(Mysql, [s1, s2], checks_in("databases", "virtual_service.galera]"))
-    site.start_haproxy(" option mysql-check user haproxy\n" + server_lines([s1], 3306, CLOSES) + server_lines([s2], 3306, f"backup {CLOSES}"))
+    site.start_haproxy(
+        " option mysql-check user haproxy\n"
+        + server_lines([s1], 3306, CLOSES)
+        + server_lines([s2], 3306, f"backup {CLOSES}")
+    )
     joiner = s2.processes[-1]
     joiner.stop()
     (site.folder / "mysql-s2/grastate.dat").unlink()
     with site.event("the last node is a donor", lambda: s1):
         s2.start(joiner.name, [*joiner.popen.args, "--wsrep-sst-method=mariabackup"])
-        until(lambda: _databases.mariadb(site.folder, s2, "show status like 'wsrep_local_state'").endswith("4"), "s2 is synced")
+        until(
+            lambda: _databases.mariadb(site.folder, s2, "show status like 'wsrep_local_state'").endswith("4"),
+            "s2 is synced",
+        )
     with site.event("the chosen node shuts down", lambda: s2):
         s1.processes[-1].stop()
 
@@ -166,29 +198,71 @@ def start_group(site: Site, mysqld: Path) -> None:
     (empty / "auto.cnf").unlink()
     for number, node in enumerate(site.servers, 1):
         data = shutil.copytree(empty, site.folder / f"mysql-{node.name}")
-        group = {"group-name": name, "start-on-boot": "off", "local-address": f"{node.address()}:33061", "ip-allowlist": "192.0.2.0/24",
-                 "group-seeds": ",".join(f"{each.address()}:33061" for each in site.servers), "recovery-get-public-key": "on"}
-        node.start("mysql", [*common, f"--datadir={data}", f"--socket={data}/socket", "--mysqlx=off", f"--server-id={number}",
-                             f"--report-host={node.address()}", "--gtid-mode=on", "--enforce-gtid-consistency=on", "--skip-name-resolve",
-                             "--sync-binlog=0", "--innodb-flush-log-at-trx-commit=2", "--plugin-load-add=group_replication.so",
-                             *(f"--group-replication-{key}={value}" for key, value in group.items())])
+        group = {
+            "group-name": name,
+            "start-on-boot": "off",
+            "local-address": f"{node.address()}:33061",
+            "ip-allowlist": "192.0.2.0/24",
+            "group-seeds": ",".join(f"{each.address()}:33061" for each in site.servers),
+            "recovery-get-public-key": "on",
+        }
+        node.start(
+            "mysql",
+            [
+                *common,
+                f"--datadir={data}",
+                f"--socket={data}/socket",
+                "--mysqlx=off",
+                f"--server-id={number}",
+                f"--report-host={node.address()}",
+                "--gtid-mode=on",
+                "--enforce-gtid-consistency=on",
+                "--skip-name-resolve",
+                "--sync-binlog=0",
+                "--innodb-flush-log-at-trx-commit=2",
+                "--plugin-load-add=group_replication.so",
+                *(f"--group-replication-{key}={value}" for key, value in group.items()),
+            ],
+        )
     for node in site.servers:
         until(lambda: as_root(site, node, "select 1"), f"MySQL on {node.name} answers")
-        as_root(site, node, "set sql_log_bin = 0", f"create user recovery identified by '{PASSWORD}'", "grant all on *.* to recovery",
-                f"set global group_replication_bootstrap_group = {node is site.servers[0]}")
+        as_root(
+            site,
+            node,
+            "set sql_log_bin = 0",
+            f"create user recovery identified by '{PASSWORD}'",
+            "grant all on *.* to recovery",
+            f"set global group_replication_bootstrap_group = {node is site.servers[0]}",
+        )
         join_group(site, node)
 
 
 def join_group(site: Site, node) -> None:
-    as_root(site, node, f"start group_replication user = 'recovery', password = '{PASSWORD}'", "set global group_replication_bootstrap_group = off")
-    until(lambda: as_root(site, node, "select 1 from performance_schema.replication_group_members "
-                                      "where member_id = @@server_uuid and member_state = 'ONLINE'"), f"{node.name} is ONLINE")
+    as_root(
+        site,
+        node,
+        f"start group_replication user = 'recovery', password = '{PASSWORD}'",
+        "set global group_replication_bootstrap_group = off",
+    )
+    until(
+        lambda: as_root(
+            site,
+            node,
+            "select 1 from performance_schema.replication_group_members "
+            "where member_id = @@server_uuid and member_state = 'ONLINE'",
+        ),
+        f"{node.name} is ONLINE",
+    )
 
 
 def leads_group(site: Site, node) -> bool:
     with suppress(Refused, *BROKEN):
-        return as_root(site, node, "select not @@read_only and 2 * sum(member_state = 'ONLINE') > count(*) "
-                                   "from performance_schema.replication_group_members") == [1]
+        return as_root(
+            site,
+            node,
+            "select not @@read_only and 2 * sum(member_state = 'ONLINE') > count(*) "
+            "from performance_schema.replication_group_members",
+        ) == [1]
     return False
 
 
@@ -213,7 +287,10 @@ def group_replication(site: Site, mysqld: Path) -> None:
     site.start_haproxy(" option httpchk\n" + server_lines(site.servers, 3306, f"port 9200 inter 200 fall 1 {CLOSES}"))
 
     def successor_of(former):
-        return until(lambda: next(node for node in site.servers if node is not former and leads_group(site, node)), "the group elects")
+        return until(
+            lambda: next(node for node in site.servers if node is not former and leads_group(site, node)),
+            "the group elects",
+        )
 
     with site.event("the primary restarts outside its group", lambda: second):
         s1.processes[-1].stop(signal.SIGKILL)
@@ -236,11 +313,25 @@ def kubernetes(site: Site, apiserver: Path) -> None:
     store.run(["openssl", "genrsa", "-out", key])
     tokens.write_text(f"{PASSWORD},app,1,system:masters\n")
     for node in nodes:
-        node.start("apiserver", [apiserver, f"--etcd-servers=http://{store.address()}:2379", f"--advertise-address={node.address()}",
-                                 "--cert-dir=.", f"--token-auth-file={tokens}", "--authorization-mode=RBAC",
-                                 "--service-cluster-ip-range=10.96.0.0/24", "--service-account-issuer=https://example.org",
-                                 f"--service-account-key-file={key}", f"--service-account-signing-key-file={key}"])
-        until(lambda: node.run(["curl", "-fk", "--noproxy", "*", "https://127.0.0.1:6443/readyz"]), f"the API on {node.name} is ready")
+        node.start(
+            "apiserver",
+            [
+                apiserver,
+                f"--etcd-servers=http://{store.address()}:2379",
+                f"--advertise-address={node.address()}",
+                "--cert-dir=.",
+                f"--token-auth-file={tokens}",
+                "--authorization-mode=RBAC",
+                "--service-cluster-ip-range=10.96.0.0/24",
+                "--service-account-issuer=https://example.org",
+                f"--service-account-key-file={key}",
+                f"--service-account-signing-key-file={key}",
+            ],
+        )
+        until(
+            lambda: node.run(["curl", "-fk", "--noproxy", "*", "https://127.0.0.1:6443/readyz"]),
+            f"the API on {node.name} is ready",
+        )
     site.start_lvsd(Kubernetes, nodes, checks_in("kubernetes", "/readyz"), 'on_failure = "remove"')
     site.start_haproxy(" option httpchk GET /readyz\n" + server_lines(nodes, 6443, "check-ssl verify none"))
     for seconds in (6, 15):

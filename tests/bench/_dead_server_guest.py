@@ -52,14 +52,20 @@ def main(cluster) -> list[dict]:
     vip, nodes, ends = cluster.topology.vip, cluster.with_role(topology.SERVER), threading.Event()
     servers = {node: start_server(node) for node in nodes}
     cluster["d1"].run(["ip", "address", "add", vip, "dev", "eth0"])
-    director = Director(cluster["d1"], "".join(f"""
+    director = Director(
+        cluster["d1"],
+        "".join(
+            f"""
 [virtual_service.port{port}]
 address = "{vip}:{port}"
 forward = "dr"
 scheduler = "rr"
 servers = {[node.address() for node in nodes]}
 check = {{ kind = "http", interval = "2s", timeout = "2s", watch = {str(watch).lower()} }}
-""" for port, watch in WATCH.items())).start()
+"""
+            for port, watch in WATCH.items()
+        ),
+    ).start()
     counts = {port: collections.Counter({"requests": 0, "refused": 0, "failed otherwise": 0}) for port in WATCH}
     took_ms = {port: [] for port in WATCH}
     for port in WATCH:
@@ -77,8 +83,16 @@ check = {{ kind = "http", interval = "2s", timeout = "2s", watch = {str(watch).l
         for port in WATCH:
             wait_for_servers(director, port, 3, 0.2)
     ends.set()
-    return [{"watch": watch, "kills": KILLS, **counts[port], "out after ms, median": statistics.median_low(took_ms[port]),
-             "at most": max(took_ms[port])} for port, watch in WATCH.items()]
+    return [
+        {
+            "watch": watch,
+            "kills": KILLS,
+            **counts[port],
+            "out after ms, median": statistics.median_low(took_ms[port]),
+            "at most": max(took_ms[port]),
+        }
+        for port, watch in WATCH.items()
+    ]
 
 
 if __name__ == "__main__":

@@ -60,20 +60,40 @@ def main() -> None:
     with Cluster(scene.CLUSTER) as cluster, ThreadPoolExecutor(2 * len(PORTS)) as pool:
         scene.prepare(cluster)
         client, check = cluster["c1"], 'interval = "1s", timeout = "900ms", rise = 1, fall = 2'
-        director = Director(cluster["d1"], "".join(
-            scene.config(cluster, f'address = "{scene.VIP}:{port}"\nprotocol = "{protocol}"\nscheduler = "{name}"', check, f"{name}-{protocol}")
-            for name, port in PORTS.items() for protocol in ("tcp", "udp"))).start()
-        scene.wait_for(lambda: cluster["d1"].run(["ipvsadm", "-Sn"]).stdout.count("-w 1") == 4 * len(PORTS), 90, "the table is written")
-        running = {name: {"TCP failed": pool.submit(client.in_namespace, lambda port=port: connect_until(over, port)),
-                          "UDP silent, s": pool.submit(longest_silence, over, scene.Datagrams(client, port))}
-                   for name, port in PORTS.items()}
+        director = Director(
+            cluster["d1"],
+            "".join(
+                scene.config(
+                    cluster,
+                    f'address = "{scene.VIP}:{port}"\nprotocol = "{protocol}"\nscheduler = "{name}"',
+                    check,
+                    f"{name}-{protocol}",
+                )
+                for name, port in PORTS.items()
+                for protocol in ("tcp", "udp")
+            ),
+        ).start()
+        scene.wait_for(
+            lambda: cluster["d1"].run(["ipvsadm", "-Sn"]).stdout.count("-w 1") == 4 * len(PORTS),
+            90,
+            "the table is written",
+        )
+        running = {
+            name: {
+                "TCP failed": pool.submit(client.in_namespace, lambda port=port: connect_until(over, port)),
+                "UDP silent, s": pool.submit(longest_silence, over, scene.Datagrams(client, port)),
+            }
+            for name, port in PORTS.items()
+        }
         try:
             for cuts_power in (False, True):
                 for server in ("s1", "s2"):
                     lose(cluster, director, cluster[server], cuts_power)
         finally:
             over.set()
-        print(json.dumps({name: {what: task.result() for what, task in tasks.items()} for name, tasks in running.items()}))
+        print(
+            json.dumps({name: {what: task.result() for what, task in tasks.items()} for name, tasks in running.items()})
+        )
 
 
 if __name__ == "__main__":

@@ -84,7 +84,9 @@ class Bench:
 
     def tool(self, *words, inside: bool = True, keep: tuple[int, ...] = ()) -> int:
         with self.inside() if inside else contextlib.nullcontext():
-            done = subprocess.run([self.load, *map(str, words)], stdout=subprocess.PIPE, text=True, check=True, pass_fds=keep)
+            done = subprocess.run(
+                [self.load, *map(str, words)], stdout=subprocess.PIPE, text=True, check=True, pass_fds=keep
+            )
         return int(done.stdout.split()[-1])
 
     @contextlib.contextmanager
@@ -94,9 +96,13 @@ class Bench:
         `many` virtual addresses are a route, not addresses. With such a route the kernel checks the source of every
         packet in full, which is a quarter of the cost of forwarding.
         """
-        virtual = ("route add local 172.16.0.0/12 dev lo", "route add local 2001:db8:f::/64 dev lo") if many else (
-            f"addr add {VIP}/32 dev dummy0", f"addr add {VIP6}/128 dev dummy0 nodad")
-        self.sh(f"""
+        virtual = (
+            ("route add local 172.16.0.0/12 dev lo", "route add local 2001:db8:f::/64 dev lo")
+            if many
+            else (f"addr add {VIP}/32 dev dummy0", f"addr add {VIP6}/128 dev dummy0 nodad")
+        )
+        self.sh(
+            f"""
             ip netns add {DIRECTOR}
             ip link add {GENERATOR} type veth peer name in0 netns {DIRECTOR}
             ip link set {GENERATOR} up
@@ -121,15 +127,19 @@ route add 2001:db8:2::/64 via 2001:db8:1::2 dev dummy0
 route add 2001:db8:4::/64 via 2001:db8:1::2 dev dummy0
 {virtual[1]}
 END
-            """)
+            """
+        )
         self.there = os.open(f"/run/netns/{DIRECTOR}", os.O_RDONLY)
-        self.sh("""
+        self.sh(
+            """
             echo 1 > /proc/sys/net/ipv4/ip_forward
             echo 1 > /proc/sys/net/ipv6/conf/all/forwarding
             echo 0 > /proc/sys/net/ipv4/conf/all/rp_filter
             echo 0 > /proc/sys/net/ipv4/conf/in0/rp_filter
             echo 0 > /proc/sys/net/ipv4/conf/tap0/rp_filter
-            """, inside=True)
+            """,
+            inside=True,
+        )
         try:
             yield
         finally:
@@ -151,8 +161,16 @@ END
 
     # Packets
 
-    def pktgen(self, packets: int, target: str, flows: int = FLOWS, source: str = "10.0.1.1", sources: int = 1,
-               first_port: int = 1024, out: bool = True) -> float:
+    def pktgen(
+        self,
+        packets: int,
+        target: str,
+        flows: int = FLOWS,
+        source: str = "10.0.1.1",
+        sources: int = 1,
+        first_port: int = 1024,
+        out: bool = True,
+    ) -> float:
         """Instructions per packet of UDP packets of `flows` consecutive source ports; all must come out, or none."""
         six = ":" in target
         lines = ["rem_device_all", f"add_device {GENERATOR}"]
@@ -161,11 +179,23 @@ END
         device = Path(f"/proc/net/pktgen/{GENERATOR}")
         base = sum(int(part) << shift for part, shift in zip(source.split("."), (24, 16, 8, 0))) if not six else 0
         last = ".".join(str((base + sources - 1) >> shift & 255) for shift in (24, 16, 8, 0))
-        addresses = [f"src6 {source}", f"dst6 {target}"] if six else [f"src_min {source}", f"src_max {last}",
-                                                                       f"dst_min {target}", f"dst_max {target}"]
-        for line in (f"count {packets}", "clone_skb 0", f"pkt_size {78 if six else 60}", "delay 0",
-                     "dst_mac 02:00:00:00:00:01", *addresses, "udp_dst_min 80", "udp_dst_max 80",
-                     f"udp_src_min {first_port}", f"udp_src_max {first_port + flows}"):
+        addresses = (
+            [f"src6 {source}", f"dst6 {target}"]
+            if six
+            else [f"src_min {source}", f"src_max {last}", f"dst_min {target}", f"dst_max {target}"]
+        )
+        for line in (
+            f"count {packets}",
+            "clone_skb 0",
+            f"pkt_size {78 if six else 60}",
+            "delay 0",
+            "dst_mac 02:00:00:00:00:01",
+            *addresses,
+            "udp_dst_min 80",
+            "udp_dst_max 80",
+            f"udp_src_min {first_port}",
+            f"udp_src_max {first_port + flows}",
+        ):
             device.write_text(line + "\n")
         before = self.sent()
         Path("/proc/net/pktgen/pgctrl").write_text("start\n")
@@ -186,7 +216,10 @@ END
 
     def openings(self, first: int, packets: int) -> float:
         """SYNs to a service, each from an address of its own."""
-        return self.tool("syn", GENERATOR, "02:00:00:00:00:01", "11.0.0.0", VIP, first, packets, "clients", inside=False) / packets
+        return (
+            self.tool("syn", GENERATOR, "02:00:00:00:00:01", "11.0.0.0", VIP, first, packets, "clients", inside=False)
+            / packets
+        )
 
     def quiet(self) -> None:
         """Lets connections of a second's timeout run out; idle time costs nothing here."""
@@ -199,7 +232,9 @@ END
         costs = sorted((3 * packets * run(3 * packets) - packets * run(packets)) / (2 * packets) for _ in range(3))
         return costs[1]
 
-    def udp(self, packets: int, target: str, source: str, flows: int = FLOWS, out: bool = True, what: str = "requests") -> float:
+    def udp(
+        self, packets: int, target: str, source: str, flows: int = FLOWS, out: bool = True, what: str = "requests"
+    ) -> float:
         """Datagrams that nobody else holds: of what pktgen keeps, the kernel copies the head before it changes it."""
         before = self.sent()
         spent = self.tool("udp", "tap0", "02:00:00:00:00:01", source, target, flows, packets, what)
@@ -209,7 +244,7 @@ END
     def steady(self, target: str, source: str = CLIENT, flows: int = FLOWS, **more) -> float:
         """Established UDP flows."""
         self.udp(flows, target, source, flows, **more)
-        time.sleep(0.1)         # the fast path asks for its hooks with the first packets
+        time.sleep(0.1)  # the fast path asks for its hooks with the first packets
         return self.slope(lambda count: self.udp(count, target, source, flows, **more), 1600 // self.scale)
 
     def fresh(self, packets: int, target: str = VIP, out: bool = True) -> float:
@@ -252,7 +287,10 @@ END
     def baseline(self) -> None:
         with self.director(many=False):
             for device in ("in0", "tap0"):
-                self.sh(f"tc qdisc add dev {device} clsact; tc filter add dev {device} ingress matchall action drop", inside=True)
+                self.sh(
+                    f"tc qdisc add dev {device} clsact; tc filter add dev {device} ingress matchall action drop",
+                    inside=True,
+                )
             self.plain("drop", False)
             self.result("drop/syn4", self.openings(1, 10_000 // self.scale))
             self.result("drop/pktgen", self.fresh(1000, out=False))
@@ -264,8 +302,11 @@ END
             self.result("forward by nftables' flowtable/udp4", self.steady(SERVER))
 
     def flowtable(self, devices: str) -> None:
-        self.sh(f"nft 'table ip t {{ flowtable f {{ hook ingress priority 0; devices = {{ {devices} }}; }}; "
-                "chain c { type filter hook forward priority 0; meta l4proto udp flow add @f; }; }'", inside=True)
+        self.sh(
+            f"nft 'table ip t {{ flowtable f {{ hook ingress priority 0; devices = {{ {devices} }}; }}; "
+            "chain c { type filter hook forward priority 0; meta l4proto udp flow add @f; }; }'",
+            inside=True,
+        )
 
     def through_cards(self, name: str, target: str, out: bool = True) -> None:
         def run(count: int) -> float:
@@ -289,14 +330,18 @@ END
                 self.packets_through_cards()
 
     def xdp(self, device: str, program: str) -> None:
-        self.sh(f"ip -force link set {device} xdpdrv object {Path(self.load).with_name('xdp.o')} program {program}", inside=True)
+        self.sh(
+            f"ip -force link set {device} xdpdrv object {Path(self.load).with_name('xdp.o')} program {program}",
+            inside=True,
+        )
 
     @contextlib.contextmanager
     def with_cards(self, napi_tx: int):
         self.sh(f"modprobe virtio_net napi_tx={napi_tx}")
         with self.director(many=False):
             self.sh(f"ip link set eth0 up; ip link set eth1 netns {DIRECTOR}; ip link set eth2 netns {DIRECTOR}")
-            self.sh(f"""
+            self.sh(
+                f"""
                 echo 1 > /proc/sys/net/ipv6/conf/all/disable_ipv6
                 echo 0 > /proc/sys/net/ipv4/conf/eth1/rp_filter
                 ip link set eth1 address 02:00:00:00:00:01 up
@@ -306,7 +351,9 @@ END
                 ip addr add 10.2.0.2/24 dev eth2
                 ip neigh add {SERVER} lladdr 02:00:00:00:00:03 dev eth2 nud permanent
                 sleep 2
-                """, inside=True)
+                """,
+                inside=True,
+            )
             yield
             self.sh("rmmod virtio_net")
 
@@ -317,8 +364,10 @@ END
         self.through_cards("established NAT", VIP)
         self.through_cards("other traffic, fast path on", SERVER)
         self.sh("ipvsadm -C", inside=True)
-        self.sh("tc qdisc add dev eth1 clsact; tc filter add dev eth1 ingress matchall action mirred egress redirect dev eth2",
-                inside=True)
+        self.sh(
+            "tc qdisc add dev eth1 clsact; tc filter add dev eth1 ingress matchall action mirred egress redirect dev eth2",
+            inside=True,
+        )
         self.through_cards("forward by a bare redirect of tc", SERVER)  # no lookup, and no byte is changed
         self.sh("tc qdisc del dev eth1 clsact", inside=True)
         self.flowtable("eth1, eth2")
@@ -337,7 +386,8 @@ END
     def established(self) -> None:
         for method, option in OPTION.items():
             with self.director(many=False):
-                self.sh(f"""
+                self.sh(
+                    f"""
                     ipvsadm -R <<END
 -A -u {VIP}:80 -s rr
 -a -u {VIP}:80 -r {SERVER}:80 {option}
@@ -348,7 +398,9 @@ END
 -A -t [{VIP6}]:80 -s rr
 -a -t [{VIP6}]:80 -r [{SERVER6}]:80 {option}
 END
-                    """, inside=True)
+                    """,
+                    inside=True,
+                )
                 for family, vip, source, server in (("4", VIP, CLIENT, SERVER), ("6", VIP6, CLIENT6, SERVER6)):
                     self.result(f"established {method}/udp{family}", self.steady(vip, source))
                     if method == "NAT":
@@ -358,17 +410,23 @@ END
 
     def crowd(self) -> None:
         """A packet among many flows. The tap device stays open: each change of its carrier would end the ways of the fast path."""
+
         def cost(kind: str, pairs: int, out: bool = True) -> float:
             before = self.sent()
-            spent = self.tool("crowd", tap, "02:00:00:00:00:01", "11.0.0.0", VIP, SERVER, flows, pairs, kind, keep=(tap,))
+            spent = self.tool(
+                "crowd", tap, "02:00:00:00:00:01", "11.0.0.0", VIP, SERVER, flows, pairs, kind, keep=(tap,)
+            )
             self.check(self.sent() - before, 2 * pairs * out)
             return spent / (2 * pairs)
 
         flows, set_interface, tap_without_header = 1 << 17, 0x400454CA, 0x1002
         with self.director(many=False), self.in_namespace(lambda: open("/dev/net/tun", "r+b", 0)) as file:
             tap = file.fileno()
-            self.sh("sysctl -w net.ipv6.conf.all.disable_ipv6=1 net.ipv4.vs.sloppy_tcp=1; ip route add default via 10.1.0.2; "
-                    f"ipvsadm -A -t {VIP}:80 -s rr; ipvsadm -a -t {VIP}:80 -r {SERVER}:80 -m", inside=True)
+            self.sh(
+                "sysctl -w net.ipv6.conf.all.disable_ipv6=1 net.ipv4.vs.sloppy_tcp=1; ip route add default via 10.1.0.2; "
+                f"ipvsadm -A -t {VIP}:80 -s rr; ipvsadm -a -t {VIP}:80 -r {SERVER}:80 -m",
+                inside=True,
+            )
             fcntl.ioctl(tap, set_interface, struct.pack("16sH22x", b"tap0", tap_without_header))
             with self.generator_alone():
                 generator = cost("even", 2000, out=False)
@@ -388,8 +446,13 @@ END
             if self.module == "ours":
                 daemons.enter_context(firewalls.Lvsd(Path(folder), VIP, SERVER).running(self.inside))
             else:
-                self.sh("; ".join(f"ipvsadm -A {kind} {VIP}:80 -s rr; ipvsadm -a {kind} {VIP}:80 -r {SERVER}:80 -m"
-                                  for kind in ("-t", "-u")), inside=True)
+                self.sh(
+                    "; ".join(
+                        f"ipvsadm -A {kind} {VIP}:80 -s rr; ipvsadm -a {kind} {VIP}:80 -r {SERVER}:80 -m"
+                        for kind in ("-t", "-u")
+                    ),
+                    inside=True,
+                )
             self.result("established NAT behind a firewall/udp4", self.steady(VIP))
             self.result("established reply behind a firewall/udp4", self.steady(CLIENT, SERVER, what="answers"))
             self.result("established NAT behind a firewall/tcp4", self.segments(VIP))
@@ -459,9 +522,13 @@ END
         for times in (0, 10):
             seen = besiege(self.load, 20_000, times)
             self.wait_for_the_end()
-            for name, value in (("SYNs a second", seen.syns / seen.seconds), ("established, packets lost", seen.lost),
-                                ("new clients served, %", seen.served()), ("their longest wait, ms", 1000 * max(seen.waits, default=0)),
-                                ("connections at the end", seen.connections)):
+            for name, value in (
+                ("SYNs a second", seen.syns / seen.seconds),
+                ("established, packets lost", seen.lost),
+                ("new clients served, %", seen.served()),
+                ("their longest wait, ms", 1000 * max(seen.waits, default=0)),
+                ("connections at the end", seen.connections),
+            ):
                 self.result(f"flood x {times}: {name}", value)
 
     def schedulers(self) -> None:
@@ -485,7 +552,9 @@ END
                     self.result(f"new {name}/{servers}", self.fresh(256))
                     self.quiet()
                     if servers in (4, 4096) and name in ("rr", "wlc"):
-                        self.result(f"new {name}, busy/{servers}", self.pktgen(32768, VIP, flows=32768, source="10.0.3.2"))
+                        self.result(
+                            f"new {name}, busy/{servers}", self.pktgen(32768, VIP, flows=32768, source="10.0.3.2")
+                        )
                         self.quiet()
                 if self.switch("wlc") and self.set_retry(False):
                     self.result(f"new wlc, retry off/{servers}", self.fresh(256))
@@ -499,17 +568,24 @@ END
     def switch(self, name: str) -> bool:
         """False: this scheduler does not take so many servers (mh, with a table that is too small)."""
         with self.inside():
-            return subprocess.run([self.load, "scheduler", "0", name], stdout=subprocess.DEVNULL,
-                                  stderr=subprocess.DEVNULL).returncode == 0
+            return (
+                subprocess.run(
+                    [self.load, "scheduler", "0", name], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL
+                ).returncode
+                == 0
+            )
 
     def connections(self, most: int) -> None:
         """Established DR flows of one service beside many connections of another, whose server is a black hole."""
         with self.director():
-            self.sh(f"""
+            self.sh(
+                f"""
                 ipvsadm -A -u {VIP}:80 -s rr; ipvsadm -a -u {VIP}:80 -r {SERVER} -g
                 ipvsadm -A -u 172.17.0.0:80 -s rr; ipvsadm -a -u 172.17.0.0:80 -r 10.3.0.1 -g
                 ipvsadm --set 900 120 3000
-                """, inside=True)
+                """,
+                inside=True,
+            )
             flows, before, begun = 1000, available(), busy()
             for step, total in enumerate((1000, 100_000, 1_000_000)):
                 if total > most:
@@ -517,7 +593,9 @@ END
                 self.grow(step, total)
                 if total == 100_000:
                     self.result("memory/connection, all", (before - available()) / total)
-                    self.result("memory/connection, slab", int(Path("/sys/kernel/slab/ip_vs_conn/slab_size").read_text()))
+                    self.result(
+                        "memory/connection, slab", int(Path("/sys/kernel/slab/ip_vs_conn/slab_size").read_text())
+                    )
                 self.pktgen(flows, VIP, flows=flows)
                 self.result(f"lookup connections/{total}", self.steady(VIP, flows=flows))
             self.result("connections", total)
@@ -602,8 +680,10 @@ def cost_of_reading(path: str) -> float:
 
 def load_module(which: str, *tuning: str) -> None:
     """`stock` is the kernel's own file whatever modprobe would prefer. It gets the parameters `tuning`."""
-    subprocess.run(["modprobe", "-a", "nf_conntrack", "nf_defrag_ipv6", "libcrc32c", "ip_tunnel", "udp_tunnel", "ip6_udp_tunnel"],
-                   check=False)
+    subprocess.run(
+        ["modprobe", "-a", "nf_conntrack", "nf_defrag_ipv6", "libcrc32c", "ip_tunnel", "udp_tunnel", "ip6_udp_tunnel"],
+        check=False,
+    )
     if which == "ours":
         subprocess.run(["modprobe", "ip_vs"], check=True)
         return
@@ -627,16 +707,30 @@ def main() -> int:
     parser.add_argument("--connections", type=int, default=1_000_000)
     parser.add_argument("--services", type=int, default=100_000)
     options = parser.parse_args()
-    subprocess.run(["modprobe", "-a", "pktgen", "veth", "dummy", "sch_ingress", "cls_matchall", "act_gact", "tun"], check=True)
+    subprocess.run(
+        ["modprobe", "-a", "pktgen", "veth", "dummy", "sch_ingress", "cls_matchall", "act_gact", "tun"], check=True
+    )
     Path("/sys/kernel/rcu_expedited").write_text("1\n")
     Path("/proc/sys/kernel/printk").write_text("1\n")
-    parts = {"baseline": Bench.baseline, "established": Bench.established, "bystanders": Bench.bystanders, "retry": Bench.retry,
-             "whole": lambda bench: _kernel_whole.plain(bench, VIP, VIP6), "hosts": lambda bench: _kernel_whole.hosts(bench, VIP),
-             "crowd": Bench.crowd, "firewall": Bench.firewall, "whole-machine": Bench.whole_machine,
-             "machine": Bench.machine, "flood": Bench.flood, "siege": Bench.siege, "schedulers": Bench.schedulers,
-             "netlink": lambda bench: bench.netlink(10_000 // options.scale), "totals": Bench.totals,
-             "services": lambda bench: bench.services(options.services),
-             "connections": lambda bench: bench.connections(options.connections)}
+    parts = {
+        "baseline": Bench.baseline,
+        "established": Bench.established,
+        "bystanders": Bench.bystanders,
+        "retry": Bench.retry,
+        "whole": lambda bench: _kernel_whole.plain(bench, VIP, VIP6),
+        "hosts": lambda bench: _kernel_whole.hosts(bench, VIP),
+        "crowd": Bench.crowd,
+        "firewall": Bench.firewall,
+        "whole-machine": Bench.whole_machine,
+        "machine": Bench.machine,
+        "flood": Bench.flood,
+        "siege": Bench.siege,
+        "schedulers": Bench.schedulers,
+        "netlink": lambda bench: bench.netlink(10_000 // options.scale),
+        "totals": Bench.totals,
+        "services": lambda bench: bench.services(options.services),
+        "connections": lambda bench: bench.connections(options.connections),
+    }
     if unknown := set(options.only) - set(parts):
         parser.error(f"no such part: {' '.join(sorted(unknown))}")
     for module in options.modules:

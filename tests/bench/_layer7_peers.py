@@ -45,7 +45,9 @@ CONTEXTS = {protocol: tls_context(protocol) for protocol in ("http/1.1", "h2")}
 
 
 def nginx_config(folder: Path, text: str, workers: int = 1) -> str:
-    paths = " ".join(f"{kind}_temp_path {folder}/{kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+    paths = " ".join(
+        f"{kind}_temp_path {folder}/{kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
+    )
     return f"""daemon off; user root; worker_processes {workers}; worker_rlimit_nofile 10000; pid {folder}/nginx.pid; error_log stderr;
 events {{ worker_connections 8000; }}
 http {{
@@ -58,6 +60,7 @@ http {{
 
 class Proxy:
     """`prefix` is the command line that runs a program in the proxy's release of Debian."""
+
     reload_signal = signal.SIGHUP
 
     def __init__(self, node, clients, address: str, prefix: list[str]):
@@ -72,7 +75,12 @@ class Proxy:
         self.file.write_text(self.config(profile, hosts))
         unpinned = ["taskset", "-c", f"0-{os.cpu_count() - 1}"] if profile in ("one", "two") else []
         self.process, self.profile = self.node.start("proxy", [*unpinned, *self.prefix, *self.command()]), profile
-        wait_for(lambda: not self.process.alive() or self.serves_certificate(hosts[-1]), 600, f"{self.node.name} answers", 0.05)
+        wait_for(
+            lambda: not self.process.alive() or self.serves_certificate(hosts[-1]),
+            600,
+            f"{self.node.name} answers",
+            0.05,
+        )
         if not self.process.alive():
             raise LabError(f"{self.node.name} has ended:\n{self.process.output()[-2000:]}")
         self.pids = self.node.pids()
@@ -93,10 +101,15 @@ class Proxy:
     def serves_certificate(self, host: str) -> bool:
         """Whether clients get the certificate that is in the host's file now."""
         with self.connect(host=host) as link:
-            return (self.certificates / f"{host}.pem").read_text().startswith(ssl.DER_cert_to_PEM_cert(link.getpeercert(True)))
+            return (
+                (self.certificates / f"{host}.pem")
+                .read_text()
+                .startswith(ssl.DER_cert_to_PEM_cert(link.getpeercert(True)))
+            )
 
     def nanoseconds(self) -> int:
         """The processor time of its processes, with their ended threads and children. With --icount these are instructions."""
+
         def of(pid: int) -> int:
             ticks_of_children = sum(map(int, Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[13:15]))
             return time.clock_gettime_ns(~pid << 3 | 2) + ticks_of_children * 10_000_000  # as clock_getcpuclockid(3)
@@ -107,14 +120,25 @@ class Proxy:
         return not any("State:\tR" in Path(f"/proc/{pid}/status").read_text() for pid in self.pids)
 
     def nanoseconds_by_thread(self) -> dict[Path, int]:
-        return {task: int((task / "schedstat").read_text().split()[0]) for pid in self.node.pids() for task in Path(f"/proc/{pid}/task").iterdir()}
+        return {
+            task: int((task / "schedstat").read_text().split()[0])
+            for pid in self.node.pids()
+            for task in Path(f"/proc/{pid}/task").iterdir()
+        }
 
     def kilobytes(self) -> int:
-        return sum(int(size) for pid in self.pids
-                   for size in re.findall(r"Pss_(?:Anon|Shmem): *(\d+)", Path(f"/proc/{pid}/smaps_rollup").read_text()))
+        return sum(
+            int(size)
+            for pid in self.pids
+            for size in re.findall(r"Pss_(?:Anon|Shmem): *(\d+)", Path(f"/proc/{pid}/smaps_rollup").read_text())
+        )
 
     def connections_opened(self) -> int:
-        names, values = (line.split() for line in Path(f"/proc/{self.process.pid}/net/snmp").read_text().splitlines() if line.startswith("Tcp:"))
+        names, values = (
+            line.split()
+            for line in Path(f"/proc/{self.process.pid}/net/snmp").read_text().splitlines()
+            if line.startswith("Tcp:")
+        )
         return int(values[names.index("ActiveOpens")])
 
 
@@ -122,25 +146,42 @@ class Lvsd(Proxy):
     def command(self) -> list:
         """It runs with the libraries of its release, such as OpenSSL, nghttp2 and libc. This machine adds those that are missing there."""
         program = shutil.which("lvsd")
-        for name in re.findall(r"(\S+) => not found", self.node.run([*self.prefix, "ldd", program, f"{program}-proxy"]).stdout):
+        for name in re.findall(
+            r"(\S+) => not found", self.node.run([*self.prefix, "ldd", program, f"{program}-proxy"]).stdout
+        ):
             shutil.copy(f"/usr/lib/{os.uname().machine}-linux-gnu/{name}", self.folder)
-        return ["env", f"LD_LIBRARY_PATH={self.folder}", program, "--config", self.file, "--socket", self.folder / "socket",
-                "--state-dir", self.folder / "state"]
+        return [
+            "env",
+            f"LD_LIBRARY_PATH={self.folder}",
+            program,
+            "--config",
+            self.file,
+            "--socket",
+            self.folder / "socket",
+            "--state-dir",
+            self.folder / "state",
+        ]
 
     def config(self, profile: str, hosts: list[str]) -> str:
         if profile == "passed":
             return f'[virtual_service.tls]\naddress = "{self.address}:443"\nroutes = [{{ sni = "{HOST}", servers = ["{SERVER}:443"] }}]\n'
         routes = [f'{{ host = "{host}", servers = ["{SERVER}:80"] }}' for host in hosts]
-        routes += [f'{{ host = "{HOST}", path = "/sink/", servers = ["{SERVER}:{PORTS["sink"]}"] }}',
-                   f'{{ host = "{HOST}", path = "/grpc/", servers = ["{SERVER}:{PORTS["grpc"]}"], server_protocol = "http2" }}']
+        routes += [
+            f'{{ host = "{HOST}", path = "/sink/", servers = ["{SERVER}:{PORTS["sink"]}"] }}',
+            f'{{ host = "{HOST}", path = "/grpc/", servers = ["{SERVER}:{PORTS["grpc"]}"], server_protocol = "http2" }}',
+        ]
         if profile == "rules":
-            routes.append(f'{{ host = "{HOST}", path = "/api/", servers = ["{SERVER}:80"], allow = {list(ALLOWED)}, rate_limit = "100000/10s", '
-                          'strip_prefix = true, set_headers = ["X-Real-IP: ${client}", "X-Origin: ${scheme}://${host}"] }')
+            routes.append(
+                f'{{ host = "{HOST}", path = "/api/", servers = ["{SERVER}:80"], allow = {list(ALLOWED)}, rate_limit = "100000/10s", '
+                'strip_prefix = true, set_headers = ["X-Real-IP: ${client}", "X-Origin: ${scheme}://${host}"] }'
+            )
         listed, is_many = f'routes = [{", ".join(routes)}]\n', profile == "certificates"
         log = f'access_log = "text"\naccess_log_file = "{self.folder}/access.log"\n' if profile == "visit" else ""
-        return (f'global.workers = {1 + (profile == "two")}\n[virtual_service.tls]\naddresses = ["{self.address}:443", "{FAR}:443"]\nidle_timeout = "10m"\n'
-                f'certificates = ["{self.certificates}/{"*" if is_many else HOST}.pem"]\n{log}{listed}' +
-                ("" if is_many else f'[virtual_service.plain]\naddress = "{self.address}:80"\n{listed}'))
+        return (
+            f'global.workers = {1 + (profile == "two")}\n[virtual_service.tls]\naddresses = ["{self.address}:443", "{FAR}:443"]\nidle_timeout = "10m"\n'
+            f'certificates = ["{self.certificates}/{"*" if is_many else HOST}.pem"]\n{log}{listed}'
+            + ("" if is_many else f'[virtual_service.plain]\naddress = "{self.address}:80"\n{listed}')
+        )
 
 
 class HAProxy(Proxy):
@@ -167,9 +208,15 @@ listen tls
             return self.PASSED
         (self.folder / "hosts.map").write_text("".join(f"{host} files\n" for host in hosts))
         is_many = profile == "certificates"
-        routes = (f"use_backend %[req.hdr(host),lower,map({self.folder}/hosts.map)]" if is_many else
-                  "".join(f"use_backend {name} if {{ path_beg /{name}/ }} {{ hdr(host) -i {HOST} }}\n    " for name in ("api", "sink", "grpc")[profile != "rules":]) +
-                  "default_backend files")
+        routes = (
+            f"use_backend %[req.hdr(host),lower,map({self.folder}/hosts.map)]"
+            if is_many
+            else "".join(
+                f"use_backend {name} if {{ path_beg /{name}/ }} {{ hdr(host) -i {HOST} }}\n    "
+                for name in ("api", "sink", "grpc")[profile != "rules" :]
+            )
+            + "default_backend files"
+        )
         splicing = "option splice-request\n    option splice-response" if profile == "bulk" else ""
         log = "log stdout format raw daemon\n    option httplog" if profile == "visit" else ""
         return f"""global
@@ -203,14 +250,19 @@ backend api
     http-request set-header X-Real-IP %[src]
     http-request set-header X-Origin %[ssl_fc,iif(https,http)]://%[req.hdr(host),field(1,:)]
     server one {SERVER}:80
-""" + "".join(f"backend {name}\n    server one {SERVER}:{port}{' proto h2' * (name == 'grpc')}\n" for name, port in PORTS.items())
+""" + "".join(
+            f"backend {name}\n    server one {SERVER}:{port}{' proto h2' * (name == 'grpc')}\n"
+            for name, port in PORTS.items()
+        )
 
 
 class Nginx(Proxy):
-    TUNING = {"bulk": "proxy_buffering off; proxy_request_buffering off; proxy_buffer_size 64k; proxy_buffers 4 64k; client_body_buffer_size 64k;",
-              "visit": "proxy_buffer_size 32k; proxy_buffers 4 32k;",
-              "rules": "limit_req_zone $binary_remote_addr zone=api:32m rate=10000r/s;",
-              "certificates": "server_names_hash_max_size 16384; server_names_hash_bucket_size 128;"}
+    TUNING = {
+        "bulk": "proxy_buffering off; proxy_request_buffering off; proxy_buffer_size 64k; proxy_buffers 4 64k; client_body_buffer_size 64k;",
+        "visit": "proxy_buffer_size 32k; proxy_buffers 4 32k;",
+        "rules": "limit_req_zone $binary_remote_addr zone=api:32m rate=10000r/s;",
+        "certificates": "server_names_hash_max_size 16384; server_names_hash_bucket_size 128;",
+    }
 
     def command(self) -> list:
         return ["nginx", "-e", "stderr", "-c", self.file]
@@ -220,26 +272,45 @@ class Nginx(Proxy):
             listen = "listen 80 backlog=4096; listen 443 ssl http2 backlog=4096;" if host == HOST else "listen 443 ssl;"
             if profile == "two":
                 listen = listen.replace(";", " reuseport;")
-            more = "location /sink/ { proxy_pass http://sink; } location /grpc/ { grpc_pass grpc://grpc; }" if host == HOST else ""
+            more = (
+                "location /sink/ { proxy_pass http://sink; } location /grpc/ { grpc_pass grpc://grpc; }"
+                if host == HOST
+                else ""
+            )
             if profile == "visit":
                 more += f" access_log {self.folder}/access.log combined buffer=64k;"
             if profile == "rules":
-                more += (f" location /api/ {{ {''.join(f'allow {each}; ' for each in ALLOWED)}deny all; limit_req zone=api burst=100000 nodelay; "
-                         f'proxy_pass http://files/; proxy_set_header Connection ""; proxy_set_header Host $host; {forwarding}'
-                         "proxy_set_header X-Real-IP $remote_addr; proxy_set_header X-Origin $scheme://$host; }")
-            return (f"server {{ {listen} server_name {host}; ssl_certificate {self.certificates}/{host}.pem; "
-                    f"ssl_certificate_key {self.certificates}/{host}.pem; location / {{ proxy_pass http://files; }} {more} }}\n")
+                more += (
+                    f" location /api/ {{ {''.join(f'allow {each}; ' for each in ALLOWED)}deny all; limit_req zone=api burst=100000 nodelay; "
+                    f'proxy_pass http://files/; proxy_set_header Connection ""; proxy_set_header Host $host; {forwarding}'
+                    "proxy_set_header X-Real-IP $remote_addr; proxy_set_header X-Origin $scheme://$host; }"
+                )
+            return (
+                f"server {{ {listen} server_name {host}; ssl_certificate {self.certificates}/{host}.pem; "
+                f"ssl_certificate_key {self.certificates}/{host}.pem; location / {{ proxy_pass http://files; }} {more} }}\n"
+            )
 
         if profile == "passed":
-            return (f"load_module modules/ngx_stream_module.so; {nginx_config(self.folder, '')}"
-                    f"stream {{ upstream {HOST} {{ server {SERVER}:443; }} server {{ listen 443; ssl_preread on; proxy_pass $ssl_preread_server_name; }} }}")
-        forwarding = "".join(f"{module}_set_header X-Forwarded-For $proxy_add_x_forwarded_for; {module}_set_header X-Forwarded-Proto $scheme; "
-                             for module in ("proxy", "grpc"))
-        pools = "".join(f"upstream {name} {{ server {SERVER}:{port}; keepalive 1024; keepalive_requests 1000000; }}\n" for name, port in PORTS.items())
-        return nginx_config(self.folder, f"""ssl_protocols TLSv1.2 TLSv1.3; ssl_session_cache shared:tls:1m; client_max_body_size 0;
+            return (
+                f"load_module modules/ngx_stream_module.so; {nginx_config(self.folder, '')}"
+                f"stream {{ upstream {HOST} {{ server {SERVER}:443; }} server {{ listen 443; ssl_preread on; proxy_pass $ssl_preread_server_name; }} }}"
+            )
+        forwarding = "".join(
+            f"{module}_set_header X-Forwarded-For $proxy_add_x_forwarded_for; {module}_set_header X-Forwarded-Proto $scheme; "
+            for module in ("proxy", "grpc")
+        )
+        pools = "".join(
+            f"upstream {name} {{ server {SERVER}:{port}; keepalive 1024; keepalive_requests 1000000; }}\n"
+            for name, port in PORTS.items()
+        )
+        return nginx_config(
+            self.folder,
+            f"""ssl_protocols TLSv1.2 TLSv1.3; ssl_session_cache shared:tls:1m; client_max_body_size 0;
     proxy_http_version 1.1; proxy_set_header Connection ""; proxy_set_header Host $host; {forwarding}
     {self.TUNING.get(profile, "")}
-{pools}{"".join(map(server, hosts))}""", 1 + (profile == "two"))
+{pools}{"".join(map(server, hosts))}""",
+            1 + (profile == "two"),
+        )
 
 
 KINDS = {"lvsd": Lvsd, "HAProxy": HAProxy, "nginx": Nginx}

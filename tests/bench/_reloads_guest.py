@@ -25,12 +25,16 @@ def config(cluster, number: int) -> str:
     s1, s2 = (f"{cluster[name].address()}:{PORT}" for name in ("s1", "s2"))
     weight = 2 if number % VARIANTS == 1 else 1
     second = "" if number % VARIANTS == 2 else f', "{s2}"'
-    more = f"""
+    more = (
+        f"""
 [virtual_service.other]
 address = "{CLUSTER.vip}:8080"
 forward = "nat"
 servers = ["{s2}"]
-""" if number % VARIANTS == 3 else ""
+"""
+        if number % VARIANTS == 3
+        else ""
+    )
     return f"""
 [global]
 max_removed_percent = 100
@@ -69,8 +73,23 @@ def measure(reloads: int, tell=lambda number: None) -> dict:
         wait_for(lambda: set(director.servers("web").values()) == {"up"}, 30, "both servers are up")
         url = f"http://{CLUSTER.vip}/"
         wait_for(lambda: cluster["c1"].run(["curl", "-sS", "-m2", url], check=False).returncode == 0, 20, "a page")
-        load = cluster["c1"].start("load", ["lab-load", "http", "--to", f"{CLUSTER.vip}:{PORT}", "--rate", "50",
-                                            "--concurrency", "4", "--timeout", "5s", "--report", "10s"])
+        load = cluster["c1"].start(
+            "load",
+            [
+                "lab-load",
+                "http",
+                "--to",
+                f"{CLUSTER.vip}:{PORT}",
+                "--rate",
+                "50",
+                "--concurrency",
+                "4",
+                "--timeout",
+                "5s",
+                "--report",
+                "10s",
+            ],
+        )
         sizes = []
         for number in range(1, reloads + 1):
             director.accept(config(cluster, number))
@@ -80,14 +99,26 @@ def measure(reloads: int, tell=lambda number: None) -> dict:
         generation = director.status()["daemon"]["config"]["generation"]
         assert generation == reloads + 1, (generation, reloads)
         assert director.stop() == 0
-    return {"reloads": reloads, "ok": summary["ok"], "failed": summary["failed"],
-            "resident_kib": sizes[min(len(sizes) - 1, 20)], "resident_kib_after": sizes[-1]}
+    return {
+        "reloads": reloads,
+        "ok": summary["ok"],
+        "failed": summary["failed"],
+        "resident_kib": sizes[min(len(sizes) - 1, 20)],
+        "resident_kib_after": sizes[-1],
+    }
 
 
 def main() -> None:
     reloads = int(sys.argv[1])
-    print(json.dumps(measure(reloads, lambda number: number % 100 == 0 and print(f"{number} of {reloads} reloads",
-                                                                                 file=sys.stderr, flush=True))))
+    print(
+        json.dumps(
+            measure(
+                reloads,
+                lambda number: number % 100 == 0
+                and print(f"{number} of {reloads} reloads", file=sys.stderr, flush=True),
+            )
+        )
+    )
 
 
 if __name__ == "__main__":

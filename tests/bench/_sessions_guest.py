@@ -21,8 +21,13 @@ host = load(TESTS / "bench/sessions.py")
 VIP, S1, S2 = "192.0.2.10", "192.0.2.11", "192.0.2.12"
 SESSIONS = 4  # for each database; they are opened before each event
 NODES = {"d1": 2, "d2": 3, "s1": 11, "s2": 12, "c1": 200}
-LAN = topology.Topology(("lan",), tuple(topology.Node(name, name[0], (topology.Link("lan", (f"192.0.2.{number}/24",)),))
-                                        for name, number in NODES.items()))
+LAN = topology.Topology(
+    ("lan",),
+    tuple(
+        topology.Node(name, name[0], (topology.Link("lan", (f"192.0.2.{number}/24",)),))
+        for name, number in NODES.items()
+    ),
+)
 
 # Port 8008 answers on the primary, as Patroni does. So the former primary still takes writes, which is the harder case.
 LVSD = f"""
@@ -82,13 +87,43 @@ class Story:
             node.run(["tar", "-C", node.directory, "-xf", data], timeout=300)
             if name == "s2":
                 (own / "standby.signal").touch()
-            node.start("postgres", [*host.AS_POSTGRES, host.programs() / "postgres", "-D", own, "-k", "", "-h", "*", "-F", "-B", "8MB",
-                                    "-c", f"primary_conninfo=host={S1}", "-c", "autovacuum=off"])
-            node.start("redis", ["redis-server", "--protected-mode", "no", "--save", "", *(["--replicaof", S1, "6379"] if name == "s2" else [])])
+            node.start(
+                "postgres",
+                [
+                    *host.AS_POSTGRES,
+                    host.programs() / "postgres",
+                    "-D",
+                    own,
+                    "-k",
+                    "",
+                    "-h",
+                    "*",
+                    "-F",
+                    "-B",
+                    "8MB",
+                    "-c",
+                    f"primary_conninfo=host={S1}",
+                    "-c",
+                    "autovacuum=off",
+                ],
+            )
+            node.start(
+                "redis",
+                [
+                    "redis-server",
+                    "--protected-mode",
+                    "no",
+                    "--save",
+                    "",
+                    *(["--replicaof", S1, "6379"] if name == "s2" else []),
+                ],
+            )
         self.agent = cluster["s1"].serve("agent", "0.0.0.0:8008")
 
     def sql(self, address: str, query: str) -> str:
-        return self.client.run([host.programs() / "psql", f"host={address} user=postgres connect_timeout=10", "-Atc", query]).stdout.strip()
+        return self.client.run(
+            [host.programs() / "psql", f"host={address} user=postgres connect_timeout=10", "-Atc", query]
+        ).stdout.strip()
 
     def redis(self, address: str) -> socket.socket:
         return self.client.in_namespace(lambda: socket.create_connection((address, 6379), 15))
@@ -103,19 +138,42 @@ class Story:
             return b""
 
     def wait_served(self, by: str) -> None:
-        wait_for(lambda: self.sql(VIP, "select inet_server_addr()") == by and
-                 all(self.writes(self.redis(VIP)) == b":" for _ in range(SESSIONS)), 120, f"only {by} serves", 0.5)
+        wait_for(
+            lambda: self.sql(VIP, "select inet_server_addr()") == by
+            and all(self.writes(self.redis(VIP)) == b":" for _ in range(SESSIONS)),
+            120,
+            f"only {by} serves",
+            0.5,
+        )
 
     def open_sessions(self, server: str = S1):
         """Returns a function that counts the broken ones."""
         self.batches += 1
         name = f"batch{self.batches}"
-        self.client.start(name, [host.programs() / "pgbench", "-n", "-N", "-c", SESSIONS, "-R", "4", "-T", "900",
-                                 f"host={VIP} user=postgres application_name={name}"])
+        self.client.start(
+            name,
+            [
+                host.programs() / "pgbench",
+                "-n",
+                "-N",
+                "-c",
+                SESSIONS,
+                "-R",
+                "4",
+                "-T",
+                "900",
+                f"host={VIP} user=postgres application_name={name}",
+            ],
+        )
 
         def busy(since: str) -> int:
-            return int(self.sql(server, f"select count(*) from pg_stat_activity where application_name = '{name}' "
-                                        f"and query ilike 'end%' and query_start > '{since}'"))
+            return int(
+                self.sql(
+                    server,
+                    f"select count(*) from pg_stat_activity where application_name = '{name}' "
+                    f"and query ilike 'end%' and query_start > '{since}'",
+                )
+            )
 
         wait_for(lambda: busy("epoch") == SESSIONS, 60, "pgbench runs", 0.5)
         idle = [self.redis(VIP) for _ in range(SESSIONS)]
@@ -133,13 +191,25 @@ class Story:
         return broken
 
     def wait_master(self, name: str, other: str) -> None:
-        wait_for(lambda: VIP in self.cluster[name].addresses() - self.cluster[other].addresses(), 90, f"{name} is master", 0.3)
+        wait_for(
+            lambda: VIP in self.cluster[name].addresses() - self.cluster[other].addresses(),
+            90,
+            f"{name} is master",
+            0.3,
+        )
 
     def lose_power(self) -> None:
         node = self.cluster["d1"]
         self.cluster.unplug("d1")
         node.kill_all()
-        node.run(["sh", "-c", f"ip address del {VIP}/24 dev eth0; ipvsadm --stop-daemon master; ipvsadm --stop-daemon backup; ipvsadm -C"], check=False)
+        node.run(
+            [
+                "sh",
+                "-c",
+                f"ip address del {VIP}/24 dev eth0; ipvsadm --stop-daemon master; ipvsadm --stop-daemon backup; ipvsadm -C",
+            ],
+            check=False,
+        )
         wait_for(lambda: "TCP" not in node.run(["ipvsadm", "-Lnc"]).stdout, 30, "d1 has forgotten its connections", 0.3)
 
     def run(self, start) -> dict:

@@ -14,8 +14,10 @@ LATE = 0.008
 
 def start(node) -> list:
     """One for each processor, as processes of a cluster's node."""
-    return [node.start(f"stalls{cpu}", ["/usr/bin/python3", Path(__file__).resolve(), str(cpu)])
-            for cpu in sorted(os.sched_getaffinity(0))]
+    return [
+        node.start(f"stalls{cpu}", ["/usr/bin/python3", Path(__file__).resolve(), str(cpu)])
+        for cpu in sorted(os.sched_getaffinity(0))
+    ]
 
 
 def found(probes) -> list[tuple[float, float]]:

@@ -55,7 +55,8 @@ def furnish(name: str, other: str, forward: str) -> None:
     for setting in ("ipv6/conf/all/disable_ipv6", "ipv4/ip_forward"):
         Path("/proc/sys/net", setting).write_text("1")
     servers = "".join(f"-a -t {machine.VIP}:80 -r 10.2.0.{n}:80 {machine.OPTION[forward]}\n" for n in range(1, 11))
-    sh(f"""ip -batch - <<END
+    sh(
+        f"""ip -batch - <<END
 link set cable address 02:00:00:00:00:01 up
 link set clients address 02:00:00:00:00:01 up
 link add dummy0 up type dummy
@@ -66,7 +67,8 @@ route add default dev dummy0
 END
 ipvsadm -R <<END
 -A -t {machine.VIP}:80 -s rr
-{servers}END""")
+{servers}END"""
+    )
 
 
 class Pair:
@@ -85,20 +87,27 @@ class Pair:
     def load(self, what: str, first: int, count: int) -> tuple[int, int]:
         """The instructions of all, and of the receiver."""
         taps = (*self.taps["sender"], self.taps["receiver"][1])
-        done = subprocess.run([self.program, what, *map(str, (*taps, first, count))], pass_fds=taps, stdout=subprocess.PIPE, check=True)
+        done = subprocess.run(
+            [self.program, what, *map(str, (*taps, first, count))], pass_fds=taps, stdout=subprocess.PIPE, check=True
+        )
         return tuple(map(int, done.stdout.split()))
 
     def start_daemons(self) -> None:
         for name in ADDRESSES:
             with inside(name):
-                sh("for role in master backup; do ipvsadm --start-daemon $role --mcast-interface cable --syncid 1; done")
+                sh(
+                    "for role in master backup; do ipvsadm --start-daemon $role --mcast-interface cable --syncid 1; done"
+                )
 
     def name_peers(self, way: str) -> Peers:
         """Returns those of the receiver."""
         for name, own in ADDRESSES.items():
             with inside(name):
                 peers = self.stack.enter_context(closing(Peers()))
-            assert peers.set(own, set(ADDRESSES.values()) - {own}, bytes(range(16)) if way == "authenticated" else None) == 0
+            assert (
+                peers.set(own, set(ADDRESSES.values()) - {own}, bytes(range(16)) if way == "authenticated" else None)
+                == 0
+            )
         return peers
 
     def carry_until(self, condition, what: str) -> None:
@@ -108,7 +117,11 @@ class Pair:
     def received() -> tuple[int, int]:
         """Active and inactive connections of the receiver."""
         with inside("receiver"):
-            rows = [line.split() for line in Path("/proc/thread-self/net/ip_vs").read_text().splitlines() if "-> 0A02" in line]
+            rows = [
+                line.split()
+                for line in Path("/proc/thread-self/net/ip_vs").read_text().splitlines()
+                if "-> 0A02" in line
+            ]
         return sum(int(row[-2]) for row in rows), sum(int(row[-1]) for row in rows)
 
 

@@ -13,8 +13,16 @@ HELP = "capacity of one to four active directors with full NAT, by instructions"
 
 
 def run(ctx) -> list[dict]:
-    text = ctx.vm(["/usr/bin/python3", Path(__file__).with_name("_active_fullnat_guest.py")], "--ipvs", "bundled", "--icount",
-                  "--memory", "2048", "--timeout", "3000")
+    text = ctx.vm(
+        ["/usr/bin/python3", Path(__file__).with_name("_active_fullnat_guest.py")],
+        "--ipvs",
+        "bundled",
+        "--icount",
+        "--memory",
+        "2048",
+        "--timeout",
+        "3000",
+    )
     rows = sorted(json.loads(text.splitlines()[-1]), key=lambda row: row["traffic"])
     for row in rows:
         one = next(each for each in rows if each["traffic"] == row["traffic"])

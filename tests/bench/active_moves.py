@@ -14,7 +14,14 @@ HELP = "connections that break when they move to another director: by hashing, s
 def run(ctx) -> list[dict]:
     rows = []
     for module, name in (("stock", "stock"), ("bundled", "ours")):
-        text = ctx.vm(["/usr/bin/python3", Path(__file__).with_name("_active_guest.py"), "moves"], "--ipvs", module,
-                      "--memory", "2048", "--timeout", "1800")
+        text = ctx.vm(
+            ["/usr/bin/python3", Path(__file__).with_name("_active_guest.py"), "moves"],
+            "--ipvs",
+            module,
+            "--memory",
+            "2048",
+            "--timeout",
+            "1800",
+        )
         rows += [{"module": name, **row} for row in json.loads(text.splitlines()[-1])]
     return rows

@@ -21,12 +21,31 @@ SECONDS = os.environ.get("LVSD_BENCH_SECONDS", "10")
 
 # kind, checks, interval in ms, more keys
 LOADS = (
-    ("tcp", 50_000, 3_000, ()), ("tcp", 40_000, 3_000, ()), ("tcp", 4_000, 400, ()), ("http", 4_000, 1_000, ()),
-    ("http", 4_000, 800, ()), ("https", 2_000, 4_000, ("resume=false",)),
-    ("https", 2_000, 4_000, ("resume=false", "chain=true")), ("https", 8_000, 4_000, ("resume=true",)),
+    ("tcp", 50_000, 3_000, ()),
+    ("tcp", 40_000, 3_000, ()),
+    ("tcp", 4_000, 400, ()),
+    ("http", 4_000, 1_000, ()),
+    ("http", 4_000, 800, ()),
+    ("https", 2_000, 4_000, ("resume=false",)),
+    ("https", 2_000, 4_000, ("resume=false", "chain=true")),
+    ("https", 8_000, 4_000, ("resume=true",)),
 )
-COLUMNS = ("kind", "checks", "interval_ms", "up", "runs_per_s", "cpu_percent", "runs_per_cpu_s", "cpu_us_per_run", "lag_p50_ms",
-           "lag_p99_ms", "lag_max_ms", "unchecked", "rss_MiB", "bytes_per_check")
+COLUMNS = (
+    "kind",
+    "checks",
+    "interval_ms",
+    "up",
+    "runs_per_s",
+    "cpu_percent",
+    "runs_per_cpu_s",
+    "cpu_us_per_run",
+    "lag_p50_ms",
+    "lag_p99_ms",
+    "lag_max_ms",
+    "unchecked",
+    "rss_MiB",
+    "bytes_per_check",
+)
 
 
 def run(ctx) -> list[dict]:
@@ -43,8 +62,9 @@ def native(ctx) -> list[dict]:
     for kind, count, interval, more in LOADS:
         name = " ".join((kind, *more))
         ctx.say(f"{count} {name} checks every {interval} ms")
-        done = subprocess.run([program, kind, str(count), str(interval), SECONDS, *more], text=True, check=True,
-                              stdout=subprocess.PIPE)
+        done = subprocess.run(
+            [program, kind, str(count), str(interval), SECONDS, *more], text=True, check=True, stdout=subprocess.PIPE
+        )
         rows.append(row(json.loads(done.stdout) | {"kind": name, "interval_ms": interval}))
     return rows
 
@@ -52,7 +72,9 @@ def native(ctx) -> list[dict]:
 def beside_keepalived(ctx) -> list[dict]:
     packages.ensure("compare")
     ctx.say("2,000 TCP checks by keepalived and by lvsd, in one machine")
-    text = ctx.vm(["/usr/bin/python3", HERE / "_checks_guest.py", "2000", "5", "30"], "--timeout", "900", "--memory", "1536")
+    text = ctx.vm(
+        ["/usr/bin/python3", HERE / "_checks_guest.py", "2000", "5", "30"], "--timeout", "900", "--memory", "1536"
+    )
     return [row(json.loads(line)) for line in text.splitlines() if line.startswith("{")]
 
 

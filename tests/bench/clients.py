@@ -15,7 +15,9 @@ from pathlib import Path
 
 from labkit.loading import load
 
-HELP = "instructions to find the heaviest client among 1,000,000 connections: lvsctl clients beside ipvsadm, sort and uniq"
+HELP = (
+    "instructions to find the heaviest client among 1,000,000 connections: lvsctl clients beside ipvsadm, sort and uniq"
+)
 HERE = Path(__file__).resolve().parent
 
 
@@ -25,8 +27,24 @@ def run(ctx) -> list[dict]:
     with ctx.temporary() as folder:
         program = Path(folder, "sync-load")
         subprocess.run([*load(HERE / "kernel.py").COMPILE, "-o", program, HERE / "_sync_load.cpp"], check=True)
-        text = ctx.vm(["/usr/bin/python3", HERE / "_clients_guest.py", program, ctx.program("lvsd"), ctx.program("lvsctl"), count, *modules],
-                      "--icount", "--memory", "2048", "--timeout", "7200", "--ipvs", "bundled")
+        text = ctx.vm(
+            [
+                "/usr/bin/python3",
+                HERE / "_clients_guest.py",
+                program,
+                ctx.program("lvsd"),
+                ctx.program("lvsctl"),
+                count,
+                *modules,
+            ],
+            "--icount",
+            "--memory",
+            "2048",
+            "--timeout",
+            "7200",
+            "--ipvs",
+            "bundled",
+        )
     rows = [json.loads(line) for line in text.splitlines() if line.startswith("{")]
     for row in rows:
         ratio = row["lvsctl"] / row["ipvsadm"]

@@ -18,9 +18,15 @@ ROUNDS = 11
 
 
 def services(count: int, seconds: int) -> str:
-    return config(100, interval="1s", more="".join(
-        f'[virtual_service.s{n}]\naddress = "{VIP}:{10000 + n}"\nforward = "proxy"\ndrain_timeout = "{seconds}s"\n'
-        f'servers = {[f"10.{n // 250}.{n % 250}.{host}:80" for host in range(1, 6)]}\n' for n in range(count)))
+    return config(
+        100,
+        interval="1s",
+        more="".join(
+            f'[virtual_service.s{n}]\naddress = "{VIP}:{10000 + n}"\nforward = "proxy"\ndrain_timeout = "{seconds}s"\n'
+            f'servers = {[f"10.{n // 250}.{n % 250}.{host}:80" for host in range(1, 6)]}\n'
+            for n in range(count)
+        ),
+    )
 
 
 def milliseconds(member, *words) -> float:
@@ -39,7 +45,7 @@ def run(ctx) -> list[dict]:
             took = {(command, scope): [] for command in ("drain", "apply") for scope in ("--local", "")}
             for number in range(2 * ROUNDS):
                 ctx.say(f"{count} services: round {number + 1} of {2 * ROUNDS}")
-                scope = ["--local"][:number % 2]
+                scope = ["--local"][: number % 2]
                 took["drain", "".join(scope)].append(milliseconds(first, "drain", "s0/10.0.0.1:80", *scope))
                 assert bool(second.json("servers", "--service", "s0")[0]["overrides"]) != bool(scope)
                 first.lvsctl("undrain", "s0/10.0.0.1:80")
@@ -47,6 +53,14 @@ def run(ctx) -> list[dict]:
                 took["apply", "".join(scope)].append(milliseconds(first, "apply", *scope))
             for command in ("drain", "apply"):
                 local, both = statistics.median(took[command, "--local"]), statistics.median(took[command, ""])
-                rows.append({"services": count, "command": command, "local_ms": round(local, 1), "both_ms": round(both, 1),
-                             "slowest_ms": round(max(took[command, ""]), 1), "ratio": round(both / local, 2)})
+                rows.append(
+                    {
+                        "services": count,
+                        "command": command,
+                        "local_ms": round(local, 1),
+                        "both_ms": round(both, 1),
+                        "slowest_ms": round(max(took[command, ""]), 1),
+                        "ratio": round(both / local, 2),
+                    }
+                )
     return rows

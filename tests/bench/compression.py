@@ -21,14 +21,22 @@ ROUNDS = 1 + 12 // int(os.environ.get("LVSD_BENCH_SCALE", "1"))
 LEVELS = (1, 6)
 REQUESTS = {2_000: 400, 20_000: 100, 300_000: 8}  # in a round, by the bytes of the response
 ACCEPT = "Accept-Encoding: gzip"
-NGINX = "daemon off; master_process off; pid {}.pid; events {{}} http {{ access_log off; keepalive_requests 1000000; {} }}"
+NGINX = (
+    "daemon off; master_process off; pid {}.pid; events {{}} http {{ access_log off; keepalive_requests 1000000; {} }}"
+)
 PROXY = """upstream web { server 127.0.0.1:80; keepalive 8; }
 proxy_http_version 1.1; proxy_set_header Connection ""; proxy_buffers 8 64k; proxy_buffer_size 64k; gzip on; gzip_types *; gzip_vary on;
-""" + "".join(f"server {{ listen 810{level}; gzip_comp_level {level}; location / {{ proxy_pass http://web; }} }}" for level in LEVELS)
-LVSD = "global.workers = 1\n" + "".join(f"""[virtual_service.level{level}]
+""" + "".join(
+    f"server {{ listen 810{level}; gzip_comp_level {level}; location / {{ proxy_pass http://web; }} }}"
+    for level in LEVELS
+)
+LVSD = "global.workers = 1\n" + "".join(
+    f"""[virtual_service.level{level}]
 address = "127.0.0.1:820{level}"
 routes = [{{ servers = ["127.0.0.1:80"], compress = true, compress_level = {level} }}]
-""" for level in LEVELS)
+"""
+    for level in LEVELS
+)
 
 
 def microseconds(node, pid: int, url: str, count: int) -> float:
@@ -62,8 +70,17 @@ def measure(cluster) -> list[dict]:
             pids = int((folder / "proxy.pid").read_text()), director.children("lvsd-proxy")[0]
             rounds = [[microseconds(node, pid, url, count) for pid, url in zip(pids, urls)] for _ in range(ROUNDS)]
             theirs, ours = map(statistics.median, zip(*rounds))
-            rows.append({"case": f"{size // 1000} KB at level {level}", "nginx us": round(theirs), "lvsd us": round(ours),
-                         "ratio": round(ours / theirs, 3), "at most": 1.0, "nginx bytes": sizes[0], "lvsd bytes": sizes[1]})
+            rows.append(
+                {
+                    "case": f"{size // 1000} KB at level {level}",
+                    "nginx us": round(theirs),
+                    "lvsd us": round(ours),
+                    "ratio": round(ours / theirs, 3),
+                    "at most": 1.0,
+                    "nginx bytes": sizes[0],
+                    "lvsd bytes": sizes[1],
+                }
+            )
     return rows
 
 

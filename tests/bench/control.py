@@ -31,7 +31,9 @@ def _machine(ctx, services, skip):
     command = ["/usr/bin/python3", HERE / "_control_guest.py", "--services", services, "stock", "ours"]
     if skip:
         command += ["--skip", *skip]
-    text = ctx.vm(command, "--kernel", "6.1", "--cpus", "2", "--memory", "2048", "--timeout", "2400", "--ipvs", "bundled")
+    text = ctx.vm(
+        command, "--kernel", "6.1", "--cpus", "2", "--memory", "2048", "--timeout", "2400", "--ipvs", "bundled"
+    )
     rounds = {}
     for row in map(json.loads, text.splitlines()):
         rounds.setdefault((row["what"], row["module"]), []).append(row["s"] * 1000)

@@ -22,14 +22,19 @@ from labkit import packages
 from labkit.paths import CACHE, TESTS
 
 HELP = "lost writes and cut sessions before Patroni, Sentinel, Galera and Group Replication, beside HAProxy"
-FROM_CONDA = {"group_replication": ("mysql-server=9.6", "mysqld"), "kubernetes": ("kubernetes-server=1.34", "kube-apiserver")}
+FROM_CONDA = {
+    "group_replication": ("mysql-server=9.6", "mysqld"),
+    "kubernetes": ("kubernetes-server=1.34", "kube-apiserver"),
+}
 
 
 def from_conda(package: str, name: str) -> Path | None:
     prefix = CACHE / "conda" / package.replace("=", "-")
     program = prefix / "bin" / name
     if not program.exists() and shutil.which("micromamba"):
-        subprocess.run(["micromamba", "create", "-q", "-y", "-p", prefix, "-c", "conda-forge", package], stdout=sys.stderr)
+        subprocess.run(
+            ["micromamba", "create", "-q", "-y", "-p", prefix, "-c", "conda-forge", package], stdout=sys.stderr
+        )
     return program if program.exists() else None
 
 

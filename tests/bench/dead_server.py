@@ -12,6 +12,12 @@ HELP = "requests that killed servers refuse with direct routing, with and withou
 
 
 def run(ctx) -> list[dict]:
-    text = ctx.vm(["/usr/bin/python3", Path(__file__).with_name("_dead_server_guest.py")], "--ipvs", "bundled", "--icount",
-                  "--timeout", "1800")
+    text = ctx.vm(
+        ["/usr/bin/python3", Path(__file__).with_name("_dead_server_guest.py")],
+        "--ipvs",
+        "bundled",
+        "--icount",
+        "--timeout",
+        "1800",
+    )
     return json.loads(text.splitlines()[-1])

@@ -14,8 +14,19 @@ HELP = "failed connections and silence on UDP when a server dies: every schedule
 def run(ctx) -> list[dict]:
     rows: dict[str, dict] = {}
     for module, name in (("stock", "stock"), ("bundled", "ours")):
-        text = ctx.vm(["/usr/bin/python3", Path(__file__).with_name("_failures_guest.py")], "--ipvs", module, "--memory", "2048",
-                      "--timeout", "600", "--kernel", "6.12")  # Debian's 6.1 has no scheduler twos
+        text = ctx.vm(
+            ["/usr/bin/python3", Path(__file__).with_name("_failures_guest.py")],
+            "--ipvs",
+            module,
+            "--memory",
+            "2048",
+            "--timeout",
+            "600",
+            "--kernel",
+            "6.12",
+        )  # Debian's 6.1 has no scheduler twos
         for scheduler, found in json.loads(text.splitlines()[-1]).items():
-            rows.setdefault(scheduler, {"scheduler": scheduler}).update({f"{name}: {what}": value for what, value in found.items()})
+            rows.setdefault(scheduler, {"scheduler": scheduler}).update(
+                {f"{name}: {what}": value for what, value in found.items()}
+            )
     return list(rows.values())

@@ -38,14 +38,23 @@ http {{
     server {{ listen 81; listen 181 proxy_protocol; keepalive_timeout 0; location / {{ return 200 "{body}"; }} }}
 }}
 """
-HAPROXY = "global\n nbthread 1\n maxconn 100\ndefaults\n mode tcp\n timeout connect 5s\n timeout client 30s\n timeout server 30s\n" + "".join(
-    f"listen port{port}\n bind :{port}\n server one {SERVER}:1{port} send-proxy-v2\n" for port in (80, 81))
+HAPROXY = (
+    "global\n nbthread 1\n maxconn 100\ndefaults\n mode tcp\n timeout connect 5s\n timeout client 30s\n timeout server 30s\n"
+    + "".join(f"listen port{port}\n bind :{port}\n server one {SERVER}:1{port} send-proxy-v2\n" for port in (80, 81))
+)
 # The port and the number of requests.
 REQUESTS = {"a request on an open connection": (80, 4000), "a connection with one request": (81, 2000)}
 
 
 def row(name: str, peer: str, theirs: float, ours: float, aim) -> dict:
-    return {"what": name, "peer": peer, "theirs": round(theirs), "ours": round(ours), "ratio": round(ours / theirs, 3), "at most": aim}
+    return {
+        "what": name,
+        "peer": peer,
+        "theirs": round(theirs),
+        "ours": round(ours),
+        "ratio": round(ours / theirs, 3),
+        "at most": aim,
+    }
 
 
 class Packets:
@@ -57,7 +66,9 @@ class Packets:
         self.ends = {4: (guest.CLIENT, guest.VIP, guest.SERVER), 6: (guest.CLIENT6, guest.VIP6, guest.SERVER6)}
         with bench.inside():
             self.tap = os.open("/dev/net/tun", os.O_RDWR)
-            fcntl.ioctl(self.tap, 0x400454CA, struct.pack("16sH22x", b"tap0", 0x1002))  # TUNSETIFF: a tap without packet information
+            fcntl.ioctl(
+                self.tap, 0x400454CA, struct.pack("16sH22x", b"tap0", 0x1002)
+            )  # TUNSETIFF: a tap without packet information
 
     def close(self) -> None:
         os.close(self.tap)
@@ -66,7 +77,10 @@ class Packets:
         """`flags`: those of TCP, or 0 for UDP."""
         wire, head = self.wire, bytes.fromhex("020000000001 020000000009" + ("86dd" if ":" in source else "0800"))
         numbers = (1000, 1001 * bool(flags & wire.ACK)) if flags & wire.SYN else (1001, 1001)
-        return [head + wire.ip(source, target, wire.tcp(*pair, flags, *numbers) if flags else wire.udp(*pair, bytes(18))) for pair in ports]
+        return [
+            head + wire.ip(source, target, wire.tcp(*pair, flags, *numbers) if flags else wire.udp(*pair, bytes(18)))
+            for pair in ports
+        ]
 
     def send(self, frames: list[bytes], out: bool = True) -> float:
         before, begun = self.bench.sent(), time.monotonic_ns()
@@ -85,12 +99,15 @@ class Packets:
             self.send(self.frames(client, vip, there, syn * is_tcp), out)
             back = [(80, port) for port in source_ports(protocol, version)]
             self.send(self.frames(server, OWN[version], back, (syn | ack) * is_tcp), out)
-            for name, frames in (("request", self.frames(client, vip, there, ack * is_tcp)),
-                                 ("reply", self.frames(server, OWN[version], back, ack * is_tcp))):
+            for name, frames in (
+                ("request", self.frames(client, vip, there, ack * is_tcp)),
+                ("reply", self.frames(server, OWN[version], back, ack * is_tcp)),
+            ):
                 self.send(frames * 2, out)
                 time.sleep(0.1)  # the fast path asks for its hooks with the first packets
                 found[f"packet: {protocol} {name}, IPv{version}"] = self.bench.slope(
-                    lambda count: self.send(frames * (count // FLOWS), out), FLOWS * (24 // SCALE))
+                    lambda count: self.send(frames * (count // FLOWS), out), FLOWS * (24 // SCALE)
+                )
         return found
 
 
@@ -104,10 +121,20 @@ def measure_packets(guest) -> list[dict]:
     with bench.director(many=False), closing(Packets(bench, guest)) as packets:
         with bench.generator_alone():
             generator = packets.costs(same_ports, out=False)
-        services = ((f"-t {guest.VIP}", guest.SERVER), (f"-u {guest.VIP}", guest.SERVER), (f"-t [{guest.VIP6}]", f"[{guest.SERVER6}]"))
-        bench.sh("echo 1 > /proc/sys/net/ipv4/vs/conntrack\n"
-                 "nft 'table inet t { chain c { type nat hook postrouting priority 100; masquerade; }; }'\n" +
-                 "".join(f"ipvsadm -A {service}:80 -s rr; ipvsadm -a {service}:80 -r {server}:80 -m\n" for service, server in services), inside=True)
+        services = (
+            (f"-t {guest.VIP}", guest.SERVER),
+            (f"-u {guest.VIP}", guest.SERVER),
+            (f"-t [{guest.VIP6}]", f"[{guest.SERVER6}]"),
+        )
+        bench.sh(
+            "echo 1 > /proc/sys/net/ipv4/vs/conntrack\n"
+            "nft 'table inet t { chain c { type nat hook postrouting priority 100; masquerade; }; }'\n"
+            + "".join(
+                f"ipvsadm -A {service}:80 -s rr; ipvsadm -a {service}:80 -r {server}:80 -m\n"
+                for service, server in services
+            ),
+            inside=True,
+        )
         theirs = packets.costs(same_ports)
     guest.unload_modules()
     guest.load_module("ours")
@@ -117,12 +144,18 @@ def measure_packets(guest) -> list[dict]:
             return function()
 
     bench.module = "ours"
-    with bench.director(many=False), closing(Packets(bench, guest)) as packets, \
-            closing(fullnat.Table(SimpleNamespace(in_namespace=in_namespace))) as table:
+    with bench.director(many=False), closing(Packets(bench, guest)) as packets, closing(
+        fullnat.Table(SimpleNamespace(in_namespace=in_namespace))
+    ) as table:
         for version, protocol in ((4, fullnat.TCP), (4, fullnat.UDP), (6, fullnat.TCP)):
             table.add(packets.ends[version][1], 80, [(packets.ends[version][2], 80)], protocol, sources=[OWN[version]])
-        ours = packets.costs(lambda protocol, version: [each.source[1] for each in table.connections()
-                                                        if (each.protocol, each.source[0]) == (protocol, OWN[version])])
+        ours = packets.costs(
+            lambda protocol, version: [
+                each.source[1]
+                for each in table.connections()
+                if (each.protocol, each.source[0]) == (protocol, OWN[version])
+            ]
+        )
     return [row(name, "masquerade", theirs[name] - generator[name], ours[name] - generator[name], 0.2) for name in ours]
 
 
@@ -154,21 +187,43 @@ def measure_requests(cluster) -> list[dict]:
         for port, _ in REQUESTS.values():
             table.add(DIRECTOR, port, [(SERVER, 100 + port)], sources=[SOURCE], proxy=2)
         ours = costs(DIRECTOR)
-    return [row(name, peer, found[name], ours[name], "-") for peer, found in (("HAProxy", theirs), ("plain routing", routed)) for name in REQUESTS]
+    return [
+        row(name, peer, found[name], ours[name], "-")
+        for peer, found in (("HAProxy", theirs), ("plain routing", routed))
+        for name in REQUESTS
+    ]
 
 
 def measure_memory() -> list[dict]:
     def size(cache: str) -> int:
         return int(Path("/sys/kernel/slab", cache, "slab_size").read_text())
 
-    return [row(f"bytes of a connection, IPv{version}", "our NAT", size(f"ip_vs_conn{end}"), size(f"ip_vs_fullnat{end}"), "216 bytes")
-            for version, end in ((4, ""), (6, "6"))]
+    return [
+        row(
+            f"bytes of a connection, IPv{version}",
+            "our NAT",
+            size(f"ip_vs_conn{end}"),
+            size(f"ip_vs_fullnat{end}"),
+            "216 bytes",
+        )
+        for version, end in ((4, ""), (6, "6"))
+    ]
 
 
 def run(ctx) -> list[dict]:
     packages.ensure("test", "compare")
-    return json.loads(ctx.vm(["env", f"PYTHONPATH={ctx.root}/tests", "/usr/bin/python3", __file__], "--icount", "--ipvs", "bundled",
-                             "--memory", "2048", "--timeout", "1200"))
+    return json.loads(
+        ctx.vm(
+            ["env", f"PYTHONPATH={ctx.root}/tests", "/usr/bin/python3", __file__],
+            "--icount",
+            "--ipvs",
+            "bundled",
+            "--memory",
+            "2048",
+            "--timeout",
+            "1200",
+        )
+    )
 
 
 def main() -> None:

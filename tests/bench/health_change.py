@@ -28,8 +28,18 @@ address = "127.0.0.1:80"
 
 def config(routes: int, is_shared: bool) -> str:
     def target(n: int) -> str:
-        return 'group = "checked"' if is_shared or n == 0 else f"servers = {[f'127.{k}.{n // 250}.{n % 250 + 1}:81' for k in (1, 2)]}"
-    return HEAD + "routes = [\n" + "".join(f'{{ host = "h{n}.example.org", {target(n)} }},\n' for n in range(routes)) + "]\n"
+        return (
+            'group = "checked"'
+            if is_shared or n == 0
+            else f"servers = {[f'127.{k}.{n // 250}.{n % 250 + 1}:81' for k in (1, 2)]}"
+        )
+
+    return (
+        HEAD
+        + "routes = [\n"
+        + "".join(f'{{ host = "h{n}.example.org", {target(n)} }},\n' for n in range(routes))
+        + "]\n"
+    )
 
 
 def measure(node, routes: int, is_shared: bool, is_watched: bool) -> dict:
@@ -56,7 +66,13 @@ def measure(node, routes: int, is_shared: bool, is_watched: bool) -> dict:
     lvsd, worker = (round((c - 2 * b + a) / CHANGES, 2) for a, b, c in zip(first, second, spent()))
     assert verdicts() - before == CHANGES, director.log()
     director.stop()
-    return {"routes": routes, "pools": 1 if is_shared else routes, "watched": is_watched, "lvsd_ms": lvsd, "worker_ms": worker}
+    return {
+        "routes": routes,
+        "pools": 1 if is_shared else routes,
+        "watched": is_watched,
+        "lvsd_ms": lvsd,
+        "worker_ms": worker,
+    }
 
 
 def run(ctx) -> list[dict]:

@@ -17,7 +17,18 @@ from labkit import packages
 
 HELP = "instructions per connection, packet and request, memory per connection: the kernel's IPVS beside ours"
 HERE = Path(__file__).resolve().parent
-COMPILE = ("g++", "-std=c++23", "-O2", "-static", "-Wall", "-Wextra", "-Wpedantic", "-Wshadow", "-Wconversion", "-Werror")
+COMPILE = (
+    "g++",
+    "-std=c++23",
+    "-O2",
+    "-static",
+    "-Wall",
+    "-Wextra",
+    "-Wpedantic",
+    "-Wshadow",
+    "-Wconversion",
+    "-Werror",
+)
 
 
 def run(ctx) -> list[dict]:
@@ -29,12 +40,44 @@ def run(ctx) -> list[dict]:
         load = Path(folder, "kernel-load")
         subprocess.run([*COMPILE, "-o", load, HERE / "_kernel_load.cpp"], check=True)
         packages.ensure("xdp")
-        subprocess.run(["clang", "-target", "bpf", "-O2", "-g", f"-I/usr/include/{os.uname().machine}-linux-gnu", "-c",
-                        HERE / "_kernel_xdp.c", "-o", load.with_name("xdp.o")], check=True)
-        command = ["/usr/bin/python3", HERE / "_kernel_guest.py", load, "stock", *(["ours"] if ours else []),
-                   "--scale", scale, *parts]
-        text = ctx.vm(command, "--icount", "--cards", "--memory", "3072", "--timeout", "3600",
-                      "--kernel", kernel, "--ipvs", "bundled" if ours else "none")
+        subprocess.run(
+            [
+                "clang",
+                "-target",
+                "bpf",
+                "-O2",
+                "-g",
+                f"-I/usr/include/{os.uname().machine}-linux-gnu",
+                "-c",
+                HERE / "_kernel_xdp.c",
+                "-o",
+                load.with_name("xdp.o"),
+            ],
+            check=True,
+        )
+        command = [
+            "/usr/bin/python3",
+            HERE / "_kernel_guest.py",
+            load,
+            "stock",
+            *(["ours"] if ours else []),
+            "--scale",
+            scale,
+            *parts,
+        ]
+        text = ctx.vm(
+            command,
+            "--icount",
+            "--cards",
+            "--memory",
+            "3072",
+            "--timeout",
+            "3600",
+            "--kernel",
+            kernel,
+            "--ipvs",
+            "bundled" if ours else "none",
+        )
     found = rows([json.loads(line) for line in text.splitlines() if line.startswith("{")])
     return found if kernel == "6.1" else [row | {"what": f"{row['what']}, Linux {kernel}"} for row in found]
 
@@ -52,26 +95,52 @@ FLAT = {
     "new of 100000 services to 1": ("new of services/100000", "new of services/1", 1.05),
     "add a service to 100000 to the first": ("add service/100000", "add service/1", 1.05),
     "established: retry on to off": ("established, retry on/tcp4", "established, retry off/tcp4", 1.01),
-    "other traffic: fast path on to off": ("other traffic, fast path on/udp4", "other traffic, fast path off/udp4", 1.03),
-    "the same, beside a thin flow": ("other traffic beside a thin flow/udp4", "other traffic, fast path off/udp4", 1.03),
+    "other traffic: fast path on to off": (
+        "other traffic, fast path on/udp4",
+        "other traffic, fast path off/udp4",
+        1.03,
+    ),
+    "the same, beside a thin flow": (
+        "other traffic beside a thin flow/udp4",
+        "other traffic, fast path off/udp4",
+        1.03,
+    ),
     "the same, whole machine": ("other traffic, fast path on/virtio", "other traffic, fast path off/virtio", 1.03),
     "NAT to plain forwarding, whole machine": ("established NAT/virtio", "forward/virtio", 0.8),
     "the same, no tx irq": ("established NAT/virtio, no tx irq", "forward/virtio, no tx irq", 0.8),
-    "a packet in two seconds: fast path on to off": ("a packet in two seconds, fast path on/udp4",
-                                                     "a packet in two seconds, fast path off/udp4", 1.03),
+    "a packet in two seconds: fast path on to off": (
+        "a packet in two seconds, fast path on/udp4",
+        "a packet in two seconds, fast path off/udp4",
+        1.03,
+    ),
 }
 # Rows with a bound of their own.
-WANTED = {"memory/connection, slab": "128", "flooded/syn4": "ratio 0.5", "read ip_vs_stats/1000 x 5": "ratio 1",
-          "read ip_vs_stats_percpu/1000 x 5": "ratio 1", "established NAT/udp4": "ratio 0.38", "established DR/udp4": "ratio 0.37",
-          "established reply/udp4": "ratio 0.34", "established NAT/tcp4": "ratio 0.4", "established NAT/udp6": "ratio 0.4",
-          "established TUN/udp4": "ratio 0.47", "established NAT/virtio": "ratio 0.55",
-          "established NAT/virtio, no tx irq": "ratio 0.55", "flood x 10: established, packets lost": "0",
-          "established NAT behind a firewall/udp4": "ratio 0.25", "established NAT behind a firewall/tcp4": "ratio 0.25",
-          "whole TCP, 10 packets, NAT": "ratio 0.5", "whole TCP, 10 packets, NAT, sync": "ratio 0.58",
-          "whole TCP, 10 packets, NAT, firewall": "ratio 0.45", "whole TCP, 10 packets, full NAT": "ratio 0.32",
-          "whole UDP, 2 packets, NAT": "ratio 0.7", "whole SYN flood, NAT": "ratio 0.8",
-          "among 131072 flows, heavy tail": "ratio 0.35", "among 131072 flows, all quiet": "ratio 0.36",
-          "flood x 10: new clients served, %": "at least 90"}
+WANTED = {
+    "memory/connection, slab": "128",
+    "flooded/syn4": "ratio 0.5",
+    "read ip_vs_stats/1000 x 5": "ratio 1",
+    "read ip_vs_stats_percpu/1000 x 5": "ratio 1",
+    "established NAT/udp4": "ratio 0.38",
+    "established DR/udp4": "ratio 0.37",
+    "established reply/udp4": "ratio 0.34",
+    "established NAT/tcp4": "ratio 0.4",
+    "established NAT/udp6": "ratio 0.4",
+    "established TUN/udp4": "ratio 0.47",
+    "established NAT/virtio": "ratio 0.55",
+    "established NAT/virtio, no tx irq": "ratio 0.55",
+    "flood x 10: established, packets lost": "0",
+    "established NAT behind a firewall/udp4": "ratio 0.25",
+    "established NAT behind a firewall/tcp4": "ratio 0.25",
+    "whole TCP, 10 packets, NAT": "ratio 0.5",
+    "whole TCP, 10 packets, NAT, sync": "ratio 0.58",
+    "whole TCP, 10 packets, NAT, firewall": "ratio 0.45",
+    "whole TCP, 10 packets, full NAT": "ratio 0.32",
+    "whole UDP, 2 packets, NAT": "ratio 0.7",
+    "whole SYN flood, NAT": "ratio 0.8",
+    "among 131072 flows, heavy tail": "ratio 0.35",
+    "among 131072 flows, all quiet": "ratio 0.36",
+    "flood x 10: new clients served, %": "at least 90",
+}
 SCHEDULERS = "rr wrr lc wlc sed nq lblc lblcr dh sh mh fo ovf twos".split()
 
 
@@ -92,11 +161,21 @@ def _flat(values: dict) -> list[dict]:
     for title, (many, few, most) in FLAT.items():
         for scheduler in SCHEDULERS if "{}" in title else [""]:
             above, below = values.get(many.format(scheduler), {}), values.get(few.format(scheduler), {})
-            found = {module: round(_net(values, module, many, above[module]) / _net(values, module, few, below[module]), 3)
-                     for module in above if module in below}
+            found = {
+                module: round(_net(values, module, many, above[module]) / _net(values, module, few, below[module]), 3)
+                for module in above
+                if module in below
+            }
             if found:
-                out.append({"what": title.format(scheduler), "stock": found.get("stock", "-"),
-                            "ours": found.get("ours", "-"), "ours/stock": "-", "at most": f"{most}"})
+                out.append(
+                    {
+                        "what": title.format(scheduler),
+                        "stock": found.get("stock", "-"),
+                        "ours": found.get("ours", "-"),
+                        "ours/stock": "-",
+                        "at most": f"{most}",
+                    }
+                )
     return out
 
 
@@ -123,5 +202,10 @@ def _generator(values: dict, module: str, name: str) -> float:
 def _row(name: str, measured: dict[str, float], wanted: str) -> dict:
     stock, ours = measured.get("stock"), measured.get("ours")
     ratio = round(ours / stock, 3) if stock and ours is not None else "-"
-    return {"what": name, "stock": "-" if stock is None else round(stock), "ours": "-" if ours is None else round(ours),
-            "ours/stock": ratio, "at most": wanted}
+    return {
+        "what": name,
+        "stock": "-" if stock is None else round(stock),
+        "ours": "-" if ours is None else round(ours),
+        "ours/stock": ratio,
+        "at most": wanted,
+    }

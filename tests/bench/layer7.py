@@ -79,26 +79,35 @@ backend api
     server one {server}:80
 backend web
     server one {server}:80
-""" + "".join(f"""listen once{port}
+""" + "".join(
+    f"""listen once{port}
     mode tcp
     bind :80{port}
     {"option splice-response" if port == 82 else ""}
     server one {{server}}:{port}
-""" for port in (80, 81, 82))
+"""
+    for port in (80, 81, 82)
+)
 LVSD = """
 [virtual_service.plain]
 address = "{director}:80"
 routes = [{{ host = "{host}", path = "/api/", servers = ["{server}:80"] }}, {{ servers = ["{server}:80"] }}]
 """
-LATE = "".join(f'''[virtual_service.once{port}]
+LATE = "".join(
+    f"""[virtual_service.once{port}]
 address = "{DIRECTOR}:80{port}"
 late_binding = "on"
 forward = "nat"
 routes = [{{ host = "{HOST}", servers = ["{SERVER}:{port}"] }}]
-''' for port in (80, 81, 82))
+"""
+    for port in (80, 81, 82)
+)
 # The server's port, the path, and the number of requests.
-LATE_CASES = {"late: a request on an open connection": (80, "", 4000), "late: a connection with one request": (81, "", 2000),
-              "late: an answer of 1 MB": (82, "large", 400)}
+LATE_CASES = {
+    "late: a request on an open connection": (80, "", 4000),
+    "late: a connection with one request": (81, "", 2000),
+    "late: an answer of 1 MB": (82, "large", 400),
+}
 LATE_BYTES = "late: an idle connection"
 IDLE = 1000
 
@@ -112,7 +121,10 @@ def prepare(cluster):
     cluster["s1"].start("nginx", ["nginx", "-c", folder / "nginx.conf"])
     node.run(["ip", "address", "add", f"{NAT.gateway}/24", "dev", "eth1"])
     client.run(["ip", "route", "replace", SERVER, "via", DIRECTOR])
-    return (lambda: node.start("haproxy", ["haproxy", "-f", folder / "haproxy.cfg"]), lambda: Director(node, LVSD.format(**names)).start())
+    return (
+        lambda: node.start("haproxy", ["haproxy", "-f", folder / "haproxy.cfg"]),
+        lambda: Director(node, LVSD.format(**names)).start(),
+    )
 
 
 def row(name: str, theirs: float, ours: float, aim, unit: str = "instructions") -> dict:
@@ -122,6 +134,7 @@ def row(name: str, theirs: float, ours: float, aim, unit: str = "instructions") 
 
 def idle_bytes(cluster, used) -> float:
     """The growth of used() with each connection that has had an answer."""
+
     def opened() -> socket.socket:
         session = socket.create_connection((DIRECTOR, 8080), 30)
         session.sendall(f"GET / HTTP/1.1\r\nHost: {HOST}\r\n\r\n".encode())
@@ -146,7 +159,10 @@ def measure_late(cluster) -> list[dict]:
         return (spent(url, 32 + count) - spent(url, 32)) / count
 
     def costs() -> dict:
-        return {name: each(f"http://{DIRECTOR}:80{port}/{path}", count // SCALE) for name, (port, path, count) in LATE_CASES.items()}
+        return {
+            name: each(f"http://{DIRECTOR}:80{port}/{path}", count // SCALE)
+            for name, (port, path, count) in LATE_CASES.items()
+        }
 
     def in_table() -> int:
         buckets = int(re.search(r"size=(\d+)", cluster["d1"].run(["cat", "/proc/net/ip_vs"]).stdout)[1])
@@ -157,17 +173,28 @@ def measure_late(cluster) -> list[dict]:
     haproxy = start_haproxy()
     theirs = costs()
     # Half of the sockets are those of client and server.
-    their_bytes = idle_bytes(cluster, lambda: slab_bytes("TCP|sock_inode_cache") // 2 +
-                             4096 * int(Path(f"/proc/{haproxy.pid}/statm").read_text().split()[1]))
+    their_bytes = idle_bytes(
+        cluster,
+        lambda: slab_bytes("TCP|sock_inode_cache") // 2
+        + 4096 * int(Path(f"/proc/{haproxy.pid}/statm").read_text().split()[1]),
+    )
     haproxy.stop()
     with leaps_of_at_most(0.001):
         director = Director(cluster["d1"], LATE).start()
-        wait_for(lambda: "late binding: used" in director.screen("once80") and "lvsd-proxy is running" in director.log(), 60, "lvsd binds late")
+        wait_for(
+            lambda: "late binding: used" in director.screen("once80") and "lvsd-proxy is running" in director.log(),
+            60,
+            "lvsd binds late",
+        )
     our_bytes, ours = idle_bytes(cluster, in_table), costs()
     served = cluster["d1"].run(["cat", "/proc/net/ip_vs_conn"]).stdout.count(" 00000000 ")
-    assert served <= 9 * 8, f"lvsd-proxy has served {served}; each run of ab opens up to 8 connections that it does not use"
-    return [*(row(name, theirs[name], ours[name], "-") for name in LATE_CASES),
-            row(LATE_BYTES, their_bytes, our_bytes, "200 bytes", "bytes")]
+    assert (
+        served <= 9 * 8
+    ), f"lvsd-proxy has served {served}; each run of ab opens up to 8 connections that it does not use"
+    return [
+        *(row(name, theirs[name], ours[name], "-") for name in LATE_CASES),
+        row(LATE_BYTES, their_bytes, our_bytes, "200 bytes", "bytes"),
+    ]
 
 
 def latency(cluster) -> dict:
@@ -180,15 +207,28 @@ def latency(cluster) -> dict:
         wait_for(lambda: cluster["c1"].run(["curl", "-sf", DIRECTOR]), 20, "the proxy answers")
         log.unlink(missing_ok=True)
         with on_processor(0):
-            cluster["c1"].run(["h2load", "--h1", "-c64", "-D2", "--warm-up-time=300ms", f"--log-file={log}", *options, f"http://{DIRECTOR}/"])
+            cluster["c1"].run(
+                [
+                    "h2load",
+                    "--h1",
+                    "-c64",
+                    "-D2",
+                    "--warm-up-time=300ms",
+                    f"--log-file={log}",
+                    *options,
+                    f"http://{DIRECTOR}/",
+                ]
+            )
         proxy.stop()
         return [int(line.split()[2]) for line in log.read_text().splitlines() if line.split()[1] == "200"]
 
     with on_processor(0):
         proxies = prepare(cluster)
     greatest = len(load(proxies[0])) / 2
-    rounds = [[statistics.quantiles(load(start, f"--rps={greatest / 2 / 64:.0f}"), n=100)[-1] for start in proxies]
-              for _ in range(max(1, 7 // SCALE))]
+    rounds = [
+        [statistics.quantiles(load(start, f"--rps={greatest / 2 / 64:.0f}"), n=100)[-1] for start in proxies]
+        for _ in range(max(1, 7 // SCALE))
+    ]
     return row(f"p99 at {greatest / 2:.0f}/s", *map(statistics.median, zip(*rounds)), 1.0, "us")
 
 
@@ -208,7 +248,10 @@ def run(ctx) -> list[dict]:
     def prefixes() -> dict:
         """The programs that were built here run on this release and on later ones."""
         usable = itertools.dropwhile(lambda each: each[1] != releases.here(), RELEASES.items())
-        return {number: workshop.command(release, ("peers",), shared=(Path(tempfile.gettempdir()), ctx.bin, folder)) for number, release in usable}
+        return {
+            number: workshop.command(release, ("peers",), shared=(Path(tempfile.gettempdir()), ctx.bin, folder))
+            for number, release in usable
+        }
 
     def on_this_machine() -> list[dict]:
         with Cluster(NAT) as cluster:
@@ -218,10 +261,16 @@ def run(ctx) -> list[dict]:
         return [name for load in loads.chosen("", is_counted) for name in load.rows]
 
     only = os.environ.get("LVSD_BENCH_ONLY", "")
-    parts = [("instructions, in a virtual machine", names(True), lambda: counted("none", loads.__file__, json.dumps([prefixes(), only, True]))),
-             ("time and memory", names(False), timed),
-             ("late binding, in a virtual machine", [*LATE_CASES, LATE_BYTES], lambda: counted("bundled", __file__)),
-             ("latency", ["p99"], on_this_machine)]
+    parts = [
+        (
+            "instructions, in a virtual machine",
+            names(True),
+            lambda: counted("none", loads.__file__, json.dumps([prefixes(), only, True])),
+        ),
+        ("time and memory", names(False), timed),
+        ("late binding, in a virtual machine", [*LATE_CASES, LATE_BYTES], lambda: counted("bundled", __file__)),
+        ("latency", ["p99"], on_this_machine),
+    ]
     parts = [(title, part) for title, rows, part in parts if any(re.search(only, name) for name in rows)]
     if not parts:
         raise LabError(f"no row of this benchmark matches LVSD_BENCH_ONLY={only}")

@@ -28,16 +28,26 @@ PORTS = BUSY, NEIGHBOUR = 80, 81
 
 
 def start_lvsd(node, timeout: str):
-    return Director(node, "global.workers = 2\n" + "".join(
-        f'[virtual_service.s{port}]\naddress = "127.0.0.1:{port}"\nupper_threshold = {LIMIT}\nqueue_timeout = "{timeout}"\n'
-        f'routes = [{{ servers = ["127.0.0.2:{port}"] }}]\n' for port in PORTS)).start()
+    return Director(
+        node,
+        "global.workers = 2\n"
+        + "".join(
+            f'[virtual_service.s{port}]\naddress = "127.0.0.1:{port}"\nupper_threshold = {LIMIT}\nqueue_timeout = "{timeout}"\n'
+            f'routes = [{{ servers = ["127.0.0.2:{port}"] }}]\n'
+            for port in PORTS
+        ),
+    ).start()
 
 
 def start_haproxy(node, timeout: str):
     file = node.directory / "haproxy.cfg"
-    file.write_text("global\n nbthread 2\n maxconn 4000\ndefaults\n mode http\n option abortonclose\n timeout connect 3s\n"
-                    f" timeout client 1m\n timeout server 1m\n timeout queue {timeout}\n" + "".join(
-                        f"listen s{port}\n bind 127.0.0.1:{port}\n server s 127.0.0.2:{port} maxconn {LIMIT}\n" for port in PORTS))
+    file.write_text(
+        "global\n nbthread 2\n maxconn 4000\ndefaults\n mode http\n option abortonclose\n timeout connect 3s\n"
+        f" timeout client 1m\n timeout server 1m\n timeout queue {timeout}\n"
+        + "".join(
+            f"listen s{port}\n bind 127.0.0.1:{port}\n server s 127.0.0.2:{port} maxconn {LIMIT}\n" for port in PORTS
+        )
+    )
     return node.start("haproxy", ["haproxy", "-f", file])
 
 
@@ -53,6 +63,7 @@ async def start_server(port: int):
         except (ConnectionError, asyncio.CancelledError):
             pass
         writer.close()
+
     return await asyncio.start_server(serve, "127.0.0.2", port)
 
 
@@ -86,16 +97,25 @@ async def load(patience: float) -> dict:
         return at, time.monotonic() - start - at if await is_served(port, patience) else None
 
     def share_since(first: float) -> float:
-        return round(sum(took is not None and first <= at + took < PEAK for at, took in busy) / (CAPACITY * (PEAK - first)), 2)
+        return round(
+            sum(took is not None and first <= at + took < PEAK for at, took in busy) / (CAPACITY * (PEAK - first)), 2
+        )
 
     async with await start_server(BUSY), await start_server(NEIGHBOUR):
         busy, neighbour = await asyncio.gather(
-            asyncio.gather(*(request(BUSY, at) for at in evenly(0, PEAK, 3 * CAPACITY) + evenly(PEAK, CALM, CAPACITY / 2))),
-            asyncio.gather(*(request(NEIGHBOUR, at) for at in evenly(0, PEAK + CALM, 2) * 2 * LIMIT)))
+            asyncio.gather(
+                *(request(BUSY, at) for at in evenly(0, PEAK, 3 * CAPACITY) + evenly(PEAK, CALM, CAPACITY / 2))
+            ),
+            asyncio.gather(*(request(NEIGHBOUR, at) for at in evenly(0, PEAK + CALM, 2) * 2 * LIMIT)),
+        )
     last_bad = max(at for at, took in busy if took is None or took > SLOW)
-    return {"delivered": share_since(0), "sustained": share_since(PEAK / 2),
-            "recovery_s": round(max(last_bad - PEAK, 0), 1) if last_bad < PEAK + CALM - SLOW else f"> {CALM - SLOW}",
-            "neighbour_failures": sum(took is None for _, took in neighbour), "lag_ms": round(1000 * max(lags))}
+    return {
+        "delivered": share_since(0),
+        "sustained": share_since(PEAK / 2),
+        "recovery_s": round(max(last_bad - PEAK, 0), 1) if last_bad < PEAK + CALM - SLOW else f"> {CALM - SLOW}",
+        "neighbour_failures": sum(took is None for _, took in neighbour),
+        "lag_ms": round(1000 * max(lags)),
+    }
 
 
 def run(ctx) -> list[dict]:

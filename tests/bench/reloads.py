@@ -61,13 +61,29 @@ def grown(ctx, reloads: int) -> dict:
             reload()
         after = resident(director.process.pid)
         assert director.status()["daemon"]["config"]["generation"] == number + 1
-    return {"where": "native, no IPVS", "reloads": reloads, "ok": "-", "failed": "-", "resident_kib": before,
-            "resident_kib_after": after, "met": after - before <= GROWTH_KIB * reloads / 1000}
+    return {
+        "where": "native, no IPVS",
+        "reloads": reloads,
+        "ok": "-",
+        "failed": "-",
+        "resident_kib": before,
+        "resident_kib_after": after,
+        "met": after - before <= GROWTH_KIB * reloads / 1000,
+    }
 
 
 def run(ctx) -> list[dict]:
     reloads = int(os.environ.get("LVSD_RELOADS", "1000"))
-    text = ctx.vm(["/usr/bin/python3", HERE / "_reloads_guest.py", reloads], "--kernel", "6.1", "--cpus", "2", "--timeout",
-                  "1800", "--ipvs", "stock")
+    text = ctx.vm(
+        ["/usr/bin/python3", HERE / "_reloads_guest.py", reloads],
+        "--kernel",
+        "6.1",
+        "--cpus",
+        "2",
+        "--timeout",
+        "1800",
+        "--ipvs",
+        "stock",
+    )
     told = json.loads(text)
     return [{"where": "machine, 50 requests a second", **told, "met": told["failed"] == 0}, grown(ctx, reloads)]

@@ -36,16 +36,32 @@ def first_screen(director, command: str, last_words: str) -> tuple[float, float]
 def run(ctx) -> list[dict]:
     rows = []
     for count in (1000, 10_000):
-        services = "".join(f'[virtual_service.s{n}]\naddress = "{VIP}:{1000 + n}"\nforward = "nat"\n'
-                           f'servers = {[f"10.{n // 250}.{n % 250}.{host}:80" for host in range(1, 6)]}\n' for n in range(count))
+        services = "".join(
+            f'[virtual_service.s{n}]\naddress = "{VIP}:{1000 + n}"\nforward = "nat"\n'
+            f'servers = {[f"10.{n // 250}.{n % 250}.{host}:80" for host in range(1, 6)]}\n'
+            for n in range(count)
+        )
         with Cluster(DIRECTORS) as cluster:
             director = Director(cluster["d1"], config(150, interval="1s", more=services)).start("--log-level", "error")
             director.wait_routers("master", 120)
             whole = None
-            for command, last_words in (("status --all >/dev/null", ""), ("status", "servers are up"), ("top", "q quit")):
+            for command, last_words in (
+                ("status --all >/dev/null", ""),
+                ("status", "servers are up"),
+                ("top", "q quit"),
+            ):
                 ctx.say(f"{count} services: {command}")
-                wall, processor = map(statistics.median, zip(*(first_screen(director, command, last_words) for _ in range(5))))
+                wall, processor = map(
+                    statistics.median, zip(*(first_screen(director, command, last_words) for _ in range(5)))
+                )
                 whole = whole or processor
-                rows.append({"services": count, "command": command.partition(" >")[0], "first_screen_ms": round(wall),
-                             "processor_ms": round(processor, 1), "of the whole": round(processor / whole, 3)})
+                rows.append(
+                    {
+                        "services": count,
+                        "command": command.partition(" >")[0],
+                        "first_screen_ms": round(wall),
+                        "processor_ms": round(processor, 1),
+                        "of the whole": round(processor / whole, 3),
+                    }
+                )
     return rows

@@ -12,7 +12,9 @@ from pathlib import Path
 
 from labkit import packages
 
-HELP = "broken sessions of PostgreSQL and Redis when a director fails and returns: full NAT beside HAProxy with keepalived"
+HELP = (
+    "broken sessions of PostgreSQL and Redis when a director fails and returns: full NAT beside HAProxy with keepalived"
+)
 
 AS_POSTGRES = ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"]
 
@@ -23,15 +25,29 @@ def programs() -> Path:
 
 def prepare(folder: Path) -> None:
     """A database with the tables of pgbench. Under emulation this would take minutes."""
+
     def as_postgres(program, *words):
-        subprocess.run([*AS_POSTGRES, programs() / program, *words], check=True, stdout=subprocess.DEVNULL,
-                       stderr=subprocess.DEVNULL, cwd="/")
+        subprocess.run(
+            [*AS_POSTGRES, programs() / program, *words],
+            check=True,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
+            cwd="/",
+        )
 
     shutil.chown(folder, "postgres", "postgres")
     data = folder / "data"
     as_postgres("initdb", "--no-sync", "--auth=trust", "--wal-segsize=1", "-D", data)
     (data / "pg_hba.conf").write_text("local all all trust\nhost all,replication all 192.0.2.0/24 trust\n")
-    as_postgres("pg_ctl", "-D", data, "-w", "-o", f"-k {folder} -c listen_addresses= -c max_wal_size=2MB -c min_wal_size=2MB", "start")
+    as_postgres(
+        "pg_ctl",
+        "-D",
+        data,
+        "-w",
+        "-o",
+        f"-k {folder} -c listen_addresses= -c max_wal_size=2MB -c min_wal_size=2MB",
+        "start",
+    )
     try:
         as_postgres("pgbench", "-h", folder, "-i", "postgres")
     finally:
@@ -43,7 +59,16 @@ def run(ctx) -> list[dict]:
     packages.ensure("servers")
     with ctx.temporary() as folder:
         prepare(Path(folder))
-        text = ctx.vm(["/usr/bin/python3", Path(__file__).with_name("_sessions_guest.py"), f"{folder}/data.tar"],
-                      "--ipvs", "bundled", "--memory", "3072", "--timeout", "900", "--rw", folder)
+        text = ctx.vm(
+            ["/usr/bin/python3", Path(__file__).with_name("_sessions_guest.py"), f"{folder}/data.tar"],
+            "--ipvs",
+            "bundled",
+            "--memory",
+            "3072",
+            "--timeout",
+            "900",
+            "--rw",
+            folder,
+        )
     results = json.loads(text.splitlines()[-1])
     return [{"": what, **{name: found[what] for name, found in results.items()}} for what in results["lvsd"]]

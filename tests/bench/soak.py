@@ -17,6 +17,25 @@ def run(ctx) -> list[dict]:
     seconds, logs = int(os.environ.get("LVSD_SOAK_SECONDS", "3600")), BUILD / "test-logs"
     packages.ensure("test", "demo")
     logs.mkdir(exist_ok=True)
-    text = ctx.vm(["env", f"PYTHONPATH={TESTS}", "/usr/bin/python3", "-m", "labkit.soak", seconds, os.environ.get("LVSD_SEED", "1"), logs],
-                  "--ipvs", "bundled", "--systemd", "--memory", "3072", "--timeout", str(seconds + 1200), "--rw", str(logs))
+    text = ctx.vm(
+        [
+            "env",
+            f"PYTHONPATH={TESTS}",
+            "/usr/bin/python3",
+            "-m",
+            "labkit.soak",
+            seconds,
+            os.environ.get("LVSD_SEED", "1"),
+            logs,
+        ],
+        "--ipvs",
+        "bundled",
+        "--systemd",
+        "--memory",
+        "3072",
+        "--timeout",
+        str(seconds + 1200),
+        "--rw",
+        str(logs),
+    )
     return json.loads(text.splitlines()[-1])

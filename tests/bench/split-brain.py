@@ -32,8 +32,20 @@ from labkit.waiting import NotInTime, wait_for
 HELP = "time with two holders of an address and with none under random faults: lvsd with and without a witness, and keepalived"
 PAIRS, FAULTS, FAILOVERS = 8, 25, 4  # the last two for each pair
 WITNESS, PLAIN, KEEPALIVED = PROGRAMS = ("lvsd with a witness", "lvsd", "keepalived")
-KINDS = ("cut", "cut from all", "one-way cut", "one-way cut from all", "cut from etcd", "kill", "kill all", "power", "freeze",
-         "freeze all", "kill etcd", "freeze etcd")
+KINDS = (
+    "cut",
+    "cut from all",
+    "one-way cut",
+    "one-way cut from all",
+    "cut from etcd",
+    "kill",
+    "kill all",
+    "power",
+    "freeze",
+    "freeze all",
+    "kill etcd",
+    "freeze etcd",
+)
 
 
 class Pair:
@@ -48,16 +60,23 @@ class Pair:
 
     def director(self, node, priority: int):
         if self.program == KEEPALIVED:
-            return Keepalived(node, f"vrrp_instance web {{\nversion 3\ninterface eth0\nvirtual_router_id 51\npriority {priority}\n"
-                                    f"virtual_ipaddress {{\n{VIP}/24\n}}\n}}\n")
+            return Keepalived(
+                node,
+                f"vrrp_instance web {{\nversion 3\ninterface eth0\nvirtual_router_id 51\npriority {priority}\n"
+                f"virtual_ipaddress {{\n{VIP}/24\n}}\n}}\n",
+            )
         witness = witness_table(self.daemons["s1"].url) if self.program == WITNESS else ""
         return Director(node, config(priority, interval="1s", more=key_table(self.cluster) + witness))
 
     def wait_holder(self, *names: str) -> str:
         try:
-            return wait_for(lambda: next((name for name in names if self.trace.holders(VIP) == {name}), None), 60, "one holder", 0.1)
+            return wait_for(
+                lambda: next((name for name in names if self.trace.holders(VIP) == {name}), None), 60, "one holder", 0.1
+            )
         except NotInTime:
-            raise LabError(f"{self.program} has the holders {self.trace.holders(VIP)} after 60 s\n{self.cluster.logs()}") from None
+            raise LabError(
+                f"{self.program} has the holders {self.trace.holders(VIP)} after 60 s\n{self.cluster.logs()}"
+            ) from None
 
     def harm(self, kind: str, name: str) -> None:
         other = "d2" if name == "d1" else "d1"
@@ -95,7 +114,10 @@ class Pair:
         """Its name, and the periods from its start until the next one."""
         master = self.wait_holder("d1", "d2")
         victims = {"master": master, "backup": "d2" if master == "d1" else "d1"}
-        parts = [(chance.choice(KINDS), chance.choice(["master", "master", "backup"])) for _ in range(chance.choice([1, 1, 2]))]
+        parts = [
+            (chance.choice(KINDS), chance.choice(["master", "master", "backup"]))
+            for _ in range(chance.choice([1, 1, 2]))
+        ]
         begun, seconds = time.monotonic(), chance.uniform(0.5, 9)
         for kind, role in parts:
             self.harm(kind, victims[role])
@@ -138,16 +160,26 @@ def run(ctx) -> list[dict]:
     with contextlib.ExitStack() as stack, ThreadPoolExecutor(PAIRS * len(PROGRAMS)) as pool:
         pairs = {program: [Pair(program, stack) for _ in range(PAIRS)] for program in PROGRAMS}
         ctx.say(f"{PAIRS} pairs of each program run for about 5 minutes")
-        jobs = {program: [pool.submit(measure, ctx, pair, f"{seed}/{n}") for n, pair in enumerate(pairs[program])] for program in PROGRAMS}
+        jobs = {
+            program: [pool.submit(measure, ctx, pair, f"{seed}/{n}") for n, pair in enumerate(pairs[program])]
+            for program in PROGRAMS
+        }
         failovers = {program: [each for job in jobs[program] for each in job.result()[0]] for program in PROGRAMS}
     rows = []
     for program in PROGRAMS:
         faults = [each for job in jobs[program] for each in job.result()[1]]
         periods = [each for fault in faults for each in fault]
         mean = statistics.mean(failovers[program])
-        rows.append({"program": program, "faults": len(faults),
-                     "with_two_holders": sum(any(len(each.holders) == 2 for each in fault) for fault in faults),
-                     "two_holders_ms": milliseconds(periods, 2), "no_holder_ms": round(milliseconds(periods, 0)),
-                     "failover_ms": round(1000 * mean), "slowest_ms": round(1000 * max(failovers[program])),
-                     "ratio": round(mean / statistics.mean(failovers[PLAIN]), 2)})
+        rows.append(
+            {
+                "program": program,
+                "faults": len(faults),
+                "with_two_holders": sum(any(len(each.holders) == 2 for each in fault) for fault in faults),
+                "two_holders_ms": milliseconds(periods, 2),
+                "no_holder_ms": round(milliseconds(periods, 0)),
+                "failover_ms": round(1000 * mean),
+                "slowest_ms": round(1000 * max(failovers[program])),
+                "ratio": round(mean / statistics.mean(failovers[PLAIN]), 2),
+            }
+        )
     return rows

@@ -28,16 +28,30 @@ def run(ctx) -> list[dict]:
     with ctx.temporary() as folder:
         program = Path(folder, "sync-load")
         subprocess.run([*load(HERE / "kernel.py").COMPILE, "-o", program, HERE / "_sync_load.cpp"], check=True)
-        text = ctx.vm(["/usr/bin/python3", HERE / "_sync_guest.py", program, 20_000 // scale // 10 * 10, joined],
-                      "--icount", "--memory", "2048", "--timeout", "1800", "--ipvs", "bundled")
+        text = ctx.vm(
+            ["/usr/bin/python3", HERE / "_sync_guest.py", program, 20_000 // scale // 10 * 10, joined],
+            "--icount",
+            "--memory",
+            "2048",
+            "--timeout",
+            "1800",
+            "--ipvs",
+            "bundled",
+        )
     results = [json.loads(line) for line in text.splitlines() if line.startswith("{")]
     return rows({(result["way"], result["name"]): result["value"] for result in results}, joined)
 
 
 def _row(what: str, ours: float, other: float | None = None, most: float | None = None) -> dict:
     ratio = ours / other if other else ""
-    return {"what": what, "ours": round(ours), "compared with": round(other) if other else "", "ratio": ratio,
-            "wanted": f"at most {most}" if most else "", "met": "" if not most else "yes" if ratio <= most else "NO"}
+    return {
+        "what": what,
+        "ours": round(ours),
+        "compared with": round(other) if other else "",
+        "ratio": ratio,
+        "wanted": f"at most {most}" if most else "",
+        "met": "" if not most else "yes" if ratio <= most else "NO",
+    }
 
 
 def rows(values: dict, joined: int) -> list[dict]:
@@ -46,10 +60,25 @@ def rows(values: dict, joined: int) -> list[dict]:
         for forward in ("DR", "NAT"):
             for end in ("sender", "receiver"):
                 name = f"{forward}/{end}"
-                out.append(_row(f"{way}, {forward}, {end}: to stock", values[way, name], values["stock", name],
-                                None if way == "multicast" else 0.5))
-    out += [_row(f"authenticated, DR, {end}: a datagram for each connection", values["authenticated", f"DR/few/{end}"])
-            for end in ("sender", "receiver")]
-    return out + [_row(f"join, each of {joined}: to reading ip_vs_conn", values["ours", "join"] / joined, values["ours", "read"] / joined, 1),
-                  _row("of that, the joiner", values["ours", "join, receiver"] / joined),
-                  _row("bytes of a connection", values["ours", "slab"], 128, 1)]
+                out.append(
+                    _row(
+                        f"{way}, {forward}, {end}: to stock",
+                        values[way, name],
+                        values["stock", name],
+                        None if way == "multicast" else 0.5,
+                    )
+                )
+    out += [
+        _row(f"authenticated, DR, {end}: a datagram for each connection", values["authenticated", f"DR/few/{end}"])
+        for end in ("sender", "receiver")
+    ]
+    return out + [
+        _row(
+            f"join, each of {joined}: to reading ip_vs_conn",
+            values["ours", "join"] / joined,
+            values["ours", "read"] / joined,
+            1,
+        ),
+        _row("of that, the joiner", values["ours", "join, receiver"] / joined),
+        _row("bytes of a connection", values["ours", "slab"], 128, 1),
+    ]

@@ -88,8 +88,12 @@ def costs(client, host: str) -> dict:
         return statistics.median(client.in_namespace(lambda: [once(direction) for _ in range(1 + 40 // SCALE)]))
 
     wait_for(lambda: requests(OPEN, 16) and client.in_namespace(lambda: once(b"d")), 60, f"{host} answers", 0.5)
-    return {"a request on an open connection": each(OPEN, 2000 // SCALE), "a connection with one request": each(SINGLE, 500 // SCALE),
-            "10 MB to the client": bulk(b"d"), "10 MB to the server": bulk(b"u")}
+    return {
+        "a request on an open connection": each(OPEN, 2000 // SCALE),
+        "a connection with one request": each(SINGLE, 500 // SCALE),
+        "10 MB to the client": bulk(b"d"),
+        "10 MB to the server": bulk(b"u"),
+    }
 
 
 def measure(cluster) -> list[dict]:
@@ -111,14 +115,31 @@ def measure(cluster) -> list[dict]:
         return node.start("haproxy", ["haproxy", "-f", folder / "haproxy.cfg"])
 
     copying, splicing, ours = added(haproxy("")), added(haproxy(SPLICE)), added(Director(node, LVSD).start())
-    return [{"case": name, "HAProxy": round(copying[name]), "with splice": round(splicing[name]), "lvsd": round(ours[name]),
-             "ratio": round(ours[name] / splicing[name], 3), "at most": 1.0} for name in routed]
+    return [
+        {
+            "case": name,
+            "HAProxy": round(copying[name]),
+            "with splice": round(splicing[name]),
+            "lvsd": round(ours[name]),
+            "ratio": round(ours[name] / splicing[name], 3),
+            "at most": 1.0,
+        }
+        for name in routed
+    ]
 
 
 def run(ctx) -> list[dict]:
     packages.ensure("test", "compare")
-    return json.loads(ctx.vm(["env", f"PYTHONPATH={ctx.root}/tests", "/usr/bin/python3", __file__, "measure"], "--icount", "--ipvs", "none",
-                             "--timeout", "1200"))
+    return json.loads(
+        ctx.vm(
+            ["env", f"PYTHONPATH={ctx.root}/tests", "/usr/bin/python3", __file__, "measure"],
+            "--icount",
+            "--ipvs",
+            "none",
+            "--timeout",
+            "1200",
+        )
+    )
 
 
 if __name__ == "__main__":

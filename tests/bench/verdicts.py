@@ -17,16 +17,38 @@ SIZES, ROUNDS, PORT = (10, 10_000), 9, 9000
 
 
 def run(ctx):
-    text = ctx.vm(["/usr/bin/python3", Path(__file__).resolve()], "--icount", "--memory", "2048", "--timeout", "2400", "--ipvs", "bundled")
-    return [{"module": module, "10 services": few, "10,000 services": many, "times": round(many / few, 2), "wanted": "at most 1.5",
-             "met": many <= 1.5 * few} for module, (few, many) in json.loads(text).items()]
+    text = ctx.vm(
+        ["/usr/bin/python3", Path(__file__).resolve()],
+        "--icount",
+        "--memory",
+        "2048",
+        "--timeout",
+        "2400",
+        "--ipvs",
+        "bundled",
+    )
+    return [
+        {
+            "module": module,
+            "10 services": few,
+            "10,000 services": many,
+            "times": round(many / few, 2),
+            "wanted": "at most 1.5",
+            "met": many <= 1.5 * few,
+        }
+        for module, (few, many) in json.loads(text).items()
+    ]
 
 
 def config(services: int) -> str:
-    text = ('[virtual_service.checked]\naddress = "198.19.0.1:80"\nforward = "nat"\nservers = [{ address = "127.0.0.2:80", weight = 100 }]\n'
-            f'check = {{ kind = "agent", address = "127.0.0.1", port = {PORT}, interval = "2100ms", timeout = "2s" }}\n')
-    return text + "".join(f'[virtual_service.s{i}]\naddress = "198.18.{i >> 8}.{i & 255}:80"\nforward = "nat"\nservers = ["10.1.{i >> 8}.{i & 255}:80"]\n'
-                          for i in range(1, services))
+    text = (
+        '[virtual_service.checked]\naddress = "198.19.0.1:80"\nforward = "nat"\nservers = [{ address = "127.0.0.2:80", weight = 100 }]\n'
+        f'check = {{ kind = "agent", address = "127.0.0.1", port = {PORT}, interval = "2100ms", timeout = "2s" }}\n'
+    )
+    return text + "".join(
+        f'[virtual_service.s{i}]\naddress = "198.18.{i >> 8}.{i & 255}:80"\nforward = "nat"\nservers = ["10.1.{i >> 8}.{i & 255}:80"]\n'
+        for i in range(1, services)
+    )
 
 
 def instructions(pid: int) -> int:
@@ -37,11 +59,23 @@ def measure(services: int, folder: Path) -> int:
     """This process is the agent. It has real-time priority, so it runs as soon as lvsd logs that the table is written."""
     folder.mkdir()
     (folder / "lvsd.toml").write_text(config(services))
-    command = ["lvsd", "--config", folder / "lvsd.toml", "--socket", folder / "lvsd.sock", "--state-dir", folder / "state"]
-    with socket.create_server(("127.0.0.1", PORT)) as agent, subprocess.Popen(command, stderr=subprocess.PIPE, bufsize=0) as lvsd:
+    command = [
+        "lvsd",
+        "--config",
+        folder / "lvsd.toml",
+        "--socket",
+        folder / "lvsd.sock",
+        "--state-dir",
+        folder / "state",
+    ]
+    with socket.create_server(("127.0.0.1", PORT)) as agent, subprocess.Popen(
+        command, stderr=subprocess.PIPE, bufsize=0
+    ) as lvsd:
         found, settled = [], None
         while len(found) < ROUNDS:
-            while select.select([lvsd.stderr], [], [], 0.5)[0]:  # with a full pipe, lvsd would still be logging its start
+            while select.select([lvsd.stderr], [], [], 0.5)[
+                0
+            ]:  # with a full pipe, lvsd would still be logging its start
                 lvsd.stderr.read(1 << 16)
             with agent.accept()[0] as asked:
                 settled = settled or time.monotonic() + 20  # the start is over by then

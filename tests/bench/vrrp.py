@@ -56,8 +56,17 @@ class Ours:
     name = "lvsd"
 
     def __init__(self, programs, vip):
-        self.command = [programs["vrrp_node"], "--interface", "eth0", "--vrid", "51", "--interval",
-                        f"{INTERVAL_MS}ms", "--address", f"{vip}/24"]
+        self.command = [
+            programs["vrrp_node"],
+            "--interface",
+            "eth0",
+            "--vrid",
+            "51",
+            "--interval",
+            f"{INTERVAL_MS}ms",
+            "--address",
+            f"{vip}/24",
+        ]
 
     def start(self, node):
         pipe = node.directory / "commands"
@@ -182,8 +191,20 @@ def measure(daemon_type, programs, rounds: int, hogs: int, one=one_round) -> dic
             node.start("echo", [*real_time, programs["lab-load"], "echo", "--listen", f"{vip}:7000", "--id", node.name])
         running = {node.name: daemon.start(node) for node in cluster.with_role("director")}
         wait_for(lambda: holds(cluster["d1"], vip) and not holds(cluster["d2"], vip), 20, "the first router is master")
-        probe = cluster["c1"].start("probe", [*real_time, programs["lab-load"], "udp", "--to", f"{vip}:7000",
-                                              "--interval", "1ms", "--threshold", f"{PROBE_MS}ms"])
+        probe = cluster["c1"].start(
+            "probe",
+            [
+                *real_time,
+                programs["lab-load"],
+                "udp",
+                "--to",
+                f"{vip}:7000",
+                "--interval",
+                "1ms",
+                "--threshold",
+                f"{PROBE_MS}ms",
+            ],
+        )
         wait_for(lambda: '"received"' in probe.output() and '"received": 0' not in probe.output(), 10, "answers")
         for number in range(hogs):
             cluster["c1"].start(f"hog{number}", [sys.executable, "-c", "while True: pass"])
@@ -195,9 +216,18 @@ def measure(daemon_type, programs, rounds: int, hogs: int, one=one_round) -> dic
         still = _stalls.found(probes)
     gaps = [gap for _, gap, _ in told]
     calm = [gap for begun, gap, ended in told if not any(since < ended and until > begun for since, until in still)]
-    return {"what": daemon.name, "how": HOW[one], "hogs": hogs, "rounds": rounds, "min_ms": min(gaps),
-            "median_ms": statistics.median(gaps), "p99_ms": p99(gaps), "max_ms": max(gaps), "undisturbed": len(calm),
-            "p99_undisturbed_ms": p99(calm) if len(calm) > 1 else "-"}
+    return {
+        "what": daemon.name,
+        "how": HOW[one],
+        "hogs": hogs,
+        "rounds": rounds,
+        "min_ms": min(gaps),
+        "median_ms": statistics.median(gaps),
+        "p99_ms": p99(gaps),
+        "max_ms": max(gaps),
+        "undisturbed": len(calm),
+        "p99_undisturbed_ms": p99(calm) if len(calm) > 1 else "-",
+    }
 
 
 def p99(gaps) -> float:

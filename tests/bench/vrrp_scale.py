@@ -41,8 +41,24 @@ def count(process, what: str) -> int:
 
 def wires(d1, d2, number: int) -> None:
     for n in range(number):
-        subprocess.run(["ip", "link", "add", f"v{n}", "netns", d1.namespace, "type", "veth", "peer", "name", f"v{n}",
-                        "netns", d2.namespace], check=True)
+        subprocess.run(
+            [
+                "ip",
+                "link",
+                "add",
+                f"v{n}",
+                "netns",
+                d1.namespace,
+                "type",
+                "veth",
+                "peer",
+                "name",
+                f"v{n}",
+                "netns",
+                d2.namespace,
+            ],
+            check=True,
+        )
         for host, node in ((1, d1), (2, d2)):
             node.run(["ip", "addr", "add", f"10.99.{n}.{host}/24", "dev", f"v{n}"])
             node.run(["ip", "link", "set", f"v{n}", "up"])
@@ -62,9 +78,11 @@ def thousand(ctx) -> list[dict]:
         took = time.monotonic() - start
         shares = [100 * (cpu_seconds(p) - b) / took for p, b in zip((first, second), before)]
         missed = count(second, "backup master") + count(first, "master (?:backup|initialize)")
-    return [row("1000 routers, 1 s adverts, master", shares[0], "% of a core", 5),
-            row("1000 routers, 1 s adverts, backup", shares[1], "% of a core", 5),
-            row("1000 routers, changes of state", missed, "", 0)]
+    return [
+        row("1000 routers, 1 s adverts, master", shares[0], "% of a core", 5),
+        row("1000 routers, 1 s adverts, backup", shares[1], "% of a core", 5),
+        row("1000 routers, changes of state", missed, "", 0),
+    ]
 
 
 def full_interface(ctx) -> list[dict]:
@@ -81,6 +99,7 @@ def full_interface(ctx) -> list[dict]:
 def announce(ctx) -> list[dict]:
     """By the kernel's time stamps at the receiver: from the first frame of the first burst to its last."""
     with Cluster(topology.dr(directors=1, servers=0)) as cluster:
+
         def listen():
             tap = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(0x0806))
             tap.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 64 << 20)

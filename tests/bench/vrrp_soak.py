@@ -51,8 +51,20 @@ checks = [{{ kind = "tcp", interval = "1s", timeout = "500ms" }}]
 
 def moves(director) -> list[float]:
     """When the role changed here, in seconds since 1970."""
-    told = director.node.run(["lvsctl", "--socket", director.socket, "events", "--local", "--last", "8192", "--json",
-                              "--event", "vrrp-state"]).stdout
+    told = director.node.run(
+        [
+            "lvsctl",
+            "--socket",
+            director.socket,
+            "events",
+            "--local",
+            "--last",
+            "8192",
+            "--json",
+            "--event",
+            "vrrp-state",
+        ]
+    ).stdout
     return [json.loads(line)["time_us"] / 1e6 for line in told.splitlines()]
 
 
@@ -84,9 +96,17 @@ def soak(seconds: float, interval: str, hogs: int) -> dict:
         still = _stalls.found(probes)
         moved = [at for director in (first, second) for at in moves(director) if at >= begun]
         excused = [at for at in moved if any(since - 0.1 <= at <= until + 0.2 for since, until in still)]
-        return {"seconds": int(seconds), "interval": interval, "hogs": hogs, "reloads": reloads,
-                "checks": healthy(first), "false_failovers": len(moved), "of_these_in_stalls": len(excused), "machine_stalls": len(still),
-                "longest_stall_ms": max([0.0] + [1000 * (until - since) for since, until in still])}
+        return {
+            "seconds": int(seconds),
+            "interval": interval,
+            "hogs": hogs,
+            "reloads": reloads,
+            "checks": healthy(first),
+            "false_failovers": len(moved),
+            "of_these_in_stalls": len(excused),
+            "machine_stalls": len(still),
+            "longest_stall_ms": max([0.0] + [1000 * (until - since) for since, until in still]),
+        }
 
 
 def run(ctx) -> list[dict]:

@@ -13,8 +13,11 @@ TESTS = Path(__file__).resolve().parents[1]
 NAMES = ("guide", "firewalld", "ufw")
 
 
-def load(name: str, outside: str = "eth0", inside: str = "eth1", servers: str = "10.0.0.0/24", forwarded: str = "") -> None:
+def load(
+    name: str, outside: str = "eth0", inside: str = "eth1", servers: str = "10.0.0.0/24", forwarded: str = ""
+) -> None:
     """Loads it into the caller's network namespace. `forwarded`: an IPv4 address to which it also forwards all packets."""
+
     def run(text: str, *command: str) -> None:
         text = text.replace("eth0", outside).replace("eth1", inside).replace("10.0.0.0/24", servers)
         subprocess.run(command, input=text, text=True, check=True)
@@ -69,18 +72,38 @@ class Lvsd:
         def end(address: str) -> str:
             return f'"[{address}]:80"' if ":" in address else f'"{address}:80"'
 
-        (self.folder / "lvsd.toml").write_text("".join(
-            f'[virtual_service.{name}]\naddress = {end(self.vip)}\nprotocol = "{name}"\nscheduler = "{scheduler}"\nforward = "{self.forward}"\n'
-            f'servers = [{", ".join(map(end, servers))}]\n' for name in ("tcp", "udp")))
+        (self.folder / "lvsd.toml").write_text(
+            "".join(
+                f'[virtual_service.{name}]\naddress = {end(self.vip)}\nprotocol = "{name}"\nscheduler = "{scheduler}"\nforward = "{self.forward}"\n'
+                f'servers = [{", ".join(map(end, servers))}]\n'
+                for name in ("tcp", "udp")
+            )
+        )
 
     @contextmanager
     def running(self, inside):
         """`inside()` is a context in the namespace."""
         with inside(), open(self.folder / "lvsd.log", "ab") as log:
-            self.process = subprocess.Popen(["lvsd", "--config", self.folder / "lvsd.toml", "--socket", self.socket, "--state-dir",
-                                             self.folder / "state"], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            self.process = subprocess.Popen(
+                [
+                    "lvsd",
+                    "--config",
+                    self.folder / "lvsd.toml",
+                    "--socket",
+                    self.socket,
+                    "--state-dir",
+                    self.folder / "state",
+                ],
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+            )
         try:
-            wait_for(lambda: "fast path: " in self.status() and "not used, " not in self.status(), 60, "the services have permits")
+            wait_for(
+                lambda: "fast path: " in self.status() and "not used, " not in self.status(),
+                60,
+                "the services have permits",
+            )
             yield self
         finally:
             self.process.kill()
@@ -88,5 +111,12 @@ class Lvsd:
 
     def status(self) -> str:
         """The screen of the UDP service, in one line."""
-        return " ".join(subprocess.run(["lvsctl", "--socket", self.socket, "status", "udp"], text=True, stdout=subprocess.PIPE,
-                                       stderr=subprocess.DEVNULL, check=False).stdout.split())
+        return " ".join(
+            subprocess.run(
+                ["lvsctl", "--socket", self.socket, "status", "udp"],
+                text=True,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.DEVNULL,
+                check=False,
+            ).stdout.split()
+        )

@@ -19,7 +19,11 @@ from .waiting import wait_for
 VIP, ROUTER = "198.51.100.10", "10.77.0.1"
 # By addresses, protocol and ports. With policy 1 the router would use the hash that a veth brings along from the client's
 # socket, which changes after a retransmission.
-ROUTER_SYSCTLS = {"net.ipv4.ip_forward": 1, "net.ipv4.fib_multipath_hash_fields": 0x37, "net.ipv4.fib_multipath_hash_policy": 3}
+ROUTER_SYSCTLS = {
+    "net.ipv4.ip_forward": 1,
+    "net.ipv4.fib_multipath_hash_fields": 0x37,
+    "net.ipv4.fib_multipath_hash_policy": 3,
+}
 
 
 def network(directors: int, servers: int) -> Topology:
@@ -27,16 +31,26 @@ def network(directors: int, servers: int) -> Topology:
         return Node(name, role, (Link("lan", (f"10.77.0.{number}/24",)),), **more)
 
     way_out = f"default via {ROUTER}"
-    nodes = [Node("r", "router", (Link("lan", (f"{ROUTER}/24",)), Link("outside", ("10.76.0.1/24",))), sysctls=ROUTER_SYSCTLS),
-             Node("c1", CLIENT, (Link("outside", ("10.76.0.200/24",)),), routes=("default via 10.76.0.1",))]
-    nodes += [on_lan(f"d{n}", DIRECTOR, 1 + n, routes=(way_out, f"local {VIP} dev lo"), sysctls=DIRECTOR_SYSCTLS)
-              for n in range(1, directors + 1)]
-    nodes += [on_lan(f"s{n}", SERVER, 10 + n, loopback=(f"{VIP}/32",), routes=(way_out,),
-                     sysctls=DR_SERVER_SYSCTLS) for n in range(1, servers + 1)]
+    nodes = [
+        Node(
+            "r", "router", (Link("lan", (f"{ROUTER}/24",)), Link("outside", ("10.76.0.1/24",))), sysctls=ROUTER_SYSCTLS
+        ),
+        Node("c1", CLIENT, (Link("outside", ("10.76.0.200/24",)),), routes=("default via 10.76.0.1",)),
+    ]
+    nodes += [
+        on_lan(f"d{n}", DIRECTOR, 1 + n, routes=(way_out, f"local {VIP} dev lo"), sysctls=DIRECTOR_SYSCTLS)
+        for n in range(1, directors + 1)
+    ]
+    nodes += [
+        on_lan(f"s{n}", SERVER, 10 + n, loopback=(f"{VIP}/32",), routes=(way_out,), sysctls=DR_SERVER_SYSCTLS)
+        for n in range(1, servers + 1)
+    ]
     return Topology(("lan", "outside"), tuple(nodes), vip=VIP)
 
 
-def config(name: str, servers, *, scheduler: str = "mh", sync: bool = True, forward: str = "dr", check: bool = True) -> str:
+def config(
+    name: str, servers, *, scheduler: str = "mh", sync: bool = True, forward: str = "dr", check: bool = True
+) -> str:
     """`servers`: their numbers."""
     return f"""
 [cluster]
@@ -102,7 +116,12 @@ class Crowd:
     def everybody_speaks(self) -> int:
         """Returns the number of connections that have broken so far, when all others have had an answer."""
         self._wants_round = True
-        wait_for(lambda: not self._wants_round and not self._silent, 300, "every connection is answered or reset", interval=0.1)
+        wait_for(
+            lambda: not self._wants_round and not self._silent,
+            300,
+            "every connection is answered or reset",
+            interval=0.1,
+        )
         return self.broken
 
     def close(self) -> None:

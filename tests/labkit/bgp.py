@@ -28,7 +28,9 @@ def _example(name: str, router: str, bfd_ms: int) -> str:
 
 def _for_director(text: str, kind: str, node) -> str:
     address, system = EXAMPLES[kind]
-    return text.replace(address, node.address()).replace(str(system), str(64600 + int(node.address().rpartition(".")[2])))
+    return text.replace(address, node.address()).replace(
+        str(system), str(64600 + int(node.address().rpartition(".")[2]))
+    )
 
 
 def _urgent(bfd_ms: int) -> list[str]:
@@ -71,8 +73,24 @@ class Frr:
 
     def _start(self, name: str, *more, before=()) -> None:
         d = self.directory
-        self.node.start(name, [*before, FRR / name, "-f", d / f"{name}.conf", "-z", d / "zserv.api",
-                               "-i", d / f"{name}.pid", "--vty_socket", d, "-P", "0", *more])
+        self.node.start(
+            name,
+            [
+                *before,
+                FRR / name,
+                "-f",
+                d / f"{name}.conf",
+                "-z",
+                d / "zserv.api",
+                "-i",
+                d / f"{name}.pid",
+                "--vty_socket",
+                d,
+                "-P",
+                "0",
+                *more,
+            ],
+        )
 
     def show(self, daemon: str, what: str):
         return ask_frr(self.directory, daemon, what)
@@ -80,7 +98,9 @@ class Frr:
     def paths(self, address: str) -> dict:
         """BGP's routes to the address: the local preference by director."""
         found = self.show("bgpd", f"bgp ipv4 unicast {address}/32")
-        return {path["peer"]["peerId"]: path.get("locPrf", path.get("localpref", 100)) for path in found.get("paths", [])}
+        return {
+            path["peer"]["peerId"]: path.get("locPrf", path.get("localpref", 100)) for path in found.get("paths", [])
+        }
 
     def watched(self) -> set:
         """The directors whose BFD sessions are up."""
@@ -93,7 +113,9 @@ def start_on_director(node, kind: str, router: str, bfd_ms: int = PATIENT_BFD) -
     if kind == "frr":
         Frr(node, config, bfd_ms)
     elif kind == "bird":
-        file.write_text(config.replace("neighbor ", "connect retry time 1; connect delay time 1; error wait time 1,1; neighbor "))
+        file.write_text(
+            config.replace("neighbor ", "connect retry time 1; connect delay time 1; error wait time 1,1; neighbor ")
+        )
         node.start(kind, [*_urgent(bfd_ms), "bird", "-f", "-c", file, "-s", node.directory / "bird.ctl"])
     else:
         lvsd = shutil.copy(shutil.which("lvsd"), node.directory)  # where ExaBGP's user, nobody, reaches it

@@ -41,7 +41,9 @@ def is_built(preset: str) -> bool:
 
 def ensure_runnable() -> None:
     """The programs that `lab run` puts in PATH. Builds only when one is missing: starting must stay fast."""
-    if not all((bin_dir() / name).exists() for name in ("lvsd", "lvsd-import", "lvsd-backup")):  # the demo builds no importer
+    if not all(
+        (bin_dir() / name).exists() for name in ("lvsd", "lvsd-import", "lvsd-backup")
+    ):  # the demo builds no importer
         build(paths.preset(), *WHAT_RUNS)
 
 
@@ -55,12 +57,15 @@ def build(preset: str, *targets: str) -> None:
 
 def _is_configured(folder: Path) -> bool:
     """CMake remembers the path of the tree. A copy would build the original, and a container has another path than its host."""
-    return (folder / "build.ninja").exists() and f"CMAKE_HOME_DIRECTORY:INTERNAL={ROOT}\n" in (folder / "CMakeCache.txt").read_text()
+    return (folder / "build.ninja").exists() and f"CMAKE_HOME_DIRECTORY:INTERNAL={ROOT}\n" in (
+        folder / "CMakeCache.txt"
+    ).read_text()
 
 
 def _build(preset: str, targets: tuple) -> None:
-    environment = dict(os.environ | SHARED_CACHE, NINJA_STATUS="[%f/%t] ",
-                       GLIBC_TUNABLES="glibc.malloc.hugetlb=1")  # transparent huge pages make clang faster
+    environment = dict(
+        os.environ | SHARED_CACHE, NINJA_STATUS="[%f/%t] ", GLIBC_TUNABLES="glibc.malloc.hugetlb=1"
+    )  # transparent huge pages make clang faster
     if not _is_configured(BUILD / preset):
         say(f"configuring build/{preset}")
         _run(["cmake", "--fresh", "--preset", preset, "-S", str(ROOT)], environment, preset)
@@ -85,8 +90,10 @@ def _run(command: list[str], environment, preset: str, estimate: Estimate | None
             progress.show(line)
     progress.end()
     if running.returncode != 0:
-        raise LabError(f"{command[0]} failed in build/{preset}; the end of its output:\n" +
-                       "".join("    " + line for line in last).rstrip())
+        raise LabError(
+            f"{command[0]} failed in build/{preset}; the end of its output:\n"
+            + "".join("    " + line for line in last).rstrip()
+        )
 
 
 class _Progress:

@@ -19,8 +19,14 @@ def reading(command, **options):
     if _is_over:
         raise LabError("interrupted")
     options.setdefault("stderr", subprocess.STDOUT)
-    child = subprocess.Popen([str(word) for word in command], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                             text=True, errors="replace", **options)
+    child = subprocess.Popen(
+        [str(word) for word in command],
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        text=True,
+        errors="replace",
+        **options,
+    )
     _running.add(child)
     try:
         yield child

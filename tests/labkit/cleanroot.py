@@ -16,8 +16,21 @@ from .machine import kernels
 from .paths import CACHE
 
 # The usual packages of a director, those of the guest's services, and a compiler for DKMS.
-INCLUDED = ("systemd", "systemd-sysv", "dbus", "iproute2", "kmod", "procps", "ipvsadm", "ca-certificates", "dkms",
-            "gcc", "make", "libelf-dev", "man-db")
+INCLUDED = (
+    "systemd",
+    "systemd-sysv",
+    "dbus",
+    "iproute2",
+    "kmod",
+    "procps",
+    "ipvsadm",
+    "ca-certificates",
+    "dkms",
+    "gcc",
+    "make",
+    "libelf-dev",
+    "man-db",
+)
 
 
 def ensure(names: tuple[str, ...]) -> Path:
@@ -25,7 +38,7 @@ def ensure(names: tuple[str, ...]) -> Path:
     wanted = [kernels.ensure(name) for name in names]
     for kernel in wanted:  # not below: the lock is for one at a time, this process included
         kernels.ensure_headers(kernel)
-    release, = {kernel.release for kernel in wanted}
+    (release,) = {kernel.release for kernel in wanted}
     versions = [kernel.version for kernel in wanted]
     digest = hashlib.sha256(repr((INCLUDED, versions)).encode() + Path(__file__).read_bytes()).hexdigest()
     place = CACHE / "cleanroot" / f"{release}-{digest[:16]}"

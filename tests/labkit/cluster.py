@@ -98,7 +98,7 @@ def _records(data: bytes, header: str):
     at = 0
     while at < len(data):
         size, kind = struct.unpack_from(header, data, at)
-        yield kind, data[at + struct.calcsize(header):at + size]
+        yield kind, data[at + struct.calcsize(header) : at + size]
         at += size + -size % 4
 
 
@@ -157,8 +157,15 @@ class NodeHandle:
     def run(self, command, check: bool = True, timeout: float = 240.0, **options) -> subprocess.CompletedProcess:
         stdin = subprocess.DEVNULL if options.get("input") is None else None
         with _visiting(self.namespace):
-            done = subprocess.run([str(word) for word in command], text=True, timeout=timeout,
-                                  stdin=stdin, stdout=subprocess.PIPE, stderr=subprocess.PIPE, **options)
+            done = subprocess.run(
+                [str(word) for word in command],
+                text=True,
+                timeout=timeout,
+                stdin=stdin,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.PIPE,
+                **options,
+            )
         if check and done.returncode != 0:
             words = " ".join(str(word) for word in command)
             raise AssertionError(f"{self.name}: {words}: status {done.returncode}\n{done.stdout}{done.stderr}")
@@ -168,9 +175,15 @@ class NodeHandle:
         """Starts a daemon. A second one of the same name goes on in the same log."""
         log = self.directory / f"{name}.log"
         with open(log, "ab") as output, _visiting(self.namespace):
-            popen = subprocess.Popen([str(word) for word in command], stdout=output,
-                                     stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL, start_new_session=True,
-                                     cwd=self.directory, **options)
+            popen = subprocess.Popen(
+                [str(word) for word in command],
+                stdout=output,
+                stderr=subprocess.STDOUT,
+                stdin=subprocess.DEVNULL,
+                start_new_session=True,
+                cwd=self.directory,
+                **options,
+            )
         process = Process(name, popen, log)
         self.processes.append(process)
         return process
@@ -178,7 +191,9 @@ class NodeHandle:
     def serve(self, name: str, *ends: str) -> Process:
         """Starts lab-load as a server that answers with the name of the node, and waits until it listens at all ends."""
         starts = sum(process.name == name for process in self.processes) + 1
-        process = self.start(name, ["lab-load", "echo", *(word for end in ends for word in ("--listen", end)), "--id", self.name])
+        process = self.start(
+            name, ["lab-load", "echo", *(word for end in ends for word in ("--listen", end)), "--id", self.name]
+        )
         wait_for(lambda: process.output().count("listening\n") == starts, 60, f"{name} of {self.name} listens")
         return process
 
@@ -225,8 +240,10 @@ class Cluster:
         self.topology = topology
         self.prefix = f"{PREFIX}-{os.getpid()}-{next(_numbers)}"
         self.directory = Path(tempfile.gettempdir()) / self.prefix
-        self.nodes = {node.name: NodeHandle(node, f"{self.prefix}-{node.name}", self.directory / node.name)
-                      for node in topology.nodes}
+        self.nodes = {
+            node.name: NodeHandle(node, f"{self.prefix}-{node.name}", self.directory / node.name)
+            for node in topology.nodes
+        }
         self._port_indexes = itertools.count(100)
         self._removed = False
 
@@ -238,8 +255,9 @@ class Cluster:
 
     @property
     def namespaces(self) -> list[str]:
-        return [self._bridge(network) for network in self.topology.networks] + \
-            [node.namespace for node in self.nodes.values()]
+        return [self._bridge(network) for network in self.topology.networks] + [
+            node.namespace for node in self.nodes.values()
+        ]
 
     def __enter__(self) -> "Cluster":
         _end_orderly_on_signals()
@@ -271,12 +289,18 @@ class Cluster:
     def rebuild(self, name: str) -> None:
         """Gives a node a new namespace, as a boot would. Only the MAC addresses stay."""
         node = self.nodes[name]
-        macs = [(link["ifname"], link["address"]) for link in json.loads(node.run(["ip", "-j", "link", "show", "type", "veth"]).stdout)]
+        macs = [
+            (link["ifname"], link["address"])
+            for link in json.loads(node.run(["ip", "-j", "link", "show", "type", "veth"]).stdout)
+        ]
         _ip([f"link del {interface}" for interface, _ in macs], namespace=node.namespace)
         _remove([node.namespace])
         _ip([f"netns add {node.namespace}"])
         self._add_interfaces([node])
-        _ip([*(f"link set {interface} address {mac}" for interface, mac in macs), *_address_lines(node.spec)], namespace=node.namespace)
+        _ip(
+            [*(f"link set {interface} address {mac}" for interface, mac in macs), *_address_lines(node.spec)],
+            namespace=node.namespace,
+        )
         self.plug(name)
 
     def set_loss(self, percent: float) -> None:
@@ -331,23 +355,34 @@ class Cluster:
         return all(_in_namespace(name, _links_run) for name in self.namespaces)
 
     def _ports(self, network: str) -> list[str]:
-        return [f"{node.name}.{index}" for node in self.topology.nodes for index, link in enumerate(node.links)
-                if link.network == network]
+        return [
+            f"{node.name}.{index}"
+            for node in self.topology.nodes
+            for index, link in enumerate(node.links)
+            if link.network == network
+        ]
 
     def _add_interfaces(self, nodes) -> None:
         for node in nodes:
             node.sysctl({**COMMON_SYSCTLS, **node.spec.sysctls})
         # The kernel reports the carrier of a veth up to a second late if both ends have the same index.
-        _ip([f"link add {node.name}.{index} index {next(self._port_indexes)} netns {self._bridge(link.network)} "
-             f"type veth peer name eth{index} netns {node.namespace}" for node in nodes for index, link in enumerate(node.spec.links)])
+        _ip(
+            [
+                f"link add {node.name}.{index} index {next(self._port_indexes)} netns {self._bridge(link.network)} "
+                f"type veth peer name eth{index} netns {node.namespace}"
+                for node in nodes
+                for index, link in enumerate(node.spec.links)
+            ]
+        )
 
 
 def _address_lines(node) -> list[str]:
     lines = ["link set lo up", *(f"addr add {address} dev lo" for address in node.loopback)]
     for index, link in enumerate(node.links):
         lines.append(f"link set eth{index} up")
-        lines += [f"addr add {address} dev eth{index}" + (" nodad" if ":" in address else "")
-                  for address in link.addresses]
+        lines += [
+            f"addr add {address} dev eth{index}" + (" nodad" if ":" in address else "") for address in link.addresses
+        ]
     return lines + [f"route add {route.removeprefix('-6 ')}" for route in node.routes]  # its addresses give the family
 
 
@@ -368,7 +403,9 @@ def _ip(lines: list[str], namespace: str | None = None) -> None:
     """Runs many ip(8) commands; batches because starting a program is what costs time under emulation."""
     batch = "".join(line + "\n" for line in lines)
     with _visiting(namespace) if namespace else nullcontext():
-        done = subprocess.run(["ip", "-batch", "-"], input=batch, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        done = subprocess.run(
+            ["ip", "-batch", "-"], input=batch, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT
+        )
     if done.returncode != 0:
         raise LabError(f"ip in {namespace or 'this namespace'}: {done.stdout.strip()}\n{batch}")
 
@@ -407,12 +444,17 @@ def _remove(namespaces: list[str]) -> None:
     present = [name for name in namespaces if (NETNS / name).exists()]
     if present:
         _kill_all(*present)
-        subprocess.run(["ip", "-force", "-batch", "-"], input="".join(f"netns del {name}\n" for name in present),
-                       text=True, stderr=subprocess.DEVNULL)
+        subprocess.run(
+            ["ip", "-force", "-batch", "-"],
+            input="".join(f"netns del {name}\n" for name in present),
+            text=True,
+            stderr=subprocess.DEVNULL,
+        )
 
 
 def _end_orderly_on_signals() -> None:
     """SIGTERM and SIGHUP end Python without running anything; make them unwind the stack like Ctrl-C does."""
+
     def unwind(number, _frame):
         raise SystemExit(128 + number)
 

@@ -93,5 +93,5 @@ def encode_call(serial: int, path: str, interface: str, member: str, *arguments:
 
 def decode_string(body: bytes) -> str:
     """body: the byte order as struct writes it, then the bytes of the message."""
-    size, = struct.unpack_from(body[:1].decode() + "I", body, 1)
-    return body[5:5 + size].decode()
+    (size,) = struct.unpack_from(body[:1].decode() + "I", body, 1)
+    return body[5 : 5 + size].decode()

@@ -36,7 +36,15 @@ class Director:
         for file, text in ((self.hosts, hosts), (self.resolv_conf, resolv_conf)):
             if text is not None:
                 file.write_text(text)
-                command = ["unshare", "--mount", "sh", "-c", f'mount --bind "$0" /etc/{file.name} && exec "$@"', file, *command]
+                command = [
+                    "unshare",
+                    "--mount",
+                    "sh",
+                    "-c",
+                    f'mount --bind "$0" /etc/{file.name} && exec "$@"',
+                    file,
+                    *command,
+                ]
         self.process = self.node.start("lvsd", command)
         return self
 
@@ -96,7 +104,9 @@ class Director:
         try:
             with closing(Peer(self.socket, timeout=25)) as lvsd:
                 asked = time.time()
-                while (state := json.loads(lvsd.call(*DESCRIBE)))["taken_us"] < asked * 1e6 and time.time() < asked + REUSE:
+                while (state := json.loads(lvsd.call(*DESCRIBE)))[
+                    "taken_us"
+                ] < asked * 1e6 and time.time() < asked + REUSE:
                     time.sleep(0.01)
                 return state
         except (OSError, ValueError):
@@ -115,26 +125,39 @@ class Director:
 
     def routers(self) -> dict:
         """State by (router, family)."""
-        return {(router["name"], instance["family"]): instance["state"] for router in self.status().get("routers", [])
-                for instance in router["instances"]}
+        return {
+            (router["name"], instance["family"]): instance["state"]
+            for router in self.status().get("routers", [])
+            for instance in router["instances"]
+        }
 
     def servers(self, service: str) -> dict:
-        return {server["address"]: server["state"] for each in self.status().get("services", [])
-                if each["name"] == service for server in each["servers"]}
+        return {
+            server["address"]: server["state"]
+            for each in self.status().get("services", [])
+            if each["name"] == service
+            for server in each["servers"]
+        }
 
     def evidence(self, kind: str) -> str:
         """The evidence of all alerts of that kind."""
-        return "\n".join(each["detail"] for each in self.status().get("daemon", {}).get("alerts", []) if each["kind"] == kind)
+        return "\n".join(
+            each["detail"] for each in self.status().get("daemon", {}).get("alerts", []) if each["kind"] == kind
+        )
 
     def wait_routers(self, state: str, timeout: float = 20) -> None:
-        wait_for(lambda: set(self.routers().values()) == {state}, timeout, f"all routers of {self.node.name} are {state}")
+        wait_for(
+            lambda: set(self.routers().values()) == {state}, timeout, f"all routers of {self.node.name} are {state}"
+        )
 
     def wait_servers(self, service: str, states: dict, timeout: float = 20) -> None:
         wait_for(lambda: self.servers(service) == states, timeout, f"the servers of {service} are {states}")
 
 
 def wardens(node) -> list[int]:
-    return sorted(set(node.pids()) & set(map(int, node.run(["pgrep", "-x", "lvsd-warden"], check=False).stdout.split())))
+    return sorted(
+        set(node.pids()) & set(map(int, node.run(["pgrep", "-x", "lvsd-warden"], check=False).stdout.split()))
+    )
 
 
 def memory_by_program(nodes) -> collections.Counter:
@@ -172,7 +195,9 @@ class Member(Director):
     def join(self, invitation, *options, status=0) -> str:
         """Returns all that `lvsctl cluster join` prints."""
         address, token = invitation
-        done = self.node.run(["lvsctl", "--socket", self.socket, "cluster", "join", address, *options], check=False, input=token)
+        done = self.node.run(
+            ["lvsctl", "--socket", self.socket, "cluster", "join", address, *options], check=False, input=token
+        )
         assert done.returncode == status, done.stdout + done.stderr
         return done.stdout + done.stderr
 

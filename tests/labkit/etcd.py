@@ -19,8 +19,28 @@ class Authority:
         self.ca = self._make("ca", "/CN=lab")
 
     def _make(self, name: str, subject: str, *options) -> Path:
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", subject,
-                        "-keyout", f"{name}.key", "-out", f"{name}.pem", *options], cwd=self.folder, check=True, capture_output=True)
+        subprocess.run(
+            [
+                "openssl",
+                "req",
+                "-x509",
+                "-newkey",
+                "ec",
+                "-pkeyopt",
+                "ec_paramgen_curve:P-256",
+                "-nodes",
+                "-subj",
+                subject,
+                "-keyout",
+                f"{name}.key",
+                "-out",
+                f"{name}.pem",
+                *options,
+            ],
+            cwd=self.folder,
+            check=True,
+            capture_output=True,
+        )
         return self.folder / f"{name}.pem"
 
     def issue(self, name: str, subject: str, *extensions: str) -> tuple[Path, Path]:
@@ -41,10 +61,27 @@ class Etcd:
         scheme = "https" if authority else "http"
         self.url = f"{scheme}://{node.address()}:2379"
         peers = {each.name: f"http://{each.address()}:2380" for each in members or [node]}
-        self.command = ["etcd", "--name", node.name, "--data-dir", "etcd", "--listen-client-urls", f"{scheme}://0.0.0.0:2379",
-                        "--advertise-client-urls", self.url, "--listen-peer-urls", peers[node.name],
-                        "--initial-advertise-peer-urls", peers[node.name], "--bcrypt-cost", "4", "--unsafe-no-fsync",
-                        "--initial-cluster", ",".join(f"{name}={url}" for name, url in peers.items()), *options]
+        self.command = [
+            "etcd",
+            "--name",
+            node.name,
+            "--data-dir",
+            "etcd",
+            "--listen-client-urls",
+            f"{scheme}://0.0.0.0:2379",
+            "--advertise-client-urls",
+            self.url,
+            "--listen-peer-urls",
+            peers[node.name],
+            "--initial-advertise-peer-urls",
+            peers[node.name],
+            "--bcrypt-cost",
+            "4",
+            "--unsafe-no-fsync",
+            "--initial-cluster",
+            ",".join(f"{name}={url}" for name, url in peers.items()),
+            *options,
+        ]
         self.client = ["etcdctl", "--endpoints", self.url]
         if authority:
             names = f"subjectAltName=IP:{node.address()},IP:{node.address(6)},DNS:etcd.example.org"
@@ -60,7 +97,12 @@ class Etcd:
         return self
 
     def wait(self) -> "Etcd":
-        wait_for(lambda: ":2379 " in self.node.run(["ss", "-Hltn"]).stdout and self.ctl("get", "x") == "", 60, "etcd answers", 0.1)
+        wait_for(
+            lambda: ":2379 " in self.node.run(["ss", "-Hltn"]).stdout and self.ctl("get", "x") == "",
+            60,
+            "etcd answers",
+            0.1,
+        )
         return self
 
     def kill(self) -> None:
@@ -92,8 +134,15 @@ class Etcd:
         return f'user = "lvsd"\npassword_file = "{file}"\n'
 
     def enable_auth(self) -> None:
-        for line in ("user add root:root", "user grant-role root root", "user add lvsd:secret", "role add lvsd",
-                     "role grant-permission lvsd --prefix readwrite /lvsd/", "user grant-role lvsd lvsd", "auth enable"):
+        for line in (
+            "user add root:root",
+            "user grant-role root root",
+            "user add lvsd:secret",
+            "role add lvsd",
+            "role grant-permission lvsd --prefix readwrite /lvsd/",
+            "user grant-role lvsd lvsd",
+            "auth enable",
+        ):
             self.ctl(*line.split())
         self.client += ["--user", "root:root"]
 

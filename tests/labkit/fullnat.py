@@ -31,18 +31,38 @@ GREETING = 320  # bytes
 
 
 def _link(network: int, number: int) -> Link:
-    return Link("lan" if network == 77 else "far", (f"10.{network}.0.{number}/24", f"2001:db8:{network}::{number:x}/64"))
+    return Link(
+        "lan" if network == 77 else "far", (f"10.{network}.0.{number}/24", f"2001:db8:{network}::{number:x}/64")
+    )
 
 
 def _host(name: str, role: str, network: int, number: int) -> Node:
-    return Node(name, role, (_link(network, number),), routes=(f"default via 10.{network}.0.1", f"-6 default via 2001:db8:{network}::1"),
-                sysctls={"net.ipv4.ip_forward": 0, "net.ipv4.conf.all.rp_filter": 1})
+    return Node(
+        name,
+        role,
+        (_link(network, number),),
+        routes=(f"default via 10.{network}.0.1", f"-6 default via 2001:db8:{network}::1"),
+        sysctls={"net.ipv4.ip_forward": 0, "net.ipv4.conf.all.rp_filter": 1},
+    )
 
 
-LAYOUT = Topology(("lan", "far"), (
-    _host("d1", DIRECTOR, 77, 2), _host("d2", DIRECTOR, 77, 3), _host("s1", SERVER, 77, 11), _host("s2", SERVER, 78, 12),
-    _host("c1", CLIENT, 77, 201), _host("c2", CLIENT, 78, 202),
-    Node("r1", "router", (_link(77, 1), _link(78, 1)), sysctls={"net.ipv4.ip_forward": 1, "net.ipv6.conf.all.forwarding": 1})))
+LAYOUT = Topology(
+    ("lan", "far"),
+    (
+        _host("d1", DIRECTOR, 77, 2),
+        _host("d2", DIRECTOR, 77, 3),
+        _host("s1", SERVER, 77, 11),
+        _host("s2", SERVER, 78, 12),
+        _host("c1", CLIENT, 77, 201),
+        _host("c2", CLIENT, 78, 202),
+        Node(
+            "r1",
+            "router",
+            (_link(77, 1), _link(78, 1)),
+            sysctls={"net.ipv4.ip_forward": 1, "net.ipv6.conf.all.forwarding": 1},
+        ),
+    ),
+)
 
 
 def packed(address: str) -> bytes:
@@ -50,14 +70,24 @@ def packed(address: str) -> bytes:
 
 
 def service_key(address: str, port: int, protocol: int = TCP, mark: int = 0) -> list:
-    where = [(5, struct.pack("=I", mark))] if mark else [(2, struct.pack("=H", protocol)), (3, packed(address)), (4, struct.pack("!H", port))]
+    where = (
+        [(5, struct.pack("=I", mark))]
+        if mark
+        else [(2, struct.pack("=H", protocol)), (3, packed(address)), (4, struct.pack("!H", port))]
+    )
     return [(1, struct.pack("=H", nl.family(address))), *where]
 
 
 def server_nest(address: str, port: int, sources=(), proxy: int = 0, method: int = 0, idle_timeout: int = 0) -> list:
     numbers = [(kind, struct.pack("=I", value)) for kind, value in ((3, method), (4, 1), (5, 0), (6, 0))]
-    return [(1, packed(address)), (2, struct.pack("!H", port)), *numbers, *[(SOURCES, b"".join(map(packed, sources)))] * bool(sources),
-            *[(PROXY, struct.pack("=I", proxy))] * bool(proxy), *[(IDLE_TIMEOUT, struct.pack("=I", idle_timeout))] * bool(idle_timeout)]
+    return [
+        (1, packed(address)),
+        (2, struct.pack("!H", port)),
+        *numbers,
+        *[(SOURCES, b"".join(map(packed, sources)))] * bool(sources),
+        *[(PROXY, struct.pack("=I", proxy))] * bool(proxy),
+        *[(IDLE_TIMEOUT, struct.pack("=I", idle_timeout))] * bool(idle_timeout),
+    ]
 
 
 class Connection(NamedTuple):
@@ -83,15 +113,34 @@ class Table:
         self.ipvs.close()
         self.ours.close()
 
-    def add(self, address: str, port: int, servers, protocol: int = TCP, mark: int = 0, flags: int = 0, scheduler: str = "rr",
-            sources=None, **server_settings) -> list:
+    def add(
+        self,
+        address: str,
+        port: int,
+        servers,
+        protocol: int = TCP,
+        mark: int = 0,
+        flags: int = 0,
+        scheduler: str = "rr",
+        sources=None,
+        **server_settings,
+    ) -> list:
         """Adds a service, and returns its key. `servers` are (address, port). The source is `address` unless `sources` names others."""
         key = service_key(address, port, protocol, mark)
-        settings = [(6, scheduler.encode() + b"\0"), (7, struct.pack("=II", flags, 2**32 - 1)), (8, struct.pack("=I", 300)),
-                    (9, struct.pack("=I", 128 if ":" in address else 2**32 - 1))]
+        settings = [
+            (6, scheduler.encode() + b"\0"),
+            (7, struct.pack("=II", flags, 2**32 - 1)),
+            (8, struct.pack("=I", 300)),
+            (9, struct.pack("=I", 128 if ":" in address else 2**32 - 1)),
+        ]
         assert self.ipvs.ask(NEW_SERVICE, [(1, key + settings)])[0] == 0
         for server in servers:
-            assert self.set(key, server_nest(*server, [address] if sources is None else sources, **server_settings), NEW_DEST) == 0
+            assert (
+                self.set(
+                    key, server_nest(*server, [address] if sources is None else sources, **server_settings), NEW_DEST
+                )
+                == 0
+            )
         return key
 
     def set(self, key: list, nest: list, command: int = SET_DEST) -> int:
@@ -100,20 +149,30 @@ class Table:
 
     def servers(self, key: list) -> list[dict[int, bytes]]:
         """The attributes of each server, the newest first."""
-        return [dict(nl.parse(dict(nl.parse(body[4:]))[2])) for _, body in self.ipvs.ask(GET_DEST, [(1, key)], nl.DUMP)[1]]
+        return [
+            dict(nl.parse(dict(nl.parse(body[4:]))[2])) for _, body in self.ipvs.ask(GET_DEST, [(1, key)], nl.DUMP)[1]
+        ]
 
     def fast(self) -> int:
         """The packets that have taken the fast path."""
         get_fast, packets = 8, 27
-        return sum(struct.unpack("=I", dict(nl.parse(body[4:]))[packets])[0] for _, body in self.ours.ask(get_fast, flags=nl.DUMP)[1])
+        return sum(
+            struct.unpack("=I", dict(nl.parse(body[4:]))[packets])[0]
+            for _, body in self.ours.ask(get_fast, flags=nl.DUMP)[1]
+        )
 
     def connections(self) -> list[Connection]:
         def end(address: str, port: str) -> tuple[str, int]:
             return str(ipaddress.ip_address(address if ":" in address else int(address, 16))), int(port, 16)
 
-        heading, *lines = self.node.in_namespace(Path("/proc/thread-self/net/ip_vs_conn_fullnat").read_text).splitlines()
+        heading, *lines = self.node.in_namespace(
+            Path("/proc/thread-self/net/ip_vs_conn_fullnat").read_text
+        ).splitlines()
         assert heading.split() == "Pro FromIP FPrt ToIP TPrt DestIP DPrt SourceIP SPrt State".split()
-        return [Connection(row[0], *(end(*row[at:at + 2]) for at in (1, 3, 5, 7)), row[9]) for row in map(str.split, lines)]
+        return [
+            Connection(row[0], *(end(*row[at : at + 2]) for at in (1, 3, 5, 7)), row[9])
+            for row in map(str.split, lines)
+        ]
 
     def connection_of(self, session: socket.socket) -> Connection | None:
         ends = session.getsockname()[:2], session.getpeername()[:2]
@@ -139,7 +198,12 @@ class Echo:
     def __init__(self, node):
         self.name, self.sockets = node.name, []
         for port in (PLAIN, WITH_HEADER):
-            self._start(self._accept, node.in_namespace(lambda: socket.create_server(("", port), family=socket.AF_INET6, dualstack_ipv6=True)))
+            self._start(
+                self._accept,
+                node.in_namespace(
+                    lambda: socket.create_server(("", port), family=socket.AF_INET6, dualstack_ipv6=True)
+                ),
+            )
         for version in (4, 6):
             self._start(self._answer, open_socket(node, version, UDP, (node.address(version), PLAIN)))
 
@@ -158,7 +222,9 @@ class Echo:
 
     def _serve(self, session: socket.socket, peer) -> None:
         with session, suppress(OSError):
-            session.sendall(self._greeting(peer, _read_header(session) if session.getsockname()[1] == WITH_HEADER else b""))
+            session.sendall(
+                self._greeting(peer, _read_header(session) if session.getsockname()[1] == WITH_HEADER else b"")
+            )
             while (data := session.recv(65536)) not in (b"", b"bye"):
                 session.sendall(data)
 
@@ -176,8 +242,12 @@ class Echo:
 
 
 def open_socket(node, version: int = 4, protocol: int = TCP, bound=None) -> socket.socket:
-    one = node.in_namespace(lambda: socket.socket(socket.AF_INET if version == 4 else socket.AF_INET6,
-                                                  socket.SOCK_STREAM if protocol == TCP else socket.SOCK_DGRAM))
+    one = node.in_namespace(
+        lambda: socket.socket(
+            socket.AF_INET if version == 4 else socket.AF_INET6,
+            socket.SOCK_STREAM if protocol == TCP else socket.SOCK_DGRAM,
+        )
+    )
     one.settimeout(30)
     if bound:
         one.bind(bound)
@@ -231,7 +301,13 @@ def header_of(session: socket.socket, version: int) -> str:
 
 
 def hold_addresses(node, verb: str = "add") -> None:
-    node.run(["sh", "-ec", f"ip address {verb} {VIP[4]}/32 dev eth0; ip address {verb} {VIP[6]}/128 dev eth0 nodad preferred_lft 0"])
+    node.run(
+        [
+            "sh",
+            "-ec",
+            f"ip address {verb} {VIP[4]}/32 dev eth0; ip address {verb} {VIP[6]}/128 dev eth0 nodad preferred_lft 0",
+        ]
+    )
 
 
 @contextmanager
@@ -302,8 +378,11 @@ class Site:
     def service(self, version: int, *servers: str, port: int = 0, on_both: bool = False, **settings) -> tuple[str, int]:
         """Adds a service on a new port, and returns its address and port. A server is a node's name, or "NAME:PORT"."""
         usual = WITH_HEADER if settings.get("proxy") else PLAIN
-        ends = [(self[name].address(version), int(own or usual)) for name, _, own in (server.partition(":") for server in servers)]
+        ends = [
+            (self[name].address(version), int(own or usual))
+            for name, _, own in (server.partition(":") for server in servers)
+        ]
         where = VIP[version], port or next(self.ports)
-        for table in (self.d1, self.d2)[:1 + on_both]:
+        for table in (self.d1, self.d2)[: 1 + on_both]:
             table.add(*where, ends, **settings)
         return where

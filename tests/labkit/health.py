@@ -28,13 +28,20 @@ def assert_healthy(directors: dict, expected_rules: tuple = ()) -> None:
         _wait_until_empty(f"lvsctl status on {node.name}", lambda: _alerts(lvsctl))
         _wait_until_empty(f"lvsctl doctor on {node.name}", lambda: json.loads(lvsctl("doctor", "--json").stdout))
     # A gauge such as the lag of the checks shows a pause of the machine for a second. The rules would see it for an hour.
-    _wait_until_empty("Prometheus", lambda: _rule_errors(
-        {node.name: node.run(["curl", "-sSf", f"http://{LISTEN}/metrics"]).stdout for node in directors}, expected_rules))
+    _wait_until_empty(
+        "Prometheus",
+        lambda: _rule_errors(
+            {node.name: node.run(["curl", "-sSf", f"http://{LISTEN}/metrics"]).stdout for node in directors},
+            expected_rules,
+        ),
+    )
 
 
 def lvsctl_of(director) -> tuple:
     """The pair that assert_healthy() wants for a Director."""
-    return director.config, lambda *words: director.node.run(["lvsctl", "--socket", director.socket, *words], check=False)
+    return director.config, lambda *words: director.node.run(
+        ["lvsctl", "--socket", director.socket, *words], check=False
+    )
 
 
 def _alerts(lvsctl) -> list:
@@ -60,15 +67,29 @@ def assert_rules(metrics: dict[str, str], expected: tuple = ()) -> None:
 def _rule_errors(metrics: dict[str, str], expected: tuple) -> list[str]:
     """Lets Prometheus evaluate the shipped rules as if each director went on giving these metrics, by its name."""
     used = set(re.findall(r"lvsd_\w+", RULES.read_text()))
-    series = [{"series": f'{name}{{job="lvsd",instance="{instance}",{labels}}}', "values": _history(name, float(value))}
-              for instance, text in metrics.items() for name, labels, value in SAMPLE.findall(text) if name in used]
+    series = [
+        {"series": f'{name}{{job="lvsd",instance="{instance}",{labels}}}', "values": _history(name, float(value))}
+        for instance, text in metrics.items()
+        for name, labels, value in SAMPLE.findall(text)
+        if name in used
+    ]
     assert series, "the metrics are empty"
-    fired = {"expr": f'group by (alertname) (count_over_time(ALERTS{{alertstate="firing"}}[{MINUTES}m]))',
-             "eval_time": f"{MINUTES}m", "exp_samples": [{"labels": f'{{alertname="{name}"}}', "value": 1} for name in expected]}
+    fired = {
+        "expr": f'group by (alertname) (count_over_time(ALERTS{{alertstate="firing"}}[{MINUTES}m]))',
+        "eval_time": f"{MINUTES}m",
+        "exp_samples": [{"labels": f'{{alertname="{name}"}}', "value": 1} for name in expected],
+    }
     with tempfile.TemporaryDirectory() as folder:
         file = Path(folder, "alerts.yml")
-        file.write_text(json.dumps({"rule_files": [str(RULES)], "evaluation_interval": "2m",  # JSON is YAML
-                                    "tests": [{"interval": "1m", "input_series": series, "promql_expr_test": [fired]}]}))
+        file.write_text(
+            json.dumps(
+                {
+                    "rule_files": [str(RULES)],
+                    "evaluation_interval": "2m",  # JSON is YAML
+                    "tests": [{"interval": "1m", "input_series": series, "promql_expr_test": [fired]}],
+                }
+            )
+        )
         done = subprocess.run(["promtool", "test", "rules", file], capture_output=True, text=True, timeout=120)
     return (done.stdout + done.stderr).split("\n") if done.returncode else []
 

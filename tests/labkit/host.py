@@ -19,20 +19,26 @@ MIN_MEMORY = 3 * GIB  # the machine of the tests has 2 GiB
 COMPILER_MEMORY = 3 * GIB // 2
 
 # Each thing that the tests in namespaces need, and a command that tries it.
-PROBES = (("making namespaces needs CAP_SYS_ADMIN", "mount -t tmpfs probe /run"),
-          ("making devices needs CAP_NET_ADMIN", "ip link set lo up"),
-          ("/proc/sys is read-only", "echo 1 > /proc/sys/net/ipv4/ip_forward"),
-          ("the kernel lacks veth, bridge or macvlan",
-           "ip link add type veth; ip link add type bridge; ip link add link veth0 type macvlan"),
-          ("the kernel has no IPv6", "test -e /proc/net/if_inet6"),
-          ("the kernel has no overlayfs", "mount -t overlay -o lowerdir=/usr:/etc probe /usr"))
+PROBES = (
+    ("making namespaces needs CAP_SYS_ADMIN", "mount -t tmpfs probe /run"),
+    ("making devices needs CAP_NET_ADMIN", "ip link set lo up"),
+    ("/proc/sys is read-only", "echo 1 > /proc/sys/net/ipv4/ip_forward"),
+    (
+        "the kernel lacks veth, bridge or macvlan",
+        "ip link add type veth; ip link add type bridge; ip link add link veth0 type macvlan",
+    ),
+    ("the kernel has no IPv6", "test -e /proc/net/if_inet6"),
+    ("the kernel has no overlayfs", "mount -t overlay -o lowerdir=/usr:/etc probe /usr"),
+)
 
 
 def processors(root: Path = Path("/")) -> int:
     """The processors of the affinity mask, or fewer if a cgroup has a quota. At least 1."""
     counts = [len(os.sched_getaffinity(0))]
     for group in _cgroups(root, "cpu"):
-        limit = _numbers(group / "cpu.max") + _numbers(group / "cpu.cfs_quota_us") + _numbers(group / "cpu.cfs_period_us")
+        limit = (
+            _numbers(group / "cpu.max") + _numbers(group / "cpu.cfs_quota_us") + _numbers(group / "cpu.cfs_period_us")
+        )
         if len(limit) == 2:
             counts.append(math.ceil(limit[0] / limit[1]))
     return min(counts)
@@ -63,7 +69,7 @@ def _cgroups(root: Path, controller: str):
 
 
 def _numbers(file: Path) -> list[int]:
-    """"max" and -1 mean that there is no limit, and are left out."""
+    """ "max" and -1 mean that there is no limit, and are left out."""
     return [int(word) for word in file.read_text().split() if word.isdigit()] if file.exists() else []
 
 
@@ -72,11 +78,15 @@ def check(disk: int) -> None:
     if memory() < MIN_MEMORY:
         raise LabError(f"the lab needs {MIN_MEMORY // GIB} GiB of memory, and may use {memory() * 10 // GIB / 10} here")
     if any(CACHE.is_relative_to(folder) for folder in ("/usr", "/etc", "/var/lib", "/var/log")):
-        raise LabError(f"the cache cannot be {CACHE}, because tests see a part of it on top of /usr, /etc, /var/lib and /var/log; "
-                       "name another folder in LVSD_CACHE")
+        raise LabError(
+            f"the cache cannot be {CACHE}, because tests see a part of it on top of /usr, /etc, /var/lib and /var/log; "
+            "name another folder in LVSD_CACHE"
+        )
     for folder, advice in ((BUILD, "move the tree"), (CACHE, "name another folder in LVSD_CACHE")):
         if unusable := re.search(r"[^\w/.+@-]", str(folder)):  # Kbuild and the options of mount(8) take paths unquoted
-            raise LabError(f"the path {folder} has the character {unusable[0]!r}, which the kernel's tools cannot take; {advice}")
+            raise LabError(
+                f"the path {folder} has the character {unusable[0]!r}, which the kernel's tools cannot take; {advice}"
+            )
         try:
             _make(folder)
             tempfile.TemporaryFile(dir=folder).close()
@@ -85,7 +95,9 @@ def check(disk: int) -> None:
         if os.statvfs(folder).f_flag & os.ST_NOEXEC:
             raise LabError(f"{folder} is mounted with noexec; {advice}")
         if (free := shutil.disk_usage(folder).free) < disk:
-            raise LabError(f"the lab needs {disk / GIB:.0f} GiB of disk, and {folder} has {free / GIB:.1f}; make room, or {advice}")
+            raise LabError(
+                f"the lab needs {disk / GIB:.0f} GiB of disk, and {folder} has {free / GIB:.1f}; make room, or {advice}"
+            )
 
 
 def _make(folder: Path) -> None:

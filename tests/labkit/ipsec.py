@@ -30,7 +30,9 @@ class Leg(NamedTuple):
     def selector(self) -> str:
         """Selects the packets that the director sends, in the words of ip-xfrm(8)."""
         numbers = {"proto": self.protocol, "sport": self.port, "dport": self.peer_port}
-        return f"src {self.address} dst {self.peer_address} " + " ".join(f"{word} {number}" for word, number in numbers.items() if number)
+        return f"src {self.address} dst {self.peer_address} " + " ".join(
+            f"{word} {number}" for word, number in numbers.items() if number
+        )
 
     def selects(self, packet: bytes) -> bool:
         """Does selector() match this IP packet, although it is not protected?"""
@@ -43,7 +45,9 @@ class Leg(NamedTuple):
 
         if protocol == socket.IPPROTO_FRAGMENT:
             protocol, payload = payload[0], payload[8:]
-        if protocol in (socket.IPPROTO_ESP, socket.IPPROTO_AH) or (protocol == socket.IPPROTO_ICMPV6 and payload[0] in NEIGHBOR_DISCOVERY):
+        if protocol in (socket.IPPROTO_ESP, socket.IPPROTO_AH) or (
+            protocol == socket.IPPROTO_ICMPV6 and payload[0] in NEIGHBOR_DISCOVERY
+        ):
             return False
         port, peer_port = struct.unpack_from("!HH", payload)
         return self.protocol in (0, protocol) and self.port in (0, port) and self.peer_port in (0, peer_port)
@@ -62,7 +66,11 @@ def counter(node, name: str) -> int:
 def association(leg: Leg, mode: str, transform: str = "esp") -> str:
     """Names the SA for the packets that the director sends. A tunnel runs between the fixed addresses of the nodes."""
     version = ipaddress.ip_address(leg.address).version
-    ends = (leg.director.address(version), leg.peer.address(version)) if mode == "tunnel" else (leg.address, leg.peer_address)
+    ends = (
+        (leg.director.address(version), leg.peer.address(version))
+        if mode == "tunnel"
+        else (leg.address, leg.peer_address)
+    )
     return f"src {ends[0]} dst {ends[1]} proto {transform} spi 256 mode {mode}"
 
 
@@ -79,7 +87,9 @@ def policies(node, *commands: str):
 @contextmanager
 def no_plain_packets(leg: Leg):
     """Fails if the director meanwhile sends a packet of the leg without protection."""
-    with leg.director.in_namespace(lambda: socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM, socket.htons(ETH_P_ALL))) as tap:
+    with leg.director.in_namespace(
+        lambda: socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM, socket.htons(ETH_P_ALL))
+    ) as tap:
         tap.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 16 << 20)
         tap.setblocking(False)
         try:
@@ -88,18 +98,26 @@ def no_plain_packets(leg: Leg):
             with suppress(BlockingIOError):
                 while True:
                     packet, (_, _, direction, *_) = tap.recvfrom(100)
-                    assert not (direction == socket.PACKET_OUTGOING and leg.selects(packet)), "a packet has left in plain text"
+                    assert not (
+                        direction == socket.PACKET_OUTGOING and leg.selects(packet)
+                    ), "a packet has left in plain text"
 
 
 @contextmanager
 def protected(leg: Leg, mode: str = "tunnel", transform: str = "esp"):
     """Both nodes demand IPsec for the leg in both directions. Includes no_plain_packets()."""
+
     def commands(out: Leg) -> list[str]:
         back = out.reversed()
         lines = [f"state add {association(each, mode, transform)} {KEYS[transform]}" for each in (out, back)]
         for direction, each in (("out", out), ("in", back), ("fwd", back)):
-            lines += [f"policy add src ::/0 dst ::/0 proto ipv6-icmp type {kind} dir {direction}" for kind in NEIGHBOR_DISCOVERY]
-            lines.append(f"policy add {each.selector()} dir {direction} priority 1 tmpl {association(each, mode, transform)}")
+            lines += [
+                f"policy add src ::/0 dst ::/0 proto ipv6-icmp type {kind} dir {direction}"
+                for kind in NEIGHBOR_DISCOVERY
+            ]
+            lines.append(
+                f"policy add {each.selector()} dir {direction} priority 1 tmpl {association(each, mode, transform)}"
+            )
         return lines
 
     with policies(leg.director, *commands(leg)), policies(leg.peer, *commands(leg.reversed())), no_plain_packets(leg):

@@ -20,8 +20,10 @@ class Keepalived:
         pids = [self.node.directory / name for name in ("k.pid", "v.pid", "c.pid")]
         for pid in pids:
             pid.unlink(missing_ok=True)
-        self.process = self.node.start("keepalived", ["keepalived", "-n", "-l", "-d", part, "-f", self.config,
-                                                      "-p", pids[0], "-r", pids[1], "-c", pids[2]])
+        self.process = self.node.start(
+            "keepalived",
+            ["keepalived", "-n", "-l", "-d", part, "-f", self.config, "-p", pids[0], "-r", pids[1], "-c", pids[2]],
+        )
         return self
 
     def stop(self) -> int:
@@ -47,6 +49,6 @@ def effective(path: Path, toml: str) -> dict:
 
 
 def seconds(duration: str) -> float:
-    """"1m30s" is 90."""
+    """ "1m30s" is 90."""
     units = {"d": 86400, "h": 3600, "m": 60, "s": 1, "ms": 1e-3, "us": 1e-6}
     return round(sum(float(number) * units[unit] for number, unit in re.findall(r"([\d.]+)([a-z]+)", duration)), 6)

@@ -12,8 +12,10 @@ from .paths import TESTS
 from .waiting import wait_for
 
 NAT = topology.nat(directors=2, servers=2)
-HELLOS = {path.stem: [bytes.fromhex(line) for line in path.read_text().split()]
-          for path in sorted((TESTS / "unit/proxy/hello").glob("*.hex"))}
+HELLOS = {
+    path.stem: [bytes.fromhex(line) for line in path.read_text().split()]
+    for path in sorted((TESTS / "unit/proxy/hello").glob("*.hex"))
+}
 CLOSED, DROPPED, OWN = 444, 445, 446  # ports: nobody listens; a firewall drops packets; a server on the director
 WITH_NAT = 'late_binding = "on"\nforward = "nat"'
 
@@ -29,10 +31,17 @@ def end(address: str, port: int) -> str:
 
 def config(tls4: str = WITH_NAT, priority: int = 150) -> str:
     """`tls4` has the keys that choose the method of the service with that name."""
+
     def service(version: int, vip: str) -> str:
         s1, s2, own = (NAT.named(name).address(version) for name in ("s1", "s2", "d1"))
-        routes = {"www": [end(s1, 443)], "two": [end(s2, 443)], "own": [end(own, OWN)], "lop": [end("127.0.0.1" if version == 4 else "::1", OWN)],
-                  "ref": [end(s1, CLOSED), end(s2, 443)], "off": [end(s1, DROPPED), end(s2, 443)]}
+        routes = {
+            "www": [end(s1, 443)],
+            "two": [end(s2, 443)],
+            "own": [end(own, OWN)],
+            "lop": [end("127.0.0.1" if version == 4 else "::1", OWN)],
+            "ref": [end(s1, CLOSED), end(s2, 443)],
+            "off": [end(s1, DROPPED), end(s2, 443)],
+        }
         listed = ", ".join(f'{{ sni = "{name}.example.org", servers = {servers} }}' for name, servers in routes.items())
         return f'[virtual_service.tls{version}]\naddress = "{end(vip, 443)}"\nroutes = [{listed}]\n'
 
@@ -58,7 +67,9 @@ class Echo:
 
     def __init__(self, node, port: int):
         self.name = node.name
-        self.listener = node.in_namespace(lambda: socket.create_server(("", port), family=socket.AF_INET6, dualstack_ipv6=True))
+        self.listener = node.in_namespace(
+            lambda: socket.create_server(("", port), family=socket.AF_INET6, dualstack_ipv6=True)
+        )
         threading.Thread(target=self._accept, daemon=True).start()
 
     def _accept(self) -> None:
@@ -68,7 +79,9 @@ class Echo:
 
     def _serve(self, session, peer) -> None:
         with session, suppress(OSError):
-            session.sendall(f"{self.name} {peer[0].removeprefix('::ffff:')} {peer[1]}".ljust(40).encode() + session.recv(65536))
+            session.sendall(
+                f"{self.name} {peer[0].removeprefix('::ffff:')} {peer[1]}".ljust(40).encode() + session.recv(65536)
+            )
             while data := session.recv(65536):
                 session.sendall(data)
 

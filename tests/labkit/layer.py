@@ -23,8 +23,24 @@ HOME = CACHE / "layer" / releases.here()
 FILES = HOME / "root"
 
 # The maintainer scripts would make these: users with a group of the same name, other groups with their members, and folders.
-USERS = ("frr", "bird", "unbound", "haproxy", "tcpdump", "messagebus", "polkitd", "redis", "ftp", "sshd", "mysql", "postgres",
-         "memcache", "mosquitto", "dovecot", "dovenull")
+USERS = (
+    "frr",
+    "bird",
+    "unbound",
+    "haproxy",
+    "tcpdump",
+    "messagebus",
+    "polkitd",
+    "redis",
+    "ftp",
+    "sshd",
+    "mysql",
+    "postgres",
+    "memcache",
+    "mosquitto",
+    "dovecot",
+    "dovenull",
+)
 GROUPS = {"frrvty": "frr", "systemd-journal": ""}
 FOLDERS = ("etc", "var/lib/haproxy", "var/log")
 FIRST_ID = 64900  # near the end of the range that Debian hands out by hand

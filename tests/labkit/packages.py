@@ -32,14 +32,44 @@ BUILD_DEPENDS = _read_build_depends()
 
 # The servers and clients that the tests of tests/features.toml run.
 FOR_FEATURES = (
-    "ipvsadm", "keepalived", "nginx-light", "tcpdump", "dbus", "iputils-arping", "bird2", "unbound", "haproxy", "python3-aiosmtpd",
-    "python3-grpcio", "systemd", "python3-dbus", "conntrack", "nghttp2-client", "python3-websockets", "snmp", "snmpd", "snmptrapd",
-    "psmisc", "apache2-utils", "etcd-server", "etcd-client", "frr", "prometheus", "libglib2.0-bin",
+    "ipvsadm",
+    "keepalived",
+    "nginx-light",
+    "tcpdump",
+    "dbus",
+    "iputils-arping",
+    "bird2",
+    "unbound",
+    "haproxy",
+    "python3-aiosmtpd",
+    "python3-grpcio",
+    "systemd",
+    "python3-dbus",
+    "conntrack",
+    "nghttp2-client",
+    "python3-websockets",
+    "snmp",
+    "snmpd",
+    "snmptrapd",
+    "psmisc",
+    "apache2-utils",
+    "etcd-server",
+    "etcd-client",
+    "frr",
+    "prometheus",
+    "libglib2.0-bin",
 )
 
 # The packages for each purpose.
 GROUPS = {
-    "build": (*BUILD_DEPENDS, "make", "python3", "ccache", "libgtest-dev", "libgmock-dev"),  # lvsd, its tests and the lab's tools
+    "build": (
+        *BUILD_DEPENDS,
+        "make",
+        "python3",
+        "ccache",
+        "libgtest-dev",
+        "libgmock-dev",
+    ),  # lvsd, its tests and the lab's tools
     "clang": ("clang-19", "lld-19"),
     "sanitized": ("libclang-rt-19-dev",),
     "coverage": ("llvm-19",),
@@ -56,31 +86,91 @@ GROUPS = {
     "package": ("file", "dpkg-dev", "fakeroot", "apt-utils", "rpm"),
     "check-package": ("lintian", "mandoc", "rpmlint", "buildah", "crun", "python3-yaml"),
     "compare": ("keepalived", "apache2-utils", "nghttp2-server", "python3-cryptography"),
-    "peers": ("haproxy", "nginx-light", "libnginx-mod-stream", "libnghttp2-14"),  # bench/layer7.py needs them in each release
+    "peers": (
+        "haproxy",
+        "nginx-light",
+        "libnginx-mod-stream",
+        "libnghttp2-14",
+    ),  # bench/layer7.py needs them in each release
     "browser": ("chromium", "cockpit-bridge", "cockpit-ws", "cockpit-system", "sudo"),
     "site": ("mkdocs", "mkdocs-material"),
-    "clients": ("chromium", "firefox-esr", "default-jre-headless"),  # for test_late_binding_clients.py and test_moves.py
+    "clients": (
+        "chromium",
+        "firefox-esr",
+        "default-jre-headless",
+    ),  # for test_late_binding_clients.py and test_moves.py
     "ansible": ("ansible-core", "openssh-client"),  # release/test_ansible.py
     "arm64": ("g++-aarch64-linux-gnu", "qemu-user", "python3"),  # machine/arm64.py
     "xdp": ("clang", "libbpf-dev"),
     "pytest": (  # the modules that the tests import, and the tools of the tests that run outside the layer
-        "python3-pytest", "python3-pytest-xdist", "python3-pytest-timeout", "python3-jsonschema", "python3-pyte", "python3-h2",
-        "python3-websocket", "git", "curl", "openssl", "ca-certificates", "iptables", "nftables",
+        "python3-pytest",
+        "python3-pytest-xdist",
+        "python3-pytest-timeout",
+        "python3-jsonschema",
+        "python3-pyte",
+        "python3-h2",
+        "python3-websocket",
+        "git",
+        "curl",
+        "openssl",
+        "ca-certificates",
+        "iptables",
+        "nftables",
     ),
     "lint": ("clang-format-14",),
     "features": FOR_FEATURES,
     "test": (
-        *FOR_FEATURES, "cpio", "mandoc", "zsh", "fish", "pre-commit", "polkitd", "exabgp",
-        "wrk", "certbot", "pebble", "apache2-bin", "nghttp2-server", "nodejs", "acl",
+        *FOR_FEATURES,
+        "cpio",
+        "mandoc",
+        "zsh",
+        "fish",
+        "pre-commit",
+        "polkitd",
+        "exabgp",
+        "wrk",
+        "certbot",
+        "pebble",
+        "apache2-bin",
+        "nghttp2-server",
+        "nodejs",
+        "acl",
     ),
     "servers": (  # only for the full and the long tests
-        "openssh-server", "mariadb-server", "postgresql", "redis-server", "memcached", "slapd", "mosquitto", "dovecot-imapd",
-        "dovecot-pop3d", "vsftpd", "galera-4", "lftp", "tnftp", "sip-tester", "uacme", "logrotate", "gunicorn", "bind9-dnsutils",
-        "tinyproxy-bin", "patroni", "python3-etcd",
+        "openssh-server",
+        "mariadb-server",
+        "postgresql",
+        "redis-server",
+        "memcached",
+        "slapd",
+        "mosquitto",
+        "dovecot-imapd",
+        "dovecot-pop3d",
+        "vsftpd",
+        "galera-4",
+        "lftp",
+        "tnftp",
+        "sip-tester",
+        "uacme",
+        "logrotate",
+        "gunicorn",
+        "bind9-dnsutils",
+        "tinyproxy-bin",
+        "patroni",
+        "python3-etcd",
     ),
-    "databases": ("haproxy", "mariadb-backup", "python3-psycopg2", "python3-pymysql", "python3-cryptography", "socat"),  # bench/databases.py
+    "databases": (
+        "haproxy",
+        "mariadb-backup",
+        "python3-psycopg2",
+        "python3-pymysql",
+        "python3-cryptography",
+        "socat",
+    ),  # bench/databases.py
     "proftpd": ("proftpd-core",),  # it conflicts with vsftpd
-    "postfix": ("postfix",),  # it is installed, because it does not start without the files that its maintainer scripts make
+    "postfix": (
+        "postfix",
+    ),  # it is installed, because it does not start without the files that its maintainer scripts make
 }
 
 # Packages of GROUPS that have another name after Debian 12, or are not there.
@@ -89,12 +179,32 @@ OTHER_NAMES = {
 }
 
 # Packages that bring a service, and the services.
-SERVICES = {"nginx-light": ("nginx",), "frr": ("frr",), "bird2": ("bird",), "keepalived": ("keepalived",), "ipvsadm": ("ipvsadm",),
-            "exabgp": ("exabgp",), "patroni": ("patroni",), "etcd-server": ("etcd",), "snmpd": ("snmpd",),
-            "prometheus": ("prometheus",), "unbound": ("unbound",), "haproxy": ("haproxy",), "openssh-server": ("ssh",),
-            "mariadb-server": ("mariadb",), "postgresql": ("postgresql",), "redis-server": ("redis-server",),
-            "memcached": ("memcached",), "slapd": ("slapd",), "mosquitto": ("mosquitto",), "dovecot-imapd": ("dovecot",),
-            "vsftpd": ("vsftpd",), "postfix": ("postfix",), "cockpit-ws": ("cockpit.socket",), "certbot": ("certbot.timer",)}
+SERVICES = {
+    "nginx-light": ("nginx",),
+    "frr": ("frr",),
+    "bird2": ("bird",),
+    "keepalived": ("keepalived",),
+    "ipvsadm": ("ipvsadm",),
+    "exabgp": ("exabgp",),
+    "patroni": ("patroni",),
+    "etcd-server": ("etcd",),
+    "snmpd": ("snmpd",),
+    "prometheus": ("prometheus",),
+    "unbound": ("unbound",),
+    "haproxy": ("haproxy",),
+    "openssh-server": ("ssh",),
+    "mariadb-server": ("mariadb",),
+    "postgresql": ("postgresql",),
+    "redis-server": ("redis-server",),
+    "memcached": ("memcached",),
+    "slapd": ("slapd",),
+    "mosquitto": ("mosquitto",),
+    "dovecot-imapd": ("dovecot",),
+    "vsftpd": ("vsftpd",),
+    "postfix": ("postfix",),
+    "cockpit-ws": ("cockpit.socket",),
+    "certbot": ("certbot.timer",),
+}
 
 # Two of ours that Debian cannot install beside another version of theirs.
 RIVALS = {"libboost1.81-dev": "libboost1.74-dev"}
@@ -112,9 +222,12 @@ def names(groups, release: str) -> list[str]:
 def missing(names, root: Path = Path("/")) -> list[str]:
     """The packages that are not installed in `root`."""
     asked = sorted(set(names))
-    shown = subprocess.run(["dpkg-query", "--admindir", root / "var/lib/dpkg", "-W", "-f",
-                            "${Package} ${db:Status-Status}\n", *asked],
-                           stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
+    shown = subprocess.run(
+        ["dpkg-query", "--admindir", root / "var/lib/dpkg", "-W", "-f", "${Package} ${db:Status-Status}\n", *asked],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.DEVNULL,
+        text=True,
+    )
     installed = {line.split()[0] for line in shown.stdout.splitlines() if line.endswith(" installed")}
     return [name for name in asked if name not in installed]
 
@@ -177,14 +290,29 @@ def _apt_get(*arguments: str, cwd: Path | None = None) -> str:
 def _refuse_rivals(wanted) -> None:
     for ours, theirs in RIVALS.items():
         if ours in wanted and not missing([theirs]):
-            raise LabError(f"{ours} is needed, but {theirs} is installed and Debian allows only one of them.\n"
-                           f"     If nothing of yours needs it: apt-get remove {theirs}  — then start this again.")
+            raise LabError(
+                f"{ours} is needed, but {theirs} is installed and Debian allows only one of them.\n"
+                f"     If nothing of yours needs it: apt-get remove {theirs}  — then start this again."
+            )
 
 
 def _install(names) -> int:
     environment = dict(os.environ, DEBIAN_FRONTEND="noninteractive", LC_ALL="C")
-    command = ["apt-get", "-q", "-y", "-o", "DPkg::Lock::Timeout=300", "-o", "Dpkg::Use-Pty=0", "-o", "Dpkg::Progress-Fancy=0",
-               "--no-install-recommends", "--no-remove", "install", *names]
+    command = [
+        "apt-get",
+        "-q",
+        "-y",
+        "-o",
+        "DPkg::Lock::Timeout=300",
+        "-o",
+        "Dpkg::Use-Pty=0",
+        "-o",
+        "Dpkg::Progress-Fancy=0",
+        "--no-install-recommends",
+        "--no-remove",
+        "install",
+        *names,
+    ]
     kept, unpacked = [], 0
     with reading(command, env=environment) as apt:
         for line in apt.stdout:
@@ -220,5 +348,9 @@ def no_services(root: Path = Path("/")):
 def _disable_services(installed) -> None:
     for package in installed if shutil.which("systemctl") else ():
         for service in SERVICES.get(package, ()):
-            subprocess.run(["systemctl", "--no-reload", "disable", service], stdin=subprocess.DEVNULL,
-                           stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+            subprocess.run(
+                ["systemctl", "--no-reload", "disable", service],
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.DEVNULL,
+                stderr=subprocess.DEVNULL,
+            )

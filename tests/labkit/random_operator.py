@@ -29,7 +29,11 @@ from .waiting import wait_for
 
 SERVERS = (1, 2, 3)
 HEALTH, MARKED, MARK = 90, 82, 7  # two ports, and the mark of packets to the second
-SLOTS = [(version, protocol, port) for version in (4, 6) for protocol, port in (("tcp", 80), ("udp", 80), ("tcp", 81), ("tcp", MARKED))]
+SLOTS = [
+    (version, protocol, port)
+    for version in (4, 6)
+    for protocol, port in (("tcp", 80), ("udp", 80), ("tcp", 81), ("tcp", MARKED))
+]
 FAMILIES = {4: socket.AF_INET, 6: socket.AF_INET6}
 PATIENCE = 90  # seconds
 
@@ -52,10 +56,14 @@ def network(is_active: bool) -> topology.Topology:
     if not is_active:
         return plain
     vip, vip6 = "198.51.100.10", "2001:db8:100::10"
-    changes = {topology.SERVER: {"loopback": (f"{vip}/32", f"{vip6}/128")},
-               topology.DIRECTOR: {"routes": (f"local {vip} dev lo", f"-6 local {vip6} dev lo")}, topology.CLIENT: {}}
-    return dataclasses.replace(plain, vip=vip, vip6=vip6,
-                               nodes=tuple(dataclasses.replace(node, **changes[node.role]) for node in plain.nodes))
+    changes = {
+        topology.SERVER: {"loopback": (f"{vip}/32", f"{vip6}/128")},
+        topology.DIRECTOR: {"routes": (f"local {vip} dev lo", f"-6 local {vip6} dev lo")},
+        topology.CLIENT: {},
+    }
+    return dataclasses.replace(
+        plain, vip=vip, vip6=vip6, nodes=tuple(dataclasses.replace(node, **changes[node.role]) for node in plain.nodes)
+    )
 
 
 class Servers:
@@ -82,7 +90,8 @@ class Servers:
             self.selector.unregister(self.health[number])
             return self.health.pop(number).close()
         self.health[number] = self.cluster[f"s{number}"].in_namespace(
-            lambda: socket.create_server(("::", HEALTH), family=socket.AF_INET6, dualstack_ipv6=True))
+            lambda: socket.create_server(("::", HEALTH), family=socket.AF_INET6, dualstack_ipv6=True)
+        )
         self.selector.register(self.health[number], selectors.EVENT_READ, (0, True))
 
     def close(self) -> None:
@@ -98,7 +107,9 @@ class Servers:
                 with contextlib.suppress(OSError):
                     if listens:
                         accepted = each.accept()[0]
-                        self.selector.register(accepted, selectors.EVENT_READ, (number, False)) if number else accepted.close()
+                        self.selector.register(
+                            accepted, selectors.EVENT_READ, (number, False)
+                        ) if number else accepted.close()
                     elif each.type == socket.SOCK_DGRAM:
                         each.sendto(b"%d" % number, each.recvfrom(16)[1])
                     else:
@@ -118,8 +129,13 @@ class Operator:
         self.vips = {4: cluster.topology.vip, 6: cluster.topology.vip6}
         self.units = [Unit(node) for node in cluster.with_role(topology.DIRECTOR)]
         for unit in self.units:
-            unit.node.run(["nft", "table inet marks { chain in { type filter hook prerouting priority mangle; "
-                                  f"tcp dport {MARKED} meta mark set {MARK}; }}; }}"])
+            unit.node.run(
+                [
+                    "nft",
+                    "table inet marks { chain in { type filter hook prerouting priority mangle; "
+                    f"tcp dport {MARKED} meta mark set {MARK}; }}; }}",
+                ]
+            )
         self.is_active = len(self.units) == 3
         self.servers = Servers(cluster, self.vips)
         self.services = {slot: self.new_service() for slot in self.random.sample(SLOTS, 4)}
@@ -155,7 +171,11 @@ class Operator:
     # ---- the configuration ----
 
     def new_service(self) -> Service:
-        return Service(f"s{self.random.getrandbits(24):x}", self.random.choice(["dr", "tun"]), dict.fromkeys(self.random.sample(SERVERS, 2), 1))
+        return Service(
+            f"s{self.random.getrandbits(24):x}",
+            self.random.choice(["dr", "tun"]),
+            dict.fromkeys(self.random.sample(SERVERS, 2), 1),
+        )
 
     def server_of(self, slot, number: int) -> str:
         return endpoint(self.cluster[f"s{number}"].address(slot[0]), 0 if slot[2] == MARKED else slot[2])
@@ -167,20 +187,34 @@ class Operator:
         for rank, unit in enumerate(self.units):
             text = f'[cluster]\nkey_file = "{unit.file.with_name("key")}"\n[sync]\ninterface = "eth0"\n'
             text += '[global]\nrestart_lease = "30s"\nmax_removed_percent = 100\n'  # the emulated machine starts lvsd slowly
-            text += '[announce]\ntable = 112\nhold_down = "0s"\nleave_timeout = "1s"\n' if self.is_active else (
-                f'[virtual_router.r]\ninterface = "eth0"\nvrid = 51\npriority = {150 - rank}\n'
-                f'addresses = ["{self.vips[4]}/24", "{self.vips[6]}/64"]\n')
+            text += (
+                '[announce]\ntable = 112\nhold_down = "0s"\nleave_timeout = "1s"\n'
+                if self.is_active
+                else (
+                    f'[virtual_router.r]\ninterface = "eth0"\nvrid = 51\npriority = {150 - rank}\n'
+                    f'addresses = ["{self.vips[4]}/24", "{self.vips[6]}/64"]\n'
+                )
+            )
             for slot, service in self.services.items():
                 version, protocol, port = slot
-                servers = ", ".join(f'{{ address = "{self.written(slot, n)}", weight = {w} }}' for n, w in service.weights.items())
+                servers = ", ".join(
+                    f'{{ address = "{self.written(slot, n)}", weight = {w} }}' for n, w in service.weights.items()
+                )
                 text += f"[virtual_service.{service.name}]\n" + (
-                    f'fwmark = {MARK}\nfamily = "ipv{version}"\n' if port == MARKED else
-                    f'address = "{endpoint(self.vips[version], port)}"\nprotocol = "{protocol}"\n')
-                text += (f'forward = "{service.forward}"\ndrain_timeout = "1h"\nservers = [{servers}]\n'
-                         f'check = {{ kind = "tcp", port = {HEALTH}, interval = "1s", timeout = "5s", rise = 1, fall = 1 }}\n')
+                    f'fwmark = {MARK}\nfamily = "ipv{version}"\n'
+                    if port == MARKED
+                    else f'address = "{endpoint(self.vips[version], port)}"\nprotocol = "{protocol}"\n'
+                )
+                text += (
+                    f'forward = "{service.forward}"\ndrain_timeout = "1h"\nservers = [{servers}]\n'
+                    f'check = {{ kind = "tcp", port = {HEALTH}, interval = "1s", timeout = "5s", rise = 1, fall = 1 }}\n'
+                )
             if self.is_active:  # these two keep the addresses announced
-                text += "".join(f'[virtual_service.v{version}]\naddress = "{endpoint(vip, 9)}"\nannounce = "any"\nforward = "dr"\n'
-                                f'servers = ["{self.server_of((version, "tcp", 9), 1)}"]\n' for version, vip in self.vips.items())
+                text += "".join(
+                    f'[virtual_service.v{version}]\naddress = "{endpoint(vip, 9)}"\nannounce = "any"\nforward = "dr"\n'
+                    f'servers = ["{self.server_of((version, "tcp", 9), 1)}"]\n'
+                    for version, vip in self.vips.items()
+                )
             unit.file.write_text(text)
             unit.file.with_name("key").write_text("5a" * 32)
             unit.file.with_name("key").chmod(0o600)
@@ -200,7 +234,9 @@ class Operator:
 
     def edit(self) -> None:
         slot, number = self.random.choice(SLOTS), self.random.choice(SERVERS)
-        service, what = self.services.get(slot), self.random.choice(["remove", "rename", "server", "server", "weight", "forward"])
+        service, what = self.services.get(slot), self.random.choice(
+            ["remove", "rename", "server", "server", "weight", "forward"]
+        )
         if service is None:
             what, self.services[slot] = "add", self.new_service()
         elif what == "remove" and len(self.services) > 1:
@@ -230,11 +266,15 @@ class Operator:
         number = self.random.choice([*SERVERS, *(set(SERVERS) - set(self.servers.health))])
         self.note(f"server {number} {'fails' if number in self.servers.health else 'recovers'}")
         self.servers.toggle(number)
-        self.excuse(lambda slot, server: server == number and slot[2] == MARKED)  # it could have UDP flows, so it is removed
+        self.excuse(
+            lambda slot, server: server == number and slot[2] == MARKED
+        )  # it could have UDP flows, so it is removed
 
     def command(self, action: str, slot, number: int, then: str = "") -> None:
         """The directors share a key, so one of them tells the others."""
-        self.units[len(self.steps) % len(self.units)].lvsctl(f"{action} '{self.services[slot].name}/{self.server_of(slot, number)}' {then}")
+        self.units[len(self.steps) % len(self.units)].lvsctl(
+            f"{action} '{self.services[slot].name}/{self.server_of(slot, number)}' {then}"
+        )
 
     def enable(self, slot, *numbers: int) -> None:
         for number in numbers:
@@ -263,8 +303,12 @@ class Operator:
         self.note(f"crash {unit.name}")
         before = unit.systemctl("show --value -p MainPID")
         shell(f"kill -KILL {before}")
-        wait_for(lambda: unit.systemctl("show --value -p MainPID") != before and unit.systemctl("is-active"), PATIENCE,
-                 "systemd has started it again", 0.5)
+        wait_for(
+            lambda: unit.systemctl("show --value -p MainPID") != before and unit.systemctl("is-active"),
+            PATIENCE,
+            "systemd has started it again",
+            0.5,
+        )
 
     def move(self) -> None:
         """Stops a director and starts it again. The others have its connections, except those of servers that it no longer knows."""
@@ -299,9 +343,15 @@ class Operator:
         wanted = set()
         for slot, service in self.services.items():
             version, protocol, port = slot
-            key = f"-f {MARK}{' -6' * (version == 6)}" if port == MARKED else f"-{protocol[0]} {endpoint(self.vips[version], port)}"
-            wanted |= {(key, self.server_of(slot, n), "-g" if service.forward == "dr" else "-i", str(service.weights[n]))
-                       for n in self.expected(slot)}
+            key = (
+                f"-f {MARK}{' -6' * (version == 6)}"
+                if port == MARKED
+                else f"-{protocol[0]} {endpoint(self.vips[version], port)}"
+            )
+            wanted |= {
+                (key, self.server_of(slot, n), "-g" if service.forward == "dr" else "-i", str(service.weights[n]))
+                for n in self.expected(slot)
+            }
         running = [unit for unit in self.units if unit.is_running]
         for unit in running:
             found = {entry for entry in unit.weights() if not entry[0].endswith(":9")}
@@ -310,7 +360,9 @@ class Operator:
             assert {alert["kind"] for alert in alerts} <= self.true_alerts, alerts
         held = {unit: self.held_by(unit) for unit in running}
         holders = [unit for unit in running if held[unit]]
-        assert holders == (running if self.is_active else running[:1]) and all(len(held[unit]) == 2 for unit in holders), held
+        assert holders == (running if self.is_active else running[:1]) and all(
+            len(held[unit]) == 2 for unit in holders
+        ), held
         self.holders = holders
         return True
 
@@ -320,11 +372,17 @@ class Operator:
 
     def verify(self) -> None:
         wait_for(self.is_settled, PATIENCE, "the directors have settled", 0.5)
-        moves = shell("journalctl --no-pager -o json --output-fields MESSAGE,LVSD_FROM --cursor-file /run/lvsd-cursor -u 'lvsd-d*'")
-        assert self.may_move or not re.search('"LVSD_FROM":"master"|is withdrawn|while lvsd is away', moves), "an address has moved"
+        moves = shell(
+            "journalctl --no-pager -o json --output-fields MESSAGE,LVSD_FROM --cursor-file /run/lvsd-cursor -u 'lvsd-d*'"
+        )
+        assert self.may_move or not re.search(
+            '"LVSD_FROM":"master"|is withdrawn|while lvsd is away', moves
+        ), "an address has moved"
         self.may_move = False
         client = self.cluster["c1"]
-        for version, vip in self.vips.items() if self.is_active else ():  # each step sends the flows through another director
+        for version, vip in (
+            self.vips.items() if self.is_active else ()
+        ):  # each step sends the flows through another director
             client.run(["ip", "route", "replace", vip, "via", self.random.choice(self.holders).node.address(version)])
         for (slot, number), connection in self.connections.items():
             try:
@@ -350,4 +408,9 @@ class Operator:
     def wait_for_sync(self, client: str) -> None:
         """The kernel's own module holds a record back for up to three seconds: findings/ipvs-sync-delay.sh."""
         for unit in self.holders:
-            wait_for(lambda: f" {client} " in unit.node.run(["ipvsadm", "-Lnc"]).stdout, PATIENCE, f"{unit.name} has {client}", 0.5)
+            wait_for(
+                lambda: f" {client} " in unit.node.run(["ipvsadm", "-Lnc"]).stdout,
+                PATIENCE,
+                f"{unit.name} has {client}",
+                0.5,
+            )

@@ -17,8 +17,7 @@ from .locking import one_at_a_time
 from .paths import CACHE
 from .say import LabError, say
 
-SUITES = {"bookworm": ("bookworm", "bookworm-security"),
-          "trixie": ("trixie", "trixie-security", "trixie-backports")}
+SUITES = {"bookworm": ("bookworm", "bookworm-security"), "trixie": ("trixie", "trixie-security", "trixie-backports")}
 KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg"
 
 _updated: set[str] = set()
@@ -32,7 +31,14 @@ def here() -> str:
 @functools.cache
 def _mirrors() -> dict[str, str]:
     """The address of each suite in this machine's sources. Debian's own mirrors win over other repositories."""
-    asked = ["apt-get", "indextargets", "--format", "$(CODENAME) $(REPO_URI) $(ORIGIN)", "Created-By: Packages", "Component: main"]
+    asked = [
+        "apt-get",
+        "indextargets",
+        "--format",
+        "$(CODENAME) $(REPO_URI) $(ORIGIN)",
+        "Created-By: Packages",
+        "Component: main",
+    ]
     if not (shown := subprocess.check_output(asked, text=True)):  # the image of a container has no lists
         subprocess.run(["apt-get", "-q", "-q", "update"], stdin=subprocess.DEVNULL, stdout=2)
         shown = subprocess.check_output(asked, text=True)
@@ -49,8 +55,13 @@ def mirror() -> str:
 
 def sources(release: str) -> str:
     """The text of a sources.list. It has the security updates if this machine has them."""
-    addresses = {suite: _mirrors().get(f"{here()}-security") if suite.endswith("-security") else mirror() for suite in SUITES[release]}
-    return "".join(f"deb [signed-by={KEYRING}] {address} {suite} main\n" for suite, address in addresses.items() if address)
+    addresses = {
+        suite: _mirrors().get(f"{here()}-security") if suite.endswith("-security") else mirror()
+        for suite in SUITES[release]
+    }
+    return "".join(
+        f"deb [signed-by={KEYRING}] {address} {suite} main\n" for suite, address in addresses.items() if address
+    )
 
 
 def asked(release: str, pattern: str) -> list[str]:
@@ -73,8 +84,18 @@ def download(release: str, names: list[str], where: Path) -> list[Path]:
 
 def download_with_dependencies(release: str, names: list[str], where: Path) -> list[Path]:
     (where / "partial").mkdir(exist_ok=True)
-    got = _apt(release, "apt-get", "-q", "-y", "--download-only", "--no-install-recommends", "-o",
-               f"Dir::Cache::Archives={where}", "install", *names)
+    got = _apt(
+        release,
+        "apt-get",
+        "-q",
+        "-y",
+        "--download-only",
+        "--no-install-recommends",
+        "-o",
+        f"Dir::Cache::Archives={where}",
+        "install",
+        *names,
+    )
     if got.returncode != 0:
         raise LabError(f"apt-get could not download {' '.join(names)}:\n{got.stdout}")
     return sorted(where.glob("*.deb"))
@@ -100,13 +121,27 @@ def _update(release: str, place: Path) -> None:
 
 
 def _run(place: Path, program: str, *arguments: str, cwd: Path | None = None) -> subprocess.CompletedProcess:
-    settings = {"APT::Sandbox::User": "root", "Dir::Etc::SourceList": place / "sources.list",
-                "Dir::Etc::SourceParts": "/dev/null", "Dir::Etc::Preferences": "/dev/null",
-                "Dir::Etc::PreferencesParts": "/dev/null", "Dir::State::Lists": place / "lists",
-                "Dir::State::Status": "/dev/null", "Dir::Cache": place / "cache",
-                "Dir::Cache::pkgcache": "pkgcache.bin", "Acquire::Languages": "none"}
+    settings = {
+        "APT::Sandbox::User": "root",
+        "Dir::Etc::SourceList": place / "sources.list",
+        "Dir::Etc::SourceParts": "/dev/null",
+        "Dir::Etc::Preferences": "/dev/null",
+        "Dir::Etc::PreferencesParts": "/dev/null",
+        "Dir::State::Lists": place / "lists",
+        "Dir::State::Status": "/dev/null",
+        "Dir::Cache": place / "cache",
+        "Dir::Cache::pkgcache": "pkgcache.bin",
+        "Acquire::Languages": "none",
+    }
     if architecture := place.name.partition("-")[2]:
         settings |= {"APT::Architecture": architecture, "APT::Architectures": architecture}
     words = [word for name, value in settings.items() for word in ("-o", f"{name}={value}")]
-    return subprocess.run([program, *words, *arguments], cwd=cwd, env=dict(os.environ, LC_ALL="C"),
-                          stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    return subprocess.run(
+        [program, *words, *arguments],
+        cwd=cwd,
+        env=dict(os.environ, LC_ALL="C"),
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+    )

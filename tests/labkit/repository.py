@@ -60,5 +60,12 @@ def _publish(made: list[Path], place: Path, release: str) -> None:
         shutil.copy(package, place)
     (place / "Release").unlink(missing_ok=True)  # the new one would list it
     (place / "Packages").write_bytes(indexed("packages"))
-    (place / "Release").write_bytes(indexed("-o", "APT::FTPArchive::Release::Origin=lvsd", "-o",
-                                            f"APT::FTPArchive::Release::Description=lvsd for {release}", "release"))
+    (place / "Release").write_bytes(
+        indexed(
+            "-o",
+            "APT::FTPArchive::Release::Origin=lvsd",
+            "-o",
+            f"APT::FTPArchive::Release::Description=lvsd for {release}",
+            "release",
+        )
+    )

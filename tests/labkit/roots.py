@@ -29,10 +29,17 @@ def inside(root: Path, *command, shared: tuple[Path, ...] = ()) -> list[str]:
 
 
 def chroot(root: Path, *command: str) -> str:
-    environment = dict(os.environ, DEBIAN_FRONTEND="noninteractive", HOME="/root",
-                       PATH="/usr/sbin:/usr/bin:/sbin:/bin", LC_ALL="C")
-    done = subprocess.run(inside(root, *command), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True, env=environment)
+    environment = dict(
+        os.environ, DEBIAN_FRONTEND="noninteractive", HOME="/root", PATH="/usr/sbin:/usr/bin:/sbin:/bin", LC_ALL="C"
+    )
+    done = subprocess.run(
+        inside(root, *command),
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        env=environment,
+    )
     if done.returncode != 0:
         raise LabError(f"in {root}: {' '.join(command)} failed:\n" + tail(done.stdout))
     return done.stdout
@@ -53,9 +60,17 @@ def bootstrap(release: str, included, work: Path) -> None:
     shutil.rmtree(work, ignore_errors=True)
     work.parent.mkdir(parents=True, exist_ok=True)
     # mmdebstrap stores the options of apt and dpkg in the root. dpkg need not sync: the lab can make the root again.
-    command = ["mmdebstrap", "--mode=root", "--variant=minbase", f"--include={','.join(('apt', *included))}",
-               "--dpkgopt=force-unsafe-io", *(f"--aptopt={line}" for line in _settings_of_apt()), release, work,
-               f"deb [signed-by={releases.KEYRING}] {releases.mirror()} {release} main"]
+    command = [
+        "mmdebstrap",
+        "--mode=root",
+        "--variant=minbase",
+        f"--include={','.join(('apt', *included))}",
+        "--dpkgopt=force-unsafe-io",
+        *(f"--aptopt={line}" for line in _settings_of_apt()),
+        release,
+        work,
+        f"deb [signed-by={releases.KEYRING}] {releases.mirror()} {release} main",
+    ]
     said = []
     with reading(command, env=dict(os.environ, LC_ALL="C")) as made:
         for line in made.stdout:
@@ -91,8 +106,18 @@ def overlay(root: Path, work: Path):
     for name in ("upper", "work", "root"):
         (work / name).mkdir(parents=True)
     merged = work / "root"
-    subprocess.run(["mount", "-t", "overlay", "cleanroot", "-o",
-                    f"lowerdir={root},upperdir={work / 'upper'},workdir={work / 'work'}", merged], check=True)
+    subprocess.run(
+        [
+            "mount",
+            "-t",
+            "overlay",
+            "cleanroot",
+            "-o",
+            f"lowerdir={root},upperdir={work / 'upper'},workdir={work / 'work'}",
+            merged,
+        ],
+        check=True,
+    )
     try:
         yield merged
     finally:

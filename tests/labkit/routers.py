@@ -21,8 +21,10 @@ INTERVAL, STEADY = "250ms", "1300ms"
 def router(name, vrid, addresses, *, interface="eth0", priority=100, interval=INTERVAL, extra=""):
     """The table of one virtual router."""
     quoted = ", ".join(f'"{address}"' for address in addresses)
-    return (f'[virtual_router.{name}]\ninterface = "{interface}"\nvrid = {vrid}\npriority = {priority}\n'
-            f'advert_interval = "{interval}"\naddresses = [{quoted}]\n{extra}\n')
+    return (
+        f'[virtual_router.{name}]\ninterface = "{interface}"\nvrid = {vrid}\npriority = {priority}\n'
+        f'advert_interval = "{interval}"\naddresses = [{quoted}]\n{extra}\n'
+    )
 
 
 def config(priority, *, interval=INTERVAL, addresses=(f"{VIP}/24",), extra="", more=""):
@@ -53,7 +55,11 @@ def wait_holds(node, address=VIP):
 
 
 def wait_follows(director):
-    wait_for(lambda: (seen := instance(director))["state"] == "backup" and seen["master"], 20, f"{director.node.name} follows a master")
+    wait_for(
+        lambda: (seen := instance(director))["state"] == "backup" and seen["master"],
+        20,
+        f"{director.node.name} follows a master",
+    )
     return director
 
 
@@ -77,7 +83,9 @@ def start_steady(director, *options):
     """Starts it as master with the interval STEADY. That election would take over 4 s, so the interval comes with a reload.
     The reload also raises the priority by one, because a master then sends an advert at once."""
     text = steady(director.config.read_text())
-    director.config.write_text(re.sub(r"(?m)(?<=^priority = )\d+", lambda found: str(int(found[0]) - 1), with_interval(text, "50ms")))
+    director.config.write_text(
+        re.sub(r"(?m)(?<=^priority = )\d+", lambda found: str(int(found[0]) - 1), with_interval(text, "50ms"))
+    )
     director.start(*options).wait_routers("master")
     director.accept(text)
     director.wait_routers("master")
@@ -101,6 +109,7 @@ class Changes:
 
     def _catch_up(self) -> None:
         """Returns when everything that has happened so far is in the output."""
+
         def is_shown() -> bool:
             self._marks += 1
             self.node.run(["ip", "route", "add", "blackhole", "192.0.2.255", "table", "9", "metric", self._marks])
@@ -123,14 +132,18 @@ def ours(node, what, family="-4"):
 
 
 def with_everything(priority):
-    return config(priority, addresses=(f"{VIP}/24", f"{VIP6}/64"), extra="""
+    return config(
+        priority,
+        addresses=(f"{VIP}/24", f"{VIP6}/64"),
+        extra="""
 excluded_addresses = ["10.77.0.210/24 label eth0:more", { address = "198.51.100.1/24", dev = "side0" },
                       "2001:db8:77::210/64 dad"]
 routes = ["203.0.113.0/24 via 10.77.0.250", "blackhole 192.0.2.0/24 metric 7",
           { to = "default", via = "10.77.0.250", table = 4000 }, "198.51.100.128/25 dev side0 src 198.51.100.1",
           "2001:db8:99::/48 via fe80::99"]
 rules = ["from 10.77.0.210 table 4000 priority 1000", { fwmark = 7, priority = 1001, action = "prohibit" },
-         "to 2001:db8:99::/48 table 100 priority 1002"]""")
+         "to 2001:db8:99::/48 table 100 priority 1002"]""",
+    )
 
 
 def side(node):
@@ -140,14 +153,23 @@ def side(node):
 
 
 def everything_is_there(node):
-    routes = {(route["dst"], route.get("table", "main"), route.get("dev"), route.get("type", "unicast"))
-              for route in ours(node, "route")}
-    return routes == {("203.0.113.0/24", "main", "eth0", "unicast"), ("192.0.2.0/24", "main", None, "blackhole"),
-                      ("default", "4000", "eth0", "unicast"), ("198.51.100.128/25", "main", "side0", "unicast")} and \
-        {(rule["priority"], rule.get("table"), rule.get("fwmark")) for rule in ours(node, "rule")} == \
-        {(1000, "4000", None), (1001, None, "0x7")} and \
-        [route["dst"] for route in ours(node, "route", "-6")] == ["2001:db8:99::/48"] and \
-        [rule["priority"] for rule in ours(node, "rule", "-6")] == [1002]
+    routes = {
+        (route["dst"], route.get("table", "main"), route.get("dev"), route.get("type", "unicast"))
+        for route in ours(node, "route")
+    }
+    return (
+        routes
+        == {
+            ("203.0.113.0/24", "main", "eth0", "unicast"),
+            ("192.0.2.0/24", "main", None, "blackhole"),
+            ("default", "4000", "eth0", "unicast"),
+            ("198.51.100.128/25", "main", "side0", "unicast"),
+        }
+        and {(rule["priority"], rule.get("table"), rule.get("fwmark")) for rule in ours(node, "rule")}
+        == {(1000, "4000", None), (1001, None, "0x7")}
+        and [route["dst"] for route in ours(node, "route", "-6")] == ["2001:db8:99::/48"]
+        and [rule["priority"] for rule in ours(node, "rule", "-6")] == [1002]
+    )
 
 
 def nothing_is_there(node):

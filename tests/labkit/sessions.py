@@ -10,6 +10,7 @@ from contextlib import suppress
 
 def echo(listener: socket.socket) -> None:
     """Answers each message with the same, until the listener is closed."""
+
     def session(peer):
         with peer:
             while data := peer.recv(100):
@@ -40,8 +41,11 @@ class StandIn:
         self.writes = []  # when data arrived
         self._listeners = []
         for port, serve in (*((port, self._talk) for port in ports), (8008, self._answer)):
-            self._listeners.append(node.in_namespace(
-                lambda: socket.create_server(("::", port), family=socket.AF_INET6, dualstack_ipv6=True, backlog=512)))
+            self._listeners.append(
+                node.in_namespace(
+                    lambda: socket.create_server(("::", port), family=socket.AF_INET6, dualstack_ipv6=True, backlog=512)
+                )
+            )
             threading.Thread(target=self._accept, args=(self._listeners[-1], serve), daemon=True).start()
 
     def close(self) -> None:

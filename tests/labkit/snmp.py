@@ -19,19 +19,41 @@ class Snmpd:
         guide = re.search(r"```text\n(.*?)```", text_of("snmp"), re.S)[1].replace("192.0.2.50", "127.0.0.1")
         debian = Path("/etc/snmp/snmpd.conf").read_text().replace("includeDir", "#")
         (node.directory / "snmpd.conf").write_text(f"{debian}\n{guide}agentXTimeout 30\n")
-        self.receiver = node.start("snmptrapd", ["snmptrapd", "-f", "-Lo", "-C", "-X", "-On", "-n", "--disableAuthorization=yes",
-                                                 "-F", "trap\t%v\n", "udp:127.0.0.1:162"], env=self.env)
+        self.receiver = node.start(
+            "snmptrapd",
+            [
+                "snmptrapd",
+                "-f",
+                "-Lo",
+                "-C",
+                "-X",
+                "-On",
+                "-n",
+                "--disableAuthorization=yes",
+                "-F",
+                "trap\t%v\n",
+                "udp:127.0.0.1:162",
+            ],
+            env=self.env,
+        )
         wait_for(lambda: "NET-SNMP version" in self.receiver.output(), 60, "snmptrapd listens")
         self.start()
 
     def start(self) -> None:
         self.socket.unlink(missing_ok=True)
-        self.process = self.node.start("snmpd", ["snmpd", "-f", "-Le", "-C", "-c", self.node.directory / "snmpd.conf", "-x", self.socket],
-                                       env=self.env)
+        self.process = self.node.start(
+            "snmpd",
+            ["snmpd", "-f", "-Le", "-C", "-c", self.node.directory / "snmpd.conf", "-x", self.socket],
+            env=self.env,
+        )
         wait_for(self.socket.exists, 60, "snmpd listens")
 
     def serve(self, director):
-        return self.node.start("lvsd-snmp", ["lvsd-snmp", "--socket", director.socket, "-x", self.socket, "--router-id", "lb"], env=self.env)
+        return self.node.start(
+            "lvsd-snmp",
+            ["lvsd-snmp", "--socket", director.socket, "-x", self.socket, "--router-id", "lb"],
+            env=self.env,
+        )
 
     def global_defs(self) -> str:
         """For keepalived.conf."""
@@ -39,7 +61,9 @@ class Snmpd:
 
     def walk(self, below: str = "", program: str = "snmpbulkwalk") -> dict:
         """{"K.2.3.1.4.1": "INTEGER: 2"}"""
-        done = self.node.run([program, "-v2c", "-c", "public", "-On", "-t", "5", "127.0.0.1", K + below], env=self.env, check=False)
+        done = self.node.run(
+            [program, "-v2c", "-c", "public", "-On", "-t", "5", "127.0.0.1", K + below], env=self.env, check=False
+        )
         return _values(done.stdout, "\n")
 
     def wait(self, below: str, value: str | None) -> None:
@@ -58,9 +82,13 @@ def _values(text: str, separator: str) -> dict:
 
 def differences(ours: dict, theirs: dict) -> dict:
     """Our objects that keepalived lacks or has otherwise; and its rows that we lack in a column of ours."""
+
     def column(name):
         return tuple(name.split(".")[:5])
 
     columns = set(map(column, ours))
-    return {name: (ours.get(name), theirs.get(name)) for name in ours | theirs
-            if column(name) in columns and ours.get(name) != theirs.get(name) and name != "K.1.1.0"}
+    return {
+        name: (ours.get(name), theirs.get(name))
+        for name in ours | theirs
+        if column(name) in columns and ours.get(name) != theirs.get(name) and name != "K.1.1.0"
+    }

@@ -33,7 +33,9 @@ class AddressTrace:
         self._observer, self._directors = cluster["c1"], []
         for node in cluster.with_role(topology.DIRECTOR):
             self.add(node)
-        self._socket = cluster["c1"].in_namespace(lambda: socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, socket.NETLINK_ROUTE))
+        self._socket = cluster["c1"].in_namespace(
+            lambda: socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, socket.NETLINK_ROUTE)
+        )
         self._socket.setsockopt(SOL_NETLINK, NETLINK_LISTEN_ALL_NSID, 1)
         self._socket.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 1 << 22)
         self._socket.bind((0, RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR))
@@ -80,8 +82,11 @@ class AddressTrace:
         assert self._reader.is_alive(), "the trace has lost messages"
         self._read()
         changes = [*self._changes.get(address, []), (time.monotonic(), None)]
-        return [Period(holders, max(start, since), end - max(start, since))
-                for (start, holders), (end, _) in zip(changes, changes[1:]) if end >= since]
+        return [
+            Period(holders, max(start, since), end - max(start, since))
+            for (start, holders), (end, _) in zip(changes, changes[1:])
+            if end >= since
+        ]
 
     def holders(self, address: str) -> set[str]:
         periods = self.periods(address)
@@ -91,8 +96,12 @@ class AddressTrace:
 def cut(cluster, *ways: tuple[str, str], link: int = 0) -> None:
     """The bridge of that link drops all frames from the first node of each pair to the second. It replaces the former cuts."""
     rules = "".join(f'iifname "{source}.{link}" oifname "{target}.{link}" drop\n' for source, target in ways)
-    text = f"flush ruleset\ntable bridge cuts {{\nchain forward {{\ntype filter hook forward priority 0\n{rules}}}\n}}\n"
-    subprocess.run(["ip", "netns", "exec", cluster.namespaces[link], "nft", "-f", "-"], input=text, text=True, check=True)
+    text = (
+        f"flush ruleset\ntable bridge cuts {{\nchain forward {{\ntype filter hook forward priority 0\n{rules}}}\n}}\n"
+    )
+    subprocess.run(
+        ["ip", "netns", "exec", cluster.namespaces[link], "nft", "-f", "-"], input=text, text=True, check=True
+    )
 
 
 def both_ways(node: str, *others: str) -> list[tuple[str, str]]:

@@ -27,8 +27,22 @@ class Record:
     def encode(self) -> bytes:
         addresses = [ipaddress.ip_address(address).packed for address, _ in (self.client, self.virtual, self.server)]
         body = b"".join(addresses) + self.options
-        return struct.pack(FIXED, len(addresses[0]) == 16, self.protocol, struct.calcsize(FIXED) + len(body), self.flags, self.state,
-                           self.client[1], self.virtual[1], self.server[1], self.mark, self.timeout) + body
+        return (
+            struct.pack(
+                FIXED,
+                len(addresses[0]) == 16,
+                self.protocol,
+                struct.calcsize(FIXED) + len(body),
+                self.flags,
+                self.state,
+                self.client[1],
+                self.virtual[1],
+                self.server[1],
+                self.mark,
+                self.timeout,
+            )
+            + body
+        )
 
 
 def encode(records, syncid: int = 1) -> bytes:
@@ -41,8 +55,20 @@ def encode(records, syncid: int = 1) -> bytes:
 def _decode_one(data: bytes) -> Record:
     six, protocol, _, flags, state, cport, vport, dport, mark, timeout = struct.unpack_from(FIXED, data)
     size, start = 16 if six else 4, struct.calcsize(FIXED)
-    client, virtual, server = (str(ipaddress.ip_address(data[start + size * n:start + size * (n + 1)])) for n in range(3))
-    return Record(protocol, (client, cport), (virtual, vport), (server, dport), state, flags, mark, timeout, data[start + 3 * size:])
+    client, virtual, server = (
+        str(ipaddress.ip_address(data[start + size * n : start + size * (n + 1)])) for n in range(3)
+    )
+    return Record(
+        protocol,
+        (client, cport),
+        (virtual, vport),
+        (server, dport),
+        state,
+        flags,
+        mark,
+        timeout,
+        data[start + 3 * size :],
+    )
 
 
 def decode(data: bytes) -> list[Record]:
@@ -53,7 +79,7 @@ def decode(data: bytes) -> list[Record]:
         at += -at % 4
         size = struct.unpack_from("!H", data, at + 2)[0]
         assert size < 4096 and at + size <= len(data), data.hex()
-        records.append(_decode_one(data[at:at + size]))
+        records.append(_decode_one(data[at : at + size]))
         at += size
     assert at == len(data), data.hex()
     return records

@@ -21,8 +21,13 @@ class Terminal:
         self.screen = pyte.Screen(80, 24)
         self.stream = pyte.ByteStream(self.screen)
         self._set_size(80, 24)
-        self.process = subprocess.Popen(command, stdin=self.theirs, stdout=self.theirs, stderr=self.theirs,
-                                        env={"PATH": os.environ["PATH"], "TERM": "linux", "LC_ALL": "C.UTF-8"})
+        self.process = subprocess.Popen(
+            command,
+            stdin=self.theirs,
+            stdout=self.theirs,
+            stderr=self.theirs,
+            env={"PATH": os.environ["PATH"], "TERM": "linux", "LC_ALL": "C.UTF-8"},
+        )
 
     def __enter__(self) -> "Terminal":
         return self

@@ -75,10 +75,19 @@ def _host(number: int, network: int = 77) -> tuple[str, str]:
 def dr(directors: int = 2, servers: int = 3, clients: int = 1) -> Topology:
     """Everybody on one network; servers hold the virtual address on lo and answer clients directly."""
     vip, vip6 = "10.77.0.100", "2001:db8:77::100"
-    nodes = [Node(f"d{n}", DIRECTOR, (Link("lan", _host(1 + n)),), sysctls=DIRECTOR_SYSCTLS)
-             for n in range(1, directors + 1)]
-    nodes += [Node(f"s{n}", SERVER, (Link("lan", _host(10 + n)),), loopback=(vip + "/32", vip6 + "/128"),
-                   sysctls=DR_SERVER_SYSCTLS) for n in range(1, servers + 1)]
+    nodes = [
+        Node(f"d{n}", DIRECTOR, (Link("lan", _host(1 + n)),), sysctls=DIRECTOR_SYSCTLS) for n in range(1, directors + 1)
+    ]
+    nodes += [
+        Node(
+            f"s{n}",
+            SERVER,
+            (Link("lan", _host(10 + n)),),
+            loopback=(vip + "/32", vip6 + "/128"),
+            sysctls=DR_SERVER_SYSCTLS,
+        )
+        for n in range(1, servers + 1)
+    ]
     nodes += [Node(f"c{n}", CLIENT, (Link("lan", _host(200 + n)),)) for n in range(1, clients + 1)]
     return Topology(("lan",), tuple(nodes), vip=vip, vip6=vip6)
 
@@ -94,10 +103,22 @@ def nat(directors: int = 2, servers: int = 3, clients: int = 1) -> Topology:
     the directors must share as they share the virtual one, and move together with it."""
     gateway, gateway6 = "10.78.0.1", "2001:db8:78::1"
     routes = (f"default via {gateway}", f"-6 default via {gateway6}")
-    nodes = [Node(f"d{n}", DIRECTOR, (Link("outside", _host(1 + n)), Link("inside", _host(1 + n, 78))),
-                  sysctls=DIRECTOR_SYSCTLS) for n in range(1, directors + 1)]
-    nodes += [Node(f"s{n}", SERVER, (Link("inside", _host(10 + n, 78)),), routes=routes)
-              for n in range(1, servers + 1)]
+    nodes = [
+        Node(
+            f"d{n}",
+            DIRECTOR,
+            (Link("outside", _host(1 + n)), Link("inside", _host(1 + n, 78))),
+            sysctls=DIRECTOR_SYSCTLS,
+        )
+        for n in range(1, directors + 1)
+    ]
+    nodes += [Node(f"s{n}", SERVER, (Link("inside", _host(10 + n, 78)),), routes=routes) for n in range(1, servers + 1)]
     nodes += [Node(f"c{n}", CLIENT, (Link("outside", _host(200 + n)),)) for n in range(1, clients + 1)]
-    return Topology(("outside", "inside"), tuple(nodes), vip="10.77.0.100", vip6="2001:db8:77::100",
-                    gateway=gateway, gateway6=gateway6)
+    return Topology(
+        ("outside", "inside"),
+        tuple(nodes),
+        vip="10.77.0.100",
+        vip6="2001:db8:77::100",
+        gateway=gateway,
+        gateway6=gateway6,
+    )

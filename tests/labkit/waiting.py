@@ -40,7 +40,8 @@ def wait_for(condition, timeout: float, what: str, interval: float = 0.02):
 @contextmanager
 def leaps_of_at_most(seconds: float):
     """For a machine that counts instructions. When it is idle, its clock leaps to the next timer, also while it waits for a
-    file of the host. So a slow disk would use up every deadline. This sets a timer again and again, at the least priority."""
+    file of the host. So a slow disk would use up every deadline. This sets a timer again and again, at the least priority.
+    """
     if (ticker := os.fork()) == 0:
         os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
         while True:

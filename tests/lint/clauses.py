@@ -45,8 +45,10 @@ def self_test():
         (tests / "unit/a/a_test.cpp").write_text("TEST(Suite, Name) {\n")
         (tests / "netns/a/test_b.py").write_text("def test_b(cluster):\n")
         table = tests / "t.md"
-        table.write_text("| clause | says | test |\n|---|---|---|\n| 1 | a | Suite.Name, net: test_b |\n"
-                         "| 2 | b | — a reason |\n| 3 | c | Suite.Other |\n| 4 | d | net: test_c |\n| 5 | e | — |\n")
+        table.write_text(
+            "| clause | says | test |\n|---|---|---|\n| 1 | a | Suite.Name, net: test_b |\n"
+            "| 2 | b | — a reason |\n| 3 | c | Suite.Other |\n| 4 | d | net: test_c |\n| 5 | e | — |\n"
+        )
         found = check(tests, table)
         assert [problem.split(":")[1] for problem in found] == ["5", "6", "7"], found
     print("finds what is missing")

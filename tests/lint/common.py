@@ -11,9 +11,26 @@ CPP = {".cpp", ".hpp", ".cc", ".hh"}
 
 def files(root: Path) -> list[Path]:
     """Paths relative to root: what git knows or would add; without git, everything but build folders."""
-    listing = (root / ".git").exists() and shutil.which("git") and subprocess.run(
-        ["git", "-c", f"safe.directory={root}", "-C", str(root), "ls-files", "-z", "--cached", "--others",
-         "--exclude-standard"], capture_output=True, check=False)
+    listing = (
+        (root / ".git").exists()
+        and shutil.which("git")
+        and subprocess.run(
+            [
+                "git",
+                "-c",
+                f"safe.directory={root}",
+                "-C",
+                str(root),
+                "ls-files",
+                "-z",
+                "--cached",
+                "--others",
+                "--exclude-standard",
+            ],
+            capture_output=True,
+            check=False,
+        )
+    )
     if listing and listing.returncode == 0:
         names = [Path(name) for name in listing.stdout.decode().split("\0") if name]
     else:

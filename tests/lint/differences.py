@@ -16,7 +16,12 @@ PLACES = ("records", "3/exception/ours", "113/exception/ours", "3/sysctl:drop_en
 VALUES = ("one", "another")
 FORWARDED = {"link": "sa", "to": "10.0.1.11", "dst": "10.0.1.11", "proto": 6, "dport": 80}
 REFUSAL = {"link": "cl", "proto": 1, "type": 3, "code": 3}
-PACKETS = (([], [FORWARDED]), ([FORWARDED], []), ([REFUSAL], [FORWARDED]), ([], [FORWARDED | {"proto": 17, "dport": 6080}]))
+PACKETS = (
+    ([], [FORWARDED]),
+    ([FORWARDED], []),
+    ([REFUSAL], [FORWARDED]),
+    ([], [FORWARDED | {"proto": 17, "dport": 6080}]),
+)
 
 
 def is_too_wide(rule) -> bool:

@@ -19,8 +19,9 @@ def main() -> int:
     paths = [str(path) for path in files(ROOT) if path.suffix in CPP]
     if "--fix" in sys.argv:
         return subprocess.run([tool, "-i", *paths], cwd=ROOT, check=False).returncode
-    run = subprocess.run([tool, "--dry-run", "--ferror-limit=1", *paths], cwd=ROOT, capture_output=True, text=True,
-                         check=False)
+    run = subprocess.run(
+        [tool, "--dry-run", "--ferror-limit=1", *paths], cwd=ROOT, capture_output=True, text=True, check=False
+    )
     problems = [line for line in run.stderr.splitlines() if "clang-format-violations" in line]
     return finish(problems, len(paths)) if run.returncode == 0 else 1
 

@@ -21,7 +21,7 @@ UNWANTED = {
     r"\| *(grep|wc) ": "show the output, and leave assertions to the tests",
     r"^key_file =": "teach `lvsctl cluster init` and `join`",
     r"^(\$ )?systemctl reload": "teach `lvsctl apply`",
-    r"\b([Oo]ur|bundled) (kernel |IPVS )?module": "its name is \"lvsd's module\"",
+    r"\b([Oo]ur|bundled) (kernel |IPVS )?module": 'its name is "lvsd\'s module"',
 }
 WORDS = ("VIP", "split brain", "SNAT", "ACL", "rollback", "Patroni", "Ansible", "Kubernetes", "UDP")
 FENCED = re.compile(r"^```.*?^```$", re.M | re.S)
@@ -30,8 +30,10 @@ LINK = re.compile(r"\]\(([^)#:]*)(?:#([^)]+))?\)")
 
 def links(name: str, text: str) -> list[tuple[str, str]]:
     """(page, section) of each link in the page `name`."""
-    return [(posixpath.normpath(posixpath.join(posixpath.dirname(name), page)) if page else name, section)
-            for page, section in LINK.findall(text)]
+    return [
+        (posixpath.normpath(posixpath.join(posixpath.dirname(name), page)) if page else name, section)
+        for page, section in LINK.findall(text)
+    ]
 
 
 def sections(text: str) -> set[str]:
@@ -44,15 +46,30 @@ def check(pages: dict[str, str], words: tuple[str, ...]) -> list[str]:
     guides = {name: text for name, text in pages.items() if text and name.startswith(FOLDER) and name != INDEX}
     front = guides | {name: pages[name] for name in ("README.md", INDEX)}
     rows = [(line, {page for page, _ in links(INDEX, line)}) for line in pages[INDEX].splitlines()]
-    problems = [f"{name}: {found[0].splitlines()[-1]}: {advice}" for name, text in front.items() for pattern, advice in UNWANTED.items()
-                if (found := re.search(pattern, text, re.M))]
-    problems += [f"{name}: there is no {page}" for name, text in front.items() for page, _ in links(name, text) if page not in pages]
+    problems = [
+        f"{name}: {found[0].splitlines()[-1]}: {advice}"
+        for name, text in front.items()
+        for pattern, advice in UNWANTED.items()
+        if (found := re.search(pattern, text, re.M))
+    ]
+    problems += [
+        f"{name}: there is no {page}"
+        for name, text in front.items()
+        for page, _ in links(name, text)
+        if page not in pages
+    ]
     problems += [f"{INDEX}: has no link to {name}" for name in guides if not any(name in linked for _, linked in rows)]
-    problems += [f'{INDEX}: no line with "{word}" links a guide that has this word' for word in words
-                 if not any(word in line and word in guides.get(page, "") for line, linked in rows for page in linked)]
-    return problems + [f"{name}: {page} has no section #{section}" for name, text in pages.items()
-                       for page, section in links(name, text)
-                       if section and pages.get(page) and section not in sections(pages[page])]
+    problems += [
+        f'{INDEX}: no line with "{word}" links a guide that has this word'
+        for word in words
+        if not any(word in line and word in guides.get(page, "") for line, linked in rows for page in linked)
+    ]
+    return problems + [
+        f"{name}: {page} has no section #{section}"
+        for name, text in pages.items()
+        for page, section in links(name, text)
+        if section and pages.get(page) and section not in sections(pages[page])
+    ]
 
 
 def self_test() -> int:

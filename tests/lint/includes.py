@@ -56,7 +56,8 @@ MODULE = "ipvs/kmod/"  # has a lint of its own; every part may include its uapi/
 IMPURE = re.compile(
     r"boost/(asio|beast|process)\b|asio|netlink/|openssl/|systemd/"
     r"|(sys/(socket|epoll|timerfd|time|stat)|poll|pthread|fcntl|unistd|time)\.h$"
-    r"|(ctime|fstream|filesystem|thread|random|mutex|shared_mutex|condition_variable|future|semaphore|stop_token)$")
+    r"|(ctime|fstream|filesystem|thread|random|mutex|shared_mutex|condition_variable|future|semaphore|stop_token)$"
+)
 
 # (files, includes) that are allowed all the same.
 EXCEPTIONS = [
@@ -163,9 +164,22 @@ PLANTED = [
     ("#include <toml++/toml.h>\n", "lvsd/engine/engine.cpp", "only lvsd/config/parse*.cpp"),
     ("#include <lvsd/peers/peers.pb.h>\n", "vrrp/vrrp.hpp", "only *.cpp"),
     ("#include <string>\n", "lvsd/new/new.hpp", "add the part new"),
-] + [(f"#include <{header}>\n", "vrrp/machine.cpp", "vrrp is pure") for header in
-     ("sys/socket.h", "ctime", "thread", "random", "mutex", "boost/asio.hpp", "netlink/netlink.h", "systemd/sd-bus.h",
-      "openssl/ssl.h", "fstream", "unistd.h")]
+] + [
+    (f"#include <{header}>\n", "vrrp/machine.cpp", "vrrp is pure")
+    for header in (
+        "sys/socket.h",
+        "ctime",
+        "thread",
+        "random",
+        "mutex",
+        "boost/asio.hpp",
+        "netlink/netlink.h",
+        "systemd/sd-bus.h",
+        "openssl/ssl.h",
+        "fstream",
+        "unistd.h",
+    )
+]
 
 
 def run_on(tree: dict[str, str]) -> list[str]:
@@ -180,7 +194,9 @@ def run_on(tree: dict[str, str]) -> list[str]:
 def self_test() -> int:
     expect("a good tree", run_on(GOOD_TREE))
     for text, where, problem in PLANTED:
-        expect(f"{text.strip()} in {where}", run_on(GOOD_TREE | {where: GOOD_TREE.get(where, "") + text}), problem, where)
+        expect(
+            f"{text.strip()} in {where}", run_on(GOOD_TREE | {where: GOOD_TREE.get(where, "") + text}), problem, where
+        )
     print(f"{len(PLANTED)} planted violations, all found")
     return 0
 

@@ -22,8 +22,24 @@ from common import ROOT, expect, files, finish, read
 
 FOLDER = Path("ipvs/kmod")
 # The lowest first. A file outside the folders is a layer of its own.
-LAYERS = ("uapi", "lib", "sched", "table", "conn", "packet", "fastpath", "late", "helper", "sync", "vrrp_tx", "ctl", "netdev",
-          "netns", "main", "xt_ipvs")
+LAYERS = (
+    "uapi",
+    "lib",
+    "sched",
+    "table",
+    "conn",
+    "packet",
+    "fastpath",
+    "late",
+    "helper",
+    "sync",
+    "vrrp_tx",
+    "ctl",
+    "netdev",
+    "netns",
+    "main",
+    "xt_ipvs",
+)
 # The lower layers that may use a hooks.h. Each entry allows a circle of folders, so think twice before you add one.
 HOOKS_FOR = {"packet": {"table", "conn"}, "fastpath": {"table", "packet"}, "late": {"packet"}, "helper": {"packet"}}
 NO_LAYERS = ("compat", "stubs")
@@ -35,7 +51,9 @@ INCLUDE = re.compile(r'^#include "([^"]+)"', re.M)
 IGNORED = re.compile(r'/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\\n])*"', re.S)
 # A function as the kernel writes it: it begins and ends in the first column.
 FUNCTION = re.compile(r"^(?=\w)([^;{}#=]*?)\b([a-z]\w*)\([^;{}]*\)[^;{}()=]*\n\{(.*?)^\}", re.M | re.S)
-VARIABLE = re.compile(r"^(?!static|extern|typedef|(?:struct|enum|union) \w+;)\w[\w *]*[ *](lvs_\w+)(?:\[.*\])?(?: __\w+)*(?: =|;)", re.M)
+VARIABLE = re.compile(
+    r"^(?!static|extern|typedef|(?:struct|enum|union) \w+;)\w[\w *]*[ *](lvs_\w+)(?:\[.*\])?(?: __\w+)*(?: =|;)", re.M
+)
 TYPE = re.compile(r"\b(?:struct|enum|union) \w+")
 WORD = re.compile(r"\blvs_\w+")
 
@@ -103,9 +121,13 @@ def check_layers(module: Module) -> list[str]:
         for word in module.used(name):
             home = module.home[word]
             if layer(home) > layer(name) and not module.declares(hooks_of(home), word):
-                problems.append(f"{FOLDER / name}: uses {word} of {home}, which is in a higher layer and not in {hooks_of(home)}")
+                problems.append(
+                    f"{FOLDER / name}: uses {word} of {home}, which is in a higher layer and not in {hooks_of(home)}"
+                )
             elif layer(home) > layer(name) and layer_name(name) not in HOOKS_FOR.get(layer_name(home), ()):
-                problems.append(f"{FOLDER / name}: uses {word} of {home}, which makes a circle of folders; see HOOKS_FOR")
+                problems.append(
+                    f"{FOLDER / name}: uses {word} of {home}, which makes a circle of folders; see HOOKS_FOR"
+                )
     return problems
 
 
@@ -124,31 +146,56 @@ def check_circles(module: Module) -> list[str]:
 def check_headers(module: Module) -> list[str]:
     problems = []
     for word, name in module.home.items():
-        headers = [f"{unit(name)}.h", hooks_of(name)] + [header for header, start in DECLARES_FOR.items() if name.startswith(start)]
+        headers = [f"{unit(name)}.h", hooks_of(name)] + [
+            header for header, start in DECLARES_FOR.items() if name.startswith(start)
+        ]
         if not any(module.declares(header, word) for header in headers):
             problems.append(f"{FOLDER / name}: {word} is neither static nor declared in {unit(name)}.h")
     return problems
 
 
 def check_names(module: Module) -> list[str]:
-    return [f"{FOLDER / name}: the verb in {function}() is vague; see the glossary in lvsd/ARCHITECTURE.md"
-            for name, functions in module.functions.items() for function in functions if VAGUE_VERBS & set(function.split("_"))]
+    return [
+        f"{FOLDER / name}: the verb in {function}() is vague; see the glossary in lvsd/ARCHITECTURE.md"
+        for name, functions in module.functions.items()
+        for function in functions
+        if VAGUE_VERBS & set(function.split("_"))
+    ]
 
 
 def check_kbuild(names: list[str], kbuild: str) -> list[str]:
-    expanded = re.sub(r"\$\(addprefix (\S+),([^)]*)\)", lambda found: " ".join(found[1] + word for word in found[2].split()), kbuild)
-    return [f"{FOLDER / name}: Kbuild does not name it" for name in names if name.endswith(".c") and f"{unit(name)}.o" not in expanded.split()]
+    expanded = re.sub(
+        r"\$\(addprefix (\S+),([^)]*)\)", lambda found: " ".join(found[1] + word for word in found[2].split()), kbuild
+    )
+    return [
+        f"{FOLDER / name}: Kbuild does not name it"
+        for name in names
+        if name.endswith(".c") and f"{unit(name)}.o" not in expanded.split()
+    ]
 
 
 def check(root: Path) -> tuple[list[str], int]:
-    names = [path.relative_to(FOLDER).as_posix() for path in files(root) if FOLDER in path.parents and path.suffix in (".c", ".h")]
+    names = [
+        path.relative_to(FOLDER).as_posix()
+        for path in files(root)
+        if FOLDER in path.parents and path.suffix in (".c", ".h")
+    ]
     names = [name for name in names if layer_name(name) not in NO_LAYERS]
-    strays = [f"{FOLDER / name}: it is in no layer; see LAYERS in {Path(__file__).name}" for name in names if layer_name(name) not in LAYERS]
+    strays = [
+        f"{FOLDER / name}: it is in no layer; see LAYERS in {Path(__file__).name}"
+        for name in names
+        if layer_name(name) not in LAYERS
+    ]
     if strays:
         return strays, len(names)
     module = Module({name: read(root, FOLDER / name) for name in names})
-    return (check_layers(module) + check_circles(module) + check_headers(module) + check_names(module) +
-            check_kbuild(names, read(root, FOLDER / "Kbuild"))), len(names)
+    return (
+        check_layers(module)
+        + check_circles(module)
+        + check_headers(module)
+        + check_names(module)
+        + check_kbuild(names, read(root, FOLDER / "Kbuild"))
+    ), len(names)
 
 
 def function(name: str, body: str = "", static: bool = False) -> str:

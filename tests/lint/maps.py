@@ -40,9 +40,12 @@ def check_names(texts: dict[Path, str]) -> list[str]:
     there = set()
     for path in texts:
         there.update("/".join(path.parts[at:]) for at in range(len(path.parts)))
-    return [f"{path}: there is no {name}" for path, text in texts.items()
-            for name in sorted(set(NAMED.findall(description(path, text))))
-            if name not in there and not Path(name).stem.isupper()]
+    return [
+        f"{path}: there is no {name}"
+        for path, text in texts.items()
+        for name in sorted(set(NAMED.findall(description(path, text))))
+        if name not in there and not Path(name).stem.isupper()
+    ]
 
 
 def check_headers(texts: dict[Path, str]) -> list[str]:
@@ -53,10 +56,16 @@ def check_headers(texts: dict[Path, str]) -> list[str]:
             named.setdefault(path.parent, set()).update(NAMED.findall(match))
     problems = []
     for folder, names in named.items():
-        problems += [f"{folder}: a list of files names {name}, which is not there" for name in sorted(names)
-                     if folder / name not in texts]
-        problems += [f"{source}: no list of files (\"Files:\" in a header of {folder}) names it" for source in texts
-                     if source.parent == folder and source.suffix == ".cpp" and source.name not in names]
+        problems += [
+            f"{folder}: a list of files names {name}, which is not there"
+            for name in sorted(names)
+            if folder / name not in texts
+        ]
+        problems += [
+            f'{source}: no list of files ("Files:" in a header of {folder}) names it'
+            for source in texts
+            if source.parent == folder and source.suffix == ".cpp" and source.name not in names
+        ]
     return problems
 
 
@@ -65,8 +74,13 @@ def check_packages(texts: dict[Path, str]) -> list[str]:
     for path, text in texts.items():
         names = set(NAMED.findall(description(path, text))) if path.name == "__init__.py" else set()
         if names:
-            problems += [f"{path}: does not list {module.name}" for module in texts
-                         if module.parent == path.parent and module.suffix == ".py" and module.name not in names | {"__init__.py"}]
+            problems += [
+                f"{path}: does not list {module.name}"
+                for module in texts
+                if module.parent == path.parent
+                and module.suffix == ".py"
+                and module.name not in names | {"__init__.py"}
+            ]
     return problems
 
 
@@ -106,19 +120,22 @@ def check_table(texts: dict[Path, str]) -> list[str]:
 
 def check(root: Path) -> tuple[list[str], int]:
     paths = files(root)
-    texts = {path: read(root, path) if path.suffix in CPP | {".py", ".md"} else "" for path in paths
-             if not path.as_posix().startswith(ELSEWHERE)}
+    texts = {
+        path: read(root, path) if path.suffix in CPP | {".py", ".md"} else ""
+        for path in paths
+        if not path.as_posix().startswith(ELSEWHERE)
+    }
     problems = check_names(texts) + check_headers(texts)
     return problems + check_packages(texts) + check_table(texts), len(texts)
 
 
 GOOD_TREE = {
     "lvsd/ARCHITECTURE.md": "| folder | what it is | depends on |\n|---|---|---|\n| `lvsd/base` | words | nothing |\n"
-                            "| `lvsd/director` | wiring | all |\n| `vrrp` | the machine | base |\n"
-                            "| `vrrp/io` | its thread | base, vrrp |\n",
+    "| `lvsd/director` | wiring | all |\n| `vrrp` | the machine | base |\n"
+    "| `vrrp/io` | its thread | base, vrrp |\n",
     "lvsd/base/base.hpp": "",
     "lvsd/director/run.hpp": "// The wiring.\n//\n// Files: run.cpp (start),\n// stop.cpp (the end).\n//\n// See base/base.hpp.\n"
-                        "#pragma once\n",
+    "#pragma once\n",
     "lvsd/director/run.cpp": "",
     "lvsd/director/stop.cpp": "",
     "vrrp/vrrp.hpp": '#include "lvsd/base/base.hpp"\n',
@@ -131,15 +148,35 @@ GOOD_TREE = {
 
 # (what is wrong, a file, its text then, the parts of the problem that must be found)
 PLANTED = [
-    ("a comment names a file that is gone", "vrrp/vrrp.hpp", '#include "lvsd/base/base.hpp"\n// see tell.cpp\n', "tell.cpp"),
+    (
+        "a comment names a file that is gone",
+        "vrrp/vrrp.hpp",
+        '#include "lvsd/base/base.hpp"\n// see tell.cpp\n',
+        "tell.cpp",
+    ),
     ("a document names a file that is gone", "README.md", "See `tests/lab/qemu.py`.\n", "tests/lab/qemu.py"),
-    ("a list of files is not complete", "lvsd/director/run.hpp", "// Files: run.cpp.\n#pragma once\n", "stop.cpp", "names it"),
-    ("a list of files names one of another folder", "lvsd/director/run.hpp",
-     "// Files: run.cpp, stop.cpp, vm.py.\n#pragma once\n", "vm.py", "not there"),
+    (
+        "a list of files is not complete",
+        "lvsd/director/run.hpp",
+        "// Files: run.cpp.\n#pragma once\n",
+        "stop.cpp",
+        "names it",
+    ),
+    (
+        "a list of files names one of another folder",
+        "lvsd/director/run.hpp",
+        "// Files: run.cpp, stop.cpp, vm.py.\n#pragma once\n",
+        "vm.py",
+        "not there",
+    ),
     ("a package does not list a module", "tests/lab/qemu.py", "", "does not list qemu.py"),
     ("a folder is not in the table", "lvsd/new/new.hpp", "", "no row for lvsd/new"),
-    ("a dependency is not in the table", "lvsd/base/base.hpp", '#include "vrrp/vrrp.hpp"\n',
-     "lvsd/base depends on: vrrp"),
+    (
+        "a dependency is not in the table",
+        "lvsd/base/base.hpp",
+        '#include "vrrp/vrrp.hpp"\n',
+        "lvsd/base depends on: vrrp",
+    ),
     ("a dependency is in the table only", "vrrp/vrrp.hpp", "", "vrrp depends on: nothing"),
 ]
 

@@ -75,7 +75,9 @@ def catalog(catalogue: str) -> str:
 def check_catalog(catalogue: str, installed: str) -> list[str]:
     if catalog(catalogue) == installed:
         return []
-    return ["systemd/lvsd.catalog is not what etc/messages.md says: tests/lint/messages.py --catalog > systemd/lvsd.catalog"]
+    return [
+        "systemd/lvsd.catalog is not what etc/messages.md says: tests/lint/messages.py --catalog > systemd/lvsd.catalog"
+    ]
 
 
 def self_test() -> int:
@@ -99,7 +101,9 @@ def self_test() -> int:
     expect("other variable", check(header.replace("EventId c", "EventId x"), catalogue), "x is named c")
     expect("unreadable", check(header + "EventId x = make();", catalogue), "does not understand")
     expect("a catalog in step", check_catalog(catalogue, catalog(catalogue)))
-    expect("a catalog of yesterday", check_catalog(catalogue + entry("d", one), catalog(catalogue)), "lvsd.catalog is not")
+    expect(
+        "a catalog of yesterday", check_catalog(catalogue + entry("d", one), catalog(catalogue)), "lvsd.catalog is not"
+    )
     print("every planted problem was found")
     return 0
 

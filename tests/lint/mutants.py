@@ -73,12 +73,15 @@ class Builder:
         self.out = build / "mutants"
         self.out.mkdir(exist_ok=True)
         commands = json.loads((build / "compile_commands.json").read_text())
-        self.compile = {pathlib.Path(c["file"]).relative_to(ROOT).as_posix(): shlex.split(c["command"]) for c in commands}
+        self.compile = {
+            pathlib.Path(c["file"]).relative_to(ROOT).as_posix(): shlex.split(c["command"]) for c in commands
+        }
         self.link = {target: self.link_command(target) for target, _ in KILLERS.values()}
 
     def link_command(self, target):
-        text = subprocess.run(["ninja", "-C", self.build, "-t", "commands", target], check=True, text=True,
-                              capture_output=True).stdout.splitlines()
+        text = subprocess.run(
+            ["ninja", "-C", self.build, "-t", "commands", target], check=True, text=True, capture_output=True
+        ).stdout.splitlines()
         last = [line for line in text if f" -o bin/{target} " in line][-1]
         return shlex.split(last.split("&&")[1])
 
@@ -90,8 +93,10 @@ class Builder:
     def compile_mutant(self, mutant):
         source, target = self.mutate(mutant), self.out / f"{mutant.name}.o"
         command = [word for word in self.compile[mutant.source] if not word.startswith("-fsanitize=")]
-        if "-Winvalid-pch" in command:  # begins the options of the precompiled headers, which are made for the sanitizers
-            del command[command.index("-Winvalid-pch"):command.index("-o")]
+        if (
+            "-Winvalid-pch" in command
+        ):  # begins the options of the precompiled headers, which are made for the sanitizers
+            del command[command.index("-Winvalid-pch") : command.index("-o")]
         command[command.index("-o") + 1] = str(target)
         command[-1] = str(source)
         command += ["-O1", "-Wno-error", "-w"]
@@ -128,8 +133,11 @@ def try_one(builder, mutant, both):
 
 
 def is_killed(mutant, result):
-    return (NOTICED in result.values() and UNDECIDED not in result.values()
-            and all(result[who] == NOTICED for who in mutant.demands))
+    return (
+        NOTICED in result.values()
+        and UNDECIDED not in result.values()
+        and all(result[who] == NOTICED for who in mutant.demands)
+    )
 
 
 def self_test():
@@ -167,7 +175,10 @@ def main():
         for mutant, result in zip(mutants, pool.map(lambda m: try_one(builder, m, options.both), mutants)):
             fine = is_killed(mutant, result)
             bad += not fine
-            print(f"{'ok ' if fine else 'BAD'} {mutant.name}: " + ", ".join(f"{who} {said}" for who, said in result.items()))
+            print(
+                f"{'ok ' if fine else 'BAD'} {mutant.name}: "
+                + ", ".join(f"{who} {said}" for who, said in result.items())
+            )
     print(f"{len(mutants)} mutants, {bad} survived or are undecided")
     return 1 if bad else 0
 

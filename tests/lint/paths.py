@@ -13,25 +13,54 @@ from pathlib import Path
 
 from common import CPP, ROOT, expect, files, finish, read
 
-OPENS = re.compile(r"""(?:(?<![\w>])::open|(?<![\w.>])(?:openat|fopen|creat|opendir|glob|chmod|execv\w*|posix_spawnp?|read_file
+OPENS = re.compile(
+    r"""(?:(?<![\w>])::open|(?<![\w.>])(?:openat|fopen|creat|opendir|glob|chmod|execv\w*|posix_spawnp?|read_file
                        |open_without_waiting|write_file_atomically|[io]?fstream(?:\ \w+)?)|(?<![\w.>:])open(?=\([^;{]*\bO_))
-                       \(\s*+(?!(?:fmt::format\()?"/(?:proc|sys|dev|etc|run|sbin)/|proc_path\(|authorities_file\()""", re.X)
+                       \(\s*+(?!(?:fmt::format\()?"/(?:proc|sys|dev|etc|run|sbin)/|proc_path\(|authorities_file\()""",
+    re.X,
+)
 COMMENT = re.compile(r"//.*")
 
 # The origin of the paths that these files use directly.
 TRUSTED = {
     "the rule itself": ["lvsd/runtime/file*", "lvsd/runtime/resolved_path.cpp", "lvsd/runtime/runtime.hpp"],
     "the rule has judged them": ["lvsd/runner/io/jobs.cpp"],
-    "the system": ["ipvs/io/ftp_helper.cpp", "ipvs/io/modprobe.cpp", "ipvs/io/sysctls.cpp", "vrrp/io/device.cpp",
-                   "lvsd/runner/io/outside.cpp", "lvsd/runtime/process*.cpp", "lvsd/runtime/program.cpp", "lvsd/runtime/route.cpp",
-                   "lvsd/runtime/sandbox.cpp", "lvsd/preflight/io/ports.cpp", "lvsd/director/io/drivers/sessions.cpp"],
-    "the programs of lvsd": ["lvsd/main.cpp", "lvsd/ctl/lvsd_program.cpp", "lvsd/ctl/remote.cpp", "lvsd/runtime/supervisor.cpp"],
-    "the state directory": ["lvsd/backup/io/collect.cpp", "lvsd/backup/io/restore.cpp", "lvsd/cluster/io/*_files.cpp",
-                            "lvsd/director/io/drivers/cluster_files.cpp", "lvsd/director/io/drivers/state_file.cpp",
-                            "lvsd/director/io/main_loop.cpp", "lvsd/timeline/io/store.cpp"],
-    "the command line": ["lvsd/config/io/files.cpp", "lvsd/run/io/command.cpp", "lvsd/dbus/io/listener.cpp",
-                         "lvsd/runtime/user_folders.cpp",
-                         "lvsd/director/io/drivers/config_file_watch.cpp", "lvsd/import/*"],
+    "the system": [
+        "ipvs/io/ftp_helper.cpp",
+        "ipvs/io/modprobe.cpp",
+        "ipvs/io/sysctls.cpp",
+        "vrrp/io/device.cpp",
+        "lvsd/runner/io/outside.cpp",
+        "lvsd/runtime/process*.cpp",
+        "lvsd/runtime/program.cpp",
+        "lvsd/runtime/route.cpp",
+        "lvsd/runtime/sandbox.cpp",
+        "lvsd/preflight/io/ports.cpp",
+        "lvsd/director/io/drivers/sessions.cpp",
+    ],
+    "the programs of lvsd": [
+        "lvsd/main.cpp",
+        "lvsd/ctl/lvsd_program.cpp",
+        "lvsd/ctl/remote.cpp",
+        "lvsd/runtime/supervisor.cpp",
+    ],
+    "the state directory": [
+        "lvsd/backup/io/collect.cpp",
+        "lvsd/backup/io/restore.cpp",
+        "lvsd/cluster/io/*_files.cpp",
+        "lvsd/director/io/drivers/cluster_files.cpp",
+        "lvsd/director/io/drivers/state_file.cpp",
+        "lvsd/director/io/main_loop.cpp",
+        "lvsd/timeline/io/store.cpp",
+    ],
+    "the command line": [
+        "lvsd/config/io/files.cpp",
+        "lvsd/run/io/command.cpp",
+        "lvsd/dbus/io/listener.cpp",
+        "lvsd/runtime/user_folders.cpp",
+        "lvsd/director/io/drivers/config_file_watch.cpp",
+        "lvsd/import/*",
+    ],
     "a process without privileges": ["lvsd/acme/io/*"],
     "none: its read_file() opens nothing": ["lvsd/base/script.cpp"],
 }
@@ -43,7 +72,9 @@ def check(path: Path, text: str) -> list[str]:
 
     code = COMMENT.sub("", text)
     lines = [code.count("\n", 0, call.start()) + 1 for call in OPENS.finditer(code)]
-    return [f"{path}:{line}: a path is used directly; use open_path(), read_path() or FileTransaction" for line in lines]
+    return [
+        f"{path}:{line}: a path is used directly; use open_path(), read_path() or FileTransaction" for line in lines
+    ]
 
 
 def self_test() -> int:

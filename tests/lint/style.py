@@ -18,13 +18,17 @@ LICENCE_OF_MODULE = re.compile(r"SPDX-License-Identifier: (\(?GPL-2\.0\b|GPL-2\.
 # Comments, strings and characters, in the order they begin.
 NOT_CODE = re.compile(r'//[^\n]*|/\*.*?\*/|R"([^(\s]*)\(.*?\)\1"|"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])+\'', re.S)
 PREPROCESSOR = re.compile(r"^[ \t]*#(?:[^\n\\]|\\.|\\\n)*", re.M)
-VAGUE = re.compile(r'\s*(?://|/?\*|#|""") ?(?:.*\. +)?(What|Who|Those|Of) (?!happens:)')  # findings have the heading "What happens:"
+VAGUE = re.compile(
+    r'\s*(?://|/?\*|#|""") ?(?:.*\. +)?(What|Who|Those|Of) (?!happens:)'
+)  # findings have the heading "What happens:"
 VAGUE_BEHIND_CODE = re.compile(r"\s*[^\s/#*].*(?:  #|\s//|\s/\*) (what|who|whose|whoever|those|of) ", re.I)
 NETLINK_OWNER = "lvsd/runtime/netlink.cpp"
 OPENS_NETLINK = re.compile(r"\bsocket\s*\(\s*[AP]F_NETLINK\b|\bnl_socket_alloc")
 CALLED = re.compile(r"\b[a-z_]\w*(?<!_)(?=\()")  # a name that ends with _ is a member in an initializer list
 VAGUE_VERB = re.compile(r"(?:^|_)(looks?|tells?|told|hears?|heard|keeps?(?!_alive)|touch|touches)(?:_|$)")
-CONTAINER = re.compile(r"\s*(\[\[[^\]]*\]\]\s*)*(inline\s+)?(template\s*<.*>\s*)?(namespace|class|struct|union|enum|extern)\b", re.S)
+CONTAINER = re.compile(
+    r"\s*(\[\[[^\]]*\]\]\s*)*(inline\s+)?(template\s*<.*>\s*)?(namespace|class|struct|union|enum|extern)\b", re.S
+)
 
 
 def blank(match: re.Match) -> str:
@@ -39,7 +43,11 @@ def check_licence(path: Path, text: str) -> list[str]:
     lines = text.splitlines()[:2]
     line = next((line for line in lines if not line.startswith("#!")), "")
     module = path.as_posix().startswith(("ipvs/kmod/", "tests/kmod/"))
-    if (LICENCE_OF_MODULE.search(line) or LICENCE in line) if module else line.endswith(LICENCE) or line.endswith(LICENCE + " */"):
+    if (
+        (LICENCE_OF_MODULE.search(line) or LICENCE in line)
+        if module
+        else line.endswith(LICENCE) or line.endswith(LICENCE + " */")
+    ):
         return []
     return [f"{path}:1: the first line is not the licence line"]
 
@@ -97,16 +105,25 @@ def check_cpp(path: Path, text: str) -> list[str]:
 
 
 def check_verbs(path: Path, text: str) -> list[str]:
-    return [f"{path}:{number}: the function {name} has the vague verb {verb[1]}; say what it does (CONTRIBUTING.md)"
-            for number, line in enumerate(code_only(text).splitlines(), 1)
-            for name in CALLED.findall(line) if (verb := VAGUE_VERB.search(name))]
+    return [
+        f"{path}:{number}: the function {name} has the vague verb {verb[1]}; say what it does (CONTRIBUTING.md)"
+        for number, line in enumerate(code_only(text).splitlines(), 1)
+        for name in CALLED.findall(line)
+        if (verb := VAGUE_VERB.search(name))
+    ]
 
 
 def check_text(path: Path, text: str) -> list[str]:
-    problems = [f"{path}:{number}: there is a blank at the end of the line"
-                for number, line in enumerate(text.splitlines(), 1) if line != line.rstrip()]
-    problems += [f"{path}:{number}: a sentence of the comment begins with {found[1]}; name the thing (CONTRIBUTING.md)"
-                 for number, line in enumerate(text.splitlines(), 1) if (found := VAGUE.match(line) or VAGUE_BEHIND_CODE.match(line))]
+    problems = [
+        f"{path}:{number}: there is a blank at the end of the line"
+        for number, line in enumerate(text.splitlines(), 1)
+        if line != line.rstrip()
+    ]
+    problems += [
+        f"{path}:{number}: a sentence of the comment begins with {found[1]}; name the thing (CONTRIBUTING.md)"
+        for number, line in enumerate(text.splitlines(), 1)
+        if (found := VAGUE.match(line) or VAGUE_BEHIND_CODE.match(line))
+    ]
     if text and not text.endswith("\n"):
         problems.append(f"{path}: the last line does not end")
     return problems
@@ -137,7 +154,7 @@ def self_test() -> int:
     expect("after macro", check(cpp, spdx + "#define A(x) \\\n    f(x)\nnamespace a {\n" + "int f();\n" * 100 + "}\n"))
     expect("table", check(cpp, spdx + "constexpr std::array kX{\n" + "    K{.a = f(1)},\n" * 100 + "};\n"))
     expect("long class", check(cpp, spdx + "class A {\n" + "    int f() { return 1; }\n" * 100 + "};\n"))
-    expect("strings", check(cpp, spdx + 'void f() {\n    g("{", \'{\', R"({{\n)", 1\'000\'000); // {\n}\n'))
+    expect("strings", check(cpp, spdx + "void f() {\n    g(\"{\", '{', R\"({{\n)\", 1'000'000); // {\n}\n"))
     expect("no licence", check(cpp, "int a;\n"), "licence line")
     expect("script", check(Path("a.py"), f"#!/usr/bin/python3\n# {LICENCE}\n"))
     expect("module", check(Path("ipvs/kmod/a.c"), "// SPDX-License-Identifier: GPL-2.0\n"))

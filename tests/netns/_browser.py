@@ -36,11 +36,29 @@ class Browser:
         self.numbers = itertools.count(1)
         self.server = None
         self.document = SHELL  # selectors apply to it
-        node.start("chromium", ["chromium", "--headless", "--disable-gpu", "--no-first-run", "--disable-background-networking",
-                                "--disable-component-update", "--no-proxy-server", "--remote-debugging-port=9222", "--window-size=1280,1000",
-                                f"--user-data-dir={node.directory}/chromium", *(["--no-sandbox"] if os.geteuid() == 0 else []), "about:blank"])
-        page = wait_for(lambda: next(each for each in json.loads(self.get("http://127.0.0.1:9222/json")) if each["type"] == "page"),
-                        PATIENCE, "Chromium has a page", 0.2)
+        node.start(
+            "chromium",
+            [
+                "chromium",
+                "--headless",
+                "--disable-gpu",
+                "--no-first-run",
+                "--disable-background-networking",
+                "--disable-component-update",
+                "--no-proxy-server",
+                "--remote-debugging-port=9222",
+                "--window-size=1280,1000",
+                f"--user-data-dir={node.directory}/chromium",
+                *(["--no-sandbox"] if os.geteuid() == 0 else []),
+                "about:blank",
+            ],
+        )
+        page = wait_for(
+            lambda: next(each for each in json.loads(self.get("http://127.0.0.1:9222/json")) if each["type"] == "page"),
+            PATIENCE,
+            "Chromium has a page",
+            0.2,
+        )
         link = node.in_namespace(lambda: socket.create_connection(("127.0.0.1", 9222), PATIENCE))
         self.link = websocket.create_connection(page["webSocketDebuggerUrl"], socket=link, suppress_origin=True)
 
@@ -55,16 +73,26 @@ class Browser:
             (self.node.directory / "cockpit").mkdir()
             (self.node.directory / "cockpit/lvsd").symlink_to(ROOT / "etc/cockpit")
         self.server = self.node.start(
-            "cockpit", ["/usr/lib/cockpit/cockpit-ws", "--no-tls", "--address=127.0.0.1", "--local-session=/usr/bin/cockpit-bridge"],
-            env=dict(os.environ, DBUS_SYSTEM_BUS_ADDRESS=bus_address, XDG_DATA_HOME=str(self.node.directory)))
+            "cockpit",
+            [
+                "/usr/lib/cockpit/cockpit-ws",
+                "--no-tls",
+                "--address=127.0.0.1",
+                "--local-session=/usr/bin/cockpit-bridge",
+            ],
+            env=dict(os.environ, DBUS_SYSTEM_BUS_ADDRESS=bus_address, XDG_DATA_HOME=str(self.node.directory)),
+        )
         wait_for(lambda: "Load balancer" in self.get(URL), PATIENCE, "Cockpit serves the page", 0.1)
         self.call("Page.navigate", url=URL)
         self.shows("#directors", "this director")
 
     def log_in(self, bus_socket) -> None:
         """Shows the page inside Cockpit's shell, with limited access."""
-        self.server = self.node.start("cockpit", ["unshare", "--mount", "sh", "-c", WITH_LOGIN, "sh", bus_socket, ROOT / "etc/cockpit"],
-                                      env={"PATH": "/usr/sbin:/usr/bin"})
+        self.server = self.node.start(
+            "cockpit",
+            ["unshare", "--mount", "sh", "-c", WITH_LOGIN, "sh", bus_socket, ROOT / "etc/cockpit"],
+            env={"PATH": "/usr/sbin:/usr/bin"},
+        )
         wait_for(lambda: self.get("http://127.0.0.1:9090/ping"), PATIENCE, "Cockpit listens", 0.1)
         self.call("Page.navigate", url="http://127.0.0.1:9090/lvsd")
         self.type("#login-user-input", USER)
@@ -111,7 +139,11 @@ class Browser:
         wait_for(has_all, timeout, f"{selector} shows {expected}")
 
     def wait_usable(self, selector: str) -> None:
-        wait_for(lambda: self.of(selector, "checkVisibility()") and not self.of(selector, "disabled"), PATIENCE, f"{selector} can be used")
+        wait_for(
+            lambda: self.of(selector, "checkVisibility()") and not self.of(selector, "disabled"),
+            PATIENCE,
+            f"{selector} can be used",
+        )
 
     def click(self, selector: str) -> None:
         self.wait_usable(selector)

@@ -63,8 +63,10 @@ class Bus:
 
     def start(self):
         self.socket.unlink(missing_ok=True)
-        self.daemon = subprocess.Popen([*self.prefix, "dbus-daemon", f"--config-file={self.config}", "--nofork", "--nopidfile"],
-                                       stderr=subprocess.DEVNULL)  # it logs each denied call, and would block on a full pipe
+        self.daemon = subprocess.Popen(
+            [*self.prefix, "dbus-daemon", f"--config-file={self.config}", "--nofork", "--nopidfile"],
+            stderr=subprocess.DEVNULL,
+        )  # it logs each denied call, and would block on a full pipe
         wait_for(self.socket.exists, DEADLINE, "the bus listens")
 
     def stop(self):
@@ -80,21 +82,27 @@ class Demo:
     def __init__(self, directory: Path, bus: Bus, *arguments: str, prefix=()):
         self.socket = directory / "lvsd.sock"
         self.environment = dict(os.environ, DBUS_SYSTEM_BUS_ADDRESS=bus.address, NO_COLOR="")
-        self.process = subprocess.Popen([*prefix, program("dbus_demo"), "--bus", "--socket", str(self.socket), *arguments],
-                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                                        env=self.environment)
+        self.process = subprocess.Popen(
+            [*prefix, program("dbus_demo"), "--bus", "--socket", str(self.socket), *arguments],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            env=self.environment,
+        )
         os.set_blocking(self.process.stdout.fileno(), False)
         self.said = ""
         self.expect("ready")
 
     def expect(self, line: str):
         """Waits until the demo has said `line`; what it said up to there is done with."""
+
         def come():
             self.said += (self.process.stdout.read() or b"").decode()
             before, found, after = self.said.partition(line + "\n")
             if found:
                 self.said = after
             return bool(found)
+
         wait_for(come, DEADLINE, f"dbus_demo says '{line}'")
 
     def tell(self, command: str):
@@ -112,8 +120,15 @@ class Demo:
         self.process.communicate()
 
     def run(self, *command: str, **options) -> subprocess.CompletedProcess:
-        return subprocess.run(command, env=self.environment, text=True, timeout=DEADLINE * 2,
-                              stdin=subprocess.DEVNULL, capture_output=True, **options)
+        return subprocess.run(
+            command,
+            env=self.environment,
+            text=True,
+            timeout=DEADLINE * 2,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            **options,
+        )
 
     def busctl(self, *arguments: str, **options) -> str:
         done = self.run("busctl", "--system", "--no-pager", *arguments, **options)

@@ -52,7 +52,9 @@ def greedy_body(arguments: list) -> bytes:
         if kind == "s":
             body = padded(body, 4) + string(words.get(name, ""))
         elif kind in ("u", "b"):
-            body = padded(body, 4) + struct.pack("<I", {"count": 100_000, "max": 100_000, "with_servers": 1}.get(name, 0))
+            body = padded(body, 4) + struct.pack(
+                "<I", {"count": 100_000, "max": 100_000, "with_servers": 1}.get(name, 0)
+            )
         elif kind == "t":
             body = padded(body, 8) + bytes(8)
         elif kind == "v":
@@ -85,7 +87,12 @@ class Caller:
 
     def send(self, call: Call, times: int = 1) -> None:
         fields = b"\x08\1g\0" + bytes([len(call.signature)]) + call.signature.encode() + b"\0"
-        for code, kind, text in (1, b"o", call.path), (2, b"s", call.interface), (3, b"s", call.member), (6, b"s", call.destination):
+        for code, kind, text in (
+            (1, b"o", call.path),
+            (2, b"s", call.interface),
+            (3, b"s", call.member),
+            (6, b"s", call.destination),
+        ):
             fields = padded(fields, 8) + struct.pack("<BBcx", code, 1, kind) + string(text)
 
         messages = []

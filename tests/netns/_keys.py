@@ -20,7 +20,11 @@ def text_keys() -> list[tuple[str, str, dict]]:
         for table in [form["then"] for form in part.get("allOf", [])] or [part.get("additionalProperties") or part]:
             keys = table.get("properties", {})
             place = f"check {keys['kind']['enum'][0]}" if name == "check" and keys else name
-            found += [(place, key, about) for key, about in keys.items() if about.get("type") not in ("integer", "boolean", "object")]
+            found += [
+                (place, key, about)
+                for key, about in keys.items()
+                if about.get("type") not in ("integer", "boolean", "object")
+            ]
     return found
 
 
@@ -39,21 +43,46 @@ def toml(value) -> str:
 
 def tables_with(number: int, place: str, setting: dict) -> dict:
     """The smallest tables that have this setting, by their headers."""
+
     def service(route=(), **more):
-        return {f"virtual_service.s{number}": {"address": f"127.0.0.1:{9000 + number}", "routes": [route or {"servers": [ECHO]}], **more}}
+        return {
+            f"virtual_service.s{number}": {
+                "address": f"127.0.0.1:{9000 + number}",
+                "routes": [route or {"servers": [ECHO]}],
+                **more,
+            }
+        }
 
     def router(**more):
-        return {f"virtual_router.r{number}": {**ROUTER, "vrid": 100 + number % 100, "version": 2,
-                                              "addresses": [f"192.0.2.{100 + number % 100}/24"], **more}}
+        return {
+            f"virtual_router.r{number}": {
+                **ROUTER,
+                "vrid": 100 + number % 100,
+                "version": 2,
+                "addresses": [f"192.0.2.{100 + number % 100}/24"],
+                **more,
+            }
+        }
+
     lists = {"address": "addresses", "peer": "peers", "route": "routes", "rule": "rules", "track": "track"}
     if place.startswith("check "):  # it fails, so that its reason quotes the echo
         kind = place.split()[1]
-        needs = {"tcp": {"expect": "absent", "send": "ping"}, "udp": {"expect": "absent"}, "http": {"body": "absent"}}.get(kind, {})
+        needs = {
+            "tcp": {"expect": "absent", "send": "ping"},
+            "udp": {"expect": "absent"},
+            "http": {"body": "absent"},
+        }.get(kind, {})
         if kind in ("mysql", "postgres"):
             needs = {"query": "select 1", "expect": "absent"}
         return service(check={"kind": kind, "interval": "1s", "timeout": "1s", **needs, **setting})
     if place == "http_route":
-        needs = {"respond": 200} if "body" in setting else {} if {"redirect", "webroot"} & set(setting) else {"servers": [ECHO]}
+        needs = (
+            {"respond": 200}
+            if "body" in setting
+            else {}
+            if {"redirect", "webroot"} & set(setting)
+            else {"servers": [ECHO]}
+        )
         return service({"path": "/", **needs, **setting})
     if place == "server":
         return service({"sticky_cookie": "server", "servers": [{"address": ECHO, **setting}]})
@@ -78,10 +107,16 @@ def file_with(settings=()) -> str:
 
 def file_with_tables(settings) -> str:
     """`settings`: (table, its keys with their values) for each."""
-    tables = {"": {}, "global": {"workers": 1, "max_removed_percent": 100}, "metrics": {"listen": "127.0.0.1:9650", "page": True},
-              "virtual_router.web": dict(ROUTER)}
+    tables = {
+        "": {},
+        "global": {"workers": 1, "max_removed_percent": 100},
+        "metrics": {"listen": "127.0.0.1:9650", "page": True},
+        "virtual_router.web": dict(ROUTER),
+    }
     for number, (place, setting) in enumerate(settings):
         for header, keys in tables_with(number, place, setting).items():
             tables.setdefault(header, {}).update(keys)
-    return "".join((header and f"[{header}]\n") + "".join(f"{key} = {toml(value)}\n" for key, value in keys.items())
-                   for header, keys in tables.items())
+    return "".join(
+        (header and f"[{header}]\n") + "".join(f"{key} = {toml(value)}\n" for key, value in keys.items())
+        for header, keys in tables.items()
+    )

@@ -19,7 +19,7 @@ PORT = 8849
 
 
 def config(weight=1, *, top="", router="", more=""):
-    return f'''{top}
+    return f"""{top}
 [virtual_router.web]
 interface = "eth0"
 vrid = 51
@@ -33,7 +33,7 @@ address = "{VIP}:80"
 forward = "proxy"
 servers = [{{ address = "{S1}", weight = {weight} }}, "{S2}"]
 check = {{ kind = "tcp", port = 9, interval = "200ms", timeout = "20s", rise = 1, fall = 1 }}
-{more}'''
+{more}"""
 
 
 class Rig:
@@ -45,7 +45,9 @@ class Rig:
         self.health = {name: self.listen(name, 9) for name in ("s1", "s2")}
 
     def listen(self, name, port):
-        return self.stack.enter_context(self.cluster[name].in_namespace(lambda: socket.create_server(("", port), backlog=4096)))
+        return self.stack.enter_context(
+            self.cluster[name].in_namespace(lambda: socket.create_server(("", port), backlog=4096))
+        )
 
     def members(self, count=2, text=None):
         """The history begins with two configurations, because start_steady() reloads."""
@@ -58,7 +60,9 @@ class Rig:
 
     def session(self):
         """A new connection: its server, the client's end and the server's end."""
-        client = self.stack.enter_context(self.cluster["c1"].in_namespace(lambda: socket.create_connection((VIP, 80), 20)))
+        client = self.stack.enter_context(
+            self.cluster["c1"].in_namespace(lambda: socket.create_connection((VIP, 80), 20))
+        )
         listener = select.select(self.listeners, [], [], 20)[0][0]
         return self.listeners[listener], client, self.stack.enter_context(listener.accept()[0])
 
@@ -92,9 +96,15 @@ def cut(member, action="-A"):
     """Only the replication link: VRRP and the status messages go on."""
     for side in ("--dport", "--sport"):
         for chain in ("INPUT", "OUTPUT"):
-            member.node.run(["iptables", action, chain, "-p", "tcp", side, str(PORT), "-j", "REJECT", "--reject-with", "tcp-reset"])
+            member.node.run(
+                ["iptables", action, chain, "-p", "tcp", side, str(PORT), "-j", "REJECT", "--reject-with", "tcp-reset"]
+            )
 
 
 def assert_calm(*members):
     for member in members:
-        wait_for(lambda: member.alerts() == [] and "same configuration" in member.screen(), 10, f"{member.node.name} has no alert")
+        wait_for(
+            lambda: member.alerts() == [] and "same configuration" in member.screen(),
+            10,
+            f"{member.node.name} has no alert",
+        )

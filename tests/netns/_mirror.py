@@ -29,10 +29,19 @@ class Mirror(http.server.BaseHTTPRequestHandler):
         if self.path != "/health" and (folder / "delay").exists():
             time.sleep(float((folder / "delay").read_text()))
         tls = self.connection if isinstance(self.connection, ssl.SSLSocket) else None
-        text = json.dumps({"server": name, "port": self.server.server_address[1], "target": self.requestline.split()[1], "size": len(body),
-                           "headers": sorted((key.lower(), value) for key, value in self.headers.items()), "peer": self.client_address,
-                           "resumed": tls and tls.session_reused, "name": getattr(tls, "wanted_name", None),
-                           "certificate": bool(tls and tls.getpeercert())}).encode()
+        text = json.dumps(
+            {
+                "server": name,
+                "port": self.server.server_address[1],
+                "target": self.requestline.split()[1],
+                "size": len(body),
+                "headers": sorted((key.lower(), value) for key, value in self.headers.items()),
+                "peer": self.client_address,
+                "resumed": tls and tls.session_reused,
+                "name": getattr(tls, "wanted_name", None),
+                "certificate": bool(tls and tls.getpeercert()),
+            }
+        ).encode()
         self.send_response_only(statuses.get(self.path, statuses.get("*", 200)))
         self.send_header("Server", "mirror")
         self.send_header("Content-Length", len(text))
@@ -60,7 +69,9 @@ class Server(socketserver.ThreadingTCPServer):
 
 
 def serve(folder: Path):
-    servers = {port: Server(("0.0.0.0", port), Greeter if port == 5432 else Mirror) for port in (8080, 8081, 8008, 6443, 5432)}
+    servers = {
+        port: Server(("0.0.0.0", port), Greeter if port == 5432 else Mirror) for port in (8080, 8081, 8008, 6443, 5432)
+    }
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(folder / "server.pem")
     context.sni_callback = lambda link, name, _: setattr(link, "wanted_name", name)
@@ -80,6 +91,7 @@ def set_statuses(node, statuses: dict) -> None:
 
 def start(node, certificate: Path, name: str = "mirror"):
     from labkit.waiting import wait_for
+
     set_statuses(node, {})
     (node.directory / "server.pem").write_bytes(certificate.read_bytes())
     process = node.start(name, [sys.executable, "-I", __file__, node.name, node.directory])
@@ -109,16 +121,29 @@ def connect(node, address: str, port: int, source: str = "") -> socket.socket:
     return node.in_namespace(lambda: socket.create_connection((address, port), 20, (source, 0)))
 
 
-def ask(link, target: str = "/", host: str = "www.example.org", headers=(), method: str = "GET", body: bytes = b"", tls=None) -> Answer:
+def ask(
+    link, target: str = "/", host: str = "www.example.org", headers=(), method: str = "GET", body: bytes = b"", tls=None
+) -> Answer:
     """Sends one request as it is written, and closes. `tls`: True, or the client's own ssl.SSLContext."""
     if tls:
-        link = (ssl._create_unverified_context() if tls is True else tls).wrap_socket(link, server_hostname=host.split(":")[0].rstrip(".") or None)
+        link = (ssl._create_unverified_context() if tls is True else tls).wrap_socket(
+            link, server_hostname=host.split(":")[0].rstrip(".") or None
+        )
     with link:
-        lines = [f"{method} {target} HTTP/1.1", f"Host: {host or 'none'}", *headers, *([f"Content-Length: {len(body)}"] if body else [])]
+        lines = [
+            f"{method} {target} HTTP/1.1",
+            f"Host: {host or 'none'}",
+            *headers,
+            *([f"Content-Length: {len(body)}"] if body else []),
+        ]
         link.sendall("\r\n".join([*lines, "", ""]).encode() + body)
         response = http.client.HTTPResponse(link, method=method)
         response.begin()
-        return Answer(response.status, [(key.lower(), value) for key, value in response.getheaders()], response.read().decode(errors="replace"))
+        return Answer(
+            response.status,
+            [(key.lower(), value) for key, value in response.getheaders()],
+            response.read().decode(errors="replace"),
+        )
 
 
 if __name__ == "__main__":

@@ -18,6 +18,7 @@ from pathlib import Path
 
 class Mirror(http.server.BaseHTTPRequestHandler):
     """Answers with what it got. /slow/SECONDS takes that long. /drop gets no answer."""
+
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
     busy = set()
@@ -34,8 +35,18 @@ class Mirror(http.server.BaseHTTPRequestHandler):
         if self.path.startswith("/slow/"):
             time.sleep(float(self.path.split("/")[2]))
         self.busy.remove(self)
-        body = json.dumps({"name": sys.argv[2], "peer": self.client_address[0], "at_once": at_once, "dropped": self.dropped,
-                           **self.headers}).encode() + b"\n"
+        body = (
+            json.dumps(
+                {
+                    "name": sys.argv[2],
+                    "peer": self.client_address[0],
+                    "at_once": at_once,
+                    "dropped": self.dropped,
+                    **self.headers,
+                }
+            ).encode()
+            + b"\n"
+        )
         self.send_response(200)
         self.send_header("Content-Length", len(body))
         self.end_headers()
@@ -47,6 +58,7 @@ class Mirror(http.server.BaseHTTPRequestHandler):
 class Login(http.server.BaseHTTPRequestHandler):
     """Authenticates connections, as IIS does: `Authorization: SCHEME hello`, and then `SCHEME USER`. Answers with
     "NAME PORT USER"; the port is that of the proxy. /closed asks for a login. `Kerberos robot` needs no challenge."""
+
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
     user, is_challenged = "", False
@@ -115,8 +127,11 @@ def serve_grpc(name):
         has_ended.wait()
 
     has_ended = threading.Event()
-    methods = {"Once": grpc.unary_unary_rpc_method_handler(once), "Each": grpc.stream_stream_rpc_method_handler(each),
-               "Endless": grpc.unary_stream_rpc_method_handler(endless)}
+    methods = {
+        "Once": grpc.unary_unary_rpc_method_handler(once),
+        "Each": grpc.stream_stream_rpc_method_handler(each),
+        "Endless": grpc.unary_stream_rpc_method_handler(endless),
+    }
     server = grpc.server(ThreadPoolExecutor(4), [grpc.method_handlers_generic_handler("Echo", methods)])
     server.add_insecure_port("0.0.0.0:50051")
     server.start()
@@ -127,8 +142,11 @@ def open_channel(address, certificate, *options):
     import grpc
 
     options = [("grpc.enable_http_proxy", 0), *options]
-    return grpc.secure_channel(address, grpc.ssl_channel_credentials(Path(certificate).read_bytes()), options) if certificate else \
-        grpc.insecure_channel(address, options)
+    return (
+        grpc.secure_channel(address, grpc.ssl_channel_credentials(Path(certificate).read_bytes()), options)
+        if certificate
+        else grpc.insecure_channel(address, options)
+    )
 
 
 def outcomes(address, certificate=""):
@@ -139,9 +157,17 @@ def outcomes(address, certificate=""):
     endless = channel.unary_stream("/Echo/Endless")(b"first")
     next(endless)
     endless.cancel()
-    print(json.dumps({"streamed": streamed, "error": [failed.code().name, len(dict(failed.trailing_metadata()).get("details-bin", b""))],
-                      "cancelled": endless.code().name, "server saw the cancel": once(b"has it ended?", timeout=30) == b"yes",
-                      "cancelled by the server": once.future(b"cancel", timeout=20).code().name}))
+    print(
+        json.dumps(
+            {
+                "streamed": streamed,
+                "error": [failed.code().name, len(dict(failed.trailing_metadata()).get("details-bin", b""))],
+                "cancelled": endless.code().name,
+                "server saw the cancel": once(b"has it ended?", timeout=30) == b"yes",
+                "cancelled by the server": once.future(b"cancel", timeout=20).code().name,
+            }
+        )
+    )
 
 
 def call(address, certificate=""):
@@ -172,5 +198,12 @@ def crowd(host, count, text):
 
 
 if __name__ == "__main__":
-    {"http": serve_http, "login": lambda name: serve_http(name, Login), "websocket": serve_websocket, "grpc": serve_grpc,
-     "call": call, "outcomes": outcomes, "crowd": crowd}[sys.argv[1]](*sys.argv[2:])
+    {
+        "http": serve_http,
+        "login": lambda name: serve_http(name, Login),
+        "websocket": serve_websocket,
+        "grpc": serve_grpc,
+        "call": call,
+        "outcomes": outcomes,
+        "crowd": crowd,
+    }[sys.argv[1]](*sys.argv[2:])

@@ -28,7 +28,9 @@ def hostile(words):
         listener = socket.create_server(("", int(port)), backlog=256)
         listener.setblocking(False)
         endless = bytes.fromhex(endless)
-        selector.register(listener, selectors.EVENT_READ, (manner, bytes.fromhex(polite), endless * (1 + 65536 // len(endless))))
+        selector.register(
+            listener, selectors.EVENT_READ, (manner, bytes.fromhex(polite), endless * (1 + 65536 // len(endless)))
+        )
     print("ready", flush=True)
 
     def meet(listener, manner, polite, endless):
@@ -50,7 +52,7 @@ def hostile(words):
         while dripping and dripping[0][0] <= time.monotonic():
             _, connection, endless, place = dripping.popleft()
             try:
-                connection.send(endless[place:place + 1])
+                connection.send(endless[place : place + 1])
                 dripping.append((time.monotonic() + DRIP, connection, endless, place + 1))
             except OSError:
                 connection.close()
@@ -103,8 +105,13 @@ def grpc(port, certificate=None, key=None):
         context.abort(grpc.StatusCode.NOT_FOUND, "no such service")
 
     server = grpc.server(ThreadPoolExecutor(4))
-    server.add_generic_rpc_handlers((grpc.method_handlers_generic_handler(
-        "grpc.health.v1.Health", {"Check": grpc.unary_unary_rpc_method_handler(check)}),))
+    server.add_generic_rpc_handlers(
+        (
+            grpc.method_handlers_generic_handler(
+                "grpc.health.v1.Health", {"Check": grpc.unary_unary_rpc_method_handler(check)}
+            ),
+        )
+    )
     if certificate:
         pair = (open(key, "rb").read(), open(certificate, "rb").read())
         server.add_secure_port(f"0.0.0.0:{port}", grpc.ssl_server_credentials([pair]))

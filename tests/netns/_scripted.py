@@ -79,7 +79,9 @@ class Http1:
 
     def _line(self) -> str:
         line = self.file.readline()
-        assert line.endswith(b"\r\n"), f"a line ends without CR LF: {line[-100:]}" if line else "the connection is closed"
+        assert line.endswith(b"\r\n"), (
+            f"a line ends without CR LF: {line[-100:]}" if line else "the connection is closed"
+        )
         return line[:-2].decode("latin-1")
 
     def _fields(self) -> dict:
@@ -111,7 +113,9 @@ class Http1:
         return self.read_body(self.read_head())
 
     def _write(self, line: str, fields: dict, body: bytes) -> None:
-        self.send("".join([line, "\r\n", *(f"{name}: {value}\r\n" for name, value in fields.items()), "\r\n"]).encode() + body)
+        self.send(
+            "".join([line, "\r\n", *(f"{name}: {value}\r\n" for name, value in fields.items()), "\r\n"]).encode() + body
+        )
 
     def request(self, method="GET", path="/", fields=None, body=b"", is_whole=True) -> "Http1":
         length = {"content-length": len(body)} if body and is_whole else {}
@@ -141,7 +145,10 @@ class Stream(Message):
         self.unsent, self.ending = memoryview(b""), None
 
     def result(self) -> "Stream":
-        soon(lambda: self.has_ended or self.reset_code is not None or self.connection.has_ended, f"stream {self.number} ends")
+        soon(
+            lambda: self.has_ended or self.reset_code is not None or self.connection.has_ended,
+            f"stream {self.number} ends",
+        )
         with self.connection.lock:
             assert self.has_ended or self.reset_code is not None, f"the connection has ended: {self.connection.error!r}"
             return self
@@ -182,15 +189,20 @@ class _State(h2.connection.H2Connection):
 class Http2:
     """One end of a connection. A thread receives for it. A server puts each new stream into `arrived`."""
 
-    def __init__(self, link: socket.socket, arrived: queue.Queue | None = None, window: int = 65535, is_reading: bool = True):
+    def __init__(
+        self, link: socket.socket, arrived: queue.Queue | None = None, window: int = 65535, is_reading: bool = True
+    ):
         self.link, self.arrived, self.is_reading = link, arrived, is_reading
         self.lock, self.streams, self.output = threading.RLock(), {}, bytearray()
         self.reads, self.sent, self.has_ended, self.error = 0, 0, False, None
         self.is_paused = False  # it does not read its socket
         self.state = _State(h2.config.H2Configuration(client_side=arrived is None, header_encoding="latin-1"))
-        self.state.local_settings = Settings(arrived is None, {SettingCodes.INITIAL_WINDOW_SIZE: window,
-                                                               SettingCodes.MAX_CONCURRENT_STREAMS: 1000})
-        self.state.encoder.encode = functools.partial(self.state.encoder.encode, huffman=False)  # Huffman codes are slow in Python
+        self.state.local_settings = Settings(
+            arrived is None, {SettingCodes.INITIAL_WINDOW_SIZE: window, SettingCodes.MAX_CONCURRENT_STREAMS: 1000}
+        )
+        self.state.encoder.encode = functools.partial(
+            self.state.encoder.encode, huffman=False
+        )  # Huffman codes are slow in Python
         link.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         link.setblocking(False)
         with self.sending() as state:
@@ -213,8 +225,10 @@ class Http2:
             number = self.state.get_next_available_stream_id()
             stream = self.streams[number] = Stream(self, number)
             length = {"content-length": len(body)} if body and is_whole else {}
-            stream.send_head({":method": method, ":scheme": "http", ":authority": "a", ":path": path, **length, **(fields or {})},
-                             is_whole and not body)
+            stream.send_head(
+                {":method": method, ":scheme": "http", ":authority": "a", ":path": path, **length, **(fields or {})},
+                is_whole and not body,
+            )
             if body:
                 stream.send(body, is_whole)
             return stream
@@ -229,10 +243,13 @@ class Http2:
             self.output += self.state.data_to_send()
             with suppress(BlockingIOError, ssl.SSLWantWriteError, ConnectionError):
                 while self.output:
-                    del self.output[:self.link.send(self.output[:65536])]
+                    del self.output[: self.link.send(self.output[:65536])]
 
     def _send_data(self, stream: Stream) -> None:
-        while stream.unsent and (size := min(len(stream.unsent), 16384, self.state.local_flow_control_window(stream.number))) > 0:
+        while (
+            stream.unsent
+            and (size := min(len(stream.unsent), 16384, self.state.local_flow_control_window(stream.number))) > 0
+        ):
             is_last = size == len(stream.unsent) and stream.ending == {}
             self.state.send_data(stream.number, bytes(stream.unsent[:size]), end_stream=is_last)
             stream.unsent, stream.ending = stream.unsent[size:], None if is_last else stream.ending
@@ -248,7 +265,9 @@ class Http2:
         try:
             while not self.has_ended:
                 watched = select.poll()
-                watched.register(self.link, (0 if self.is_paused else select.POLLIN) | (select.POLLOUT if self.output else 0))
+                watched.register(
+                    self.link, (0 if self.is_paused else select.POLLIN) | (select.POLLOUT if self.output else 0)
+                )
                 watched.poll(50)
                 with self.sending(), suppress(BlockingIOError, ssl.SSLWantReadError):
                     if not self.is_paused:
@@ -306,10 +325,14 @@ class Server:
         with suppress(BlockingIOError):
             while True:
                 link = self.listener.accept()[0]
-                self.connections.append(Http1(link) if self.version == "http1" else Http2(link, self.arrived, is_reading=self.is_reading))
+                self.connections.append(
+                    Http1(link) if self.version == "http1" else Http2(link, self.arrived, is_reading=self.is_reading)
+                )
         if self.version == "http2":
             return None if self.arrived.empty() else self.arrived.get()
-        watched, by_number = select.poll(), {each.link.fileno(): each for each in self.connections if each.link.fileno() >= 0}
+        watched, by_number = select.poll(), {
+            each.link.fileno(): each for each in self.connections if each.link.fileno() >= 0
+        }
         for number in by_number:
             watched.register(number, select.POLLIN)
         for number, _ in watched.poll(0):
@@ -329,7 +352,9 @@ class Service:
         self.server = None
 
     def connect(self, port: int = 0) -> socket.socket:
-        return self.site.cluster["c1"].in_namespace(lambda: socket.create_connection((FRONT, port or self.port), PATIENCE))
+        return self.site.cluster["c1"].in_namespace(
+            lambda: socket.create_connection((FRONT, port or self.port), PATIENCE)
+        )
 
     def client(self, version: str = "http1", port: int = 0, **options) -> Http1 | Http2:
         link = self.connect(port)
@@ -365,13 +390,19 @@ class Site:
         self.director.accept("global.max_removed_percent = 100\n" + "".join(tables.values()))
         self.tables = tables
 
-    def service(self, server: str = "http1", route: str = "", keys: str = "", routes: str = "", is_tls: bool = False) -> Service:
+    def service(
+        self, server: str = "http1", route: str = "", keys: str = "", routes: str = "", is_tls: bool = False
+    ) -> Service:
         """Adds a service. Without `routes` it gets a scripted server, and `route` has more keys of its route."""
         service = Service(self, next(self.ports), is_tls)
         if not routes:
             service.server = Server(self.cluster["s1"], service.port, server)
             self.opened.callback(service.server.close)
-            parts = [f'servers = ["{service.server.address}"]', route, 'server_protocol = "http2"' if server == "http2" else ""]
+            parts = [
+                f'servers = ["{service.server.address}"]',
+                route,
+                'server_protocol = "http2"' if server == "http2" else "",
+            ]
             routes = f'{{ {", ".join(filter(None, parts))} }}'
         certificates = f'certificates = ["{self.certificate}"]' if is_tls else ""
         self.configure(service.name, f'address = "{FRONT}:{service.port}"\nroutes = [{routes}]\n{certificates}\n{keys}')

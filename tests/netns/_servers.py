@@ -36,13 +36,34 @@ def ssh(node, folder, settings=""):
 
 def mysql(node, folder):
     data = own(folder / "mysql", "mysql")
-    prepare(["mariadb-install-db", "--no-defaults", f"--datadir={data}", "--user=mysql", "--skip-test-db",
-             "--auth-root-authentication-method=normal"])
+    prepare(
+        [
+            "mariadb-install-db",
+            "--no-defaults",
+            f"--datadir={data}",
+            "--user=mysql",
+            "--skip-test-db",
+            "--auth-root-authentication-method=normal",
+        ]
+    )
     accounts = write(folder / "accounts.sql", "CREATE USER 'lvsd'@'%';\n")
     accounts.chmod(0o644)
-    return node.start("mysql", ["/usr/sbin/mariadbd", "--no-defaults", f"--datadir={data}", f"--socket={data}/socket", "--user=mysql",
-                                "--bind-address=0.0.0.0", "--skip-name-resolve", "--log-warnings=2", f"--init-file={accounts}",
-                                "--innodb-buffer-pool-size=8M", f"--pid-file={data}/pid"])
+    return node.start(
+        "mysql",
+        [
+            "/usr/sbin/mariadbd",
+            "--no-defaults",
+            f"--datadir={data}",
+            f"--socket={data}/socket",
+            "--user=mysql",
+            "--bind-address=0.0.0.0",
+            "--skip-name-resolve",
+            "--log-warnings=2",
+            f"--init-file={accounts}",
+            "--innodb-buffer-pool-size=8M",
+            f"--pid-file={data}/pid",
+        ],
+    )
 
 
 def postgres(node, folder):
@@ -50,14 +71,44 @@ def postgres(node, folder):
     data = own(folder / "postgres", "postgres")
     as_postgres = ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"]
     prepare([*as_postgres, programs / "initdb", "--no-sync", "--auth=trust", "-D", data], cwd="/")
-    write(data / "pg_hba.conf", "local all all trust\nhost postgres postgres 0.0.0.0/0 trust\nhost all all 0.0.0.0/0 scram-sha-256\n")
-    return node.start("postgres", [*as_postgres, programs / "postgres", "-D", data, "-c", "listen_addresses=*", "-c",
-                                   f"unix_socket_directories={data}", "-c", "fsync=off"])
+    write(
+        data / "pg_hba.conf",
+        "local all all trust\nhost postgres postgres 0.0.0.0/0 trust\nhost all all 0.0.0.0/0 scram-sha-256\n",
+    )
+    return node.start(
+        "postgres",
+        [
+            *as_postgres,
+            programs / "postgres",
+            "-D",
+            data,
+            "-c",
+            "listen_addresses=*",
+            "-c",
+            f"unix_socket_directories={data}",
+            "-c",
+            "fsync=off",
+        ],
+    )
 
 
 def redis(node, folder):
-    return node.start("redis", ["redis-server", "--port", "6379", "--protected-mode", "no", "--save", "", "--dir", folder,
-                                "--loglevel", "verbose"])
+    return node.start(
+        "redis",
+        [
+            "redis-server",
+            "--port",
+            "6379",
+            "--protected-mode",
+            "no",
+            "--save",
+            "",
+            "--dir",
+            folder,
+            "--loglevel",
+            "verbose",
+        ],
+    )
 
 
 def memcached(node, _folder):
@@ -65,8 +116,11 @@ def memcached(node, _folder):
 
 
 def ldap(node, folder):
-    config = write(folder / "slapd.conf", "include /etc/ldap/schema/core.schema\nmodulepath /usr/lib/ldap\nmoduleload back_null\n"
-                                          "database null\nsuffix \"dc=example,dc=org\"\n")
+    config = write(
+        folder / "slapd.conf",
+        "include /etc/ldap/schema/core.schema\nmodulepath /usr/lib/ldap\nmoduleload back_null\n"
+        'database null\nsuffix "dc=example,dc=org"\n',
+    )
     return node.start("ldap", ["/usr/sbin/slapd", "-d", "stats", "-f", config, "-h", "ldap://0.0.0.0"])
 
 
@@ -79,7 +133,9 @@ def mail(node, folder):
     """Dovecot: IMAP and POP3."""
     is_new = releases.here() != "bookworm"  # 2.4 has another syntax
     versions = "dovecot_config_version = 2.4.0\ndovecot_storage_version = 2.4.0" if is_new else ""
-    config = write(folder / "dovecot.conf", f"""{versions}
+    config = write(
+        folder / "dovecot.conf",
+        f"""{versions}
 protocols = imap pop3
 base_dir = {folder}/dovecot
 log_path = /dev/stderr
@@ -88,14 +144,18 @@ listen = 0.0.0.0
 passdb {"static" if is_new else ""} {{
   driver = static
 }}
-""")
+""",
+    )
     return node.start("mail", ["/usr/sbin/dovecot", "-F", "-c", config])
 
 
 def ftp(node, folder):
     Path("/run/vsftpd/empty").mkdir(parents=True, exist_ok=True)
-    config = write(folder / "vsftpd.conf", "listen=YES\nbackground=NO\nanonymous_enable=YES\nlocal_enable=NO\n"
-                                           f"log_ftp_protocol=YES\nxferlog_enable=YES\nvsftpd_log_file={folder}/ftp.log\n")
+    config = write(
+        folder / "vsftpd.conf",
+        "listen=YES\nbackground=NO\nanonymous_enable=YES\nlocal_enable=NO\n"
+        f"log_ftp_protocol=YES\nxferlog_enable=YES\nvsftpd_log_file={folder}/ftp.log\n",
+    )
     return node.start("ftp", ["/usr/sbin/vsftpd", config])
 
 
@@ -105,7 +165,9 @@ def smtp(node, folder):
     shutil.copytree("/etc/postfix", config, ignore=shutil.ignore_patterns("makedefs.out"))
     own(folder / "postfix-data", "postfix")
     (folder / "postfix-queue").mkdir(mode=0o755)
-    write(config / "main.cf", f"""
+    write(
+        config / "main.cf",
+        f"""
 compatibility_level = 3.6
 queue_directory = {folder}/postfix-queue
 data_directory = {folder}/postfix-data
@@ -114,11 +176,33 @@ maillog_file_prefixes = {folder}
 inet_interfaces = all
 inet_protocols = ipv4
 myhostname = mail.example.org
-""")
+""",
+    )
     return node.start("smtp", ["/usr/sbin/postfix", "-c", config, "start-fg"])
 
 
-SERVERS = {"ssh": ssh, "mysql": mysql, "postgres": postgres, "redis": redis, "memcached": memcached, "ldap": ldap, "mqtt": mqtt,
-           "mail": mail, "ftp": ftp, "smtp": smtp}
-PORTS = {"ssh": 22, "mysql": 3306, "postgres": 5432, "redis": 6379, "memcached": 11211, "ldap": 389, "mqtt": 1883, "imap": 143,
-         "pop3": 110, "ftp": 21, "smtp": 25}
+SERVERS = {
+    "ssh": ssh,
+    "mysql": mysql,
+    "postgres": postgres,
+    "redis": redis,
+    "memcached": memcached,
+    "ldap": ldap,
+    "mqtt": mqtt,
+    "mail": mail,
+    "ftp": ftp,
+    "smtp": smtp,
+}
+PORTS = {
+    "ssh": 22,
+    "mysql": 3306,
+    "postgres": 5432,
+    "redis": 6379,
+    "memcached": 11211,
+    "ldap": 389,
+    "mqtt": 1883,
+    "imap": 143,
+    "pop3": 110,
+    "ftp": 21,
+    "smtp": 25,
+}

@@ -100,7 +100,9 @@ class Site:
             spawn(self._request)  # a thread inherits the namespace
 
     def _request(self):
-        with suppress(OSError, http.client.HTTPException), closing(http.client.HTTPConnection(VIP, self.port, timeout=5)) as client:
+        with suppress(OSError, http.client.HTTPException), closing(
+            http.client.HTTPConnection(VIP, self.port, timeout=5)
+        ) as client:
             client.request("GET", "/")
             self.served += client.getresponse().status == 200
 
@@ -120,18 +122,40 @@ class Prometheus:
             def do_GET(self):
                 _, site, director = self.path.split("/")
                 with suppress(OSError):
-                    self.wfile.write(b"HTTP/1.0 200 OK\r\nContent-Type: text/plain; version=0.0.4\r\n\r\n" +
-                                     fetch(sites[site].cluster[director], 9107, "/metrics"))
+                    self.wfile.write(
+                        b"HTTP/1.0 200 OK\r\nContent-Type: text/plain; version=0.0.4\r\n\r\n"
+                        + fetch(sites[site].cluster[director], 9107, "/metrics")
+                    )
 
         self.node = node
         self.relay = node.in_namespace(lambda: socketserver.ThreadingTCPServer(("127.0.0.1", 9107), Relay))
         self.relay.daemon_threads = True
         spawn(self.relay.serve_forever)
-        targets = [{"targets": ["127.0.0.1:9107"], "labels": {"cluster": site, "instance": f"{site}-{name}", "__metrics_path__": f"/{site}/{name}"}}
-                   for site in sites for name in ("d1", "d2")]
-        (node.directory / "prometheus.yml").write_text(json.dumps({
-            "rule_files": [str(RULES)], "scrape_configs": [{"job_name": "lvsd", "scrape_interval": "15s", "static_configs": targets}]}))
-        node.start("prometheus", ["prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=data", "--web.listen-address=127.0.0.1:9090"])
+        targets = [
+            {
+                "targets": ["127.0.0.1:9107"],
+                "labels": {"cluster": site, "instance": f"{site}-{name}", "__metrics_path__": f"/{site}/{name}"},
+            }
+            for site in sites
+            for name in ("d1", "d2")
+        ]
+        (node.directory / "prometheus.yml").write_text(
+            json.dumps(
+                {
+                    "rule_files": [str(RULES)],
+                    "scrape_configs": [{"job_name": "lvsd", "scrape_interval": "15s", "static_configs": targets}],
+                }
+            )
+        )
+        node.start(
+            "prometheus",
+            [
+                "prometheus",
+                "--config.file=prometheus.yml",
+                "--storage.tsdb.path=data",
+                "--web.listen-address=127.0.0.1:9090",
+            ],
+        )
         wait_for(lambda: self._count_targets() == len(targets), 120, "Prometheus reads every director", 2)
 
     def query(self, expression):

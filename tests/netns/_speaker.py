@@ -10,13 +10,32 @@ from labkit.waiting import wait_for
 
 
 class Speaker(Process):
-    def __init__(self, node, priority, *options, interface="eth0", interval="50ms", addresses=(f"{VIP}/24",), name="vrrp"):
+    def __init__(
+        self, node, priority, *options, interface="eth0", interval="50ms", addresses=(f"{VIP}/24",), name="vrrp"
+    ):
         self.pipe = node.directory / f"{name}.commands"
         if not self.pipe.exists():
             os.mkfifo(self.pipe)
-        started = node.start(name, ["sh", "-c", 'exec "$@" <> "$0"', self.pipe, "vrrp_node", "--interface", interface, "--vrid", 51,
-                                    "--priority", priority, "--interval", interval,
-                                    *(f"--address={address}" for address in addresses), *options])
+        started = node.start(
+            name,
+            [
+                "sh",
+                "-c",
+                'exec "$@" <> "$0"',
+                self.pipe,
+                "vrrp_node",
+                "--interface",
+                interface,
+                "--vrid",
+                51,
+                "--priority",
+                priority,
+                "--interval",
+                interval,
+                *(f"--address={address}" for address in addresses),
+                *options,
+            ],
+        )
         super().__init__(name, started.popen, started.log)
 
     def say(self, command: str) -> None:
@@ -25,7 +44,9 @@ class Speaker(Process):
     def status(self) -> str:
         before = len(self.output())
         self.say("status")
-        return wait_for(lambda: re.search(r"(?s)status .*allocations=\d+\n", self.output()[before:]), 20, "a status", 0.005)[0]
+        return wait_for(
+            lambda: re.search(r"(?s)status .*allocations=\d+\n", self.output()[before:]), 20, "a status", 0.005
+        )[0]
 
     def counters(self, name: str) -> list[int]:
         """One for each family."""
@@ -40,7 +61,11 @@ class Speaker(Process):
         wait_for(lambda: set(re.findall(r"state=(\w+)", self.status())) == {"master"}, 20, "it is master")
         self.say(f"interval {STEADY}")
         before = self.counters("sent")
-        wait_for(lambda: all(now > then for now, then in zip(self.counters("sent"), before)), 20, "it has sent the new interval")
+        wait_for(
+            lambda: all(now > then for now, then in zip(self.counters("sent"), before)),
+            20,
+            "it has sent the new interval",
+        )
         return self
 
 

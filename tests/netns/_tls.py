@@ -14,8 +14,28 @@ from labkit.waiting import wait_for
 
 def self_signed(path: Path, name: str, days: int = 30) -> Path:
     """Writes a certificate with its key. `name`: "DNS:www.example.org" or "IP:192.0.2.1"."""
-    made = subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", str(days),
-                           "-subj", "/CN=lab", "-addext", f"subjectAltName={name}", "-keyout", "-"], check=True, capture_output=True)
+    made = subprocess.run(
+        [
+            "openssl",
+            "req",
+            "-x509",
+            "-newkey",
+            "ec",
+            "-pkeyopt",
+            "ec_paramgen_curve:P-256",
+            "-nodes",
+            "-days",
+            str(days),
+            "-subj",
+            "/CN=lab",
+            "-addext",
+            f"subjectAltName={name}",
+            "-keyout",
+            "-",
+        ],
+        check=True,
+        capture_output=True,
+    )
     path.with_suffix(".new").write_bytes(made.stdout)
     return path.with_suffix(".new").replace(path)
 
@@ -29,15 +49,48 @@ class Pebble:
         self.directory = f"https://{node.address()}:14000/dir"
         self.dns_api = f"http://{node.address()}:8055"
         self.settings = node.directory / "pebble.json"
-        self.settings.write_text(json.dumps({"pebble": {
-            "listenAddress": "0.0.0.0:14000", "managementListenAddress": "0.0.0.0:15000", "certificate": str(self.ca_file),
-            "privateKey": str(self.ca_file), "httpPort": 80, "tlsPort": 443, "certificateValidityPeriod": life_seconds,
-            **settings}}))
-        node.start("names", ["pebble-challtestsrv", "-defaultIPv4", address, "-defaultIPv6", "", "-http01", "", "-https01", "",
-                             "-tlsalpn01", ""])
-        self.process = node.start("pebble", ["pebble", "-config", self.settings, "-dnsserver", "127.0.0.1:8053"],
-                                  env=os.environ | {"PEBBLE_VA_NOSLEEP": "1", "PEBBLE_WFE_NONCEREJECT": "0", "PEBBLE_AUTHZREUSE": "0"})
-        wait_for(lambda: all(port in node.run(["ss", "-Hltnu"]).stdout for port in (":14000", ":15000", ":8053", ":8055")), 60, "Pebble listens")
+        self.settings.write_text(
+            json.dumps(
+                {
+                    "pebble": {
+                        "listenAddress": "0.0.0.0:14000",
+                        "managementListenAddress": "0.0.0.0:15000",
+                        "certificate": str(self.ca_file),
+                        "privateKey": str(self.ca_file),
+                        "httpPort": 80,
+                        "tlsPort": 443,
+                        "certificateValidityPeriod": life_seconds,
+                        **settings,
+                    }
+                }
+            )
+        )
+        node.start(
+            "names",
+            [
+                "pebble-challtestsrv",
+                "-defaultIPv4",
+                address,
+                "-defaultIPv6",
+                "",
+                "-http01",
+                "",
+                "-https01",
+                "",
+                "-tlsalpn01",
+                "",
+            ],
+        )
+        self.process = node.start(
+            "pebble",
+            ["pebble", "-config", self.settings, "-dnsserver", "127.0.0.1:8053"],
+            env=os.environ | {"PEBBLE_VA_NOSLEEP": "1", "PEBBLE_WFE_NONCEREJECT": "0", "PEBBLE_AUTHZREUSE": "0"},
+        )
+        wait_for(
+            lambda: all(port in node.run(["ss", "-Hltnu"]).stdout for port in (":14000", ":15000", ":8053", ":8055")),
+            60,
+            "Pebble listens",
+        )
 
     def keys(self) -> str:
         """For [acme]."""
@@ -45,8 +98,12 @@ class Pebble:
 
     def root(self) -> str:
         context = ssl.create_default_context(cafile=self.ca_file)
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=context))
-        return self.node.in_namespace(lambda: opener.open(f"https://{self.node.address()}:15000/roots/0", timeout=20).read().decode())
+        opener = urllib.request.build_opener(
+            urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=context)
+        )
+        return self.node.in_namespace(
+            lambda: opener.open(f"https://{self.node.address()}:15000/roots/0", timeout=20).read().decode()
+        )
 
     def count(self, request: str) -> int:
         """How often it got this request, such as "POST /order-plz"."""

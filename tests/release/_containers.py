@@ -31,7 +31,9 @@ class Container:
         self.init = init
 
     def run(self, *command, check: bool = True) -> str:
-        return self.node.run(["nsenter", "--target", self.init, "--mount", "--pid", "--uts", "--ipc", *command], check=check).stdout
+        return self.node.run(
+            ["nsenter", "--target", self.init, "--mount", "--pid", "--uts", "--ipc", *command], check=check
+        ).stdout
 
 
 @contextmanager
@@ -44,10 +46,17 @@ def booted(node, root: Path, work: Path):
             (merged / "etc/systemd/system" / unit).symlink_to("/dev/null")
         cgroup.mkdir()
         try:
-            parent = node.start("boot", ["sh", "-ec", JOIN, "sh", cgroup, "sh", "-ec", BOOT, "sh", merged, node.name]).pid
+            parent = node.start(
+                "boot", ["sh", "-ec", JOIN, "sh", cgroup, "sh", "-ec", BOOT, "sh", merged, node.name]
+            ).pid
             init = wait_for(lambda: _systemd_below(parent), 60, f"systemd runs in {node.name}")
             container = Container(node, merged, init)
-            wait_for(lambda: container.run("systemctl", "is-active", "multi-user.target"), 120, f"{node.name} has booted", 0.5)
+            wait_for(
+                lambda: container.run("systemctl", "is-active", "multi-user.target"),
+                120,
+                f"{node.name} has booted",
+                0.5,
+            )
             yield container
         finally:
             node.kill_all()
@@ -56,10 +65,14 @@ def booted(node, root: Path, work: Path):
 
 
 def _systemd_below(parent: int) -> int | None:
-    child = subprocess.run(["pgrep", "--parent", str(parent), "--exact", "systemd"], stdout=subprocess.PIPE, text=True).stdout
+    child = subprocess.run(
+        ["pgrep", "--parent", str(parent), "--exact", "systemd"], stdout=subprocess.PIPE, text=True
+    ).stdout
     return int(child) if child else None
 
 
 def _own_cgroup() -> Path:
-    mount = next(line.split()[1] for line in Path("/proc/mounts").read_text().splitlines() if line.split()[2] == "cgroup2")
+    mount = next(
+        line.split()[1] for line in Path("/proc/mounts").read_text().splitlines() if line.split()[2] == "cgroup2"
+    )
     return Path(mount + Path("/proc/self/cgroup").read_text().partition("0::")[2].strip())

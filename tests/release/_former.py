@@ -22,11 +22,14 @@ def _run(script: str, folder: Path) -> None:
 
 def _unpack() -> None:
     """Replaces a tree of another commit."""
-    _run(f"""commit=$(git rev-parse {COMMIT}); [ ! -e {TREE}/$commit ] || exit 0
+    _run(
+        f"""commit=$(git rev-parse {COMMIT}); [ ! -e {TREE}/$commit ] || exit 0
              rm -rf {TREE}; mkdir -p {TREE}; git archive $commit | tar -x -C {TREE}; cd {TREE}
              sed -i 's/^set(LVSD_VERSION [^)]*/set(LVSD_VERSION {VERSION}/' CMakeLists.txt
              sed -i 's/"lvsd-[0-9][^"]*"/"lvsd-{VERSION}"/' ipvs/kmod/lib/version.h ipvs/kmod/stubs/stub.h
-             touch $commit""", ROOT)
+             touch $commit""",
+        ROOT,
+    )
 
 
 def package() -> Path:
@@ -36,8 +39,11 @@ def package() -> Path:
         _unpack()
         if not file.exists():
             packages.ensure("build", "package")
-            _run(f"""cmake --preset release -DCMAKE_BUILD_TYPE=None '-DCMAKE_CXX_FLAGS=-O0 -DNDEBUG -w' -DCMAKE_CXX_COMPILER_LAUNCHER=env
-                     cd build/release; ninja -j {host.compilers()} package; mv packages/lvsd_*.deb {file}""", TREE)
+            _run(
+                f"""cmake --preset release -DCMAKE_BUILD_TYPE=None '-DCMAKE_CXX_FLAGS=-O0 -DNDEBUG -w' -DCMAKE_CXX_COMPILER_LAUNCHER=env
+                     cd build/release; ninja -j {host.compilers()} package; mv packages/lvsd_*.deb {file}""",
+                TREE,
+            )
     return file
 
 

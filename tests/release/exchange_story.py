@@ -33,15 +33,19 @@ def sh(script: str) -> str:
 
 
 def master(folder: Path) -> None:
-    sh(f"""rm -f /usr/sbin/policy-rc.d; {INSTALL}; install {ROOT}/ipvs/lvsd-ipvs /usr/sbin; mkdir -p /etc/lvsd
+    sh(
+        f"""rm -f /usr/sbin/policy-rc.d; {INSTALL}; install {ROOT}/ipvs/lvsd-ipvs /usr/sbin; mkdir -p /etc/lvsd
            modprobe virtio_net; ip link set eth0 address 02:00:00:00:00:01 up
-           ip address add {NETWORK.named("d1").address()}/24 dev eth0""")
+           ip address add {NETWORK.named("d1").address()}/24 dev eth0"""
+    )
     Path("/etc/lvsd/lvsd.toml").write_text(config(150, interval="1s", more=SERVICE))
     sh("systemctl start lvsd")
     wait_for((folder / "streams").exists, PATIENCE_S, "the streams run", 1)
     process = sh("systemctl show -p MainPID lvsd")
     sh(INSTALL)
-    assert sh("systemctl is-active lvsd; systemctl show -p MainPID lvsd") != f"active\n{process}", "the package has restarted lvsd"
+    assert (
+        sh("systemctl is-active lvsd; systemctl show -p MainPID lvsd") != f"active\n{process}"
+    ), "the package has restarted lvsd"
     loads = lambda: sh("dmesg").count("IPVS lvsd")  # noqa: E731
     before = loads()
     print(sh("lvsd-ipvs reload"))
@@ -57,7 +61,9 @@ def rest(folder: Path) -> None:
         bridge = cluster.namespaces[0]
         sh(f"modprobe virtio_net; ip link set eth0 netns {bridge}; ip -n {bridge} link set eth0 master br0 up")
         second = Director(cluster["d2"], config(100, interval="1s", more=SERVICE)).start()
-        wait_for(lambda: instance(second)["master"] == NETWORK.named("d1").address(), PATIENCE_S, "the master is heard", 2)
+        wait_for(
+            lambda: instance(second)["master"] == NETWORK.named("d1").address(), PATIENCE_S, "the master is heard", 2
+        )
         wait_for(lambda: "master, ready" in second.screen(), 120, "the directors hear each other", 1)
         took_over = instance(second)["transitions"]
         running = streams.Streams(cluster["c1"], cluster.with_role(topology.SERVER), NETWORK.vip)
@@ -67,8 +73,10 @@ def rest(folder: Path) -> None:
             exchanged = time.time()
             wait_for(lambda: running.are_decided(exchanged + 3), 300, "each long connection works or is broken", 1)
             assert instance(second)["transitions"] == took_over + 1 and not holds(second.node)
-            print(f"{len(running.broken())} of {len(running.streams)} long connections broke; the longest pause was "
-                  f"{running.longest_pause_s:.1f} s")
+            print(
+                f"{len(running.broken())} of {len(running.streams)} long connections broke; the longest pause was "
+                f"{running.longest_pause_s:.1f} s"
+            )
         finally:
             (folder / "over").touch()
             running.stop()

@@ -35,7 +35,10 @@ SET_UP, DEPLOY = (step.text for step in page.steps(page.text_of("ansible")) if n
 AGAIN = SET_UP.splitlines()[-1]
 VIP = "192.0.2.10"
 NODES = {"d1": (DIRECTOR, 2), "d2": (DIRECTOR, 3), "s1": (SERVER, 11), "s2": (SERVER, 12), "control": (CLIENT, 200)}
-TOPOLOGY = Topology(("lan",), tuple(Node(name, role, (Link("lan", (f"192.0.2.{number}/24",)),)) for name, (role, number) in NODES.items()))
+TOPOLOGY = Topology(
+    ("lan",),
+    tuple(Node(name, role, (Link("lan", (f"192.0.2.{number}/24",)),)) for name, (role, number) in NODES.items()),
+)
 
 # Like many applications, it listens some time after systemd has started it.
 APP = "[Service]\nExecStart=sh -c 'sleep 3; exec /usr/local/bin/lab-load echo --listen 0.0.0.0:80 --id %H'\n"
@@ -53,7 +56,9 @@ control_path_dir = {sockets}
 
 
 def run(*command, **options) -> str:
-    return subprocess.run([str(word) for word in command], stdout=subprocess.PIPE, text=True, check=True, **options).stdout
+    return subprocess.run(
+        [str(word) for word in command], stdout=subprocess.PIPE, text=True, check=True, **options
+    ).stdout
 
 
 class Site:
@@ -92,7 +97,9 @@ class Site:
     def traffic(self):
         """Requests go through the VIP meanwhile, and none may fail."""
         (self.folder / "load.log").unlink(missing_ok=True)
-        load = self.control.start("load", [bin_dir() / "lab-load", "http", "--to", f"{VIP}:80", "--rate", "20", "--timeout", "10s"])
+        load = self.control.start(
+            "load", [bin_dir() / "lab-load", "http", "--to", f"{VIP}:80", "--rate", "20", "--timeout", "10s"]
+        )
         try:
             yield
         finally:
@@ -150,8 +157,16 @@ def package(tmp_path_factory) -> Path:
 @pytest.fixture(scope="module")
 def root(package, tmp_path_factory):
     with roots.overlay(cleanroot.ensure(kernels.of(releases.here())), tmp_path_factory.mktemp("managed")) as merged:
-        roots.chroot(merged, "apt-get", "-q", "-y", "--no-install-recommends", "satisfy", "openssh-server, python3-apt, sudo",
-                     run("dpkg-deb", "--field", package, "Depends").strip())
+        roots.chroot(
+            merged,
+            "apt-get",
+            "-q",
+            "-y",
+            "--no-install-recommends",
+            "satisfy",
+            "openssh-server, python3-apt, sudo",
+            run("dpkg-deb", "--field", package, "Depends").strip(),
+        )
         (merged / "etc/apt/sources.list").write_text("")
         (merged / "etc/systemd/system/app.service").write_text(APP)
         shutil.copy(bin_dir() / "lab-load", merged / "usr/local/bin")
@@ -169,8 +184,11 @@ def site(root, package, tmp_path_factory):
         shutil.copy(package, folder / "packages")
         run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", folder / "id")
         run("install", "-D", folder / "id.pub", root / "root/.ssh/authorized_keys")
-        machines = {name: stack.enter_context(booted(cluster[name], root, tmp_path_factory.mktemp(name)))
-                    for name in NODES if name != "control"}
+        machines = {
+            name: stack.enter_context(booted(cluster[name], root, tmp_path_factory.mktemp(name)))
+            for name in NODES
+            if name != "control"
+        }
         for name in ("s1", "s2"):
             machines[name].run("systemctl", "start", "app")
         yield Site(cluster["control"], machines)
@@ -185,7 +203,9 @@ def test_the_first_run_makes_a_pair(site):
         assert (director.root / "etc/lvsd/lvsd.toml").read_text() == FILES["lvsd.toml"]
         assert (director.root / "var/lib/lvsd/cluster.key").stat().st_mode & 0o777 == 0o600
         assert director.run("systemctl", "is-enabled", "lvsd") == "enabled\n"
-        assert [each["member"] and each["member"]["connected"] for each in status(director)["cluster"]["directors"]] == [True]
+        assert [
+            each["member"] and each["member"]["connected"] for each in status(director)["cluster"]["directors"]
+        ] == [True]
         wait_for(lambda: server_states(director) == ["up", "up"], 30, "both servers are up")
 
 
@@ -203,12 +223,16 @@ def test_check_mode_shows_the_plan_and_changes_nothing(site):
     assert list(map(traces, site.directors)) == before
 
 
-@pytest.mark.parametrize("old, new, reason", [
-    ("servers", "severs", "unknown key"),
-    ('"1s"', "\"{{ '1s' if inventory_hostname == 'd2' else 'soon' }}\"", "Another director has failed the check"),
-    ('"1s"', '"{{ inventory_hostname[1] }}s"', "different files"),
-    ('path = "/healthz"', 'path = "/healthz", port = 81', "stop if lvsd would refuse it"),
-], ids=["invalid", "invalid-on-the-master", "different", "no-server-left"])
+@pytest.mark.parametrize(
+    "old, new, reason",
+    [
+        ("servers", "severs", "unknown key"),
+        ('"1s"', "\"{{ '1s' if inventory_hostname == 'd2' else 'soon' }}\"", "Another director has failed the check"),
+        ('"1s"', '"{{ inventory_hostname[1] }}s"', "different files"),
+        ('path = "/healthz"', 'path = "/healthz", port = 81', "stop if lvsd would refuse it"),
+    ],
+    ids=["invalid", "invalid-on-the-master", "different", "no-server-left"],
+)
 def test_a_bad_file_changes_nothing(site, old, new, reason):
     before = list(map(traces, site.directors))
     with site.edited(old, new):
@@ -243,7 +267,11 @@ def test_a_reload_begins_with_the_backup(site):
     with site.traffic():
         site.play(AGAIN)
     after = [status(director)["daemon"] for director in ordered]
-    assert max(daemon["config"]["loaded_us"] for daemon in before) < after[0]["config"]["loaded_us"] < after[1]["config"]["loaded_us"]
+    assert (
+        max(daemon["config"]["loaded_us"] for daemon in before)
+        < after[0]["config"]["loaded_us"]
+        < after[1]["config"]["loaded_us"]
+    )
     assert [daemon["pid"] for daemon in after] == [daemon["pid"] for daemon in before]
     assert site.backup_and_master() == ordered
 
@@ -255,7 +283,9 @@ def test_a_rolling_deploy_waits_for_connections_and_fails_no_request(site):
     with site.traffic():
         deploy = site.start(DEPLOY)
         wait_for(lambda: all(server_states(one) == ["draining", "up"] for one in site.directors), 120, "s1 drains", 0.5)
-        wait_for(lambda: int(site.directors[0].run("ps", "-C", "lvsctl", "-o", "etimes=")) >= 3, 60, "the drain waits", 0.5)
+        wait_for(
+            lambda: int(site.directors[0].run("ps", "-C", "lvsctl", "-o", "etimes=")) >= 3, 60, "the drain waits", 0.5
+        )
         assert list(map(app_started, servers)) == before
         assert {served_by(connection) for connection in held} == {"s1", "s2"}
         assert changes(site.finish(deploy)) == {"s1": 3, "s2": 3}
@@ -289,7 +319,11 @@ def test_an_upgrade_from_a_repository_begins_with_the_new_backup(site, package, 
     # The package restarts lvsd on the master. On the backup a policy forbids that, so the role must do it.
     with packages.no_services(ordered[0].root), site.traffic():
         before = max(status(director)["daemon"]["started_us"] for director in ordered)
-        variables = {"lvsd_debs": [], "lvsd_apt_source": "deb [trusted=yes] file:/srv/lvsd ./", "lvsd_packages": [f"lvsd={version}"]}
+        variables = {
+            "lvsd_debs": [],
+            "lvsd_apt_source": "deb [trusted=yes] file:/srv/lvsd ./",
+            "lvsd_packages": [f"lvsd={version}"],
+        }
         upgrade = f"{AGAIN} -e '{json.dumps(variables)}'"
         site.play(upgrade)
     assert before < status(ordered[0])["daemon"]["started_us"] < status(ordered[1])["daemon"]["started_us"]

@@ -18,8 +18,11 @@ from labkit.runner import plan, suites
 LAB = {"size": "long"}
 pytestmark = pytest.mark.timeout(7200)
 
-UNITS = sorted(name for file in TESTS.glob("unit/*/CMakeLists.txt")
-               for name in re.findall(r"^lvs_test\((\w+)", file.read_text(), re.MULTILINE))
+UNITS = sorted(
+    name
+    for file in TESTS.glob("unit/*/CMakeLists.txt")
+    for name in re.findall(r"^lvs_test\((\w+)", file.read_text(), re.MULTILINE)
+)
 
 
 def run(name: str, command: list) -> str:
@@ -57,15 +60,31 @@ def test_unit_tests_of_the_module():
     arm64.ensure()
     out = BUILD / arm64.NAME / "kmod"
     (workshop.build_folder(arm64.RELEASE) / out.relative_to(BUILD)).mkdir(parents=True, exist_ok=True)
-    run("kmod", workshop.in_tree(arm64.RELEASE, (arm64.NAME,), "make", "-C", "tests/kmod/unit", "check", f"OUT={out}",
-                                 f"CC={arm64.TRIPLET}-gcc", "SANITIZE=undefined", f"EMULATOR=qemu-aarch64 -L {arm64.SYSROOT}"))
+    run(
+        "kmod",
+        workshop.in_tree(
+            arm64.RELEASE,
+            (arm64.NAME,),
+            "make",
+            "-C",
+            "tests/kmod/unit",
+            "check",
+            f"OUT={out}",
+            f"CC={arm64.TRIPLET}-gcc",
+            "SANITIZE=undefined",
+            f"EMULATOR=qemu-aarch64 -L {arm64.SYSROOT}",
+        ),
+    )
 
 
 def test_the_short_suite_of_the_module():
     run("build", arm64.building(*WHAT_RUNS))
     pytest_command = ["env", f"PYTHONPATH={TESTS}", *suites.PYTEST, "--rootdir", ROOT]
-    files = [file for file in sorted(TESTS.glob("vm/module/test_*.py"))
-             if "6.1" in plan.needs_of(file).get("kernels", kernels.DEBIAN)]
+    files = [
+        file
+        for file in sorted(TESTS.glob("vm/module/test_*.py"))
+        if "6.1" in plan.needs_of(file).get("kernels", kernels.DEBIAN)
+    ]
     collection = suites.PytestRun("vm", tally=None)
     for line in run("listing", [*pytest_command, "--collect-only", *files]).splitlines():
         collection.take(line)

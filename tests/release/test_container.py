@@ -11,8 +11,22 @@ from labkit import packages, releases, roots
 from labkit.paths import LOGS, ROOT
 
 LAB = {"size": "long"}
-CAPABILITIES = ("chown", "dac_override", "fowner", "fsetid", "kill", "setgid", "setuid", "setpcap", "net_bind_service", "net_raw",
-                "sys_chroot", "mknod", "audit_write", "setfcap")
+CAPABILITIES = (
+    "chown",
+    "dac_override",
+    "fowner",
+    "fsetid",
+    "kill",
+    "setgid",
+    "setuid",
+    "setpcap",
+    "net_bind_service",
+    "net_raw",
+    "sys_chroot",
+    "mknod",
+    "audit_write",
+    "setfcap",
+)
 DAEMONS = ("systemd", "dbus", "dbus-daemon", "polkitd", *packages.SERVICES)
 
 
@@ -22,17 +36,30 @@ def root(request, tmp_path):
     roots.bootstrap(request.param, (), made)
     shutil.rmtree(made / "var/lib/apt/lists")
     (made / "etc/hosts").write_text("127.0.0.1 localhost\n::1 localhost\n")
-    shutil.copytree(ROOT, made / "lvsd", symlinks=True, ignore=lambda folder, _: ["build"] if folder == str(ROOT) else [])
+    shutil.copytree(
+        ROOT, made / "lvsd", symlinks=True, ignore=lambda folder, _: ["build"] if folder == str(ROOT) else []
+    )
     yield made
     shutil.rmtree(made)
 
 
 def lab(root, command: str) -> str:
-    confined = ["setpriv", "--inh-caps=-all", "--bounding-set=-all,+" + ",+".join(CAPABILITIES),
-                "env", "-i", "-C", "/lvsd", "HOME=/root", "PATH=/usr/sbin:/usr/bin"]
+    confined = [
+        "setpriv",
+        "--inh-caps=-all",
+        "--bounding-set=-all,+" + ",+".join(CAPABILITIES),
+        "env",
+        "-i",
+        "-C",
+        "/lvsd",
+        "HOME=/root",
+        "PATH=/usr/sbin:/usr/bin",
+    ]
     log = LOGS / f"container-{root.name}-{command}.log"
     with log.open("w") as output:
-        done = subprocess.run(roots.inside(root, *confined, "tests/lab", command), stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+        done = subprocess.run(
+            roots.inside(root, *confined, "tests/lab", command), stdin=subprocess.DEVNULL, stdout=output, stderr=output
+        )
     assert done.returncode == 0, log.read_text()[-5000:]
     return log.read_text()
 

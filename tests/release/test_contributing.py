@@ -22,8 +22,16 @@ pytestmark = pytest.mark.timeout(3000)
 
 def run(*command, cwd, timeout=2700) -> str:
     environment = dict(os.environ, CCACHE_BASEDIR=str(cwd), CCACHE_NOHASHDIR="1")
-    done = subprocess.run([str(word) for word in command], text=True, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, timeout=timeout, cwd=cwd, env=environment)
+    done = subprocess.run(
+        [str(word) for word in command],
+        text=True,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        timeout=timeout,
+        cwd=cwd,
+        env=environment,
+    )
     assert done.returncode == 0, f"{command}:\n{done.stdout}"
     return done.stdout
 
@@ -51,43 +59,69 @@ class Contributor:
         self.edit("checkers/CMakeLists.txt", (r"(lvs_library\(lvs_checkers )", r"\1kinds/banner.cpp "))
 
     def add_a_key(self) -> None:
-        self.edit("lvsd/model/model.hpp", (r"^(struct Global \{\n)", r"\1    Duration nap = std::chrono::seconds(5);  // a rest\n"))
-        self.edit("lvsd/model/keys_global.cpp",
-                  (r"^(constexpr std::array kGlobal\{\n)",
-                   r'\1    member<&Global::nap>({.key = "nap", .min = 0, .max = kHour, '
-                   r'.doc = "How long lvsd rests.", .example = "\\"10s\\""}),\n'))
-        self.edit("etc/lvsd.toml", (r"^(#max_removed_percent = )", r'#nap = "5s"                            # default\n\1'))
+        self.edit(
+            "lvsd/model/model.hpp",
+            (r"^(struct Global \{\n)", r"\1    Duration nap = std::chrono::seconds(5);  // a rest\n"),
+        )
+        self.edit(
+            "lvsd/model/keys_global.cpp",
+            (
+                r"^(constexpr std::array kGlobal\{\n)",
+                r'\1    member<&Global::nap>({.key = "nap", .min = 0, .max = kHour, '
+                r'.doc = "How long lvsd rests.", .example = "\\"10s\\""}),\n',
+            ),
+        )
+        self.edit(
+            "etc/lvsd.toml", (r"^(#max_removed_percent = )", r'#nap = "5s"                            # default\n\1')
+        )
 
     def add_a_scheduler(self) -> None:
         self.copy("newest.c", "ipvs/kmod/sched/newest.c")
         self.edit("ipvs/kmod/sched/sched.h", (r"(lvs_sched_mh, lvs_sched_twos);", r"\1, lvs_sched_newest;"))
         self.edit("ipvs/kmod/sched/registry.c", (r"(&lvs_sched_twos),", r"\1, &lvs_sched_newest,"))
-        self.edit("ipvs/kmod/Kbuild", (r"\b(twos\.o)", r"\1 newest.o"),
-                  (r"(ip_vs_twos\.o)", r"\1 ip_vs_newest.o"))
+        self.edit("ipvs/kmod/Kbuild", (r"\b(twos\.o)", r"\1 newest.o"), (r"(ip_vs_twos\.o)", r"\1 ip_vs_newest.o"))
         (self.tree / "ipvs/kmod/stubs/ip_vs_newest.c").write_text(STUB)
         conf = self.tree / "ipvs/kmod/dkms.conf"
         number = conf.read_text().count("BUILT_MODULE_NAME")
-        conf.write_text(conf.read_text() + f'BUILT_MODULE_NAME[{number}]="ip_vs_newest"\n'
-                        f'BUILT_MODULE_LOCATION[{number}]="stubs"\nDEST_MODULE_LOCATION[{number}]="/updates/dkms"\n')
+        conf.write_text(
+            conf.read_text() + f'BUILT_MODULE_NAME[{number}]="ip_vs_newest"\n'
+            f'BUILT_MODULE_LOCATION[{number}]="stubs"\nDEST_MODULE_LOCATION[{number}]="/updates/dkms"\n'
+        )
         self.edit("ipvs/lvsd-ipvs", (r'^(SCHEDULERS=".*?)"$', r'\1 newest"'))
-        self.edit("lvsd/model/keys.cpp", (r"std::string_view, 14> (kSchedulers\{[^}]*)\}", r"std::string_view, 15> \1"
-                                               r', "newest"}'))
-        self.edit("tests/kmod/unit/sched_world.h", (r"^(#include \"sched/nq\.c\")$",
-                                               r'#include "sched/newest.c"\n\1'))
-        self.edit("tests/kmod/unit/sched_reference.h",
-                  (r'^(\tif \(!strcmp\(name, "nq"\) && !s->active)',
-                   r'\tif (!strcmp(name, "newest"))\n\t\tf->num = f->den = 1;\n\1'))
-        self.edit("tests/kmod/unit/sched_test.c", (r'("lblc", "lblcr") \};', r'\1, "newest" };'),
-                  (r'(1, 1\);\n\texpect_picks\(&w, "11"\);)(\n\tworld_end)',
-                   r'\1\n\tworld_bind(&w, "newest");\n\texpect_picks(&w, "444");\n\tedit_weight(&w, s, 0);\n\texpect_picks(&w, "222");\2'))
+        self.edit(
+            "lvsd/model/keys.cpp",
+            (r"std::string_view, 14> (kSchedulers\{[^}]*)\}", r"std::string_view, 15> \1" r', "newest"}'),
+        )
+        self.edit("tests/kmod/unit/sched_world.h", (r"^(#include \"sched/nq\.c\")$", r'#include "sched/newest.c"\n\1'))
+        self.edit(
+            "tests/kmod/unit/sched_reference.h",
+            (
+                r'^(\tif \(!strcmp\(name, "nq"\) && !s->active)',
+                r'\tif (!strcmp(name, "newest"))\n\t\tf->num = f->den = 1;\n\1',
+            ),
+        )
+        self.edit(
+            "tests/kmod/unit/sched_test.c",
+            (r'("lblc", "lblcr") \};', r'\1, "newest" };'),
+            (
+                r'(1, 1\);\n\texpect_picks\(&w, "11"\);)(\n\tworld_end)',
+                r'\1\n\tworld_bind(&w, "newest");\n\texpect_picks(&w, "444");\n\tedit_weight(&w, s, 0);\n\texpect_picks(&w, "222");\2',
+            ),
+        )
 
 
 @pytest.fixture(scope="module")
 def tree(tmp_path_factory) -> Path:
     """A copy with all recipes carried out."""
     copy = tmp_path_factory.mktemp("recipes") / "lvsd"
-    shutil.copytree(ROOT, copy, symlinks=True, ignore=lambda folder, names:
-                    {"build", ".git", "__pycache__"} & set(names) if Path(folder) == ROOT else {"__pycache__"} & set(names))
+    shutil.copytree(
+        ROOT,
+        copy,
+        symlinks=True,
+        ignore=lambda folder, names: {"build", ".git", "__pycache__"} & set(names)
+        if Path(folder) == ROOT
+        else {"__pycache__"} & set(names),
+    )
     contributor = Contributor(copy)
     contributor.add_a_kind_of_check()
     contributor.add_a_scheduler()
@@ -107,7 +141,9 @@ def test_the_new_kind_is_known_everywhere(tree, tmp_path):
     config.write_text(service + 'check = { kind = "banner", begins = "SSH" }\n')
     assert 'kind = "banner"' in run(lvsd, "--print-effective", "--config", config, cwd=tree)
     config.write_text(service + 'check = { kind = "banner", begin = "SSH" }\n')
-    told = subprocess.run([lvsd, "--check", "--config", config], text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    told = subprocess.run(
+        [lvsd, "--check", "--config", config], text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT
+    )
     assert told.returncode == 1 and "did you mean `begins`" in told.stdout, told.stdout
 
 
@@ -119,8 +155,10 @@ def test_the_new_key_is_known_everywhere(tree, tmp_path):
     config.write_text("")
     assert 'nap = "5s"' in run(lvsd, "--print-effective", "--config", config, cwd=tree)
     config.write_text('[global]\nnap = "2h"\n')
-    told = subprocess.run([lvsd, "--check", "--config", config], text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-    assert told.returncode == 1 and ":2:7: `nap` is \"2h\", expected a duration from 0s to 1h" in told.stdout, told.stdout
+    told = subprocess.run(
+        [lvsd, "--check", "--config", config], text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT
+    )
+    assert told.returncode == 1 and ':2:7: `nap` is "2h", expected a duration from 0s to 1h' in told.stdout, told.stdout
 
 
 def test_the_new_scheduler_agrees_with_its_reference(tree, tmp_path):
@@ -129,6 +167,16 @@ def test_the_new_scheduler_agrees_with_its_reference(tree, tmp_path):
 
 
 def test_both_work_in_a_machine(tree):
-    told = run(tree / "tests/lab", "run", "--ipvs", "bundled", "--timeout", "500", "--",
-               tree / "tests/release/recipes/story.sh", tree, cwd=tree)
+    told = run(
+        tree / "tests/lab",
+        "run",
+        "--ipvs",
+        "bundled",
+        "--timeout",
+        "500",
+        "--",
+        tree / "tests/release/recipes/story.sh",
+        tree,
+        cwd=tree,
+    )
     assert told.rstrip().endswith("the end"), told

@@ -21,7 +21,10 @@ def demo(*options) -> subprocess.CompletedProcess:
 
 def rows(text: str) -> dict[str, list[int]]:
     """For each event: requests, downloads, sessions and pause of lvsd, and the same of the peer."""
-    return {what: list(map(int, numbers.split())) for what, numbers in re.findall(r"^([a-z][a-z ]*?)((?: +\d+){8})$", text, re.M)}
+    return {
+        what: list(map(int, numbers.split()))
+        for what, numbers in re.findall(r"^([a-z][a-z ]*?)((?: +\d+){8})$", text, re.M)
+    }
 
 
 def test_the_story_begins_with_the_master_and_lvsd_keeps_its_promises():
@@ -37,7 +40,7 @@ def test_the_story_begins_with_the_master_and_lvsd_keeps_its_promises():
 def test_lvsd_keeps_its_promises_beside_haproxy(tmp_path):
     done = demo("--compare", "--picture", tmp_path / "demo.svg")
     assert done.returncode == 0, done.stderr
-    screen = done.stdout[done.stdout.rindex("lvsd with its own IPVS module"):].splitlines()
+    screen = done.stdout[done.stdout.rindex("lvsd with its own IPVS module") :].splitlines()
     assert len(screen) <= 24 and max(map(len, screen)) <= 80
     assert screen[-1].startswith("lvsd has kept all 8 promises")
     table = rows(done.stdout)
@@ -49,10 +52,15 @@ def test_lvsd_keeps_its_promises_beside_haproxy(tmp_path):
     assert ["".join(line.itertext()).rstrip() for line in drawn] == [line for line in screen if line]
 
 
-@pytest.mark.parametrize("options, told", [(["--keep"], "needs a terminal"),
-                                           (["--ipvs", "stock", "--forward", "fullnat"], "use --forward dr or nat"),
-                                           (["--picture", "/nowhere/demo.svg"], "no directory /nowhere")],
-                         ids=["keep", "fullnat", "picture"])
+@pytest.mark.parametrize(
+    "options, told",
+    [
+        (["--keep"], "needs a terminal"),
+        (["--ipvs", "stock", "--forward", "fullnat"], "use --forward dr or nat"),
+        (["--picture", "/nowhere/demo.svg"], "no directory /nowhere"),
+    ],
+    ids=["keep", "fullnat", "picture"],
+)
 def test_a_demo_that_cannot_work_does_not_begin(options, told):
     done = demo(*options)
     assert done.returncode == 125 and told in done.stderr

@@ -17,10 +17,34 @@ HERE = Path(__file__).resolve().parent
 @pytest.mark.timeout(1200)
 def test_no_connection_breaks(tmp_path):
     def machine(part: str, other: str, *options: str) -> subprocess.Popen:
-        return subprocess.Popen([HERE.parent / "lab", "run", "--ipvs", "bundled", "--cpus", "1", "--timeout", "1100", "--rw", tmp_path,
-                                 "--cable", tmp_path / part, tmp_path / other, *options, "--", "/usr/bin/python3", "-B",
-                                 HERE / "exchange_story.py", part, tmp_path], text=True, stdin=subprocess.DEVNULL,
-                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        return subprocess.Popen(
+            [
+                HERE.parent / "lab",
+                "run",
+                "--ipvs",
+                "bundled",
+                "--cpus",
+                "1",
+                "--timeout",
+                "1100",
+                "--rw",
+                tmp_path,
+                "--cable",
+                tmp_path / part,
+                tmp_path / other,
+                *options,
+                "--",
+                "/usr/bin/python3",
+                "-B",
+                HERE / "exchange_story.py",
+                part,
+                tmp_path,
+            ],
+            text=True,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+        )
 
     packages.ensure("package")
     build.build("release", "package")

@@ -33,9 +33,23 @@ def image(tmp_path_factory):
     base = buildah("from", "scratch")
     buildah("add", base, roots.smallest(releases.here()), "/")
     buildah("commit", "--rm", base, "localhost/base")
-    buildah("build", "--isolation", "chroot", "--format", "docker", "--build-arg", "BASE=localhost/base",
-            "--build-context", f"packages={work / 'packages'}", "-t", "localhost/lvsd", paths.ROOT)
-    yield buildah("mount", buildah("from", "localhost/lvsd")), json.loads(buildah("inspect", "localhost/lvsd"))["Docker"]["config"]
+    buildah(
+        "build",
+        "--isolation",
+        "chroot",
+        "--format",
+        "docker",
+        "--build-arg",
+        "BASE=localhost/base",
+        "--build-context",
+        f"packages={work / 'packages'}",
+        "-t",
+        "localhost/lvsd",
+        paths.ROOT,
+    )
+    yield buildah("mount", buildah("from", "localhost/lvsd")), json.loads(buildah("inspect", "localhost/lvsd"))[
+        "Docker"
+    ]["config"]
     buildah("rm", "--all")
     buildah("rmi", "--all")
 
@@ -43,13 +57,21 @@ def image(tmp_path_factory):
 def settings_of(file: str) -> tuple[list, list, list]:
     """The capabilities, the folders and the probes in a file of the guide."""
     import yaml  # the lab installs it only after it has collected the tests
+
     told = yaml.safe_load(FILES[file])
     if "services" in told:
         service = told["services"]["lvsd"]
-        return service["cap_add"], [each.split(":")[1] for each in service["volumes"]], [service["healthcheck"]["test"][1:]]
+        return (
+            service["cap_add"],
+            [each.split(":")[1] for each in service["volumes"]],
+            [service["healthcheck"]["test"][1:]],
+        )
     (pod,) = told["spec"]["containers"]
-    return (pod["securityContext"]["capabilities"]["add"], [each["mountPath"] for each in pod["volumeMounts"]],
-            [pod[probe]["exec"]["command"] for probe in ("readinessProbe", "livenessProbe")])
+    return (
+        pod["securityContext"]["capabilities"]["add"],
+        [each["mountPath"] for each in pod["volumeMounts"]],
+        [pod[probe]["exec"]["command"] for probe in ("readinessProbe", "livenessProbe")],
+    )
 
 
 class Container:
@@ -62,13 +84,21 @@ class Container:
         node.run([*self.crun, "spec"], cwd=home)
         spec = json.loads((home / "config.json").read_text())
         spec["root"]["path"], spec["hostname"] = root, node.name
-        spec["process"] |= {"terminal": False, "args": settings["Entrypoint"], "rlimits": [],
-                            "capabilities": dict.fromkeys(("bounding", "effective", "permitted"), [f"CAP_{each}" for each in capabilities])}
+        spec["process"] |= {
+            "terminal": False,
+            "args": settings["Entrypoint"],
+            "rlimits": [],
+            "capabilities": dict.fromkeys(
+                ("bounding", "effective", "permitted"), [f"CAP_{each}" for each in capabilities]
+            ),
+        }
         spec["linux"]["namespaces"] = [{"type": kind} for kind in ("pid", "ipc", "uts", "mount")]
         spec["mounts"] = [each for each in spec["mounts"] if each["type"] != "cgroup"]
         for folder in (*folders, "/run"):  # two containers share the root, so it is read-only
             (home / folder[1:]).mkdir(parents=True)
-            spec["mounts"].append({"destination": folder, "source": f"{home}{folder}", "type": "bind", "options": ["bind"]})
+            spec["mounts"].append(
+                {"destination": folder, "source": f"{home}{folder}", "type": "bind", "options": ["bind"]}
+            )
         (home / "config.json").write_text(json.dumps(spec))
         self.config = home / "etc/lvsd/lvsd.toml"
         self.config.write_text(config)
@@ -78,7 +108,9 @@ class Container:
         return self.node.run([*self.crun, "exec", "lvsd", *command], **options)
 
     def wait_healthy(self) -> None:
-        wait_for(lambda: all(self.run(*probe, check=False).returncode == 0 for probe in self.probes), 60, "the probes pass")
+        wait_for(
+            lambda: all(self.run(*probe, check=False).returncode == 0 for probe in self.probes), 60, "the probes pass"
+        )
 
 
 def test_a_pair_of_containers(image, make_cluster):
@@ -86,20 +118,30 @@ def test_a_pair_of_containers(image, make_cluster):
     server = f"{cluster['s1'].address()}:80"
     cluster["s1"].serve("web", server)
     cluster["c1"].run(["ip", "route", "add", VIP, "dev", "eth0"])
-    config = FILES["lvsd.toml"] + (f'[virtual_service.web]\naddress = "{VIP}:80"\nforward = "proxy"\nservers = ["{server}"]\n'
-                                   'check = { kind = "tcp" }\n')
+    config = FILES["lvsd.toml"] + (
+        f'[virtual_service.web]\naddress = "{VIP}:80"\nforward = "proxy"\nservers = ["{server}"]\n'
+        'check = { kind = "tcp" }\n'
+    )
 
     def wait_served() -> None:
-        wait_for(lambda: "s1" in cluster["c1"].run(["curl", "--noproxy", "*", "-im2", f"http://{VIP}/"], check=False).stdout, 60, "an answer")
+        wait_for(
+            lambda: "s1" in cluster["c1"].run(["curl", "--noproxy", "*", "-im2", f"http://{VIP}/"], check=False).stdout,
+            60,
+            "an answer",
+        )
 
     first = Container(cluster["d1"], image, "compose.yaml", config)
     wait_served()
     second = Container(cluster["d2"], image, "lvsd.yaml", "")
     second.wait_healthy()
-    second.run("lvsctl", "cluster", "join", cluster["d1"].address(), input=first.run("lvsctl", "cluster", "init").stdout)
+    second.run(
+        "lvsctl", "cluster", "join", cluster["d1"].address(), input=first.run("lvsctl", "cluster", "init").stdout
+    )
     for each in (first, second):
         each.wait_healthy()
-        wait_for(lambda: json.loads(each.run("lvsctl", "status", "--json").stdout)["daemon"]["alerts"] == [], 60, "no alert")
+        wait_for(
+            lambda: json.loads(each.run("lvsctl", "status", "--json").stdout)["daemon"]["alerts"] == [], 60, "no alert"
+        )
         assert "capability" not in each.process.output()
     assert first.run("ps", "-o", "user:20=", "-C", "lvsd-checker").stdout.strip() == "lvsd-check"
 
@@ -108,7 +150,9 @@ def test_a_pair_of_containers(image, make_cluster):
     for words in (("-KILL", "-x", "lvsd"), ("-USR2", "-x", "lvsd-init")):
         former = master.run("pgrep", "-x", "lvsd").stdout
         master.run("pkill", *words)
-        wait_for(lambda: master.run("pgrep", "-x", "lvsd", check=False).stdout not in ("", former), 60, "another lvsd runs")
+        wait_for(
+            lambda: master.run("pgrep", "-x", "lvsd", check=False).stdout not in ("", former), 60, "another lvsd runs"
+        )
         master.wait_healthy()
         wait_served()
     assert changes.removed() == []

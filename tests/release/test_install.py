@@ -30,13 +30,16 @@ pytestmark = pytest.mark.timeout(5400)
 VIP = "192.0.2.10"
 LOCAL_LINE = "lvsd run :8080 localhost:8001 localhost:8002"
 PAIR_LINE = "lvsd run --vip 192.0.2.10/24 :80 10.0.0.11:80 10.0.0.12:80"
-TOPOLOGY = Topology(("outside", "inside"), (
-    Node("d1", DIRECTOR, (Link("outside", ("192.0.2.2/24",)), Link("inside", ("10.0.0.2/24",)))),
-    Node("d2", DIRECTOR, (Link("outside", ("192.0.2.3/24",)), Link("inside", ("10.0.0.3/24",)))),
-    Node("s1", SERVER, (Link("inside", ("10.0.0.11/24",)),)),
-    Node("s2", SERVER, (Link("inside", ("10.0.0.12/24",)),)),
-    Node("c1", CLIENT, (Link("outside", ("192.0.2.200/24",)),)),
-))
+TOPOLOGY = Topology(
+    ("outside", "inside"),
+    (
+        Node("d1", DIRECTOR, (Link("outside", ("192.0.2.2/24",)), Link("inside", ("10.0.0.2/24",)))),
+        Node("d2", DIRECTOR, (Link("outside", ("192.0.2.3/24",)), Link("inside", ("10.0.0.3/24",)))),
+        Node("s1", SERVER, (Link("inside", ("10.0.0.11/24",)),)),
+        Node("s2", SERVER, (Link("inside", ("10.0.0.12/24",)),)),
+        Node("c1", CLIENT, (Link("outside", ("192.0.2.200/24",)),)),
+    ),
+)
 PREPARE = """apt-get -q update
 apt-get -q -y --no-install-recommends install systemd-sysv
 rm -r /var/lib/apt/lists/*
@@ -48,14 +51,34 @@ echo 'APT::Get::Assume-Yes "true";' > /etc/apt/apt.conf.d/yes
 
 def as_root(director, *command: str) -> list[str]:
     """The command line that runs the command in /root of the director, with the network of its caller."""
-    return ["nsenter", "--target", str(director.init), "--mount", "--pid", "--uts", "--ipc",
-            "env", "--default-signal", "-i", "-C", "/root", "PATH=/usr/sbin:/usr/bin", "DEBIAN_FRONTEND=noninteractive", *command]
+    return [
+        "nsenter",
+        "--target",
+        str(director.init),
+        "--mount",
+        "--pid",
+        "--uts",
+        "--ipc",
+        "env",
+        "--default-signal",
+        "-i",
+        "-C",
+        "/root",
+        "PATH=/usr/sbin:/usr/bin",
+        "DEBIAN_FRONTEND=noninteractive",
+        *command,
+    ]
 
 
 def sh(director, script: str) -> str:
     """Runs the script with this machine's network, where apt finds its mirror."""
-    done = subprocess.run(as_root(director, "sh", "-ec", script), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True)
+    done = subprocess.run(
+        as_root(director, "sh", "-ec", script),
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+    )
     assert done.returncode == 0, f"{director.node.name}: {script}\n{done.stdout}"
     return done.stdout
 
@@ -71,18 +94,28 @@ def start(director, line: str):
 
 
 def press_ctrl_c(process) -> None:
-    subprocess.run(["pkill", "--signal", signal.SIGINT.name, "--parent", str(process.pid)], check=True)  # nsenter has forked
+    subprocess.run(
+        ["pkill", "--signal", signal.SIGINT.name, "--parent", str(process.pid)], check=True
+    )  # nsenter has forked
     assert process.popen.wait(60) == 0, process.output()
 
 
 def answers(client, address: str) -> set[str]:
     """The names of the servers that answer ten requests."""
-    return set(client.run(["curl", "-s", "-m", "2", "--fail-early", "-w", " ", f"http://{address}/?[1-10]"], check=False).stdout.split())
+    return set(
+        client.run(
+            ["curl", "-s", "-m", "2", "--fail-early", "-w", " ", f"http://{address}/?[1-10]"], check=False
+        ).stdout.split()
+    )
 
 
 def install_from_sources(director) -> str:
-    shutil.copytree(ROOT, director.root / "root/lvsd", symlinks=True,
-                    ignore=lambda folder, _: ["build", ".git"] if folder == str(ROOT) else [])
+    shutil.copytree(
+        ROOT,
+        director.root / "root/lvsd",
+        symlinks=True,
+        ignore=lambda folder, _: ["build", ".git"] if folder == str(ROOT) else [],
+    )
 
     began = time.monotonic()
     output = sh(director, "lvsd/packaging/install")

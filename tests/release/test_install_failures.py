@@ -19,7 +19,19 @@ from labkit.waiting import wait_for
 
 LAB = {"beside": True}
 
-MIRRORED = ("compiler", "dpkg-dev", "file", "library", "ca-certificates", "dbus", "iproute2", "ipvsadm", "logrotate", "nftables", "uacme")
+MIRRORED = (
+    "compiler",
+    "dpkg-dev",
+    "file",
+    "library",
+    "ca-certificates",
+    "dbus",
+    "iproute2",
+    "ipvsadm",
+    "logrotate",
+    "nftables",
+    "uacme",
+)
 CONFIG = "etc/lvsd/lvsd.toml"
 ENVIRONMENT = {"PATH": "/usr/local/bin:/usr/sbin:/usr/bin", "LC_ALL": "C"}
 
@@ -65,8 +77,15 @@ class Machine:
 
     def start(self, *wrapper: str) -> subprocess.Popen:
         command = roots.inside(self.root, "env", "--default-signal", *wrapper, "/srv/my tree/packaging/install")
-        return subprocess.Popen(command, env=ENVIRONMENT, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                                text=True, start_new_session=True)
+        return subprocess.Popen(
+            command,
+            env=ENVIRONMENT,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            start_new_session=True,
+        )
 
     def install(self, *wrapper: str, status: int = 0) -> str:
         return finish(self.start(*wrapper), status)
@@ -96,7 +115,12 @@ def mirror(tmp_path_factory) -> Path:
     make_package(folder, "shell", {}, "Essential: yes\n")
     make_package(folder, "mail-server", {})
     for name in MIRRORED:
-        make_package(folder, name, {f"etc/{name}.conf": "", "DEBIAN/conffiles": f"/etc/{name}.conf\n"}, "Recommends: mail-server\n")
+        make_package(
+            folder,
+            name,
+            {f"etc/{name}.conf": "", "DEBIAN/conffiles": f"/etc/{name}.conf\n"},
+            "Recommends: mail-server\n",
+        )
 
     (folder / "Packages").write_bytes(subprocess.check_output(["apt-ftparchive", "packages", "."], cwd=folder))
     return folder
@@ -106,10 +130,15 @@ def mirror(tmp_path_factory) -> Path:
 def machine(request, mirror, tmp_path):
     with roots.overlay(roots.smallest(request.param), tmp_path) as root:
         shutil.copytree(mirror, root / "srv/mirror")
-        write(root, {"etc/apt/sources.list": "deb [trusted=yes] file:/srv/mirror ./\n",
-                     "usr/local/bin/chroot": CHROOT,
-                     "srv/my tree/packaging/install": (ROOT / "packaging/install").read_text(),
-                     "srv/my tree/packaging/build-depends": "compiler\n"})
+        write(
+            root,
+            {
+                "etc/apt/sources.list": "deb [trusted=yes] file:/srv/mirror ./\n",
+                "usr/local/bin/chroot": CHROOT,
+                "srv/my tree/packaging/install": (ROOT / "packaging/install").read_text(),
+                "srv/my tree/packaging/build-depends": "compiler\n",
+            },
+        )
         roots.chroot(root, "sh", "-ec", "rm -r /var/lib/apt/lists/*; apt-mark auto libc6")
 
         made = Machine(root)
@@ -117,15 +146,19 @@ def machine(request, mirror, tmp_path):
         yield made
 
 
-@pytest.mark.parametrize("file, text, reason", [
-    ("usr/lib/os-release", "ID=ubuntu PRETTY_NAME=Ubuntu", "docs/distributions.md"),
-    ("usr/local/bin/df", "echo 100", "TMPDIR"),
-    ("etc/apt/sources.list", "deb file:/gone ./", "/gone"),
-    ("srv/at/ninja", "echo out of memory; exit 1", "out of memory"),
-    ("srv/at/cpack", "echo the disk is full; exit 1", "the disk is full"),
-    ("srv/at/cpack", "rm /srv/mirror/library_*", "library_"),
-    ("srv/at/postinst", "echo no such user; exit 1", "no such user"),
-], ids=["ubuntu", "disk", "mirror", "compiler", "cpack", "dependency", "postinst"])
+@pytest.mark.parametrize(
+    "file, text, reason",
+    [
+        ("usr/lib/os-release", "ID=ubuntu PRETTY_NAME=Ubuntu", "docs/distributions.md"),
+        ("usr/local/bin/df", "echo 100", "TMPDIR"),
+        ("etc/apt/sources.list", "deb file:/gone ./", "/gone"),
+        ("srv/at/ninja", "echo out of memory; exit 1", "out of memory"),
+        ("srv/at/cpack", "echo the disk is full; exit 1", "the disk is full"),
+        ("srv/at/cpack", "rm /srv/mirror/library_*", "library_"),
+        ("srv/at/postinst", "echo no such user; exit 1", "no such user"),
+    ],
+    ids=["ubuntu", "disk", "mirror", "compiler", "cpack", "dependency", "postinst"],
+)
 def test_a_failure_shows_its_reason_and_changes_nothing(machine, file, text, reason):
     write(machine.root, {file: text})
     before = machine.state()
@@ -161,7 +194,10 @@ def test_ctrl_c_does_not_interrupt_dpkg(machine):
     write(machine.root, {"srv/resume": ""})
 
     assert "lvsd run" in finish(process, status=0)
-    assert packages.missing(["compiler", "lvsd", "mail-server", "nftables"], machine.root) == ["compiler", "mail-server"]
+    assert packages.missing(["compiler", "lvsd", "mail-server", "nftables"], machine.root) == [
+        "compiler",
+        "mail-server",
+    ]
 
 
 def test_a_failure_keeps_a_configuration_that_was_there_before_the_package(machine):

@@ -24,8 +24,17 @@ pytestmark = pytest.mark.timeout(600)
 
 
 def build(kernel: Kernel, folder: Path) -> str:
-    done = modules.make(kernel, "-C", modules.SOURCE, f"BUILD={folder}", "-j2", "W=1", "C=1", groups=("sparse",),
-                        shared=(modules.SOURCE, folder))
+    done = modules.make(
+        kernel,
+        "-C",
+        modules.SOURCE,
+        f"BUILD={folder}",
+        "-j2",
+        "W=1",
+        "C=1",
+        groups=("sparse",),
+        shared=(modules.SOURCE, folder),
+    )
     assert done.returncode == 0, done.stdout
     return done.stdout
 
@@ -55,4 +64,6 @@ def test_a_warning_would_be_seen(tmp_path):
     prepared = make("-C", copy, f"BUILD={tmp_path}/out", f"{tmp_path}/out/lvs_config.h")
     assert prepared.returncode == 0, prepared.stdout
     done = make("-C", kernels.ensure_headers(kernel), f"M={tmp_path}/out", "C=1", "lib/estimator.o")
-    assert any("restricted __be16" in line and not NOT_OURS.search(line) for line in done.stdout.splitlines()), done.stdout
+    assert any(
+        "restricted __be16" in line and not NOT_OURS.search(line) for line in done.stdout.splitlines()
+    ), done.stdout

@@ -16,23 +16,68 @@ sys.path.insert(0, str(TESTS / "kmod/vm"))
 
 import compare  # noqa: E402  (the path comes first)
 
-SOME = ("existence", "service_*", "dest_attribute_lengths", "nat_*", "sctp_states_oneway_1?", "tcp_states_reuse1_secure3_in_*", "removal_*",
-        "schedule_wrr*", "schedule_wlc*", "conntrack1_nat4", "hooks_nat?", "ipvs_match*", "errors_*", "tunnel_errors_gue_*",
-        "large_segments*", "fragmented_*", "sysctl_names_*", "sockopt_*", "random_*_00[0-5]")
-FEW = ("existence", "service_*", "nat_*", "sctp_states_oneway_10", "schedule_wrr*", "hooks_nat?", "errors_*",
-       "large_segments*", "fragmented_*", "sysctl_names_*")
+SOME = (
+    "existence",
+    "service_*",
+    "dest_attribute_lengths",
+    "nat_*",
+    "sctp_states_oneway_1?",
+    "tcp_states_reuse1_secure3_in_*",
+    "removal_*",
+    "schedule_wrr*",
+    "schedule_wlc*",
+    "conntrack1_nat4",
+    "hooks_nat?",
+    "ipvs_match*",
+    "errors_*",
+    "tunnel_errors_gue_*",
+    "large_segments*",
+    "fragmented_*",
+    "sysctl_names_*",
+    "sockopt_*",
+    "random_*_00[0-5]",
+)
+FEW = (
+    "existence",
+    "service_*",
+    "nat_*",
+    "sctp_states_oneway_10",
+    "schedule_wrr*",
+    "hooks_nat?",
+    "errors_*",
+    "large_segments*",
+    "fragmented_*",
+    "sysctl_names_*",
+)
 
 
-@pytest.fixture(scope="module", params=[("6.1", SOME), pytest.param(("new", FEW), marks=pytest.mark.long)],
-                ids=lambda param: param[0])
+@pytest.fixture(
+    scope="module",
+    params=[("6.1", SOME), pytest.param(("new", FEW), marks=pytest.mark.long)],
+    ids=lambda param: param[0],
+)
 def transcripts(request, tmp_path_factory):
     """The transcripts of both modules; the first test asserts their differences."""
     folder = tmp_path_factory.mktemp("differential")
     kernel, some = request.param
     only = [word for pattern in some for word in ("--only", pattern)]
-    done = subprocess.run([sys.executable, TESTS / "kmod/vm/differential.py", "--kernel", kernel, *only, "--timeout", "600",
-                           "--keep", folder],
-                          stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    done = subprocess.run(
+        [
+            sys.executable,
+            TESTS / "kmod/vm/differential.py",
+            "--kernel",
+            kernel,
+            *only,
+            "--timeout",
+            "600",
+            "--keep",
+            folder,
+        ],
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+    )
     return folder, done
 
 

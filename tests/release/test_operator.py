@@ -25,9 +25,16 @@ pytestmark = pytest.mark.timeout(900)
 
 VIP, SCRAPER, SECRET = "192.0.2.10", "192.0.2.66", "marker-of-a-secret"
 NODES = {"d1": (DIRECTOR, [2]), "d2": (DIRECTOR, [3]), "desk": (CLIENT, [200, 11, 12, 66])}
-TOPOLOGY = Topology(("lan",), tuple(Node(name, role, (Link("lan", tuple(f"192.0.2.{number}/24" for number in numbers)),))
-                                    for name, (role, numbers) in NODES.items()))
-TOOLS = "systemd, dbus, iproute2, procps, logrotate, nftables, openssh-server, openssl, sudo, curl, nginx-light, prometheus"
+TOPOLOGY = Topology(
+    ("lan",),
+    tuple(
+        Node(name, role, (Link("lan", tuple(f"192.0.2.{number}/24" for number in numbers)),))
+        for name, (role, numbers) in NODES.items()
+    ),
+)
+TOOLS = (
+    "systemd, dbus, iproute2, procps, logrotate, nftables, openssh-server, openssl, sudo, curl, nginx-light, prometheus"
+)
 
 CONFIG = """[metrics]
 listen = "0.0.0.0:9107"
@@ -93,6 +100,7 @@ def sh(machine, script: str, status: int = 0) -> str:
 
 def shows(machine, script: str, *words: str, seconds: int = 60) -> None:
     """Waits until a line of the output has all these words."""
+
     def has_line():
         output = sh(machine, script)
         assert any(all(word in line for word in words) for line in output.splitlines()), output
@@ -109,7 +117,9 @@ class Site:
         def has_no_finding():
             for director in (self.d1, self.d2):
                 for finding in json.loads(director.run("lvsctl", "doctor", "--json", check=False)):
-                    assert "without real-time priority" in str(finding), finding  # not every machine grants that to a container
+                    assert "without real-time priority" in str(
+                        finding
+                    ), finding  # not every machine grants that to a container
             return True
 
         wait_for(lambda: VIP in self.d1.node.addresses(), 60, "d1 has the VIP")
@@ -121,7 +131,9 @@ class Site:
     @contextmanager
     def traffic(self, may_fail: bool = False):
         (self.desk.node.directory / "load.log").unlink(missing_ok=True)
-        load = self.desk.node.start("load", [bin_dir() / "lab-load", "http", "--to", f"{VIP}:80", "--rate", "10", "--timeout", "20s"])
+        load = self.desk.node.start(
+            "load", [bin_dir() / "lab-load", "http", "--to", f"{VIP}:80", "--rate", "10", "--timeout", "20s"]
+        )
         try:
             wait_for(load.output, 60, "the clients have begun")
             yield
@@ -152,7 +164,9 @@ def root(tmp_path_factory):
 @pytest.fixture(scope="module")
 def pair(root, tmp_path_factory):
     with Cluster(TOPOLOGY) as cluster, ExitStack() as stack:
-        d1, d2, desk = (stack.enter_context(booted(cluster[name], root, tmp_path_factory.mktemp(name))) for name in NODES)
+        d1, d2, desk = (
+            stack.enter_context(booted(cluster[name], root, tmp_path_factory.mktemp(name))) for name in NODES
+        )
         sh(desk, "dpkg -i /root/lvsd.deb; systemctl start nginx")
         for director in (d1, d2):
             sh(director, "dpkg -i /root/lvsd.deb; systemctl enable --now lvsd")
@@ -178,7 +192,14 @@ def test_a_deploy_job_drains_its_servers_and_nothing_else(site):
     deploy = f"{ALICE} lvsctl --host deploy@d2"
     sh(site.desk, f"{deploy} drain site/web-1 --wait --reason 'release 7'")
     assert "--force" in sh(site.d1, "lvsctl drain site/web-2", status=1)
-    for refused in ("drain site/web-2", "drain site/web-2 --force", "drain shop/web-1", "weight site/web-2 5", "apply", f"block {SCRAPER}"):
+    for refused in (
+        "drain site/web-2",
+        "drain site/web-2 --force",
+        "drain shop/web-1",
+        "weight site/web-2 5",
+        "apply",
+        f"block {SCRAPER}",
+    ):
         sh(site.desk, f"{deploy} {refused}", status=1)
     assert site.servers_in_use() == {"192.0.2.12"}
     sh(site.desk, f"{deploy} undrain site/web-1")
@@ -187,14 +208,20 @@ def test_a_deploy_job_drains_its_servers_and_nothing_else(site):
     shows(site.d1, "lvsctl events --object web-1 --event override-changed", "deploy (for alice)", "release 7")
 
 
-@pytest.mark.parametrize("where, draft, command", [
-    ("d1", "tmp/new.toml", "lvsctl {} /tmp/new.toml"),
-    ("d2", "root/new.toml", "lvsctl {} - < /root/new.toml"),
-    ("desk", "home/alice/new.toml", ALICE + " lvsctl --host root@d1 {} /home/alice/new.toml"),
-], ids=["tmp", "input", "ssh"])
+@pytest.mark.parametrize(
+    "where, draft, command",
+    [
+        ("d1", "tmp/new.toml", "lvsctl {} /tmp/new.toml"),
+        ("d2", "root/new.toml", "lvsctl {} - < /root/new.toml"),
+        ("desk", "home/alice/new.toml", ALICE + " lvsctl --host root@d1 {} /home/alice/new.toml"),
+    ],
+    ids=["tmp", "input", "ssh"],
+)
 def test_a_draft_is_planned_applied_and_taken_back(site, where, draft, command):
     machine = getattr(site, where)
-    (machine.root / draft).write_text(CONFIG.replace("routes = [{ group", 'routes = [{ path = "/new", respond = 200, body = "fresh" }, { group'))
+    (machine.root / draft).write_text(
+        CONFIG.replace("routes = [{ group", 'routes = [{ path = "/new", respond = 200, body = "fresh" }, { group')
+    )
     assert "/new" in sh(machine, command.format("plan"), status=2)
     sh(machine, command.format("apply --dry-run"))
     assert sh(site.desk, f"curl -sS http://{VIP}/new") != "fresh"
@@ -212,7 +239,11 @@ def test_a_scraper_is_found_and_stays_blocked(site):
     assert "429" in sh(site.desk, f"{scrape} 'http://{VIP}/login?[1-50]'")
     shows(site.d1, "lvsctl clients", SCRAPER, " 48 ")
     assert "in force on d1, d2" in sh(site.d1, f"lvsctl block {SCRAPER} --for 1h")
-    for director, command in ((site.d2, "systemctl restart lvsd"), (site.d1, "systemctl reload lvsd"), (site.d1, "lvsctl switchover")):
+    for director, command in (
+        (site.d2, "systemctl restart lvsd"),
+        (site.d1, "systemctl reload lvsd"),
+        (site.d1, "lvsctl switchover"),
+    ):
         site.wait_healthy()
         sh(director, command)
         sh(site.desk, f"! {scrape} http://{VIP}/")
@@ -248,9 +279,15 @@ def test_the_timeline_outlives_an_upgrade(site):
 def test_a_report_has_the_journal_and_no_secret(site):
     sh(site.d1, "lvsctl report /root/report.tar.gz")
     with tarfile.open(site.d1.root / "root/report.tar.gz") as archive:
-        texts = {Path(member.name).stem: archive.extractfile(member).read().decode() for member in archive if member.isfile()}
+        texts = {
+            Path(member.name).stem: archive.extractfile(member).read().decode() for member in archive if member.isfile()
+        }
     assert "Started" in texts["journal"] and "master" in texts["journal"]
-    secrets = (SECRET, sh(site.d1, "sed -n 2p /root/key").strip(), sh(site.d1, "tail -n 1 /var/lib/lvsd/cluster.key").strip())
+    secrets = (
+        SECRET,
+        sh(site.d1, "sed -n 2p /root/key").strip(),
+        sh(site.d1, "tail -n 1 /var/lib/lvsd/cluster.key").strip(),
+    )
     assert [(name, secret) for name, text in texts.items() for secret in secrets if secret in text] == []
 
 
@@ -272,7 +309,10 @@ def test_only_an_outage_pages(pair):
 
 @pytest.mark.parametrize("way", ["restore", "join"])
 def test_a_rebuilt_director_gets_everything_back(site, way):
-    sh(site.d1, f"lvsctl backup /root/{way}.tar.gz; lvsctl drain site/web-1 --reason 'before the {way}'; lvsctl switchover")
+    sh(
+        site.d1,
+        f"lvsctl backup /root/{way}.tar.gz; lvsctl drain site/web-1 --reason 'before the {way}'; lvsctl switchover",
+    )
     sh(site.d1, "dpkg --purge lvsd; rm -rf /etc/ssl/shop; dpkg -i /root/lvsd.deb")
     if way == "restore":
         sh(site.d1, "lvsctl restore /root/restore.tar.gz; systemctl enable --now lvsd")

@@ -22,7 +22,12 @@ build/plain/bin/lvsctl --help
 @pytest.mark.timeout(3000)
 def test_it_builds_there():
     other = next(name for name in releases.SUITES if name != releases.here())
-    done = subprocess.run(workshop.in_tree(other, ("build",), "sh", "-ec", SCRIPT), text=True, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, env=dict(os.environ, CCACHE_BASEDIR=str(ROOT), CCACHE_NOHASHDIR="1"))
+    done = subprocess.run(
+        workshop.in_tree(other, ("build",), "sh", "-ec", SCRIPT),
+        text=True,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        env=dict(os.environ, CCACHE_BASEDIR=str(ROOT), CCACHE_NOHASHDIR="1"),
+    )
     assert done.returncode == 0, done.stdout[-8000:]
     assert "Usage: " in done.stdout

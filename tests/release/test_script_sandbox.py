@@ -56,7 +56,12 @@ def machine(make_cluster, tmp_path):
     node = make_cluster(topology.dr(directors=1, servers=0, clients=0))["d1"]
     with roots.overlay(Path("/"), tmp_path / "installed") as root:
         shutil.rmtree(root / "etc/systemd/system")  # the services of this machine
-        subprocess.run(["cmake", "--install", bin_dir().parent], env={**os.environ, "DESTDIR": str(root)}, check=True, capture_output=True)
+        subprocess.run(
+            ["cmake", "--install", bin_dir().parent],
+            env={**os.environ, "DESTDIR": str(root)},
+            check=True,
+            capture_output=True,
+        )
         for name, text in FILES.items():
             (root / name).parent.mkdir(parents=True, exist_ok=True)
             (root / name).write_text(text)

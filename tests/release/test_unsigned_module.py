@@ -12,7 +12,24 @@ from labkit.paths import BUILD, ROOT
 @pytest.mark.timeout(1200)
 @pytest.mark.parametrize("kernel", ["6.1", "6.12"])
 def test_the_kernels_own_module_stands_in(kernel):
-    done = subprocess.run([ROOT / "tests/lab", "run", "--kernel", kernel, "--ipvs", "bundled", "--systemd", "--", "sh",
-                           ROOT / "tests/release/unsigned_module_story.sh", BUILD / "release"], cwd=ROOT, text=True,
-                          stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    done = subprocess.run(
+        [
+            ROOT / "tests/lab",
+            "run",
+            "--kernel",
+            kernel,
+            "--ipvs",
+            "bundled",
+            "--systemd",
+            "--",
+            "sh",
+            ROOT / "tests/release/unsigned_module_story.sh",
+            BUILD / "release",
+        ],
+        cwd=ROOT,
+        text=True,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+    )
     assert done.returncode == 0, done.stdout

@@ -25,9 +25,16 @@ NEW = re.search(r"set\(LVSD_VERSION (\S+)\)", (ROOT / "CMakeLists.txt").read_tex
 # One wire carries both networks. s1 and s2 use direct routing, and s3 and s4 are behind NAT.
 DR_VIP, NAT_VIP, GATEWAY = "10.77.0.100", "10.77.0.101", "10.78.0.1"
 DIRECT = topology.dr(directors=0, servers=2)
-NETWORK = replace(DIRECT, nodes=DIRECT.nodes + tuple(
-    topology.Node(f"s{n}", topology.SERVER, (topology.Link("lan", (f"10.78.0.1{n}/24",)),), routes=(f"default via {GATEWAY}",))
-    for n in (3, 4)))
+NETWORK = replace(
+    DIRECT,
+    nodes=DIRECT.nodes
+    + tuple(
+        topology.Node(
+            f"s{n}", topology.SERVER, (topology.Link("lan", (f"10.78.0.1{n}/24",)),), routes=(f"default via {GATEWAY}",)
+        )
+        for n in (3, 4)
+    ),
+)
 HOSTS = {"d1": 2, "d2": 3}
 COMMANDS = ("10.77.0.2", 7000)
 IPVS_ENDS, ROUTE_END = [f"{DR_VIP}:80", f"{NAT_VIP}:80"], f"{DR_VIP}:8080"
@@ -70,14 +77,23 @@ check = {{ kind = "http", interval = "5s", timeout = "4s" }}
 """
 COMMANDS_OF_THE_OPERATOR = """lvsctl drain --now dr/10.77.0.12:80 --reason repair; lvsctl drain site/10.78.0.14:80
                               lvsctl weight nat/10.78.0.13:80 7"""
-OVERRIDES = {("dr", "10.77.0.12:80", "draining", 0), ("site", "10.78.0.14:80", "draining", 0), ("nat", "10.78.0.13:80", "weight", 7)}
+OVERRIDES = {
+    ("dr", "10.77.0.12:80", "draining", 0),
+    ("site", "10.78.0.14:80", "draining", 0),
+    ("nat", "10.78.0.13:80", "weight", 7),
+}
 ANSWERING = {IPVS_ENDS[0]: {"s1"}, IPVS_ENDS[1]: {"s3", "s4"}, ROUTE_END: {"s3"}}
 
 
 def run_here(script: str) -> tuple[int, str]:
     """This PATH has the installed programs, not those of the build."""
-    done = subprocess.run(["sh", "-ec", script], env={"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}, stdin=subprocess.DEVNULL,
-                          capture_output=True, text=True)
+    done = subprocess.run(
+        ["sh", "-ec", script],
+        env={"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"},
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        text=True,
+    )
     return done.returncode, done.stdout + (done.stderr if done.returncode != 0 else "")
 
 
@@ -109,13 +125,15 @@ class Machine:
 
     def install_former(self) -> None:
         host = HOSTS[self.name]
-        self.sh(f"""hostname {self.name}; rm -f /usr/sbin/policy-rc.d; dpkg --no-triggers -i {self.folder}/old.deb
+        self.sh(
+            f"""hostname {self.name}; rm -f /usr/sbin/policy-rc.d; dpkg --no-triggers -i {self.folder}/old.deb
                     install {ROOT}/ipvs/lvsd-ipvs /usr/sbin; modprobe ip_vs; rmmod ip_vs; insmod {self.folder}/old.ko
                     sysctl -q net.ipv4.ip_forward=1 net.ipv4.conf.all.send_redirects=0 net.ipv4.conf.eth0.send_redirects=0
                     ip link set eth0 address 02:00:00:00:00:0{host} up
                     ip address add 10.77.0.{host}/24 dev eth0; ip address add 10.78.0.{host}/24 dev eth0
                     ip -o monitor address > /run/addresses 2>&1 &
-                    umask 077; echo {"0123456789abcdef" * 4} > /etc/lvsd/cluster.key""")
+                    umask 077; echo {"0123456789abcdef" * 4} > /etc/lvsd/cluster.key"""
+        )
         Path("/etc/lvsd/lvsd.toml").write_text(CONFIG)
 
     def status(self) -> dict:
@@ -132,8 +150,12 @@ class Machine:
         return peers == [("present", True, True)] and not any(alert["urgent"] for alert in status["daemon"]["alerts"])
 
     def overrides(self) -> set:
-        return {(service["name"], server["address"], each["kind"], each["weight"])
-                for service in self.status()["services"] for server in service["servers"] for each in server["overrides"]}
+        return {
+            (service["name"], server["address"], each["kind"], each["weight"])
+            for service in self.status()["services"]
+            for server in service["servers"]
+            for each in server["overrides"]
+        }
 
 
 class Story:
@@ -150,11 +172,19 @@ class Story:
         self.wait_for_order()
         for director in (d1, d2):
             director.sh(COMMANDS_OF_THE_OPERATOR)
-        self.long = [streams.Streams(self.client, servers[:2], DR_VIP), streams.Streams(self.client, servers[2:], NAT_VIP)]
+        self.long = [
+            streams.Streams(self.client, servers[:2], DR_VIP),
+            streams.Streams(self.client, servers[2:], NAT_VIP),
+        ]
 
     def wait_for_order(self) -> None:
         for director in (self.d1, self.d2):
-            wait_for(director.is_in_order, PATIENCE_S, f"{director.name} has no urgent alert, and its peer is ready and agrees", 2)
+            wait_for(
+                director.is_in_order,
+                PATIENCE_S,
+                f"{director.name} has no urgent alert, and its peer is ready and agrees",
+                2,
+            )
 
     def other(self, director: Machine) -> Machine:
         return self.d2 if director is self.d1 else self.d1
@@ -170,7 +200,9 @@ class Story:
         if moves:
             self.master = self.other(self.master)
             self.master.takeovers += 1
-            wait_for(lambda: self.master.address_changes().endswith("+"), PATIENCE_S, f"{self.master.name} is master", 1)
+            wait_for(
+                lambda: self.master.address_changes().endswith("+"), PATIENCE_S, f"{self.master.name} is master", 1
+            )
         self.wait_for_order()
         if moves:
             loads[ROUTE_END] = self.start_load(ROUTE_END)
@@ -178,8 +210,23 @@ class Story:
 
     def start_load(self, end: str):
         (self.client.directory / f"{end}.log").unlink(missing_ok=True)
-        load = self.client.start(end, ["lab-load", "http", "--to", end, "--rate", "2", "--concurrency", "200", "--timeout", "60s",
-                                       "--report", "1100ms"])
+        load = self.client.start(
+            end,
+            [
+                "lab-load",
+                "http",
+                "--to",
+                end,
+                "--rate",
+                "2",
+                "--concurrency",
+                "200",
+                "--timeout",
+                "60s",
+                "--report",
+                "1100ms",
+            ],
+        )
         wait_for(lambda: re.search(r'"ok": [1-9]', load.output()), PATIENCE_S, f"{end} answers", 0.5)
         return load
 
@@ -198,7 +245,9 @@ class Story:
         for director in (self.d1, self.d2):
             assert director.overrides() == OVERRIDES
             changes = "+-" * director.takeovers
-            assert director.address_changes() == (changes[:-1] if director is self.master else changes), "no other takeover"
+            assert director.address_changes() == (
+                changes[:-1] if director is self.master else changes
+            ), "no other takeover"
 
     def upgrade(self, director: Machine) -> None:
         with self.step(f"{director.name} gets the package"):
@@ -227,11 +276,21 @@ class Story:
         with self.step("d2 hands over", moves=True):
             self.d2.sh("lvsctl switchover")
         self.d1.sh("lvsctl enable dr/10.77.0.12:80")
-        wait_for(lambda: len(self.d2.overrides()) == len(OVERRIDES) - 1, PATIENCE_S, "one command ends an old override on both", 1)
+        wait_for(
+            lambda: len(self.d2.overrides()) == len(OVERRIDES) - 1,
+            PATIENCE_S,
+            "one command ends an old override on both",
+            1,
+        )
         for director in (self.d1, self.d2):
-            assert director.sh("journalctl -q -u lvsd LVSD_EVENT=two-masters; dmesg | grep -E 'WARNING:|BUG:' || true") == ""
-        print(f"none of {sum(len(each.streams) for each in self.long)} long connections broke; the longest pause was "
-              f"{max(each.longest_pause_s for each in self.long):.1f} s")
+            assert (
+                director.sh("journalctl -q -u lvsd LVSD_EVENT=two-masters; dmesg | grep -E 'WARNING:|BUG:' || true")
+                == ""
+            )
+        print(
+            f"none of {sum(len(each.streams) for each in self.long)} long connections broke; the longest pause was "
+            f"{max(each.longest_pause_s for each in self.long):.1f} s"
+        )
 
 
 def first(folder: Path) -> None:
@@ -249,15 +308,21 @@ def second(folder: Path) -> None:
     d1, d2 = Machine("d1", folder, run_on_d1), Machine("d2", folder)
     with Cluster(NETWORK) as cluster:
         bridge = cluster.namespaces[0]
-        d2.sh(f"""modprobe virtio_net; ip link set eth0 netns {bridge}; ip link add eth0 type veth peer name d2 netns {bridge}
-                  for port in eth0 d2; do ip -n {bridge} link set $port master br0 up; done""")
+        d2.sh(
+            f"""modprobe virtio_net; ip link set eth0 netns {bridge}; ip link add eth0 type veth peer name d2 netns {bridge}
+                  for port in eth0 d2; do ip -n {bridge} link set $port master br0 up; done"""
+        )
         d2.install_former()
         wait_for((folder / "d1-listens").exists, 600, "d1 takes commands", 1)
         try:
             Story(cluster, d1, d2).play()
         except BaseException:
             for director in (d1, d2):
-                print(director.run("journalctl -u lvsd -o short-precise | tail -n 120; lvsctl status; ipvsadm -Lnc | grep :81")[1])
+                print(
+                    director.run(
+                        "journalctl -u lvsd -o short-precise | tail -n 120; lvsctl status; ipvsadm -Lnc | grep :81"
+                    )[1]
+                )
             raise
 
 

@@ -91,8 +91,15 @@ class Field(Case):
             if processes is None:
                 result = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout
             else:
-                result = processes.enter_context(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
-                                                                  env={**os.environ, "LOAD_STAYS": "1"})).stdout.readline()
+                result = processes.enter_context(
+                    subprocess.Popen(
+                        command,
+                        stdin=subprocess.PIPE,
+                        stdout=subprocess.PIPE,
+                        text=True,
+                        env={**os.environ, "LOAD_STAYS": "1"},
+                    )
+                ).stdout.readline()
             assert not self.is_slow or stage.wait_until(nothing_is_queued, 120, 0.1)
         return int(result) / count
 
@@ -147,6 +154,7 @@ class Field(Case):
 @contextlib.contextmanager
 def stacks_at_alarms():
     """Meanwhile the kernel records its stack whenever it raises SIGALRM. Yields a function that returns these records."""
+
     def trigger(text: str) -> None:
         stage.write(f"{TRACING}/events/signal/signal_generate/trigger", text)
 
@@ -165,8 +173,9 @@ def watched(field: Field, when: str):
         yield
         return
     with stacks_at_alarms() as stacks:
-        with subprocess.Popen([field.load, "late", str(LONGEST)], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                              text=True) as watcher:
+        with subprocess.Popen(
+            [field.load, "late", str(LONGEST)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
+        ) as watcher:
             watcher.stdout.readline()  # it has begun
             yield
             longest = int(watcher.communicate()[0]) / 1000
@@ -178,7 +187,8 @@ def watched(field: Field, when: str):
 @contextlib.contextmanager
 def pages_freed_in_short_runs(field: Field):
     """Linux 6.1 frees ever longer runs of pages unless lvs_free.h prevents it. `watched` cannot see that, because main() has
-    shortened the list of free pages. So this counts the runs of work items that exceed the kernel's shortest, 63 pages."""
+    shortened the list of free pages. So this counts the runs of work items that exceed the kernel's shortest, 63 pages.
+    """
     if field.is_slow or not os.uname().release.startswith("6.1."):
         yield
         return
@@ -186,11 +196,15 @@ def pages_freed_in_short_runs(field: Field):
     stage.write(f"{TRACING}/kprobe_events", "p:free_run free_pcppages_bulk pages=%si:s32")
     stage.write(f"{event}/trigger", 'hist:keys=pages if comm ~ "kworker*"')
     yield
-    runs = {int(pages): int(count) for pages, count in re.findall(r"(\d+) } hitcount: +(\d+)", (event / "hist").read_text())}
+    runs = {
+        int(pages): int(count) for pages, count in re.findall(r"(\d+) } hitcount: +(\d+)", (event / "hist").read_text())
+    }
     for path in (event / "trigger", TRACING / "kprobe_events"):
         path.write_text("")
     long = sum(count for pages, count in runs.items() if pages > 63)  # the frees of other tasks lengthen a few
-    field.at_most(f"long runs among {sum(runs.values())} runs of freed pages, percent", 100 * long / sum(runs.values()), 50)
+    field.at_most(
+        f"long runs among {sum(runs.values())} runs of freed pages, percent", 100 * long / sum(runs.values()), 50
+    )
 
 
 def life(field: Field, kind: str) -> dict[str, float]:
@@ -276,9 +290,15 @@ def flood(field):
     calm = besiege(field.load, room, 0)
     for times in (10,) if field.is_slow else (10, 50):
         seen = besiege(field.load, room, times)
-        field.at_least(f"{times} times: SYNs a second", seen.syns / seen.seconds, 0.98 * times * room / HALF_OPEN, timed=True)
-        field.at_most(f"{times} times: lost while established connections exchanged {seen.exchanged} bytes", seen.lost, calm.lost,
-                      timed=True)
+        field.at_least(
+            f"{times} times: SYNs a second", seen.syns / seen.seconds, 0.98 * times * room / HALF_OPEN, timed=True
+        )
+        field.at_most(
+            f"{times} times: lost while established connections exchanged {seen.exchanged} bytes",
+            seen.lost,
+            calm.lost,
+            timed=True,
+        )
         field.at_least(f"{times} times: honest clients that are served, percent", seen.served(), 90, timed=True)
         field.at_most(f"{times} times: connections", seen.connections, room)
 
@@ -318,6 +338,7 @@ def pulses(field):
 @attack
 def bystanders(field):
     """Other traffic must not pay for the fast path of a single thin flow, and that flow gets it back."""
+
     def is_fast() -> bool:
         before = field.fast()
         assert all(field.passes(1) for _ in range(4))
@@ -325,9 +346,13 @@ def bystanders(field):
 
     field.cluster(("tcp", VIP, 80), SERVERS[:1])
     assert field.open(1) and stage.wait_until(is_fast, 10, 0.2)
-    field.at_most("the fast path is given up without other traffic", stage.wait_until(lambda: not is_fast(), 12, 0.2), 0)
+    field.at_most(
+        "the fast path is given up without other traffic", stage.wait_until(lambda: not is_fast(), 12, 0.2), 0
+    )
     field.syns("ports", 1000, 4000)  # to ports without a service
-    field.at_least("it is given up for a while beside much of it", stage.wait_until(lambda: not is_fast(), 10, 0.2), 1, timed=True)
+    field.at_least(
+        "it is given up for a while beside much of it", stage.wait_until(lambda: not is_fast(), 10, 0.2), 1, timed=True
+    )
     field.at_least("it is back", stage.wait_until(is_fast, 40, 0.2), 1)
 
 

@@ -54,8 +54,13 @@ class Load:
 
     def wrong(self) -> None:
         """Adds a server, removes all others, and then names one that cannot be."""
-        code = self.batch([(SERVICE_SERVERS, service_key(KEY)), (SERVER, dest_nest(NEVER, 80, DROUTE)),
-                           (SERVER, dest_nest("224.0.0.1", 80, DROUTE))])
+        code = self.batch(
+            [
+                (SERVICE_SERVERS, service_key(KEY)),
+                (SERVER, dest_nest(NEVER, 80, DROUTE)),
+                (SERVER, dest_nest("224.0.0.1", 80, DROUTE)),
+            ]
+        )
         assert code == errno.EINVAL, errno.errorcode.get(code, code)
 
     def burst(self) -> set[str]:
@@ -66,7 +71,7 @@ class Load:
                 self.port, self.client = 1024, (self.client + 1) % len(CLIENTS)
             self.director.inject("cl", ip(CLIENTS[self.client], VIP, udp(self.port, 80)))
         self.sent += BURST
-        came = [bytes.fromhex(data)[stage.VNET_HEADER:] for link, data in self.director.harvest() if link == "sa"]
+        came = [bytes.fromhex(data)[stage.VNET_HEADER :] for link, data in self.director.harvest() if link == "sa"]
         assert len(came) == BURST, f"{len(came)} of {BURST} packets came out, after {self.sent}"
         found = {frame[:6] for frame in came}
         return {server for server in SERVERS if stage.mac_of(server) in found}
@@ -106,7 +111,9 @@ def main() -> int:
     assert len(rounds) == 8, "the process that sends batches failed"
     assert seen <= {*SETS[0], *SETS[1]}, f"packets went to {seen - {*SETS[0], *SETS[1]}}"
     load.director.ipvs.ask(FLUSH)
-    print(f"{struct.unpack('=Q', rounds)[0]} replacements and as many refusals under {load.sent} new flows, none of them lost")
+    print(
+        f"{struct.unpack('=Q', rounds)[0]} replacements and as many refusals under {load.sent} new flows, none of them lost"
+    )
     return 0
 
 

@@ -41,6 +41,7 @@ def case(function):
 
 def generated(name: str, count: int):
     """Registers `count` cases that differ by the seed of the random source they are given."""
+
     def register(function):
         for seed in range(count):
             CASES[f"{name}_{seed:03}"] = lambda t, n=seed: function(t, random.Random(f"{name}/{n}"))
@@ -88,8 +89,12 @@ def service_key(key) -> list:
 def service_nest(key, scheduler="rr", flags=0, timeout=0, netmask=None, mask=0xFFFFFFFF) -> list:
     six = key[1] == socket.AF_INET6 if isinstance(key[0], int) else ":" in key[1]
     given = netmask if netmask is not None else 128 if six else 0xFFFFFFFF
-    return service_key(key) + [(6, scheduler.encode() + b"\0"), (7, u32(flags) + u32(mask)), (8, u32(timeout)),
-                               (9, u32(given))]
+    return service_key(key) + [
+        (6, scheduler.encode() + b"\0"),
+        (7, u32(flags) + u32(mask)),
+        (8, u32(timeout)),
+        (9, u32(given)),
+    ]
 
 
 def dest_nest(text, number, method=MASQ, weight=1, upper=0, lower=0, tunnel=None, af=True) -> list:
@@ -123,8 +128,14 @@ class Case:
         code, replies = self.director.ipvs.ask(command, pairs, flags, raw=raw)
         if not quiet or code:
             sent = (nl.attributes(pairs) + raw).hex()
-            self.record(op="genl", command=command, dump=flags, sent=sent, errno=errno.errorcode.get(code, code),
-                        replies=[[mode, body.hex()] for mode, body in replies])
+            self.record(
+                op="genl",
+                command=command,
+                dump=flags,
+                sent=sent,
+                errno=errno.errorcode.get(code, code),
+                replies=[[mode, body.hex()] for mode, body in replies],
+            )
         return code, replies
 
     def service(self, key, *args, command=NEW_SERVICE, **options) -> int:
@@ -149,8 +160,9 @@ class Case:
         _, services = self.genl(GET_SERVICE, flags=nl.DUMP)
         for _, body in services:
             nest = dict(nl.parse(dict(nl.parse(body[4:]))[SERVICE]))
-            self.genl(GET_DEST, [(SERVICE, [(kind, nest[kind]) for kind in (1, 2, 3, 4, 5) if kind in nest])],
-                      flags=nl.DUMP)
+            self.genl(
+                GET_DEST, [(SERVICE, [(kind, nest[kind]) for kind in (1, 2, 3, 4, 5) if kind in nest])], flags=nl.DUMP
+            )
 
     def tables_late(self) -> None:
         """The same in the middle of a case, with the values of counters that are known to be sampled."""
@@ -160,8 +172,14 @@ class Case:
 
     def ipvsadm(self, words: str, text: str | None = None):
         with self.director.inside():
-            done = subprocess.run(["/sbin/ipvsadm", *words.split()], input=text, stdout=subprocess.PIPE,
-                                  stderr=subprocess.PIPE, text=True, timeout=60)
+            done = subprocess.run(
+                ["/sbin/ipvsadm", *words.split()],
+                input=text,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.PIPE,
+                text=True,
+                timeout=60,
+            )
         self.record(op="ipvsadm", words=words, status=done.returncode, out=done.stdout, err=done.stderr)
         return done
 
@@ -250,7 +268,9 @@ class Case:
         """A UDP server on the director."""
         with self.director.inside():
             server = socket.socket(socket.AF_INET6 if ":" in text else socket.AF_INET, socket.SOCK_DGRAM)
-        server.setsockopt(socket.IPPROTO_IP if ":" not in text else socket.IPPROTO_IPV6, 15 if ":" not in text else 75, 1)
+        server.setsockopt(
+            socket.IPPROTO_IP if ":" not in text else socket.IPPROTO_IPV6, 15 if ":" not in text else 75, 1
+        )
         server.bind((text, number))
         server.setblocking(False)
         self.keep.append(server)
@@ -275,8 +295,10 @@ class Case:
         """With expire_nodest_conn both modules end a removed server's a jiffy later. Its templates, without a client port, stay."""
         column = ipaddress.ip_address(server)
         word = column.packed.hex().upper() if column.version == 4 else column.exploded
-        self.until(f"the connections of {server} end",
-                   lambda: not any(words[5] == word and int(words[2], 16) for words in self.connections()))
+        self.until(
+            f"the connections of {server} end",
+            lambda: not any(words[5] == word and int(words[2], 16) for words in self.connections()),
+        )
 
     # The end
 
@@ -293,7 +315,7 @@ class Case:
         with self.director.inside():
             sampled = self._read("/proc/thread-self/net/ip_vs_stats").splitlines()[2].split()
             lines = self._read("/proc/thread-self/net/ip_vs_stats_percpu").splitlines()[2:]
-        live = [[int(word, 16) for word in line.split()[1:]] for line in lines[:_total_line(lines)]]
+        live = [[int(word, 16) for word in line.split()[1:]] for line in lines[: _total_line(lines)]]
         return [int(word, 16) for word in sampled] == [sum(column) for column in zip(*live)]
 
     def late(self) -> None:

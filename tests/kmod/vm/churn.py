@@ -24,14 +24,33 @@ sys.path[:0] = [str(Path(__file__).resolve().parent), str(Path(__file__).resolve
 
 import nl  # noqa: E402  (the path comes first)
 import stage  # noqa: E402
-from case import (DEL_DEST, DEL_SERVICE, DEST, FLUSH, GET_DEST, GET_SERVICE, NEW_DEST, NEW_SERVICE, SERVICE,  # noqa: E402
-                  SET_DEST, SET_SERVICE, VIP, VIP6, ZERO, dest_nest, service_key, service_nest)
+from case import (
+    DEL_DEST,
+    DEL_SERVICE,
+    DEST,
+    FLUSH,
+    GET_DEST,
+    GET_SERVICE,
+    NEW_DEST,
+    NEW_SERVICE,
+    SERVICE,  # noqa: E402
+    SET_DEST,
+    SET_SERVICE,
+    VIP,
+    VIP6,
+    ZERO,
+    dest_nest,
+    service_key,
+    service_nest,
+)
 from labkit import ipvs_modules  # noqa: E402
 from stage import CLIENTS, CLIENTS6, SERVERS, SERVERS6  # noqa: E402
 from wire import ACK, FIN, RST, SYN, ip, tcp, udp  # noqa: E402
 
-COMPLAINT = re.compile(r"WARNING:|BUG:|Call Trace|general protection|Oops|KASAN|UBSAN|possible recursive|suspicious RCU|"
-                       r"unreferenced object|unregister_netdevice: waiting|refcount_t|blocked for more than")
+COMPLAINT = re.compile(
+    r"WARNING:|BUG:|Call Trace|general protection|Oops|KASAN|UBSAN|possible recursive|suspicious RCU|"
+    r"unreferenced object|unregister_netdevice: waiting|refcount_t|blocked for more than"
+)
 SCHEDULERS = "rr wrr lc wlc lblc lblcr dh sh sed nq fo ovf mh".split()
 KEYS = [("tcp", VIP, 80), ("udp", VIP, 80), ("udp", VIP6, 80), ("tcp", VIP6, 80), ("udp", VIP, 0)]
 LEAST_ROUNDS = 3  # fewer say nothing about a leak
@@ -72,8 +91,10 @@ def load_modules() -> None:
 
 
 def one_round(seconds: float, seed: int, workers=()) -> str:
-    children = [start(worker, seed + index, time.monotonic() + seconds)
-                for index, worker in enumerate(workers or (traffic, namespaces))]
+    children = [
+        start(worker, seed + index, time.monotonic() + seconds)
+        for index, worker in enumerate(workers or (traffic, namespaces))
+    ]
     failed = [pid for pid in children if os.waitpid(pid, 0)[1]]
     return f"{len(failed)} workers failed" if failed else ""
 
@@ -95,17 +116,35 @@ def change(ipvs, source) -> None:
     key = source.choice(KEYS)
     six = ":" in key[1]
     server = source.choice(SERVERS6 if six else SERVERS)
-    command = source.choice((NEW_SERVICE, NEW_SERVICE, SET_SERVICE, DEL_SERVICE, NEW_DEST, NEW_DEST, NEW_DEST, SET_DEST, DEL_DEST,
-                             ZERO, GET_SERVICE, GET_DEST))
+    command = source.choice(
+        (
+            NEW_SERVICE,
+            NEW_SERVICE,
+            SET_SERVICE,
+            DEL_SERVICE,
+            NEW_DEST,
+            NEW_DEST,
+            NEW_DEST,
+            SET_DEST,
+            DEL_DEST,
+            ZERO,
+            GET_SERVICE,
+            GET_DEST,
+        )
+    )
     if command in (NEW_SERVICE, SET_SERVICE):
-        nest = service_nest(key, source.choice(SCHEDULERS), flags=1 if key[2] == 0 else source.choice((0, 0, 1, 4)), timeout=2)
+        nest = service_nest(
+            key, source.choice(SCHEDULERS), flags=1 if key[2] == 0 else source.choice((0, 0, 1, 4)), timeout=2
+        )
         ipvs.ask(command, [(SERVICE, nest)])
     elif command == GET_DEST:
         ipvs.ask(command, [(SERVICE, service_key(key))], nl.DUMP)
     elif command in (DEL_SERVICE, ZERO, GET_SERVICE):
         ipvs.ask(command, [(SERVICE, service_key(key))], nl.DUMP if command == GET_SERVICE else 0)
     else:
-        dest = dest_nest(server, key[2], source.choice((0, 2, 3)), weight=source.choice((0, 1, 3)), upper=source.choice((0, 0, 5)))
+        dest = dest_nest(
+            server, key[2], source.choice((0, 2, 3)), weight=source.choice((0, 1, 3)), upper=source.choice((0, 0, 5))
+        )
         ipvs.ask(command, [(SERVICE, service_key(key)), (DEST, dest)])
     if source.random() < 0.01:
         ipvs.ask(FLUSH)
@@ -171,11 +210,15 @@ def kernel_complaints() -> list[str]:
     """Ignores false RCU reports of Linux 6.1: nf_tables walks its lists under a mutex that PROVE_RCU_LIST does not know."""
     log = subprocess.run(["dmesg"], stdout=subprocess.PIPE, text=True, check=True).stdout
     for report in re.findall(r"(?s)WARNING: suspicious RCU usage.*?</TASK>", log):
-        if re.search(r"/(nf_tables|nft)_\w+\.c:\d+ RCU-list traversed", report) and "commit_mutex" in report and "[ip_vs" not in report:
+        if (
+            re.search(r"/(nf_tables|nft)_\w+\.c:\d+ RCU-list traversed", report)
+            and "commit_mutex" in report
+            and "[ip_vs" not in report
+        ):
             log = log.replace(report, "")
     shown = log.splitlines()
     first = next((index for index, line in enumerate(shown) if COMPLAINT.search(line)), None)
-    return [] if first is None else shown[max(0, first - 2):first + 40]
+    return [] if first is None else shown[max(0, first - 2) : first + 40]
 
 
 def verdict(slabs: list[int]) -> int:

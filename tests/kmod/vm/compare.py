@@ -38,7 +38,9 @@ class Comparison:
 
     def __init__(self, stock: list, ours: list):
         self.found: list[tuple[str, object, object]] = []
-        self.slack = EXPIRES_SLACK + abs(max((r["at"] for r in stock), default=0) - max((r["at"] for r in ours), default=0))
+        self.slack = EXPIRES_SLACK + abs(
+            max((r["at"] for r in stock), default=0) - max((r["at"] for r in ours), default=0)
+        )
         for side, raw in (("stock", stock), ("ours", ours)):
             for index, item in enumerate(raw):
                 if item["op"] == "exception":
@@ -77,8 +79,12 @@ def label(record: dict) -> str:
 def accepted(case: str, difference, used: set, rules=RULES):
     place, stock, ours = difference
     for rule in rules:
-        if (isinstance(rule, Rule) and fnmatch.fnmatchcase(case, rule.cases) and fnmatch.fnmatchcase(place, rule.place)
-                and rule.allows(stock, ours)):
+        if (
+            isinstance(rule, Rule)
+            and fnmatch.fnmatchcase(case, rule.cases)
+            and fnmatch.fnmatchcase(place, rule.place)
+            and rule.allows(stock, ours)
+        ):
             used.add(rule)
             return rule
     return None
@@ -94,8 +100,11 @@ def unexplained(case: str, comparison: Comparison, used: set, rules=RULES) -> li
     stock, ours = (side[first] for side in comparison.steps)
     if stock["op"] == ours["op"] == "send" and stock["sent"] == ours["sent"]:
         for rule in rules:
-            if isinstance(rule, Fork) and fnmatch.fnmatchcase(case, rule.cases) and \
-                    rule.allows(comparison.steps[1][:first], stock, ours):
+            if (
+                isinstance(rule, Fork)
+                and fnmatch.fnmatchcase(case, rule.cases)
+                and rule.allows(comparison.steps[1][:first], stock, ours)
+            ):
                 used.add(rule)
                 return []
     return left
@@ -115,7 +124,9 @@ def compare(stock: dict, ours: dict, out=sys.stdout, most: int = 6, rules=RULES)
         if left:
             bad += 1
             report(name, left, stock[name], most, out)
-    for cases, reason in sorted({(rule.cases, rule.reason) for rule in rules} - {(rule.cases, rule.reason) for rule in used}):
+    for cases, reason in sorted(
+        {(rule.cases, rule.reason) for rule in rules} - {(rule.cases, rule.reason) for rule in used}
+    ):
         print(f"accepted difference never seen: {cases} ({reason})", file=out)
     print(f"{len(stock)} cases compared, {bad} differ, {excused} accepted differences", file=out)
     return bad
@@ -143,7 +154,9 @@ def main() -> int:
     options = parser.parse_args()
     stock, ours = (load(path, not options.common) for path in (options.stock, options.ours))
     if options.common:
-        stock, ours = ({name: one[name] for name in one if name in other} for one, other in ((stock, ours), (ours, stock)))
+        stock, ours = (
+            {name: one[name] for name in one if name in other} for one, other in ((stock, ours), (ours, stock))
+        )
     return 1 if compare(stock, ours, most=options.most) or not stock else 0
 
 

@@ -85,9 +85,16 @@ class Frames:
         length = (data[0] & 15) * 4
         _, tos, total, _, fragment, ttl, protocol, _ = struct.unpack_from("!BBHHHBBH", data)
         ident = data[4:6]
-        out = {"src": text_address(data[12:16]), "dst": text_address(data[16:20]), "tos": tos, "ttl": ttl,
-               "id": ident.hex() if ident in self.known else "0" if ident == b"\0\0" else "new",
-               "fragment": fragment, "proto": protocol, "total": total}
+        out = {
+            "src": text_address(data[12:16]),
+            "dst": text_address(data[16:20]),
+            "tos": tos,
+            "ttl": ttl,
+            "id": ident.hex() if ident in self.known else "0" if ident == b"\0\0" else "new",
+            "fragment": fragment,
+            "proto": protocol,
+            "total": total,
+        }
         if length > 20:
             out["options"] = data[20:length].hex()
         if wire.fold(data[:length]) != 0xFFFF:
@@ -101,9 +108,15 @@ class Frames:
 
     def ip6(self, data: bytes, partial: bool, whole: bool = True) -> dict | None:
         word, total, after, ttl = struct.unpack_from("!IHBB", data)
-        out = {"src": text_address(data[8:24]), "dst": text_address(data[24:40]), "tos": word >> 20 & 255,
-               "label": "set" if word & 0xFFFFF else "0", "ttl": ttl, "total": total}
-        body, extensions = data[40:40 + total], []
+        out = {
+            "src": text_address(data[8:24]),
+            "dst": text_address(data[24:40]),
+            "tos": word >> 20 & 255,
+            "label": "set" if word & 0xFFFFF else "0",
+            "ttl": ttl,
+            "total": total,
+        }
+        body, extensions = data[40 : 40 + total], []
         if whole and total + 40 != len(data):
             out["captured"] = len(data)
         fragmented = first = False
@@ -127,8 +140,14 @@ class Frames:
         return {**out, **self.transport(after, body, data[8:24], data[24:40], partial, whole)}
 
     def transport(self, protocol: int, data: bytes, source: bytes, target: bytes, partial: bool, whole: bool) -> dict:
-        decoders = {wire.TCP: self.tcp, wire.UDP: self.udp, wire.SCTP: self.sctp, wire.ICMP: self.icmp,
-                    wire.ICMP6: self.icmp, wire.GRE: self.gre}
+        decoders = {
+            wire.TCP: self.tcp,
+            wire.UDP: self.udp,
+            wire.SCTP: self.sctp,
+            wire.ICMP: self.icmp,
+            wire.ICMP6: self.icmp,
+            wire.GRE: self.gre,
+        }
         if protocol in (wire.IPIP, wire.IPV6):
             return {"inner": self.any_ip(data, partial)}
         if protocol not in decoders or len(data) < 8:
@@ -145,8 +164,17 @@ class Frames:
         if len(data) < 20:
             return {"ports": struct.unpack_from("!HH", data), "data": data[4:].hex()}
         sport, dport, seq, ack, words, flags, window, _, urgent = struct.unpack_from("!HHIIBBHHH", data)
-        return {"sport": sport, "dport": dport, "seq": seq, "ack": ack, "flags": flags, "window": window,
-                "urgent": urgent, "options": data[20:(words >> 4) * 4].hex(), "data": data[(words >> 4) * 4:].hex()}
+        return {
+            "sport": sport,
+            "dport": dport,
+            "seq": seq,
+            "ack": ack,
+            "flags": flags,
+            "window": window,
+            "urgent": urgent,
+            "options": data[20 : (words >> 4) * 4].hex(),
+            "data": data[(words >> 4) * 4 :].hex(),
+        }
 
     def udp(self, data: bytes, whole: bool) -> dict:
         sport, dport, length, checksum = struct.unpack_from("!HHHH", data)
@@ -155,9 +183,13 @@ class Frames:
         if not checksum:
             out["no_checksum"] = True
         if dport in GUE_PORTS:
-            out.update(sport="hashed" if sport else 0, gue=body[:4].hex(), data="",
-                       inner=self.any_ip(body[4 * (1 + (body[0] & 31)):], False, whole))
-            options = body[4:4 * (1 + (body[0] & 31))]
+            out.update(
+                sport="hashed" if sport else 0,
+                gue=body[:4].hex(),
+                data="",
+                inner=self.any_ip(body[4 * (1 + (body[0] & 31)) :], False, whole),
+            )
+            options = body[4 : 4 * (1 + (body[0] & 31))]
             if options:
                 out["gue_options"] = options.hex()
         return out
@@ -180,7 +212,9 @@ class Frames:
 def _verdict(protocol: int, data: bytes, source: bytes, target: bytes, partial: bool) -> str:
     """good, bad, absent or partial: what is to be completed by the driver is right if it is the pseudo header's sum."""
     if protocol == wire.SCTP:
-        return "good" if wire.crc32c(data[:8] + b"\0\0\0\0" + data[12:]) == struct.unpack_from("<I", data, 8)[0] else "bad"
+        return (
+            "good" if wire.crc32c(data[:8] + b"\0\0\0\0" + data[12:]) == struct.unpack_from("<I", data, 8)[0] else "bad"
+        )
     if protocol == wire.ICMP:
         return "good" if wire.fold(data) == 0xFFFF else "bad"
     start = wire.pseudo(source, target, protocol, len(data))
@@ -195,13 +229,49 @@ def _verdict(protocol: int, data: bytes, source: bytes, target: bytes, partial: 
 
 # Netlink
 
-SERVICE_NAMES = {1: "af", 2: "protocol", 3: "addr", 4: "port", 5: "fwmark", 6: "sched", 7: "flags", 8: "timeout",
-                 9: "netmask", 10: "stats", 11: "pe", 12: "stats64"}
-DEST_NAMES = {1: "addr", 2: "port", 3: "method", 4: "weight", 5: "u_thresh", 6: "l_thresh", 7: "active",
-              8: "inactive", 9: "persist", 10: "stats", 11: "family", 12: "stats64", 13: "tun_type", 14: "tun_port",
-              15: "tun_flags"}
-STATS_NAMES = {1: "conns", 2: "inpkts", 3: "outpkts", 4: "inbytes", 5: "outbytes", 6: "cps", 7: "inpps", 8: "outpps",
-               9: "inbps", 10: "outbps"}
+SERVICE_NAMES = {
+    1: "af",
+    2: "protocol",
+    3: "addr",
+    4: "port",
+    5: "fwmark",
+    6: "sched",
+    7: "flags",
+    8: "timeout",
+    9: "netmask",
+    10: "stats",
+    11: "pe",
+    12: "stats64",
+}
+DEST_NAMES = {
+    1: "addr",
+    2: "port",
+    3: "method",
+    4: "weight",
+    5: "u_thresh",
+    6: "l_thresh",
+    7: "active",
+    8: "inactive",
+    9: "persist",
+    10: "stats",
+    11: "family",
+    12: "stats64",
+    13: "tun_type",
+    14: "tun_port",
+    15: "tun_flags",
+}
+STATS_NAMES = {
+    1: "conns",
+    2: "inpkts",
+    3: "outpkts",
+    4: "inbytes",
+    5: "outbytes",
+    6: "cps",
+    7: "inpps",
+    8: "outpps",
+    9: "inbps",
+    10: "outbps",
+}
 RATES = {"cps", "inpps", "outpps", "inbps", "outbps"}
 NESTS = {1: ("service", SERVICE_NAMES), 2: ("dest", DEST_NAMES)}
 
@@ -243,11 +313,12 @@ def _flagged(data: bytes):
         if length < 4:
             break
         out.append((kind, data[4:length]))
-        data = data[(length + 3) & ~3:]
+        data = data[(length + 3) & ~3 :]
     return out
 
 
 # Text files
+
 
 def without_size(text: str) -> str:
     """The kernel's module told the size of its table by a parameter, and tells that of the moment since 7.1, as ours does."""
@@ -263,7 +334,10 @@ def services_file(text: str) -> dict:
             blocks[-1].append(line)
         else:
             blocks.append([line])
-    return {"header": [without_size(line) for line in lines[:3]], "services": {block[0]: block[1:] for block in sorted(blocks)}}
+    return {
+        "header": [without_size(line) for line in lines[:3]],
+        "services": {block[0]: block[1:] for block in sorted(blocks)},
+    }
 
 
 def connections_file(text: str, column: int) -> dict:
@@ -273,8 +347,13 @@ def connections_file(text: str, column: int) -> dict:
         words = line.split()
         expires = int(words[column])
         before, _, after = line.rpartition(words[column]) if len(words) == column + 1 else (line, "", "")
-        entries.append({"entry": " ".join(words[:column] + words[column + 1:]), "expires": expires,
-                        "width": len(before) + len(words[column]) + len(after)})
+        entries.append(
+            {
+                "entry": " ".join(words[:column] + words[column + 1 :]),
+                "expires": expires,
+                "width": len(before) + len(words[column]) + len(after),
+            }
+        )
     entries.sort(key=lambda entry: (entry["entry"], entry["expires"]))
     return {"header": lines[:1], "entries": entries}
 
@@ -284,8 +363,13 @@ def percpu_file(text: str) -> dict:
     lines = text.splitlines()
     end = next(index for index, line in enumerate(lines) if line.split()[:1] == ["~"])
     rows = [[int(word, 16) for word in line.split()] for line in lines[2:end]]
-    return {"header": lines[:2], "cpus": [row[0] for row in rows], "sum": [sum(column) for column in zip(*rows)][1:],
-            "widths": [len(line) for line in lines[2:]], "rates_header": lines[end + 2]}
+    return {
+        "header": lines[:2],
+        "cpus": [row[0] for row in rows],
+        "sum": [sum(column) for column in zip(*rows)][1:],
+        "widths": [len(line) for line in lines[2:]],
+        "rates_header": lines[end + 2],
+    }
 
 
 def stats_file(text: str) -> dict:
@@ -341,6 +425,7 @@ def _listed_connections(text: str) -> list:
 
 
 # A whole case
+
 
 def record(raw: dict, frames: Frames, late: bool) -> dict:
     out = {key: value for key, value in raw.items() if key != "at"}

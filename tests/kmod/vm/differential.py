@@ -33,15 +33,30 @@ MOST_RETRIED = 60
 
 def transcribe(ipvs: str, kernel: str, patterns: list[str], target: Path, timeout: int) -> dict:
     """Runs the cases in a machine and returns the transcript."""
-    words = [LAB, "run", "--ipvs", ipvs, "--kernel", kernel, "--cpus", "1", "--timeout", str(timeout), "--",
-             "/usr/bin/python3", HERE / "run.py"]
+    words = [
+        LAB,
+        "run",
+        "--ipvs",
+        ipvs,
+        "--kernel",
+        kernel,
+        "--cpus",
+        "1",
+        "--timeout",
+        str(timeout),
+        "--",
+        "/usr/bin/python3",
+        HERE / "run.py",
+    ]
     words += [word for pattern in patterns for word in ("--only", pattern)]
     log = target.with_suffix(".log")
     with open(target, "wb") as out, open(log, "wb") as errors:
         done = subprocess.run(words, stdin=subprocess.DEVNULL, stdout=out, stderr=errors, check=False)
     if done.returncode:
-        raise SystemExit(f"the run on {ipvs} ended with status {done.returncode}; the end of {log}:\n"
-                         + "\n".join(log.read_text(errors="replace").splitlines()[-30:]))
+        raise SystemExit(
+            f"the run on {ipvs} ended with status {done.returncode}; the end of {log}:\n"
+            + "\n".join(log.read_text(errors="replace").splitlines()[-30:])
+        )
     with open(target, encoding="utf-8") as file:
         version = json.loads(deque(file, 1)[0])["version"]
     if version.startswith("lvsd") != (ipvs == "bundled"):
@@ -50,18 +65,27 @@ def transcribe(ipvs: str, kernel: str, patterns: list[str], target: Path, timeou
 
 
 def differing(stock: dict, ours: dict, rules) -> list[str]:
-    return [name for name in {**stock, **ours} if name not in stock or name not in ours
-            or compare.unexplained(name, compare.Comparison(stock[name], ours[name]), set(), rules)]
+    return [
+        name
+        for name in {**stock, **ours}
+        if name not in stock
+        or name not in ours
+        or compare.unexplained(name, compare.Comparison(stock[name], ours[name]), set(), rules)
+    ]
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--kernel", default="6.1")
-    parser.add_argument("--against", default="bundled", help="the second module; `stock` finds what is not deterministic")
+    parser.add_argument(
+        "--against", default="bundled", help="the second module; `stock` finds what is not deterministic"
+    )
     parser.add_argument("--only", action="append", default=[], metavar="PATTERN")
     parser.add_argument("--timeout", type=int, default=1800, help="seconds for each machine")
     parser.add_argument("--keep", type=Path, metavar="DIR", help="leave the transcripts there")
-    parser.add_argument("--stock", type=Path, metavar="FILE", help="a transcript of the kernel's module, instead of a run")
+    parser.add_argument(
+        "--stock", type=Path, metavar="FILE", help="a transcript of the kernel's module, instead of a run"
+    )
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="lvsd-differential-") as scratch:
         folder = options.keep or Path(scratch)
@@ -72,10 +96,16 @@ def main() -> int:
 def run(options, folder: Path) -> int:
     def both(patterns, turn, known=None):
         with ThreadPoolExecutor(2) as machines:
-            one = machines.submit(transcribe, "stock", options.kernel, patterns, folder / f"stock-{turn}.json",
-                                  options.timeout) if known is None else None
-            other = machines.submit(transcribe, options.against, options.kernel, patterns,
-                                    folder / f"ours-{turn}.json", options.timeout)
+            one = (
+                machines.submit(
+                    transcribe, "stock", options.kernel, patterns, folder / f"stock-{turn}.json", options.timeout
+                )
+                if known is None
+                else None
+            )
+            other = machines.submit(
+                transcribe, options.against, options.kernel, patterns, folder / f"ours-{turn}.json", options.timeout
+            )
             ours = other.result()
             return (one.result() if one else {name: known[name] for name in ours if name in known}), ours
 

@@ -7,11 +7,46 @@ import time
 
 import nl
 import wire
-from case import (DEL_DEST, DEL_SERVICE, DEST, FLUSH, GET_DEST, GET_SERVICE, NEW_DEST, NEW_SERVICE, SERVICE, SET_CONFIG,
-                  SET_DEST, SET_SERVICE, VIP, VIP6, ZERO, dest_nest, service_key, service_nest, u32)
+from case import (
+    DEL_DEST,
+    DEL_SERVICE,
+    DEST,
+    FLUSH,
+    GET_DEST,
+    GET_SERVICE,
+    NEW_DEST,
+    NEW_SERVICE,
+    SERVICE,
+    SET_CONFIG,
+    SET_DEST,
+    SET_SERVICE,
+    VIP,
+    VIP6,
+    ZERO,
+    dest_nest,
+    service_key,
+    service_nest,
+    u32,
+)
 from stage import CLIENTS, CLIENTS6, SERVERS, SERVERS6
-from wire import (ACK, DESTINATION, FIN, HOP_BY_HOP, PSH, RST, SYN, chunk, fragments4, fragments6, icmp, ip, padding_option,
-                  sctp, tcp, udp)
+from wire import (
+    ACK,
+    DESTINATION,
+    FIN,
+    HOP_BY_HOP,
+    PSH,
+    RST,
+    SYN,
+    chunk,
+    fragments4,
+    fragments6,
+    icmp,
+    ip,
+    padding_option,
+    sctp,
+    tcp,
+    udp,
+)
 
 SCHEDULERS = "rr wrr lc wlc lblc lblcr dh sh sed nq fo ovf mh".split()
 PREDICTABLE = [name for name in SCHEDULERS if name != "mh"]  # mh's table is another on purpose: see accepted.py
@@ -30,18 +65,34 @@ def control(t, random) -> None:
         key = random.choice(keys)
         servers = SERVERS6 if six(key) != (random.random() < 0.05) else SERVERS
         server = (random.choice(servers[:5]), random.choice((80, 8080, 0)))
-        kind = random.choices((NEW_SERVICE, SET_SERVICE, DEL_SERVICE, NEW_DEST, SET_DEST, DEL_DEST, FLUSH, ZERO, SET_CONFIG),
-                              (12, 8, 3, 30, 14, 10, 1, 2, 2))[0]
+        kind = random.choices(
+            (NEW_SERVICE, SET_SERVICE, DEL_SERVICE, NEW_DEST, SET_DEST, DEL_DEST, FLUSH, ZERO, SET_CONFIG),
+            (12, 8, 3, 30, 14, 10, 1, 2, 2),
+        )[0]
         if kind in (NEW_SERVICE, SET_SERVICE):
-            t.service(key, random.choice((*SCHEDULERS, "none")), flags=random.choice((0, 0, 1, 4, 8, 24, 0x41)),
-                      timeout=random.choice((0, 10, 360)), command=kind,
-                      netmask=random.choice((None, None, 64, 0xFFFFFF, 0, 129)), mask=random.choice((0xFFFFFFFF, 1, 0)))
+            t.service(
+                key,
+                random.choice((*SCHEDULERS, "none")),
+                flags=random.choice((0, 0, 1, 4, 8, 24, 0x41)),
+                timeout=random.choice((0, 10, 360)),
+                command=kind,
+                netmask=random.choice((None, None, 64, 0xFFFFFF, 0, 129)),
+                mask=random.choice((0xFFFFFFFF, 1, 0)),
+            )
         elif kind in (DEL_SERVICE, ZERO):
             t.genl(kind, [(SERVICE, service_key(key))])
         elif kind in (NEW_DEST, SET_DEST):
-            t.dest(key, *server, random.choice((0, 0, 1, 2, 2, 3, 4)), command=kind, af=random.random() < 0.8,
-                   weight=random.choice((0, 1, 1, 5, 65535, -1)), upper=random.choice((0, 0, 10, 2, 0x80000000)),
-                   lower=random.choice((0, 0, 3, 11)), tunnel=random.choice(TUNNELS))
+            t.dest(
+                key,
+                *server,
+                random.choice((0, 0, 1, 2, 2, 3, 4)),
+                command=kind,
+                af=random.random() < 0.8,
+                weight=random.choice((0, 1, 1, 5, 65535, -1)),
+                upper=random.choice((0, 0, 10, 2, 0x80000000)),
+                lower=random.choice((0, 0, 3, 11)),
+                tunnel=random.choice(TUNNELS),
+            )
         elif kind == DEL_DEST:
             t.drop_dest(key, *server)
         elif kind == FLUSH:
@@ -68,12 +119,14 @@ def malformed(t, random) -> None:
             if action < 0.6:
                 body[place] = random.choice((0, 1, 2, 10, 0x7F, 0x80, 0xFF, body[place] ^ 1 << random.randrange(8)))
             elif action < 0.8:
-                del body[place:place + random.randint(1, 8)]
+                del body[place : place + random.randint(1, 8)]
             else:
-                body[place:place] = body[place:place + 4]
+                body[place:place] = body[place : place + 4]
             if not body:
                 body = bytearray(4)
-        command = random.choice((NEW_SERVICE, SET_SERVICE, DEL_SERVICE, GET_SERVICE, NEW_DEST, SET_DEST, DEL_DEST, ZERO))
+        command = random.choice(
+            (NEW_SERVICE, SET_SERVICE, DEL_SERVICE, GET_SERVICE, NEW_DEST, SET_DEST, DEL_DEST, ZERO)
+        )
         if _asks_for_a_module(bytes(body)):
             continue
         t.genl(command, raw=bytes(body))
@@ -118,9 +171,15 @@ class Traffic:
         method = random.choice(methods)
         for server in random.sample(self.servers, random.randint(1, 5)):
             mixed = method if random.random() < 0.8 else random.choice(methods)
-            self.t.dest(key, server, 0 if key[2] == 0 else random.choice((key[2], 8080)), mixed,
-                        weight=random.choice((0, 1, 1, 2, 3, 10)), upper=random.choice((0, 0, 0, 3)),
-                        tunnel=random.choice(TUNNELS) if mixed == 2 else None)
+            self.t.dest(
+                key,
+                server,
+                0 if key[2] == 0 else random.choice((key[2], 8080)),
+                mixed,
+                weight=random.choice((0, 1, 1, 2, 3, 10)),
+                upper=random.choice((0, 0, 0, 3)),
+                tunnel=random.choice(TUNNELS) if mixed == 2 else None,
+            )
 
     def payload(self, protocol: str, sport: int, dport: int):
         random = self.random
@@ -130,7 +189,10 @@ class Traffic:
             return tcp(sport, dport, flags, seq=random.randrange(1 << 32), data=data)
         if protocol == "udp":
             return udp(sport, dport, data, checksum=0 if not self.six and random.random() < 0.1 else None)
-        chunks = [chunk(random.choice((0, 1, 1, 2, 3, 4, 6, 7, 8, 9, 10, 11, 14)), data) for _ in range(random.choice((1, 1, 2)))]
+        chunks = [
+            chunk(random.choice((0, 1, 1, 2, 3, 4, 6, 7, 8, 9, 10, 11, 14)), data)
+            for _ in range(random.choice((1, 1, 2)))
+        ]
         return sctp(sport, dport, *chunks)
 
     def options(self) -> dict:
@@ -161,7 +223,7 @@ class Traffic:
     def error(self, packets: list[bytes]) -> bytes:
         """An ICMP error that quotes something seen on the wire, now and then changed."""
         random = self.random
-        quoted = bytearray(random.choice(packets)[:random.choice((28, 48, 64, 128, 576))])
+        quoted = bytearray(random.choice(packets)[: random.choice((28, 48, 64, 128, 576))])
         if random.random() < 0.2 and quoted:
             quoted[random.randrange(len(quoted))] = random.randrange(256)
         source = self.servers[0] if random.random() < 0.5 else self.clients[0]
@@ -174,8 +236,15 @@ class Traffic:
 def packets(t, random) -> None:
     """Services of any kind, 150 packets in both directions, with errors and fragments among them."""
     traffic = Traffic(t, random)
-    for name in ("conn_reuse_mode", "sloppy_tcp", "sloppy_sctp", "schedule_icmp", "nat_icmp_send",
-                 "expire_nodest_conn", "expire_quiescent_template"):
+    for name in (
+        "conn_reuse_mode",
+        "sloppy_tcp",
+        "sloppy_sctp",
+        "schedule_icmp",
+        "nat_icmp_send",
+        "expire_nodest_conn",
+        "expire_quiescent_template",
+    ):
         if random.random() < 0.25:
             t.sysctl(name, 0 if name == "conn_reuse_mode" else 1)
     traffic.configure()
@@ -198,7 +267,9 @@ def packets(t, random) -> None:
 
 def _fragmented(t, traffic, random) -> None:
     whole = ip(random.choice(traffic.clients), traffic.vip, udp(random.choice((4000, 4001)), 80, bytes(range(256)) * 2))
-    pieces = (fragments6 if traffic.six else fragments4)(whole, random.choice((64, 128, 256)), random.randrange(1, 65535))
+    pieces = (fragments6 if traffic.six else fragments4)(
+        whole, random.choice((64, 128, 256)), random.randrange(1, 65535)
+    )
     if random.random() < 0.5:
         random.shuffle(pieces)
     if random.random() < 0.2:
@@ -220,7 +291,9 @@ def changes(t, random) -> None:
         if chance < 0.08:
             t.dest(key, server, 80, 0, weight=random.choice((0, 1, 2, 5)), upper=random.choice((0, 0, 2, 4)))
         elif chance < 0.13:
-            t.dest(key, server, 80, 0, weight=random.choice((0, 0, 1, 3)), upper=random.choice((0, 1, 3)), command=SET_DEST)
+            t.dest(
+                key, server, 80, 0, weight=random.choice((0, 0, 1, 3)), upper=random.choice((0, 1, 3)), command=SET_DEST
+            )
         elif chance < 0.17:
             if t.drop_dest(key, server, 80) == 0 and ends_at_once:
                 t.until_connections_end(server)
@@ -237,7 +310,9 @@ def changes(t, random) -> None:
             traffic.flows.append((protocol, client, sport, 80))
             t.send(ip(client, traffic.vip, traffic.payload(protocol, sport, 80)))
             if protocol == "tcp":
-                time.sleep(0.012)  # stock ends a connection that this packet has replaced by a timer, within two jiffies
+                time.sleep(
+                    0.012
+                )  # stock ends a connection that this packet has replaced by a timer, within two jiffies
         else:
             protocol, client, sport, dport = random.choice(traffic.flows[-8:])
             t.reply(ip(server, client, traffic.payload(protocol, dport, sport)))
@@ -258,7 +333,7 @@ def mutated(t, random) -> None:
             if place:
                 packet[place] = random.choice((0, 1, 0xFF, packet[place] ^ 1 << random.randrange(8)))
         if random.random() < 0.3:
-            del packet[random.randrange(begin, len(packet) + 1):]
+            del packet[random.randrange(begin, len(packet) + 1) :]
             packet = bytearray(_fix_length(bytes(packet), traffic.six))
         seen = (seen + [canonical(out) for out in t.send(bytes(packet)) if len(out) >= 28])[-40:]
     t.state()
@@ -277,8 +352,8 @@ def canonical(packet: bytes) -> bytes:
         head = packet[:10] + b"\0\0" + packet[12:begin]
         packet = head[:10] + struct.pack("!H", wire.internet_checksum(head)) + packet[12:]
     if protocol == wire.UDP and len(packet) >= begin + 8:
-        source = b"\xc0\0" if packet[begin + 2:begin + 4] == struct.pack("!H", 6080) else packet[begin:begin + 2]
-        packet = packet[:begin] + source + packet[begin + 2:begin + 6] + b"\0\0" + packet[begin + 8:]
+        source = b"\xc0\0" if packet[begin + 2 : begin + 4] == struct.pack("!H", 6080) else packet[begin : begin + 2]
+        packet = packet[:begin] + source + packet[begin + 2 : begin + 6] + b"\0\0" + packet[begin + 8 :]
     return packet
 
 
@@ -287,8 +362,6 @@ def _fix_length(packet: bytes, is_six: bool) -> bytes:
         return packet[:4] + struct.pack("!H", len(packet) - 40) + packet[6:]
     head = packet[:2] + struct.pack("!H", len(packet)) + packet[4:10] + b"\0\0" + packet[12:20]
     return head[:10] + struct.pack("!H", wire.internet_checksum(head)) + head[12:] + packet[20:]
-
-
 
 
 class Steady:
@@ -334,7 +407,9 @@ class Steady:
 
     def payload(self, back: bool):
         random = self.random
-        port, data = random.choice((4000, 4001)), bytes(random.randrange(256) for _ in range(random.choice((0, 1, 7, 200, 1400))))
+        port, data = random.choice((4000, 4001)), bytes(
+            random.randrange(256) for _ in range(random.choice((0, 1, 7, 200, 1400)))
+        )
         ends = (80, port) if back else (port, 80)
         protocol = random.choice(("tcp", "tcp", "tcp", "udp", "udp", "sctp"))
         if protocol == "tcp":

@@ -34,7 +34,7 @@ def split(data: bytes):
         if length < 16:
             return
         yield kind, flags, sequence, data[16:length]
-        data = data[(length + 3) & ~3:]
+        data = data[(length + 3) & ~3 :]
 
 
 class Netlink:
@@ -68,7 +68,7 @@ class Netlink:
     def batch(self, requests) -> None:
         """Sends many (type, flags, body) that must all succeed."""
         for begin in range(0, len(requests), 64):
-            self._batch(requests[begin:begin + 64])
+            self._batch(requests[begin : begin + 64])
 
     def _batch(self, requests) -> None:
         first = self.sequence + 1
@@ -116,7 +116,7 @@ def parse(data: bytes):
         if length < 4 or length > len(data):
             break
         out.append((kind & 0x3FFF, data[4:length]))
-        data = data[(length + 3) & ~3:]
+        data = data[(length + 3) & ~3 :]
     return out
 
 
@@ -136,10 +136,20 @@ def family(text: str) -> int:
 def veth(name: str, mac: bytes, peer: str, peer_mac: bytes, peer_ns: int, mtu: int):
     ifname, address, ifmtu, linkinfo, ns_fd, kind, data, peer_info = 3, 1, 4, 18, 28, 1, 2, 1
     header = struct.pack("=BxHiII", 0, 0, 0, 0, 0)
-    other = header + attributes([(ifname, peer.encode() + b"\0"), (address, peer_mac), (ifmtu, struct.pack("=I", mtu)),
-                                 (ns_fd, struct.pack("=I", peer_ns))])
-    pairs = [(ifname, name.encode() + b"\0"), (address, mac), (ifmtu, struct.pack("=I", mtu)),
-             (linkinfo, [(kind, b"veth\0"), (data, [(peer_info, other)])])]
+    other = header + attributes(
+        [
+            (ifname, peer.encode() + b"\0"),
+            (address, peer_mac),
+            (ifmtu, struct.pack("=I", mtu)),
+            (ns_fd, struct.pack("=I", peer_ns)),
+        ]
+    )
+    pairs = [
+        (ifname, name.encode() + b"\0"),
+        (address, mac),
+        (ifmtu, struct.pack("=I", mtu)),
+        (linkinfo, [(kind, b"veth\0"), (data, [(peer_info, other)])]),
+    ]
     return NEWLINK, CREATE | EXCL, header + attributes(pairs)
 
 

@@ -21,8 +21,26 @@ sys.path.insert(0, str(Path(__file__).resolve().parent))
 
 import nl  # noqa: E402  (the path comes first)
 import stage  # noqa: E402
-from case import (DEL_DEST, DEL_SERVICE, DEST, FLUSH, GET_DEST, GET_SERVICE, NEW_DEST, NEW_SERVICE, PERSISTENT,  # noqa: E402
-                  SERVICE, SET_DEST, SET_SERVICE, VIP, VIP6, ZERO, dest_nest, service_key, service_nest)
+from case import (
+    DEL_DEST,
+    DEL_SERVICE,
+    DEST,
+    FLUSH,
+    GET_DEST,
+    GET_SERVICE,
+    NEW_DEST,
+    NEW_SERVICE,
+    PERSISTENT,  # noqa: E402
+    SERVICE,
+    SET_DEST,
+    SET_SERVICE,
+    VIP,
+    VIP6,
+    ZERO,
+    dest_nest,
+    service_key,
+    service_nest,
+)
 from stage import CLIENTS, SERVERS, SERVERS6  # noqa: E402
 from wire import SYN, ip, tcp  # noqa: E402
 
@@ -74,8 +92,17 @@ def listing(ipvs: nl.Generic) -> list:
     for _, body in ipvs.ask(GET_SERVICE, [], nl.DUMP)[1]:
         nest = dict(nl.parse(dict(nl.parse(body[4:]))[SERVICE]))
         key = [(kind, nest[kind]) for kind in (1, 2, 3, 4, 5) if kind in nest]
-        servers = [dict(nl.parse(dict(nl.parse(each[4:]))[DEST])) for _, each in ipvs.ask(GET_DEST, [(SERVICE, key)], nl.DUMP)[1]]
-        found.append((key, [nest[kind] for kind in (6, 7, 8, 9)], sorted(tuple(one[kind] for kind in (1, 2, 3, 4)) for one in servers)))
+        servers = [
+            dict(nl.parse(dict(nl.parse(each[4:]))[DEST]))
+            for _, each in ipvs.ask(GET_DEST, [(SERVICE, key)], nl.DUMP)[1]
+        ]
+        found.append(
+            (
+                key,
+                [nest[kind] for kind in (6, 7, 8, 9)],
+                sorted(tuple(one[kind] for kind in (1, 2, 3, 4)) for one in servers),
+            )
+        )
     return sorted(found)
 
 

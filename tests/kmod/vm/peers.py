@@ -44,15 +44,19 @@ class Peers:
             if ranks:
                 pairs.append(("PEER_RANK", struct.pack("=I", ranks.index(peer))))
         pairs += [("KEY", key)] * (key is not None) + [("MULTICAST", b"")] * multicast
-        return self.family.ask(COMMANDS.index("SET_PEERS"), [(ATTRIBUTES.index(name), value) for name, value in pairs])[0]
+        return self.family.ask(COMMANDS.index("SET_PEERS"), [(ATTRIBUTES.index(name), value) for name, value in pairs])[
+            0
+        ]
 
     def get(self) -> dict:
         """The attributes by their last words in lower case; a flag that is not set is missing. "peers": by address."""
         code, replies = self.family.ask(COMMANDS.index("GET_SYNC"))
         assert code == 0
         values = _values(replies[0][1][4:])
-        return {**{name: value for name, value in values if name != "peer"},
-                "peers": {value["address"]: value for name, value in values if name == "peer"}}
+        return {
+            **{name: value for name, value in values if name != "peer"},
+            "peers": {value["address"]: value for name, value in values if name == "peer"},
+        }
 
     def is_whole(self) -> bool:
         peers = self.get()["peers"]

@@ -43,7 +43,7 @@ def main() -> int:
     stage.prepare_machine()
     world = stage.World()
     for begin in range(0, len(names), BATCH):
-        run_batch(world, names[begin:begin + BATCH])
+        run_batch(world, names[begin : begin + BATCH])
     version = Path("/sys/module/ip_vs/version")  # ours has one, which begins with "lvsd"
     print(json.dumps({"case": "", "complete": len(names), "version": version.read_text() if version.exists() else ""}))
     return 0

@@ -48,7 +48,9 @@ class Outcome:
     seconds: float = 0
     exchanged: int = 0  # bytes that established connections sent and got back
     lost: int = 0  # segments that either of their ends sent again, and bytes that never came back
-    waits: list[float] = field(default_factory=list)  # seconds until the first answer, for each new connection that got one
+    waits: list[float] = field(
+        default_factory=list
+    )  # seconds until the first answer, for each new connection that got one
     connections: int = 0  # in the director at the end
 
     def served(self) -> float:
@@ -97,6 +99,7 @@ class Siege:
 
     def connect(self, on_answer) -> socket.socket:
         """It sends one byte as soon as it can."""
+
         def connected(one: socket.socket) -> None:
             if one.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR):
                 self.selector.unregister(one)
@@ -134,7 +137,10 @@ class Siege:
 
 
 def sent_again(ends: list[socket.socket]) -> int:
-    return sum(struct.unpack_from("=I", end.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 128), TOTAL_RETRANS)[0] for end in ends)
+    return sum(
+        struct.unpack_from("=I", end.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 128), TOTAL_RETRANS)[0]
+        for end in ends
+    )
 
 
 def besiege(load: str, room: int, times: int) -> Outcome:
@@ -143,13 +149,19 @@ def besiege(load: str, room: int, times: int) -> Outcome:
         siege = Siege(stack, room)
         outcome = siege.outcome
         clients = [siege.connect(siege.echoed) for _ in range(ESTABLISHED)]
-        assert stage.wait_until(lambda: siege.serve(PACE) or outcome.exchanged == ESTABLISHED, 20), "the clients are connected"
+        assert stage.wait_until(
+            lambda: siege.serve(PACE) or outcome.exchanged == ESTABLISHED, 20
+        ), "the clients are connected"
         ends = clients + siege.accepted
         before, outcome.exchanged = sent_again(ends), 0
         filling = round(1.2 * HALF_OPEN / times / PACE) if times else 0
         turns = filling + NEW + round(PATIENCE / PACE)
-        with subprocess.Popen([load, "flood", "out", MAC, "11.0.0.0", VIP, str(times * room // HALF_OPEN)],
-                              stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as flood:
+        with subprocess.Popen(
+            [load, "flood", "out", MAC, "11.0.0.0", VIP, str(times * room // HALF_OPEN)],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            text=True,
+        ) as flood:
             flood.stdout.readline()  # it has begun
             begun = time.monotonic()
             for turn in range(turns):

@@ -34,7 +34,9 @@ from stage import SERVERS  # noqa: E402
 NOBODY = 65534
 FILES = ("ip_vs", "ip_vs_conn", "ip_vs_conn_sync", "ip_vs_stats", "ip_vs_stats_percpu")
 ROOM = 20000
-LONGEST_CHAIN = 32  # a table that has yet to grow has four entries in a bucket, and more while the resize waits for its turn
+LONGEST_CHAIN = (
+    32  # a table that has yet to grow has four entries in a bucket, and more while the resize waits for its turn
+)
 
 
 def status(field: Field) -> str:
@@ -67,16 +69,20 @@ def reloads(source, end: float) -> None:
 
     def write() -> int:
         servers = source.sample(SERVERS, source.randrange(5, 8))
-        config.write_text(f'[virtual_service.web]\naddress = "{VIP}:80"\nscheduler = "{source.choice(("rr", "wlc", "mh"))}"\n'
-                          f'forward = "nat"\nservers = {[f"{server}:80" for server in servers]}\n', encoding="ascii")
+        config.write_text(
+            f'[virtual_service.web]\naddress = "{VIP}:80"\nscheduler = "{source.choice(("rr", "wlc", "mh"))}"\n'
+            f'forward = "nat"\nservers = {[f"{server}:80" for server in servers]}\n',
+            encoding="ascii",
+        )
         return len(servers)
 
     def has(servers: int) -> bool:
         return Path("/proc/thread-self/net/ip_vs").read_text(encoding="ascii").count("Masq") == servers
 
     servers, count = write(), 0
-    with open(folder / "log", "wb") as log, subprocess.Popen(["lvsd", "--config", config, "--state-dir", folder / "state", *control],
-                                                             stderr=log) as daemon:
+    with open(folder / "log", "wb") as log, subprocess.Popen(
+        ["lvsd", "--config", config, "--state-dir", folder / "state", *control], stderr=log
+    ) as daemon:
         try:
             while True:
                 assert stage.wait_until(lambda: has(servers), 120, 0.5), (folder / "log").read_text()
@@ -122,8 +128,14 @@ def main() -> int:
     field.cluster(("tcp", VIP, 0), SERVERS[:3], flags=PERSISTENT, timeout=1)
     field.sysctl("conn_max", ROOM)
     at_first = status(field)
-    workers = (lambda source, end: floods(field, source, end), lambda _, end: reads(field, end), lambda _, end: flaps(field, end),
-               reloads, churn.traffic, churn.namespaces)
+    workers = (
+        lambda source, end: floods(field, source, end),
+        lambda _, end: reads(field, end),
+        lambda _, end: flaps(field, end),
+        reloads,
+        churn.traffic,
+        churn.namespaces,
+    )
     rounds, slabs = max(churn.LEAST_ROUNDS, math.ceil(options.seconds / options.round)), []
     for number in range(1, rounds + 1):
         print(f"round {number} of {rounds}", flush=True)

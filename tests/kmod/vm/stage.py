@@ -68,8 +68,11 @@ def write(path: str, value) -> None:
 
 def prepare_machine() -> None:
     """Settings of the whole kernel, or of the first namespace."""
-    for path, value in (("net/ipv4/icmp_msgs_per_sec", 1000000), ("net/ipv4/icmp_msgs_burst", 1000000),
-                        ("kernel/printk_ratelimit", 0)):
+    for path, value in (
+        ("net/ipv4/icmp_msgs_per_sec", 1000000),
+        ("net/ipv4/icmp_msgs_burst", 1000000),
+        ("kernel/printk_ratelimit", 0),
+    ):
         with contextlib.suppress(OSError):
             write(f"/proc/sys/{path}", value)
     write("/sys/kernel/rcu_expedited", 1)
@@ -127,19 +130,30 @@ class Director:
             enter(self.world.namespace)
 
     def _sysctls(self) -> None:
-        for path, value in (("ipv4/ip_forward", 1), ("ipv4/conf/all/rp_filter", 0), ("ipv4/conf/default/rp_filter", 0),
-                            ("ipv4/conf/all/send_redirects", 0), ("ipv4/conf/default/send_redirects", 0),
-                            ("ipv4/icmp_ratelimit", 0), ("ipv4/conf/all/route_localnet", 0),
-                            ("ipv4/igmp_link_local_mcast_reports", 0),
-                            ("ipv6/conf/all/forwarding", 1), ("ipv6/conf/default/forwarding", 1),
-                            ("ipv6/conf/default/accept_dad", 0), ("ipv6/conf/default/dad_transmits", 0),
-                            ("ipv6/conf/default/addr_gen_mode", 1), ("ipv6/conf/default/router_solicitations", 0),
-                            ("ipv6/icmp/ratelimit", 0)):
+        for path, value in (
+            ("ipv4/ip_forward", 1),
+            ("ipv4/conf/all/rp_filter", 0),
+            ("ipv4/conf/default/rp_filter", 0),
+            ("ipv4/conf/all/send_redirects", 0),
+            ("ipv4/conf/default/send_redirects", 0),
+            ("ipv4/icmp_ratelimit", 0),
+            ("ipv4/conf/all/route_localnet", 0),
+            ("ipv4/igmp_link_local_mcast_reports", 0),
+            ("ipv6/conf/all/forwarding", 1),
+            ("ipv6/conf/default/forwarding", 1),
+            ("ipv6/conf/default/accept_dad", 0),
+            ("ipv6/conf/default/dad_transmits", 0),
+            ("ipv6/conf/default/addr_gen_mode", 1),
+            ("ipv6/conf/default/router_solicitations", 0),
+            ("ipv6/icmp/ratelimit", 0),
+        ):
             write(f"/proc/sys/net/{path}", value)
 
     def _wire_up(self) -> None:
-        requests = [nl.veth(self.outside[name], bytes([2, 0, 0, 0, 0xEE, index]), name, DIRECTOR_MAC[name],
-                            self.namespace, mtu) for index, (name, (_, mtu)) in enumerate(LINKS.items())]
+        requests = [
+            nl.veth(self.outside[name], bytes([2, 0, 0, 0, 0xEE, index]), name, DIRECTOR_MAC[name], self.namespace, mtu)
+            for index, (name, (_, mtu)) in enumerate(LINKS.items())
+        ]
         self.world.route.batch(requests)
         self.world.route.batch([nl.link_up(socket.if_nametoindex(name)) for name in self.outside.values()])
 
@@ -147,17 +161,28 @@ class Director:
         index = {name: socket.if_nametoindex(name) for name in (*LINKS, "lo")}
         self.index = index
         requests = [nl.link_up(number) for number in index.values()]
-        for link, four, six in (("cl", "10.0.0.1", "2001:db8:c::1"), ("sa", "10.0.1.1", "2001:db8:1::1"),
-                                ("sb", "10.0.2.1", "2001:db8:2::1")):
+        for link, four, six in (
+            ("cl", "10.0.0.1", "2001:db8:c::1"),
+            ("sa", "10.0.1.1", "2001:db8:1::1"),
+            ("sb", "10.0.2.1", "2001:db8:2::1"),
+        ):
             requests += [nl.address(index[link], four, 24), nl.address(index[link], six, 64)]
-        requests += [nl.neighbour(index[link], host, mac_of(host)) for link, hosts in (
-            ("cl", [GATEWAY, "2001:db8:c::fe", *CLIENTS, *CLIENTS6]), ("sa", [FENCE, *SERVERS, *SERVERS6]),
-            ("sb", [*NARROW, *NARROW6])) for host in hosts]
+        requests += [
+            nl.neighbour(index[link], host, mac_of(host))
+            for link, hosts in (
+                ("cl", [GATEWAY, "2001:db8:c::fe", *CLIENTS, *CLIENTS6]),
+                ("sa", [FENCE, *SERVERS, *SERVERS6]),
+                ("sb", [*NARROW, *NARROW6]),
+            )
+            for host in hosts
+        ]
         requests += [
             nl.route("192.0.2.0", 24, index=index["lo"], local=True),
             nl.route("2001:db8:f::", 64, index=index["lo"], local=True),
-            nl.route("198.51.100.0", 24, via=GATEWAY), nl.route("2001:db8:cc::", 64, via="2001:db8:c::fe"),
-            nl.route("10.9.0.0", 16, via=SERVERS[0]), nl.route("2001:db8:9::", 64, via=SERVERS6[0]),
+            nl.route("198.51.100.0", 24, via=GATEWAY),
+            nl.route("2001:db8:cc::", 64, via="2001:db8:c::fe"),
+            nl.route("10.9.0.0", 16, via=SERVERS[0]),
+            nl.route("2001:db8:9::", 64, via=SERVERS6[0]),
         ]
         self.route.batch(requests)
 
@@ -186,10 +211,12 @@ class Director:
         seen = []
         while True:
             data, origin = self.world.packet.recvfrom(1 << 17)
-            if token in data and data[VNET_HEADER + 12:VNET_HEADER + 14] == b"\x08\x00":
+            if token in data and data[VNET_HEADER + 12 : VNET_HEADER + 14] == b"\x08\x00":
                 return seen
             link = self.names.get(origin[0])
-            multicast6 = data[VNET_HEADER:VNET_HEADER + 2] == b"\x33\x33"  # group reports of the stack, at random moments
+            multicast6 = (
+                data[VNET_HEADER : VNET_HEADER + 2] == b"\x33\x33"
+            )  # group reports of the stack, at random moments
             if link and not multicast6:
                 seen.append([link, data.hex()])
 
@@ -211,8 +238,9 @@ def gso_header(packet: bytes, segment: int) -> bytes:
     network = 40 if six else (packet[0] & 15) * 4
     transport = (packet[network + 12] >> 4) * 4
     needs_checksum, tcp4, tcp6 = 1, 1, 4
-    return struct.pack("=BBHHHH", needs_checksum, tcp6 if six else tcp4, 14 + network + transport, segment,
-                       14 + network, 16)
+    return struct.pack(
+        "=BBHHHH", needs_checksum, tcp6 if six else tcp4, 14 + network + transport, segment, 14 + network, 16
+    )
 
 
 def wait_until(condition, seconds: float, step: float = 0.05) -> bool:

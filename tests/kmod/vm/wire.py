@@ -64,8 +64,9 @@ def raw(protocol: int, data: bytes = b"") -> Payload:
     return Payload(protocol, lambda _source, _target: data)
 
 
-def tcp(sport, dport, flags, seq=1000, ack=0, data=b"", options=b"", window=8192, checksum=None, offset=None,
-        partial=False) -> Payload:
+def tcp(
+    sport, dport, flags, seq=1000, ack=0, data=b"", options=b"", window=8192, checksum=None, offset=None, partial=False
+) -> Payload:
     options += b"\0" * (-len(options) % 4)
     words = (20 + len(options)) // 4 if offset is None else offset
 
@@ -83,7 +84,9 @@ def udp(sport, dport, data=b"ping", checksum=None, length=None, partial=False) -
         size = 8 + len(data)
         head = struct.pack("!HHHH", sport, dport, size if length is None else length, 0)
         start = pseudo(source, target, UDP, size)
-        value = start if partial else (internet_checksum(head + data, start) or 0xFFFF) if checksum is None else checksum
+        value = (
+            start if partial else (internet_checksum(head + data, start) or 0xFFFF) if checksum is None else checksum
+        )
         return head[:6] + struct.pack("!H", value) + data
 
     return Payload(UDP, build)
@@ -128,21 +131,44 @@ def icmp(af_text: str, kind4, kind6, quoted: bytes, rest: int = 0) -> Payload:
     return icmp6(*kind6, quoted, rest) if ":" in af_text else icmp4(*kind4, quoted, rest)
 
 
-def ip4(source, target, payload: Payload, ttl=64, ident=0x1234, df=True, mf=False, offset=0, tos=0, options=b"",
-        ihl=None, total=None, data: bytes | None = None) -> bytes:
+def ip4(
+    source,
+    target,
+    payload: Payload,
+    ttl=64,
+    ident=0x1234,
+    df=True,
+    mf=False,
+    offset=0,
+    tos=0,
+    options=b"",
+    ihl=None,
+    total=None,
+    data: bytes | None = None,
+) -> bytes:
     source, target = address(source), address(target)
     options += b"\0" * (-len(options) % 4)
     body = payload.build(source, target) if data is None else data
     size = 20 + len(options) + len(body)
     fragment = (0x4000 if df else 0) | (0x2000 if mf else 0) | offset >> 3
-    head = struct.pack("!BBHHHBBH", 0x40 | ((20 + len(options)) // 4 if ihl is None else ihl), tos,
-                       size if total is None else total, ident, fragment, ttl, payload.protocol, 0)
+    head = struct.pack(
+        "!BBHHHBBH",
+        0x40 | ((20 + len(options)) // 4 if ihl is None else ihl),
+        tos,
+        size if total is None else total,
+        ident,
+        fragment,
+        ttl,
+        payload.protocol,
+        0,
+    )
     head += source + target + options
     return head[:10] + struct.pack("!H", internet_checksum(head)) + head[12:] + body
 
 
-def ip6(source, target, payload: Payload, ttl=64, extensions=(), tos=0, label=0, data: bytes | None = None,
-        total=None) -> bytes:
+def ip6(
+    source, target, payload: Payload, ttl=64, extensions=(), tos=0, label=0, data: bytes | None = None, total=None
+) -> bytes:
     """extensions: (header number, bytes without the next-header octet)."""
     source, target = address(source), address(target)
     body = payload.build(source, target) if data is None else data
@@ -171,8 +197,18 @@ def fragments4(packet: bytes, size: int, ident: int = 0x4242, df: bool = False) 
     source, target, protocol, body = packet[12:16], packet[16:20], packet[9], packet[20:]
     out = []
     for begin in range(0, len(body), size):
-        out.append(ip4(source, target, raw(protocol, body[begin:begin + size]), ttl=packet[8], ident=ident, df=df,
-                       mf=begin + size < len(body), offset=begin))
+        out.append(
+            ip4(
+                source,
+                target,
+                raw(protocol, body[begin : begin + size]),
+                ttl=packet[8],
+                ident=ident,
+                df=df,
+                mf=begin + size < len(body),
+                offset=begin,
+            )
+        )
     return out
 
 
@@ -182,7 +218,9 @@ def fragments6(packet: bytes, size: int, ident: int = 0x424242) -> list[bytes]:
     for begin in range(0, len(body), size):
         more = begin + size < len(body)
         head = b"\0" + struct.pack("!HI", begin | int(more), ident)
-        out.append(ip6(source, target, raw(after, body[begin:begin + size]), ttl=packet[7], extensions=[(FRAGMENT, head)]))
+        out.append(
+            ip6(source, target, raw(after, body[begin : begin + size]), ttl=packet[7], extensions=[(FRAGMENT, head)])
+        )
     return out
 
 
@@ -198,5 +236,9 @@ def completed(data: bytes) -> bytes:
     if not flags & 1 or gso or place + 2 > len(frame):
         return frame
     if offset == 8 and frame[12:14] == b"\x08\x00" and frame[23] == SCTP:
-        return frame[:place] + struct.pack("<I", crc32c(frame[start:place] + bytes(4) + frame[place + 4:])) + frame[place + 4:]
-    return frame[:place] + struct.pack("!H", internet_checksum(frame[start:]) or 0xFFFF) + frame[place + 2:]
+        return (
+            frame[:place]
+            + struct.pack("<I", crc32c(frame[start:place] + bytes(4) + frame[place + 4 :]))
+            + frame[place + 4 :]
+        )
+    return frame[:place] + struct.pack("!H", internet_checksum(frame[start:]) or 0xFFFF) + frame[place + 2 :]

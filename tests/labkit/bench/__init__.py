@@ -42,8 +42,13 @@ class Context:
     def vm(self, command, *options: str) -> str:
         """Runs `lab run OPTIONS -- COMMAND` and returns what it wrote to stdout; a failure ends the benchmark."""
         words = [str(word) for word in command]
-        done = subprocess.run([TESTS / "lab", "run", *options, "--", *words], cwd=self.root, text=True,
-                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE)
+        done = subprocess.run(
+            [TESTS / "lab", "run", *options, "--", *words],
+            cwd=self.root,
+            text=True,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+        )
         if done.returncode != 0:
             raise LabError(f"in the machine, {' '.join(words)} ended with status {done.returncode}")
         return done.stdout

@@ -23,22 +23,34 @@ PROXIES = ("lvsd/12", "HAProxy/12", "nginx/12", "lvsd/13", "HAProxy/13", "nginx/
 SHORT, VISIT, IDLE = "whole TCP, 10 packets, NAT", "whole: an HTTPS visit", "memory: an idle HTTP/2 connection"
 # The rows of the benchmark `kernel` that the page shows, and their titles.
 KERNEL_ROWS = {
-    SHORT: "whole: TCP, 10 packets, NAT", f"{SHORT}/virtio": "whole: TCP, 10 packets, NAT, with the driver",
-    **{f"{SHORT}, {more}": f"whole: TCP, 10 packets, NAT, {more}" for more in ("IPv6", "Linux 6.12", "sync", "firewall", "policy rules")},
+    SHORT: "whole: TCP, 10 packets, NAT",
+    f"{SHORT}/virtio": "whole: TCP, 10 packets, NAT, with the driver",
+    **{
+        f"{SHORT}, {more}": f"whole: TCP, 10 packets, NAT, {more}"
+        for more in ("IPv6", "Linux 6.12", "sync", "firewall", "policy rules")
+    },
     "whole TCP, 10 packets, full NAT": "whole: TCP, 10 packets, full NAT",
-    "whole TCP, 26 packets, NAT": "whole: TCP, 26 packets, NAT", "whole UDP, 2 packets, NAT": "whole: a UDP query, NAT",
-    "whole TCP, 10 packets, DR": "whole: TCP, 10 packets, direct routing", "whole TCP, 26 packets, DR": "whole: TCP, 26 packets, direct routing",
+    "whole TCP, 26 packets, NAT": "whole: TCP, 26 packets, NAT",
+    "whole UDP, 2 packets, NAT": "whole: a UDP query, NAT",
+    "whole TCP, 10 packets, DR": "whole: TCP, 10 packets, direct routing",
+    "whole TCP, 26 packets, DR": "whole: TCP, 26 packets, direct routing",
     "whole UDP, 2 packets, DR": "whole: a UDP query, direct routing",
-    "established NAT/tcp4": "busy: TCP, NAT", "established NAT/udp4": "busy: UDP, NAT", "established NAT/virtio": "busy: UDP, NAT, with the driver",
-    "established DR/udp4": "busy: UDP, direct routing", "established TUN/udp4": "busy: UDP, tunnel",
+    "established NAT/tcp4": "busy: TCP, NAT",
+    "established NAT/udp4": "busy: UDP, NAT",
+    "established NAT/virtio": "busy: UDP, NAT, with the driver",
+    "established DR/udp4": "busy: UDP, direct routing",
+    "established TUN/udp4": "busy: UDP, tunnel",
     "among 131072 flows, heavy tail": "packet: among 131,072 flows with a heavy tail, NAT",
     "among 131072 flows, all quiet": "packet: among 131,072 quiet flows, NAT",
     "whole SYN flood, NAT": "packet: a SYN of a flood and its answer, before the filter starts",
     "other traffic, default settings/udp4": "packet: not for IPVS, only routed",
 }
 # The rows of the summary, which the README has, too.
-HEADLINES = {f"{SHORT}/virtio": "instructions for a whole short TCP connection through NAT",
-             VISIT: "µs of processor time for a whole HTTPS visit", IDLE: "KB for an idle HTTP/2 connection"}
+HEADLINES = {
+    f"{SHORT}/virtio": "instructions for a whole short TCP connection through NAT",
+    VISIT: "µs of processor time for a whole HTTPS visit",
+    IDLE: "KB for an idle HTTP/2 connection",
+}
 BENCHMARKS = ("kernel", "layer7", "soak")
 
 
@@ -50,8 +62,9 @@ def record(name: str, rows: list[dict]) -> None:
     for row in rows:
         title = next(iter(row.values()))
         if name != "kernel" or title in KERNEL_ROWS:
-            known.setdefault(name, {})[title.partition(" at ")[0] if title.startswith("p99") else title] = \
-                row | {"day": str(datetime.date.today())}
+            known.setdefault(name, {})[title.partition(" at ")[0] if title.startswith("p99") else title] = row | {
+                "day": str(datetime.date.today())
+            }
     known["versions"] = _versions()
     RECORD.write_text(json.dumps(known, indent=1) + "\n")
     README.write_text(readme(known, README.read_text()))
@@ -61,18 +74,28 @@ def record(name: str, rows: list[dict]) -> None:
 
 def _versions() -> dict[str, str]:
     def peers(release: str) -> str:
-        command = workshop.command(release, ("peers",), "dpkg-query", "-W", "-f", "${Version} ", "haproxy", "nginx-light")
-        return "HAProxy {}, nginx {}".format(*(each.partition("-")[0] for each in subprocess.check_output(command, text=True).split()))
+        command = workshop.command(
+            release, ("peers",), "dpkg-query", "-W", "-f", "${Version} ", "haproxy", "nginx-light"
+        )
+        return "HAProxy {}, nginx {}".format(
+            *(each.partition("-")[0] for each in subprocess.check_output(command, text=True).split())
+        )
 
-    return {"the virtual machine": f"Linux {kernels.ensure('6.1').version}",
-            **{f"Debian {number}": peers(release) for number, release in enumerate(releases.SUITES, 12)},
-            "processor": re.search(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text())[1]}
+    return {
+        "the virtual machine": f"Linux {kernels.ensure('6.1').version}",
+        **{f"Debian {number}": peers(release) for number, release in enumerate(releases.SUITES, 12)},
+        "processor": re.search(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text())[1],
+    }
 
 
 def worst_pair(cells: dict) -> tuple[float, float]:
     """The costs of lvsd and of the best peer on the same release of Debian: on that release where lvsd compares worse."""
     costs = {column: cells[column] for column in PROXIES if cells.get(column, "-") != "-"}
-    pairs = [(costs[ours], min(costs[peer] for peer in peers if peer in costs)) for ours, *peers in (PROXIES[:3], PROXIES[3:]) if ours in costs]
+    pairs = [
+        (costs[ours], min(costs[peer] for peer in peers if peer in costs))
+        for ours, *peers in (PROXIES[:3], PROXIES[3:])
+        if ours in costs
+    ]
     return max(pairs, key=lambda pair: pair[0] / pair[1] if pair[1] else pair[0])
 
 
@@ -92,15 +115,24 @@ class Result:
 
 
 def results(known: dict) -> dict[str, Result]:
-    return ({name: Result(title, "instructions", row["ours"], row["stock"], row["ours"] / row["stock"])
-             for name, title in KERNEL_ROWS.items() if (row := known["kernel"].get(name))} |
-            {name: Result(row["workload"], row["unit"], *worst_pair(row), row["ratio"]) for name, row in known["layer7"].items()})
+    return {
+        name: Result(title, "instructions", row["ours"], row["stock"], row["ours"] / row["stock"])
+        for name, title in KERNEL_ROWS.items()
+        if (row := known["kernel"].get(name))
+    } | {
+        name: Result(row["workload"], row["unit"], *worst_pair(row), row["ratio"])
+        for name, row in known["layer7"].items()
+    }
 
 
 def readme(known: dict, text: str) -> str:
     found = results(known)
     for name, title in HEADLINES.items():
-        text = re.sub(rf"(?m)^\| {re.escape(title)} \|.*?\|.*?\|", f"| {title} | {found[name].ours:,} | {found[name].theirs:,} |", text)
+        text = re.sub(
+            rf"(?m)^\| {re.escape(title)} \|.*?\|.*?\|",
+            f"| {title} | {found[name].ours:,} | {found[name].theirs:,} |",
+            text,
+        )
     return text
 
 
@@ -122,46 +154,94 @@ def page(known: dict) -> str:
     days = sorted({row["day"] for name in BENCHMARKS for row in known[name].values()})
 
     def module(prefix: str) -> str:
-        return _table(["instructions", "lvsd's module", "the kernel's", "ratio"],
-                      ([each.title.removeprefix(prefix), *each.cells()] for name, each in found.items()
-                       if name in KERNEL_ROWS and each.title.startswith(prefix)))
+        return _table(
+            ["instructions", "lvsd's module", "the kernel's", "ratio"],
+            (
+                [each.title.removeprefix(prefix), *each.cells()]
+                for name, each in found.items()
+                if name in KERNEL_ROWS and each.title.startswith(prefix)
+            ),
+        )
 
     def proxy(*prefixes: str) -> str:
         rows = [row for prefix in prefixes for name, row in known["layer7"].items() if name.startswith(prefix)]
         columns = [column for column in PROXIES if any(row[column] != "-" for row in rows)]
-        return _table(["", "ratio", "unit", *columns],
-                      ([row["workload"].removeprefix("whole: "), _ratio(row["ratio"]), row["unit"], *(row[column] for column in columns)] for row in rows))
+        return _table(
+            ["", "ratio", "unit", *columns],
+            (
+                [
+                    row["workload"].removeprefix("whole: "),
+                    _ratio(row["ratio"]),
+                    row["unit"],
+                    *(row[column] for column in columns),
+                ]
+                for row in rows
+            ),
+        )
 
     def total(*prefixes: str) -> int:
         return sum(row["found"] for name, row in soak.items() if name.startswith(prefixes))
 
     return TEMPLATE.read_text().format(
-        summary=_table(["less is better", "lvsd", "the best peer", "ratio"], ([title, *found[name].cells()] for name, title in HEADLINES.items())),
-        connections=module("whole: "), busy=module("busy: "), packets=module("packet: "),
-        visits=proxy("whole"), requests=proxy("browser", "small"), haproxy=proxy("p99"),
+        summary=_table(
+            ["less is better", "lvsd", "the best peer", "ratio"],
+            ([title, *found[name].cells()] for name, title in HEADLINES.items()),
+        ),
+        connections=module("whole: "),
+        busy=module("busy: "),
+        packets=module("packet: "),
+        visits=proxy("whole"),
+        requests=proxy("browser", "small"),
+        haproxy=proxy("p99"),
         others=proxy("gRPC", "bulk", "far", "memory", "certificates", "burst", "workers", "late"),
-        losses=_table(["", "unit", "lvsd", "the best peer", "ratio"], ([each.title, each.unit, *each.cells()] for each in found.values() if each.is_lost())),
-        minutes=total("seconds") // 60, events=total("events"), failovers=total("failovers"), sessions=total("IPVS sessions"),
-        broken=total("sessions broken without"), requests_sent=total("responses", "requests failed"), failed=total("requests failed"),
+        losses=_table(
+            ["", "unit", "lvsd", "the best peer", "ratio"],
+            ([each.title, each.unit, *each.cells()] for each in found.values() if each.is_lost()),
+        ),
+        minutes=total("seconds") // 60,
+        events=total("events"),
+        failovers=total("failovers"),
+        sessions=total("IPVS sessions"),
+        broken=total("sessions broken without"),
+        requests_sent=total("responses", "requests failed"),
+        failed=total("requests failed"),
         missed=total("requests failed refused", "requests failed without"),
-        writes=total("responses: POST", "responses: Redis"), bad_writes=total("writes"), two_masters=total("times with two masters"),
-        soak=_table(["", "found", "goal"], ([name, row["found"], {True: "met", False: "**missed**", "-": ""}[row["met"]]] for name, row in soak.items())),
-        days=" to ".join(dict.fromkeys((days[0], days[-1]))), versions="\n".join(f"- {name}: {version}" for name, version in known["versions"].items()))
+        writes=total("responses: POST", "responses: Redis"),
+        bad_writes=total("writes"),
+        two_masters=total("times with two masters"),
+        soak=_table(
+            ["", "found", "goal"],
+            (
+                [name, row["found"], {True: "met", False: "**missed**", "-": ""}[row["met"]]]
+                for name, row in soak.items()
+            ),
+        ),
+        days=" to ".join(dict.fromkeys((days[0], days[-1]))),
+        versions="\n".join(f"- {name}: {version}" for name, version in known["versions"].items()),
+    )
 
 
 def chart(known: dict) -> str:
     """SVG with a bar for each whole workload."""
-    bars = {each.title.removeprefix("whole: "): each.ratio for each in results(known).values() if each.title.startswith("whole")}
+    bars = {
+        each.title.removeprefix("whole: "): each.ratio
+        for each in results(known).values()
+        if each.title.startswith("whole")
+    }
     left, longest = 290, 420  # pixels
     unit = int(longest / max(1, *bars.values()))  # the pixels of the ratio 1
     width, height = left + longest + 110, 45 + 20 * len(bars)
-    out = [f'<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" font-family="sans-serif" font-size="13">',
-           '<rect width="100%" height="100%" fill="#fff"/>',
-           f'<text x="{left + unit}" y="18" text-anchor="middle">the best peer; shorter is better</text>',
-           f'<path d="M{left + unit} 24V{height - 10}" stroke="#888"/>']
+    out = [
+        f'<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" font-family="sans-serif" font-size="13">',
+        '<rect width="100%" height="100%" fill="#fff"/>',
+        f'<text x="{left + unit}" y="18" text-anchor="middle">the best peer; shorter is better</text>',
+        f'<path d="M{left + unit} 24V{height - 10}" stroke="#888"/>',
+    ]
     for number, (name, ratio) in enumerate(bars.items()):
         top, length = 30 + 20 * number, round(unit * ratio)
-        out += [f'<text x="{left - 8}" y="{top + 12}" text-anchor="end">{escape(name)}</text>',
-                f'<rect x="{left}" y="{top}" width="{length}" height="15" fill="{"#c8442f" if round(ratio, 2) > 1 else "#2f7fc8"}"/>',
-                f'<text x="{left + length + 5}" y="{top + 12}">{ratio:.2f}</text>']
+        out += [
+            f'<text x="{left - 8}" y="{top + 12}" text-anchor="end">{escape(name)}</text>',
+            f'<rect x="{left}" y="{top}" width="{length}" height="15" fill="{"#c8442f" if round(ratio, 2) > 1 else "#2f7fc8"}"/>',
+            f'<text x="{left + length + 5}" y="{top + 12}">{ratio:.2f}</text>',
+        ]
     return "\n".join([*out, "</svg>\n"])

@@ -24,12 +24,16 @@ TIMEOUT = 1200.0
 PROGRAMS = ("lvsd", "lvsd-checker", "lab-load")
 
 
-def run(kernel: str, ipvs: str, forward: str | None, icount: bool, keep: bool, compare: bool, picture: Path | None) -> int:
+def run(
+    kernel: str, ipvs: str, forward: str | None, icount: bool, keep: bool, compare: bool, picture: Path | None
+) -> int:
     terminal = sys.stdin.isatty() and sys.stdout.isatty()
     if keep and not terminal:
         raise LabError("--keep leaves you in a shell and so needs a terminal")
     if ipvs == "stock" and forward == "fullnat":
-        raise LabError("with the kernel's module, connections of full NAT do not survive a failover; use --forward dr or nat")
+        raise LabError(
+            "with the kernel's module, connections of full NAT do not survive a failover; use --forward dr or nat"
+        )
     if picture and not picture.parent.is_dir():
         raise LabError(f"--picture: there is no directory {picture.parent}")
     preset = "release" if compare else "dev"
@@ -43,8 +47,23 @@ def run(kernel: str, ipvs: str, forward: str | None, icount: bool, keep: bool, c
     programs = build.WHAT_RUNS if keep else PROGRAMS  # in the shell, the user may try any feature
     side_by_side(lambda: build.build(preset, *programs), prepare)
     say(f"booting the cluster in a virtual machine (Linux {kernel}, {ipvs} IPVS)")
-    options = vm.Options(kernel=kernel, ipvs=ipvs, terminal=terminal, icount=icount, timeout=TIMEOUT if not keep else 1e8,
-                         shared=[picture.resolve().parent] if picture else [])
-    return vm.run(options, ["/usr/bin/python3", str(TESTS / "labkit/demo/__main__.py"), ipvs,
-                            forward or ("fullnat" if ipvs == "bundled" else "dr"), str(picture.resolve()) if picture else "",
-                            *(["--keep"] if keep else []), *(["--compare"] if compare else [])])
+    options = vm.Options(
+        kernel=kernel,
+        ipvs=ipvs,
+        terminal=terminal,
+        icount=icount,
+        timeout=TIMEOUT if not keep else 1e8,
+        shared=[picture.resolve().parent] if picture else [],
+    )
+    return vm.run(
+        options,
+        [
+            "/usr/bin/python3",
+            str(TESTS / "labkit/demo/__main__.py"),
+            ipvs,
+            forward or ("fullnat" if ipvs == "bundled" else "dr"),
+            str(picture.resolve()) if picture else "",
+            *(["--keep"] if keep else []),
+            *(["--compare"] if compare else []),
+        ],
+    )

@@ -16,8 +16,11 @@ from labkit.demo.story import OF_MASTER, RATE, CheckedStory, Story  # noqa: E402
 from labkit.demo.streams import EACH  # noqa: E402
 
 # For each forwarding method: its name, the network, and the peer that does the same job.
-METHODS = {"fullnat": ("full NAT, unchanged servers", topology.one_armed, Haproxy),
-           "dr": ("direct routing", topology.dr, Keepalived), "nat": ("NAT", topology.nat, Keepalived)}
+METHODS = {
+    "fullnat": ("full NAT, unchanged servers", topology.one_armed, Haproxy),
+    "dr": ("direct routing", topology.dr, Keepalived),
+    "nat": ("NAT", topology.nat, Keepalived),
+}
 
 OPENING = f"""
                                  +-- d1, master --+     +-- s1
@@ -48,8 +51,10 @@ def _story(telling, kind, forward: str):
 
 def _sum_up(ours: CheckedStory, ipvs: str, picture: str, peer: Story | None = None, versions: str = "") -> None:
     module = "its own" if ipvs == "bundled" else "the kernel's"
-    setting = (f"lvsd with {module} IPVS module ({METHODS[ours.master.forward][0]}){versions and ' beside ' + versions}. "
-               f"Each event meets {RATE} requests a second, {EACH} downloads and {EACH} Redis sessions.")
+    setting = (
+        f"lvsd with {module} IPVS module ({METHODS[ours.master.forward][0]}){versions and ' beside ' + versions}. "
+        f"Each event meets {RATE} requests a second, {EACH} downloads and {EACH} Redis sessions."
+    )
     stories = [story for story in (ours, peer) if story]
     notes = [story.master.why_broken for story in stories if story.streams.broken()]
     if any(trial.requests for trial in ours.trials[:OF_MASTER]):
@@ -83,8 +88,10 @@ def main(ipvs: str, forward: str, picture: str, *flags: str) -> int:
         print(IF_BUSY)
         return 1
     if not flags:
-        print("\nNext: --keep leaves you a shell in this cluster, and --compare does the same\n"
-              f"to {METHODS[forward][2].name}.")
+        print(
+            "\nNext: --keep leaves you a shell in this cluster, and --compare does the same\n"
+            f"to {METHODS[forward][2].name}."
+        )
     return 0
 
 
@@ -92,13 +99,18 @@ def _shell(cluster: Cluster) -> None:
     """A shell in which the name of a node runs a command there: `d1 ip addr`."""
     startup = cluster.directory / "bashrc"
     lines = [f'{name}() {{ ip netns exec {node.namespace} "$@"; }}' for name, node in cluster.nodes.items()]
-    lines += [f"lvsctl_{node.name}() {{ lvsctl --socket {node.directory}/lvsd.sock \"$@\"; }}"
-              for node in cluster.with_role(topology.DIRECTOR)]
+    lines += [
+        f'lvsctl_{node.name}() {{ lvsctl --socket {node.directory}/lvsd.sock "$@"; }}'
+        for node in cluster.with_role(topology.DIRECTOR)
+    ]
     lines.append("PS1='cluster# '")
     startup.write_text("\n".join(lines) + "\n")
-    print(f"\nThe cluster runs on. A node's name runs a command in it: `d1 ip addr`, `c1 curl http://"
-          f"{cluster.topology.vip}/`.\n`lvsctl_d1 status` asks a director. Files and logs: {cluster.directory}. "
-          "`exit` ends everything.\n", flush=True)
+    print(
+        f"\nThe cluster runs on. A node's name runs a command in it: `d1 ip addr`, `c1 curl http://"
+        f"{cluster.topology.vip}/`.\n`lvsctl_d1 status` asks a director. Files and logs: {cluster.directory}. "
+        "`exit` ends everything.\n",
+        flush=True,
+    )
     subprocess.run(["bash", "--rcfile", startup, "-i"], cwd=cluster.directory)
 
 

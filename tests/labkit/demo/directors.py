@@ -70,7 +70,9 @@ class Director:
         return {self.by_address[row[1]]: int(row[2]) for row in rows if row[1] in self.by_address}
 
     def _ipvs_rows(self, name: str) -> list[list[str]]:
-        return [line.split() for line in self.node.in_namespace(Path("/proc/thread-self/net", name).read_text).splitlines()]
+        return [
+            line.split() for line in self.node.in_namespace(Path("/proc/thread-self/net", name).read_text).splitlines()
+        ]
 
     def _write(self, name: str, text: str) -> Path:
         (self.node.directory / name).write_text(text)
@@ -116,9 +118,18 @@ class Lvsd(Director):
         state.mkdir(exist_ok=True)
 
         # Both directors have the same file, in which `preferred` is a host name.
-        with_host_name = ["unshare", "--uts", "sh", "-ec", 'echo "$0" > /proc/sys/kernel/hostname; exec "$@"', self.node.name]
-        self.process = self.node.start("lvsd", [*with_host_name, "lvsd", "--config", self._configure(),
-                                                "--socket", self.socket, "--state-dir", state])
+        with_host_name = [
+            "unshare",
+            "--uts",
+            "sh",
+            "-ec",
+            'echo "$0" > /proc/sys/kernel/hostname; exec "$@"',
+            self.node.name,
+        ]
+        self.process = self.node.start(
+            "lvsd",
+            [*with_host_name, "lvsd", "--config", self._configure(), "--socket", self.socket, "--state-dir", state],
+        )
 
     recover = start
 
@@ -160,8 +171,12 @@ class Lvsd(Director):
         """The state, as `lvsctl status --json` shows it. The members used are those of lvsd/dbus/api.md, "The JSON of Describe()"."""
         state = json.loads(text)
         roles = [instance["state"] for router in state["routers"] for instance in router["instances"]]
-        servers = {self.by_address.get(server["address"], server["address"]): server["state"]
-                   for service in state["services"] for server in service["servers"] if not server["sorry"]}
+        servers = {
+            self.by_address.get(server["address"], server["address"]): server["state"]
+            for service in state["services"]
+            for server in service["servers"]
+            if not server["sorry"]
+        }
         return View(roles[0] if roles else "unknown", servers)
 
 
@@ -169,8 +184,9 @@ class Keepalived(Director):
     """keepalived with IPVS and its synchronisation. It has no status to ask for, so the kernel is asked."""
 
     name = "keepalived"
-    why_broken = ("keepalived removes its IPVS services when it ends, and the backup learns of connections only at "
-                  "intervals.")
+    why_broken = (
+        "keepalived removes its IPVS services when it ends, and the backup learns of connections only at " "intervals."
+    )
 
     def __init__(self, *arguments):
         super().__init__(*arguments)
@@ -200,10 +216,13 @@ vrrp_instance web {{
 
     def _config(self) -> str:
         def service(port: int, servers: str) -> str:
-            return (f"virtual_server {self.vip} {port} {{\n  delay_loop {CHECK_INTERVAL_S:g}\n  lb_algo rr\n"
-                    f"  lb_kind {self.forward.upper()}\n  protocol TCP\n  inhibit_on_failure\n{servers}}}\n")
+            return (
+                f"virtual_server {self.vip} {port} {{\n  delay_loop {CHECK_INTERVAL_S:g}\n  lb_algo rr\n"
+                f"  lb_kind {self.forward.upper()}\n  protocol TCP\n  inhibit_on_failure\n{servers}}}\n"
+            )
 
-        web = "".join(f"""  real_server {address.replace(':', ' ')} {{
+        web = "".join(
+            f"""  real_server {address.replace(':', ' ')} {{
     weight {self.weight}
     HTTP_GET {{
       url {{
@@ -215,7 +234,9 @@ vrrp_instance web {{
       delay_before_retry {CHECK_INTERVAL_S:g}
     }}
   }}
-""" for address in self.by_address)
+"""
+            for address in self.by_address
+        )
         lasting = "".join(service(port, f"  real_server {self.steady} {port} {{\n  }}\n") for port in LASTING.values())
         return self._router("lvs_sync_daemon eth0 id 51") + service(PORT, web) + lasting
 
@@ -255,8 +276,11 @@ vrrp_instance web {{
 
     def _servers(self) -> dict:
         rows = (line.split() for line in self.node.run(["ipvsadm", "-Sn"]).stdout.splitlines())
-        return {self.by_address[row[row.index("-r") + 1]]: "up" if int(row[row.index("-w") + 1]) > 0 else "down"
-                for row in rows if row[0] == "-a" and row[2].endswith(f":{PORT}")}
+        return {
+            self.by_address[row[row.index("-r") + 1]]: "up" if int(row[row.index("-w") + 1]) > 0 else "down"
+            for row in rows
+            if row[0] == "-a" and row[2].endswith(f":{PORT}")
+        }
 
 
 class Haproxy(Keepalived):
@@ -264,8 +288,10 @@ class Haproxy(Keepalived):
     keepalived moves the address, also when HAProxy has gone."""
 
     name = "keepalived + HAProxy"
-    why_broken = ("HAProxy holds each connection in sockets of one process. No other director or process can take them "
-                  "over; only a reload lets them finish.")
+    why_broken = (
+        "HAProxy holds each connection in sockets of one process. No other director or process can take them "
+        "over; only a reload lets them finish."
+    )
 
     def __init__(self, *arguments):
         super().__init__(*arguments)
@@ -280,14 +306,21 @@ class Haproxy(Keepalived):
 
     def _config(self) -> str:
         """track_process gets no events in a network namespace. A file is as fast: a unit's ExecStopPost can write it."""
-        return (f"vrrp_track_file balancer {{\n  file {self.node.directory}/gone\n  weight 0\n}}\n" +
-                self._router(tracker="track_file {\n    balancer\n  }"))
+        return f"vrrp_track_file balancer {{\n  file {self.node.directory}/gone\n  weight 0\n}}\n" + self._router(
+            tracker="track_file {\n    balancer\n  }"
+        )
 
     def _configure_proxy(self) -> Path:
-        web = "".join(f"    server {name} {address} weight {self.weight} check\n" for address, name in self.by_address.items())
-        lasting = "".join(f"listen {name}\n    bind {self.vip}:{port}\n    server {STEADY} {self.steady}:{port}\n"
-                          for name, port in LASTING.items())
-        return self._write("haproxy.cfg", f"""\
+        web = "".join(
+            f"    server {name} {address} weight {self.weight} check\n" for address, name in self.by_address.items()
+        )
+        lasting = "".join(
+            f"listen {name}\n    bind {self.vip}:{port}\n    server {STEADY} {self.steady}:{port}\n"
+            for name, port in LASTING.items()
+        )
+        return self._write(
+            "haproxy.cfg",
+            f"""\
 global
     maxconn 2000
     stats socket {self.stats} level admin expose-fd listeners
@@ -306,7 +339,8 @@ listen web
     retry-on all-retryable-errors
     option httpchk GET /healthz
     default-server inter {CHECK_INTERVAL_S:g}s rise {RISE} fall {FALL}
-{web}{lasting}""")
+{web}{lasting}""",
+        )
 
     def start(self) -> None:
         self.node.sysctl({"net.ipv4.ip_nonlocal_bind": 1})

@@ -31,8 +31,23 @@ class Load:
 
     def __init__(self, node, address: str, rate: int):
         under_way = int(rate * self.TIMEOUT_S) + rate  # as many as come until the first has timed out
-        self.process = node.start("load", ["lab-load", "http", "--to", address, "--rate", rate, "--timeout",
-                                           f"{self.TIMEOUT_S:g}s", "--report", "100ms", "--concurrency", under_way])
+        self.process = node.start(
+            "load",
+            [
+                "lab-load",
+                "http",
+                "--to",
+                address,
+                "--rate",
+                rate,
+                "--timeout",
+                f"{self.TIMEOUT_S:g}s",
+                "--report",
+                "100ms",
+                "--concurrency",
+                under_way,
+            ],
+        )
         self.intervals: list[Interval] = []
         self.failures: list[Failure] = []
         self.ended_to = 0.0  # all requests that began earlier have ended
@@ -48,8 +63,17 @@ class Load:
                 self.failures.append(Failure(report["t"], report["why"], report["accepted"]))
             elif not report.get("summary"):
                 self.ended_to = report["ended_to"]
-                self.intervals.append(Interval(report["t"], report["sent"], report["ok"], report["failed"],
-                                               report["gap_ms"], report["gap_at"], report["servers"]))
+                self.intervals.append(
+                    Interval(
+                        report["t"],
+                        report["sent"],
+                        report["ok"],
+                        report["failed"],
+                        report["gap_ms"],
+                        report["gap_at"],
+                        report["servers"],
+                    )
+                )
 
     def stop(self) -> None:
         self.process.stop(signal.SIGTERM)
@@ -64,8 +88,10 @@ class Load:
 
     def longest_gap_ms(self, start: float, end: float) -> float:
         """The longest of the gaps that were open at some time between start and end."""
-        return max((each.gap_ms for each in self.intervals
-                    if each.gap_at < end and each.gap_at + each.gap_ms / 1000 > start), default=0.0)
+        return max(
+            (each.gap_ms for each in self.intervals if each.gap_at < end and each.gap_at + each.gap_ms / 1000 > start),
+            default=0.0,
+        )
 
     def last_second(self) -> tuple[int, int, dict]:
         """Requests completed and failed, and completed per server, in the last ten reports."""

@@ -30,7 +30,9 @@ class Story:
     def __init__(self, cluster, kind, forward: str, display):
         self.cluster = cluster
         self.display = display
-        self.directors = [kind(cluster, node, priority, forward) for node, priority in zip(cluster.with_role(DIRECTOR), PRIORITIES)]
+        self.directors = [
+            kind(cluster, node, priority, forward) for node, priority in zip(cluster.with_role(DIRECTOR), PRIORITIES)
+        ]
         self.master, self.backup = self.directors
         self.servers = [node.name for node in cluster.with_role(SERVER)]
         self.web = {}  # the process of each server
@@ -42,14 +44,20 @@ class Story:
     def tell(self) -> None:
         """Raises NotInTime when the story cannot go on."""
         # The row of the summary, the heading, and the event.
-        chapters = [("the master loses power", "The master, d1, loses power.", self._lose_master),
-                    ("it returns and preempts", "d1 boots again, with empty tables.", self._reboot),
-                    ("its configuration is reloaded", "d1 reloads its configuration, with new weights.", self._reload),
-                    ("its balancer is upgraded", "The balancer on d1 is upgraded.", self._upgrade),
-                    ("its balancer is killed", "The balancer on d1 is killed with SIGKILL.", self._crash),
-                    ("it stops for maintenance", "d1 stops for maintenance.", self._maintain),
-                    ("a web server is killed", "The web server on s2 is killed.", lambda: self._lose_server("s2", is_silent=False)),
-                    ("a web server loses power", "The server s3 loses power.", lambda: self._lose_server("s3", is_silent=True))]
+        chapters = [
+            ("the master loses power", "The master, d1, loses power.", self._lose_master),
+            ("it returns and preempts", "d1 boots again, with empty tables.", self._reboot),
+            ("its configuration is reloaded", "d1 reloads its configuration, with new weights.", self._reload),
+            ("its balancer is upgraded", "The balancer on d1 is upgraded.", self._upgrade),
+            ("its balancer is killed", "The balancer on d1 is killed with SIGKILL.", self._crash),
+            ("it stops for maintenance", "d1 stops for maintenance.", self._maintain),
+            (
+                "a web server is killed",
+                "The web server on s2 is killed.",
+                lambda: self._lose_server("s2", is_silent=False),
+            ),
+            ("a web server loses power", "The server s3 loses power.", lambda: self._lose_server("s3", is_silent=True)),
+        ]
         self._begin()
         begun = time.time()
         for number, (what, heading, event) in enumerate(chapters, 1):
@@ -65,8 +73,9 @@ class Story:
 
     def _begin(self) -> None:
         vip = self.cluster.topology.vip
-        database = self.cluster[STEADY].start("redis", ["redis-server", "--protected-mode", "no", "--save", "",
-                                                        "--port", DATABASE_PORT])
+        database = self.cluster[STEADY].start(
+            "redis", ["redis-server", "--protected-mode", "no", "--save", "", "--port", DATABASE_PORT]
+        )
         for name in self.servers:
             self._start_web(name)
         for director in self.directors:
@@ -91,7 +100,13 @@ class Story:
         ended = self.load.intervals[-1].at
         broken = [stream for stream in self.streams.broken() if stream not in before]
         sessions = sum(bool(stream.key) for stream in broken)
-        trial = Trial(what, self.load.failed_between(begun, ended), len(broken) - sessions, sessions, self.load.longest_gap_ms(begun, ended))
+        trial = Trial(
+            what,
+            self.load.failed_between(begun, ended),
+            len(broken) - sessions,
+            sessions,
+            self.load.longest_gap_ms(begun, ended),
+        )
         self.trials.append(trial)
         self.display.detail(trial.in_words(), GREEN if trial.is_harmless() else RED)
         return ended
@@ -179,8 +194,12 @@ class Story:
         return all(states.get(name) == "up" for name in self.servers)
 
     def _wait_for_master(self, name: str) -> None:
-        self._wait(lambda since=time.time(): self.watcher.asked > since and self.watcher.masters() == [name] and self._all_up(name),
-                   f"{name} is master")
+        self._wait(
+            lambda since=time.time(): self.watcher.asked > since
+            and self.watcher.masters() == [name]
+            and self._all_up(name),
+            f"{name} is master",
+        )
 
     def _wait_for_backup(self, ports: set[int]) -> None:
         """The kernel's own IPVS tells the backup of a connection only after some packets."""
@@ -190,7 +209,9 @@ class Story:
         self._wait(lambda since=time.time(): self.load.ok_since(since) >= count, f"{count} requests are answered")
 
     def _wait_for_open_requests(self) -> None:
-        self._wait(lambda since=time.time(): self.load.ended_to > since, "each open request has its answer or has failed")
+        self._wait(
+            lambda since=time.time(): self.load.ended_to > since, "each open request has its answer or has failed"
+        )
 
     def _wait_for_clients(self) -> None:
         since = time.time()
@@ -219,19 +240,31 @@ class CheckedStory(Story):
         super().tell()
         of_master = self.trials[:OF_MASTER]
         gap, between = of_master[0].pause_ms, 1000 / RATE  # two requests
-        self._check(f"losing the master costs at most {TAKEOVER_LIMIT_MS} ms", f"{gap:.0f} ms", gap <= TAKEOVER_LIMIT_MS + between)
+        self._check(
+            f"losing the master costs at most {TAKEOVER_LIMIT_MS} ms",
+            f"{gap:.0f} ms",
+            gap <= TAKEOVER_LIMIT_MS + between,
+        )
         broken = self.streams.broken()
-        self._check("no download and no session breaks", "; ".join([f"{len(broken)} broke", *{one.broken for one in broken}]),
-                    not broken)
+        self._check(
+            "no download and no session breaks",
+            "; ".join([f"{len(broken)} broke", *{one.broken for one in broken}]),
+            not broken,
+        )
         failed = sum(trial.requests for trial in of_master[2:5])
         self._check("no request fails when lvsd is reloaded, upgraded or killed", f"{failed} failed", failed == 0)
         # The kernel's own module tells the backup of a connection too late for a short request. With ours, a takeover can
         # still overtake the record of a handshake, and that request is reset (ipvs/kmod/sync/README.md).
         if is_ours():
-            failures = self.load.failures[:sum(trial.requests for trial in of_master)]
-            others = [failure.why for failure in failures if not (failure.accepted and failure.why in ("reset", "send"))]
-            self._check("no request is refused or times out, whatever happens to the master",
-                        "; ".join([f"{len(others)} did", *sorted(set(others))]), not others)
+            failures = self.load.failures[: sum(trial.requests for trial in of_master)]
+            others = [
+                failure.why for failure in failures if not (failure.accepted and failure.why in ("reset", "send"))
+            ]
+            self._check(
+                "no request is refused or times out, whatever happens to the master",
+                "; ".join([f"{len(others)} did", *sorted(set(others))]),
+                not others,
+            )
         self.display.write("\nThe promises of lvsd:", BOLD)
         for check in self.checks:
             self.display.detail(f"{'kept' if check.good else 'FAILED'}: {check.what}", GREEN if check.good else RED)
@@ -247,9 +280,11 @@ class CheckedStory(Story):
         new = self._connections_of(name) - before
         self._wait_for_open_requests()
         failed = self.load.failed_between(settled, time.time())
-        self._check(f"{name} gets no new request {DEAD_SERVER_LIMIT_S:g} s after its death",
-                    f"weight 0 after {delay:.1f} s, then {new} new connections and {failed} failed requests",
-                    delay <= DEAD_SERVER_LIMIT_S and new == failed == 0)
+        self._check(
+            f"{name} gets no new request {DEAD_SERVER_LIMIT_S:g} s after its death",
+            f"weight 0 after {delay:.1f} s, then {new} new connections and {failed} failed requests",
+            delay <= DEAD_SERVER_LIMIT_S and new == failed == 0,
+        )
         # With DR, a server's refusal goes straight to the client.
         if is_ours() and (is_silent or self.master.forward != "dr"):
             counted = sum(trial.requests for trial in self.trials)
@@ -259,7 +294,9 @@ class CheckedStory(Story):
     def _connections_of(self, server: str) -> int:
         """The kernel's own IPVS adds up its counters only every two seconds."""
         if not is_ours():
-            self._wait(lambda old=self.master.connection_counts(): self.master.connection_counts() != old, "IPVS counts")
+            self._wait(
+                lambda old=self.master.connection_counts(): self.master.connection_counts() != old, "IPVS counts"
+            )
         return self.master.connection_counts().get(server, 0)
 
     def _check(self, what: str, measured: str, good: bool) -> None:

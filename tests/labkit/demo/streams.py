@@ -120,7 +120,7 @@ class Streams:
     def _send_pieces(self) -> None:
         for one, sent in list(self.sent.items()):
             try:
-                self.sent[one] += one.send(PIECE[sent % len(PIECE):])
+                self.sent[one] += one.send(PIECE[sent % len(PIECE) :])
             except OSError:
                 self._drop(one)
 
@@ -153,7 +153,7 @@ class Streams:
                 self._break(stream, str(error))
 
     def _receive(self, stream: Stream) -> None:
-        expected = b":%d\r\n" % stream.asked if stream.key else PIECE[stream.received % len(PIECE):]
+        expected = b":%d\r\n" % stream.asked if stream.key else PIECE[stream.received % len(PIECE) :]
         try:
             data = stream.socket.recv(len(expected))
         except OSError as error:

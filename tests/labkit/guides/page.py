@@ -23,7 +23,9 @@ PROMPT = re.compile(r"^\$ ((?:.*\\\n)*.*)\n", re.M)
 NODES = {"a client": "c1", "the control node": "control"}
 # These differ from run to run: tokens, dates, times of day, durations, and the version.
 DURATION = r"\d[\d.]* ?(us|ms|s|min|m|h|days|d)"
-VARYING = re.compile(rf"\b([0-9a-f]{{32}}|\d{{4}}-\d\d-\d\d|\d\d:\d\d(:[\d.]+)?|{DURATION}( ?{DURATION})*|lvsd \d[\w.-]+)\b")
+VARYING = re.compile(
+    rf"\b([0-9a-f]{{32}}|\d{{4}}-\d\d-\d\d|\d\d:\d\d(:[\d.]+)?|{DURATION}( ?{DURATION})*|lvsd \d[\w.-]+)\b"
+)
 
 
 @dataclass(frozen=True)
@@ -37,8 +39,10 @@ class Step:
     def shows(self, printed: str) -> bool:
         if self.output is None:
             return True
-        pattern = "".join(r"(.*\n)*" if line == "...\n" else ".*".join(map(re.escape, line.split("...")))
-                          for line in _steady_lines(self.output))
+        pattern = "".join(
+            r"(.*\n)*" if line == "...\n" else ".*".join(map(re.escape, line.split("...")))
+            for line in _steady_lines(self.output)
+        )
         return bool(re.fullmatch(pattern, "".join(_steady_lines(printed))))
 
 
@@ -59,11 +63,15 @@ def _steps_of_block(language: str, block: str):
     if language == "text" or block.startswith("# Part of "):
         return
     if file := FILE.match(block):
-        yield from (Step(node, block[file.end():], path=file[1]) for node in _nodes(file[2]))
+        yield from (Step(node, block[file.end() :], path=file[1]) for node in _nodes(file[2]))
         return
     for machines, moment, text in _split(COMMANDS, block):
         commands = _split(PROMPT, text) if language == "console" else [(text, None)]
-        yield from (Step(node, command, waits=bool(moment), output=output) for node in _nodes(machines) for command, output in commands)
+        yield from (
+            Step(node, command, waits=bool(moment), output=output)
+            for node in _nodes(machines)
+            for command, output in commands
+        )
 
 
 def _split(heading: re.Pattern, text: str) -> list[list[str]]:
@@ -71,7 +79,7 @@ def _split(heading: re.Pattern, text: str) -> list[list[str]]:
     before, *parts = heading.split(text)
     assert not before, f"this does not begin with {heading.pattern}:\n{text}"
     size = heading.groups + 1
-    return [parts[at:at + size] for at in range(0, len(parts), size)]
+    return [parts[at : at + size] for at in range(0, len(parts), size)]
 
 
 def _nodes(machines: str) -> list[str]:

@@ -15,7 +15,16 @@ from ..waiting import wait_for
 from .page import Step, steps
 
 CONFIG = "/etc/lvsd/lvsd.toml"
-PRIVATE = ("/etc/lvsd", "/run/lvsd", "/var/lib/lvsd", "/var/log/lvsd", "/var/lib/acme", "/etc/sysctl.d", "/etc/haproxy", "/var/backups")
+PRIVATE = (
+    "/etc/lvsd",
+    "/run/lvsd",
+    "/var/lib/lvsd",
+    "/var/log/lvsd",
+    "/var/lib/acme",
+    "/etc/sysctl.d",
+    "/etc/haproxy",
+    "/var/backups",
+)
 HOSTS = "127.0.0.1 localhost\n192.0.2.10 www.example.org shop.example.org\n"
 # release/test_packages.py installs and switches the module, and netns/proxy/test_proxy_settings.py runs certbot.
 RUN_ELSEWHERE = ("apt install ", "lvsd-ipvs ", "certbot ")
@@ -41,11 +50,13 @@ JOURNALCTL = "#!/bin/sh\ncat /var/lib/lvsd/journal\n"
 
 def take(step: Step, run) -> None:
     """`run` runs the commands of the step, with their errors in their output."""
+
     def attempt() -> bool:
         done = run()
         has_changes = step.text == "lvsctl plan" and done.returncode == 2  # the output shows them
-        assert (done.returncode == 0 or has_changes) and step.shows(done.stdout), \
-            f"on {step.node}: {step.text}\nstatus {done.returncode}, output:\n{done.stdout}{done.stderr}\nthe guide shows:\n{step.output}"
+        assert (done.returncode == 0 or has_changes) and step.shows(
+            done.stdout
+        ), f"on {step.node}: {step.text}\nstatus {done.returncode}, output:\n{done.stdout}{done.stderr}\nthe guide shows:\n{step.output}"
         return True
 
     if step.waits:
@@ -90,8 +101,13 @@ class Reader:
                 take(step, partial(self.type, step.node, f"exec 2>&1\n{step.text}", check=False))
 
     def assert_healthy(self, expected_rules: tuple = ()) -> None:
-        assert_healthy({node: (self.at(node.name, CONFIG), partial(self.lvsctl, node.name))
-                        for node in self.cluster.with_role(DIRECTOR)}, expected_rules)
+        assert_healthy(
+            {
+                node: (self.at(node.name, CONFIG), partial(self.lvsctl, node.name))
+                for node in self.cluster.with_role(DIRECTOR)
+            },
+            expected_rules,
+        )
 
     def at(self, name: str, path: str) -> Path:
         """Where a file of the node is for us."""
@@ -110,8 +126,11 @@ class Reader:
     def type(self, name: str, text: str, check: bool = True):
         node = self.cluster[name]
         lines = "\n".join(line for line in text.splitlines() if not line.startswith(RUN_ELSEWHERE))
-        done = node.run([*self._enter(name), "sh", "-ec", f"cd {node.directory}; PATH=$PWD/bin:$PATH\n{lines}"], check=check,
-                        input=self.token if "cluster join" in text else None)
+        done = node.run(
+            [*self._enter(name), "sh", "-ec", f"cd {node.directory}; PATH=$PWD/bin:$PATH\n{lines}"],
+            check=check,
+            input=self.token if "cluster join" in text else None,
+        )
         if printed := re.search(r"^[0-9a-f]{32}$", done.stdout, re.M):
             self.token = printed[0]
         return done
@@ -135,7 +154,16 @@ class Reader:
             mounts += f"{self.at(node.name, place)} {place} none bind,X-mount.mkdir\n"
         (node.directory / "fstab").write_text(mounts)
         (node.directory / "machine.log").unlink(missing_ok=True)  # a replaced machine has said "ready" there
-        machine = node.start("machine", ["unshare", "--mount", "--uts", "sh", "-ec",
-                                         f"hostname {node.name}; mount --all --fstab fstab; echo ready; exec sleep infinity"])
+        machine = node.start(
+            "machine",
+            [
+                "unshare",
+                "--mount",
+                "--uts",
+                "sh",
+                "-ec",
+                f"hostname {node.name}; mount --all --fstab fstab; echo ready; exec sleep infinity",
+            ],
+        )
         wait_for(lambda: "ready" in machine.output(), 60, f"{node.name} has its own files")
         return machine

@@ -21,12 +21,30 @@ ARCHIVE = f"{RELEASE}-{NAME}"
 TRIPLET = "aarch64-linux-gnu"
 SYSROOT = CACHE / f"{NAME}-root"
 
-FOR_TESTS = ("?essential", "libubsan1", "netbase", "kmod", "iproute2", "iputils-ping", "procps", "ipvsadm", "nftables",
-             "iptables", "dbus-daemon", "curl", "openssl", "python3-pytest", "python3-pytest-timeout")
+FOR_TESTS = (
+    "?essential",
+    "libubsan1",
+    "netbase",
+    "kmod",
+    "iproute2",
+    "iputils-ping",
+    "procps",
+    "ipvsadm",
+    "nftables",
+    "iptables",
+    "dbus-daemon",
+    "curl",
+    "openssl",
+    "python3-pytest",
+    "python3-pytest-timeout",
+)
 # The packages' scripts would make these links.
-LINKS = {"usr/bin/awk": "mawk", "etc/passwd": "../usr/share/base-passwd/passwd.master",
-         "etc/group": "../usr/share/base-passwd/group.master",
-         **{f"usr/sbin/ip{six}tables{verb}": "xtables-nft-multi" for six in ("", "6") for verb in ("", "-save", "-restore")}}
+LINKS = {
+    "usr/bin/awk": "mawk",
+    "etc/passwd": "../usr/share/base-passwd/passwd.master",
+    "etc/group": "../usr/share/base-passwd/group.master",
+    **{f"usr/sbin/ip{six}tables{verb}": "xtables-nft-multi" for six in ("", "6") for verb in ("", "-save", "-restore")},
+}
 
 # The build runs lvsd for the manual and the unit tests for their names: qemu-user does that.
 BUILD_SCRIPT = f"""root=$1; shift
@@ -67,8 +85,19 @@ def ensure() -> None:
 def building(*targets: str) -> list[str]:
     """The command line that builds these targets of CMake."""
     ensure()
-    return workshop.in_tree(RELEASE, ("build", NAME), "env", f"CCACHE_BASEDIR={ROOT}", "CCACHE_NOHASHDIR=1",
-                            "sh", "-ec", BUILD_SCRIPT, "sh", SYSROOT, *targets)
+    return workshop.in_tree(
+        RELEASE,
+        ("build", NAME),
+        "env",
+        f"CCACHE_BASEDIR={ROOT}",
+        "CCACHE_NOHASHDIR=1",
+        "sh",
+        "-ec",
+        BUILD_SCRIPT,
+        "sh",
+        SYSROOT,
+        *targets,
+    )
 
 
 def with_tree() -> list[str]:
@@ -98,5 +127,17 @@ def _configure(root: Path) -> None:
             link.unlink()
             link.symlink_to(os.path.relpath((root / target.relative_to("/")).resolve(), link.parent.resolve()))
     # The machine would compile Python's library at each start, and slowly.
-    compiling = ("env", "-u", "PYTHONPYCACHEPREFIX", "/usr/bin/python3", "-m", "compileall", "-qq", "-s", root, "-p", "/")
+    compiling = (
+        "env",
+        "-u",
+        "PYTHONPYCACHEPREFIX",
+        "/usr/bin/python3",
+        "-m",
+        "compileall",
+        "-qq",
+        "-s",
+        root,
+        "-p",
+        "/",
+    )
     subprocess.run(workshop.command(RELEASE, (NAME,), *compiling, *root.glob("usr/lib/python3*")), check=True)

@@ -32,8 +32,22 @@ NEEDED_SOURCES = {"scripts", "tools"}  # folders of the tree that stay whole
 # Started as an ELF file the kernel runs lib/string.c and arch/x86/platform/pvh before KASAN's shadow memory is there. The
 # other folders never meet anything of the module's: to watch them would only cost time, here and in the machine.
 UNWATCHED_FILES = {"lib/Makefile": "KASAN_SANITIZE_string.o := n\n"}
-UNWATCHED_FOLDERS = ("arch/x86", "block", "certs", "crypto", "drivers/acpi", "drivers/base", "drivers/char", "drivers/pci",
-                     "drivers/tty", "drivers/virtio", "fs", "init", "ipc", "security")
+UNWATCHED_FOLDERS = (
+    "arch/x86",
+    "block",
+    "certs",
+    "crypto",
+    "drivers/acpi",
+    "drivers/base",
+    "drivers/char",
+    "drivers/pci",
+    "drivers/tty",
+    "drivers/virtio",
+    "fs",
+    "init",
+    "ipc",
+    "security",
+)
 
 
 def digest() -> str:
@@ -76,7 +90,9 @@ def _make(home: Path) -> None:
     run("objcopy", "--strip-debug", tree / "vmlinux", work / "vmlinux")
     _trim(tree)
     (work / "headers").symlink_to("linux")
-    (work / "kernel.json").write_text(json.dumps({"version": version, "package": package.stem, "config": digest()}) + "\n")
+    (work / "kernel.json").write_text(
+        json.dumps({"version": version, "package": package.stem, "config": digest()}) + "\n"
+    )
     package.unlink()
     shutil.rmtree(home, ignore_errors=True)
     work.rename(home)
@@ -117,8 +133,9 @@ def _compile(tree: Path) -> None:
                 told = time.monotonic()
                 say(f"  debug kernel: {min(99, done * 100 // STEPS)} %, {(told - begun) / 60:.1f} minutes")
     if running.returncode != 0:
-        raise LabError("the debug kernel does not build; the end of make's output:\n" +
-                       "".join("    " + line for line in last))
+        raise LabError(
+            "the debug kernel does not build; the end of make's output:\n" + "".join("    " + line for line in last)
+        )
 
 
 def _trim(tree: Path) -> None:

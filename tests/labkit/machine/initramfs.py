@@ -61,15 +61,22 @@ def _make(kernel: Kernel, sources: list[Path], cached: Path) -> bytes:
     command = [*COMPILE, "-o", program, *(s for s in sources if s.suffix == ".cpp")]
     if kernel.is_arm64:
         command = workshop.in_tree(arm64.RELEASE, (arm64.NAME,), f"{arm64.TRIPLET}-{command[0]}", *command[1:])
-    compiled = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    compiled = subprocess.run(
+        command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
+    )
     if compiled.returncode != 0:
         raise LabError("the guest program does not compile:\n" + compiled.stdout)
     loaded = _module_files(kernel)
     names = "".join(name + "\n" for name, _ in loaded)
     directories = [(name, 0o040755, b"") for name in ("lab", "lab/ko")]
-    content = archive(directories + [("init", 0o100755, program.read_bytes()),
-                                     ("lab/modules", 0o100644, names.encode()),
-                                     *((f"lab/ko/{name}", 0o100644, data) for name, data in loaded)])
+    content = archive(
+        directories
+        + [
+            ("init", 0o100755, program.read_bytes()),
+            ("lab/modules", 0o100644, names.encode()),
+            *((f"lab/ko/{name}", 0o100644, data) for name, data in loaded),
+        ]
+    )
     program.unlink()
     for old in cached.parent.glob(f"{kernel.name}-*.cpio"):
         old.unlink()
@@ -83,14 +90,19 @@ def _module_files(kernel: Kernel) -> list[tuple[str, bytes]]:
     """The modules in loading order. One that is built into this kernel is simply not in the list."""
     files: dict[str, bytes] = {}
     for module in MODULES:
-        shown = subprocess.run(["modprobe", "-d", kernel.home, "-S", kernel.version, "--show-depends", module],
-                               stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        shown = subprocess.run(
+            ["modprobe", "-d", kernel.home, "-S", kernel.version, "--show-depends", module],
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            text=True,
+        )
         if shown.returncode != 0:
             raise LabError(f"module {module} is not in {kernel.modules}: {shown.stderr.strip()}")
         for line in shown.stdout.splitlines():
             if line.startswith("insmod "):
                 path = Path(line.split()[1])
                 content = path.read_bytes()
-                files.setdefault(path.name.removesuffix(".xz"),
-                                 lzma.decompress(content) if path.suffix == ".xz" else content)
+                files.setdefault(
+                    path.name.removesuffix(".xz"), lzma.decompress(content) if path.suffix == ".xz" else content
+                )
     return list(files.items())

@@ -87,7 +87,7 @@ def of(release: str) -> tuple[str, ...]:
 
 
 def series(name: str) -> str:
-    """"7.3" for the newest while that is a 7.3; the others are called so already."""
+    """ "7.3" for the newest while that is a 7.3; the others are called so already."""
     return ".".join(ensure(name).version.split(".")[:2]) if name == "new" else name
 
 
@@ -182,7 +182,7 @@ def unpack_kernel(image: bytes) -> bytes:
     """The ELF file inside a bzImage. Offsets: Documentation/arch/x86/boot.rst, protocol 2.08."""
     setup_sectors = image[0x1F1] or 4
     offset, length = struct.unpack_from("<II", image, 0x248)
-    payload = image[(setup_sectors + 1) * 512 + offset:][:length]
+    payload = image[(setup_sectors + 1) * 512 + offset :][:length]
     if payload.startswith(b"\xfd7zXZ\0"):
         unpacked = lzma.LZMADecompressor().decompress(payload)
     elif payload.startswith(b"\x28\xb5\x2f\xfd"):
@@ -246,8 +246,13 @@ def fresh(directory: Path) -> Path:
 
 
 def run(*command) -> str:
-    done = subprocess.run([str(word) for word in command], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True)
+    done = subprocess.run(
+        [str(word) for word in command],
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+    )
     if done.returncode != 0:
         raise LabError(f"{command[0]} failed with status {done.returncode}:\n{done.stdout}")
     return done.stdout

@@ -53,8 +53,13 @@ def make(kernel: Kernel, *arguments, groups: tuple[str, ...] = (), shared: tuple
     words = ["make", f"KDIR={kernels.ensure_headers(kernel)}", *compiler, *arguments]
     # Debian 13 has the compiler of Debian 12, too. So these kernels need no workshop, which a container could not enter.
     release = releases.here() if kernel.name in kernels.DEBIAN else kernel.release
-    return subprocess.run(workshop.command(release, ("module", *groups), *words, shared=shared), text=True,
-                          stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    return subprocess.run(
+        workshop.command(release, ("module", *groups), *words, shared=shared),
+        text=True,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+    )
 
 
 def _fingerprint(kernel: Kernel) -> str:
@@ -67,8 +72,13 @@ def _fingerprint(kernel: Kernel) -> str:
 
 def _build(kernel: Kernel, work: Path, *settings: str) -> None:
     say(f"building {SOURCE.relative_to(ROOT)} against {kernel.headers}")
-    shutil.copytree(SOURCE, work, dirs_exist_ok=True, copy_function=_copy_if_changed,
-                    ignore=shutil.ignore_patterns("*.o", "*.ko", "*.mod", "*.mod.c", ".*.cmd", "lvs_config.h"))
+    shutil.copytree(
+        SOURCE,
+        work,
+        dirs_exist_ok=True,
+        copy_function=_copy_if_changed,
+        ignore=shutil.ignore_patterns("*.o", "*.ko", "*.mod", "*.mod.c", ".*.cmd", "lvs_config.h"),
+    )
     for module in work.rglob("*.ko"):  # Kbuild may no longer name it
         module.unlink()
     flags = "-Werror" if kernel.name == "debug" else "-Werror -g0"  # debug information costs the compiler much time

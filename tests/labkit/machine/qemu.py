@@ -27,8 +27,10 @@ KVM_BOOT = 10  # seconds; a KVM that works needs about one
 # lsm: Landlock for the sandboxes of lvsd, but no SELinux, whose netfilter hooks see every packet, and no AppArmor.
 # loglevel=5: warnings, and with them what every CPU was doing when one of them is stuck.
 # oops=panic panic=-1: with QEMU's -no-reboot, a broken kernel ends the machine at once.
-KERNEL_COMMAND_LINE = ("loglevel=5 panic=-1 oops=panic mitigations=off nokaslr tsc=reliable no_timer_check "
-                       "random.trust_cpu=on nowatchdog audit=0 lsm=landlock,yama fstab=no systemd.gpt_auto=no net.ifnames=0")
+KERNEL_COMMAND_LINE = (
+    "loglevel=5 panic=-1 oops=panic mitigations=off nokaslr tsc=reliable no_timer_check "
+    "random.trust_cpu=on nowatchdog audit=0 lsm=landlock,yama fstab=no systemd.gpt_auto=no net.ifnames=0"
+)
 
 # norandmaps: QEMU translates a program again for each address it is loaded at; this makes a start twice as fast.
 # init_on_alloc=0: clearing every page is slow here. A machine that counts instructions keeps Debian's settings.
@@ -45,8 +47,18 @@ DEBUG_COMMAND_LINE = " panic_on_warn=1 loglevel=7 slub_debug=A,ip_vs_conn"
 
 # eth0 and eth1 share a hub, and eth2 sends into nothing. They send by the machine's clock, so counts are repeatable.
 CARD = "virtio-net-pci,romfile=,ioeventfd=off,tx=timer,x-txtimer=10000,guest_csum=off,guest_tso4=off,guest_tso6=off,guest_ecn=off,guest_ufo=off"
-CARDS = ["-netdev", "hubport,id=a,hubid=0", "-netdev", "hubport,id=b,hubid=0",
-         "-device", f"{CARD},netdev=a", "-device", f"{CARD},netdev=b", "-device", CARD]
+CARDS = [
+    "-netdev",
+    "hubport,id=a,hubid=0",
+    "-netdev",
+    "hubport,id=b,hubid=0",
+    "-device",
+    f"{CARD},netdev=a",
+    "-device",
+    f"{CARD},netdev=b",
+    "-device",
+    CARD,
+]
 
 # Enough for what Debian's programs look for, without AVX and five-level paging, which only slow emulation down.
 CPU = "qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt,+rdrand,+aes,+pclmulqdq,+rdtscp"
@@ -86,10 +98,22 @@ def uses_kvm(options, kernel) -> bool:
 
 def _boots_with_kvm(kernel) -> bool:
     """Without a RAM disk, the kernel comes as far as its root file system, and ends the machine."""
-    command = [*_machine(kernel, "kvm"), "-smp", "2", "-m", "1024", "-serial", "stdio",
-               "-append", f"console=ttyS0 {KERNEL_COMMAND_LINE}"]
+    command = [
+        *_machine(kernel, "kvm"),
+        "-smp",
+        "2",
+        "-m",
+        "1024",
+        "-serial",
+        "stdio",
+        "-append",
+        f"console=ttyS0 {KERNEL_COMMAND_LINE}",
+    ]
     try:
-        return b"Unable to mount root fs" in subprocess.run(command, input=b"", capture_output=True, timeout=KVM_BOOT).stdout
+        return (
+            b"Unable to mount root fs"
+            in subprocess.run(command, input=b"", capture_output=True, timeout=KVM_BOOT).stdout
+        )
     except subprocess.TimeoutExpired:
         return False
 
@@ -100,17 +124,32 @@ def command_line(options, kernel, ram_disk: int, ends: dict[str, int]) -> list[s
     emulator = "tcg,tb-size=768,thread=" + ("single" if options.icount else "multi")
     command = [
         *_machine(kernel, "kvm" if uses_kvm(options, kernel) else emulator),
-        "-smp", str(1 if options.icount else options.cpus), "-m", str(options.memory), "-initrd", f"/proc/self/fd/{ram_disk}",
-        "-append", ("console=ttyAMA0 " if kernel.is_arm64 else "console=ttyS0 ") + KERNEL_COMMAND_LINE +
-        ("" if options.icount else FAST_COMMAND_LINE) +
-        (JIFFIES_COMMAND_LINE if options.jiffies else "") +
-        (DEBUG_COMMAND_LINE if kernel.name == "debug" else ""),
-        "-chardev", f"socket,id=console,fd={ends['console']}", "-serial", "chardev:console",
-        "-device", "virtio-serial-pci",
+        "-smp",
+        str(1 if options.icount else options.cpus),
+        "-m",
+        str(options.memory),
+        "-initrd",
+        f"/proc/self/fd/{ram_disk}",
+        "-append",
+        ("console=ttyAMA0 " if kernel.is_arm64 else "console=ttyS0 ")
+        + KERNEL_COMMAND_LINE
+        + ("" if options.icount else FAST_COMMAND_LINE)
+        + (JIFFIES_COMMAND_LINE if options.jiffies else "")
+        + (DEBUG_COMMAND_LINE if kernel.name == "debug" else ""),
+        "-chardev",
+        f"socket,id=console,fd={ends['console']}",
+        "-serial",
+        "chardev:console",
+        "-device",
+        "virtio-serial-pci",
     ]
     for name in ("in", "out", "err", "ctl"):
-        command += ["-chardev", f"socket,id={name},fd={ends[name]}",
-                    "-device", f"virtserialport,chardev={name},name=lab.{name}"]
+        command += [
+            "-chardev",
+            f"socket,id={name},fd={ends[name]}",
+            "-device",
+            f"virtserialport,chardev={name},name=lab.{name}",
+        ]
     command += _share("host", options.root or (arm64.SYSROOT if kernel.is_arm64 else Path("/")), "readonly=on")
     if options.has_layer:
         command += _share("layer", layer.FILES, "readonly=on")
@@ -120,8 +159,12 @@ def command_line(options, kernel, ram_disk: int, ends: dict[str, int]) -> list[s
         command += ["-icount", "shift=0,sleep=off"]
     if options.cable:
         here, there = (str(path).replace(",", ",,") for path in options.cable)
-        command += ["-netdev", f"dgram,id=cable,local.type=unix,local.path={here},remote.type=unix,remote.path={there}",
-                    "-device", "virtio-net-pci,romfile=,netdev=cable"]
+        command += [
+            "-netdev",
+            f"dgram,id=cable,local.type=unix,local.path={here},remote.type=unix,remote.path={there}",
+            "-device",
+            "virtio-net-pci,romfile=,netdev=cable",
+        ]
     return command + (CARDS if options.cards else [])
 
 
@@ -130,19 +173,48 @@ def _machine(kernel, accelerator: str) -> list[str]:
     if kernel.is_arm64:
         board = [*arm64.with_tree(), *_program(ARM64_HOME, "aarch64"), "-machine", "virt", "-cpu", ARM64_CPU]
     else:
-        board = [*_program(HOME, "x86_64"), "-L", f"{HOME}/usr/share/seabios", "-machine", "pc,usb=off,vmport=off,hpet=off",
-                 "-cpu", "host" if accelerator == "kvm" else CPU]
-    return [*board, "-name", "lvsd-lab,process=qemu-lvsd-lab", "-nodefaults", "-no-user-config", "-display", "none",
-            "-no-reboot", "-accel", accelerator, "-kernel", str(kernel.vmlinux)]
+        board = [
+            *_program(HOME, "x86_64"),
+            "-L",
+            f"{HOME}/usr/share/seabios",
+            "-machine",
+            "pc,usb=off,vmport=off,hpet=off",
+            "-cpu",
+            "host" if accelerator == "kvm" else CPU,
+        ]
+    return [
+        *board,
+        "-name",
+        "lvsd-lab,process=qemu-lvsd-lab",
+        "-nodefaults",
+        "-no-user-config",
+        "-display",
+        "none",
+        "-no-reboot",
+        "-accel",
+        accelerator,
+        "-kernel",
+        str(kernel.vmlinux),
+    ]
 
 
 def _program(home: Path, target: str) -> list[str]:
     libraries = f"{home}/usr/lib/x86_64-linux-gnu"
-    return [f"{libraries}/ld-linux-x86-64.so.2", "--library-path", libraries, f"{home}/usr/bin/qemu-system-{target}",
-            "-L", f"{home}/usr/share/qemu"]
+    return [
+        f"{libraries}/ld-linux-x86-64.so.2",
+        "--library-path",
+        libraries,
+        f"{home}/usr/bin/qemu-system-{target}",
+        "-L",
+        f"{home}/usr/share/qemu",
+    ]
 
 
 def _share(tag: str, directory: Path, mode: str) -> list[str]:
     path = str(directory).replace(",", ",,")
-    return ["-fsdev", f"local,id={tag},path={path},security_model=none,multidevs=remap,{mode}",
-            "-device", f"virtio-9p-pci,fsdev={tag},mount_tag={tag}"]
+    return [
+        "-fsdev",
+        f"local,id={tag},path={path},security_model=none,multidevs=remap,{mode}",
+        "-device",
+        f"virtio-9p-pci,fsdev={tag},mount_tag={tag}",
+    ]

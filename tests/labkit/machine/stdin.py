@@ -39,7 +39,7 @@ class Feeder:
 
     def _write(self) -> None:
         try:
-            self._pending = self._pending[self._end.send(self._pending):]
+            self._pending = self._pending[self._end.send(self._pending) :]
         except BlockingIOError:
             return
         except OSError:  # the machine is ending

@@ -25,8 +25,26 @@ from ..say import TIMED_OUT, LabError, say, tail
 from . import arm64, bytecode, initramfs, kernels, modules, qemu, stdin
 
 # These variables belong to the caller's session. They mean nothing, or something wrong, in the guest.
-NOT_PASSED = ("DBUS_", "XDG_", "SSH_", "TMUX", "STY", "SUDO_", "DISPLAY", "WAYLAND_", "XAUTHORITY", "MAIL",
-              "NOTIFY_SOCKET", "LISTEN_", "INVOCATION_ID", "JOURNAL_STREAM", "SHLVL", "PWD", "OLDPWD", "_=")
+NOT_PASSED = (
+    "DBUS_",
+    "XDG_",
+    "SSH_",
+    "TMUX",
+    "STY",
+    "SUDO_",
+    "DISPLAY",
+    "WAYLAND_",
+    "XAUTHORITY",
+    "MAIL",
+    "NOTIFY_SOCKET",
+    "LISTEN_",
+    "INVOCATION_ID",
+    "JOURNAL_STREAM",
+    "SHLVL",
+    "PWD",
+    "OLDPWD",
+    "_=",
+)
 
 BOOT_TIMEOUT = 600  # seconds
 MAX_CONSOLE = 256 * 1024
@@ -129,8 +147,13 @@ class Machine:
         try:
             self.qemu = subprocess.Popen(
                 qemu.command_line(self.options, self.kernel, ram_disk, descriptors),
-                pass_fds=(ram_disk, *descriptors.values()), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                stderr=subprocess.STDOUT, start_new_session=True, preexec_fn=_prepare_process)
+                pass_fds=(ram_disk, *descriptors.values()),
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.STDOUT,
+                start_new_session=True,
+                preexec_fn=_prepare_process,
+            )
         finally:
             os.close(ram_disk)
             for end in guest_ends.values():
@@ -257,8 +280,10 @@ def _catch_signals() -> dict:
     def interrupt(number, _frame):
         raise Interrupted(number)
 
-    return {number: signal.signal(number, interrupt)
-            for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGALRM)}
+    return {
+        number: signal.signal(number, interrupt)
+        for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGALRM)
+    }
 
 
 def _prepare_process() -> None:
@@ -279,23 +304,34 @@ def _prepare_process() -> None:
 def _lines_since_trouble(text: str) -> int:
     """A kernel in trouble says why first, and dumps a stack of any length after it."""
     lines = text.splitlines()
-    first = next((number for number, line in enumerate(lines)
-                  if re.search(r"Kernel panic|BUG: |Oops: |general protection fault", line)), len(lines))
+    first = next(
+        (
+            number
+            for number, line in enumerate(lines)
+            if re.search(r"Kernel panic|BUG: |Oops: |general protection fault", line)
+        ),
+        len(lines),
+    )
     return len(lines) - first + 5
 
 
 def _write_all(descriptor: int, data: bytes) -> None:
     while data:
         try:
-            data = data[os.write(descriptor, data):]
+            data = data[os.write(descriptor, data) :]
         except BlockingIOError:
             time.sleep(0.01)
 
 
 def _orders(options: Options, command, environment, preset: str, module_tree: Path) -> bytes:
     """The file /lab/run that guest/util.cpp reads."""
-    records = [("cwd", "/" if options.root else os.getcwd()), ("modules", module_tree), ("ipvs", options.ipvs),
-               ("systemd", int(options.systemd)), ("layer", int(options.has_layer))]
+    records = [
+        ("cwd", "/" if options.root else os.getcwd()),
+        ("modules", module_tree),
+        ("ipvs", options.ipvs),
+        ("systemd", int(options.systemd)),
+        ("layer", int(options.has_layer)),
+    ]
     records += [("env", f"{key}={value}") for key, value in _environment(environment, preset).items()]
     records += [("shared", directory) for directory in options.shared]
     records += [("arg", word) for word in command]

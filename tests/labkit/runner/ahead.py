@@ -22,8 +22,14 @@ LOG = LOGS / "ahead.log"
 def making(environment: dict[str, str], long: bool):
     """It goes on while the block runs, and ends with it."""
     with open(LOG, "w") as log:
-        child = subprocess.Popen([*COMMAND, *(["--long"] if long else [])], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                 start_new_session=True, env=environment)
+        child = subprocess.Popen(
+            [*COMMAND, *(["--long"] if long else [])],
+            stdin=subprocess.DEVNULL,
+            stdout=log,
+            stderr=log,
+            start_new_session=True,
+            env=environment,
+        )
     try:
         yield child
     finally:

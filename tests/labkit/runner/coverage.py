@@ -28,12 +28,33 @@ def run(pattern: str) -> int:
     say("adding up the counters")
     merged = FOLDER / "merged.profdata"
     subprocess.run(["llvm-profdata-19", "merge", "-sparse", "-o", merged, *profiles], check=True)
-    subjects = [f"-instr-profile={merged}", *(f"-object={program}" for program in (FOLDER / "bin").iterdir()),
-                "-sources", *(ROOT / folder for folder in PRODUCT)]
-    subprocess.run(["llvm-cov-19", "show", "-format=html", "-show-directory-coverage", "-show-instantiations=false",
-                    f"-output-dir={FOLDER / 'html'}", *subjects], check=True)
+    subjects = [
+        f"-instr-profile={merged}",
+        *(f"-object={program}" for program in (FOLDER / "bin").iterdir()),
+        "-sources",
+        *(ROOT / folder for folder in PRODUCT),
+    ]
+    subprocess.run(
+        [
+            "llvm-cov-19",
+            "show",
+            "-format=html",
+            "-show-directory-coverage",
+            "-show-instantiations=false",
+            f"-output-dir={FOLDER / 'html'}",
+            *subjects,
+        ],
+        check=True,
+    )
     exported = json.loads(subprocess.check_output(["llvm-cov-19", "export", "-summary-only", *subjects]))
-    print(report({Path(file["filename"]).relative_to(ROOT): file["summary"]["lines"] for file in exported["data"][0]["files"]}))
+    print(
+        report(
+            {
+                Path(file["filename"]).relative_to(ROOT): file["summary"]["lines"]
+                for file in exported["data"][0]["files"]
+            }
+        )
+    )
     print(f"line by line: {FOLDER / 'html/index.html'}")
     return status
 

@@ -29,8 +29,9 @@ def run(tests: list[dict], add) -> None:
     for test in tests:
         program = test["command"][0]
         programs.setdefault(program, {})[filter_of(test)] = test["name"]
-        folders[program] = next((item["value"] for item in test.get("properties", ())
-                                 if item["name"] == "WORKING_DIRECTORY"), None)
+        folders[program] = next(
+            (item["value"] for item in test.get("properties", ()) if item["name"] == "WORKING_DIRECTORY"), None
+        )
     longest_first = sorted(programs, key=lambda program: -len(programs[program]))
     with ThreadPoolExecutor(2 * host.processors()) as pool:  # the slow programs mostly wait
         for results in pool.map(lambda program: _run_one(program, programs[program], folders[program]), longest_first):
@@ -41,8 +42,17 @@ def run(tests: list[dict], add) -> None:
 def _run_one(program: str, names: dict[str, str], folder) -> list[tuple]:
     with tempfile.TemporaryDirectory() as place:
         report = Path(place) / "report.json"
-        command = ["timeout", "--verbose", "--kill-after=10", LONGEST, program, FILTER + ":".join(names), f"--gtest_output=json:{report}",
-                   "--gtest_also_run_disabled_tests", "--gtest_shuffle"]
+        command = [
+            "timeout",
+            "--verbose",
+            "--kill-after=10",
+            LONGEST,
+            program,
+            FILTER + ":".join(names),
+            f"--gtest_output=json:{report}",
+            "--gtest_also_run_disabled_tests",
+            "--gtest_shuffle",
+        ]
         with reading(command, cwd=folder) as running:
             output = running.stdout.read()
         status = running.returncode
@@ -67,7 +77,9 @@ def _judge(name: str, case, output: str, status) -> tuple:
     seconds = float(case.get("time", "0s").rstrip("s"))
     if case.get("result") == SKIPPED:
         # The report of GoogleTest 1.12 lacks the reason.
-        reason = re.search(rf"(.+)\n+\[  SKIPPED \] {re.escape(case['classname'])}\.{re.escape(case['name'])}\b", output)
+        reason = re.search(
+            rf"(.+)\n+\[  SKIPPED \] {re.escape(case['classname'])}\.{re.escape(case['name'])}\b", output
+        )
         return name, "skipped", seconds, reason[1] if reason else "no reason given"
     failures = "\n".join(failure["failure"] for failure in case.get("failures", ()))
     return name, "failed" if failures else "passed", seconds, failures

@@ -106,8 +106,11 @@ class Job:
 def needs_of(file: Path) -> dict:
     """The file's LAB literal. The file is not run, because that may only work inside the machine."""
     for statement in ast.parse(file.read_text()).body:
-        if isinstance(statement, ast.Assign) and getattr(statement.targets[0], "id", "") == "LAB" and \
-                isinstance(statement.value, ast.Dict):
+        if (
+            isinstance(statement, ast.Assign)
+            and getattr(statement.targets[0], "id", "") == "LAB"
+            and isinstance(statement.value, ast.Dict)
+        ):
             return ast.literal_eval(statement.value)
     return {}
 
@@ -151,7 +154,9 @@ def jobs(suite: str, collected: dict[Path, dict[str, str]], selection: Selection
                     # A short test measures no time. So all share one machine, whose clock stops when the host stalls it.
                     wants = needs | {"icount": False, "jiffies": True} if mark == "short" else needs
                     machine, lane = _machine(kernel, wants), _lane(suite, wants, mark)
-                    job = made.setdefault((machine or (suite if lane == "pool" else file), lane), Job(name, machine, lane))
+                    job = made.setdefault(
+                        (machine or (suite if lane == "pool" else file), lane), Job(name, machine, lane)
+                    )
                     job.sizes.add(size)
                     job.tests.setdefault(file, []).append(test)
     for job in made.values():

@@ -30,9 +30,13 @@ def pytest_addoption(parser):
 
 
 def pytest_configure(config):
-    config.addinivalue_line("markers", "short(only): the test runs in the machine of the short run; or only these variants do")
+    config.addinivalue_line(
+        "markers", "short(only): the test runs in the machine of the short run; or only these variants do"
+    )
     config.addinivalue_line("markers", "full: the test needs the host for itself, and `lab test --full` runs it")
-    config.addinivalue_line("markers", "long(unless): only `lab test --long` runs the test; the variants in `unless` always run")
+    config.addinivalue_line(
+        "markers", "long(unless): only `lab test --long` runs the test; the variants in `unless` always run"
+    )
     # A shell gives what it runs in the background SIGINT ignored, and everybody started from there inherits it: a test
     # that interrupts somebody would wait in vain.
     signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -70,8 +74,7 @@ def _size(item) -> str:
 
 def pytest_collectreport(report):
     if report.failed:
-        _tell(kind="ended", id=report.nodeid or "collection", outcome="failed", seconds=0.0,
-              text=str(report.longrepr))
+        _tell(kind="ended", id=report.nodeid or "collection", outcome="failed", seconds=0.0, text=str(report.longrepr))
 
 
 def pytest_timeout_set_timer(item, settings):
@@ -88,11 +91,17 @@ def pytest_runtest_logreport(report):
     if report.when in ("setup", "call"):  # xdist reports a dead worker in place of the teardown
         return
     del _phases[report.nodeid]
-    worst = next((phase for phase in phases if phase.failed), None) or \
-        next((phase for phase in phases if phase.skipped), None)
+    worst = next((phase for phase in phases if phase.failed), None) or next(
+        (phase for phase in phases if phase.skipped), None
+    )
     outcome = "passed" if worst is None else worst.outcome
-    _tell(kind="ended", id=report.nodeid, outcome=outcome, seconds=sum(phase.duration for phase in phases),
-          text=_text(worst, report.sections))
+    _tell(
+        kind="ended",
+        id=report.nodeid,
+        outcome=outcome,
+        seconds=sum(phase.duration for phase in phases),
+        text=_text(worst, report.sections),
+    )
 
 
 def _text(report, sections) -> str:

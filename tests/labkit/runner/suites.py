@@ -19,8 +19,23 @@ from .tally import Result
 
 MARK = "@lab "  # begins a message of pytest_lab.py, which this module must not import: pytest may not be there yet
 TIMEOUT = 600  # seconds, of a test without @pytest.mark.timeout; it only ends a test that hangs
-PYTEST = ("env", "PYTEST_DISABLE_PLUGIN_AUTOLOAD=1", "/usr/bin/python3", "-m", "pytest", "-p", "pytest_timeout", f"--timeout={TIMEOUT}",
-          "-p", "labkit.runner.pytest_lab", "-p", "no:cacheprovider", "--import-mode", "importlib", "-q")
+PYTEST = (
+    "env",
+    "PYTEST_DISABLE_PLUGIN_AUTOLOAD=1",
+    "/usr/bin/python3",
+    "-m",
+    "pytest",
+    "-p",
+    "pytest_timeout",
+    f"--timeout={TIMEOUT}",
+    "-p",
+    "labkit.runner.pytest_lab",
+    "-p",
+    "no:cacheprovider",
+    "--import-mode",
+    "importlib",
+    "-q",
+)
 GRACE = 120  # seconds after the limit of a test, until its machine counts as hung
 MAX_PATTERN = 60_000  # bytes in one command line argument; the kernel's limit is 128 KiB
 
@@ -38,8 +53,12 @@ def ctest_suite(suite: str, directory: Path, tally, selection: Selection) -> Non
     """Runs each GoogleTest program as a whole, and the other tests with ctest. A label gives the size of a test."""
     if not (directory / "CTestTestfile.cmake").exists():
         return
-    listed = subprocess.run(["ctest", "--test-dir", directory, "-C", "slow", "--show-only=json-v1"], stdout=subprocess.PIPE,
-                            text=True, check=True)
+    listed = subprocess.run(
+        ["ctest", "--test-dir", directory, "-C", "slow", "--show-only=json-v1"],
+        stdout=subprocess.PIPE,
+        text=True,
+        check=True,
+    )
     meant = []
     for test in json.loads(listed.stdout)["tests"]:
         name = f"{suite}/{test['name']}"
@@ -75,14 +94,28 @@ def _chunks(names: list[str]):
         yield chunk
 
 
-ENDED = re.compile(r"\s*\d+/\d+ Test\s+#\d+: (.*?) \.*\s*(\*\*\*)?(Passed|Failed|Skipped|Timeout|Not Run|Exception: \S+"
-                   r"|[A-Z]\S*)\s.*?([\d.]+) sec")
+ENDED = re.compile(
+    r"\s*\d+/\d+ Test\s+#\d+: (.*?) \.*\s*(\*\*\*)?(Passed|Failed|Skipped|Timeout|Not Run|Exception: \S+"
+    r"|[A-Z]\S*)\s.*?([\d.]+) sec"
+)
 
 
 def _ctest_run(suite: str, directory: Path, tally, arguments: list[str], expected: int) -> None:
     junit = LOGS / f"{suite}-{len(tally.results)}.xml"
-    command = ["ctest", "--test-dir", str(directory), "-j", str(host.processors()), "--output-junit", str(junit),
-               "-C", "slow", "--timeout", str(TIMEOUT), *arguments]
+    command = [
+        "ctest",
+        "--test-dir",
+        str(directory),
+        "-j",
+        str(host.processors()),
+        "--output-junit",
+        str(junit),
+        "-C",
+        "slow",
+        "--timeout",
+        str(TIMEOUT),
+        *arguments,
+    ]
     missing = expected
     with open(LOGS / f"{suite}.log", "a") as log, reading(command) as running:
         failed = []
@@ -99,8 +132,15 @@ def _ctest_run(suite: str, directory: Path, tally, arguments: list[str], expecte
             _add_unpassed(suite, tally, case)
             missing -= 1
     if missing:
-        tally.add(_result(suite, "ctest", "failed", 0.0, f"{missing} of {expected} tests did not report; see "
-                          f"{LOGS}/{suite}.log"))
+        tally.add(
+            _result(
+                suite,
+                "ctest",
+                "failed",
+                0.0,
+                f"{missing} of {expected} tests did not report; see " f"{LOGS}/{suite}.log",
+            )
+        )
 
 
 def _add_unpassed(suite: str, tally, case) -> None:
@@ -111,8 +151,11 @@ def _add_unpassed(suite: str, tally, case) -> None:
     asked = message.startswith("SKIP_") or message == "Disabled"
     if asked:
         text = text.splitlines()[-1] if text else "no reason given"
-    tally.add(_result(suite, case.get("name"), "skipped" if asked else "failed", float(case.get("time") or 0),
-                      text or message))
+    tally.add(
+        _result(
+            suite, case.get("name"), "skipped" if asked else "failed", float(case.get("time") or 0), text or message
+        )
+    )
 
 
 class PytestRun:
@@ -174,7 +217,9 @@ class Watchdog:
 
 def environment() -> dict[str, str]:
     path = f"{bin_dir()}:/usr/sbin:/usr/bin:/sbin:/bin:{os.environ.get('PATH', '')}"
-    return dict(os.environ, PYTHONPATH=str(TESTS), PATH=path, TMPDIR="/tmp")  # other users may not enter root's own TMPDIR
+    return dict(
+        os.environ, PYTHONPATH=str(TESTS), PATH=path, TMPDIR="/tmp"
+    )  # other users may not enter root's own TMPDIR
 
 
 def collect(suite: str, files: list[Path], tally) -> dict[Path, dict[str, str]]:

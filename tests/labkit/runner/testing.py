@@ -82,7 +82,9 @@ class _Run:
             self._report_features()
         else:
             self._report_left_out()
-        (LOGS / f"results-{self.selection.run}.txt").write_text("".join(f"{result.line()}\n" for result in self.tally.results))
+        (LOGS / f"results-{self.selection.run}.txt").write_text(
+            "".join(f"{result.line()}\n" for result in self.tally.results)
+        )
         if self.selection.is_whole:
             write_durations(self.record, self.tally.durations() + Counter({"all tests": time.monotonic() - started}))
         return self.tally.finish(self.steps)
@@ -90,7 +92,9 @@ class _Run:
     def _report_features(self) -> None:
         # A test that gets another name or size must not leave the plain command unnoticed.
         for entry in features.unmatched([result.id for result in self.tally.results]):
-            self.tally.add(Result(entry, "failed", 0.0, f"{features.FILE} has this entry, but no such short test has run"))
+            self.tally.add(
+                Result(entry, "failed", 0.0, f"{features.FILE} has this entry, but no such short test has run")
+            )
 
         print()
         for feature, entries in features.FEATURES.items():
@@ -114,7 +118,10 @@ class _Run:
         end = time.monotonic() + self.expected
         while not ended.wait(REPORT_INTERVAL):
             left = end - time.monotonic()
-            say(f"{len(self.tally.results)} tests done, {self.tally.count('failed')} failed" + (f"; {in_words(left)}" if left > 0 else ""))
+            say(
+                f"{len(self.tally.results)} tests done, {self.tally.count('failed')} failed"
+                + (f"; {in_words(left)}" if left > 0 else "")
+            )
 
     def _begin(self) -> None:
         if "netns" in self.suites and (reason := host.why_no_namespaces(has_ip=False)):
@@ -124,7 +131,9 @@ class _Run:
             groups.append("lint")
         preflight.begin(sorted({self.kind.preset, *self.unit_presets}), groups, self.expected)
         LOGS.mkdir(exist_ok=True)
-        if self.selection.run in ("plain", "short", "long") and self.selection.is_whole:  # the others continue a plain run
+        if (
+            self.selection.run in ("plain", "short", "long") and self.selection.is_whole
+        ):  # the others continue a plain run
             for log in (*LOGS.glob("*.log"), *LOGS.glob("*.xml")):
                 log.unlink()
 
@@ -132,7 +141,9 @@ class _Run:
         build.use(self.kind.preset)
         side_by_side(self._compile, self._prepare)
         if self._has_slow_tests() and self.kind.preset != "release":
-            say("the pattern matches slower tests too, so this run uses the optimised programs; --short leaves them out")
+            say(
+                "the pattern matches slower tests too, so this run uses the optimised programs; --short leaves them out"
+            )
             preflight.begin(["release"], [], seconds=0)
             build.use("release")
             build.build("release", *PROGRAMS)
@@ -214,7 +225,9 @@ class _Run:
     def _run_job(self, job: Job) -> None:
         # A machine takes a high priority unless it is started with nice(1). It would starve the tests beside it.
         prefix = {"beside": [*GIVES_WAY], "short": ["nice", "-n", "1"]}.get(job.lane, [])
-        if (job.machine or job.suite == "netns") and "long" not in job.sizes:  # these download nothing, and reach no HTTP proxy
+        if (
+            job.machine or job.suite == "netns"
+        ) and "long" not in job.sizes:  # these download nothing, and reach no HTTP proxy
             prefix += ["env", "no_proxy=*"]
         if job.machine:
             timeout = sum(plan.needs_of(file).get("timeout", TIMEOUT) for file in job.tests)
@@ -236,4 +249,7 @@ class _Run:
             if debug_kernel.is_current(CACHE / "debug") or self.ahead or self.selection.pattern.startswith("vm-debug"):
                 self._run_job(job)
             else:
-                self._skip(job, "the debug kernel is not built; `tests/lab test vm-debug` builds it, in 13 minutes of two processors")
+                self._skip(
+                    job,
+                    "the debug kernel is not built; `tests/lab test vm-debug` builds it, in 13 minutes of two processors",
+                )

@@ -47,15 +47,28 @@ SHORT = {
 @pytest.fixture(scope="module")
 def tree(tmp_path_factory):
     tree = tmp_path_factory.mktemp("clean") / "lvsd"
-    shutil.copytree(ROOT, tree, symlinks=True, ignore=lambda folder, names:
-                    {"build", ".git", "__pycache__"} & set(names) if Path(folder) == ROOT else {"__pycache__"} & set(names))
+    shutil.copytree(
+        ROOT,
+        tree,
+        symlinks=True,
+        ignore=lambda folder, names: {"build", ".git", "__pycache__"} & set(names)
+        if Path(folder) == ROOT
+        else {"__pycache__"} & set(names),
+    )
     return tree
 
 
 @pytest.mark.parametrize("name", SHORT)
 def test_it_runs_in_a_clean_tree(tree, name):
-    done = subprocess.run([tree / "tests/lab", "bench", name, "--json"], cwd=tree, env=os.environ | SHORT[name], text=True,
-                          stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+    done = subprocess.run(
+        [tree / "tests/lab", "bench", name, "--json"],
+        cwd=tree,
+        env=os.environ | SHORT[name],
+        text=True,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+    )
     assert done.returncode == 0, done.stderr[-4000:]
     assert json.loads(done.stdout)["results"][name]
 

@@ -29,9 +29,22 @@ def test_an_external_module_is_built_and_loaded(name, tmp_path):
     kernel = kernels.ensure(name)
     made = modules.make(kernel, "-C", kernels.ensure_headers(kernel), f"M={tmp_path}", "modules", shared=(tmp_path,))
     assert made.returncode == 0, made.stdout
-    loaded = subprocess.run([COMMAND, "run", "--kernel", name, "--ipvs", "none", "--", "sh", "-c",
-                             f"insmod {tmp_path}/lab_hello.ko && test -d /sys/module/lab_hello && rmmod lab_hello"],
-                            stderr=subprocess.PIPE, text=True)
+    loaded = subprocess.run(
+        [
+            COMMAND,
+            "run",
+            "--kernel",
+            name,
+            "--ipvs",
+            "none",
+            "--",
+            "sh",
+            "-c",
+            f"insmod {tmp_path}/lab_hello.ko && test -d /sys/module/lab_hello && rmmod lab_hello",
+        ],
+        stderr=subprocess.PIPE,
+        text=True,
+    )
     assert loaded.returncode == 0, loaded.stderr
 
 

@@ -19,8 +19,15 @@ pytestmark = pytest.mark.timeout(600)
 
 
 def lab_run(*command: str, options=(), input="", cwd=None, **environment) -> subprocess.CompletedProcess:
-    return subprocess.run([LAB, "run", "--ipvs", "none", *options, "--", *command], input=input, text=True, cwd=cwd,
-                          stdout=subprocess.PIPE, stderr=subprocess.PIPE, env=dict(os.environ, **environment))
+    return subprocess.run(
+        [LAB, "run", "--ipvs", "none", *options, "--", *command],
+        input=input,
+        text=True,
+        cwd=cwd,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        env=dict(os.environ, **environment),
+    )
 
 
 def test_status_and_streams_come_through_apart():
@@ -43,8 +50,16 @@ def test_a_command_that_is_not_there():
 
 @pytest.mark.long
 def test_directory_environment_and_arguments_are_the_callers(tmp_path):
-    done = lab_run("sh", "-c", 'pwd; printf "%s\\n" "$LAB_TEST" "$1" "$2"', "sh", "two words", "", cwd=tmp_path,
-                   LAB_TEST="a value = with signs\nand lines")
+    done = lab_run(
+        "sh",
+        "-c",
+        'pwd; printf "%s\\n" "$LAB_TEST" "$1" "$2"',
+        "sh",
+        "two words",
+        "",
+        cwd=tmp_path,
+        LAB_TEST="a value = with signs\nand lines",
+    )
     assert done.stdout == f"{tmp_path}\na value = with signs\nand lines\ntwo words\n\n"
 
 
@@ -65,8 +80,12 @@ def test_what_a_command_leaves_running_does_not_hold_it_up():
 def test_changes_are_gone_except_in_a_shared_directory(tmp_path):
     shared = tmp_path / "shared"
     shared.mkdir()
-    done = lab_run("sh", "-c", f"echo kept > {shared}/file; echo lost > {tmp_path}/file; cat {tmp_path}/file",
-                   options=["--rw", str(shared)])
+    done = lab_run(
+        "sh",
+        "-c",
+        f"echo kept > {shared}/file; echo lost > {tmp_path}/file; cat {tmp_path}/file",
+        options=["--rw", str(shared)],
+    )
     assert (done.returncode, done.stdout) == (0, "lost\n")
     assert (shared / "file").read_text() == "kept\n"
     assert not (tmp_path / "file").exists()
@@ -118,7 +137,9 @@ def test_the_kernel_asked_for_runs_on_two_cpus_of_the_unpacked_qemu(kernel):
 @pytest.mark.long
 def test_the_runner_ends_a_machine_that_hangs_in_a_test(tmp_path, monkeypatch):
     file = tmp_path / "test_stops.py"
-    file.write_text("import os, signal, pytest\n@pytest.mark.timeout(1)\ndef test_x():\n    os.kill(os.getpid(), signal.SIGSTOP)\n")
+    file.write_text(
+        "import os, signal, pytest\n@pytest.mark.timeout(1)\ndef test_x():\n    os.kill(os.getpid(), signal.SIGSTOP)\n"
+    )
     for name, value in (("ROOT", tmp_path), ("LOGS", tmp_path), ("GRACE", 1)):
         monkeypatch.setattr(suites, name, value)
     monkeypatch.setattr(tallies, "LOGS", tmp_path)
@@ -137,8 +158,12 @@ def test_ipvs_is_loaded_as_asked(ipvs, loaded):
 
 @pytest.mark.long
 def test_systemd_brings_the_system_bus():
-    done = lab_run("sh", "-c", "cat /proc/1/comm; busctl --system list --no-pager | grep -c '^org.freedesktop.DBus '",
-                   options=["--systemd"])
+    done = lab_run(
+        "sh",
+        "-c",
+        "cat /proc/1/comm; busctl --system list --no-pager | grep -c '^org.freedesktop.DBus '",
+        options=["--systemd"],
+    )
     assert (done.returncode, done.stdout) == (0, "systemd\n1\n")
 
 
@@ -157,8 +182,13 @@ def test_a_cache_that_cannot_be_written_says_so():
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 @pytest.mark.long
 def test_an_interrupted_run_leaves_no_machine(number):
-    running = subprocess.Popen([LAB, "run", "--ipvs", "none", "--", "sh", "-c", "echo up; sleep 1000"],
-                               stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, stdin=subprocess.DEVNULL)
+    running = subprocess.Popen(
+        [LAB, "run", "--ipvs", "none", "--", "sh", "-c", "echo up; sleep 1000"],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+        stdin=subprocess.DEVNULL,
+    )
     assert running.stdout.readline() == "up\n"
     machine = only_child(running.pid)
     running.send_signal(number)
@@ -168,8 +198,13 @@ def test_an_interrupted_run_leaves_no_machine(number):
 
 
 def test_a_killed_lab_takes_its_machine_along():
-    running = subprocess.Popen([LAB, "run", "--ipvs", "none", "--", "sh", "-c", "echo up; sleep 1000"],
-                               stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, stdin=subprocess.DEVNULL)
+    running = subprocess.Popen(
+        [LAB, "run", "--ipvs", "none", "--", "sh", "-c", "echo up; sleep 1000"],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+        stdin=subprocess.DEVNULL,
+    )
     assert running.stdout.readline() == "up\n"
     machine = only_child(running.pid)
     running.kill()

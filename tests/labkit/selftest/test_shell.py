@@ -102,7 +102,8 @@ def test_keys_reach_the_machine_and_not_the_lab(terminal):
 
 
 def test_without_a_terminal_it_says_what_to_use():
-    done = subprocess.run([LAB, "shell"], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                          text=True)
+    done = subprocess.run(
+        [LAB, "shell"], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
+    )
     assert done.returncode == 125
     assert "lab run" in done.stderr

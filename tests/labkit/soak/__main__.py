@@ -38,8 +38,12 @@ def resources(site: Site) -> dict[str, int]:
     descriptors = collections.Counter()
     for pid in pids:
         descriptors[f"descriptors of {(pid / 'comm').read_text().strip()}"] += len(list((pid / "fd").iterdir()))
-    return {"processes": len(pids), **dict(sorted(descriptors.items())),
-            "memory in KB": memory.total(), **{MEMORY_OF + name: size for name, size in sorted(memory.items())}}
+    return {
+        "processes": len(pids),
+        **dict(sorted(descriptors.items())),
+        "memory in KB": memory.total(),
+        **{MEMORY_OF + name: size for name, size in sorted(memory.items())},
+    }
 
 
 def resources_at_rest(site: Site) -> dict[str, int]:
@@ -47,8 +51,12 @@ def resources_at_rest(site: Site) -> dict[str, int]:
 
     A former master hears no more of its clients, so it keeps their connections until they time out.
     """
-    wait_for(lambda: not any("lvsd-proxy" in director.node.run(["ss", "-Htnp"]).stdout for director in site.directors),
-             PATIENCE_S, "the proxies have no connection", 1)
+    wait_for(
+        lambda: not any("lvsd-proxy" in director.node.run(["ss", "-Htnp"]).stdout for director in site.directors),
+        PATIENCE_S,
+        "the proxies have no connection",
+        1,
+    )
     samples = [time.sleep(0.3) or resources(site) for _ in range(10)]
     return {name: min(sample[name] for sample in samples) for name in samples[0]}
 
@@ -66,7 +74,12 @@ def soak(site: Site, traffic: Traffic, events: Events, seconds: float) -> list[d
         director.take_snapshot()
     site.wait_until_well()
     traffic.start()
-    for event in (events.apply, events.apply, events.rollback, events.renewed_certificate):  # a rollback needs a history
+    for event in (
+        events.apply,
+        events.apply,
+        events.rollback,
+        events.renewed_certificate,
+    ):  # a rollback needs a history
         events.happen(event)
     events.happen(events.pulled_cable, site.master())  # a director opens some sockets when it first becomes master
     traffic.stop()
@@ -84,19 +97,28 @@ def soak(site: Site, traffic: Traffic, events: Events, seconds: float) -> list[d
         say(f"        {share:.0%}, {traffic.answered.total():,} responses")
     events.end_faults()
     traffic.stop()
-    return [row(f"{name}, before and after", f"{before[name]:,} and {after:,}", is_as_before(name, before[name], after))
-            for name, after in resources_at_rest(site).items()]
+    return [
+        row(f"{name}, before and after", f"{before[name]:,} and {after:,}", is_as_before(name, before[name], after))
+        for name, after in resources_at_rest(site).items()
+    ]
 
 
 def traffic_rows(traffic: Traffic, events: Events) -> list[dict]:
     rows = [row(f"responses: {kind}", count, count > 0) for kind, count in sorted(traffic.answered.items())]
-    rows += [row("slowest response in s", round(traffic.slowest_s, 1)), row("IPVS sessions", traffic.sessions),
-             row("oldest session in s", round(traffic.oldest_session_s))]
+    rows += [
+        row("slowest response in s", round(traffic.slowest_s, 1)),
+        row("IPVS sessions", traffic.sessions),
+        row("oldest session in s", round(traffic.oldest_session_s)),
+    ]
     for title, is_session in (("sessions broken", True), ("requests failed", False)):
         excuses = collections.Counter({UNEXCUSED: 0})
-        excuses.update(excuse(failure, events.losses) for failure in traffic.failures if bool(failure.server) == is_session)
-        rows += [row(f"{title} {why}", count, count <= ALLOWED[why] if why in ALLOWED else "-")
-                 for why, count in sorted(excuses.items())]
+        excuses.update(
+            excuse(failure, events.losses) for failure in traffic.failures if bool(failure.server) == is_session
+        )
+        rows += [
+            row(f"{title} {why}", count, count <= ALLOWED[why] if why in ALLOWED else "-")
+            for why, count in sorted(excuses.items())
+        ]
     return rows
 
 
@@ -105,7 +127,9 @@ def promise_rows(site: Site, traffic: Traffic) -> list[dict]:
     for kind, stored in site.stored_writes().items():
         lost, doubled = lost_and_doubled(traffic.acknowledged[kind], stored)
         rows += [row(f"writes lost: {kind}", lost, not lost), row(f"writes doubled: {kind}", doubled, not doubled)]
-    periods = [period for address in (site.vip, site.cluster.topology.gateway) for period in site.trace.periods(address)]
+    periods = [
+        period for address in (site.vip, site.cluster.topology.gateway) for period in site.trace.periods(address)
+    ]
     overlaps = sum(len(period.holders) > 1 for period in periods)
     saw_both = {name for period in periods for name in period.holders} == {"d1", "d2"}
     return [*rows, row("times with two masters", overlaps, saw_both and not overlaps)]
@@ -114,15 +138,29 @@ def promise_rows(site: Site, traffic: Traffic) -> list[dict]:
 def complaints() -> list[dict]:
     """The module checks at its removal that it has freed everything. The emulator causes the kernel's remark on slow timers."""
     with contextlib.suppress(NotInTime):  # a namespace uses the module until its last socket has timed out
-        wait_for(lambda: shell("modprobe -r $(ls /sys/module | grep ^ip_vs_) ip_vs") == "", PATIENCE_S, "the module is unloaded", 2)
+        wait_for(
+            lambda: shell("modprobe -r $(ls /sys/module | grep ^ip_vs_) ip_vs") == "",
+            PATIENCE_S,
+            "the module is unloaded",
+            2,
+        )
     is_unloaded = not Path("/sys/module/ip_vs").exists()
-    kernel = [line for line in shell("dmesg --level emerg,alert,crit,err,warn").splitlines() if "hrtimer: interrupt took" not in line]
-    crashes = re.findall(r"(?m)^.*(?:code=dumped|status=\d+/(?:ABRT|SEGV|BUS|SYS)|Watchdog timeout|signal (?!9\b)\d+).*$",
-                         shell("journalctl --no-pager -u 'lvsd-d*'"))
+    kernel = [
+        line
+        for line in shell("dmesg --level emerg,alert,crit,err,warn").splitlines()
+        if "hrtimer: interrupt took" not in line
+    ]
+    crashes = re.findall(
+        r"(?m)^.*(?:code=dumped|status=\d+/(?:ABRT|SEGV|BUS|SYS)|Watchdog timeout|signal (?!9\b)\d+).*$",
+        shell("journalctl --no-pager -u 'lvsd-d*'"),
+    )
     for line in kernel + crashes:
         say(line)
-    return [row("the module unloads", "yes" if is_unloaded else "no", is_unloaded),
-            row("complaints of the kernel", len(kernel), not kernel), row("crashes", len(crashes), not crashes)]
+    return [
+        row("the module unloads", "yes" if is_unloaded else "no", is_unloaded),
+        row("complaints of the kernel", len(kernel), not kernel),
+        row("crashes", len(crashes), not crashes),
+    ]
 
 
 def main(seconds: float, seed: int, folder: Path) -> None:
@@ -143,8 +181,15 @@ def main(seconds: float, seed: int, folder: Path) -> None:
             shell(f"systemctl stop 'lvsd-d*'; journalctl --no-pager -o short-monotonic > {folder}/soak-journal.log")
         rows = promise_rows(site, traffic) + rows
         site.trace.close()
-    rows = [row("seconds", round(seconds)), row("seed", seed), *(row(f"events: {name}", count) for name, count in sorted(events.counts.items())),
-            row("failovers", events.failovers), *traffic_rows(traffic, events), *rows, *complaints()]
+    rows = [
+        row("seconds", round(seconds)),
+        row("seed", seed),
+        *(row(f"events: {name}", count) for name, count in sorted(events.counts.items())),
+        row("failovers", events.failovers),
+        *traffic_rows(traffic, events),
+        *rows,
+        *complaints(),
+    ]
     print(json.dumps(rows))
 
 

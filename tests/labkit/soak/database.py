@@ -13,8 +13,22 @@ class Database:
 
     def start(self) -> None:
         for port in (self.primary, self.replica):
-            self.node.start(f"redis-{port}", ["redis-server", "--port", port, "--protected-mode", "no", "--save", "",
-                                              "--dbfilename", f"{port}.rdb", "--repl-diskless-sync-delay", "0"])
+            self.node.start(
+                f"redis-{port}",
+                [
+                    "redis-server",
+                    "--port",
+                    port,
+                    "--protected-mode",
+                    "no",
+                    "--save",
+                    "",
+                    "--dbfilename",
+                    f"{port}.rdb",
+                    "--repl-diskless-sync-delay",
+                    "0",
+                ],
+            )
             wait_for(lambda port=port: self._ask(port, "ping") == ["PONG"], PATIENCE_S, "Redis answers", 0.5)
         self.replicate()
 

@@ -26,9 +26,29 @@ class Events:
     def __init__(self, site: Site, traffic: Traffic, seed: int):
         self.site, self.cluster, self.traffic, self.random = site, site.cluster, traffic, random.Random(seed)
         self.counts, self.losses, self.is_lossy = collections.Counter(), [], False
-        self.gentle = [self.apply, self.rollback, self.drain, self.dead_server, self.renewed_certificate, self.packet_loss, self.pulled_cable,
-                       self.cut_between_directors, self.cut_from_etcd, self.cut_from_everybody, self.overload, self.new_primary, self.two_primaries]
-        self.all = [*self.gentle, self.restart, self.upgrade, self.kill, self.power_cut, self.restored_snapshot]  # these replace processes
+        self.gentle = [
+            self.apply,
+            self.rollback,
+            self.drain,
+            self.dead_server,
+            self.renewed_certificate,
+            self.packet_loss,
+            self.pulled_cable,
+            self.cut_between_directors,
+            self.cut_from_etcd,
+            self.cut_from_everybody,
+            self.overload,
+            self.new_primary,
+            self.two_primaries,
+        ]
+        self.all = [
+            *self.gentle,
+            self.restart,
+            self.upgrade,
+            self.kill,
+            self.power_cut,
+            self.restored_snapshot,
+        ]  # these replace processes
         self.may_move = (self.pulled_cable, self.cut_from_everybody, self.power_cut, self.restored_snapshot, self.kill)
         self.failovers = 0
 
@@ -51,7 +71,11 @@ class Events:
             yield from self.random.sample(events, len(events))
 
     def end_faults(self) -> None:
-        for event, lasts in ((self.dead_server, self.site.dead), (self.drain, self.site.drained), (self.packet_loss, self.is_lossy)):
+        for event, lasts in (
+            (self.dead_server, self.site.dead),
+            (self.drain, self.site.drained),
+            (self.packet_loss, self.is_lossy),
+        ):
             if lasts:
                 self.happen(event)
 
@@ -80,17 +104,28 @@ class Events:
         director.lvsctl("rollback")
 
     def drain(self, director: Director) -> None:
-        verb, server = ("undrain", self.site.drained) if self.site.drained else ("drain", self.random.choice(self.site.servers).name)
+        verb, server = (
+            ("undrain", self.site.drained)
+            if self.site.drained
+            else ("drain", self.random.choice(self.site.servers).name)
+        )
         self._say(f"{verb} {server} on {director.node.name}")
         may_fail = verb == "undrain" and server == self.site.dead  # the drain ends all the same
         for link in (0, 1):
-            director.lvsctl(f"{verb} {self.cluster[server].address(link=link)}" + (" --timeout 1s || true" if may_fail else ""))
+            director.lvsctl(
+                f"{verb} {self.cluster[server].address(link=link)}" + (" --timeout 1s || true" if may_fail else "")
+            )
         self.site.drained = "" if self.site.drained else server
 
     def renewed_certificate(self, director: Director) -> None:
         self._say(f"a new certificate on {director.node.name}")
         self.site.renew_certificate(director)
-        wait_for(lambda: self.traffic.served_certificate() == self.site.serial, PATIENCE_S, "clients get the new certificate", 1)
+        wait_for(
+            lambda: self.traffic.served_certificate() == self.site.serial,
+            PATIENCE_S,
+            "clients get the new certificate",
+            1,
+        )
 
     def restart(self, director: Director) -> None:
         self._say(f"restart of {director.node.name}")
@@ -99,7 +134,9 @@ class Events:
     def upgrade(self, _director: Director) -> None:
         """New files of the same version. The directors share them, so both restart, the backup first."""
         self._say("upgrade")
-        shell('for file in /usr/sbin/lvsd /usr/libexec/lvsd/lvsd-*; do cp -p $file $file.new && mv $file.new $file; done')
+        shell(
+            "for file in /usr/sbin/lvsd /usr/libexec/lvsd/lvsd-*; do cp -p $file $file.new && mv $file.new $file; done"
+        )
         for director in sorted(self.site.directors, key=lambda each, master=self.site.master(): each is master):
             self.restart(director)
             self.site.wait_until_well()
@@ -120,8 +157,14 @@ class Events:
             wait_for(lambda: not os.path.exists(f"/proc/{pid}/fd/0"), PATIENCE_S, "the process has ended")
 
         self._hit(director, act) if processes[pid] == "lvsd-proxy" else act()
-        wait_for(lambda: any(name == processes[pid] and other not in processes for other, name in director.processes().items()),
-                 PATIENCE_S, "the process is replaced", 0.5)
+        wait_for(
+            lambda: any(
+                name == processes[pid] and other not in processes for other, name in director.processes().items()
+            ),
+            PATIENCE_S,
+            "the process is replaced",
+            0.5,
+        )
 
     def power_cut(self, director: Director, meanwhile=lambda: None) -> None:
         self._say(f"{director.node.name} loses power")
@@ -138,7 +181,12 @@ class Events:
         self._say(f"{director.node.name} returns to its snapshot")
         newest = director.file.read_text()
         self.power_cut(director, director.restore_snapshot)
-        wait_for(lambda: all(each.file.read_text() == newest for each in self.site.directors), PATIENCE_S, "both have the newest file", 1)
+        wait_for(
+            lambda: all(each.file.read_text() == newest for each in self.site.directors),
+            PATIENCE_S,
+            "both have the newest file",
+            1,
+        )
         serial = wait_for(self.traffic.served_certificate, PATIENCE_S, "a director serves", 1)
         assert serial == self.site.serial, "clients get an old certificate"
         self.site.install_certificate(director)  # its file may have been the only one, and then an alert asks for it

@@ -22,7 +22,17 @@ from ..split_brain import AddressTrace
 from .database import Database
 
 HOST = "www.example.org"
-PORTS = {"NAT": 81, "full NAT": 82, "DR": 80, "UDP": 53, "HTTPS": 443, "HTTP/2": 443, "POST": 443, "Redis": 6379, "slow": 83}
+PORTS = {
+    "NAT": 81,
+    "full NAT": 82,
+    "DR": 80,
+    "UDP": 53,
+    "HTTPS": 443,
+    "HTTP/2": 443,
+    "POST": 443,
+    "Redis": 6379,
+    "slow": 83,
+}
 TTL_S = 12  # The lease of the witness. A restart must fit into it, and the emulated machine starts lvsd slowly
 PATIENCE_S = 120  # the operator waits so long
 NGINX = """daemon off; master_process off; pid nginx.pid; error_log stderr; events {}
@@ -35,9 +45,19 @@ http { access_log off; limit_req_zone all zone=all:32k rate=4r/s; server { liste
 def network() -> topology.Topology:
     nat, dr = topology.nat(clients=2), topology.dr()
     inside = (f"default via {nat.gateway} table 78", "10.78.0.0/24 dev eth1 table 78")
-    return dataclasses.replace(nat, nodes=tuple(
-        dataclasses.replace(dr.named(node.name), routes=inside, links=(topology.Link("outside", dr.named(node.name).links[0].addresses), *node.links))
-        if node.role == topology.SERVER else node for node in nat.nodes))
+    return dataclasses.replace(
+        nat,
+        nodes=tuple(
+            dataclasses.replace(
+                dr.named(node.name),
+                routes=inside,
+                links=(topology.Link("outside", dr.named(node.name).links[0].addresses), *node.links),
+            )
+            if node.role == topology.SERVER
+            else node
+            for node in nat.nodes
+        ),
+    )
 
 
 class Director(Unit):
@@ -46,7 +66,9 @@ class Director(Unit):
     def __init__(self, node):
         self.boot_id = node.directory / "boot_id"
         self.boot_id.write_text(f"{uuid.uuid4()}\n")
-        super().__init__(node, f"BindReadOnlyPaths=/etc/lvsd-{node.name}:/etc/lvsd {self.boot_id}:/proc/sys/kernel/random/boot_id")
+        super().__init__(
+            node, f"BindReadOnlyPaths=/etc/lvsd-{node.name}:/etc/lvsd {self.boot_id}:/proc/sys/kernel/random/boot_id"
+        )
 
     def status(self) -> dict:
         """Without lvsctl, because the start of a program is slow under emulation."""
@@ -70,7 +92,9 @@ class Director(Unit):
     def take_snapshot(self) -> None:
         """The disk, while lvsd runs."""
         self.systemctl("kill --signal STOP")
-        shell(f"tar -C / -cf {self.node.directory}/snapshot.tar etc/{self.name} var/lib/{self.name}; systemctl kill --signal CONT {self.name}")
+        shell(
+            f"tar -C / -cf {self.node.directory}/snapshot.tar etc/{self.name} var/lib/{self.name}; systemctl kill --signal CONT {self.name}"
+        )
 
     def restore_snapshot(self) -> None:
         shell(f"rm -r /etc/{self.name} /var/lib/{self.name} && tar -C / -xf {self.node.directory}/snapshot.tar")
@@ -124,21 +148,33 @@ class Site:
         server.serve("udp", f"{server.address(link=1)}:53")
 
     def _openssl(self, options: str) -> None:
-        shell(f"cd {self.cluster.directory}; umask 077; openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 90 {options}")
+        shell(
+            f"cd {self.cluster.directory}; umask 077; openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 90 {options}"
+        )
 
     def renew_certificate(self, *directors: Director) -> None:
         self.serial += 1
-        self._openssl(f"-subj /CN={HOST} -addext subjectAltName=DNS:{HOST} -CA ca.pem -CAkey ca.key -set_serial {self.serial} -keyout - > new.pem")
+        self._openssl(
+            f"-subj /CN={HOST} -addext subjectAltName=DNS:{HOST} -CA ca.pem -CAkey ca.key -set_serial {self.serial} -keyout - > new.pem"
+        )
         self.install_certificate(*directors)
 
     def install_certificate(self, *directors: Director) -> None:
         for director in directors:
-            shutil.copy(self.cluster.directory / "new.pem", director.file.with_name("new")).rename(director.file.with_name("site.pem"))
+            shutil.copy(self.cluster.directory / "new.pem", director.file.with_name("new")).rename(
+                director.file.with_name("site.pem")
+            )
 
     def configuration(self, scheduler: str, weights: list[int]) -> str:
         def servers(link: int, port: int) -> str:
-            return "servers = [" + ", ".join(f'{{ address = "{server.address(link=link)}:{port}", weight = {weight} }}'
-                                             for server, weight in zip(self.servers, weights)) + "]"
+            return (
+                "servers = ["
+                + ", ".join(
+                    f'{{ address = "{server.address(link=link)}:{port}", weight = {weight} }}'
+                    for server, weight in zip(self.servers, weights)
+                )
+                + "]"
+            )
 
         def service(kind: str) -> str:
             return f'virtual_service.{re.sub(" ", "", kind.lower())} = {{ address = "{self.vip}:{PORTS[kind]}"'
@@ -172,10 +208,21 @@ check = {{ kind = "redis", role = "primary", interval = "2s", timeout = "2s" }}
     def log_connections(self) -> None:
         """Writes the open IPVS connections of each director to the journal."""
         for director in self.directors:
-            director.node.run(["systemd-cat", "-t", director.node.name, "grep", "-E", "SYN[_A]|ESTABLISHED", "/proc/net/ip_vs_conn_sync"], check=False)
+            director.node.run(
+                [
+                    "systemd-cat",
+                    "-t",
+                    director.node.name,
+                    "grep",
+                    "-E",
+                    "SYN[_A]|ESTABLISHED",
+                    "/proc/net/ip_vs_conn_sync",
+                ],
+                check=False,
+            )
 
     def master(self) -> Director:
-        holder, = (director for director in self.directors if director.has(self.vip))
+        (holder,) = (director for director in self.directors if director.has(self.vip))
         return holder
 
     def wait_until_well(self) -> None:
@@ -189,9 +236,15 @@ check = {{ kind = "redis", role = "primary", interval = "2s", timeout = "2s" }}
             status = director.status()
             roles += [instance["state"] for instance in status["routers"][0]["instances"]]
             cluster, alerts = status["cluster"], status["daemon"]["alerts"]
-            assert [(peer["ready"], peer["same_config"]) for peer in cluster["directors"]] == [(True, True)], cluster["directors"]
-            assert [each["member"] and each["member"]["connected"] for each in cluster["directors"]] == [True], cluster["directors"]
-            alerts = [alert for alert in alerts if not re.search(r"(of|service) slow\b", alert["summary"])]  # they outlast an overload
+            assert [(peer["ready"], peer["same_config"]) for peer in cluster["directors"]] == [(True, True)], cluster[
+                "directors"
+            ]
+            assert [each["member"] and each["member"]["connected"] for each in cluster["directors"]] == [True], cluster[
+                "directors"
+            ]
+            alerts = [
+                alert for alert in alerts if not re.search(r"(of|service) slow\b", alert["summary"])
+            ]  # they outlast an overload
             assert all(self.dead and alert["kind"] == "server-down" for alert in alerts), alerts
             assert cluster["witness"]["reachable"], cluster["witness"]
             services = {service["name"]: service for service in status["services"] if service["name"] != "slow"}

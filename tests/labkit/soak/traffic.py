@@ -108,7 +108,9 @@ class Http2(Http1):
 class Post(Http2):
     def _send(self, stream: int) -> None:
         self.write = uuid.uuid4().hex
-        self.codec.send_headers(stream, [(":method", "POST"), *ORIGIN, (":path", f"/?write={self.write}"), ("content-length", "32")])
+        self.codec.send_headers(
+            stream, [(":method", "POST"), *ORIGIN, (":path", f"/?write={self.write}"), ("content-length", "32")]
+        )
         self.codec.send_data(stream, self.write.encode(), end_stream=True)
 
 
@@ -176,6 +178,7 @@ class Traffic:
 
     def burst(self, clients: int) -> collections.Counter:
         """So many ask the slow service at once. Counts their statuses, or the names of their errors."""
+
         def status(_) -> str:
             try:
                 with Http1((self.vip, PORTS["slow"]), None).socket as connection:
@@ -184,7 +187,9 @@ class Traffic:
             except (OSError, BadResponse) as error:
                 return type(error).__name__
 
-        with concurrent.futures.ThreadPoolExecutor(clients, initializer=enter_namespace, initargs=(self.node.namespace,)) as pool:
+        with concurrent.futures.ThreadPoolExecutor(
+            clients, initializer=enter_namespace, initargs=(self.node.namespace,)
+        ) as pool:
             return collections.Counter(pool.map(status, range(clients)))
 
     def _client(self, kind: str, connection_type, life_s: float, pause_s: float) -> None:
@@ -199,7 +204,9 @@ class Traffic:
             connection = connection_type((self.vip, PORTS[kind]), self.tls.get(kind))
             try:
                 while answerer := connection.ask():
-                    self._count(kind, is_session and not server, time.monotonic() - sent, sent - connected if is_session else 0)
+                    self._count(
+                        kind, is_session and not server, time.monotonic() - sent, sent - connected if is_session else 0
+                    )
                     if connection.write:
                         self.acknowledged[kind].append(connection.write)
                     server = answerer if is_session else ""
@@ -210,7 +217,9 @@ class Traffic:
                 connection.socket.close()
         except Exception as error:  # the library of HTTP/2 has errors of its own
             text = str(error) if type(error) in (BadResponse, OSError) else type(error).__name__
-            self.failures.append(Failure(kind, connected, sent, time.monotonic(), text, server, getattr(error, "port", 0)))
+            self.failures.append(
+                Failure(kind, connected, sent, time.monotonic(), text, server, getattr(error, "port", 0))
+            )
 
     def _count(self, kind: str, is_new_session: bool, took_s: float, age_s: float) -> None:
         with self._lock:

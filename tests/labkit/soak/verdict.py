@@ -5,7 +5,11 @@ import collections
 from dataclasses import dataclass
 
 PROXIED = ("HTTPS", "HTTP/2", "POST")  # these connections end in the master's lvsd-proxy
-ON_DEAD_SERVER, ON_DEAD_PROXY, REFUSED_BY_DR = "on a server that died", "on a proxy that was lost", "refused by a dead DR server"
+ON_DEAD_SERVER, ON_DEAD_PROXY, REFUSED_BY_DR = (
+    "on a server that died",
+    "on a proxy that was lost",
+    "refused by a dead DR server",
+)
 DATABASE, ON_FORMER_PRIMARY = "Redis", "on a primary that was replaced"
 IN_FAILOVER = "for want of an ARP answer during a failover"
 FAILOVER_S = 14  # site.TTL_S, and two adverts; a client gives an address up after about 8 s
@@ -43,7 +47,11 @@ def excuse(failure: Failure, losses: list[Loss]) -> str:
         if not loss.server:
             if failure.kind in PROXIED and failure.connected <= loss.complete:
                 return ON_DEAD_PROXY
-            if "No route to host" in failure.error and not failure.server and failure.failed <= loss.complete + FAILOVER_S:
+            if (
+                "No route to host" in failure.error
+                and not failure.server
+                and failure.failed <= loss.complete + FAILOVER_S
+            ):
                 return IN_FAILOVER
         elif DATABASE in (loss.server, failure.kind):
             if loss.server == failure.kind and failure.connected <= loss.noticed:

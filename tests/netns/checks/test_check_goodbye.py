@@ -39,7 +39,9 @@ HTTP1 = [READ, b"HTTP/1.1 200 OK\r\n\r\n"]
 HTTP2 = [READ, bytes.fromhex("000000 04 00 00000000" "000001 01 05 00000001 88")]
 GOAWAY = bytes.fromhex("000008 07 00 00000000 00000000 00000000")
 SMTP = [b"220 mx\r\n", READ, b"250 STARTTLS\r\n"]
-MYSQL_GREETING = b"\x0a8.0.0\0\1\0\0\0saltsalt\0\x01\x82\x21\2\0\x08\0\x15" + bytes(10) + b"saltsaltsalt\0mysql_native_password\0"
+MYSQL_GREETING = (
+    b"\x0a8.0.0\0\1\0\0\0saltsalt\0\x01\x82\x21\2\0\x08\0\x15" + bytes(10) + b"saltsaltsalt\0mysql_native_password\0"
+)
 WITH_OPTIONAL_TLS = [
     Protocol("grpc", HTTP2, GOAWAY),
     Protocol("redis", [READ, b"+PONG\r\n"], b"QUIT\r\n"),
@@ -60,7 +62,12 @@ PROTOCOLS = [
     Protocol("ftp", [b"220 hello\r\n"], b"QUIT\r\n"),
     Protocol("smtp", SMTP, b"QUIT\r\n"),
     Protocol("smtp", [b"554 no service\r\n"], b"QUIT\r\n"),
-    Protocol("smtp", [*SMTP, READ, b"220 go\r\n", START_TLS, READ, b"250 mx\r\n"], b"QUIT\r\n", "starttls = true, verify = false,"),
+    Protocol(
+        "smtp",
+        [*SMTP, READ, b"220 go\r\n", START_TLS, READ, b"250 mx\r\n"],
+        b"QUIT\r\n",
+        "starttls = true, verify = false,",
+    ),
     Protocol("http", HTTP1),
     Protocol("http", HTTP2, GOAWAY, 'http = "2",'),
     Protocol("https", [START_TLS, *HTTP1], keys="verify = false,"),
@@ -70,7 +77,10 @@ PROTOCOLS = [
     Protocol("postgres", [READ, b"R\0\0\0\x08\0\0\0\0Z\0\0\0\5I"], keys="tls = false,"),
     Protocol("mysql", [mysql_packet(0, MYSQL_GREETING), READ, mysql_packet(2, b"\0\0\0\2\0\0\0")], keys="tls = false,"),
     *WITH_OPTIONAL_TLS,
-    *(Protocol(each.kind, [START_TLS, *each.script], each.goodbye, "tls = true, verify = false,") for each in WITH_OPTIONAL_TLS),
+    *(
+        Protocol(each.kind, [START_TLS, *each.script], each.goodbye, "tls = true, verify = false,")
+        for each in WITH_OPTIONAL_TLS
+    ),
 ]
 
 
@@ -88,9 +98,11 @@ class Server:
 
     def service(self, timeout: str) -> str:
         port = self.listener.getsockname()[1]
-        return (f'[virtual_service.s{port}]\naddress = "198.51.100.1:{port}"\nforward = "nat"\nservers = ["127.0.0.1:{port}"]\n'
-                f'check = {{ kind = "{self.protocol.kind}", {self.protocol.keys} proxy_protocol = "{self.header}", '
-                f'interval = "24h", timeout = "{timeout}" }}\n')
+        return (
+            f'[virtual_service.s{port}]\naddress = "198.51.100.1:{port}"\nforward = "nat"\nservers = ["127.0.0.1:{port}"]\n'
+            f'check = {{ kind = "{self.protocol.kind}", {self.protocol.keys} proxy_protocol = "{self.header}", '
+            f'interval = "24h", timeout = "{timeout}" }}\n'
+        )
 
     def accept(self) -> None:
         with self.listener, suppress(OSError):
@@ -137,7 +149,11 @@ class Server:
         def is_acknowledged():
             return fcntl.ioctl(connection, termios.TIOCOUTQ, bytes(4)) == bytes(4)
 
-        wait_for(lambda: is_acknowledged() or connection.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR), 20, "the client reacts")
+        wait_for(
+            lambda: is_acknowledged() or connection.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR),
+            20,
+            "the client reacts",
+        )
         assert is_acknowledged(), "a reset for late data"
 
 
@@ -176,8 +192,11 @@ def assert_orderly_ends(servers) -> None:
         return True
 
     wait_for(all_have_ended, 30, "a connection of each check has ended")
-    faults = [f"{server.protocol.kind} {server.protocol.keys} {server.header}: {server.ends}"
-              for server in servers if set(server.ends) != {"in order"}]
+    faults = [
+        f"{server.protocol.kind} {server.protocol.keys} {server.header}: {server.ends}"
+        for server in servers
+        if set(server.ends) != {"in order"}
+    ]
     assert not faults, f"{len(faults)} of {len(servers)}:\n" + "\n".join(faults)
 
 
@@ -190,17 +209,23 @@ def test_every_kind_has_a_row():
     assert set(re.findall(r"a check\((\w+)\)", keys)) == {each.kind for each in PROTOCOLS} | WITHOUT_TCP
 
 
-@pytest.mark.parametrize("protocols", [
-    pytest.param(PROTOCOLS, id="answers"),
-    pytest.param(with_scripts(lambda script: [*script, b"more\r\n" * 20_000]), id="says more"),
-    pytest.param(with_scripts(lambda script: [*script[:-1], b"something else\r\n" * 4]), id="answers wrongly"),
-    pytest.param(with_scripts(lambda script: script[:-1]), id="stalls"),
-])
+@pytest.mark.parametrize(
+    "protocols",
+    [
+        pytest.param(PROTOCOLS, id="answers"),
+        pytest.param(with_scripts(lambda script: [*script, b"more\r\n" * 20_000]), id="says more"),
+        pytest.param(with_scripts(lambda script: [*script[:-1], b"something else\r\n" * 4]), id="answers wrongly"),
+        pytest.param(with_scripts(lambda script: script[:-1]), id="stalls"),
+    ],
+)
 def test_after_a_verdict_or_a_removal(node, start_servers, protocols):
     servers = start_servers(protocols)
     director = Director(node, config(servers)).start()
-    wait_for(lambda: all(server.ends or (server.scripts_done and not server.protocol.goodbye) for server in servers), 30,
-             "each server has finished its script")
+    wait_for(
+        lambda: all(server.ends or (server.scripts_done and not server.protocol.goodbye) for server in servers),
+        30,
+        "each server has finished its script",
+    )
 
     director.accept(config([]))
     assert_orderly_ends(servers)

@@ -51,21 +51,27 @@ def test_each_ends_in_a_verdict_and_in_little_memory(make_cluster):
         check, polite, endless = FLOODS[name]
         words += [str(FIRST_PORT + place), manner, polite.hex(), endless.hex()]
         # Each keeps its place in the table: checks that differ run one by one.
-        texts[manner] += "".join(f"""
+        texts[manner] += "".join(
+            f"""
 [virtual_service.{manner}-{name}-{number}]
 address = "198.51.100.1:{100 * place + number + 1}"
 forward = "nat"
 servers = ["{server.address()}:{FIRST_PORT + place}"]
 check = {{ {check}, interval = "{1000 + number}ms", timeout = "1s", rise = 1, fall = 1 }}
-""" for number in range(OF_EACH[manner]))
+"""
+            for number in range(OF_EACH[manner])
+        )
     hostile = server.start("hostile", ["/usr/bin/python3", PEERS, "hostile", *words])
     wait_for(lambda: "ready" in hostile.output(), 30, "the servers listen")
     count = len(FLOODS) * sum(OF_EACH.values())
 
     def wait_results(*manners):
         def all_judged():
-            seen = {service["name"]: service["servers"][0]["checks"][0] for service in director.status()["services"]
-                    if service["name"].startswith(manners)}
+            seen = {
+                service["name"]: service["servers"][0]["checks"][0]
+                for service in director.status()["services"]
+                if service["name"].startswith(manners)
+            }
             assert len(seen) == len(FLOODS) * sum(OF_EACH[manner] for manner in manners)
             assert [name for name, check in seen.items() if check["runs"] < 3] == []
             return seen
@@ -77,7 +83,7 @@ check = {{ {check}, interval = "{1000 + number}ms", timeout = "1s", rise = 1, fa
     results = wait_results("drip", "half", "reset")
     director.accept("".join(texts.values()))
     results |= wait_results("flood")
-    worker, = director.children("lvsd-checker")
+    (worker,) = director.children("lvsd-checker")
     most = memory(worker, "VmHWM")
     print(f"the worker needed {most:.1f} MiB at most for {count} hostile servers")
     for name, check in results.items():
@@ -96,16 +102,19 @@ def test_memory_that_silent_servers_took_is_given_back(make_cluster):
 
     def config(count):
         # Handshakes that stay open for seconds; checks that differ run one by one.
-        return "[global]\nmax_removed_percent = 100\n" + "".join(f"""
+        return "[global]\nmax_removed_percent = 100\n" + "".join(
+            f"""
 [virtual_service.s{number}]
 address = "198.51.100.1:{number + 1}"
 forward = "nat"
 servers = ["{server.address()}:{FIRST_PORT}"]
 check = {{ kind = "https", verify = false, interval = "{4000 + number}ms", timeout = "3900ms", fall = 1 }}
-""" for number in range(count))
+"""
+            for number in range(count)
+        )
 
     director = Director(cluster["d1"], config(1)).start()
-    worker, = wait_for(lambda: director.children("lvsd-checker"), 20, "the worker runs")
+    (worker,) = wait_for(lambda: director.children("lvsd-checker"), 20, "the worker runs")
     before = memory(worker, "RssAnon")
     director.accept(config(600))
     wait_for(lambda: memory(worker, "RssAnon") > before + 16, 30, "hundreds of handshakes are open")

@@ -24,21 +24,31 @@ folder, cluster, SECRET = roles.folder, roles.cluster, roles.SECRET
 
 def config(server: str, common: str, timeout: str = "10s", **checks) -> str:
     """A service for each check."""
-    return "".join(f'[virtual_service.{name}]\naddress = "198.51.100.{number}:{server.split(":")[1]}"\nforward = "nat"\nservers = ["{server}"]\n'
-                   f'check = {{ {common}, interval = "300ms", timeout = "{timeout}"{", " if keys else ""}{keys} }}\n'
-                   for number, (name, keys) in enumerate(checks.items(), 1))
+    return "".join(
+        f'[virtual_service.{name}]\naddress = "198.51.100.{number}:{server.split(":")[1]}"\nforward = "nat"\nservers = ["{server}"]\n'
+        f'check = {{ {common}, interval = "300ms", timeout = "{timeout}"{", " if keys else ""}{keys} }}\n'
+        for number, (name, keys) in enumerate(checks.items(), 1)
+    )
 
 
 def checks(director) -> dict:
-    return {each["name"]: each["servers"][0]["checks"][0] for each in director.status()["services"] if each["servers"][0]["checks"]}
+    return {
+        each["name"]: each["servers"][0]["checks"][0]
+        for each in director.status()["services"]
+        if each["servers"][0]["checks"]
+    }
 
 
 def wait_checks(director, **wanted) -> None:
     """By service: the state of its check and a part of the reason, as in "up: logged in"."""
+
     def has_them():
         seen = {name: (each["state"], each["reason"]) for name, each in checks(director).items()}
-        wrong = {name: seen.get(name) for name, text in wanted.items()
-                 if name not in seen or seen[name][0] != text.split(": ")[0] or text.split(": ", 1)[1] not in seen[name][1]}
+        wrong = {
+            name: seen.get(name)
+            for name, text in wanted.items()
+            if name not in seen or seen[name][0] != text.split(": ")[0] or text.split(": ", 1)[1] not in seen[name][1]
+        }
         assert not wrong, str(wrong)
         return True
 
@@ -54,8 +64,27 @@ def wait_runs(director, name: str, count: int) -> None:
 def certificates(folder: Path, owner: str) -> tuple[str, str]:
     """Makes server.pem and client.pem, each its own authority. Returns the keys that verify, and the keys that also log in."""
     for name in ("server", "client"):
-        _servers.prepare(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", f"/CN={name}",
-                          "-addext", "subjectAltName=IP:10.77.0.11,DNS:db.example.org", "-keyout", f"{name}.key", "-out", f"{name}.pem"], cwd=folder)
+        _servers.prepare(
+            [
+                "openssl",
+                "req",
+                "-x509",
+                "-newkey",
+                "ec",
+                "-pkeyopt",
+                "ec_paramgen_curve:P-256",
+                "-nodes",
+                "-subj",
+                f"/CN={name}",
+                "-addext",
+                "subjectAltName=IP:10.77.0.11,DNS:db.example.org",
+                "-keyout",
+                f"{name}.key",
+                "-out",
+                f"{name}.pem",
+            ],
+            cwd=folder,
+        )
     shutil.chown(folder / "server.key", owner)
     verified = f'tls = true, ca = "{folder}/server.pem"'
     return verified, f'{verified}, user = "client", certificate = "{folder}/client.pem", key = "{folder}/client.key"'
@@ -65,17 +94,46 @@ def test_postgres_with_tls_and_queries(folder, cluster):
     s1, node = cluster["s1"], cluster["d1"]
     verified, client = certificates(folder, "postgres")
     _databases.postgres(folder, s1, cluster["s2"], "hostnossl all all all reject\nhostssl all client all cert\n")
-    for name, value in dict(ssl="on", ssl_cert_file=folder / "server.pem", ssl_key_file=folder / "server.key", ssl_ca_file=folder / "client.pem").items():
+    for name, value in dict(
+        ssl="on",
+        ssl_cert_file=folder / "server.pem",
+        ssl_key_file=folder / "server.key",
+        ssl_ca_file=folder / "client.pem",
+    ).items():
         _databases.psql(s1, f"alter system set {name} = '{value}'")
     _databases.psql(s1, f"create role client login; alter role postgres password '{SECRET}'; select pg_reload_conf()")
-    director = Director(node, config(
-        "10.77.0.11:5432", 'kind = "postgres"' + roles.password_in(node, SECRET), offered="", off="tls = false", client=client,
-        named=verified + ', server_name = "db.example.org"', misnamed=verified + ', server_name = "example.com"', untrusted="tls = true",
-        right='query = "select 6 * 7", expect = "42"', wrong='query = "select 420", expect = "42"', error='query = "select hidden"',
-        closed="port = 1", stranger='user = "stranger"')).start()
-    wait_checks(director, offered="up: logged in", off="down: no encryption", client="up: logged in", named="up: logged in",
-                misnamed="down: does not match", untrusted="down: certificate verify failed", right="up: logged in", wrong="down: got '420'",
-                error='down: column "***" does not exist', closed="down: connect refused", stranger="down: error 28P01")
+    director = Director(
+        node,
+        config(
+            "10.77.0.11:5432",
+            'kind = "postgres"' + roles.password_in(node, SECRET),
+            offered="",
+            off="tls = false",
+            client=client,
+            named=verified + ', server_name = "db.example.org"',
+            misnamed=verified + ', server_name = "example.com"',
+            untrusted="tls = true",
+            right='query = "select 6 * 7", expect = "42"',
+            wrong='query = "select 420", expect = "42"',
+            error='query = "select hidden"',
+            closed="port = 1",
+            stranger='user = "stranger"',
+        ),
+    ).start()
+    wait_checks(
+        director,
+        offered="up: logged in",
+        off="down: no encryption",
+        client="up: logged in",
+        named="up: logged in",
+        misnamed="down: does not match",
+        untrusted="down: certificate verify failed",
+        right="up: logged in",
+        wrong="down: got '420'",
+        error='down: column "***" does not exist',
+        closed="down: connect refused",
+        stranger="down: error 28P01",
+    )
     [worker] = director.children("lvsd-dbchecker")
     status = Path(f"/proc/{worker}/status").read_text()
     assert "Seccomp:\t2" in status and "CapEff:\t0000000000000000" in status and "Uid:\t0" not in status
@@ -90,9 +148,20 @@ def test_a_postgres_replica_in_trouble(folder, cluster):
     s1, s2, node = cluster["s1"], cluster["s2"], cluster["d1"]
     primary, replica = _databases.postgres(folder, s1, s2, "host all lvsd all trust\n")
     _databases.psql(s1, "create role lvsd login")
-    director = Director(node, config("10.77.0.12:5432", 'kind = "postgres", user = "lvsd", role = "replica"', plain="", fresh='max_lag = "1s"',
-                                     stale="require_replication = false", short="keep_connection = false")).start()
-    wait_checks(director, plain="up: is a replica", fresh="up: is a replica", stale="up: is a replica", short="up: is a replica")
+    director = Director(
+        node,
+        config(
+            "10.77.0.12:5432",
+            'kind = "postgres", user = "lvsd", role = "replica"',
+            plain="",
+            fresh='max_lag = "1s"',
+            stale="require_replication = false",
+            short="keep_connection = false",
+        ),
+    ).start()
+    wait_checks(
+        director, plain="up: is a replica", fresh="up: is a replica", stale="up: is a replica", short="up: is a replica"
+    )
     _databases.psql(s1, "alter role lvsd connection limit 0")
     wait_checks(director, plain="up: a new login got error 53300", short="up: error 53300")
     _databases.psql(s2, "alter system set recovery_min_apply_delay = '1h'")
@@ -108,11 +177,34 @@ def test_a_postgres_replica_in_trouble(folder, cluster):
 def mariadb(folder: Path, node, *options):
     """Returns the process, and a function that runs SQL."""
     data = _servers.own(folder / f"mysql-{node.name}", "mysql")
-    common = ["--no-defaults", f"--datadir={data}", "--user=mysql", "--innodb-log-file-size=4M", "--innodb-buffer-pool-size=8M"]
+    common = [
+        "--no-defaults",
+        f"--datadir={data}",
+        "--user=mysql",
+        "--innodb-log-file-size=4M",
+        "--innodb-buffer-pool-size=8M",
+    ]
     _servers.prepare(["mariadb-install-db", *common, "--skip-test-db"])
-    hosts = _servers.write(folder / "hosts", "127.0.0.1 localhost\n10.77.0.2 d1\n10.77.0.12 s2\n10.77.0.99 vip\n")  # only names get blocked
-    process = node.start("mysql", ["unshare", "-m", "sh", "-c", f'mount --bind {hosts} /etc/hosts; exec "$@"', "sh", "/usr/sbin/mariadbd", *common,
-                                   f"--socket={data}/socket", "--bind-address=0.0.0.0", f"--server-id={node.name[1]}", *options])
+    hosts = _servers.write(
+        folder / "hosts", "127.0.0.1 localhost\n10.77.0.2 d1\n10.77.0.12 s2\n10.77.0.99 vip\n"
+    )  # only names get blocked
+    process = node.start(
+        "mysql",
+        [
+            "unshare",
+            "-m",
+            "sh",
+            "-c",
+            f'mount --bind {hosts} /etc/hosts; exec "$@"',
+            "sh",
+            "/usr/sbin/mariadbd",
+            *common,
+            f"--socket={data}/socket",
+            "--bind-address=0.0.0.0",
+            f"--server-id={node.name[1]}",
+            *options,
+        ],
+    )
     wait_for(lambda: _databases.mariadb(folder, node, "select 1"), 60, "MariaDB answers", interval=0.3)
     return process, lambda text: _databases.mariadb(folder, node, text)
 
@@ -120,18 +212,50 @@ def mariadb(folder: Path, node, *options):
 def test_mariadb_with_tls_and_queries(folder, cluster):
     node = cluster["d1"]
     verified, client = certificates(folder, "mysql")
-    _, sql = mariadb(folder, cluster["s1"], f"--ssl-cert={folder}/server.pem", f"--ssl-key={folder}/server.key", f"--ssl-ca={folder}/client.pem",
-                     "--plugin-load-add=auth_ed25519", "--proxy-protocol-networks=10.77.0.0/24")
-    sql(f"create user lvsd identified by '{SECRET}' require ssl; create user client identified by '{SECRET}' require x509; "
+    _, sql = mariadb(
+        folder,
+        cluster["s1"],
+        f"--ssl-cert={folder}/server.pem",
+        f"--ssl-key={folder}/server.key",
+        f"--ssl-ca={folder}/client.pem",
+        "--plugin-load-add=auth_ed25519",
+        "--proxy-protocol-networks=10.77.0.0/24",
+    )
+    sql(
+        f"create user lvsd identified by '{SECRET}' require ssl; create user client identified by '{SECRET}' require x509; "
         f"create user ed identified via ed25519 using password('{SECRET}'); create database app; grant all on app.* to lvsd; "
-        "create procedure app.answer() select 42")
-    director = Director(node, config(
-        "10.77.0.11:3306", 'kind = "mysql"' + roles.password_in(node, SECRET), offered="", off="tls = false", client=client, untrusted="tls = true",
-        anonymous=verified + ', user = "client"', ed='user = "ed"', header='proxy_protocol = "v1"', closed="port = 1",
-        right='database = "app", query = "call answer()", expect = "42"', large='query = "select * from app.seq_1_to_300"')).start()
-    wait_checks(director, offered="up: logged in", off="down: error 1045", client="up: logged in", untrusted="down: certificate",
-                anonymous="down: error 1045", ed="up: logged in", header="up: logged in", closed="down: connect refused",
-                right="up: logged in", large="down: too many rows")
+        "create procedure app.answer() select 42"
+    )
+    director = Director(
+        node,
+        config(
+            "10.77.0.11:3306",
+            'kind = "mysql"' + roles.password_in(node, SECRET),
+            offered="",
+            off="tls = false",
+            client=client,
+            untrusted="tls = true",
+            anonymous=verified + ', user = "client"',
+            ed='user = "ed"',
+            header='proxy_protocol = "v1"',
+            closed="port = 1",
+            right='database = "app", query = "call answer()", expect = "42"',
+            large='query = "select * from app.seq_1_to_300"',
+        ),
+    ).start()
+    wait_checks(
+        director,
+        offered="up: logged in",
+        off="down: error 1045",
+        client="up: logged in",
+        untrusted="down: certificate",
+        anonymous="down: error 1045",
+        ed="up: logged in",
+        header="up: logged in",
+        closed="down: connect refused",
+        right="up: logged in",
+        large="down: too many rows",
+    )
 
 
 def test_a_stalled_mariadb_does_not_block_the_director(folder, cluster):
@@ -139,8 +263,18 @@ def test_a_stalled_mariadb_does_not_block_the_director(folder, cluster):
     process, sql = mariadb(folder, cluster["s1"], "--max-connect-errors=5")
     sql("create user lvsd")
     node.run(["ip", "address", "add", "10.77.0.99/32", "dev", "lo"])
-    director = Director(node, config("10.77.0.11:3306", 'kind = "mysql"', "300ms", kept="", short="keep_connection = false",
-                                     other='source = "10.77.0.99", keep_connection = false', tls="tls = true, verify = false")).start()
+    director = Director(
+        node,
+        config(
+            "10.77.0.11:3306",
+            'kind = "mysql"',
+            "300ms",
+            kept="",
+            short="keep_connection = false",
+            other='source = "10.77.0.99", keep_connection = false',
+            tls="tls = true, verify = false",
+        ),
+    ).start()
     wait_checks(director, kept="up: logged in", short="up: logged in", other="up: logged in", tls="down: ")
     os.kill(process.pid, signal.SIGSTOP)
     wait_checks(director, kept="down: no response", short="down: no response")
@@ -163,8 +297,16 @@ def test_a_mariadb_replica_in_trouble(folder, cluster):
     _, replica = mariadb(folder, cluster["s2"], "--read-only")
     primary("create user lvsd, poor; grant replication slave, slave monitor on *.* to lvsd")
     replica("change master to master_host = '10.77.0.11', master_user = 'lvsd', master_ssl = 0; start slave")
-    director = Director(cluster["d1"], config("10.77.0.12:3306", 'kind = "mysql", role = "replica"', plain="", fresh='max_lag = "1s"',
-                                              poor='user = "poor"')).start()
+    director = Director(
+        cluster["d1"],
+        config(
+            "10.77.0.12:3306",
+            'kind = "mysql", role = "replica"',
+            plain="",
+            fresh='max_lag = "1s"',
+            poor='user = "poor"',
+        ),
+    ).start()
     wait_checks(director, plain="up: is a replica", fresh="up: is a replica", poor="up: SLAVE MONITOR")
     replica("stop slave; change master to master_delay = 3600")
     wait_checks(director, plain="down: does not replicate")
@@ -175,16 +317,31 @@ def test_a_mariadb_replica_in_trouble(folder, cluster):
 
 @pytest.mark.long
 def test_the_crash_of_a_member_is_seen_between_two_runs(folder, cluster):
-    process, sql = _databases.mysql(folder, cluster["s1"], "--gtid-mode=on", "--enforce-gtid-consistency=on", "--report-host=10.77.0.11",
-                                    "--plugin-load-add=group_replication.so", "--group-replication-start-on-boot=off",
-                                    f"--group-replication-group-name={uuid.uuid4()}", "--group-replication-local-address=10.77.0.11:33061")
-    sql("create user lvsd; grant select on performance_schema.* to lvsd; set global group_replication_bootstrap_group = on; start group_replication")
+    process, sql = _databases.mysql(
+        folder,
+        cluster["s1"],
+        "--gtid-mode=on",
+        "--enforce-gtid-consistency=on",
+        "--report-host=10.77.0.11",
+        "--plugin-load-add=group_replication.so",
+        "--group-replication-start-on-boot=off",
+        f"--group-replication-group-name={uuid.uuid4()}",
+        "--group-replication-local-address=10.77.0.11:33061",
+    )
+    sql(
+        "create user lvsd; grant select on performance_schema.* to lvsd; set global group_replication_bootstrap_group = on; start group_replication"
+    )
     wait_for(lambda: sql("select @@read_only") == "0", 60, "it leads its group", interval=0.3)
     text = config("10.77.0.11:3306", 'kind = "mysql", role = "primary"', told="group_replication = true", found="")
     director = Director(cluster["d1"], text.replace("300ms", "1d")).start()
     wait_checks(director, told="up: is primary", found="up: is primary")
     sql("kill " + sql("select min(id) from information_schema.processlist where user = 'lvsd'"))
-    wait_for(lambda: sum(each["runs"] for each in checks(director).values()) == 3, 30, "the check logs in again", interval=0.3)
+    wait_for(
+        lambda: sum(each["runs"] for each in checks(director).values()) == 3,
+        30,
+        "the check logs in again",
+        interval=0.3,
+    )
     wait_checks(director, told="up: is primary", found="up: is primary")
     process.stop(signal.SIGKILL)
     wait_checks(director, told="down: ", found="down: ")
@@ -195,15 +352,27 @@ def test_the_majority_of_the_sentinels_names_the_primary(folder, cluster):
     _databases.redis(folder, s1, s2)
     ports = [26379, 26380, 26381]
     for port in ports:
-        settings = _servers.write(folder / f"{port}.conf", f"port {port}\nrequirepass word\nsentinel monitor main 10.77.0.11 6379 3\n")
+        settings = _servers.write(
+            folder / f"{port}.conf", f"port {port}\nrequirepass word\nsentinel monitor main 10.77.0.11 6379 3\n"
+        )
         s2.start(f"sentinel-{port}", ["redis-server", settings, "--sentinel"])
 
     def sentinel(port, command):
         s2.run(["redis-cli", "-p", str(port), "-a", "word", *command.split()])
 
-    keys = f'master_name = "main", sentinels = {[f"10.77.0.12:{port}" for port in ports]}' + roles.password_in(node, "word").replace(", ", ", sentinel_")
-    director = Director(node, config("10.77.0.11:6379", 'kind = "redis", role = "primary"', main=keys, one="min_replicas = 1",
-                                     two="min_replicas = 2")).start()
+    keys = f'master_name = "main", sentinels = {[f"10.77.0.12:{port}" for port in ports]}' + roles.password_in(
+        node, "word"
+    ).replace(", ", ", sentinel_")
+    director = Director(
+        node,
+        config(
+            "10.77.0.11:6379",
+            'kind = "redis", role = "primary"',
+            main=keys,
+            one="min_replicas = 1",
+            two="min_replicas = 2",
+        ),
+    ).start()
     wait_checks(director, main="up: is primary", one="up: is primary", two="down: with 1 replicas")
     for port, wanted in zip(ports, ("up: is primary", "up: no majority")):
         sentinel(port, "sentinel remove main")
@@ -220,7 +389,9 @@ def test_one_silent_sentinel_is_an_alert(folder, cluster):
     ports = [26379, 26380, 26381]
 
     def start(port):
-        settings = _servers.write(folder / f"{port}.conf", f"port {port}\nprotected-mode no\nsentinel monitor main 10.77.0.11 6379 3\n")
+        settings = _servers.write(
+            folder / f"{port}.conf", f"port {port}\nprotected-mode no\nsentinel monitor main 10.77.0.11 6379 3\n"
+        )
         cluster["s2"].start(f"sentinel-{port}", ["redis-server", settings, "--sentinel"])
 
     def details():
@@ -230,21 +401,27 @@ def test_one_silent_sentinel_is_an_alert(folder, cluster):
     start(ports[1])
     keys = f'master_name = "main", sentinels = {[f"10.77.0.12:{port}" for port in ports]}'
     with cluster["s2"].in_namespace(lambda: socket.create_server(("", ports[2]))):
-        director = Director(cluster["d1"], config("10.77.0.11:6379", 'kind = "redis", role = "primary"', "2s", main=keys)).start()
+        director = Director(
+            cluster["d1"], config("10.77.0.11:6379", 'kind = "redis", role = "primary"', "2s", main=keys)
+        ).start()
         wait_checks(director, main="up: is primary")
         wait_for(lambda: details() == ["10.77.0.12:26381 names no primary of main"], 30, "the alert", interval=0.3)
     start(ports[2])
     wait_for(lambda: not details(), 30, "the alert ends", interval=0.3)
 
 
-@pytest.mark.parametrize("keys, complaint", [
-    ('"postgres", source = "10.77.0.2"', "source is not possible, because libpq"),
-    ('"mysql", fwmark = 7', "fwmark is not possible"),
-    ('"mysql", via = "service"', "via is not possible"),
-    ('"mysql", expect = "1"', "expect needs query"),
-    ('"postgres", verify = true', "verify needs tls"),
-    ('"postgres", max_lag = "5s"', "max_lag needs role"),
-    ('"redis", role = "primary", master_name = "m", sentinels = ["10.0.0.1", "10.0.0.1:26379"]', "twice")])
+@pytest.mark.parametrize(
+    "keys, complaint",
+    [
+        ('"postgres", source = "10.77.0.2"', "source is not possible, because libpq"),
+        ('"mysql", fwmark = 7', "fwmark is not possible"),
+        ('"mysql", via = "service"', "via is not possible"),
+        ('"mysql", expect = "1"', "expect needs query"),
+        ('"postgres", verify = true', "verify needs tls"),
+        ('"postgres", max_lag = "5s"', "max_lag needs role"),
+        ('"redis", role = "primary", master_name = "m", sentinels = ["10.0.0.1", "10.0.0.1:26379"]', "twice"),
+    ],
+)
 def test_settings_that_cannot_be_honoured_are_refused(cluster, keys, complaint):
     director = Director(cluster["d1"], config("10.77.0.11:1", f"kind = {keys}", db=""))
     done = director.node.run(["lvsd", "--check", "--config", director.config], check=False)

@@ -24,21 +24,49 @@ def test_postgres(folder, cluster):
     for name, value in dict(ssl="on", ssl_cert_file=folder / "server.pem", ssl_key_file=folder / "server.key").items():
         _databases.psql(s1, f"alter system set {name} = '{value}'")
     key = base64.b64encode(bytes(32)).decode()
-    _databases.psql(s1, f"create role costly login password 'SCRAM-SHA-256$100001:{key}${key}:{key}'; "
-                        f"alter role postgres password '{SECRET}'; select pg_reload_conf()")
-    director = Director(node, logins.config(
-        "10.77.0.11:5432", 'kind = "postgres"' + password_in(node, SECRET), offered="", off="tls = false", unverified="tls = true, verify = false",
-        verified=verified, costly=verified + ', user = "costly"', allowed="reveal_password = true")).start()
-    logins.wait_checks(director, offered=WITHHELD, off=WITHHELD, unverified=WITHHELD, verified="up: logged in",
-                       costly="down: SCRAM iterations", allowed="up: logged in")
+    _databases.psql(
+        s1,
+        f"create role costly login password 'SCRAM-SHA-256$100001:{key}${key}:{key}'; "
+        f"alter role postgres password '{SECRET}'; select pg_reload_conf()",
+    )
+    director = Director(
+        node,
+        logins.config(
+            "10.77.0.11:5432",
+            'kind = "postgres"' + password_in(node, SECRET),
+            offered="",
+            off="tls = false",
+            unverified="tls = true, verify = false",
+            verified=verified,
+            costly=verified + ', user = "costly"',
+            allowed="reveal_password = true",
+        ),
+    ).start()
+    logins.wait_checks(
+        director,
+        offered=WITHHELD,
+        off=WITHHELD,
+        unverified=WITHHELD,
+        verified="up: logged in",
+        costly="down: SCRAM iterations",
+        allowed="up: logged in",
+    )
 
 
 def test_mariadb_with_pam(folder, cluster):
     node = cluster["d1"]
     _, sql = logins.mariadb(folder, cluster["s1"], "--plugin-load-add=auth_pam_v1", "--pam-use-cleartext-plugin")
     sql("create user lvsd identified via pam")
-    director = Director(node, logins.config("10.77.0.11:3306", 'kind = "mysql"' + password_in(node, SECRET), plain="",
-                                            verified="tls = true", allowed="reveal_password = true")).start()
+    director = Director(
+        node,
+        logins.config(
+            "10.77.0.11:3306",
+            'kind = "mysql"' + password_in(node, SECRET),
+            plain="",
+            verified="tls = true",
+            allowed="reveal_password = true",
+        ),
+    ).start()
     logins.wait_checks(director, plain=WITHHELD, verified="down: SSL is required", allowed="down: error 1045")
 
 
@@ -47,12 +75,22 @@ def test_mysql_with_an_empty_cache(folder, cluster):
     node = cluster["d1"]
     _, sql = _databases.mysql(folder, cluster["s1"])
     sql("; ".join(f"create user {user} identified by '{SECRET}'" for user in ("lvsd", "a", "b")))
-    director = Director(node, logins.config(
-        "10.77.0.11:3306", 'kind = "mysql", keep_connection = false' + password_in(node, SECRET), offered="", off="tls = false",
-        key='user = "a", tls = false, get_server_public_key = true', allowed='user = "b", reveal_password = true')).start()
+    director = Director(
+        node,
+        logins.config(
+            "10.77.0.11:3306",
+            'kind = "mysql", keep_connection = false' + password_in(node, SECRET),
+            offered="",
+            off="tls = false",
+            key='user = "a", tls = false, get_server_public_key = true',
+            allowed='user = "b", reveal_password = true',
+        ),
+    ).start()
     logins.wait_checks(director, offered=WITHHELD, off=WITHHELD, key="up: logged in", allowed="up: logged in")
     assert sql("select host, count_handshake_errors from performance_schema.host_cache").split() == ["d1", "0"]
-    node.run(["mariadb", "--no-defaults", "--skip-ssl", "-h", "10.77.0.11", "-u", "lvsd", f"-p{SECRET}", "-e", "select 1"])
+    node.run(
+        ["mariadb", "--no-defaults", "--skip-ssl", "-h", "10.77.0.11", "-u", "lvsd", f"-p{SECRET}", "-e", "select 1"]
+    )
     logins.wait_checks(director, offered="up: logged in", off="up: logged in")
     sql("flush privileges")
     logins.wait_checks(director, offered="up: asks for the password itself")

@@ -19,9 +19,19 @@ LAB = {"size": "full"}
 
 ONE_OF_EACH = topology.dr(directors=1, servers=1, clients=0)
 RUNS = 5  # each check runs so often before the logs are read
-SAYS = {"ssh": "greeted", "mysql": "logged in", "postgres": "logged in", "redis": "answered PING", "memcached": "answered version",
-        "ldap": "answered a bind", "mqtt": "accepted the connection", "imap": "greeted", "pop3": "greeted", "ftp": "greeted",
-        "smtp": "greeted and answered EHLO"}
+SAYS = {
+    "ssh": "greeted",
+    "mysql": "logged in",
+    "postgres": "logged in",
+    "redis": "answered PING",
+    "memcached": "answered version",
+    "ldap": "answered a bind",
+    "mqtt": "accepted the connection",
+    "imap": "greeted",
+    "pop3": "greeted",
+    "ftp": "greeted",
+    "smtp": "greeted and answered EHLO",
+}
 TROUBLE = re.compile(r"warning|error|fatal|aborted connection|not connected|reset|lost connection", re.I)
 
 
@@ -35,8 +45,10 @@ def folder():
 
 
 def check(name, kind, port, address, more=""):
-    return (f'[virtual_service.{name}]\naddress = "198.51.100.1:{port}"\nforward = "nat"\nservers = ["{address}:{port}"]\n'
-            f'check = {{ kind = "{kind}", interval = "1s", timeout = "1s"{more} }}\n')
+    return (
+        f'[virtual_service.{name}]\naddress = "198.51.100.1:{port}"\nforward = "nat"\nservers = ["{address}:{port}"]\n'
+        f'check = {{ kind = "{kind}", interval = "1s", timeout = "1s"{more} }}\n'
+    )
 
 
 def checks(director):
@@ -46,7 +58,7 @@ def checks(director):
 def log_of(folder, process, since=(0, 0)):
     """The text that a server wrote, to its output and to a file, behind so many characters of each."""
     file = folder / f"{process.name}.log"
-    return process.output()[since[0]:] + (file.read_text(errors="replace")[since[1]:] if file.exists() else "")
+    return process.output()[since[0] :] + (file.read_text(errors="replace")[since[1] :] if file.exists() else "")
 
 
 def length_of(folder, process):
@@ -98,12 +110,16 @@ def test_openssh_refuses_only_the_checks_that_are_warned_of(folder, make_cluster
     for port, (name, (server, interval, settings)) in enumerate(cases.items(), 1):
         (folder / name).mkdir()
         running[name] = _servers.ssh(cluster[server], folder / name, settings)
-        text += (f'[virtual_service.{name}]\naddress = "198.51.100.1:{port}"\nforward = "nat"\nservers = ["{cluster[server].address()}:22"]\n'
-                 f'check = {{ kind = "ssh", interval = "{interval}", timeout = "10s" }}\n')
+        text += (
+            f'[virtual_service.{name}]\naddress = "198.51.100.1:{port}"\nforward = "nat"\nservers = ["{cluster[server].address()}:22"]\n'
+            f'check = {{ kind = "ssh", interval = "{interval}", timeout = "10s" }}\n'
+        )
     wait_for(lambda: all("Server listening" in process.output() for process in running.values()), 30, "sshd listens")
     director = Director(node, text)
     warned = node.run(["lvsd", "--check", "--config", director.config]).stderr
-    assert re.findall(r"the checks of (\S+) connect to its ssh", warned) == [cluster[name].address() for name in ("s2", "s3")]
+    assert re.findall(r"the checks of (\S+) connect to its ssh", warned) == [
+        cluster[name].address() for name in ("s2", "s3")
+    ]
 
     director.start()
     if has_penalties():
@@ -111,7 +127,11 @@ def test_openssh_refuses_only_the_checks_that_are_warned_of(folder, make_cluster
         wait_for(lambda: "'Not allowed at this time'" in checks(director)["fast"]["reason"], 30, "the refusal is told")
     # A penalty is 1 s for each connection, and sshd refuses above 15 s.
     enough = {"gentle": 20 if has_penalties() else 2, "exempt": 40}
-    wait_for(lambda: all(checks(director).get(name, {}).get("runs", 0) >= runs for name, runs in enough.items()), 90, "more runs")
+    wait_for(
+        lambda: all(checks(director).get(name, {}).get("runs", 0) >= runs for name, runs in enough.items()),
+        90,
+        "more runs",
+    )
     for name in enough:
         assert checks(director)[name]["reason"] == "greeted" and "drop connection" not in running[name].output()
     assert ("drop connection" in running["fast"].output()) == has_penalties()

@@ -70,22 +70,37 @@ def test_packets_carry_source_mark_and_interface(cluster, listener):
     counter of packets, since nobody answers there."""
     node, target = cluster["d1"], cluster["s1"].address()
     own = node.address()
-    for command in ("ip addr add 10.99.0.2/32 dev lo", "ip addr add 10.99.0.3/32 dev lo",
-                    "ip rule add fwmark 7 table 100", f"ip route add {target} dev eth0 src 10.99.0.3 table 100",
-                    "ip link add elsewhere type veth peer name beyond", "ip addr add 10.98.0.1/24 dev elsewhere",
-                    "ip link set elsewhere up", "ip link set beyond up"):
+    for command in (
+        "ip addr add 10.99.0.2/32 dev lo",
+        "ip addr add 10.99.0.3/32 dev lo",
+        "ip rule add fwmark 7 table 100",
+        f"ip route add {target} dev eth0 src 10.99.0.3 table 100",
+        "ip link add elsewhere type veth peer name beyond",
+        "ip addr add 10.98.0.1/24 dev elsewhere",
+        "ip link set elsewhere up",
+        "ip link set beyond up",
+    ):
         node.run(command.split())
     cluster["s1"].run(["ip", "route", "add", "10.99.0.0/24", "via", own])
-    director = Director(node, "".join((
-        service("plain", 1, 'kind = "tcp"', target),
-        service("source", 2, 'kind = "tcp", source = "10.99.0.2"', target),
-        service("mark", 3, 'kind = "tcp", fwmark = 7', target),
-        service("device", 4, 'kind = "tcp", interface = "elsewhere"', target),
-        service("here", 5, 'kind = "icmp", interface = "eth0", source = "10.99.0.2"', target),
-        service("missing", 6, 'kind = "tcp", interface = "nonesuch0"', target),
-        service("foreign", 7, 'kind = "tcp", source = "203.0.113.77"', target)))).start()
-    wait_for(lambda: {peer for _, peer in listener()} >= {own, "10.99.0.2", "10.99.0.3"}, 30,
-             "connections with every source arrive")
+    director = Director(
+        node,
+        "".join(
+            (
+                service("plain", 1, 'kind = "tcp"', target),
+                service("source", 2, 'kind = "tcp", source = "10.99.0.2"', target),
+                service("mark", 3, 'kind = "tcp", fwmark = 7', target),
+                service("device", 4, 'kind = "tcp", interface = "elsewhere"', target),
+                service("here", 5, 'kind = "icmp", interface = "eth0", source = "10.99.0.2"', target),
+                service("missing", 6, 'kind = "tcp", interface = "nonesuch0"', target),
+                service("foreign", 7, 'kind = "tcp", source = "203.0.113.77"', target),
+            )
+        ),
+    ).start()
+    wait_for(
+        lambda: {peer for _, peer in listener()} >= {own, "10.99.0.2", "10.99.0.3"},
+        30,
+        "connections with every source arrive",
+    )
     assert {peer for _, peer in listener()} == {own, "10.99.0.2", "10.99.0.3"}
     for name in ("plain", "source", "mark", "here"):
         wait_for(lambda name=name: check_of(director, name)["state"] == "up", 20, f"{name} passes")
@@ -98,7 +113,9 @@ def test_packets_carry_source_mark_and_interface(cluster, listener):
     assert check_of(director, "missing")["state"] == check_of(director, "foreign")["state"] == "starting"
     # The interface comes later.
     node.run(["ip", "link", "add", "nonesuch0", "type", "veth", "peer", "name", "nonesuch1"])
-    wait_for(lambda: "no such interface" not in check_of(director, "missing")["reason"], 20, "it is used once it is there")
+    wait_for(
+        lambda: "no such interface" not in check_of(director, "missing")["reason"], 20, "it is used once it is there"
+    )
 
 
 # ---- how often, and from what state ---------------------------------------------------------------------------
@@ -135,12 +152,20 @@ def test_identical_checks_run_once_and_a_reload_leaves_them_alone(cluster, liste
     target = cluster["s1"].address()
 
     def text(extra=""):
-        return "".join(service(f"s{number}", number, 'kind = "tcp", interval = "500ms", timeout = "500ms", fall = 9', target)
-                       for number in range(1, 21)) + extra
+        return (
+            "".join(
+                service(f"s{number}", number, 'kind = "tcp", interval = "500ms", timeout = "500ms", fall = 9', target)
+                for number in range(1, 21)
+            )
+            + extra
+        )
 
     director = Director(cluster["d1"], text()).start()
-    wait_for(lambda: {check_of(director, f"s{number}")["state"] for number in range(1, 21)} == {"up"}, 30,
-             "the one check serves all")
+    wait_for(
+        lambda: {check_of(director, f"s{number}")["state"] for number in range(1, 21)} == {"up"},
+        30,
+        "the one check serves all",
+    )
     wait_for(lambda: len(listener()) >= 6, 30, "it goes on")
     phases = [when % 0.5 for when, _ in listener()][1:]  # the first run waits for nothing
     director.reload(text(service("new", 21, 'kind = "tcp", port = 7009', target)))
@@ -171,7 +196,8 @@ def test_workers_share_the_checks_and_one_may_die(cluster, listener):
     def text(workers):
         return f"[global]\nchecker_workers = {workers}\n" + "".join(
             service(f"s{number}", number, f'kind = "tcp", interval = "{1000 + number}ms", fall = 3', target)
-            for number in range(1, 9))
+            for number in range(1, 9)
+        )
 
     def worker():
         return director.status()["daemon"]["checker"]
@@ -211,11 +237,16 @@ def test_workers_share_the_checks_and_one_may_die(cluster, listener):
     for number in range(1, 9):
         assert len(check_of(director, f"s{number}")["history"]) == 1
     runs = {number: check_of(director, f"s{number}")["last_run_us"] for number in range(1, 9)}
-    wait_for(lambda: all(check_of(director, f"s{number}")["last_run_us"] > runs[number] for number in range(1, 9)), 30,
-             "every check runs again")
+    wait_for(
+        lambda: all(check_of(director, f"s{number}")["last_run_us"] > runs[number] for number in range(1, 9)),
+        30,
+        "every check runs again",
+    )
 
     director.reload(text(3))
-    wait_for(lambda: worker()["running"] == 3 and len(director.children("lvsd-checker")) == 3, 20, "now there are three")
+    wait_for(
+        lambda: worker()["running"] == 3 and len(director.children("lvsd-checker")) == 3, 20, "now there are three"
+    )
     assert all_up()
     assert worker()["restarts"] == restarts
 
@@ -231,24 +262,41 @@ def script(name, number, words, address, keys=""):
 
 def test_scripts_judge(cluster, tmp_path):
     target = cluster["s1"].address()
-    director = Director(cluster["d1"], "".join((
-        script("good", 1, "echo all is well", target),
-        script("bad", 2, "echo no such table >&2; exit 3", target),
-        script("exit", 3, "exit 52", target, ', weight = "exit"'),
-        script("output", 4, "echo 25%", target, ', weight = "output"'),
-        script("who", 5, "echo $(id -un) $LVSD_CHECK_ADDRESS $LVSD_CHECK_PORT", target, ', user = "daemon"'),
-        script("hangs", 6, f"sleep 1000 & echo $! > {tmp_path}/child; sleep 1000", target,
-               ', user = "root", timeout = "500ms"'),
-        service("missing", 7, 'kind = "script", command = ["/nonexistent/check"]', target)))).start()
-    for name, state, reason in (("good", "up", "the script succeeded: 'all is well'"),
-                                ("bad", "down", "exited with status 3: 'no such table'"),
-                                ("exit", "up", "the script asks for 50 % of the weight"),
-                                ("output", "up", "25"),
-                                ("who", "up", f"daemon {target} 7000"),
-                                ("hangs", "down", "was killed after"),
-                                ("missing", "starting", "could not be started: No such file or directory")):
-        wait_for(lambda name=name, state=state, reason=reason: check_of(director, name)["state"] == state
-                 and reason in check_of(director, name)["reason"], 40, f"{name} is {state}: {reason}")
+    director = Director(
+        cluster["d1"],
+        "".join(
+            (
+                script("good", 1, "echo all is well", target),
+                script("bad", 2, "echo no such table >&2; exit 3", target),
+                script("exit", 3, "exit 52", target, ', weight = "exit"'),
+                script("output", 4, "echo 25%", target, ', weight = "output"'),
+                script("who", 5, "echo $(id -un) $LVSD_CHECK_ADDRESS $LVSD_CHECK_PORT", target, ', user = "daemon"'),
+                script(
+                    "hangs",
+                    6,
+                    f"sleep 1000 & echo $! > {tmp_path}/child; sleep 1000",
+                    target,
+                    ', user = "root", timeout = "500ms"',
+                ),
+                service("missing", 7, 'kind = "script", command = ["/nonexistent/check"]', target),
+            )
+        ),
+    ).start()
+    for name, state, reason in (
+        ("good", "up", "the script succeeded: 'all is well'"),
+        ("bad", "down", "exited with status 3: 'no such table'"),
+        ("exit", "up", "the script asks for 50 % of the weight"),
+        ("output", "up", "25"),
+        ("who", "up", f"daemon {target} 7000"),
+        ("hangs", "down", "was killed after"),
+        ("missing", "starting", "could not be started: No such file or directory"),
+    ):
+        wait_for(
+            lambda name=name, state=state, reason=reason: check_of(director, name)["state"] == state
+            and reason in check_of(director, name)["reason"],
+            40,
+            f"{name} is {state}: {reason}",
+        )
     assert server_of(director, "exit")["effective_weight"] == 50
     assert server_of(director, "output")["effective_weight"] == 25
     assert check_of(director, "output")["weight_percent"] == 25
@@ -257,10 +305,13 @@ def test_scripts_judge(cluster, tmp_path):
     shown = cluster["d1"].run(["lvsctl", "--socket", director.socket, "status", "bad/*"]).stdout
     assert "no such table" in shown and "wrote" in shown
     # The children of the script died with it, and none is a zombie.
-    runner, = director.children("lvsd-runner")
+    (runner,) = director.children("lvsd-runner")
     child = wait_for(lambda: int((tmp_path / "child").read_text()), 20, "a script has started its child")
-    wait_for(lambda: not Path(f"/proc/{child}").exists() or (tmp_path / "child").read_text() != f"{child}\n", 20,
-             "the child of a script was killed, too")
+    wait_for(
+        lambda: not Path(f"/proc/{child}").exists() or (tmp_path / "child").read_text() != f"{child}\n",
+        20,
+        "the child of a script was killed, too",
+    )
     zombies = [entry for entry in Path("/proc").glob("[0-9]*/stat") if _is_zombie_of(entry, runner)]
     wait_for(lambda: not [entry for entry in zombies if _is_zombie_of(entry, runner)], 20, "no zombie is left")
 
@@ -282,8 +333,9 @@ def _is_zombie_of(path, parent):
 def test_a_file_holds_a_state_or_a_weight(cluster, tmp_path):
     target = cluster["s1"].address()
     state = tmp_path / "state"
-    director = Director(cluster["d1"], service("web", 1, f'kind = "file", path = "{state}", interval = "1h"',
-                                               target)).start()
+    director = Director(
+        cluster["d1"], service("web", 1, f'kind = "file", path = "{state}", interval = "1h"', target)
+    ).start()
 
     def becomes(text, state_wanted, weight, reason):
         if text is None:
@@ -292,16 +344,27 @@ def test_a_file_holds_a_state_or_a_weight(cluster, tmp_path):
             (tmp_path / "new").write_text(text)
             (tmp_path / "new").rename(state)
         began = time.monotonic()
-        wait_for(lambda: (server := server_of(director, "web"))["state"] == state_wanted
-                 and server["effective_weight"] == weight and reason in server["checks"][0]["reason"], 20,
-                 f"{text!r} is seen as {state_wanted}, {weight}")
+        wait_for(
+            lambda: (server := server_of(director, "web"))["state"] == state_wanted
+            and server["effective_weight"] == weight
+            and reason in server["checks"][0]["reason"],
+            20,
+            f"{text!r} is seen as {state_wanted}, {weight}",
+        )
         return time.monotonic() - began
 
     wait_for(lambda: server_of(director, "web").get("state") == "down", 20, "there is no file yet")
     assert check_of(director, "web")["reason"] == "there is no such file"
-    took = [becomes("up\n", "up", 100, ""), becomes("40%\n", "up", 40, "40"), becomes("down # work\n", "down", 0, ""),
-            becomes("75%\n", "up", 75, "75"), becomes("drain\n", "up", 0, "drain"), becomes("ready\n", "up", 100, ""),
-            becomes(None, "down", 0, "there is no such file"), becomes("up\n", "up", 100, "")]
+    took = [
+        becomes("up\n", "up", 100, ""),
+        becomes("40%\n", "up", 40, "40"),
+        becomes("down # work\n", "down", 0, ""),
+        becomes("75%\n", "up", 75, "75"),
+        becomes("drain\n", "up", 0, "drain"),
+        becomes("ready\n", "up", 100, ""),
+        becomes(None, "down", 0, "there is no such file"),
+        becomes("up\n", "up", 100, ""),
+    ]
     print("changes seen after", " ".join(f"{each:.2f}" for each in took), "s")
     becomes("perhaps\n", "down", 0, "expected up, down, drain, maint or a percentage in the first line")
     assert check_of(director, "web")["history"][-1]["state"] == "down"

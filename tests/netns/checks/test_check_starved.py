@@ -23,16 +23,35 @@ class Site:
     def __init__(self, cluster, count):
         self.checker_file = cluster["s1"].directory / "stop-this"
         # The server itself must not be late on a busy machine.
-        self.server = cluster["s1"].start("server", ["chrt", "--fifo", "1", "/usr/bin/python3", "-u", PEERS, "stopper", "7000",
-                                                     self.checker_file, 1.5 * TIMEOUT])
+        self.server = cluster["s1"].start(
+            "server",
+            [
+                "chrt",
+                "--fifo",
+                "1",
+                "/usr/bin/python3",
+                "-u",
+                PEERS,
+                "stopper",
+                "7000",
+                self.checker_file,
+                1.5 * TIMEOUT,
+            ],
+        )
         wait_for(lambda: "ready" in self.server.output(), 20, "the server listens")
-        self.director = Director(cluster["d1"], "".join(f"""
+        self.director = Director(
+            cluster["d1"],
+            "".join(
+                f"""
 [virtual_service.s{number}]
 address = "198.51.100.1:{number}"
 forward = "nat"
 servers = ["{cluster["s1"].address()}:7000"]
 check = {{ kind = "http", path = "/{number}", interval = "100ms", timeout = "{TIMEOUT * 1000:.0f}ms", rise = 1, fall = 2 }}
-""" for number in range(1, count + 1))).start()
+"""
+                for number in range(1, count + 1)
+            ),
+        ).start()
         wait_for(lambda: [check["state"] for check in self.checks()] == ["up"] * count, 30, "all checks pass")
         [self.checker] = self.director.children("lvsd-checker")
 
@@ -41,7 +60,11 @@ check = {{ kind = "http", path = "/{number}", interval = "100ms", timeout = "{TI
 
     def assert_that_nothing_happened(self):
         before = [check["last_run_us"] for check in self.checks()]
-        wait_for(lambda: all(check["last_run_us"] > last for check, last in zip(self.checks(), before)), 30, "the checks go on")
+        wait_for(
+            lambda: all(check["last_run_us"] > last for check, last in zip(self.checks(), before)),
+            30,
+            "the checks go on",
+        )
         for check in self.checks():
             assert [change["state"] for change in check["history"]] == ["up"], check
         assert self.director.status()["daemon"]["checker"]["restarts"] == 0, self.director.log()
@@ -56,12 +79,17 @@ def test_beside_busy_loops(make_cluster):
     cluster = make_cluster(SMALL)
     site = Site(cluster, 30)
     processor = min(os.sched_getaffinity(0))
-    loops = [cluster["d1"].start("loop", ["taskset", "-c", processor, "sh", "-c", "while :; do :; done"]) for _ in range(3)]
+    loops = [
+        cluster["d1"].start("loop", ["taskset", "-c", processor, "sh", "-c", "while :; do :; done"]) for _ in range(3)
+    ]
     os.sched_setaffinity(site.checker, {processor})
     os.sched_setscheduler(site.checker, os.SCHED_IDLE, os.sched_param(0))  # a thousandth of the processor
     enough = seconds_without_processor(site.checker) + SILENCE + 2
-    wait_for(lambda: not Path(f"/proc/{site.checker}").exists() or seconds_without_processor(site.checker) > enough, 60,
-             "the checker has starved")
+    wait_for(
+        lambda: not Path(f"/proc/{site.checker}").exists() or seconds_without_processor(site.checker) > enough,
+        60,
+        "the checker has starved",
+    )
     for loop in loops:
         loop.stop(signal.SIGKILL)
     assert site.director.children("lvsd-checker") == [site.checker], site.director.log()

@@ -74,7 +74,10 @@ def test_the_last_server_to_die_brings_none_up(cluster):
         each.close()
     wait_for(lambda: list(site.director.servers("web").values()) == ["down", "down"], 20, "both are down")
     service = site.director.status()["services"][0]
-    assert (service["state"], service["servers_up"]) == ("degraded" if Path("/proc/net/ip_vs").exists() else "failing", 0)
+    assert (service["state"], service["servers_up"]) == (
+        "degraded" if Path("/proc/net/ip_vs").exists() else "failing",
+        0,
+    )
 
 
 def test_a_closed_listener_needs_one_run_and_so_does_its_return(cluster):

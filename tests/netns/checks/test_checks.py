@@ -70,46 +70,79 @@ CHECKS = {
     "h1-busy": (80, 'kind = "http", path = "/busy"', "expected 200-299, got 503"),
     "h1-moved": (80, 'kind = "http", path = "/moved", status = [200, "300-399"]', "got 301"),
     "h1-head": (80, 'kind = "http", method = "HEAD"', "got 200"),
-    "h1-post": (80, 'kind = "http", path = "/post", send = "ping", headers = ["X-Check: 7"], body = "posted 7 4"',
-                "got 200 with the expected text"),
+    "h1-post": (
+        80,
+        'kind = "http", path = "/post", send = "ping", headers = ["X-Check: 7"], body = "posted 7 4"',
+        "got 200 with the expected text",
+    ),
     "h2-plain": (8080, 'kind = "http", http = "2", body = "is well"', "got 200 with the expected text"),
     "h2-plain-busy": (8080, 'kind = "http", http = "2", path = "/busy"', "expected 200-299, got 503"),
     "h2-to-h1": (80, 'kind = "http", http = "2"', "not a valid HTTP/2 response"),
     "https": (443, 'kind = "https", ca = "{dir}/ca.pem"', "got 200"),
     "https-name": (443, 'kind = "https", ca = "{dir}/ca.pem", host = "www.example.org"', "got 200"),
-    "https-other-name": (443, 'kind = "https", ca = "{dir}/ca.pem", server_name = "other.example.org"',
-                         "certificate is not for 'other.example.org'"),
+    "https-other-name": (
+        443,
+        'kind = "https", ca = "{dir}/ca.pem", server_name = "other.example.org"',
+        "certificate is not for 'other.example.org'",
+    ),
     "https-untrusted": (443, 'kind = "https"', "certificate not trusted: "),
     "https-unverified": (443, 'kind = "https", verify = false', "got 200"),
-    "https-days": (443, 'kind = "https", ca = "{dir}/ca.pem", min_days = 60',
-                   "certificate expires in 29 days, expected at least 60"),
-    "https-h2": (444, 'kind = "https", http = "2", ca = "{dir}/ca.pem", body = "is well"', "got 200 with the expected text"),
+    "https-days": (
+        443,
+        'kind = "https", ca = "{dir}/ca.pem", min_days = 60',
+        "certificate expires in 29 days, expected at least 60",
+    ),
+    "https-h2": (
+        444,
+        'kind = "https", http = "2", ca = "{dir}/ca.pem", body = "is well"',
+        "got 200 with the expected text",
+    ),
     "h2-haproxy": (8081, 'kind = "http", http = "2", body = "is well"', "got 200 with the expected text"),
     "h2-haproxy-busy": (8081, 'kind = "http", http = "2", path = "/busy"', "expected 200-299, got 503"),
-    "https-h2-haproxy": (446, 'kind = "https", http = "2", ca = "{dir}/ca.pem", body = "is well"',
-                         "got 200 with the expected text"),
+    "https-h2-haproxy": (
+        446,
+        'kind = "https", http = "2", ca = "{dir}/ca.pem", body = "is well"',
+        "got 200 with the expected text",
+    ),
     "https-no-h2": (443, 'kind = "https", http = "2", ca = "{dir}/ca.pem"', "ALPN 'h2'"),
-    "https-client": (445, 'kind = "https", ca = "{dir}/ca.pem", certificate = "{dir}/client.pem", key = "{dir}/client.key", '
-                          'body = "hello CN=lvsd"', "got 200 with the expected text"),
+    "https-client": (
+        445,
+        'kind = "https", ca = "{dir}/ca.pem", certificate = "{dir}/client.pem", key = "{dir}/client.key", '
+        'body = "hello CN=lvsd"',
+        "got 200 with the expected text",
+    ),
     "https-no-client": (445, 'kind = "https", ca = "{dir}/ca.pem"', "expected 200-299, got 400"),
     "tls": (9443, 'kind = "tls", ca = "{dir}/ca.pem", alpn = ["x"]', "TLSv1.2 handshake done"),
     "tls-no-alpn": (9443, 'kind = "tls", ca = "{dir}/ca.pem", alpn = ["y"]', "ALPN 'y'"),
     "tls-to-plain": (80, 'kind = "tls", ca = "{dir}/ca.pem"', "TLS handshake failed: "),
-    "tls-other-name": (9443, 'kind = "tls", ca = "{dir}/ca.pem", server_name = "other.example.org"',
-                       "certificate is not for 'other.example.org'"),
+    "tls-other-name": (
+        9443,
+        'kind = "tls", ca = "{dir}/ca.pem", server_name = "other.example.org"',
+        "certificate is not for 'other.example.org'",
+    ),
     "tls-untrusted": (9443, 'kind = "tls"', "certificate not trusted: "),
     "tls-expired": (9444, 'kind = "tls", ca = "{dir}/ca.pem"', "certificate expired "),
     "tls-expired-unverified": (9444, 'kind = "tls", verify = false', "TLSv1.2 handshake done"),
-    "tls-client": (9445, 'kind = "tls", ca = "{dir}/ca.pem", certificate = "{dir}/client.pem", key = "{dir}/client.key"',
-                   "TLSv1.2 handshake done"),
+    "tls-client": (
+        9445,
+        'kind = "tls", ca = "{dir}/ca.pem", certificate = "{dir}/client.pem", key = "{dir}/client.key"',
+        "TLSv1.2 handshake done",
+    ),
     "tls-no-client": (9445, 'kind = "tls", ca = "{dir}/ca.pem"', "TLS handshake failed: "),
     "smtp": (25, 'kind = "smtp"', "greeted and answered EHLO"),
     "smtp-tls": (25, 'kind = "smtp", starttls = true, ca = "{dir}/ca.pem"', "greeted and answered EHLO inside TLS"),
     "smtp-untrusted": (25, 'kind = "smtp", starttls = true', "certificate not trusted: "),
     "dns": (53, 'kind = "dns", name = "www.example.org", answer = "192.0.2.80"', "got '192.0.2.80'"),
-    "dns-udp": (53, 'kind = "dns", name = "www.example.org", protocol = "udp", answer = "192.0.2.80"', "got '192.0.2.80'"),
-    "dns-tcp": (53, 'kind = "dns", name = "example.org", type = "MX", protocol = "tcp", answer = "10 mail.example.org"',
-                "got '10 mail.example.org'"),
+    "dns-udp": (
+        53,
+        'kind = "dns", name = "www.example.org", protocol = "udp", answer = "192.0.2.80"',
+        "got '192.0.2.80'",
+    ),
+    "dns-tcp": (
+        53,
+        'kind = "dns", name = "example.org", type = "MX", protocol = "tcp", answer = "10 mail.example.org"',
+        "got '10 mail.example.org'",
+    ),
     "dns-none": (53, 'kind = "dns", name = "no.example.org", rcode = "NXDOMAIN"', "got NXDOMAIN"),
     "dns-wrong": (53, 'kind = "dns", name = "no.example.org"', "expected NOERROR, got NXDOMAIN"),
     "grpc": (50051, 'kind = "grpc"', "got SERVING"),
@@ -125,8 +158,12 @@ CHECKS = {
 }
 HEALTHY = ("got ", "greeted", "TLSv1.2", "connected", "answered")
 # https-no-h2 is refused before a certificate is shown.
-WITH_CERTIFICATE = ({name for name in CHECKS if name.startswith("https")} - {"https-no-h2"}
-                    | {"tls", "smtp-tls", "smtp-untrusted", "grpc-tls"})
+WITH_CERTIFICATE = {name for name in CHECKS if name.startswith("https")} - {"https-no-h2"} | {
+    "tls",
+    "smtp-tls",
+    "smtp-untrusted",
+    "grpc-tls",
+}
 
 
 def openssl(folder, *words):
@@ -136,16 +173,60 @@ def openssl(folder, *words):
 def make_certificates(folder, address):
     """ca.pem, and signed by it server.pem (for the address and www.example.org), expired.pem likewise, and client.pem."""
     (folder / "names").write_text(f"subjectAltName=IP:{address},DNS:www.example.org\n")
-    openssl(folder, "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "30",
-            "-subj", "/CN=test ca", "-keyout", "ca.key", "-out", "ca.pem")
+    openssl(
+        folder,
+        "req",
+        "-x509",
+        "-newkey",
+        "ec",
+        "-pkeyopt",
+        "ec_paramgen_curve:P-256",
+        "-nodes",
+        "-days",
+        "30",
+        "-subj",
+        "/CN=test ca",
+        "-keyout",
+        "ca.key",
+        "-out",
+        "ca.pem",
+    )
     names = ["-extfile", "names"]
     # With 0 days it expires at once. OpenSSL 3.5 refuses a negative number.
     for who, days, extra in (("server", 30, names), ("expired", 0, names), ("client", 30, [])):
         subject = "/CN=lvsd" if who == "client" else "/CN=server"
-        openssl(folder, "req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", subject,
-                "-keyout", f"{who}.key", "-out", f"{who}.csr")
-        openssl(folder, "x509", "-req", "-in", f"{who}.csr", "-CA", "ca.pem", "-CAkey", "ca.key", "-CAcreateserial",
-                "-days", str(days), "-out", f"{who}.pem", *extra)
+        openssl(
+            folder,
+            "req",
+            "-newkey",
+            "ec",
+            "-pkeyopt",
+            "ec_paramgen_curve:P-256",
+            "-nodes",
+            "-subj",
+            subject,
+            "-keyout",
+            f"{who}.key",
+            "-out",
+            f"{who}.csr",
+        )
+        openssl(
+            folder,
+            "x509",
+            "-req",
+            "-in",
+            f"{who}.csr",
+            "-CA",
+            "ca.pem",
+            "-CAkey",
+            "ca.key",
+            "-CAcreateserial",
+            "-days",
+            str(days),
+            "-out",
+            f"{who}.pem",
+            *extra,
+        )
     (folder / "pair.pem").write_text((folder / "server.pem").read_text() + (folder / "server.key").read_text())
 
 
@@ -157,10 +238,28 @@ def start_servers(node, folder):
     node.start("unbound", [shutil.which("unbound") or "/usr/sbin/unbound", "-d", "-c", folder / "unbound.conf"])
     (folder / "haproxy.cfg").write_text(HAPROXY.replace("{dir}", str(folder)))
     node.start("haproxy", [shutil.which("haproxy") or "/usr/sbin/haproxy", "-db", "-f", folder / "haproxy.cfg"])
-    for port, who, more in ((9443, "server", ["-alpn", "x"]), (9444, "expired", []),
-                            (9445, "server", ["-Verify", "1", "-CAfile", folder / "ca.pem", "-verify_return_error"])):
-        node.start(f"s_server-{who}-{port}", ["openssl", "s_server", "-accept", port, "-cert", folder / f"{who}.pem", "-key",
-                                              folder / f"{who}.key", "-tls1_2", *more, "-www", "-quiet"])
+    for port, who, more in (
+        (9443, "server", ["-alpn", "x"]),
+        (9444, "expired", []),
+        (9445, "server", ["-Verify", "1", "-CAfile", folder / "ca.pem", "-verify_return_error"]),
+    ):
+        node.start(
+            f"s_server-{who}-{port}",
+            [
+                "openssl",
+                "s_server",
+                "-accept",
+                port,
+                "-cert",
+                folder / f"{who}.pem",
+                "-key",
+                folder / f"{who}.key",
+                "-tls1_2",
+                *more,
+                "-www",
+                "-quiet",
+            ],
+        )
     node.start("smtp", ["/usr/bin/python3", PEERS, "smtp", "25", *pair])
     node.start("grpc", ["/usr/bin/python3", PEERS, "grpc", "50051"])
     node.start("grpc-tls", ["/usr/bin/python3", PEERS, "grpc", "50052", *pair])
@@ -201,14 +300,21 @@ def state_of(name):
 def test_the_servers_people_run(director):
     def wrong():
         seen = results(director)
-        return {name: (seen.get(name, {}).get("state"), seen.get(name, {}).get("reason"))
-                for name, (_, _, expected) in CHECKS.items()
-                if expected not in seen.get(name, {}).get("reason", "") or seen[name]["state"] != state_of(name)}
+        return {
+            name: (seen.get(name, {}).get("state"), seen.get(name, {}).get("reason"))
+            for name, (_, _, expected) in CHECKS.items()
+            if expected not in seen.get(name, {}).get("reason", "") or seen[name]["state"] != state_of(name)
+        }
 
     wait_for(lambda: not (left := wrong()) or _tell(left), 120, "every check says what it should", 0.5)
     # A change is told at once, the rest of what is known of a run within some seconds.
-    wait_for(lambda: WITH_CERTIFICATE <= {name for name, check in results(director).items() if check["certificate_days"] in (29, 30)}, 30,
-             "the days of every certificate are known", 0.5)
+    wait_for(
+        lambda: WITH_CERTIFICATE
+        <= {name for name, check in results(director).items() if check["certificate_days"] in (29, 30)},
+        30,
+        "the days of every certificate are known",
+        0.5,
+    )
     for name, check in results(director).items():
         assert check["latency_us"] > 0, name
         if name.startswith(("h1", "h2", "dns", "tcp", "icmp")):
@@ -225,13 +331,16 @@ def test_a_server_shows_the_present_reason(make_cluster):
     cluster = make_cluster(ONE_OF_EACH)
     server = cluster["s1"]
     web = server.start("web", ["/usr/bin/python3", "-m", "http.server", "80"])
-    director = Director(cluster["d1"], f"""
+    director = Director(
+        cluster["d1"],
+        f"""
 [virtual_service.web]
 address = "198.51.100.1:80"
 forward = "nat"
 servers = ["{server.address()}:80"]
 check = {{ kind = "http", path = "/missing", interval = "500ms", timeout = "10s", rise = 1, fall = 1 }}
-""").start()
+""",
+    ).start()
 
     def reason():
         services = director.status().get("services", [])
@@ -248,30 +357,45 @@ def test_files_that_cannot_be_used_are_named_with_their_place(make_cluster, tmp_
     config = tmp_path / "lvsd.toml"
 
     def verdict(keys):
-        config.write_text(f'[virtual_service.web]\naddress = "198.51.100.1:80"\nforward = "nat"\nservers = ["192.0.2.1:443"]\n'
-                          f'check = {{ kind = "https", {keys} }}\n')
+        config.write_text(
+            f'[virtual_service.web]\naddress = "198.51.100.1:80"\nforward = "nat"\nservers = ["192.0.2.1:443"]\n'
+            f'check = {{ kind = "https", {keys} }}\n'
+        )
         done = node.run(["lvsd", "--check", "--config", config], check=False)
         return done.returncode, done.stdout + done.stderr
 
-    for keys, words in ((f'ca = "{tmp_path}/none.pem"', "cannot be read: No such file or directory"),
-                        (f'ca = "{tmp_path}"', "cannot be read: it is not a regular file"),
-                        (f'ca = "{tmp_path}/broken.pem"', "ca must be a PEM file with certificates"),
-                        ('ca = "here.pem"', "expected the absolute path of a file")):
+    for keys, words in (
+        (f'ca = "{tmp_path}/none.pem"', "cannot be read: No such file or directory"),
+        (f'ca = "{tmp_path}"', "cannot be read: it is not a regular file"),
+        (f'ca = "{tmp_path}/broken.pem"', "ca must be a PEM file with certificates"),
+        ('ca = "here.pem"', "expected the absolute path of a file"),
+    ):
         status, text = verdict(keys)
         assert status == 1 and f"{config}:5:32: " in text and words in text, text
 
 
 def test_the_settings_of_the_manual_leave_no_traceback_in_pythons_server(make_cluster):
     cluster = make_cluster(ONE_OF_EACH)
-    server = cluster["s1"].start("web", ["python3", "-u", "-c", "import http.server as h, socketserver as s\n"
-                                         "s.ThreadingTCPServer(('', 8000), h.SimpleHTTPRequestHandler).serve_forever()"])
-    Director(cluster["d1"], f"""
+    server = cluster["s1"].start(
+        "web",
+        [
+            "python3",
+            "-u",
+            "-c",
+            "import http.server as h, socketserver as s\n"
+            "s.ThreadingTCPServer(('', 8000), h.SimpleHTTPRequestHandler).serve_forever()",
+        ],
+    )
+    Director(
+        cluster["d1"],
+        f"""
 [virtual_service.web]
 address = "{ONE_OF_EACH.vip}:80"
 forward = "nat"
 servers = ["{cluster["s1"].address()}:8000"]
 checks = [{{ kind = "tcp", close = "fin", interval = "200ms", timeout = "10s" }},
           {{ kind = "http", interval = "200ms", timeout = "10s" }}]
-""").start()
+""",
+    ).start()
     wait_for(lambda: server.output().count("GET /") >= 5, 20, "five checks have run")
     assert "Traceback" not in server.output()

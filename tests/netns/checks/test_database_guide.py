@@ -28,17 +28,25 @@ def test_the_guide_works(folder, make_cluster):
     _databases.redis(folder, *servers)
     _databases.galera(folder, servers)
     for server in servers:
-        for name, text in (("sudo", 'shift 2; PGHOST=127.0.0.1 PGUSER=postgres exec "$@"'),
-                           ("mariadb", f'exec /usr/bin/mariadb --no-defaults --socket={folder}/mysql-{server.name}/socket "$@"')):
+        for name, text in (
+            ("sudo", 'shift 2; PGHOST=127.0.0.1 PGUSER=postgres exec "$@"'),
+            ("mariadb", f'exec /usr/bin/mariadb --no-defaults --socket={folder}/mysql-{server.name}/socket "$@"'),
+        ):
             reader.add_program(server.name, name, f"#!/bin/sh\n{text}\n")
     reader.follow(text_of("databases").replace('forward = "fullnat"', f'forward = "{METHOD}"'))
     reader.assert_healthy()
 
     def server_at(port: int) -> str:
-        return reader.type("c1", f"PGPASSWORD=CHANGE-ME psql -h 192.0.2.10 -p {port} -U lvsd postgres -Atc 'select inet_server_addr()'").stdout.strip()
+        return reader.type(
+            "c1", f"PGPASSWORD=CHANGE-ME psql -h 192.0.2.10 -p {port} -U lvsd postgres -Atc 'select inet_server_addr()'"
+        ).stdout.strip()
 
     for old, new in (servers, reversed(servers)):  # the second one returns to a server that was deposed
         _databases.switchover(old, new)
-        wait_for(lambda: [server_at(port) for port in (5000, 5432, 5433)] == [new.address(), new.address(), old.address()], 90,
-                 f"all services follow the switchover to {new.name}", interval=0.5)
+        wait_for(
+            lambda: [server_at(port) for port in (5000, 5432, 5433)] == [new.address(), new.address(), old.address()],
+            90,
+            f"all services follow the switchover to {new.name}",
+            interval=0.5,
+        )
     reader.assert_healthy()

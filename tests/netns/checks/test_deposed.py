@@ -29,7 +29,9 @@ def cluster(make_cluster):
 
 
 def redis(node, *more):
-    process = node.start("redis", ["redis-server", "--protected-mode", "no", "--save", "", "--dir", node.directory, *more])
+    process = node.start(
+        "redis", ["redis-server", "--protected-mode", "no", "--save", "", "--dir", node.directory, *more]
+    )
     wait_for(lambda: "PONG" in node.run(["redis-cli", "ping"], check=False).stdout, 30, "Redis answers")
     return process
 
@@ -39,7 +41,9 @@ def wait_states(director, states: str) -> None:
 
 
 def wait_alert(director, kind: str) -> dict:
-    return wait_for(lambda: [each for each in director.status()["daemon"]["alerts"] if each["kind"] == kind], 30, kind, interval=0.1)[0]
+    return wait_for(
+        lambda: [each for each in director.status()["daemon"]["alerts"] if each["kind"] == kind], 30, kind, interval=0.1
+    )[0]
 
 
 def lvsctl(director, *words) -> str:
@@ -70,7 +74,10 @@ def test_a_former_primary_waits_for_the_operator(cluster):
     lvsctl(director, "enable", "db/10.77.0.11:6379")
     assert not writes(director)
 
-    assert [json.loads(lvsctl(director, "enable", "--reinstate", "db/10.77.0.11:6379", "--json"))["changed"] for _ in range(2)] == [True, False]
+    assert [
+        json.loads(lvsctl(director, "enable", "--reinstate", "db/10.77.0.11:6379", "--json"))["changed"]
+        for _ in range(2)
+    ] == [True, False]
     wait_for(lambda: writes(director), 30, "s1 takes writes")
     assert [each["deposed"] for each in director.status()["services"][0]["servers"]] == [False, True]
     redis(s2, "--replicaof", s1.address(), "6379")
@@ -98,11 +105,16 @@ def test_a_director_that_starts_before_two_primaries_does_not_guess(cluster, has
 def test_a_director_that_knows_no_more_is_not_advised(cluster):
     redis(cluster["s1"])
     redis(cluster["s2"])
-    router = '[virtual_router.db]\ninterface = "eth0"\nvrid = 5\nadvert_interval = "200ms"\naddresses = ["10.77.0.100/24"]\n'
+    router = (
+        '[virtual_router.db]\ninterface = "eth0"\nvrid = 5\nadvert_interval = "200ms"\naddresses = ["10.77.0.100/24"]\n'
+    )
     pair = [Director(cluster[name], router + CONFIG).start() for name in ("d1", "d2")]
 
     def has_ready_backup(director):
-        return any(peer["ready"] and (peer["masters"], peer["servers_up"]) == (0, 2) for peer in director.status()["cluster"]["directors"])
+        return any(
+            peer["ready"] and (peer["masters"], peer["servers_up"]) == (0, 2)
+            for peer in director.status()["cluster"]["directors"]
+        )
 
     master = wait_for(lambda: next(filter(has_ready_backup, pair), None), 30, "the backup reports both servers")
     wait_alert(master, "two-primaries")
@@ -127,7 +139,9 @@ def test_a_new_service_does_not_guess_after_its_checks_were_tried(cluster):
     router = '[virtual_router.db]\ninterface = "eth0"\nvrid = 5\naddresses = ["10.77.0.100/24"]\n'
     director = Director(cluster["d1"], router).start()
     director.wait_routers("master")
-    director.accept(f'{router}track = ["t"]\n[tracker.t]\ninterface = "lo"\n{CONFIG}')  # a new tracker makes it try the checks
+    director.accept(
+        f'{router}track = ["t"]\n[tracker.t]\ninterface = "lo"\n{CONFIG}'
+    )  # a new tracker makes it try the checks
     wait_alert(director, "two-primaries")
     assert list(director.servers("db").values()) == ["standby", "standby"]
 
@@ -159,7 +173,12 @@ def test_a_new_service_knows_the_deposed_servers_of_its_cluster(cluster):
     wait_states(director, "down up")
     redis(cluster["s1"])
     wait_states(director, "standby up")
-    director.config.write_text(CONFIG + CONFIG.replace(".db", ".more").replace(":6379", ":7000").replace('1", "10.77.0.12', '1:6379", "10.77.0.12:6379'))
+    director.config.write_text(
+        CONFIG
+        + CONFIG.replace(".db", ".more")
+        .replace(":6379", ":7000")
+        .replace('1", "10.77.0.12', '1:6379", "10.77.0.12:6379')
+    )
     lvsctl(director, "apply")
     wait_for(lambda: "up" in director.servers("more").values(), 30, "the new service has chosen")
     assert list(director.servers("more").values()) == ["standby", "up"]
@@ -171,7 +190,9 @@ def test_an_agent_with_a_path_of_patroni_is_no_cluster_manager(cluster):
         return node.start("agent", [sys.executable, "-m", "http.server", "-d", node.directory, "8008"])
 
     first = agent(cluster["s1"])
-    director = Director(cluster["d1"], CONFIG.replace('"redis", role = "primary"', '"http", port = 8008, path = "/master"')).start()
+    director = Director(
+        cluster["d1"], CONFIG.replace('"redis", role = "primary"', '"http", port = 8008, path = "/master"')
+    ).start()
     wait_states(director, "up down")
     first.stop()
     second = agent(cluster["s2"])
@@ -203,7 +224,9 @@ def test_a_drained_server_deposes_only_a_primary_that_failed_before(cluster, is_
     first.stop()
     wait_states(director, "down drained")
     s2.run(["redis-cli", "replicaof", "no", "one"])
-    wait_for(lambda: director.status()["services"][0]["servers"][1]["checks"][0]["state"] == "up", 30, "s2 claims the role")
+    wait_for(
+        lambda: director.status()["services"][0]["servers"][1]["checks"][0]["state"] == "up", 30, "s2 claims the role"
+    )
     redis(s1)
     wait_alert(director, "two-primaries")
     assert writes(director) != is_promoted
@@ -214,8 +237,10 @@ def test_the_manager_brings_back_a_primary_that_refuses_the_login(cluster):
     s1.start("agent", [sys.executable, "-m", "http.server", "-d", s1.directory, "8008"])
     first = redis(s1)
     times = 'interval = "200ms", timeout = "10s"'
-    checks = (f'checks = [{{ kind = "http", port = 8008, role = "primary", cluster_manager = true, {times} }},\n'
-              f'{{ kind = "redis", user = "lvsd", password_file = "{s1.directory}/password", {times} }}]\n')
+    checks = (
+        f'checks = [{{ kind = "http", port = 8008, role = "primary", cluster_manager = true, {times} }},\n'
+        f'{{ kind = "redis", user = "lvsd", password_file = "{s1.directory}/password", {times} }}]\n'
+    )
     (s1.directory / "password").touch(0o600)
     (s1.directory / "password").write_text("word")
     s1.run(["redis-cli", "acl", "setuser", "lvsd", "on", ">word", "+ping"])

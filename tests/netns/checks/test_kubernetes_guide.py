@@ -67,5 +67,11 @@ def test_the_guide_works(make_cluster, tmp_path):
 
     master = next(node for node in nodes if VIP in node.addresses())
     reader.type(master.name, "systemctl stop lvsd")
-    wait_for(lambda: master.run(["curl", "-sf", "-m", "1", "--cacert", tmp_path / "ca.pem", f"https://{VIP}:8443/readyz"],
-                                check=False).stdout == "ok", 20, "another node serves the VIP")
+    wait_for(
+        lambda: master.run(
+            ["curl", "-sf", "-m", "1", "--cacert", tmp_path / "ca.pem", f"https://{VIP}:8443/readyz"], check=False
+        ).stdout
+        == "ok",
+        20,
+        "another node serves the VIP",
+    )

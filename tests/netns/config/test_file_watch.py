@@ -28,7 +28,9 @@ def ctl(director, *words):
 def on_disk(director):
     """Whether the files on disk are in force, and whether lvsd would start with them: by its state and by its metrics."""
     told = director.status()["daemon"]["config"]
-    metrics = director.node.run(["curl", "-sS", "--unix-socket", director.node.directory / "metrics.sock", "http://lvsd/metrics"]).stdout
+    metrics = director.node.run(
+        ["curl", "-sS", "--unix-socket", director.node.directory / "metrics.sock", "http://lvsd/metrics"]
+    ).stdout
     state = (told["changed_us"] == 0, told["changed_error"] == "")
     for name, value in zip(("loaded", "valid"), state):
         assert f"\nlvsd_config_on_disk_{name} {int(value)}\n" in metrics
@@ -45,7 +47,9 @@ def test_an_edited_file_is_told_until_it_is_loaded(master):
     wait_for(lambda: on_disk(master) == (False, False), SOON, "the mistake is noticed")
     shown = master.screen()
     assert "a restart of lvsd would fail: " in shown and "`prioritty`, did you mean `priority`?" in shown
-    other = master.node.run(["lvsd", "--config", master.config, "--socket", master.node.directory / "other.sock"], check=False)
+    other = master.node.run(
+        ["lvsd", "--config", master.config, "--socket", master.node.directory / "other.sock"], check=False
+    )
     assert other.returncode == 1 and "prioritty" in other.stderr, "it would have failed indeed"
     master.config.write_text(good)
     wait_for(lambda: on_disk(master) == (True, True), SOON, "the file is as it was")

@@ -67,7 +67,12 @@ def answers_for(director, name):
 
 
 def wait_addresses(director, name, addresses):
-    wait_for(lambda: set(director.servers(name)) == {f"{each}:80" for each in addresses}, 30, f"{name} has its {len(addresses)} servers", 0.2)
+    wait_for(
+        lambda: set(director.servers(name)) == {f"{each}:80" for each in addresses},
+        30,
+        f"{name} has its {len(addresses)} servers",
+        0.2,
+    )
 
 
 def test_each_line_of_hosts_gives_a_server(node):
@@ -98,10 +103,18 @@ def test_a_port_and_localhost_are_enough(node, tmp_path, routes):
 
 def test_hundreds_of_rotating_records_give_servers_that_stay(node):
     """The responses do not fit into a datagram. `short` changes with each reload, which shows that the lookups have ended."""
-    four, six = [f"10.1.{n // 250}.{n % 250 + 1}" for n in range(600)], [f"2001:db8::{n:x}" for n in range(0x1001, 0x1001 + 300)]
-    start_unbound(node, [f"pool.example.org. A {each}" for each in four] + [f"pool.example.org. AAAA {each}" for each in six])
-    text = service("s", "pool.example.org", "short") + service("six", "pool.example.org", address=f"[{DIRECTOR.vip6}]:80")
-    director = Director(node, text).start(hosts="", resolv_conf="nameserver 127.0.0.1\nsearch none.example one.example\n")
+    four, six = [f"10.1.{n // 250}.{n % 250 + 1}" for n in range(600)], [
+        f"2001:db8::{n:x}" for n in range(0x1001, 0x1001 + 300)
+    ]
+    start_unbound(
+        node, [f"pool.example.org. A {each}" for each in four] + [f"pool.example.org. AAAA {each}" for each in six]
+    )
+    text = service("s", "pool.example.org", "short") + service(
+        "six", "pool.example.org", address=f"[{DIRECTOR.vip6}]:80"
+    )
+    director = Director(node, text).start(
+        hosts="", resolv_conf="nameserver 127.0.0.1\nsearch none.example one.example\n"
+    )
     wait_addresses(director, "s", [*four, "192.0.2.1"])
     wait_addresses(director, "six", [f"[{each}]" for each in six])
     for domain, address in (("two", "192.0.2.2"), ("one", "192.0.2.1"), ("two", "192.0.2.2")):
@@ -129,13 +142,14 @@ def resolvers(node):
 
 def answer(query, numbers):
     """The response to `query` with the addresses 192.0.2.N."""
-    question = query[12:query.index(b"\0", 12) + 5]
+    question = query[12 : query.index(b"\0", 12) + 5]
     records = b"".join(struct.pack("!HHHIH4B", 0xC00C, 1, 1, 0, 4, 192, 0, 2, n) for n in numbers)
     return query[:2] + struct.pack("!5H", 0x8180, 1, len(numbers), 0, 0) + question + records
 
 
 def keep_serving(serve, *arguments):
     """Until the socket closes. If a response is late, lvsd asks again."""
+
     def run():
         with suppress(OSError):
             while True:
@@ -155,8 +169,14 @@ def test_a_service_asks_its_own_name_servers(node):
     links = [udp_socket(node, "127.0.0.1"), udp_socket(node, "127.0.0.1", 8600), udp_socket(node, "127.0.0.2")]
     for number, link in enumerate(links, 11):
         keep_serving(serve_udp, link, [number])
-    text = service("usual", "app.consul", address=f"{DIRECTOR.vip}:81") + service("own", "app.consul") + "name_servers = {}\n"
-    director = Director(node, text.format(["127.0.0.1:8609", "127.0.0.1:8600"])).start(hosts="", resolv_conf="nameserver 127.0.0.1\n")
+    text = (
+        service("usual", "app.consul", address=f"{DIRECTOR.vip}:81")
+        + service("own", "app.consul")
+        + "name_servers = {}\n"
+    )
+    director = Director(node, text.format(["127.0.0.1:8609", "127.0.0.1:8600"])).start(
+        hosts="", resolv_conf="nameserver 127.0.0.1\n"
+    )
     wait_addresses(director, "usual", ["192.0.2.11"])
     wait_addresses(director, "own", ["192.0.2.12"])
     director.accept(text.format(["127.0.0.1:8609"]))
@@ -183,7 +203,7 @@ def test_a_silent_name_server_is_passed_over_by_a_process_without_privileges(nod
         director = Director(node, service("s", "web.example.org"))
         director.start(hosts="", resolv_conf="nameserver 127.0.0.2\nnameserver 127.0.0.3\n")
         silent.recv(512)
-        pid, = resolvers(node)
+        (pid,) = resolvers(node)
         status = dict(line.split(":", 1) for line in Path(f"/proc/{pid}/status").read_text().splitlines())
         assert status["Uid"].split() == ["65534"] * 4 and status["Groups"].split() == []
         assert (int(status["CapPrm"], 16), int(status["NoNewPrivs"])) == (0, 1)
@@ -203,7 +223,9 @@ def test_an_lvsd_that_waits_for_its_first_lookups_is_not_called_well(node):
 
 
 def test_a_server_that_sends_a_few_addresses_by_udp_is_asked_by_tcp(node):
-    with udp_socket(node, "127.0.0.1") as udp, node.in_namespace(lambda: socket.create_server(("127.0.0.1", 53))) as tcp:
+    with udp_socket(node, "127.0.0.1") as udp, node.in_namespace(
+        lambda: socket.create_server(("127.0.0.1", 53))
+    ) as tcp:
         keep_serving(serve_udp, udp, [30, 20, 40])
         keep_serving(serve_tcp, tcp, range(1, 51))
         director = Director(node, service("s", "web.example.org")).start(hosts="", resolv_conf="nameserver 127.0.0.1\n")
@@ -214,4 +236,6 @@ def test_a_server_that_sends_a_few_addresses_by_udp_is_asked_by_tcp(node):
 def test_a_lookup_without_any_answer_ends(node):
     with udp_socket(node, "127.0.0.1"):
         director = Director(node, service("s", "web.example.org")).start(hosts="", resolv_conf="nameserver 127.0.0.1\n")
-        wait_log(director, "web.example.org cannot be looked up, the server is not used: no name server gave a response")
+        wait_log(
+            director, "web.example.org cannot be looked up, the server is not used: no name server gave a response"
+        )

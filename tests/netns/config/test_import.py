@@ -61,6 +61,7 @@ def cluster(make_cluster):
 
 # ---- beside each other
 
+
 def adverts(capture):
     """(sender, priority) as often as one of the two changed; a priority of 0 says that the sender stops."""
     out = []
@@ -94,7 +95,7 @@ def history_of(cluster, kind, program):
     called = d1.directory / "called"
     called.write_text("")
     script = d1.directory / "notify.sh"
-    script.write_text(f"#!/bin/sh\necho \"$*\" >> {called}\n")
+    script.write_text(f'#!/bin/sh\necho "$*" >> {called}\n')
     script.chmod(0o755)
     program.start()
     capture = c1.start("adverts", ["tcpdump", "--immediate-mode", "-l", "-n", "-i", "eth0", "ip", "proto", "112"])
@@ -105,14 +106,17 @@ vrrp_script alive {{
     fall 2
     weight 20
 }}
-""" + instance(100, f"""track_script {{
+""" + instance(
+        100,
+        f"""track_script {{
         alive
     }}
     advert_int 2
     higher_prio_send_advert true  # lvsd always sends this last advert
     notify {script}
     notify_master "{script} 'master of' {VIP}"
-    notify_stop "{script} bye" """)
+    notify_stop "{script} bye" """,
+    )
     other = Keepalived(d2, instance(110, "advert_int 2")).start()
     wait_for(lambda: VIP in d2.addresses(), 20, "d2 is master")
     ours = Keepalived(d1, config).start() if kind == "keepalived" else Director(d1, imported(d1, config)).start()
@@ -166,12 +170,15 @@ vrrp_instance cloud {{
     {programs}
 }}
 """
+
     script = d1.directory / "move.sh"
     script.write_text(f"#!/bin/sh\necho $1 > {state}\n")
     script.chmod(0o755)
     keepalived = Keepalived(d2, config(150, peer, own)).start()
     wait_for(lambda: "Entering MASTER STATE" in keepalived.process.output(), 20, "keepalived is master")
-    ours = Director(d1, imported(d1, config(100, own, peer, f'notify_master "{script} here"\nnotify_backup "{script} there"')))
+    ours = Director(
+        d1, imported(d1, config(100, own, peer, f'notify_master "{script} here"\nnotify_backup "{script} there"'))
+    )
     ours.start()
     wait_for(lambda: state.exists() and state.read_text() == "there\n", 20, "lvsd is backup")
     keepalived.stop()
@@ -184,8 +191,11 @@ def test_a_server_with_a_host_name(cluster):
     """It is looked up in another process, and the checks ask the address."""
     d1 = cluster["d1"]
     router = f'[virtual_router.r]\ninterface = "eth0"\nvrid = 7\nadvert_interval = "250ms"\naddresses = ["{VIP}/24"]\n'
-    director = Director(d1, router + f'[virtual_service.s]\naddress = "{VIP}:80"\nforward = "nat"\nresolve = "follow"\n'
-                        'servers = ["localhost:9", "no-such-name.invalid:9"]\ncheck = "tcp"\n').start()
+    director = Director(
+        d1,
+        router + f'[virtual_service.s]\naddress = "{VIP}:80"\nforward = "nat"\nresolve = "follow"\n'
+        'servers = ["localhost:9", "no-such-name.invalid:9"]\ncheck = "tcp"\n',
+    ).start()
     director.wait_routers("master")
     wait_for(lambda: director.servers("s") == {"127.0.0.1:9": "down"}, 20, "the name has its address")
     wait_for(lambda: "no-such-name.invalid cannot be looked up" in director.log(), 20, "the other name is reported")
@@ -202,7 +212,9 @@ def test_a_host_name_keeps_its_last_good_answer(cluster):
     director.wait_servers("s", {"127.0.0.3:9": "down"})
     director.hosts.write_text("")
     director.accept(text)
-    wait_for(lambda: "web.invalid cannot be looked up, keeping 127.0.0.3" in director.log(), 30, "the failure is reported")
+    wait_for(
+        lambda: "web.invalid cannot be looked up, keeping 127.0.0.3" in director.log(), 30, "the failure is reported"
+    )
     assert director.servers("s") == {"127.0.0.3:9": "down"}
 
 
@@ -247,9 +259,14 @@ def follow_the_guide(cluster, guide):
         node = cluster[name]
         tools = node.directory / "bin"
         tools.mkdir()
-        for tool, text in (("systemctl", SYSTEMCTL.format(directory=node.directory)),
-                           ("lvsctl", f'#!/bin/sh\nPATH={os.environ["PATH"]}\nif [ "$1" = import ]; then exec lvsctl "$@"; fi\n'
-                                      f'exec lvsctl --socket {node.directory}/lvsd.sock "$@"\n')):
+        for tool, text in (
+            ("systemctl", SYSTEMCTL.format(directory=node.directory)),
+            (
+                "lvsctl",
+                f'#!/bin/sh\nPATH={os.environ["PATH"]}\nif [ "$1" = import ]; then exec lvsctl "$@"; fi\n'
+                f'exec lvsctl --socket {node.directory}/lvsd.sock "$@"\n',
+            ),
+        ):
             (tools / tool).write_text(text)
             (tools / tool).chmod(0o755)
     moves = steps(text_of(guide))
@@ -258,7 +275,9 @@ def follow_the_guide(cluster, guide):
         node = cluster[step.node]
         text = re.sub("/etc/(keepalived|haproxy|lvsd)/", f"{node.directory}/", step.text)
         text = text.replace("lvsd --check", f"lvsd --check --config {node.directory}/lvsd.toml")
-        take(step, partial(node.run, ["bash", "-ec", f"exec 2>&1; PATH={node.directory}/bin:$PATH\n{text}"], check=False))
+        take(
+            step, partial(node.run, ["bash", "-ec", f"exec 2>&1; PATH={node.directory}/bin:$PATH\n{text}"], check=False)
+        )
 
 
 def lvsctl(node, *words):
@@ -273,7 +292,9 @@ def test_a_pair_moves_without_losing_the_address(cluster):
     wait_for(lambda: VIP in d1.addresses(), 20, "d1 is master")
     Keepalived(d2, instance(100)).start()
     wait_for(lambda: "Entering BACKUP STATE" in (d2.directory / "keepalived.log").read_text(), 20, "d2 is backup")
-    wait_for(lambda: c1.run(["ping", "-c1", "-W1", VIP], check=False).returncode == 0, 20, "the client reaches the address")
+    wait_for(
+        lambda: c1.run(["ping", "-c1", "-W1", VIP], check=False).returncode == 0, 20, "the client reaches the address"
+    )
     pings = c1.start("ping", ["ping", "-D", "-n", "-i", "0.02", VIP])
     follow_the_guide(cluster, "from-keepalived")
     replies = [float(time) for time in re.findall(r"^\[([\d.]+)\] 64 bytes", pings.output(), re.MULTILINE)]
@@ -294,12 +315,25 @@ def test_a_pair_with_haproxy_moves_under_traffic(make_cluster):
     server.run(["ip", "address", "flush", "dev", "lo", "scope", "global"])
     server.serve("web", "0.0.0.0:80")
     for node, priority in zip(directors, (110, 100)):  # in the lab, keepalived does not add its tracker's weight
-        (node.directory / "haproxy.cfg").write_text("defaults\n mode http\n timeout connect 5s\n timeout client 30s\n timeout server 30s\n"
-                                                    f"listen web\n bind :80\n option httpchk GET /healthz\n server one {server.address()}:80 check\n")
+        (node.directory / "haproxy.cfg").write_text(
+            "defaults\n mode http\n timeout connect 5s\n timeout client 30s\n timeout server 30s\n"
+            f"listen web\n bind :80\n option httpchk GET /healthz\n server one {server.address()}:80 check\n"
+        )
         node.run(["haproxy", "-D", "-p", node.directory / "haproxy.pid", "-f", node.directory / "haproxy.cfg"])
-        Keepalived(node, "vrrp_track_process proxy {\n process haproxy\n weight 2\n}\n" + instance(priority, "track_process {\n proxy\n }")).start()
+        Keepalived(
+            node,
+            "vrrp_track_process proxy {\n process haproxy\n weight 2\n}\n"
+            + instance(priority, "track_process {\n proxy\n }"),
+        ).start()
     wait_for(lambda: [VIP in node.addresses() for node in directors] == [True, False], 20, "d1 is master")
-    requests = cluster["c1"].start("requests", ["bash", "-c", f"while :; do curl -sf -o /dev/null -m 0.2 http://{VIP}/ && echo $EPOCHREALTIME; sleep 0.02; done"])
+    requests = cluster["c1"].start(
+        "requests",
+        [
+            "bash",
+            "-c",
+            f"while :; do curl -sf -o /dev/null -m 0.2 http://{VIP}/ && echo $EPOCHREALTIME; sleep 0.02; done",
+        ],
+    )
     wait_for(requests.output, 20, "HAProxy serves the client")
     follow_the_guide(cluster, "from-haproxy")
     served = len(requests.output().split())

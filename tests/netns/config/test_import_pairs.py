@@ -17,7 +17,9 @@ from labkit.waiting import wait_for
 LAB = {"size": "full"}
 
 CASES = ROOT / "tests/unit/import/cases"
-SAMPLES = sorted(path.name.partition(".")[0] for path in CASES.glob("*.keepalived.conf") if "vrrp_instance" in path.read_text())
+SAMPLES = sorted(
+    path.name.partition(".")[0] for path in CASES.glob("*.keepalived.conf") if "vrrp_instance" in path.read_text()
+)
 PAIRS = [(first, second) for first in ("keepalived", "lvsd") for second in ("keepalived", "lvsd")]
 
 
@@ -26,13 +28,20 @@ def adapted(text: str, node, peer) -> str:
     programs write to `calls`. d2 has a lower priority."""
     folder = node.directory
     for pattern, replacement in (
-            (r"(?s)\nvirtual_server .*", "\n"), ("ens192", "eth0"), (r"eth1\.57", "eth1"), (r"enable_script_security|10\.0\.0\.13", ""),
-            (r"(?m)10\.0\.0\.11$", node.address()), (r"(?m)10\.0\.0\.12$", peer.address()),
-            ("2001:db8::11", node.address(6)), ("2001:db8::12", peer.address(6)),
-            (r'script ".*"', f'script "/usr/bin/test ! -e {folder}/broken"'), ("fall 10", "fall 2"),
-            (r'(notify_\w+) "?([^"\n]*)"?', rf'\1 "{folder}/note \1 \2"'),
-            (r"vrrp_(instance|sync_group) .*", rf"\g<0>\nnotify {folder}/note"),
-            (r"priority (\d+)", lambda found: f"priority {int(found[1]) - (node.name == 'd2')}")):
+        (r"(?s)\nvirtual_server .*", "\n"),
+        ("ens192", "eth0"),
+        (r"eth1\.57", "eth1"),
+        (r"enable_script_security|10\.0\.0\.13", ""),
+        (r"(?m)10\.0\.0\.11$", node.address()),
+        (r"(?m)10\.0\.0\.12$", peer.address()),
+        ("2001:db8::11", node.address(6)),
+        ("2001:db8::12", peer.address(6)),
+        (r'script ".*"', f'script "/usr/bin/test ! -e {folder}/broken"'),
+        ("fall 10", "fall 2"),
+        (r'(notify_\w+) "?([^"\n]*)"?', rf'\1 "{folder}/note \1 \2"'),
+        (r"vrrp_(instance|sync_group) .*", rf"\g<0>\nnotify {folder}/note"),
+        (r"priority (\d+)", lambda found: f"priority {int(found[1]) - (node.name == 'd2')}"),
+    ):
         text = re.sub(pattern, replacement, text)
     return text
 

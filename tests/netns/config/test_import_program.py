@@ -31,7 +31,9 @@ def test_both_commands_give_one_result(tmp_path, host, priority):
     assert run("lvsctl", "import", "--host", host, file) == result
 
 
-@pytest.mark.parametrize("words, status, text", [([], 2, "Usage:"), (["--hots", "a"], 2, "--hots"), (["/missing"], 1, "read /missing")])
+@pytest.mark.parametrize(
+    "words, status, text", [([], 2, "Usage:"), (["--hots", "a"], 2, "--hots"), (["/missing"], 1, "read /missing")]
+)
 def test_an_error_prints_no_configuration(words, status, text):
     result = run("lvsd-import", *words)
     assert result[:2] == (status, "") and text in result[2]

@@ -50,14 +50,18 @@ def test_the_import_and_the_check_read_the_scripts(cluster):
     assert f"{inner}:3: this line stops keepalived" in checked.stderr and "/no/such does not exist" in checked.stderr
 
 
-@pytest.mark.parametrize("text", ["pkill keep", 'run(["systemctl", "stop",\n     "keepalived"])', "run([\n'killall',\n'keepalived',\n])"])
+@pytest.mark.parametrize(
+    "text", ["pkill keep", 'run(["systemctl", "stop",\n     "keepalived"])', "run([\n'killall',\n'keepalived',\n])"]
+)
 def test_a_pattern_or_a_list_on_several_lines_is_read(cluster, text):
     director = imported(cluster["d1"], ROUTER.format(f"notify_fault {script(cluster['d1'], 'stop', text)}"), status=2)
     assert "stops keepalived" in director.config.read_text().replace("\n#", "")
 
 
 def test_a_source_on_another_interface_is_reported(cluster):
-    director = imported(cluster["d1"], ROUTER.format("unicast_src_ip 127.0.0.1\nunicast_peer {\n10.77.0.3\n}"), status=2)
+    director = imported(
+        cluster["d1"], ROUTER.format("unicast_src_ip 127.0.0.1\nunicast_peer {\n10.77.0.3\n}"), status=2
+    )
     assert "127.0.0.1 is on lo" in director.config.read_text()
 
 
@@ -65,7 +69,9 @@ def test_a_source_on_another_interface_is_reported(cluster):
 def test_a_job_delays_no_other_program_and_outlives_lvsd(cluster, monkeypatch, ending):
     d1 = cluster["d1"]
     os.mkfifo(d1.directory / "go")
-    slow = script(d1, "slow", f"(echo $TOKEN >> calls; read line < go; seq 50000; seq 50000 >&2; echo done >> calls) {ending}")
+    slow = script(
+        d1, "slow", f"(echo $TOKEN >> calls; read line < go; seq 50000; seq 50000 >&2; echo done >> calls) {ending}"
+    )
     quick = script(d1, "quick", "echo fault >> calls")
     monkeypatch.setenv("TOKEN", "abc")
     director = imported(d1, ROUTER.format(f"notify_master {slow}\nnotify_fault {quick}")).start()
@@ -73,8 +79,13 @@ def test_a_job_delays_no_other_program_and_outlives_lvsd(cluster, monkeypatch, e
     cluster.unplug("d1")
     wait_calls(d1, "abc", "fault")
     director.kill()
-    wait_for(lambda: d1.run(["pgrep", "-f", f"lvsd-runner --parent {director.process.pid} ", "-l"]).stdout.split()[1::2] == ["lvsd-discard"] * 2,
-             30, "the runner has ended", 0.2)
+    wait_for(
+        lambda: d1.run(["pgrep", "-f", f"lvsd-runner --parent {director.process.pid} ", "-l"]).stdout.split()[1::2]
+        == ["lvsd-discard"] * 2,
+        30,
+        "the runner has ended",
+        0.2,
+    )
     (d1.directory / "go").write_text("\n")
     wait_calls(d1, "abc", "fault", "done")
 
@@ -96,7 +107,9 @@ def test_a_restart_reports_only_a_change(cluster):
 def test_servers_and_the_quorum_report_only_changes(cluster):
     d1 = cluster["d1"]
     note, check = script(d1, "note", "echo $1 >> calls"), script(d1, "check", "test ! -e broken")
-    director = imported(d1, f"""virtual_server 10.77.0.100 80 {{
+    director = imported(
+        d1,
+        f"""virtual_server 10.77.0.100 80 {{
         protocol TCP
         lb_algo rr
         lb_kind DR
@@ -110,7 +123,8 @@ def test_servers_and_the_quorum_report_only_changes(cluster):
                 misc_timeout 20
             }}
         }}
-    }}""").start()
+    }}""",
+    ).start()
     wait_calls(d1, "quorum")
     director.restart()
     wait_for(lambda: director.status()["services"][0]["servers"][0]["state"] == "up", 30, "lvsd is back")

@@ -9,7 +9,9 @@ def test_only_a_service_in_ipvs_beside_a_policy_gets_the_warning(make_cluster):
     config = node.directory / "lvsd.toml"
 
     def warns(forward: str) -> bool:
-        config.write_text(f'[virtual_service.web]\naddress = "192.0.2.10:80"\nforward = "{forward}"\nservers = ["10.0.0.1:80"]\n')
+        config.write_text(
+            f'[virtual_service.web]\naddress = "192.0.2.10:80"\nforward = "{forward}"\nservers = ["10.0.0.1:80"]\n'
+        )
         return "IPsec" in node.run(["lvsd", "--check", "--lenient", "--config", config]).stderr
 
     assert not warns("nat")

@@ -18,8 +18,10 @@ def cluster(make_cluster):
 
 def config(cluster, servers=("10.78.0.11:80",), more="", priority=100, forward="nat"):
     vip = cluster.topology.vip
-    return (f'[virtual_router.web]\ninterface = "eth0"\nvrid = 51\nadvert_interval = "200ms"\npriority = {priority}\n'
-            f'addresses = ["{vip}/24"]\n[virtual_service.web]\naddress = "{vip}:80"\nservers = {json.dumps(servers)}\nforward = "{forward}"\n{more}\n')
+    return (
+        f'[virtual_router.web]\ninterface = "eth0"\nvrid = 51\nadvert_interval = "200ms"\npriority = {priority}\n'
+        f'addresses = ["{vip}/24"]\n[virtual_service.web]\naddress = "{vip}:80"\nservers = {json.dumps(servers)}\nforward = "{forward}"\n{more}\n'
+    )
 
 
 def check(cluster, **settings) -> tuple[list, list]:
@@ -43,27 +45,48 @@ def test_dockers_forward_chain_is_refused_until_it_accepts_the_servers(cluster):
     [], [_] = check(cluster, servers=("10.78.0.11:80", "10.78.0.12:80"))  # one server still serves
 
 
-@pytest.mark.parametrize("match, is_refused", [("fib daddr type local tcp dport 1-99", True), ("iifname eth0 tcp dport 80", True),
-                                               ("iifname eth1 tcp dport 80", False), ("ip saddr 10.1.0.0/16 tcp dport 80", False)])
+@pytest.mark.parametrize(
+    "match, is_refused",
+    [
+        ("fib daddr type local tcp dport 1-99", True),
+        ("iifname eth0 tcp dport 80", True),
+        ("iifname eth1 tcp dport 80", False),
+        ("ip saddr 10.1.0.0/16 tcp dport 80", False),
+    ],
+)
 def test_a_port_forward_that_takes_all_clients(cluster, match, is_refused):
-    cluster["d1"].run(["nft", f"table ip t {{ chain c {{ type nat hook prerouting priority dstnat; {match} dnat to 10.78.0.99; }}; }}"])
+    cluster["d1"].run(
+        [
+            "nft",
+            f"table ip t {{ chain c {{ type nat hook prerouting priority dstnat; {match} dnat to 10.78.0.99; }}; }}",
+        ]
+    )
     assert ["rule ip t c handle 2" in each["message"] for each in check(cluster)[0]] == [True] * is_refused
 
 
 @pytest.mark.parametrize("untracked, errors", [("udp dport 53", 1), ("tcp dport 80", 0)])
 def test_only_untracked_clients_escape_a_port_forward(cluster, untracked, errors):
-    cluster["d1"].run(["nft", f"table ip t {{ chain r {{ type filter hook prerouting priority raw; {untracked} notrack; }}; "
-                              "chain c { type nat hook prerouting priority dstnat; tcp dport 80 dnat to 10.78.0.99; }; }"])
+    cluster["d1"].run(
+        [
+            "nft",
+            f"table ip t {{ chain r {{ type filter hook prerouting priority raw; {untracked} notrack; }}; "
+            "chain c { type nat hook prerouting priority dstnat; tcp dport 80 dnat to 10.78.0.99; }; }",
+        ]
+    )
     assert len(check(cluster)[0]) == errors
 
 
-@pytest.mark.parametrize("forward, chain", [
-    ("nat", "output priority 0; policy drop; ct state new,established accept"),
-    ("dr", "output priority 0; policy drop; ct state established accept; ip daddr 10.78.0.0/24 accept"),
-    ("nat", "prerouting priority mangle; ct state invalid drop"),
-    ("nat", "forward priority 0; policy drop; ct state established accept; tcp dport { 22, 8080 } accept"),
-    ("nat", "forward priority 200; policy drop"),
-    ("nat", "input priority 0; ct state established accept; tcp flags syn accept; meta l4proto tcp drop")])
+@pytest.mark.parametrize(
+    "forward, chain",
+    [
+        ("nat", "output priority 0; policy drop; ct state new,established accept"),
+        ("dr", "output priority 0; policy drop; ct state established accept; ip daddr 10.78.0.0/24 accept"),
+        ("nat", "prerouting priority mangle; ct state invalid drop"),
+        ("nat", "forward priority 0; policy drop; ct state established accept; tcp dport { 22, 8080 } accept"),
+        ("nat", "forward priority 200; policy drop"),
+        ("nat", "input priority 0; ct state established accept; tcp flags syn accept; meta l4proto tcp drop"),
+    ],
+)
 def test_a_chain_that_lets_checks_pass_and_stops_ipvs(cluster, forward, chain):
     cluster["d1"].run(["nft", f"table inet t {{ chain c {{ type filter hook {chain}; }}; }}"])
     assert not check(cluster, forward="proxy")[0]
@@ -80,7 +103,9 @@ def test_an_ordinary_firewall_is_no_obstacle(cluster, name):
     assert bool(check(cluster)[0]) == (name == "firewalld"), "only that one drops invalid responses first"
 
 
-@pytest.mark.parametrize("rule, key", [("fwmark 7", ", fwmark = 7"), ("from {}", ', source = "{}"'), ("ipproto tcp dport 80", "")])
+@pytest.mark.parametrize(
+    "rule, key", [("fwmark 7", ", fwmark = 7"), ("from {}", ', source = "{}"'), ("ipproto tcp dport 80", "")]
+)
 def test_a_route_that_only_the_check_has(cluster, rule, key):
     d1, own = cluster["d1"], cluster.topology.named("d1").address(link=1)
     settings = {"servers": ["10.9.0.11:80"], "more": f'check = {{ kind = "tcp"{key.format(own)} }}'}
@@ -132,7 +157,9 @@ def test_a_master_whose_port_a_container_takes_gives_way(cluster):
 def test_a_large_firewall_that_is_mended_ends_the_alert_soon(cluster):
     d1, rules = cluster["d1"], cluster["d1"].directory / "rules"
     many = "".join(f"ip saddr 198.18.{n >> 8}.{n & 255} tcp dport 22 accept\n" for n in range(10000))
-    rules.write_text(f"table ip t {{ chain c {{ type nat hook prerouting priority dstnat; {many} tcp dport 80 dnat to 10.78.0.99; }}; }}\n")
+    rules.write_text(
+        f"table ip t {{ chain c {{ type nat hook prerouting priority dstnat; {many} tcp dport 80 dnat to 10.78.0.99; }}; }}\n"
+    )
     d1.run(["nft", "-f", rules])
     director = Director(d1, config(cluster, forward="proxy")).start()
     wait_for(lambda: director.evidence("no-answers"), 60, "the alert")

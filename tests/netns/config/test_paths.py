@@ -33,12 +33,19 @@ def file_keys() -> list[tuple[str, str, dict]]:
 
     def names_file(key, about):
         return about.get("pattern") == "^/" or "absolute" in about.get("description", "") or key in OTHER_FILE_KEYS
-    return [(table, key, about) for table, key, about in keys if names_file(key, about) and table not in REPEATING and key != "dns_hook"]
+
+    return [
+        (table, key, about)
+        for table, key, about in keys
+        if names_file(key, about) and table not in REPEATING and key != "dns_hook"
+    ]
 
 
 def config_with(table: str, key: str, about: dict, link) -> str:
     """`link` leads to the folder of the marker."""
-    path = {"webroot": f"{link}", "listen": f"{link}/socket", "error_pages": f"503: {link}/marker"}.get(key, f"{link}/marker")
+    path = {"webroot": f"{link}", "listen": f"{link}/socket", "error_pages": f"503: {link}/marker"}.get(
+        key, f"{link}/marker"
+    )
     setting = {key: path if about.get("type") == "string" else [path]}
 
     if key in PROGRAMS and table in ("tracker", "check script"):
@@ -49,7 +56,9 @@ def config_with(table: str, key: str, about: dict, link) -> str:
         setting["access_log"] = "text"
 
     text = file_with_tables([(table, setting), ("notify", {"user": "root"})])
-    return text.replace("[virtual_router.web]\n", '[virtual_router.web]\ntrack = ["n0"]\n') if table == "tracker" else text
+    return (
+        text.replace("[virtual_router.web]\n", '[virtual_router.web]\ntrack = ["n0"]\n') if table == "tracker" else text
+    )
 
 
 class Marker:
@@ -69,7 +78,12 @@ class Marker:
 
         libc = ctypes.CDLL(None)
         self.events = os.fdopen(libc.inotify_init1(os.O_CLOEXEC), "rb")
-        assert libc.inotify_add_watch(self.events.fileno(), bytes(self.private), IN_ACCESS | IN_MODIFY | IN_ATTRIB | IN_CREATE) >= 0
+        assert (
+            libc.inotify_add_watch(
+                self.events.fileno(), bytes(self.private), IN_ACCESS | IN_MODIFY | IN_ATTRIB | IN_CREATE
+            )
+            >= 0
+        )
 
     def __enter__(self):
         return self
@@ -91,7 +105,9 @@ def try_in_daemon(node, text: str, marker: Marker, name: str):
 
     def has_refused():
         said = director.log() + json.dumps(director.status())
-        return marker.is_used() or f"can change {marker.app}" in said or "cannot read the file: Permission denied" in said
+        return (
+            marker.is_used() or f"can change {marker.app}" in said or "cannot read the file: Permission denied" in said
+        )
 
     director = Member(node, text).start()
     wait_for(lambda: after_a_request(has_refused), DEADLINE, f"lvsd refuses {name}")
@@ -112,7 +128,15 @@ def node(directory, make_cluster):  # noqa: F811
 
 def test_no_key_follows_the_link_of_a_user(directory, node):  # noqa: F811
     keys = file_keys()
-    assert {key for _, key, _ in keys} >= {*OTHER_FILE_KEYS, "path", "file", "key_file", "password_file", "access_log_file", "claim"}
+    assert {key for _, key, _ in keys} >= {
+        *OTHER_FILE_KEYS,
+        "path",
+        "file",
+        "key_file",
+        "password_file",
+        "access_log_file",
+        "claim",
+    }
     config = node.directory / "draft.toml"
     check = ["lvsd", "--check", "--lenient", "--config", config]
 
@@ -137,12 +161,18 @@ def test_a_program_that_becomes_unsafe_stops_and_the_master_stays(directory, nod
     program = directory / "ready"
     program.write_text("#!/bin/sh\n")
     program.chmod(0o755)
-    tracker = f'[tracker.ready]\nscript = ["/bin/sh", "{program}"]\nuser = "root"\ninterval = "100ms"\ntimeout = "20s"\n'
+    tracker = (
+        f'[tracker.ready]\nscript = ["/bin/sh", "{program}"]\nuser = "root"\ninterval = "100ms"\ntimeout = "20s"\n'
+    )
     director = Member(node, routers.config(150, extra='track = ["ready"]', more=tracker)).start()
     director.wait_routers("master")
 
     shutil.chown(program, "daemon")
-    wait_for(lambda: f"another user can change {program}" in director.evidence("driver"), DEADLINE, "the alert names the program")
+    wait_for(
+        lambda: f"another user can change {program}" in director.evidence("driver"),
+        DEADLINE,
+        "the alert names the program",
+    )
     assert set(director.routers().values()) == {"master"}
 
     # The known fault stops no other change, but a new use of the program does.

@@ -48,8 +48,10 @@ def check(cluster, tmp_path):
     def run(text, *options):
         file.write_text(text)
         done = cluster["d1"].run(["lvsd", "--check", "--json", "--config", file, *options], check=False)
-        return done.returncode, [(warning["line"], warning["message"], warning.get("command"))
-                                 for warning in json.loads(done.stdout).get("warnings", [])]
+        return done.returncode, [
+            (warning["line"], warning["message"], warning.get("command"))
+            for warning in json.loads(done.stdout).get("warnings", [])
+        ]
 
     return run
 
@@ -68,10 +70,16 @@ def test_a_machine_that_fits_causes_no_warning(cluster, check):
 
 def test_routes_need_neither_forwarding_nor_servers_of_the_service(cluster, check):
     cluster["d1"].sysctl({"net.ipv4.ip_forward": 0})
-    assert check(config(cluster).replace('forward = "nat"\nservers = ["10.78.0.11"]', 'routes = [{ servers = ["10.78.0.11:80"] }]')) == (0, [])
+    assert check(
+        config(cluster).replace(
+            'forward = "nat"\nservers = ["10.78.0.11"]', 'routes = [{ servers = ["10.78.0.11:80"] }]'
+        )
+    ) == (0, [])
 
 
-@pytest.mark.parametrize("family, host, shown", [(socket.AF_INET, "127.0.0.1", "127.0.0.1"), (socket.AF_INET6, "::1", "[::1]")])
+@pytest.mark.parametrize(
+    "family, host, shown", [(socket.AF_INET, "127.0.0.1", "127.0.0.1"), (socket.AF_INET6, "::1", "[::1]")]
+)
 def test_a_port_that_another_program_has(cluster, check, family, host, shown):
     service = '[virtual_service.web]\naddress = "{}"\nroutes = [{{ respond = 200 }}]\n'
     with cluster["d1"].in_namespace(lambda: socket.create_server((host, 8080), family=family)):
@@ -103,10 +111,15 @@ def test_a_service_on_an_address_that_nobody_has(cluster, check):
 
 @pytest.mark.parametrize("count", [300, pytest.param(10_000, marks=pytest.mark.full)])
 def test_a_warning_for_each_of_many_services(check, count):
-    text = "".join(f'[virtual_service.s{n}]\naddress = "198.18.{n >> 8}.{n & 255}:80"\nforward = "nat"\nservers = ["127.0.0.1"]\n' for n in range(count))
+    text = "".join(
+        f'[virtual_service.s{n}]\naddress = "198.18.{n >> 8}.{n & 255}:80"\nforward = "nat"\nservers = ["127.0.0.1"]\n'
+        for n in range(count)
+    )
     before = os.times().children_user
     warnings = check(text)[1]
-    assert os.times().children_user - before < 2, "seconds of the processor; a search of the file for each warning takes more"
+    assert (
+        os.times().children_user - before < 2
+    ), "seconds of the processor; a search of the file for each warning takes more"
     assert [line for line, message, _ in warnings if "no interface has" in message] == list(range(1, 4 * count, 4))
 
 
@@ -147,15 +160,22 @@ def test_a_firewall_that_drops_adverts_and_clients(cluster, check):
 
 def test_a_firewall_that_iptables_made(cluster, check):
     """`nft -j` would show neither the states nor the ports of these rules."""
-    for rule in ("-P INPUT DROP", "-A INPUT -m conntrack --ctstate ESTABLISHED,RELATED -j ACCEPT", "-A INPUT -p 112 -j ACCEPT",
-                 "-A INPUT -p udp -m multiport --dports 8848,8849 -j ACCEPT", "-A INPUT -p tcp -m multiport --dports 22,443 -j ACCEPT"):
+    for rule in (
+        "-P INPUT DROP",
+        "-A INPUT -m conntrack --ctstate ESTABLISHED,RELATED -j ACCEPT",
+        "-A INPUT -p 112 -j ACCEPT",
+        "-A INPUT -p udp -m multiport --dports 8848,8849 -j ACCEPT",
+        "-A INPUT -p tcp -m multiport --dports 22,443 -j ACCEPT",
+    ):
         cluster["d1"].run(["iptables-nft", *rule.split()])
     assert only(check(config(cluster))[1])[2] == "nft insert rule ip filter INPUT tcp dport 80 accept"
 
 
 def test_a_firewall_that_drops_what_tracking_cannot_follow(cluster, check):
     d1 = cluster["d1"]
-    d1.run(["nft", "table inet filter { chain input { type filter hook input priority filter; ct state invalid drop; }; }"])
+    d1.run(
+        ["nft", "table inet filter { chain input { type filter hook input priority filter; ct state invalid drop; }; }"]
+    )
     assert check(config(cluster)) == (0, [])
     assert 'With "dr" and "tun"' in only(check(config(cluster, forward="dr"))[1])[1]
     d1.sysctl({"net.netfilter.nf_conntrack_tcp_loose": 0})
@@ -166,10 +186,17 @@ def test_a_firewall_that_drops_what_tracking_cannot_follow(cluster, check):
 
 
 def test_a_forward_chain_is_judged_for_the_responses_of_the_servers(cluster, check):
-    for rules, drops in {"iifname wg0 accept; ct state invalid drop": True, "iifname eth1 accept; ct state invalid drop": False,
-                         "ip saddr 172.17.0.0/16 accept; ct state invalid drop": True, "iif eth1 ct state invalid drop": True,
-                         "policy drop": True, "policy drop; ip saddr 10.78.0.0/24 accept": False}.items():
-        cluster["d1"].run(["nft", "flush ruleset; table inet t { chain c { type filter hook forward priority 0; %s; }; }" % rules])
+    for rules, drops in {
+        "iifname wg0 accept; ct state invalid drop": True,
+        "iifname eth1 accept; ct state invalid drop": False,
+        "ip saddr 172.17.0.0/16 accept; ct state invalid drop": True,
+        "iif eth1 ct state invalid drop": True,
+        "policy drop": True,
+        "policy drop; ip saddr 10.78.0.0/24 accept": False,
+    }.items():
+        cluster["d1"].run(
+            ["nft", "flush ruleset; table inet t { chain c { type filter hook forward priority 0; %s; }; }" % rules]
+        )
         assert check(config(cluster))[0] == drops, rules
         warnings = check(config(cluster), "--lenient")[1]
         found = ["drops the responses of the real servers (chain inet t c)" in message for _, message, _ in warnings]
@@ -179,14 +206,23 @@ def test_a_forward_chain_is_judged_for_the_responses_of_the_servers(cluster, che
 def test_a_tunnel_to_the_other_family_prevents_synchronisation(cluster, check):
     mixed = config(cluster, forward="tun").replace("10.78.0.11", "2001:db8:78::b")
     assert [message for _, message, _ in check(mixed)[1] if "synchronises no connections at all" in message]
-    assert not [message for _, message, _ in check(mixed + "[sync]\nconnections = false\n")[1] if "synchronises" in message]
+    assert not [
+        message for _, message, _ in check(mixed + "[sync]\nconnections = false\n")[1] if "synchronises" in message
+    ]
 
 
 def test_kube_proxy_is_named_with_its_flag(cluster, check):
     cluster["d1"].run(["ip", "link", "add", "kube-ipvs0", "type", "bridge"])
     _, message, command = only(check(config(cluster))[1])
-    assert "kube-proxy" in message and f"--ipvs-exclude-cidrs={cluster.topology.vip}/32" in message and "kube-proxy" in command
-    assert check(config(cluster).split("[virtual_service")[0]) == (0, []), "an address alone is no concern of kube-proxy"
+    assert (
+        "kube-proxy" in message
+        and f"--ipvs-exclude-cidrs={cluster.topology.vip}/32" in message
+        and "kube-proxy" in command
+    )
+    assert check(config(cluster).split("[virtual_service")[0]) == (
+        0,
+        [],
+    ), "an address alone is no concern of kube-proxy"
 
 
 def test_a_priority_that_a_failed_master_beats(cluster, check):
@@ -201,10 +237,17 @@ def test_a_priority_that_a_failed_master_beats(cluster, check):
 def test_a_closed_port_of_a_real_firewall(cluster, check, name, chain):
     def commands(port):
         text = config(cluster).replace(":80", f":{port}")
-        return [command for _, message, command in check(text)[1] if "connections of clients" in message or "adverts" in message]
+        return [
+            command
+            for _, message, command in check(text)[1]
+            if "connections of clients" in message or "adverts" in message
+        ]
 
     cluster["d1"].in_namespace(lambda: firewalls.load(name))
-    adverts, clients = f"nft insert rule {chain} meta l4proto 112 accept", f"nft insert rule {chain} tcp dport 8443 accept"
+    adverts, clients = (
+        f"nft insert rule {chain} meta l4proto 112 accept",
+        f"nft insert rule {chain} tcp dport 8443 accept",
+    )
     assert commands(80) == [adverts]
     assert commands(8443) == [adverts, clients]
     mend(cluster, f"{adverts}; {clients}")

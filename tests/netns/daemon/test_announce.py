@@ -89,7 +89,11 @@ def test_routers_follow_the_health(cluster, router):
 
     for name in ("s1", "s2"):
         cluster[name].web.stop()
-    wait_for(lambda: router.paths(VIP) == {} and next_hops(router) == set(), 20, "nobody announces an address without servers")
+    wait_for(
+        lambda: router.paths(VIP) == {} and next_hops(router) == set(),
+        20,
+        "nobody announces an address without servers",
+    )
 
 
 def test_a_stop_withdraws(cluster, router):
@@ -100,7 +104,12 @@ def test_a_stop_withdraws(cluster, router):
     assert d2.stop() == 0
     assert signals(cluster["d2"]) == {}
     log = d2.log()
-    assert log.index("has low preference") < log.index("the traffic has left") < log.index("is withdrawn") < log.index("stopping")
+    assert (
+        log.index("has low preference")
+        < log.index("the traffic has left")
+        < log.index("is withdrawn")
+        < log.index("stopping")
+    )
     wait_for(lambda: next_hops(router) == {D1}, 20, "the router uses the other one")
     wait_for(lambda: level(d1) == "announced", 20, "the status says it")
 
@@ -121,22 +130,28 @@ def test_the_table_has_only_routes_of_ours_changed(cluster):
         node.run(["ip", "route", "add", "blackhole", *route, "table", "112", "metric", "5"])
     others = signals(node)
     assert len(others) == 2
-    node.run(["ip", "route", "add", "blackhole", "198.51.100.9", "table", "112", "proto", "109", "metric", "100"])  # left by a crash
+    node.run(
+        ["ip", "route", "add", "blackhole", "198.51.100.9", "table", "112", "proto", "109", "metric", "100"]
+    )  # left by a crash
     web6 = SERVICE.format(name="web6", address=f"[{VIP6}]:80", rule="any", servers=f'"[{S1_6}]:80"')
     director = Director(node, ANNOUNCE + WEB + web6).start()
-    wait_for(lambda: signals(node) == others | {VIP: (100, 109)}, 30, "one route is there, and the one of the crash is not")
+    wait_for(
+        lambda: signals(node) == others | {VIP: (100, 109)}, 30, "one route is there, and the one of the crash is not"
+    )
     wait_for(lambda: signals(node, "-6") == {VIP6: (100, 109)}, 30, "IPv6 has its own")
     wait_for(lambda: f"{VIP} is announced" in director.log(), 20, "the log follows the route")
     log = director.log()
     assert log.index(f"{VIP} is announced") > max(log.index(f"{server}:80 is up") for server in (S1, S2)), log
 
     node.run(["ip", "route", "flush", "table", "112", "proto", "109"])
-    director.accept("[global]\nreconcile_interval = \"1s\"\n" + ANNOUNCE + WEB + web6)
+    director.accept('[global]\nreconcile_interval = "1s"\n' + ANNOUNCE + WEB + web6)
     wait_for(lambda: signals(node) == others | {VIP: (100, 109)}, 10, "it is repaired")
     director.accept(ANNOUNCE.replace("112", "113") + WEB + web6)
     wait_for(lambda: signals(node) == others and signals(node, "-6") == {}, 10, "another table is used")
     director.accept(ANNOUNCE + WEB)
-    wait_for(lambda: signals(node) == others | {VIP: (100, 109)} and signals(node, "-6") == {}, 10, "as it was, without IPv6")
+    wait_for(
+        lambda: signals(node) == others | {VIP: (100, 109)} and signals(node, "-6") == {}, 10, "as it was, without IPv6"
+    )
     director.accept(WEB.replace('announce = "all"\n', ""))
     wait_for(lambda: signals(node) == others, 10, "without the section there is no route")
     wait_for(lambda: director.status()["services"][0]["reason"] == "2 of 2 servers up", 20, "the status says it")
@@ -153,7 +168,9 @@ def test_the_table_has_only_routes_of_ours_changed(cluster):
 
 def leased(node, lease: str, announce: str = ANNOUNCE) -> Director:
     director = Director(node, f'[global]\nrestart_lease = "{lease}"\n' + announce + WEB).start()
-    wait_for(lambda: level(director) == "announced" and director.children("lvsd-warden"), 30, "it announces, and is guarded")
+    wait_for(
+        lambda: level(director) == "announced" and director.children("lvsd-warden"), 30, "it announces, and is guarded"
+    )
     return director
 
 
@@ -253,7 +270,9 @@ def test_exabgp_follows_all_three_levels(cluster):
 
 
 def member(cluster, name: str, more: str = "") -> Director:
-    return Director(cluster[name], f'[cluster]\nname = "{name}"\n[sync]\ninterface = "eth1"\n{ANNOUNCE}{more}{WEB}').start()
+    return Director(
+        cluster[name], f'[cluster]\nname = "{name}"\n[sync]\ninterface = "eth1"\n{ANNOUNCE}{more}{WEB}'
+    ).start()
 
 
 def lvsctl(director, *words):
@@ -268,7 +287,9 @@ def test_leave_and_join(cluster):
 
     d2 = member(cluster, "d2")
     wait_for(lambda: f"d2 announces {VIP}, same configuration" in d1.screen(), 30, "d1 lists d2")
-    wait_for(lambda: d1.screen().startswith(f"d1 announces {VIP}; lvsd") and "No alerts" in d1.screen(), 20, "d1 is well")
+    wait_for(
+        lambda: d1.screen().startswith(f"d1 announces {VIP}; lvsd") and "No alerts" in d1.screen(), 20, "d1 is well"
+    )
     left = lvsctl(d1, "leave")
     lines = left.stdout.splitlines()
     assert left.returncode == 0 and lines[0].startswith(f"d1 is leaving and announces {VIP} (low preference): "), left
@@ -278,7 +299,11 @@ def test_leave_and_join(cluster):
     assert d1.stop() == 0
     wait_for(lambda: "director d1 takes no traffic" in d2.screen(), 10, "d2 misses it")
     d1.start()
-    wait_for(lambda: d1.status()["cluster"]["membership"] == "left" and "2 of 2 servers" in d1.screen("web"), 30, "the order lasts")
+    wait_for(
+        lambda: d1.status()["cluster"]["membership"] == "left" and "2 of 2 servers" in d1.screen("web"),
+        30,
+        "the order lasts",
+    )
     assert signals(d1.node) == {} and "lvsctl return" in d1.screen()
     assert lvsctl(d1, "return").stdout == f"d1 announces {VIP}\n" and signals(d1.node) == {VIP: (100, 109)}
 

@@ -17,8 +17,15 @@ from labkit.waiting import wait_for
 
 
 def tree(root):
-    return {str(each.relative_to(root)): (each.is_file() and each.read_bytes(), each.stat().st_mode, each.owner(), each.group())
-            for each in root.rglob("*")}
+    return {
+        str(each.relative_to(root)): (
+            each.is_file() and each.read_bytes(),
+            each.stat().st_mode,
+            each.owner(),
+            each.group(),
+        )
+        for each in root.rglob("*")
+    }
 
 
 class Disk:
@@ -27,15 +34,22 @@ class Disk:
     def __init__(self, folder):
         self.root, self.archive = folder / "root", folder / "a.tar.gz"
         root = self.root
-        for name, text in {"etc/lvsd.toml": f'include = ["conf.d/*.toml"]\n[cluster]\nkey_file = "{root}/secret/key"\n'
-                                            '[cluster.witness]\netcd = ["https://10.0.0.9:2379"]\nuser = "a"\n'
-                                            f'password_file = "{root}/secret/etcd"\n'
-                                            f'[acme]\neab_key_id = "a"\neab_key_file = "{root}/secret/eab"\n'
-                                            f'[notify]\ncommand = ["{root}/bin/notify"]\n',
-                           "etc/conf.d/café.toml": f'[virtual_service.s]\naddress = "127.0.0.1:443"\ncertificates = ["{root}/tls/*.crt"]\n'
-                                                   f'allow = ["{root}/etc/clients"]\nroutes = [{{ respond = 200 }}]\n',
-                           "etc/clients": "10.0.0.0/8\n", "secret/key": "k" * 32, "secret/eab": "abc", "bin/notify": "#!/bin/sh\n",
-                           "tls/a.crt": "certificate", "tls/a.key": "key", "secret/etcd": "password"}.items():
+        for name, text in {
+            "etc/lvsd.toml": f'include = ["conf.d/*.toml"]\n[cluster]\nkey_file = "{root}/secret/key"\n'
+            '[cluster.witness]\netcd = ["https://10.0.0.9:2379"]\nuser = "a"\n'
+            f'password_file = "{root}/secret/etcd"\n'
+            f'[acme]\neab_key_id = "a"\neab_key_file = "{root}/secret/eab"\n'
+            f'[notify]\ncommand = ["{root}/bin/notify"]\n',
+            "etc/conf.d/café.toml": f'[virtual_service.s]\naddress = "127.0.0.1:443"\ncertificates = ["{root}/tls/*.crt"]\n'
+            f'allow = ["{root}/etc/clients"]\nroutes = [{{ respond = 200 }}]\n',
+            "etc/clients": "10.0.0.0/8\n",
+            "secret/key": "k" * 32,
+            "secret/eab": "abc",
+            "bin/notify": "#!/bin/sh\n",
+            "tls/a.crt": "certificate",
+            "tls/a.key": "key",
+            "secret/etcd": "password",
+        }.items():
             (root / name).parent.mkdir(parents=True, exist_ok=True)
             (root / name).write_text(text)
         for name, mode in {"secret": 0o700, "bin/notify": 0o755, "tls/a.key": 0o640}.items():
@@ -45,7 +59,9 @@ class Disk:
         self.lvsctl("backup", "--config", root / "etc/lvsd.toml", "--state-dir", root / "state")
 
     def lvsctl(self, *words, status=0, prefix=()):
-        done = subprocess.run([*prefix, "lvsctl", "--socket", self.root / "socket", *words, self.archive], capture_output=True, text=True)
+        done = subprocess.run(
+            [*prefix, "lvsctl", "--socket", self.root / "socket", *words, self.archive], capture_output=True, text=True
+        )
         assert done.returncode == status, done.stdout + done.stderr
         return done.stdout + done.stderr
 
@@ -59,7 +75,9 @@ class Disk:
         texts = {each: text for each, text in sorted(texts.items()) if text is not None}
         if has_sums:
             del texts["SHA256SUMS"]
-            texts["SHA256SUMS"] = "".join(f"{hashlib.sha256(text).hexdigest()}  {each}\n" for each, text in texts.items()).encode()
+            texts["SHA256SUMS"] = "".join(
+                f"{hashlib.sha256(text).hexdigest()}  {each}\n" for each, text in texts.items()
+            ).encode()
         with tarfile.open(self.archive, "w:gz", format=tarfile.GNU_FORMAT) as tar:
             for each, text in texts.items():
                 info = tarfile.TarInfo(each)
@@ -86,7 +104,9 @@ def test_all_named_files_come_back_with_owner_and_mode(disk, tmp_path):
 def test_the_mask_of_an_acl_does_not_become_a_right_of_the_group(disk):
     key = disk.root / "tls/a.key"
     subprocess.run(["setfacl", "--set", "u::rw,u:1001:rw,g::-,o::-", key], check=True)
-    assert "has an ACL" in disk.lvsctl("backup", "--config", disk.root / "etc/lvsd.toml", "--state-dir", disk.root / "state")
+    assert "has an ACL" in disk.lvsctl(
+        "backup", "--config", disk.root / "etc/lvsd.toml", "--state-dir", disk.root / "state"
+    )
     shutil.rmtree(disk.root)
     disk.lvsctl("restore")
     assert key.stat().st_mode & 0o777 == 0o600
@@ -99,7 +119,10 @@ def test_other_files_need_force_and_leave_copies(disk):
     assert "add --force" in disk.lvsctl("restore", status=1) and tree(disk.root) == before
     disk.lvsctl("restore", "--force")
     assert disk.is_restored()
-    assert {each.read_text() for each in disk.root.glob("state/before-restore-*/**/*") if each.is_file()} == {"# new", "renewed"}
+    assert {each.read_text() for each in disk.root.glob("state/before-restore-*/**/*") if each.is_file()} == {
+        "# new",
+        "renewed",
+    }
 
 
 def test_links_stay_links(disk):
@@ -168,17 +191,27 @@ def test_a_damaged_or_hostile_archive_changes_nothing(disk, tmp_path):
         assert list(tmp_path.iterdir()) == [disk.archive]
         disk.archive.write_bytes(good)
 
-    for damaged in (b"", b"text", good[:len(good) // 2], good[:-3], good[:300] + bytes(20) + good[320:]):
+    for damaged in (b"", b"text", good[: len(good) // 2], good[:-3], good[:300] + bytes(20) + good[320:]):
         disk.archive.write_bytes(damaged)
         expect_refusal("Nothing has changed")
     for name, change, reason in [
-            (key, {"has_sums": False}, "SHA256SUMS"), (key, {"text": None}, "it lacks"), (key, {"mode": 0o4755}, "no plain file"),
-            *((key, {"text": b"", "type": kind, "linkname": "a"}, "no plain file") for kind in (tarfile.SYMTYPE, tarfile.LNKTYPE, tarfile.FIFOTYPE)),
-            ("state/../../x", {}, "no safe name"), (f"{tmp_path}/x", {}, "no safe name"), (f"files{tmp_path}/x", {}, "does not name"),
-            ("state/unfinished-write", {}, "does not name"), ("state/cluster/index", {}, "state is damaged"),
-            ("state/handoff", {}, "overrides are damaged"), ("manifest.json", {"text": b"[]"}, "manifest"),
-            ("manifest.json", {"text": b'{"format": 2, "version": "9"}'}, "needs lvsd 9"),
-            (f"files{disk.root}/etc/lvsd.toml", {}, "refuses its configuration")]:
+        (key, {"has_sums": False}, "SHA256SUMS"),
+        (key, {"text": None}, "it lacks"),
+        (key, {"mode": 0o4755}, "no plain file"),
+        *(
+            (key, {"text": b"", "type": kind, "linkname": "a"}, "no plain file")
+            for kind in (tarfile.SYMTYPE, tarfile.LNKTYPE, tarfile.FIFOTYPE)
+        ),
+        ("state/../../x", {}, "no safe name"),
+        (f"{tmp_path}/x", {}, "no safe name"),
+        (f"files{tmp_path}/x", {}, "does not name"),
+        ("state/unfinished-write", {}, "does not name"),
+        ("state/cluster/index", {}, "state is damaged"),
+        ("state/handoff", {}, "overrides are damaged"),
+        ("manifest.json", {"text": b"[]"}, "manifest"),
+        ("manifest.json", {"text": b'{"format": 2, "version": "9"}'}, "needs lvsd 9"),
+        (f"files{disk.root}/etc/lvsd.toml", {}, "refuses its configuration"),
+    ]:
         disk.forge(name, **change)
         expect_refusal(reason)
 
@@ -192,8 +225,10 @@ def test_a_disk_that_refuses_the_last_file_gets_none(disk):
 
 def test_the_state_in_force_comes_back_and_a_stranger_becomes_a_clone(make_cluster, tmp_path):
     cluster, archive = make_cluster(routers.DIRECTORS), tmp_path / "a.tar.gz"
-    text = (f'[virtual_service.s]\naddress = "127.0.0.1:443"\ncertificates = ["{self_signed(tmp_path / "a.pem", "DNS:a.test")}"]\n'
-            'routes = [{ servers = ["10.9.0.1:80"] }]\n')
+    text = (
+        f'[virtual_service.s]\naddress = "127.0.0.1:443"\ncertificates = ["{self_signed(tmp_path / "a.pem", "DNS:a.test")}"]\n'
+        'routes = [{ servers = ["10.9.0.1:80"] }]\n'
+    )
     first, second = make_members([cluster["d1"], cluster["d2"]], text)
     first.lvsctl("drain", "--now", "--force", "10.9.0.1:80")
     first.config.write_text("half of an edit")
@@ -201,7 +236,10 @@ def test_the_state_in_force_comes_back_and_a_stranger_becomes_a_clone(make_clust
     assert "stop it first" in first.refusal("restore", "--force", archive)
     stranger = Member(cluster["c1"], "")
     assert "stop it first" in stranger.refusal("restore", "--force", archive)  # it names the directory of `first`
-    assert "as a clone" in stranger.lvsctl("restore", archive, "--config", stranger.config, "--state-dir", stranger.state).stdout
+    assert (
+        "as a clone"
+        in stranger.lvsctl("restore", archive, "--config", stranger.config, "--state-dir", stranger.state).stdout
+    )
     assert stranger.config.read_text() == text
     stranger.start()
     wait_for(lambda: stranger.servers("s") == {"10.9.0.1:80": "drained"}, 20, "the override is back")
@@ -219,7 +257,9 @@ def test_a_restore_says_what_the_other_members_will_do(make_cluster, tmp_path):
     assert "d2" not in dry_run()
     first.config.write_text("# new\n")
     first.lvsctl("apply")
-    wait_for(lambda: "on d2, too, this director returns to the newer configuration" in dry_run(), 20, "the dry run warns")
+    wait_for(
+        lambda: "on d2, too, this director returns to the newer configuration" in dry_run(), 20, "the dry run warns"
+    )
     first.stop()
     assert "newer configuration" in first.lvsctl("restore", archive, "--force").stdout
     first.start()
@@ -232,5 +272,7 @@ def test_lvsd_does_not_start_after_half_a_restore(make_cluster):
     director = Member(make_cluster(routers.DIRECTORS)["d1"], "")
     director.state.mkdir()
     (director.state / "unfinished-restore").touch()
-    done = director.node.run(["lvsd", "--config", director.config, "--socket", director.socket, "--state-dir", director.state], check=False)
+    done = director.node.run(
+        ["lvsd", "--config", director.config, "--socket", director.socket, "--state-dir", director.state], check=False
+    )
     assert done.returncode == 1 and "run it again" in done.stderr

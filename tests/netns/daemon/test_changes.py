@@ -92,9 +92,13 @@ def test_a_new_log_that_lvsd_cannot_write_needs_force(alone, tmp_path):
     logging_to("a.log")
     alone.lvsctl("apply", "--dry-run")
     assert not (tmp_path / "a.log").exists()
-    for name, why in [("/proc/sys/a.log", "cannot write to"), ("folder", "no regular file"),
-                      ("link", "belongs to the configuration"), (alone.state / "cluster.key", "or the state of lvsd"),
-                      ("absent/a.log", "No such file")]:
+    for name, why in [
+        ("/proc/sys/a.log", "cannot write to"),
+        ("folder", "no regular file"),
+        ("link", "belongs to the configuration"),
+        (alone.state / "cluster.key", "or the state of lvsd"),
+        ("absent/a.log", "No such file"),
+    ]:
         logging_to(name)
         assert why in alone.refusal("apply", "--dry-run") and why in alone.refusal("apply")
     alone.lvsctl("apply", "--force")
@@ -124,12 +128,14 @@ def test_a_tracker_that_is_down_on_the_master_needs_force(rig):  # noqa: F811
     script = 'script = ["/bin/{}"]\ntimeout = "60s"'.format
     check = 'check = {{ kind = "script", command = ["/bin/{}"], timeout = "60s" }}'.format
     for wrong, why, right in [
-            ('interface = "eht0"', "eht0 does not exist", 'interface = "eth0"'),
-            ('interface = "lo"\naddress = "10.1.1.1"', "not have 10.1.1.1", 'interface = "lo"\naddress = "127.0.0.1"'),
-            ('file = "/absent"', "cannot be read", 'file = "/etc/passwd"'),
-            ('process = "absent"', "no process absent", 'process = "lvsd"'),
-            ('route = "10.1.0.0/16"', "no usable route", 'route = "10.1.0.0/16"\ninvert = true'),
-            (script("false"), "status 1", script("true")), (check("false"), "status 1", check("true"))]:
+        ('interface = "eht0"', "eht0 does not exist", 'interface = "eth0"'),
+        ('interface = "lo"\naddress = "10.1.1.1"', "not have 10.1.1.1", 'interface = "lo"\naddress = "127.0.0.1"'),
+        ('file = "/absent"', "cannot be read", 'file = "/etc/passwd"'),
+        ('process = "absent"', "no process absent", 'process = "lvsd"'),
+        ('route = "10.1.0.0/16"', "no usable route", 'route = "10.1.0.0/16"\ninvert = true'),
+        (script("false"), "status 1", script("true")),
+        (check("false"), "status 1", check("true")),
+    ]:
         second.config.write_text(tracking(wrong))
         refusal = second.refusal("apply")
         assert why in refusal and "could not stay master of web" in refusal
@@ -151,7 +157,10 @@ def with_program(place, command, user="root", timeout="60s", top=""):
     keys = f'{json.dumps(command)}, user = "{user}", timeout = "{timeout}", interval = "10m"'
     check = f'check = {{ kind = "script", command = {keys} }}'
     if place == "server":
-        return config(top=top, more=f'[virtual_service.t]\naddress = "127.0.0.1:90"\nforward = "proxy"\nservers = ["{ONE}"]\n{check}\n')
+        return config(
+            top=top,
+            more=f'[virtual_service.t]\naddress = "127.0.0.1:90"\nforward = "proxy"\nservers = ["{ONE}"]\n{check}\n',
+        )
     tracker = check if place == "tracked check" else f"script = {keys}"
     return config(top=f"{top}\ntracker.t = {{ {tracker} }}", router='track = ["t"]')
 
@@ -209,11 +218,17 @@ def test_other_directors_have_a_say_and_learn_the_user(rig):  # noqa: F811
     assert "! d2 would refuse: " in first.lvsctl("plan", check=False).stdout
     assert "edited by hand" in first.refusal("apply", "--dry-run")
     assert "weight: 1 -> 2" in first.lvsctl("apply", "--dry-run", "--force").stdout
-    assert weights(first, second) == [1, 1] and second.config.read_text() == config(3) and "reload-refused" not in second.log()
+    assert (
+        weights(first, second) == [1, 1]
+        and second.config.read_text() == config(3)
+        and "reload-refused" not in second.log()
+    )
     for words in (["apply", "--force"], ["failover"], ["release"], ["cluster", "rekey"]):
         as_alice(first, *words)
     assert all(word in events_of(second) for word in ("enable", "configuration reloaded"))
-    assert all(word in events_of(first) for word in ("enable", "configuration reloaded", "failover", "release", "new key"))
+    assert all(
+        word in events_of(first) for word in ("enable", "configuration reloaded", "failover", "release", "new key")
+    )
     second.stop()
     wait_for(lambda: not first.connected(), 20, "d2 is gone")
     assert "d2 cannot be reached" in first.refusal("rollback", "--dry-run")
@@ -241,18 +256,41 @@ def test_host_runs_commands_over_openssh(make_cluster):
     settings = client.directory / "ssh_config"
     settings.write_text(f"IdentityFile {key}\nStrictHostKeyChecking no\nUserKnownHostsFile /dev/null\nBatchMode yes\n")
     (client.directory / "sshd_config").write_text(
-        f"Port 2222\nHostKey {key}\nAuthorizedKeysFile {key}.pub\nStrictModes no\nPidFile none\nSetEnv PATH={programs}:/usr/bin\n")
-    server = director.node.start("sshd", ["sh", "-c", f"mkdir -p /run/sshd; exec /usr/sbin/sshd -De -f {client.directory}/sshd_config"])
+        f"Port 2222\nHostKey {key}\nAuthorizedKeysFile {key}.pub\nStrictModes no\nPidFile none\nSetEnv PATH={programs}:/usr/bin\n"
+    )
+    server = director.node.start(
+        "sshd", ["sh", "-c", f"mkdir -p /run/sshd; exec /usr/sbin/sshd -De -f {client.directory}/sshd_config"]
+    )
     wait_for(lambda: "listening" in server.output(), 20, "sshd listens")
 
     def remote(*words, port=2222, text=""):
         script = f'mount --bind {settings} /etc/ssh/ssh_config && mount -t tmpfs none /mnt && cat > /mnt/new && exec "$@" < /mnt/new'
-        return client.run(["unshare", "--mount", "sh", "-c", script, "sh", "env", "SUDO_USER=alice", "lvsctl", "--socket", director.socket,
-                           "--host", f"root@{director.node.address()}:{port}", *words], input=text, check=False)
+        return client.run(
+            [
+                "unshare",
+                "--mount",
+                "sh",
+                "-c",
+                script,
+                "sh",
+                "env",
+                "SUDO_USER=alice",
+                "lvsctl",
+                "--socket",
+                director.socket,
+                "--host",
+                f"root@{director.node.address()}:{port}",
+                *words,
+            ],
+            input=text,
+            check=False,
+        )
 
-    reason = "it's $(id) `id`; \"a\"  b"
+    reason = 'it\'s $(id) `id`; "a"  b'
     done = remote("drain", ONE, "--wait", "--reason", reason)
-    assert done.returncode == 0 and reason in events_of(director) and "Accepted publickey" in server.output(), done.stderr
+    assert (
+        done.returncode == 0 and reason in events_of(director) and "Accepted publickey" in server.output()
+    ), done.stderr
     assert "would have no server" in json.loads(remote("drain", TWO, "--json").stdout)["error"]
     changed = SITE.replace("8003", "8005")
     assert remote("plan", "/mnt/new", text=changed).returncode == 2

@@ -89,7 +89,9 @@ def test_a_join_takes_no_address_away_and_no_name_twice(rig):
 def test_a_copied_key_gives_the_same_cluster(rig):
     key = rig.cluster["d1"].directory / "key"
     key.write_text("a key that the operator has copied\n")
-    first, second = (Member(rig.cluster[name], config(top=f'cluster.key_file = "{key}"')).start() for name in ("d1", "d2"))
+    first, second = (
+        Member(rig.cluster[name], config(top=f'cluster.key_file = "{key}"')).start() for name in ("d1", "d2")
+    )
     wait_connected([first, second])
     assert first.lvsctl("drain", f"web/{S1}").stdout == f"drain: web/{S1}\nin force on d1, d2\n"
     assert overrides(second) == ["draining"]
@@ -102,12 +104,17 @@ def test_a_new_key_in_the_files_locks_the_former_one_out(rig):
     keys = [rig.cluster[name].directory / "key" for name in ("d1", "d2", "d3")]
     for key in keys:
         key.write_text("a key that has been stolen\n")
-    first, second, third = (Member(rig.cluster[f"d{n + 1}"], config(top=f'cluster.key_file = "{key}"')).start() for n, key in enumerate(keys))
+    first, second, third = (
+        Member(rig.cluster[f"d{n + 1}"], config(top=f'cluster.key_file = "{key}"')).start()
+        for n, key in enumerate(keys)
+    )
     wait_connected([first, second, third])
     for member, key in zip((first, second), keys):
         key.write_text("a key that only two directors have\n")
         member.accept(member.config.read_text())
-    wait_for(lambda: [each.connected() for each in (first, second, third)] == [["d2"], ["d1"], []], 20, "d3 is locked out")
+    wait_for(
+        lambda: [each.connected() for each in (first, second, third)] == [["d2"], ["d1"], []], 20, "d3 is locked out"
+    )
     assert "NOT YET on d1, d2" in third.lvsctl("drain", "--now", f"web/{S1}").stdout
     assert overrides(first) == overrides(second) == []
 
@@ -130,8 +137,12 @@ def test_a_removed_member_is_locked_out_and_no_session_ends(rig):
     _, client, end = rig.session()
     key = (first.state / "cluster.key").read_text()
     second.lvsctl("cluster", "rekey")
-    wait_for(lambda: len({(each.state / "cluster.key").read_text() for each in (first, second, third)} - {key}) == 1
-             and key not in [(each.state / "cluster.key").read_text() for each in (first, second, third)], 10, "one new key")
+    wait_for(
+        lambda: len({(each.state / "cluster.key").read_text() for each in (first, second, third)} - {key}) == 1
+        and key not in [(each.state / "cluster.key").read_text() for each in (first, second, third)],
+        10,
+        "one new key",
+    )
     assert_calm(first, second, third)
     assert third.stop() == 0
     assert "d3 cannot be reached, and would be locked out" in first.refusal("cluster", "rekey")
@@ -141,7 +152,11 @@ def test_a_removed_member_is_locked_out_and_no_session_ends(rig):
     client.sendall(b"still here")
     assert end.recv(100) == b"still here"
     third.start()
-    wait_for(lambda: {each["reason"] for each in third.json("cluster")["members"]} == {"it has another key"}, 20, "it is refused")
+    wait_for(
+        lambda: {each["reason"] for each in third.json("cluster")["members"]} == {"it has another key"},
+        20,
+        "it is refused",
+    )
     third.lvsctl("drain", "--now", f"web/{S1}")
     assert overrides(first) == []
     wait_for(lambda: "needs the key of the other" in third.screen(), 20, "its status names the cure")
@@ -162,12 +177,16 @@ def test_a_removal_says_what_is_left_to_do(rig):
 def test_a_stranger_reads_and_changes_nothing(rig):
     first, second = rig.members()
     target = (rig.cluster["d1"].address(), PORT)
-    connect = lambda: rig.stack.enter_context(rig.cluster["c1"].in_namespace(lambda: socket.create_connection(target, 20)))
+    connect = lambda: rig.stack.enter_context(
+        rig.cluster["c1"].in_namespace(lambda: socket.create_connection(target, 20))
+    )
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     with pytest.raises(ssl.SSLError):
         context.wrap_socket(connect())
-    guess = rig.cluster["c1"].run(["openssl", "s_client", "-connect", f"{target[0]}:{PORT}", "-psk", "ab" * 32, "-tls1_3"], check=False)
+    guess = rig.cluster["c1"].run(
+        ["openssl", "s_client", "-connect", f"{target[0]}:{PORT}", "-psk", "ab" * 32, "-tls1_3"], check=False
+    )
     assert "Cipher is (NONE)" in guess.stdout
     [link] = first.children("lvsd-link")
     status = Path(f"/proc/{link}/status").read_text()
@@ -175,7 +194,9 @@ def test_a_stranger_reads_and_changes_nothing(rig):
 
     for _ in range(200):  # more than the link process keeps
         connect()
-    sniffer = rig.stack.enter_context(rig.cluster["d1"].in_namespace(lambda: socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(3))))
+    sniffer = rig.stack.enter_context(
+        rig.cluster["d1"].in_namespace(lambda: socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(3)))
+    )
     sniffer.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 22)
     second.restart()
     wait_connected([first, second])
@@ -187,7 +208,11 @@ def test_a_stranger_reads_and_changes_nothing(rig):
     with contextlib.suppress(BlockingIOError):
         while True:
             frames.append(sniffer.recv(65536))
-    on_link = [each for each in frames if each[23] == socket.IPPROTO_TCP and PORT.to_bytes(2, "big") in (each[34:36], each[36:38])]
+    on_link = [
+        each
+        for each in frames
+        if each[23] == socket.IPPROTO_TCP and PORT.to_bytes(2, "big") in (each[34:36], each[36:38])
+    ]
     assert sum(map(len, on_link)) > len(config()) and not any(b"secret comment" in each for each in frames)
     assert first.children("lvsd-link") == [link]
 
@@ -203,7 +228,9 @@ def test_a_message_that_fills_all_buffers_arrives(rig):
 
 def test_the_link_listens_on_no_virtual_address(rig):
     routed, later = "203.0.113.1", "203.0.113.2"
-    first, _ = rig.members(text=config(more=f'[virtual_service.routed]\naddress = "{routed}:80"\nroutes = [{{ respond = 200 }}]\n'))
+    first, _ = rig.members(
+        text=config(more=f'[virtual_service.routed]\naddress = "{routed}:80"\nroutes = [{{ respond = 200 }}]\n')
+    )
 
     def listens(address):
         with first.node.in_namespace(socket.socket) as probe:
@@ -223,8 +250,14 @@ def test_only_root_gets_a_token(rig):
     first = Member(rig.cluster["d1"], "").start()
     first.socket.parent.chmod(0o755)
     shutil.copy(shutil.which("lvsctl"), first.socket.parent)  # the tree may be in a private folder
-    done = subprocess.run(["./lvsctl", "--socket", first.socket.name, "cluster", "init"], cwd=first.socket.parent, user="nobody",
-                          capture_output=True, text=True, check=False)
+    done = subprocess.run(
+        ["./lvsctl", "--socket", first.socket.name, "cluster", "init"],
+        cwd=first.socket.parent,
+        user="nobody",
+        capture_output=True,
+        text=True,
+        check=False,
+    )
     assert done.returncode == 1 and "Only root" in done.stderr and not (first.state / "cluster.key").exists()
 
 

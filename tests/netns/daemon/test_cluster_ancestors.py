@@ -33,6 +33,7 @@ def snapshot(member):
         shutil.rmtree(member.state)
         shutil.copytree(copy, member.state)
         member.config.write_text(text)
+
     return restore
 
 
@@ -47,8 +48,21 @@ def pair(rig, text=None):
 
 def start_under(member, *prefix):
     assert member.stop() == 0
-    member.process = member.node.start("lvsd", [*prefix, "lvsd", "--config", member.config, "--socket", member.socket,
-                                                "--state-dir", member.state, "--name", member.node.name])
+    member.process = member.node.start(
+        "lvsd",
+        [
+            *prefix,
+            "lvsd",
+            "--config",
+            member.config,
+            "--socket",
+            member.socket,
+            "--state-dir",
+            member.state,
+            "--name",
+            member.node.name,
+        ],
+    )
     wait_for(lambda: member.status().get("cluster", {}).get("history"), 20, "it takes commands")
 
 
@@ -68,7 +82,11 @@ def test_a_restored_director_catches_up_and_rolls_back_to_the_parent(rig, way):
             second.accept(config(weight))
             assert weights(first) == [weight - 1]
             first.accept(config(weight))
-        wait_for(lambda: not any(each.json("history")[-1]["local"] for each in (first, second)), 20, "both know that they agree")
+        wait_for(
+            lambda: not any(each.json("history")[-1]["local"] for each in (first, second)),
+            20,
+            "both know that they agree",
+        )
     restore()
     second.start()
     wait_for(lambda: second.config.read_text() == config(3), 20, "it catches up")

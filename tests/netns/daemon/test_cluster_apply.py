@@ -67,7 +67,9 @@ def test_nothing_changes_unless_all_accept(rig):
 def test_an_apply_shows_what_only_another_director_knows(rig):
     first, second = rig.members()
     rig.listen("d1", 81)
-    second.config.write_text(config(more=f'[virtual_service.more]\naddress = "{VIP}:81"\nforward = "proxy"\nservers = ["{S1}"]\n'))
+    second.config.write_text(
+        config(more=f'[virtual_service.more]\naddress = "{VIP}:81"\nforward = "proxy"\nservers = ["{S1}"]\n')
+    )
     assert f"d1 refuses: another program listens on {VIP}:81" in second.refusal("apply")
     assert holds(first.node, VIP) and len(first.status()["services"]) == 1
     assert re.search(r"\nd1: Clients may notice: this director gives way", second.lvsctl("apply", "--force").stdout)
@@ -104,14 +106,23 @@ def test_all_go_back_if_a_director_fails_during_an_apply(rig, victim):
     third.process.send(signal.SIGSTOP)
     stored = (first.state / "cluster/index").stat().st_mtime_ns
     applying = second.node.start("apply", ["lvsctl", "--socket", second.socket, "apply"])
-    wait_for(lambda: (first.state / "cluster/index").stat().st_mtime_ns != stored and is_idle(first) and first.status() and is_idle(first), 20, "d1 accepts")
+    wait_for(
+        lambda: (first.state / "cluster/index").stat().st_mtime_ns != stored
+        and is_idle(first)
+        and first.status()
+        and is_idle(first),
+        20,
+        "d1 accepts",
+    )
     first.process.send(signal.SIGSTOP)
     third.process.send(signal.SIGCONT)
     wait_for(lambda: weights(second, third) == [2, 2], 20, "the backups have switched")
     assert third.config.read_text() == config()
     if victim == "master":
         first.kill()
-        wait_for(lambda: "the connection to d1 was lost; all directors keep" in applying.output(), 20, "the apply fails")
+        wait_for(
+            lambda: "the connection to d1 was lost; all directors keep" in applying.output(), 20, "the apply fails"
+        )
         first.start()
     else:
         second.kill()
@@ -125,7 +136,9 @@ def test_all_go_back_if_a_director_fails_during_an_apply(rig, victim):
 
 def is_idle(member):
     """No thread of lvsd runs, or waits for the disk."""
-    return all("State:\tS" in status.read_text() for status in Path(f"/proc/{member.process.pid}/task").glob("*/status"))
+    return all(
+        "State:\tS" in status.read_text() for status in Path(f"/proc/{member.process.pid}/task").glob("*/status")
+    )
 
 
 def test_local_reloads_stay_local(rig):
@@ -146,8 +159,10 @@ def test_history_and_rollback(rig):
     for weight, member in ((2, first), (3, second)):
         member.config.write_text(config(weight))
         member.node.run(["env", f"SUDO_USER=user{weight}", "lvsctl", "--socket", member.socket, "apply"])
-    assert re.search(r"3  [-0-9]+ [:0-9]+ +user2 +d1 +services: ~web\n +4 .* user3 +d2 +current +services: ~web\n$",
-                     first.lvsctl("history").stdout)
+    assert re.search(
+        r"3  [-0-9]+ [:0-9]+ +user2 +d1 +services: ~web\n +4 .* user3 +d2 +current +services: ~web\n$",
+        first.lvsctl("history").stdout,
+    )
     assert "the history has no configuration 9" in first.refusal("rollback", "9")
     first.lvsctl("rollback")
     assert weights(first, second) == [2, 2]
@@ -163,14 +178,18 @@ def test_an_apply_that_is_not_confirmed_ends_also_after_a_restart_and_without_th
     assert "lvsd goes back in 1h, unless" in first.lvsctl("apply", "--confirm", "1h").stdout
 
     # d1 may have reported its edited file before the apply, and d2 shows that until the next report.
-    wait_for(lambda: [each.partition(":")[0] for each in second.alerts()] == ["config-unconfirmed"], 10, "only this alert")
+    wait_for(
+        lambda: [each.partition(":")[0] for each in second.alerts()] == ["config-unconfirmed"], 10, "only this alert"
+    )
     second.lvsctl("confirm")
     assert_calm(first, second)
     first.config.write_text(config(3))
     first.lvsctl("apply", "--confirm", "3s")
     cut(second)
     first.restart()
-    wait_for(lambda: first.config.read_text() == second.config.read_text() == config(2), 20, "both write the former file")
+    wait_for(
+        lambda: first.config.read_text() == second.config.read_text() == config(2), 20, "both write the former file"
+    )
     assert weights(first, second) == [2, 2] and "was not confirmed within 3s; going back to 3" in second.log()
     assert "not confirmed" in first.lvsctl("history").stdout
 

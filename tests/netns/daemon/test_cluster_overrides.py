@@ -32,7 +32,11 @@ def test_wait_claims_nothing_about_a_silent_director(rig):
     waiting = second.node.start("wait", ["lvsctl", "--socket", second.socket, "drain", f"web/{address}", "--wait"])
     wait_for(lambda: "waiting: 1 connections on d1\n" in waiting.output(), 20, "only the master's connection is left")
     assert first.process.stop(signal.SIGUSR2) == 0
-    wait_for(lambda: "no answer from d1" in waiting.output() and "was stopped" in second.screen(), 20, "d2 knows that d1 is away")
+    wait_for(
+        lambda: "no answer from d1" in waiting.output() and "was stopped" in second.screen(),
+        20,
+        "d2 knows that d1 is away",
+    )
     first.start()
     wait_for(lambda: waiting.output().endswith("waiting: 1 connections on d1\n"), 20, "d1 counts again")
     assert "drained:" not in waiting.output() and "0 connections" not in waiting.output()
@@ -116,7 +120,9 @@ def test_an_added_server_is_checked_and_outlives_reloads_and_restarts(rig):
 
 def test_a_server_can_be_added_to_several_routes(rig):
     routes = f'{{ host = "a.test", servers = [{{ address = "{S1}", weight = 3 }}] }}, {{ host = "b.test", servers = ["{S2}"] }}'
-    alone = Member(rig.cluster["d1"], f'[virtual_service.web]\naddress = "{rig.cluster["d1"].address()}:80"\nroutes = [{routes}]\n').start()
+    alone = Member(
+        rig.cluster["d1"], f'[virtual_service.web]\naddress = "{rig.cluster["d1"].address()}:80"\nroutes = [{routes}]\n'
+    ).start()
     in_routes = lambda: [set(route["servers"]) for route in alone.status()["services"][0]["routes"]]
     for address, route in ((S3, "a.test"), (S3, "b.test"), (S3, "b.test"), (S1, "b.test")):
         alone.lvsctl("server", "add", f"web/{address}", "--route", route)

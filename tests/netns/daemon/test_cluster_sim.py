@@ -13,6 +13,10 @@ import pytest
 @pytest.mark.parametrize("simulator", ["cluster", "witness"])
 def test_it_finds_the_faults_of_the_past(simulator):
     script = Path(__file__).resolve().parents[2] / "sim/cluster/mutants.py"
-    done = subprocess.run([script, Path(shutil.which("cluster_sim")).parents[1], "--simulator", simulator],
-                          text=True, capture_output=True, check=False)
+    done = subprocess.run(
+        [script, Path(shutil.which("cluster_sim")).parents[1], "--simulator", simulator],
+        text=True,
+        capture_output=True,
+        check=False,
+    )
     assert done.returncode == 0 and done.stdout.endswith(" 0 survived\n"), done.stdout + done.stderr

@@ -21,8 +21,26 @@ class Contained(Director):
     def start(self, lacks=()) -> "Contained":
         # dac_read_search: the build may be in the home of another user.
         allowed = ",+".join(["-all", "dac_read_search", *CAPABILITIES.difference(lacks)])
-        self.process = self.node.start("lvsd", ["unshare", "--pid", "--fork", "--mount-proc", "sh", "-ec", ENTER, allowed, "lvsd",
-                                                "--config", self.config, "--socket", self.socket, "--state-dir", self.state])
+        self.process = self.node.start(
+            "lvsd",
+            [
+                "unshare",
+                "--pid",
+                "--fork",
+                "--mount-proc",
+                "sh",
+                "-ec",
+                ENTER,
+                allowed,
+                "lvsd",
+                "--config",
+                self.config,
+                "--socket",
+                self.socket,
+                "--state-dir",
+                self.state,
+            ],
+        )
         self.process.send = lambda number: os.kill(self.init(), number)  # unshare passes no signal on
         return self
 
@@ -57,11 +75,17 @@ def master(node):
 
 def test_a_crash_and_a_restart_move_nothing(node, master):
     changes = Changes(node)
-    for target, number in ((master.daemon, signal.SIGKILL), (master.init, signal.SIGUSR2), (master.daemon, signal.SIGUSR2)):
+    for target, number in (
+        (master.daemon, signal.SIGKILL),
+        (master.init, signal.SIGUSR2),
+        (master.daemon, signal.SIGUSR2),
+    ):
         master.replace(target(), number)
         wait_resumed(master)
     assert changes.removed() == []
-    wait_for(lambda: node.run(["pgrep", "-c", "-P", master.init()]).stdout == "1\n", 20, "the former wardens are reaped")
+    wait_for(
+        lambda: node.run(["pgrep", "-c", "-P", master.init()]).stdout == "1\n", 20, "the former wardens are reaped"
+    )
     os.kill(master.init(), signal.SIGTERM)
     assert master.exit_status() == 0 and not holds(node)
 
@@ -90,7 +114,10 @@ def test_the_next_container_cleans_up_even_if_it_cannot_start(node, master):
 @pytest.mark.full
 def test_a_second_container_takes_nothing_from_the_first(node, master):
     changes = Changes(node)
-    second = node.run(["lvsd", "--supervise", "--config", master.config, "--socket", master.socket, "--state-dir", master.state], check=False)
+    second = node.run(
+        ["lvsd", "--supervise", "--config", master.config, "--socket", master.socket, "--state-dir", master.state],
+        check=False,
+    )
     assert second.returncode == 1
     master.replace(master.daemon(), signal.SIGKILL)
     wait_resumed(master)
@@ -100,8 +127,13 @@ def test_a_second_container_takes_nothing_from_the_first(node, master):
 @pytest.mark.full
 def test_only_a_daemon_that_hangs_is_killed(master):
     master.replace(master.daemon(), signal.SIGSTOP)
-    wait_for(lambda: (now := master.status()) and now["daemon"]["started_us"] and now["taken_us"] - now["daemon"]["started_us"] > 33e6,
-             60, "the next one outlasts both limits")
+    wait_for(
+        lambda: (now := master.status())
+        and now["daemon"]["started_us"]
+        and now["taken_us"] - now["daemon"]["started_us"] > 33e6,
+        60,
+        "the next one outlasts both limits",
+    )
     assert master.log().count("lvsd hangs") == 1
 
 
@@ -113,13 +145,20 @@ def test_routers_do_not_start_without_their_capabilities(node, name):
 
 def test_health_follows_a_script_that_runs_with_two_capabilities(node):
     flag = node.directory / "well"
-    tracker = f'[tracker.t]\nscript = ["/usr/bin/test", "-e", "{flag}"]\nuser = "root"\ninterval = "200ms"\ntimeout = "200ms"'
+    tracker = (
+        f'[tracker.t]\nscript = ["/usr/bin/test", "-e", "{flag}"]\nuser = "root"\ninterval = "200ms"\ntimeout = "200ms"'
+    )
     director = Contained(node, config(150, interval="50ms", extra='track = ["t"]', more=tracker))
     assert director.health("--live").returncode == 1
     director.start(CAPABILITIES - {"net_admin", "net_raw"})
     wait_for(lambda: "cannot be master" in director.health().stderr, 20, "the reason")
     assert (director.health().returncode, director.health("--live").returncode) == (1, 0)
-    assert re.findall(r"lacks the capability CAP_(\w+)", director.log()) == ["NET_BIND_SERVICE", "SETUID", "SETGID", "KILL"]
+    assert re.findall(r"lacks the capability CAP_(\w+)", director.log()) == [
+        "NET_BIND_SERVICE",
+        "SETUID",
+        "SETGID",
+        "KILL",
+    ]
     flag.touch()
     wait_holds(node)
     wait_for(lambda: director.health().returncode == 0, 20, "it works")
@@ -130,7 +169,10 @@ def test_health_follows_a_script_that_runs_with_two_capabilities(node):
 @pytest.mark.parametrize("folder, names_systemd", [("/run/systemd/system", True), ("/run/other", False)])
 @pytest.mark.parametrize("command", ["status", "doctor"])
 def test_lvsctl_names_systemd_only_where_it_runs(node, folder, names_systemd, command):
-    said = node.run(["unshare", "--mount", "sh", "-ec", f"mount -t tmpfs run /run; mkdir -p {folder}; lvsctl {command} 2>&1"], check=False).stdout
+    said = node.run(
+        ["unshare", "--mount", "sh", "-ec", f"mount -t tmpfs run /run; mkdir -p {folder}; lvsctl {command} 2>&1"],
+        check=False,
+    ).stdout
     assert "lvsd" in said and ("systemctl" in said, "journalctl" in said) == (names_systemd, names_systemd)
 
 

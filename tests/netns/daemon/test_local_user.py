@@ -14,7 +14,9 @@ from labkit.routers import DIRECTORS, Changes, config, holds, wait_resumed
 from labkit.waiting import wait_for
 
 ANNOUNCED = "198.51.100.10"
-CONFIG = config(150) + f"""
+CONFIG = (
+    config(150)
+    + f"""
 [global]
 restart_lease = "1m"
 [metrics]
@@ -28,6 +30,7 @@ address = "{ANNOUNCED}:80"
 announce = "all"
 routes = [{{ respond = 200 }}]
 """
+)
 
 SQUATTER = """
 import contextlib, fcntl, json, os, signal, socket, sys
@@ -55,13 +58,27 @@ def abstract_names(node) -> list:
 
 def high_ports(node) -> list:
     rows = [line.split() for line in node.run(["ss", "-Hlntu4"]).stdout.splitlines()]
-    ports = {(socket.SOCK_STREAM if row[0] == "tcp" else socket.SOCK_DGRAM, int(row[4].rpartition(":")[2])) for row in rows}
+    ports = {
+        (socket.SOCK_STREAM if row[0] == "tcp" else socket.SOCK_DGRAM, int(row[4].rpartition(":")[2])) for row in rows
+    }
     return [(socket.AF_INET, kind, ("", port)) for kind, port in ports if port > 1023]
 
 
 def squat(node, sockets=(), paths=()):
-    process = node.start("squatter", ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "/usr/bin/python3", "-I", "-c",
-                                      SQUATTER, json.dumps([sockets, paths], default=str)])
+    process = node.start(
+        "squatter",
+        [
+            "setpriv",
+            "--reuid=65534",
+            "--regid=65534",
+            "--clear-groups",
+            "/usr/bin/python3",
+            "-I",
+            "-c",
+            SQUATTER,
+            json.dumps([sockets, paths], default=str),
+        ],
+    )
     wait_for(lambda: "ready" in process.output(), 20, "the user has taken them")
     return process
 
@@ -108,7 +125,15 @@ def test_names(director):
 
     # A second lvsd shares no file with the first. It must find the first one, whether or not the plain names are free.
     wait_serves(director.start())
-    second = ["lvsd", "--config", director.config, "--socket", node.directory / "second.sock", "--state-dir", node.directory / "second"]
+    second = [
+        "lvsd",
+        "--config",
+        director.config,
+        "--socket",
+        node.directory / "second.sock",
+        "--state-dir",
+        node.directory / "second",
+    ]
     assert "another lvsd runs" in node.run(second, check=False).stderr
     squatter.stop()
     assert "another lvsd runs" in node.run(second, check=False).stderr

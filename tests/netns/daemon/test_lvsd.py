@@ -39,7 +39,10 @@ def cluster(make_cluster):
 @pytest.fixture
 def pair(cluster):
     def make(**options):
-        return Director(cluster["d1"], router(150, **options)).start(), Director(cluster["d2"], router(100, **options)).start()
+        return (
+            Director(cluster["d1"], router(150, **options)).start(),
+            Director(cluster["d2"], router(100, **options)).start(),
+        )
 
     return make
 
@@ -63,7 +66,11 @@ def test_twenty_kills_at_ten_milliseconds(cluster, pair):
     settled(first, second)
     probe = cluster["c1"].start("probe", ["lab-load", "udp", "--to", f"{VIP}:9000", "--interval", "1ms"])
     wait_for(lambda: cluster["c1"].run(["ping", "-c1", "-W1", VIP], check=False).returncode == 0, 10, "the VIP answers")
-    wait_for(lambda: re.search(r'"received": [1-9]', probe.output()), 10, "the probe has an answer; only then it reports gaps")
+    wait_for(
+        lambda: re.search(r'"received": [1-9]', probe.output()),
+        10,
+        "the probe has an answer; only then it reports gaps",
+    )
     gaps = []
     for _ in range(20):
         told = probe.output().count("gap_ms")
@@ -78,8 +85,10 @@ def test_twenty_kills_at_ten_milliseconds(cluster, pair):
         settled(first, second)
         wait_for(lambda: holders(cluster) == ["d1"], 10, "d1 alone holds the address again")
     gaps.sort()
-    print(f"20 kills at 10 ms adverts: min {gaps[0]:.1f} ms, median {statistics.median(gaps):.1f} ms, "
-          f"p99 {gaps[-1]:.1f} ms")
+    print(
+        f"20 kills at 10 ms adverts: min {gaps[0]:.1f} ms, median {statistics.median(gaps):.1f} ms, "
+        f"p99 {gaps[-1]:.1f} ms"
+    )
     assert statistics.median(gaps) < 250
 
 
@@ -103,7 +112,9 @@ def test_a_clean_stop_hands_over_at_once_and_leaves_nothing(cluster, pair):
     settled(first, second)
     assert first.stop() == 0
     wait_for(lambda: holders(cluster) == ["d2"], 2.5, "d2 alone holds the address")
-    wait_for(lambda: re.search("from=backup to=master .*reason=priority-zero", second.log()), 10, "the reason is in the log")
+    wait_for(
+        lambda: re.search("from=backup to=master .*reason=priority-zero", second.log()), 10, "the reason is in the log"
+    )
 
 
 def test_a_reload_never_moves_the_address(cluster):
@@ -152,8 +163,11 @@ def test_a_late_interface_is_waited_for(cluster):
     director.wait_routers("fault")
     assert director.status()["routers"][0]["instances"][0]["since_us"] == 0, "no state before this one"
     cluster["d1"].run(["ip", "link", "add", "late0", "type", "veth", "peer", "name", "late1"])
-    for command in (["link", "set", "late1", "up"], ["addr", "add", "10.99.0.1/24", "dev", "late0"],
-                    ["link", "set", "late0", "up"]):
+    for command in (
+        ["link", "set", "late1", "up"],
+        ["addr", "add", "10.99.0.1/24", "dev", "late0"],
+        ["link", "set", "late0", "up"],
+    ):
         cluster["d1"].run(["ip", *command])
     director.wait_routers("master")
     assert director.status()["routers"][0]["instances"][0]["since_us"] > 0
@@ -164,7 +178,7 @@ def test_the_command_line(cluster, tmp_path):
     good = tmp_path / "good.toml"
     good.write_text(router(150))
     bad = tmp_path / "bad.toml"
-    bad.write_text("[virtual_router.web]\ninterfce = \"eth0\"\nvrid = 0\naddresses = [\"192.0.2.1/33\"]\n")
+    bad.write_text('[virtual_router.web]\ninterfce = "eth0"\nvrid = 0\naddresses = ["192.0.2.1/33"]\n')
     assert d1.run(["lvsd", "--version"]).stdout == "lvsd 1.0.0-rc2\n"
     assert d1.run(["lvsd", "--check", "--config", good]).returncode == 0
     refused = d1.run(["lvsd", "--check", "--config", bad], check=False)
@@ -182,9 +196,19 @@ def test_the_command_line(cluster, tmp_path):
     assert missing.returncode == 1 and "No such file" in missing.stderr
 
 
-@pytest.mark.parametrize("arguments, status", [
-    (["--help"], 0), (["--version"], 0), (["--wrong"], 2), (["extra"], 2), (["--config"], 2), (["--json"], 2),
-    (["--log-level", "loud"], 2), (["--print-dbus-interface", "none"], 1)])
+@pytest.mark.parametrize(
+    "arguments, status",
+    [
+        (["--help"], 0),
+        (["--version"], 0),
+        (["--wrong"], 2),
+        (["extra"], 2),
+        (["--config"], 2),
+        (["--json"], 2),
+        (["--log-level", "loud"], 2),
+        (["--print-dbus-interface", "none"], 1),
+    ],
+)
 def test_the_exit_status_tells_a_wrong_command_line(cluster, arguments, status):
     done = cluster["d1"].run(["lvsd", *arguments], check=False)
     assert done.returncode == status and bool(done.stdout) == (status == 0) and bool(done.stderr) == (status != 0)
@@ -214,8 +238,9 @@ def test_the_status_is_a_table_and_complete_json(cluster):
 def test_a_second_daemon_on_the_same_socket_is_refused(cluster):
     first = Director(cluster["d1"], router(150)).start()
     first.wait_routers("master")
-    second = cluster["d1"].run(["lvsd", "--config", first.config, "--socket", first.socket, "--state-dir", first.state],
-                               check=False)
+    second = cluster["d1"].run(
+        ["lvsd", "--config", first.config, "--socket", first.socket, "--state-dir", first.state], check=False
+    )
     assert second.returncode == 1 and "lvsd.sock" in second.stderr
     assert first.routers() == {("web", "ipv4"): "master"}
 
@@ -262,4 +287,6 @@ def test_idle_means_idle(cluster):
 def test_no_process_takes_transparent_huge_pages(cluster):
     """Debian's kernels would give each thread's heap and stack 2 MB at once."""
     Director(cluster["d1"], router(150)).start().wait_routers("master")
-    assert {re.search(r"THP_enabled:\s+(\d)", Path(f"/proc/{pid}/status").read_text())[1] for pid in cluster["d1"].pids()} == {"0"}
+    assert {
+        re.search(r"THP_enabled:\s+(\d)", Path(f"/proc/{pid}/status").read_text())[1] for pid in cluster["d1"].pids()
+    } == {"0"}

@@ -123,12 +123,20 @@ def test_a_user_that_one_director_has_removed_is_a_difference(cluster):
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("key, rules", [("deny", 'deny = ["FILE"]\nroutes = [{ respond = 204 }]'),
-                                        ("allow", 'routes = [{ respond = 204, allow = ["FILE"] }]')], ids=["service", "route"])
+@pytest.mark.parametrize(
+    "key, rules",
+    [
+        ("deny", 'deny = ["FILE"]\nroutes = [{ respond = 204 }]'),
+        ("allow", 'routes = [{ respond = 204, allow = ["FILE"] }]'),
+    ],
+    ids=["service", "route"],
+)
 def test_other_networks_in_a_file_are_a_difference(cluster, key, rules):
     file = cluster["d1"].directory / "networks"
     file.write_text("192.0.2.0/24\n")
-    first, second = start_pair(cluster, more=f'[virtual_service.s]\naddress = "{VIP}:80"\n{rules.replace("FILE", str(file))}\n')
+    first, second = start_pair(
+        cluster, more=f'[virtual_service.s]\naddress = "{VIP}:80"\n{rules.replace("FILE", str(file))}\n'
+    )
     file.write_text("192.0.2.0/24\n2001:db8::/32\n")
     first.accept(first.config.read_text())
     says(first, "lb-b has another configuration", key, deadline=20)
@@ -138,7 +146,9 @@ def test_other_networks_in_a_file_are_a_difference(cluster, key, rules):
 
 
 def test_a_reload_with_host_names_keeps_the_same_configuration(cluster):
-    service = f'[virtual_service.s]\naddress = "{VIP}:80"\nforward = "nat"\nresolve = "start"\nservers = ["localhost:80"]\n'
+    service = (
+        f'[virtual_service.s]\naddress = "{VIP}:80"\nforward = "nat"\nresolve = "start"\nservers = ["localhost:80"]\n'
+    )
     first, second = start_pair(cluster, more=service)
     second.wait_servers("s", {"127.0.0.1:80": "up"})
     second.accept(named("lb-c", 100, more=service))
@@ -165,7 +175,11 @@ def test_only_the_right_key_is_heard(cluster, tmp_path):
     second.accept(named("lb-b", 100))
     for director in (first, second):
         says(director, "has another key for the cluster link, so a failover may break connections")
-        wait_for(lambda one=director: all(each["state"] == "unknown" for each in one.status()["cluster"]["directors"]), 20, "the other director is not called gone")
+        wait_for(
+            lambda one=director: all(each["state"] == "unknown" for each in one.status()["cluster"]["directors"]),
+            20,
+            "the other director is not called gone",
+        )
 
 
 def test_two_clusters_on_one_network_ignore_each_other(cluster):
@@ -174,12 +188,20 @@ def test_two_clusters_on_one_network_ignore_each_other(cluster):
     first = Director(cluster["d1"], named("lb-a", 150)).start()
     second = Director(cluster["d2"], apart).start()
     for director in (first, second):
-        wait_for(lambda one=director: one.status().get("cluster", {}).get("ignored", {}).get("cluster"), 20, "it hears the other")
+        wait_for(
+            lambda one=director: one.status().get("cluster", {}).get("ignored", {}).get("cluster"),
+            20,
+            "it hears the other",
+        )
         assert director.status()["cluster"]["directors"] == []
     second.accept(named("lb-b", 100))
     says(first, "lb-b backup, ready, same configuration", deadline=20)
     second.accept(apart)
-    wait_for(lambda: first.status()["cluster"]["directors"] == second.status()["cluster"]["directors"] == [], 20, "they forget each other")
+    wait_for(
+        lambda: first.status()["cluster"]["directors"] == second.status()["cluster"]["directors"] == [],
+        20,
+        "they forget each other",
+    )
 
 
 def test_peers_without_multicast(cluster):

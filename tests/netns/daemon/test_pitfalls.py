@@ -23,7 +23,9 @@ def test_a_copy_in_another_folder_does_not_remove_the_included_files(make_cluste
     first, _ = make_members(make_cluster(NETWORK).with_role(topology.DIRECTOR), config())
     included = first.config.parent / "conf.d/db.toml"
     included.parent.mkdir()
-    included.write_text(f'virtual_service.db = {{ address = "{NETWORK.vip}:81", forward = "proxy", servers = ["{SERVER}"] }}')
+    included.write_text(
+        f'virtual_service.db = {{ address = "{NETWORK.vip}:81", forward = "proxy", servers = ["{SERVER}"] }}'
+    )
     first.config.write_text('include = ["conf.d/*.toml"]' + config())
     first.lvsctl("apply")
     copy = shutil.copy(first.config, tmp_path)
@@ -36,7 +38,7 @@ def test_a_copy_in_another_folder_does_not_remove_the_included_files(make_cluste
 def test_plan_and_apply_show_the_warnings_of_the_file(make_cluster):
     first, _ = make_members(make_cluster(NETWORK).with_role(topology.DIRECTOR), config())
     first.config.write_text(config('path = "/api/*",'))
-    warning, = json.loads(first.lvsctl("--json", "plan", check=False).stdout)["warnings"]
+    (warning,) = json.loads(first.lvsctl("--json", "plan", check=False).stdout)["warnings"]
     assert warning.startswith(f"{first.config}:3:") and "* is no wildcard" in warning
     for command in ("plan", "apply"):
         assert first.lvsctl(command, check=False).stderr == f"lvsctl: warning: {warning}\n"
@@ -82,28 +84,48 @@ def test_a_route_that_fails_every_request_has_an_alert(make_cluster):
     cluster = make_cluster(NETWORK)
     director = Member(cluster["d1"], config()).start()  # it has no check, and no server listens
     director.wait_routers("master")
-    wait_for(lambda: cluster["c1"].run(["curl", "-s", f"http://{NETWORK.vip}/[1-10]"]) and
-             any(alert.startswith("route-failing: ") for alert in director.alerts()), 30, "lvsd has the alert", 0.5)
+    wait_for(
+        lambda: cluster["c1"].run(["curl", "-s", f"http://{NETWORK.vip}/[1-10]"])
+        and any(alert.startswith("route-failing: ") for alert in director.alerts()),
+        30,
+        "lvsd has the alert",
+        0.5,
+    )
     cluster["s1"].serve("web", SERVER)
-    wait_for(lambda: cluster["c1"].run(["curl", "-sf", f"http://{NETWORK.vip}/"]) and
-             not any(alert.startswith("route-failing: ") for alert in director.alerts()), 30, "the alert has ended", 0.5)
+    wait_for(
+        lambda: cluster["c1"].run(["curl", "-sf", f"http://{NETWORK.vip}/"])
+        and not any(alert.startswith("route-failing: ") for alert in director.alerts()),
+        30,
+        "the alert has ended",
+        0.5,
+    )
 
 
 def test_the_plan_warns_of_a_check_that_a_replica_passes(make_cluster):
     def database(*paths: str) -> str:
         checks = ", ".join(f'{{ kind = "http", path = "{path}" }}' for path in paths)
-        return config() + f"""virtual_service.db = {{ address = "{NETWORK.vip}:5432", forward = "proxy", select = "one", \
+        return (
+            config()
+            + f"""virtual_service.db = {{ address = "{NETWORK.vip}:5432", forward = "proxy", select = "one", \
             servers = ["{SERVER}", "{SERVER}08"], checks = [{checks}] }}"""
+        )
 
     cluster = make_cluster(NETWORK)
     server = cluster["s1"]
-    (server.directory / "nginx.conf").write_text("""daemon off; master_process off; pid nginx.pid; error_log stderr; events {}
+    (server.directory / "nginx.conf").write_text(
+        """daemon off; master_process off; pid nginx.pid; error_log stderr; events {}
         http { access_log off; server { listen 80; return 200; }
-               server { listen 8008; location ~ ^/(primary|leader) { return 503; } location / { return 200; } } }""")
+               server { listen 8008; location ~ ^/(primary|leader) { return 503; } location / { return 200; } } }"""
+    )
     server.start("nginx", ["nginx", "-p", server.directory, "-c", "nginx.conf"])
     director = Member(cluster["d1"], database("/primary", "/health")).start()
     director.wait_servers("db", {SERVER: "up", f"{SERVER}08": "standby"}, 60)
-    for paths, is_risky in ((["/primry"], True), (["/health"], True), (["/leader"], False), (["/primary", "/liveness"], False)):
+    for paths, is_risky in (
+        (["/primry"], True),
+        (["/health"], True),
+        (["/leader"], False),
+        (["/primary", "/liveness"], False),
+    ):
         director.config.write_text(database(*paths))
         plan = " ".join(director.lvsctl("plan", check=False).stdout.split())
         assert (f"connections can go to {SERVER}08 of db, which has another role" in plan) == is_risky, plan
@@ -111,8 +133,15 @@ def test_the_plan_warns_of_a_check_that_a_replica_passes(make_cluster):
 
 def test_unknown_words_get_ours(make_cluster):
     director = Member(make_cluster(NETWORK)["d1"], "")
-    for line, hint in (("snat = true", '`forward = "fullnat"`'), ("sticky = true", "`sticky_cookie`"), ("vip = 1", "`address`"),
-                       ('check = { kind = "http", uri = "/" }', "`path`"), ('protocol = "http"', "`routes`")):
-        director.config.write_text(f'[virtual_service.web]\naddress = "{NETWORK.vip}:80"\nservers = ["{SERVER}"]\n{line}\n')
+    for line, hint in (
+        ("snat = true", '`forward = "fullnat"`'),
+        ("sticky = true", "`sticky_cookie`"),
+        ("vip = 1", "`address`"),
+        ('check = { kind = "http", uri = "/" }', "`path`"),
+        ('protocol = "http"', "`routes`"),
+    ):
+        director.config.write_text(
+            f'[virtual_service.web]\naddress = "{NETWORK.vip}:80"\nservers = ["{SERVER}"]\n{line}\n'
+        )
         assert hint in director.node.run(["lvsd", "--check", "--config", director.config], check=False).stderr
     assert "there is no command show" in director.lvsctl("config", "show", check=False).stderr

@@ -29,11 +29,15 @@ def cluster(make_cluster):
 
 def put_certificate(node, host=WWW, name="www.pem") -> bytes:
     text = self_signed(node.directory / name, f"DNS:{host}").read_text()
-    return ssl.PEM_cert_to_DER_cert(text[text.index("-----BEGIN CERTIFICATE"):])
+    return ssl.PEM_cert_to_DER_cert(text[text.index("-----BEGIN CERTIFICATE") :])
 
 
 def wait_served(member, certificate):
-    wait_for(lambda: Client(member.node, "127.0.0.1").certificate(WWW) == certificate, 20, f"{member.node.name} serves the certificate")
+    wait_for(
+        lambda: Client(member.node, "127.0.0.1").certificate(WWW) == certificate,
+        20,
+        f"{member.node.name} serves the certificate",
+    )
 
 
 def pair(cluster, text=SITE):
@@ -57,8 +61,21 @@ def alerts(member, field="detail"):
 
 
 def start_with(member, *prefix, name=None):
-    member.process = member.node.start("lvsd", [*prefix, "lvsd", "--config", member.config, "--socket", member.socket,
-                                                "--state-dir", member.state, "--name", name or member.node.name])
+    member.process = member.node.start(
+        "lvsd",
+        [
+            *prefix,
+            "lvsd",
+            "--config",
+            member.config,
+            "--socket",
+            member.socket,
+            "--state-dir",
+            member.state,
+            "--name",
+            name or member.node.name,
+        ],
+    )
     wait_for(lambda: member.status().get("cluster", {}).get("history"), 20, "it takes commands")
 
 
@@ -130,7 +147,11 @@ def test_a_single_director_serves_the_new_file_of_a_site_that_returns(cluster):
     former = put_certificate(cluster["d1"])
     alone = Member(cluster["d1"], SITE).start()
     wait_served(alone, former)
-    wait_for(lambda: any(b"PRIVATE KEY" in each.read_bytes() for each in alone.state.glob("cluster/" + "?" * 16)), 20, "it is stored")
+    wait_for(
+        lambda: any(b"PRIVATE KEY" in each.read_bytes() for each in alone.state.glob("cluster/" + "?" * 16)),
+        20,
+        "it is stored",
+    )
     assert alone.stop() == 0
     alone.config.write_text("")
     alone.start()
@@ -186,7 +207,9 @@ def test_a_start_finishes_an_interrupted_write(cluster):
     start_with(alone, "unshare", "--mount")
     old.rename(new)
     alone.lvsctl("apply")
-    alone.node.run(["nsenter", "--mount", "--target", alone.process.pid, "mount", "--bind", new, new])  # this lvsd cannot remove it
+    alone.node.run(
+        ["nsenter", "--mount", "--target", alone.process.pid, "mount", "--bind", new, new]
+    )  # this lvsd cannot remove it
     alone.node.start("rollback", ["lvsctl", "--socket", alone.socket, "rollback"])
     wait_for(lambda: "cannot remove" in alone.log(), 20, "the write stops after its first file")
     alone.die()

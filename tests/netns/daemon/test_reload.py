@@ -19,8 +19,10 @@ SERVER = "127.0.0.1:8001"
 
 
 def service(name="web", port=8080, server=SERVER, check='{ kind = "tcp" }', host="example.org"):
-    return (f'[virtual_service.{name}]\naddress = "127.0.0.1:{port}"\ncheck = {check}\n'
-            f'routes = [{{ host = "{host}", servers = ["{server}"] }}]\n')
+    return (
+        f'[virtual_service.{name}]\naddress = "127.0.0.1:{port}"\ncheck = {check}\n'
+        f'routes = [{{ host = "{host}", servers = ["{server}"] }}]\n'
+    )
 
 
 @pytest.fixture
@@ -58,7 +60,9 @@ def alerts(director):
 def open_request(director):
     client = director.node.in_namespace(lambda: socket.create_connection(("127.0.0.1", 8080)))
     client.sendall(b"GET / HTTP/1.1\r\nHost: example.org\r\n\r\n")
-    wait_for(lambda: director.status()["services"][0]["servers"][0]["active_connections"] == 1, 20, "it is at the server")
+    wait_for(
+        lambda: director.status()["services"][0]["servers"][0]["active_connections"] == 1, 20, "it is at the server"
+    )
     return client
 
 
@@ -66,9 +70,13 @@ def test_a_plan_shows_the_keys_of_new_services_routes_and_servers(director):
     route = '{ path = "/a/", servers = [{ address = "127.0.0.2:8001", weight = 7 }] }, '
     check = '{ kind = "http", path = "/ok", headers = ["Authorization: sesame"] }'
     shown = plan(director, service().replace("routes = [", "routes = [" + route) + service("new", 8081, check=check))
-    assert {'+ route */a/ { path = "/a/", servers = ["127.0.0.2:8001"] }', "+ server 127.0.0.2:8001 { weight = 7 }",
-            '+ { address = "127.0.0.1:8081" }', '+ check { headers = (hidden), kind = "http", path = "/ok" }',
-            f"+ server {SERVER}"} <= set(map(str.strip, shown.splitlines())), shown
+    assert {
+        '+ route */a/ { path = "/a/", servers = ["127.0.0.2:8001"] }',
+        "+ server 127.0.0.2:8001 { weight = 7 }",
+        '+ { address = "127.0.0.1:8081" }',
+        '+ check { headers = (hidden), kind = "http", path = "/ok" }',
+        f"+ server {SERVER}",
+    } <= set(map(str.strip, shown.splitlines())), shown
 
 
 def test_a_plan_tries_a_new_check_and_a_reload_needs_force(director):
@@ -99,12 +107,14 @@ def test_a_plan_knows_a_mistyped_host_from_a_harmless_change(director):
 def test_a_plan_names_a_new_server_that_gets_clients_unchecked(director, check):
     text = service().replace('check = { kind = "tcp" }', check)
     director.accept(text)
-    shown = plan(director, text.replace('servers = [', 'servers = ["127.0.0.1:1", '))
+    shown = plan(director, text.replace("servers = [", 'servers = ["127.0.0.1:1", '))
     assert shown.startswith("Clients may notice: connections go to 127.0.0.1:1 of web without a passed check."), shown
 
 
 def test_new_servers_that_start_as_down_cannot_replace_all_others(director):
-    director.config.write_text(service(server="127.0.0.2:8001", check='{ kind = "tcp", address = "127.0.0.1", start = "down" }'))
+    director.config.write_text(
+        service(server="127.0.0.2:8001", check='{ kind = "tcp", address = "127.0.0.1", start = "down" }')
+    )
     assert "would have no server" in ctl(director, "apply").stderr
 
 
@@ -121,8 +131,15 @@ def test_a_key_that_needs_a_restart_is_reported(director):
 
 def test_a_reload_applies_the_checkers_user(director):
     director.accept('[global]\nchecker_user = "daemon"\n' + service())
-    wait_for(lambda: [Path(f"/proc/{pid}/status").read_text().partition("Uid:")[2].split()[0]
-                      for pid in director.children("lvsd-checker")] == ["1"], 20, "the checker runs as daemon")
+    wait_for(
+        lambda: [
+            Path(f"/proc/{pid}/status").read_text().partition("Uid:")[2].split()[0]
+            for pid in director.children("lvsd-checker")
+        ]
+        == ["1"],
+        20,
+        "the checker runs as daemon",
+    )
 
 
 @pytest.mark.parametrize("key", ['source4 = "{}"', "virtual_mac = true"], ids=["source4", "virtual_mac"])
@@ -133,7 +150,11 @@ def test_a_failover_outlives_a_reload_that_starts_the_router_again(make_cluster,
     second.wait_routers("master")
     first.accept(config(150, interval=STEADY, extra=key.format(first.node.address())))
     wait_for(lambda: first.log().count("from=initialize to=backup") == 2, 20, "the router has started again")
-    wait_for(lambda: instance(first)["state"] == "master" or instance(first)["adverts_received"] > 4, 20, "it could have preempted")
+    wait_for(
+        lambda: instance(first)["state"] == "master" or instance(first)["adverts_received"] > 4,
+        20,
+        "it could have preempted",
+    )
     assert instance(first)["preempt_suspended"] and holds(second.node)
 
 
@@ -160,7 +181,9 @@ def test_a_rename_keeps_the_role_and_the_hold(node):
     director.config.write_text(config(150).replace(".web]", ".third]"))
     director.start()
     wait_for(lambda: instance(director, "third")["held"], 20, "the hold has followed")
-    wait_for(lambda: "an operator holds it" in ctl(director, "routers").stdout, 20, "the list of routers shows the hold")
+    wait_for(
+        lambda: "an operator holds it" in ctl(director, "routers").stdout, 20, "the list of routers shows the hold"
+    )
 
 
 def test_an_override_follows_its_service_through_a_swap_of_names(director):
@@ -179,8 +202,11 @@ def test_a_cut_state_file_keeps_its_lines_and_raises_an_alert(director):
     os.truncate(file, file.stat().st_size - 3)
     director.start().wait_servers("web", {SERVER: "drained"})
     assert "state-file" in alerts(director)
-    wait_for(lambda: all(map(json.loads, file.read_text().splitlines())) if file.read_text().endswith("\n") else False,
-             20, "the file is whole again")
+    wait_for(
+        lambda: all(map(json.loads, file.read_text().splitlines())) if file.read_text().endswith("\n") else False,
+        20,
+        "the file is whole again",
+    )
     director.accept(service())
     assert "state-file" not in alerts(director)
 
@@ -239,7 +265,9 @@ def test_a_removed_state_directory_is_written_again_at_a_stop(director):
     director.start().wait_servers("web", {SERVER: "drained"})
 
 
-@pytest.mark.parametrize("damage", [shutil.rmtree, lambda state: (state / "handoff").write_text("x")], ids=["removed", "changed"])
+@pytest.mark.parametrize(
+    "damage", [shutil.rmtree, lambda state: (state / "handoff").write_text("x")], ids=["removed", "changed"]
+)
 def test_a_state_that_another_program_destroys_is_written_again(director, damage):
     ctl(director, "drain", "--now", "--force", f"web/{SERVER}")
     damage(director.state)
@@ -250,7 +278,9 @@ def test_the_hold_of_a_removed_router_is_shown_until_it_is_released(director):
     director.accept(config(150, more=service()))
     assert ctl(director, "hold", "web").returncode == 0
     director.accept(service())
-    wait_for(lambda: "virtual router web is not configured, and would return as held" in director.screen(), 20, "the alert")
+    wait_for(
+        lambda: "virtual router web is not configured, and would return as held" in director.screen(), 20, "the alert"
+    )
     assert ctl(director, "release", "web").returncode == 0
     wait_for(lambda: not alerts(director), 20, "the alert has ended")
 
@@ -269,7 +299,11 @@ def test_a_service_or_route_whose_servers_have_no_weight_raises_an_alert(directo
 
     ctl(director, "weight", "--force", f"web/{SERVER}", "0")
     wait_for(lambda: shown() == ["service web has no server for its clients"], 20, "the alert")
-    director.accept(service().replace("routes = [", 'routes = [{ servers = ["127.0.0.2:80"] }, ').replace('"tcp"', '"tcp", address = "127.0.0.1", port = 8001'))
+    director.accept(
+        service()
+        .replace("routes = [", 'routes = [{ servers = ["127.0.0.2:80"] }, ')
+        .replace('"tcp"', '"tcp", address = "127.0.0.1", port = 8001')
+    )
     wait_for(lambda: shown() == ["service web has no server for the clients of example.org"], 20, "the route's alert")
     ctl(director, "weight", f"web/{SERVER}", "reset")
     wait_for(lambda: shown() == [], 20, "no alert")
@@ -278,16 +312,25 @@ def test_a_service_or_route_whose_servers_have_no_weight_raises_an_alert(directo
 def test_the_plan_knows_that_an_occupied_port_costs_the_addresses(director):
     director.accept(config(150, more=service()))
     with director.node.in_namespace(lambda: socket.create_server(("0.0.0.0", 8081))):
-        assert "gives way to another (another program listens on 127.0.0.1:8081)" in plan(director, config(150, more=service() + service("new", 8081)))
+        assert "gives way to another (another program listens on 127.0.0.1:8081)" in plan(
+            director, config(150, more=service() + service("new", 8081))
+        )
     assert ctl(director, "plan").stdout.startswith("Clients would notice nothing.")
 
 
-@pytest.mark.parametrize("routes", ['{ host = "*.org", servers = ["127.0.0.1:1"] }',
-                                    f'{{ host = "example.org", servers = ["{SERVER}"] }}, {{ host = "example.org", path = "/a/", servers = ["127.0.0.1:1"] }}'],
-                         ids=["wider", "narrower"])
+@pytest.mark.parametrize(
+    "routes",
+    [
+        '{ host = "*.org", servers = ["127.0.0.1:1"] }',
+        f'{{ host = "example.org", servers = ["{SERVER}"] }}, {{ host = "example.org", path = "/a/", servers = ["127.0.0.1:1"] }}',
+    ],
+    ids=["wider", "narrower"],
+)
 def test_requests_that_move_to_a_dead_route_need_force(director, routes, tmp_path):
     other = tmp_path / "other.toml"
-    other.write_text(service().partition("routes")[0] + f'routes = [{routes}, {{ host = "example.com", servers = ["{SERVER}"] }}]\n')
+    other.write_text(
+        service().partition("routes")[0] + f'routes = [{routes}, {{ host = "example.com", servers = ["{SERVER}"] }}]\n'
+    )
     done = ctl(director, "apply", other)
     assert done.returncode != 0 and "of web would have no server" in done.stdout + done.stderr
     assert not alerts(director), "its own file is as good as before"
@@ -297,11 +340,16 @@ def test_a_rename_keeps_the_count_of_connections(director):
     with open_request(director):
         director.accept(service("www"))
         ctl(director, "drain", "--force", f"www/{SERVER}")
-        wait_for(lambda: "1 connections left" in director.status()["services"][0]["servers"][0]["reason"], 20, "it counts")
+        wait_for(
+            lambda: "1 connections left" in director.status()["services"][0]["servers"][0]["reason"], 20, "it counts"
+        )
 
 
-@pytest.mark.parametrize("between", [config(150), service(server="127.0.0.2:8001"), service("www", 8081)],
-                         ids=["no service", "another server", "another service"])
+@pytest.mark.parametrize(
+    "between",
+    [config(150), service(server="127.0.0.2:8001"), service("www", 8081)],
+    ids=["no service", "another server", "another service"],
+)
 def test_a_drain_counts_the_requests_from_before_a_removal(director, server, between):
     def reason():
         return director.status()["services"][0]["servers"][0]["reason"]
@@ -330,11 +378,15 @@ def test_a_former_proxy_delays_a_drain_and_ends_with_a_stop(director):
 def test_a_restart_without_routes_closes_the_former_sockets(director):
     director.config.write_text(config(150))
     director.restart()
-    wait_for(lambda: director.status() and ":8080" not in director.node.run(["ss", "-Hltn"]).stdout, 20, "nobody listens")
+    wait_for(
+        lambda: director.status() and ":8080" not in director.node.run(["ss", "-Hltn"]).stdout, 20, "nobody listens"
+    )
 
 
 def test_a_missing_ipvs_raises_no_alert_once_no_service_needs_it(director):
-    director.accept(service() + '[virtual_service.plain]\naddress = "127.0.0.1:81"\nforward = "nat"\nservers = ["127.0.0.1:8001"]\n')
+    director.accept(
+        service() + '[virtual_service.plain]\naddress = "127.0.0.1:81"\nforward = "nat"\nservers = ["127.0.0.1:8001"]\n'
+    )
     if not Path("/proc/net/ip_vs").exists():
         wait_for(lambda: "table" in alerts(director), 20, "the alert")
     director.accept(service())
@@ -342,7 +394,10 @@ def test_a_missing_ipvs_raises_no_alert_once_no_service_needs_it(director):
 
 
 def test_a_check_that_cannot_run_raises_an_alert(node):
-    director = Director(node, service(check='{ kind = "script", command = ["/no/such/program"], interval = "200ms", timeout = "200ms" }'))
+    director = Director(
+        node,
+        service(check='{ kind = "script", command = ["/no/such/program"], interval = "200ms", timeout = "200ms" }'),
+    )
     director.start()
     wait_for(lambda: "checker" in alerts(director), 20, "the alert")
     assert "a health check cannot run" in director.screen()
@@ -353,14 +408,34 @@ def with_certificates(node):
     """Makes a.example.pem and b.example.pem. The function gives a service that has the named ones."""
     for host in ("a.example", "b.example"):
         file = node.directory / f"{host}.pem"
-        file.write_text(node.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-                                  "-subj", f"/CN={host}", "-addext", f"subjectAltName=DNS:{host}", "-keyout", "-"]).stdout)
+        file.write_text(
+            node.run(
+                [
+                    "openssl",
+                    "req",
+                    "-x509",
+                    "-newkey",
+                    "ec",
+                    "-pkeyopt",
+                    "ec_paramgen_curve:P-256",
+                    "-nodes",
+                    "-subj",
+                    f"/CN={host}",
+                    "-addext",
+                    f"subjectAltName=DNS:{host}",
+                    "-keyout",
+                    "-",
+                ]
+            ).stdout
+        )
     return lambda *hosts: service() + f"certificates = {[str(node.directory / f'{host}.pem') for host in hosts]}\n"
 
 
 def test_a_plan_names_the_hosts_that_lose_their_certificate(director, with_certificates):
     director.accept(with_certificates("a.example", "b.example"))
-    assert plan(director, with_certificates("a.example")).startswith("Clients would notice: no certificate for b.example")
+    assert plan(director, with_certificates("a.example")).startswith(
+        "Clients would notice: no certificate for b.example"
+    )
 
 
 def test_a_removed_certificate_is_used_until_a_reload(director, with_certificates):

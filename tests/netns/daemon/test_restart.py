@@ -9,8 +9,27 @@ import pytest
 
 from labkit import topology
 from labkit.director import Director, wardens
-from labkit.routers import DIRECTORS, STEADY, VIP, VIP6, Changes, config, everything_is_there, holds, instance, \
-    nothing_is_there, ours, side, start_steady, steady, steady_pair, wait_follows, wait_master, wait_resumed, with_everything
+from labkit.routers import (
+    DIRECTORS,
+    STEADY,
+    VIP,
+    VIP6,
+    Changes,
+    config,
+    everything_is_there,
+    holds,
+    instance,
+    nothing_is_there,
+    ours,
+    side,
+    start_steady,
+    steady,
+    steady_pair,
+    wait_follows,
+    wait_master,
+    wait_resumed,
+    with_everything,
+)
 from labkit.waiting import wait_for
 
 ENDS = {"restart": lambda director: director.process.stop(signal.SIGUSR2), "crash": Director.kill}
@@ -36,9 +55,14 @@ def test_addresses_routes_and_devices_stay(cluster, end):
     node = cluster["d1"]
     side(node)
     side(cluster["d2"])
-    first, second = steady_pair(cluster, lambda priority: lease("1m") + with_everything(priority).replace(" dad", "")
-                                .replace("vrid = 51", "vrid = 51\nvirtual_mac = true"))
-    wait_for(lambda: holds(node, VIP6) and ours(node, "rule", "-6") and ours(node, "rule"), 20, "the master has everything")
+    first, second = steady_pair(
+        cluster,
+        lambda priority: lease("1m")
+        + with_everything(priority).replace(" dad", "").replace("vrid = 51", "vrid = 51\nvirtual_mac = true"),
+    )
+    wait_for(
+        lambda: holds(node, VIP6) and ours(node, "rule", "-6") and ours(node, "rule"), 20, "the master has everything"
+    )
     before = instance(first)["transitions"]
     changes = Changes(node)
     end(first)
@@ -59,8 +83,10 @@ def test_addresses_routes_and_devices_stay(cluster, end):
 
 def test_a_router_that_tracks_another_one_stays_master(cluster):
     node = cluster["d1"]
-    other = (f'[virtual_router.other]\ninterface = "eth0"\nvrid = 52\npriority = 100\nadvert_interval = "{STEADY}"\n'
-             'addresses = ["10.77.0.201/24"]\ntrack = ["web"]\n[tracker.web]\nrouter = "web"\n')
+    other = (
+        f'[virtual_router.other]\ninterface = "eth0"\nvrid = 52\npriority = 100\nadvert_interval = "{STEADY}"\n'
+        'addresses = ["10.77.0.201/24"]\ntrack = ["web"]\n[tracker.web]\nrouter = "web"\n'
+    )
     director = start_steady(Director(node, config(150, more=other)))
     wait_for(lambda: holds(node, "10.77.0.201"), 20, "both routers are master")
     changes = Changes(node)
@@ -75,12 +101,23 @@ def test_a_restart_applies_another_file(cluster):
     director = start_steady(Director(node, text))
     wait_for(lambda: everything_is_there(node), 20, "the master has everything")
     changes = Changes(node)
-    director.config.write_text(text.replace("router.web", "router.renamed").replace("10.77.0.210/24", "10.77.0.211/24")
-                               .replace("203.0.113.0/24 via 10.77.0.250", "203.0.113.0/24 via 10.77.0.251"))
+    director.config.write_text(
+        text.replace("router.web", "router.renamed")
+        .replace("10.77.0.210/24", "10.77.0.211/24")
+        .replace("203.0.113.0/24 via 10.77.0.250", "203.0.113.0/24 via 10.77.0.251")
+    )
     wait_resumed(director.restart(), "renamed")
-    wait_for(lambda: {route.get("gateway") for route in ours(node, "route") if route["dst"] == "203.0.113.0/24"} == {"10.77.0.251"},
-             10, "the route has the other gateway")
-    wait_for(lambda: len(ours(node, "route")) == 4 and len(ours(node, "rule")) == 2, 10, "the other routes and rules are there")
+    wait_for(
+        lambda: {route.get("gateway") for route in ours(node, "route") if route["dst"] == "203.0.113.0/24"}
+        == {"10.77.0.251"},
+        10,
+        "the route has the other gateway",
+    )
+    wait_for(
+        lambda: len(ours(node, "route")) == 4 and len(ours(node, "rule")) == 2,
+        10,
+        "the other routes and rules are there",
+    )
     assert holds(node, "10.77.0.211") and not holds(node, "10.77.0.210")
     assert not [line for line in changes.removed() if f"inet {VIP}/" in line]
 
@@ -142,7 +179,9 @@ def crash_twice(director) -> None:
     """The second lvsd has other checks, and dies while it waits for them."""
     text = director.config.read_text()
     director.kill()
-    director.config.write_text(text.partition("check =")[0] + 'check = { kind = "script", command = ["/bin/sleep", "60"], timeout = "1m" }')
+    director.config.write_text(
+        text.partition("check =")[0] + 'check = { kind = "script", command = ["/bin/sleep", "60"], timeout = "1m" }'
+    )
     director.start().wait_servers("site", {f"{S1}:80": "starting", f"{S2}:80": "starting"})
     director.kill()
     director.config.write_text(text)
@@ -159,7 +198,9 @@ def test_the_checks_go_on_with_the_health_they_had(site, end):
     site["s2"].serve("web", "0.0.0.0:80")
     end(director)
     director.start()
-    runs = lambda: [server["checks"][0]["runs"] for each in director.status().get("services", []) for server in each["servers"]]  # noqa: E731
+    runs = lambda: [
+        server["checks"][0]["runs"] for each in director.status().get("services", []) for server in each["servers"]
+    ]  # noqa: E731
     wait_for(lambda: min(runs(), default=0) >= 2, 20, "both checks have run twice")
     assert director.servers("site") == before
 
@@ -172,7 +213,9 @@ def restart_without_the_name(director, end, address: str) -> None:
     director.wait_servers("site", {f"{address}:80": "up"})
     end(director)
     director.start(hosts="")
-    wait_for(lambda: f"web.invalid cannot be looked up, keeping {address}" in director.log(), 30, "the lookup has failed")
+    wait_for(
+        lambda: f"web.invalid cannot be looked up, keeping {address}" in director.log(), 30, "the lookup has failed"
+    )
     assert director.servers("site") == {f"{address}:80": "up"}
 
 
@@ -197,9 +240,13 @@ def test_the_next_lvsd_gets_the_latest_address_of_a_host_name(site):
 @either_end
 def test_clients_of_the_proxy_notice_nothing(site, end):
     listener = site["s2"].in_namespace(lambda: socket.create_server(("0.0.0.0", 80)))
-    director = Director(site["d1"], proxied(f'{{ servers = ["{S1}:80"] }}, {{ path = "/ws", servers = ["{S2}:80"] }}')).start()
+    director = Director(
+        site["d1"], proxied(f'{{ servers = ["{S1}:80"] }}, {{ path = "/ws", servers = ["{S2}:80"] }}')
+    ).start()
     wait_for(lambda: site["c1"].run(["curl", "-s", SITE.vip], check=False).stdout == "s1\n", 20, "the proxy answers")
-    connect = lambda: site["c1"].in_namespace(lambda: socket.create_connection((SITE.vip, 80), timeout=20))  # noqa: E731
+    connect = lambda: site["c1"].in_namespace(
+        lambda: socket.create_connection((SITE.vip, 80), timeout=20)
+    )  # noqa: E731
 
     def client() -> http.client.HTTPConnection:
         connection = http.client.HTTPConnection(SITE.vip)
@@ -234,4 +281,6 @@ def test_clients_of_the_proxy_notice_nothing(site, end):
     wait_for(lambda: not old & set(site["d1"].pids()), 10, "the old processes have ended with their clients")
 
     director.accept(director.config.read_text().replace(f"{SITE.vip}:80", f"{SITE.vip}:81"))
-    wait_for(lambda: ":80 " not in site["d1"].run(["ss", "-ltn"]).stdout, 10, "the warden keeps no port that was given up")
+    wait_for(
+        lambda: ":80 " not in site["d1"].run(["ss", "-ltn"]).stdout, 10, "the warden keeps no port that was given up"
+    )

@@ -15,7 +15,11 @@ def test_the_deploy_of_a_broken_version_stops_also_across_a_restart(rig):
     backup.lvsctl("drain", S1)
     rig.health["s1"].close()
 
-    wait_for(lambda: "refused" in backup.refusal("enable", S1, "--timeout", "500ms"), 20, "the command has the reason of the check")
+    wait_for(
+        lambda: "refused" in backup.refusal("enable", S1, "--timeout", "500ms"),
+        20,
+        "the command has the reason of the check",
+    )
     master.restart()
     master.wait_servers("web", {S1: "down", S2: "up"})
     assert "would have no server" in master.refusal("drain", S2)
@@ -40,7 +44,9 @@ def test_the_command_waits_for_the_check_of_the_other_director(rig):
     rule = ["OUTPUT", "-p", "tcp", "-d", rig.cluster["s1"].address(), "-j", "REJECT", "--reject-with", "tcp-reset"]
     backup.lvsctl("drain", S1)
     master.node.run(["iptables", "-A", *rule])
-    wait_for(lambda: "checks on d1" in backup.refusal("enable", S1, "--timeout", "500ms"), 20, "the command names the master")
+    wait_for(
+        lambda: "checks on d1" in backup.refusal("enable", S1, "--timeout", "500ms"), 20, "the command names the master"
+    )
 
     master.node.run(["iptables", "-D", *rule])
     backup.lvsctl("enable", S1)

@@ -26,7 +26,11 @@ README = (ROOT / "README.md").read_text()
 LOCAL_LINE = re.search(r"(?m)^lvsd run :.*", README)[0].split()
 NOBODY = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
 SITE = topology.dr(directors=2, servers=1, clients=1)
-UNUSABLE_PORTS = [(":8001", "another program listens"), ("127.0.0.1:8001", "another program listens"), (":80", "only root may listen")]
+UNUSABLE_PORTS = [
+    (":8001", "another program listens"),
+    ("127.0.0.1:8001", "another program listens"),
+    (":80", "only root may listen"),
+]
 
 
 class Machine:
@@ -99,7 +103,11 @@ def test_the_line_of_the_readme_serves_for_a_normal_user_and_leaves_nothing(lapt
     assert laptop.status()["daemon"]["alerts"] == []
 
     second.stop()
-    wait_for(lambda: re.search(r"(?m)^\d\d:\d\d:\d\d .*:8002 is down.*refused", lvsd.output()), 30, "a line names the failed server")
+    wait_for(
+        lambda: re.search(r"(?m)^\d\d:\d\d:\d\d .*:8002 is down.*refused", lvsd.output()),
+        30,
+        "a line names the failed server",
+    )
     assert all(is_served(laptop.node) for _ in range(4))
     for command in ("status", "drain"):
         assert laptop.run("lvsctl", command, "localhost:8002").returncode == 0
@@ -176,7 +184,11 @@ def test_no_change_moves_a_service_to_an_address_that_it_cannot_have(laptop):
     laptop.start("lvsd", "-c", "/tmp/lvsd.toml")
     wait_for(lambda: is_served(laptop.node), 30, "it serves")
 
-    mistakes = [*UNUSABLE_PORTS, (":8080", "another program listens"), ("203.0.113.77:8080", "no client would reach web")]
+    mistakes = [
+        *UNUSABLE_PORTS,
+        (":8080", "another program listens"),
+        ("203.0.113.77:8080", "no client would reach web"),
+    ]
     planes = ["", 'routes = [{ host = "example.org", respond = 404 }]']
     for (address, advice), plane, command in itertools.product(mistakes, planes, ["apply", "reload"]):
         file.write_text(service_text(address, plane))
@@ -240,7 +252,9 @@ def test_the_address_of_another_host_is_no_vip(make_cluster):
 def test_the_vrid_of_another_virtual_router_is_refused(make_cluster, address, version):
     cluster = make_cluster(SITE)
     vrid = SITE.vip.rpartition(".")[2]
-    Director(cluster["d2"], routers.router("other", vrid, [address], interval="1s", extra=f"version = {version}")).start()
+    Director(
+        cluster["d2"], routers.router("other", vrid, [address], interval="1s", extra=f"version = {version}")
+    ).start()
     wait_for(lambda: address in cluster["d2"].addresses(), 30, "the other router has a master")
 
     done = Machine(cluster["d1"]).run("timeout", "15", "lvsd", "run", "--vip", SITE.vip, ":80", cluster["s1"].address())
@@ -265,7 +279,9 @@ def test_the_same_line_serves_again_after_a_kill(make_cluster, victims):
     assert list(machine.root.glob("run/*/*")) == []
 
 
-@pytest.mark.parametrize("first_words", [["-c", "/tmp/lvsd.toml", "--state-dir", "/tmp/state"], None], ids=["service", "other_line"])
+@pytest.mark.parametrize(
+    "first_words", [["-c", "/tmp/lvsd.toml", "--state-dir", "/tmp/state"], None], ids=["service", "other_line"]
+)
 def test_a_run_leaves_the_warden_of_another_lvsd_alone(make_cluster, first_words):
     cluster = make_cluster(SITE)
     server = f"{cluster['s1'].address()}:8000"
@@ -284,8 +300,14 @@ def test_a_run_leaves_the_warden_of_another_lvsd_alone(make_cluster, first_words
 
 def test_a_label_is_no_interface_and_lo_reaches_no_client(make_cluster):
     node = make_cluster(SITE)["d1"]
-    node.run(["ip", "-batch", "-"], input="address add 198.51.100.2/24 dev eth0 label eth0:1\naddress add 198.51.100.10/32 dev lo label lo:0\n")
-    assert 'interface = "eth0"' in node.run(["lvsd", "run", "--vip", "198.51.100.10/24", ":80", "10.0.0.11:80", "--print"]).stdout
+    node.run(
+        ["ip", "-batch", "-"],
+        input="address add 198.51.100.2/24 dev eth0 label eth0:1\naddress add 198.51.100.10/32 dev lo label lo:0\n",
+    )
+    assert (
+        'interface = "eth0"'
+        in node.run(["lvsd", "run", "--vip", "198.51.100.10/24", ":80", "10.0.0.11:80", "--print"]).stdout
+    )
 
 
 def test_the_user_of_an_lvsd_with_capabilities_does_not_get_them(make_cluster):
@@ -301,7 +323,9 @@ def test_the_folder_of_another_user_is_refused(laptop):
     assert done.returncode == 1 and "belongs to another user" in done.stderr
 
 
-@pytest.mark.parametrize("version, vip, host", [(4, f"{SITE.vip}/24", "{}"), (6, f"{SITE.vip6}/64", "[{}]")], ids=["ipv4", "ipv6"])
+@pytest.mark.parametrize(
+    "version, vip, host", [(4, f"{SITE.vip}/24", "{}"), (6, f"{SITE.vip6}/64", "[{}]")], ids=["ipv4", "ipv6"]
+)
 def test_the_same_line_on_two_machines_makes_a_pair(make_cluster, version, vip, host):
     cluster = make_cluster(SITE)
     server = host.format(cluster["s1"].address(version)) + ":8000"
@@ -316,19 +340,24 @@ def test_the_same_line_on_two_machines_makes_a_pair(make_cluster, version, vip, 
     wait_for(lambda: "backup, ready" in first.run("lvsctl", "status").stdout, 30, "they are a pair")
 
     assert press_ctrl_c(master) == 0
-    wait_for(lambda: address in cluster["d2"].addresses() and is_served(cluster["c1"], host.format(address)), 30, "d2 serves")
+    wait_for(
+        lambda: address in cluster["d2"].addresses() and is_served(cluster["c1"], host.format(address)), 30, "d2 serves"
+    )
     wait_for(lambda: first.belongings() == before, 10, "nothing is left")
 
 
-@pytest.mark.parametrize("words, advice", [
-    (":8080", "SERVER is required"),
-    ("--htp-check / :8080 localhost:8001", "--http-check"),
-    (":8080 localhost", "is this service itself"),
-    (":80800 localhost:8001", "80800"),
-    ("--vip 192.0.2.300/24 :80 10.0.0.11:80", "expected an address such as"),
-    ("--vip 203.0.113.77/24 :80 10.0.0.11:80", "--interface NAME"),
-    ("-c lvsd.toml :8080 localhost:8001", "excludes --config"),
-])
+@pytest.mark.parametrize(
+    "words, advice",
+    [
+        (":8080", "SERVER is required"),
+        ("--htp-check / :8080 localhost:8001", "--http-check"),
+        (":8080 localhost", "is this service itself"),
+        (":80800 localhost:8001", "80800"),
+        ("--vip 192.0.2.300/24 :80 10.0.0.11:80", "expected an address such as"),
+        ("--vip 203.0.113.77/24 :80 10.0.0.11:80", "--interface NAME"),
+        ("-c lvsd.toml :8080 localhost:8001", "excludes --config"),
+    ],
+)
 def test_a_wrong_line_says_what_to_write(words, advice):
     done = subprocess.run(["lvsd", "run", "--print", *words.split()], capture_output=True, text=True)
     assert (done.returncode, done.stdout) == (2, "")

@@ -22,7 +22,8 @@ INTERVAL_MS = 200
 
 
 def config(metrics) -> str:
-    lines = [f"""
+    lines = [
+        f"""
 [metrics]
 listen = "{metrics}"
 [virtual_router.web]
@@ -31,10 +32,13 @@ vrid = 51
 priority = 150
 advert_interval = "{INTERVAL_MS}ms"
 addresses = ["{ALONE.vip}/24"]
-"""]
+"""
+    ]
     for number in range(SERVICES):
         servers = ", ".join(f'"10.{number // 250}.{number % 250}.{host}:80"' for host in range(1, SERVERS + 1))
-        lines.append(f'[virtual_service.s{number}]\naddress = "{ALONE.vip}:{1000 + number}"\nforward = "nat"\nservers = [{servers}]\n')
+        lines.append(
+            f'[virtual_service.s{number}]\naddress = "{ALONE.vip}:{1000 + number}"\nforward = "nat"\nservers = [{servers}]\n'
+        )
     return "".join(lines)
 
 
@@ -49,8 +53,18 @@ def director(make_cluster, bus, monkeypatch):  # noqa: F811
 
 
 def scrape(director) -> str:
-    return director.node.run(["curl", "-sS", "--fail", "--max-time", "60", "--unix-socket",
-                              director.node.directory / "metrics.sock", "http://lvsd/metrics"]).stdout
+    return director.node.run(
+        [
+            "curl",
+            "-sS",
+            "--fail",
+            "--max-time",
+            "60",
+            "--unix-socket",
+            director.node.directory / "metrics.sock",
+            "http://lvsd/metrics",
+        ]
+    ).stdout
 
 
 def vrrp(director) -> dict:
@@ -77,7 +91,9 @@ def test_adverts_and_the_loop_are_in_time_whatever_is_asked(director, bus):  # n
     counted, late = loop_delays(scrape(director))
     for _ in range(5):
         text = scrape(director)
-        director.node.run(["busctl", "--system", "--quiet", "--timeout=60", "call", NAME, BASE, f"{NAME}.Manager", "Describe"])
+        director.node.run(
+            ["busctl", "--system", "--quiet", "--timeout=60", "call", NAME, BASE, f"{NAME}.Manager", "Describe"]
+        )
     readers = [Caller(bus.socket, user, is_bus=True) for user in (1, 2, 65534)]
     for method in readers[0].all_methods():
         for reader in readers:
@@ -94,8 +110,11 @@ def test_adverts_and_the_loop_are_in_time_whatever_is_asked(director, bus):  # n
 
 def times(status: dict) -> dict:
     """When each server came into its state."""
-    return {(service["name"], server["address"]): server["since_us"] for service in status["services"]
-            for server in service["servers"]}
+    return {
+        (service["name"], server["address"]): server["since_us"]
+        for service in status["services"]
+        for server in service["servers"]
+    }
 
 
 @pytest.mark.timeout(240)
@@ -113,8 +132,20 @@ def test_the_beginning_of_every_service_is_told_once_and_in_order(director):
     expected = [f"s{number}" for number in range(SERVICES)]
 
     def told() -> list:
-        lines = director.node.run(["lvsctl", "--socket", director.socket, "events", "--local", "--last", "8192", "--json",
-                                   "--event", "service-state"]).stdout.splitlines()
+        lines = director.node.run(
+            [
+                "lvsctl",
+                "--socket",
+                director.socket,
+                "events",
+                "--local",
+                "--last",
+                "8192",
+                "--json",
+                "--event",
+                "service-state",
+            ]
+        ).stdout.splitlines()
         return [json.loads(line)["object"] for line in lines]
 
     wait_for(lambda: len(told()) >= SERVICES, 60, "all of it is told")
@@ -133,7 +164,11 @@ def test_top_finds_a_server_among_ten_thousand_and_drains_it(director):
         top.shows("d drain")
         assert set(director.servers("s1234").values()) == {"up"}
         top.type("dy")
-        wait_for(lambda: director.servers("s1234")["10.4.234.2:80"] == "drained", 60, "it has no connections, so its drain ends")
+        wait_for(
+            lambda: director.servers("s1234")["10.4.234.2:80"] == "drained",
+            60,
+            "it has no connections, so its drain ends",
+        )
         assert [server for server, state in director.servers("s1234").items() if state != "up"] == ["10.4.234.2:80"]
         top.resize(120, 40)
         top.shows("drained")
@@ -149,12 +184,16 @@ def test_ten_thousand_servers_through_the_bus(start_demo):  # noqa: F811
     took, worked = [], []
     for _ in range(5):  # the machine does other things, too: the best counts
         begin, worked_before = time.monotonic(), demo.worked()
-        done = demo.run("busctl", "--system", "--quiet", "--timeout=60", "call", NAME, BASE, f"{NAME}.Manager", "Describe")
+        done = demo.run(
+            "busctl", "--system", "--quiet", "--timeout=60", "call", NAME, BASE, f"{NAME}.Manager", "Describe"
+        )
         took.append(time.monotonic() - begin)
         worked.append(demo.worked() - worked_before)
         assert done.returncode == 0, done.stderr
-    print(f"Describe of 10,000 servers and their checks through dbus-daemon: {1000 * min(took):.0f} ms with "
-          f"busctl's start and end, {1000 * min(worked):.0f} ms of the server's processor time")
+    print(
+        f"Describe of 10,000 servers and their checks through dbus-daemon: {1000 * min(took):.0f} ms with "
+        f"busctl's start and end, {1000 * min(worked):.0f} ms of the server's processor time"
+    )
     assert min(worked) < 1, worked
     table = demo.lvsctl("--system", "status", "--all")
     assert table.returncode == 0, table.stderr

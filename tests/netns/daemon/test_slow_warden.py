@@ -47,7 +47,9 @@ ssize_t send(int link, const void* bytes, size_t size, int flags) {
 @pytest.fixture
 def director(make_cluster, tmp_path, monkeypatch):
     """A director that serves, while its warden has not greeted yet."""
-    subprocess.run(["gcc", "-shared", "-fPIC", "-o", tmp_path / "gates.so", "-xc", "-"], input=LIBRARY, text=True, check=True)
+    subprocess.run(
+        ["gcc", "-shared", "-fPIC", "-o", tmp_path / "gates.so", "-xc", "-"], input=LIBRARY, text=True, check=True
+    )
     node = make_cluster(DIRECTORS)["d1"]
 
     with monkeypatch.context() as environment:

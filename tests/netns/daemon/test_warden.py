@@ -19,7 +19,11 @@ def test_during_the_lease_both_say_that_a_takeover_is_pending(cluster):
     first.kill()
     assert first.node.run(["lvsd", "--clean-up", "--socket", first.socket]).returncode == 0 and holds(first.node)
     asked = first.node.run(["lvsctl", "--socket", first.socket, "status"], check=False)
-    assert asked.returncode == 1 and "a takeover is pending" in asked.stderr and "the other director takes over in" in asked.stderr
+    assert (
+        asked.returncode == 1
+        and "a takeover is pending" in asked.stderr
+        and "the other director takes over in" in asked.stderr
+    )
     wait_for(lambda: "a takeover is pending" in second.screen(), 20, "the other director says so, too")
 
 
@@ -49,18 +53,23 @@ def test_the_warden_of_a_backup_takes_over_and_gives_way(cluster):
     wait_master(second.node, first.node)
     Director(first.node, config(150)).start()
     wait_master(first.node, second.node)
-    wait_for(lambda: "while lvsd is away, virtual router web is backup: gave way" in second.log(), 10, "the warden logs it")
+    wait_for(
+        lambda: "while lvsd is away, virtual router web is backup: gave way" in second.log(), 10, "the warden logs it"
+    )
 
 
 def test_the_warden_stays_while_the_new_lvsd_prepares(cluster):
     first, second = steady_pair(cluster, lambda priority: lease("5s") + config(priority))
     gate = first.node.directory / "gate"
-    first.config.write_text(first.config.read_text() + f"""[virtual_service.site]
+    first.config.write_text(
+        first.config.read_text()
+        + f"""[virtual_service.site]
 address = "{VIP}:80"
 routes = [{{ servers = ["{second.node.address()}:80"] }}]
 check = {{ kind = "script", command = ["/bin/sh", "-c", "until [ -e {gate} ]; do sleep 0.05; done"], user = "root", \
 interval = "1s", timeout = "30s" }}
-""")
+"""
+    )
     first.restart()
     wait_for(lambda: "a takeover is pending" in first.screen(), 10, "the new lvsd says that it waits")
     hears_adverts(second, 5)  # beyond the lease
@@ -71,13 +80,19 @@ interval = "1s", timeout = "30s" }}
 
 def test_a_signal_does_not_make_a_new_lvsd_miss_the_warden(cluster):
     def waits_and_takes_signals():
-        status = dict(line.split(":\t") for line in Path(f"/proc/{director.process.pid}/status").read_text().splitlines())
-        return status["State"][0] in "SZ" and int(status["SigCgt"], 16) >> (signal.SIGUSR2 - 1) & 1 and not int(status["ShdPnd"], 16)
+        status = dict(
+            line.split(":\t") for line in Path(f"/proc/{director.process.pid}/status").read_text().splitlines()
+        )
+        return (
+            status["State"][0] in "SZ"
+            and int(status["SigCgt"], 16) >> (signal.SIGUSR2 - 1) & 1
+            and not int(status["ShdPnd"], 16)
+        )
 
     director = start_steady(Director(cluster["d1"], lease("1m") + config(150)))
     assert director.process.stop(signal.SIGUSR2) == 0
     wait_for(lambda: "its warden keeps" in director.log(), 20, "the warden runs the router")
-    warden, = wardens(director.node)
+    (warden,) = wardens(director.node)
     os.kill(warden, signal.SIGSTOP)
     director.start()
     wait_for(waits_and_takes_signals, 20, "lvsd waits for the warden")
@@ -99,7 +114,10 @@ def test_a_killed_warden_is_replaced(cluster):
 
 
 def test_checks_of_servers_with_host_names_have_a_warden(cluster):
-    first = Director(cluster["d1"], f'[virtual_service.s]\naddress = "{VIP}:80"\nforward = "nat"\nresolve = "start"\n'
-                     'servers = ["localhost:9"]\ncheck = "tcp"\n').start()
+    first = Director(
+        cluster["d1"],
+        f'[virtual_service.s]\naddress = "{VIP}:80"\nforward = "nat"\nresolve = "start"\n'
+        'servers = ["localhost:9"]\ncheck = "tcp"\n',
+    ).start()
     first.wait_servers("s", {"127.0.0.1:9": "down"})
     wait_for(lambda: first.children("lvsd-warden"), 10, "there is a warden")

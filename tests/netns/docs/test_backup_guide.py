@@ -45,12 +45,19 @@ class Site(Reader):
 
     def state(self, name):
         status = self.json(name, "status")
-        return (self.at(name, CONFIG).read_text(), [each["expires_us"] for each in status["certificates"]],
-                [each["effective_weight"] for each in status["services"][0]["servers"]])
+        return (
+            self.at(name, CONFIG).read_text(),
+            [each["expires_us"] for each in status["certificates"]],
+            [each["effective_weight"] for each in status["services"][0]["servers"]],
+        )
 
     def wait_master(self, name):
-        wait_for(lambda: [each for each in ("d1", "d2") if VIP in self.cluster[each].addresses()] == [name] and self.client.certificate(WWW),
-                 60, f"only {name} serves")
+        wait_for(
+            lambda: [each for each in ("d1", "d2") if VIP in self.cluster[each].addresses()] == [name]
+            and self.client.certificate(WWW),
+            60,
+            f"only {name} serves",
+        )
 
     @contextmanager
     def traffic(self):
@@ -112,6 +119,7 @@ def test_an_old_archive_does_not_infect_the_cluster(site, key):
     with site.traffic():
         site.type("d1", f"lvsctl restore {ARCHIVE}; systemctl start lvsd")
         if key == "changed":
+
             def has_waited():
                 status = site.json("d1", "status")
                 assert VIP not in site.cluster["d1"].addresses()

@@ -33,15 +33,22 @@ CARRIED_OUT_BY = {
 
 
 def test_every_guide_with_steps_is_carried_out():
-    tested = {guide for test, guides in CARRIED_OUT_BY.items() for guide in guides.split()
-              if f'"{guide}"' in (ROOT / "tests" / test).read_text()}
+    tested = {
+        guide
+        for test, guides in CARRIED_OUT_BY.items()
+        for guide in guides.split()
+        if f'"{guide}"' in (ROOT / "tests" / test).read_text()
+    }
     benchmarks = {"performance"}  # its commands are those of the lab, not steps on a cluster
     assert {path.stem for path in FOLDER.glob("*.md") if steps(path.read_text())} == tested | benchmarks
 
 
 def test_a_block_says_where_it_belongs():
     assert steps("```console\n# On d1 and a client, after a moment: why\n$ a\nb\n```\n```ini\n# /f on s1\nx\n```") == [
-        Step("d1", "a", waits=True, output="b\n"), Step("c1", "a", waits=True, output="b\n"), Step("s1", "x\n", path="/f")]
+        Step("d1", "a", waits=True, output="b\n"),
+        Step("c1", "a", waits=True, output="b\n"),
+        Step("s1", "x\n", path="/f"),
+    ]
     with pytest.raises(AssertionError):
         steps("```sh\nlvsctl apply\n```")
 
@@ -56,7 +63,11 @@ def test_only_times_and_spaces_of_an_output_may_differ():
 def test_the_installed_pages_have_no_dead_link(tmp_path):
     shutil.copytree(ROOT / "etc/examples", tmp_path / "examples")
     subprocess.run(["cmake", f"-DLVSD_DOC={tmp_path}", "-P", ROOT / "systemd/install_pages.cmake"], check=True)
-    targets = [page.parent / target for page in tmp_path.rglob("*.md") for target in re.findall(r"\]\(([^)#:]+)[#)]", page.read_text())]
+    targets = [
+        page.parent / target
+        for page in tmp_path.rglob("*.md")
+        for target in re.findall(r"\]\(([^)#:]+)[#)]", page.read_text())
+    ]
     assert len(targets) > 100 and [target for target in targets if not target.exists()] == []
 
 
@@ -83,6 +94,10 @@ def test_every_setting_named_for_keepalived_users_exists():
     known = set(re.findall(r'"(\w+)": \{', json.dumps(described)))
     counterparts = text_of("from-keepalived", "Settings")
     rows = [line for line in counterparts.splitlines() if line.startswith("| `")]
-    named = {word for row in rows for code in re.findall(r"`([^`]+)`", row.split(" | ")[1])
-             for word in re.findall(r"^\[?(\w+)", code)}
+    named = {
+        word
+        for row in rows
+        for code in re.findall(r"`([^`]+)`", row.split(" | ")[1])
+        for word in re.findall(r"^\[?(\w+)", code)
+    }
     assert len(rows) > 20 and named <= known, named - known

@@ -49,7 +49,11 @@ def test_the_reference_has_every_key(site):
     keys = set()
 
     def collect(table: dict) -> dict:
-        keys.update(name for name, key in table.get("properties", {}).items() if isinstance(key, dict) and key.get("type") != "object")
+        keys.update(
+            name
+            for name, key in table.get("properties", {}).items()
+            if isinstance(key, dict) and key.get("type") != "object"
+        )
         return table
 
     json.loads(subprocess.check_output(["lvsd", "--print-schema"]), object_hook=collect)
@@ -58,7 +62,9 @@ def test_the_reference_has_every_key(site):
 
 
 def test_the_reference_has_every_recorded_command(site):
-    recorded = re.findall(r"^(lvs(?:d|ctl)(?: [a-z-]+)*):", (ROOT / "tests/stable/commands.txt").read_text(), re.MULTILINE)
+    recorded = re.findall(
+        r"^(lvs(?:d|ctl)(?: [a-z-]+)*):", (ROOT / "tests/stable/commands.txt").read_text(), re.MULTILINE
+    )
     assert "lvsctl cluster join" in recorded
     assert {command.replace(" ", "-") for command in recorded} <= anchors_of(site / "reference/commands.html")
 
@@ -80,7 +86,11 @@ def test_a_reader_finds_a_key_and_reads_on_a_phone(site, make_cluster):
     browser.resize(1366, 900)
     browser.call("Page.navigate", url=f"{SERVER}/index.html?q=garp_refresh")
     browser.click('.md-search-result a[href*="reference/keys.html"][href$="#garp_refresh"]')
-    wait_for(lambda: 0 <= browser.of("#garp_refresh", "getBoundingClientRect().top") < 900, PATIENCE, "the key is on the screen")
+    wait_for(
+        lambda: 0 <= browser.of("#garp_refresh", "getBoundingClientRect().top") < 900,
+        PATIENCE,
+        "the key is on the screen",
+    )
     (pictures / "wide.png").write_bytes(browser.picture())
 
     browser.resize(390, 900)

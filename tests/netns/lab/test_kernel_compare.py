@@ -15,10 +15,14 @@ import compare  # noqa: E402
 import nl  # noqa: E402
 import wire  # noqa: E402
 
-CONNECTIONS = ("Pro FromIP   FPrt ToIP     TPrt DestIP   DPrt State       Expires PEName PEData\n"
-               "TCP 0A00000A 0FA0 C0000201 0050 0A00010C 0050 SYN_RECV         {:2}\n")
-SERVICES = ("IP Virtual Server version 1.2.1 (size=4096)\nProt LocalAddress:Port Scheduler Flags\n"
-            "  -> RemoteAddress:Port Forward Weight ActiveConn InActConn\n")
+CONNECTIONS = (
+    "Pro FromIP   FPrt ToIP     TPrt DestIP   DPrt State       Expires PEName PEData\n"
+    "TCP 0A00000A 0FA0 C0000201 0050 0A00010C 0050 SYN_RECV         {:2}\n"
+)
+SERVICES = (
+    "IP Virtual Server version 1.2.1 (size=4096)\nProt LocalAddress:Port Scheduler Flags\n"
+    "  -> RemoteAddress:Port Forward Weight ActiveConn InActConn\n"
+)
 
 
 def frame(packet: bytes, mac: bytes = bytes([2, 4, 10, 0, 1, 12])) -> str:
@@ -32,7 +36,14 @@ def packet(**options) -> bytes:
 def transcript(out: str | None = None, expires: int = 59, errno=0, services: str = "") -> list:
     return [
         {"op": "genl", "command": 1, "dump": 0, "sent": "", "errno": errno, "replies": [], "at": 0.0},
-        {"op": "send", "link": "cl", "sent": [packet().hex()], "out": [["sa", out or frame(packet())]], "note": "", "at": 0.1},
+        {
+            "op": "send",
+            "link": "cl",
+            "sent": [packet().hex()],
+            "out": [["sa", out or frame(packet())]],
+            "note": "",
+            "at": 0.1,
+        },
         {"op": "proc", "name": "ip_vs_conn", "text": CONNECTIONS.format(expires), "at": 0.2},
         {"op": "proc", "name": "ip_vs", "text": SERVICES + services, "at": 0.2},
     ]
@@ -46,15 +57,18 @@ def test_equal_transcripts_agree():
     assert differences(transcript()) == []
 
 
-@pytest.mark.parametrize("changed, place", [
-    ({"errno": "EEXIST"}, "errno"),
-    ({"out": frame(packet(ttl=63))}, "ttl"),
-    ({"out": frame(packet(tos=1))}, "tos"),
-    ({"out": frame(packet(), mac=bytes([2, 4, 10, 0, 1, 13]))}, "to"),
-    ({"out": frame(packet()[:-1] + b"b")}, "checksum"),
-    ({"expires": 50}, "expires"),
-    ({"services": "TCP  C0000201:0050 rr \n"}, "services/TCP  C0000201:0050 rr "),
-])
+@pytest.mark.parametrize(
+    "changed, place",
+    [
+        ({"errno": "EEXIST"}, "errno"),
+        ({"out": frame(packet(ttl=63))}, "ttl"),
+        ({"out": frame(packet(tos=1))}, "tos"),
+        ({"out": frame(packet(), mac=bytes([2, 4, 10, 0, 1, 13]))}, "to"),
+        ({"out": frame(packet()[:-1] + b"b")}, "checksum"),
+        ({"expires": 50}, "expires"),
+        ({"services": "TCP  C0000201:0050 rr \n"}, "services/TCP  C0000201:0050 rr "),
+    ],
+)
 def test_a_change_is_found_where_it_is(changed, place):
     assert any(found.endswith(place) for found in differences(transcript(**changed)))
 
@@ -76,7 +90,10 @@ def test_identifications_of_the_kernel_do_not_matter_but_kept_ones_do():
 
 def test_the_order_of_services_does_not_matter_but_that_of_servers_does():
     first, second = "TCP  C0000201:0050 rr \n", "TCP  C0000202:0050 rr \n"
-    one, two = "  -> 0A00010C:0050      Masq    1      0          0\n", "  -> 0A00010B:0050      Masq    1      0          0\n"
+    one, two = (
+        "  -> 0A00010C:0050      Masq    1      0          0\n",
+        "  -> 0A00010B:0050      Masq    1      0          0\n",
+    )
     base = transcript(services=first + one + two + second)
     assert compare.Comparison(base, transcript(services=second + first + one + two)).found == []
     assert compare.Comparison(base, transcript(services=first + two + one + second)).found != []
@@ -94,8 +111,10 @@ def test_an_unfinished_run_is_refused(tmp_path):
 
 
 def test_an_accepted_difference_is_counted_and_a_stale_one_is_named():
-    rules = (accepted.Rule("a", "*/errno", "for the test", lambda stock, ours: ours == "EPERM"),
-             accepted.Rule("*", "*/nothing", "never", lambda stock, ours: True))
+    rules = (
+        accepted.Rule("a", "*/errno", "for the test", lambda stock, ours: ours == "EPERM"),
+        accepted.Rule("*", "*/nothing", "never", lambda stock, ours: True),
+    )
     text = io.StringIO()
     assert compare.compare({"a": transcript()}, {"a": transcript(errno="EPERM")}, text, rules=rules) == 0
     assert "1 accepted differences" in text.getvalue() and "never seen: * (never)" in text.getvalue()
@@ -106,8 +125,10 @@ def test_an_accepted_difference_is_counted_and_a_stale_one_is_named():
 def test_a_nested_flag_in_an_answer_is_seen():
     reply = b"\1\1\0\0" + nl.attributes([(1, [(1, b"\2\0")])])
     flagged = b"\1\1\0\0" + nl.attributes([(1 | nl.NESTED, [(1, b"\2\0")])])
+
     def case(body):
         return [{"op": "genl", "command": 4, "dump": 0, "sent": "", "errno": 0, "replies": [[0, body.hex()]], "at": 0}]
+
     assert compare.Comparison(case(reply), case(flagged)).found != []
 
 

@@ -52,12 +52,19 @@ def ended(name: str, outcome: str = "passed") -> dict:
 
 def test_each_test_of_a_run_is_counted():
     assert pytest_run(COLLECTED, ended("a"), ended("b", "skipped"), status=0) == [
-        ("vm-6.1/test_x.py::a", "passed"), ("vm-6.1/test_x.py::b", "skipped")]
+        ("vm-6.1/test_x.py::a", "passed"),
+        ("vm-6.1/test_x.py::b", "skipped"),
+    ]
 
 
 def test_a_run_that_is_cut_off_fails_every_test_it_owes():
-    assert pytest_run(COLLECTED, ended("a"), {"kind": "begun", "id": "tests/vm/test_x.py::b", "limit": 120},
-                      "lab: panic\n", status=125) == [("vm-6.1/test_x.py::a", "passed"), ("vm-6.1/test_x.py::b", "failed")]
+    assert pytest_run(
+        COLLECTED,
+        ended("a"),
+        {"kind": "begun", "id": "tests/vm/test_x.py::b", "limit": 120},
+        "lab: panic\n",
+        status=125,
+    ) == [("vm-6.1/test_x.py::a", "passed"), ("vm-6.1/test_x.py::b", "failed")]
 
 
 def test_a_run_that_reports_nothing_is_a_failure():
@@ -74,8 +81,7 @@ def test_what_ctest_prints_is_understood():
         " 13/340 Test  #13: unit_vrrp.Machine.Stops .......................***Failed    0.12 sec": "Failed",
         "  1/1 Test #1: sim ...............................................***Timeout  60.01 sec": "Timeout",
         "  2/9 Test #2: unit.X .............................................***Skipped   0.01 sec": "Skipped",
-        "  3/9 Test #3: unit.Y .............................................***Exception: SegFault  0.10 sec":
-            "Exception: SegFault",
+        "  3/9 Test #3: unit.Y .............................................***Exception: SegFault  0.10 sec": "Exception: SegFault",
     }
     for line, outcome in lines.items():
         assert suites.ENDED.match(line)[3] == outcome, line
@@ -90,10 +96,19 @@ def test_a_summary_fails_when_nothing_ran(capsys):
 EVERY = {"unit", "netns", "vm", "release", "selftest"}
 
 
-@pytest.mark.parametrize("pattern, suites", [
-    ("", EVERY), ("vrrp", EVERY), ("netns/daemon", {"netns"}), ("vm-6.1/", {"vm"}),
-    ("selftest/test_run|netns/daemon", {"selftest", "netns"}), ("netns/a_(b|(c|d))|unit/e", {"netns", "unit"}),
-    ("(netns/a|vm-6.1/b)", EVERY), ("netns/a|vrrp", EVERY)])
+@pytest.mark.parametrize(
+    "pattern, suites",
+    [
+        ("", EVERY),
+        ("vrrp", EVERY),
+        ("netns/daemon", {"netns"}),
+        ("vm-6.1/", {"vm"}),
+        ("selftest/test_run|netns/daemon", {"selftest", "netns"}),
+        ("netns/a_(b|(c|d))|unit/e", {"netns", "unit"}),
+        ("(netns/a|vm-6.1/b)", EVERY),
+        ("netns/a|vrrp", EVERY),
+    ],
+)
 def test_a_pattern_leaves_out_what_it_cannot_match_and_nothing_else(pattern, suites):
     assert set(filter(Selection("short", pattern).may_match, EVERY)) == suites
 
@@ -139,20 +154,34 @@ def test_what_a_file_needs_is_read_without_running_it(tmp_path):
     file = tmp_path / "test_x.py"
     file.write_text('import no_such_module\nLAB = {"kernels": ["6.12"], "systemd": True, "cpus": 1}\n')
     assert plan.needs_of(file) == {"kernels": ["6.12"], "systemd": True, "cpus": 1}
-    assert plan.machine_options(("6.1", ("systemd", True), ("cpus", 1))) == ["--kernel", "6.1", "--systemd", "--cpus", "1"]
+    assert plan.machine_options(("6.1", ("systemd", True), ("cpus", 1))) == [
+        "--kernel",
+        "6.1",
+        "--systemd",
+        "--cpus",
+        "1",
+    ]
 
 
 def test_files_that_need_the_same_share_a_machine(tmp_path):
     files = []
-    for name, needs in (("a", "{}"), ("b", '{"ipvs": "bundled"}'), ("c", '{"kernels": ["6.1"], "timeout": 900}'),
-                        ("d", '{"kernels": ["debug"], "ipvs": "bundled"}')):
+    for name, needs in (
+        ("a", "{}"),
+        ("b", '{"ipvs": "bundled"}'),
+        ("c", '{"kernels": ["6.1"], "timeout": 900}'),
+        ("d", '{"kernels": ["debug"], "ipvs": "bundled"}'),
+    ):
         files.append(tmp_path / f"test_{name}.py")
         files[-1].write_text(f"LAB = {needs}\n")
     a, b, c, d = files
     jobs = plan.jobs("vm", {file: {file.name: ""} for file in files}, Selection("long"), None)
     assert {job.machine: list(job.tests) for job in jobs} == {
-        ("6.1",): [a, c], ("6.1", ("ipvs", "bundled")): [b], ("6.12",): [a], ("6.12", ("ipvs", "bundled")): [b],
-        ("debug", ("ipvs", "bundled")): [d]}
+        ("6.1",): [a, c],
+        ("6.1", ("ipvs", "bundled")): [b],
+        ("6.12",): [a],
+        ("6.12", ("ipvs", "bundled")): [b],
+        ("debug", ("ipvs", "bundled")): [d],
+    }
 
 
 @pytest.mark.parametrize("suite", plan.FOLDERS)
@@ -162,31 +191,49 @@ def test_the_short_and_the_full_run_repeat_nothing_and_the_long_run_has_everythi
     collected = suites.collect(suite, sorted((TESTS / plan.FOLDERS[suite]).rglob("test_*.py")), tally)
     assert collected and not tally.results
     jobs = {run: plan.jobs(suite, collected, Selection(run), lambda *_: None) for run in plan.RUNS}
-    ran = {run: {(job.suite, test) for job in jobs[run] for tests in job.tests.values() for test in tests} for run in jobs}
+    ran = {
+        run: {(job.suite, test) for job in jobs[run] for tests in job.tests.values() for test in tests} for run in jobs
+    }
     assert not ran["short"] & ran["full"]
     assert not ran["plain"] & ran["rest"]
     assert ran["plain"] | ran["rest"] == ran["short"]
     assert ran["short"] | ran["full"] <= ran["long"]
     assert {test for _, test in ran["long"]} == {test for tests in collected.values() for test in tests}
     if suite == "vm":
-        assert [job.machine for job in jobs["short"]] == [("6.1", ("ipvs", "bundled"), ("jiffies", True), ("memory", 2048))]
+        assert [job.machine for job in jobs["short"]] == [
+            ("6.1", ("ipvs", "bundled"), ("jiffies", True), ("memory", 2048))
+        ]
         assert {("vm-6.12", test) for _, test in ran["short"]} <= ran["full"]
         [other] = plan.jobs(suite, collected, Selection("short", kernel="6.12"), lambda *_: None)
         assert (other.suite, other.ids) == ("vm-6.12", jobs["short"][0].ids)
 
 
 def test_the_newest_kernel_is_chosen_by_number_and_signed():
-    images = ["linux-image-6.1.0-9-amd64", "linux-image-6.1.0-56-amd64-unsigned", "linux-image-6.1.0-56-amd64",
-              "linux-image-6.1.0-10-amd64"]
+    images = [
+        "linux-image-6.1.0-9-amd64",
+        "linux-image-6.1.0-56-amd64-unsigned",
+        "linux-image-6.1.0-56-amd64",
+        "linux-image-6.1.0-10-amd64",
+    ]
     assert max(images, key=kernels._image_order) == "linux-image-6.1.0-56-amd64"
     assert all(re.fullmatch(kernels.IMAGES["6.1"][1], image) for image in images)
-    for other in ("linux-image-6.12.9+deb12-cloud-amd64", "linux-image-6.12.9+deb12-rt-amd64",
-                  "linux-image-6.12.9+deb12-amd64-dbg"):
+    for other in (
+        "linux-image-6.12.9+deb12-cloud-amd64",
+        "linux-image-6.12.9+deb12-rt-amd64",
+        "linux-image-6.12.9+deb12-amd64-dbg",
+    ):
         assert not re.fullmatch(kernels.IMAGES["6.12"][1], other)
-    assert max(["linux-image-6.12.9+deb12-amd64", "linux-image-6.12.117+deb12-amd64"],
-               key=kernels._image_order) == "linux-image-6.12.117+deb12-amd64"
-    assert max(["linux-image-7.3.4+deb13-amd64", "linux-image-6.12.121+deb13-amd64", "linux-image-7.2.12+deb13-amd64"],
-               key=kernels._image_order) == "linux-image-7.3.4+deb13-amd64"
+    assert (
+        max(["linux-image-6.12.9+deb12-amd64", "linux-image-6.12.117+deb12-amd64"], key=kernels._image_order)
+        == "linux-image-6.12.117+deb12-amd64"
+    )
+    assert (
+        max(
+            ["linux-image-7.3.4+deb13-amd64", "linux-image-6.12.121+deb13-amd64", "linux-image-7.2.12+deb13-amd64"],
+            key=kernels._image_order,
+        )
+        == "linux-image-7.3.4+deb13-amd64"
+    )
 
 
 def test_packages_have_the_names_of_their_release():
@@ -218,7 +265,8 @@ def test_what_runs_side_by_side_ends_together(monkeypatch):
 
 
 def test_a_test_ends_in_time_whatever_it_takes_for_not_yet(tmp_path):
-    (tmp_path / "test_x.py").write_text("""
+    (tmp_path / "test_x.py").write_text(
+        """
 import os
 import pytest
 
@@ -230,9 +278,17 @@ def test_x():
             os.read(never, 1)
         except OSError:
             pass
-""")
-    done = subprocess.run([*suites.PYTEST, "--rootdir", tmp_path, tmp_path / "test_x.py"], cwd=tmp_path, stdin=subprocess.DEVNULL,
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60)
+"""
+    )
+    done = subprocess.run(
+        [*suites.PYTEST, "--rootdir", tmp_path, tmp_path / "test_x.py"],
+        cwd=tmp_path,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        timeout=60,
+    )
     assert done.returncode == 1
     assert re.search(r"Timeout \(?>0.2s", done.stdout)
 
@@ -258,13 +314,20 @@ def test_what_is_large_takes_longer(tmp_path):
     (tmp_path / "vrrp/machine.cpp").write_text("x" * 10_000)
     joined = tmp_path / "build/vrrp/CMakeFiles/lvs_vrrp.dir/Unity/unity_0_cxx.cxx"
     joined.parent.mkdir(parents=True)
-    joined.write_text(f'/* by CMake */\n#include "{tmp_path}/vrrp/machine.cpp"\n#include "{tmp_path}/vrrp/machine.cpp"\n')
-    listing = ("ninja: Entering directory `build'\n[1/3] Building CXX object vrrp/CMakeFiles/lvs_vrrp.dir/machine.cpp.o\n"
-               "[2/3] Building CXX object vrrp/CMakeFiles/lvs_vrrp.dir/Unity/unity_0_cxx.cxx.o\n"
-               "[3/3] Linking CXX static library vrrp/liblvs_vrrp.a\n")
+    joined.write_text(
+        f'/* by CMake */\n#include "{tmp_path}/vrrp/machine.cpp"\n#include "{tmp_path}/vrrp/machine.cpp"\n'
+    )
+    listing = (
+        "ninja: Entering directory `build'\n[1/3] Building CXX object vrrp/CMakeFiles/lvs_vrrp.dir/machine.cpp.o\n"
+        "[2/3] Building CXX object vrrp/CMakeFiles/lvs_vrrp.dir/Unity/unity_0_cxx.cxx.o\n"
+        "[3/3] Linking CXX static library vrrp/liblvs_vrrp.a\n"
+    )
     costs = [progress.cost(step, tmp_path, tmp_path / "build") for step in progress.steps(listing)]
-    assert costs == [progress.PER_OBJECT + 10 * progress.PER_KILOBYTE, progress.PER_OBJECT + 20 * progress.PER_KILOBYTE,
-                     progress.PER_STEP]
+    assert costs == [
+        progress.PER_OBJECT + 10 * progress.PER_KILOBYTE,
+        progress.PER_OBJECT + 20 * progress.PER_KILOBYTE,
+        progress.PER_STEP,
+    ]
 
 
 def test_two_labs_do_not_build_at_once(tmp_path, monkeypatch):
@@ -307,8 +370,14 @@ with one_at_a_time(Path("lock"), "being slow"):
         pass
 print(os.sched_getscheduler(0) == os.SCHED_IDLE, flush=True)
 """
-    with subprocess.Popen([sys.executable, "-c", holder], cwd=tmp_path, stdout=subprocess.PIPE, text=True, start_new_session=True,
-                          env={**os.environ, "PYTHONPATH": str(ROOT / "tests")}) as process:
+    with subprocess.Popen(
+        [sys.executable, "-c", holder],
+        cwd=tmp_path,
+        stdout=subprocess.PIPE,
+        text=True,
+        start_new_session=True,
+        env={**os.environ, "PYTHONPATH": str(ROOT / "tests")},
+    ) as process:
         assert process.stdout.readline() == "holds\n"
         with locking.one_at_a_time(tmp_path / "lock", "being slow"):
             pass
@@ -325,8 +394,14 @@ def test_the_archive_is_what_cpio_reads(tmp_path):
 
 
 def test_the_callers_session_stays_outside_the_machine():
-    given = {"FOO": "bar", "DBUS_SESSION_BUS_ADDRESS": "x", "XDG_RUNTIME_DIR": "x", "PATH": "/opt/bin", "PWD": "/",
-             "HOME": "/home/me"}
+    given = {
+        "FOO": "bar",
+        "DBUS_SESSION_BUS_ADDRESS": "x",
+        "XDG_RUNTIME_DIR": "x",
+        "PATH": "/opt/bin",
+        "PWD": "/",
+        "HOME": "/home/me",
+    }
     kept = vm._environment(given, "release")
     assert kept["FOO"] == "bar" and kept["HOME"] == "/root"
     assert not {"DBUS_SESSION_BUS_ADDRESS", "XDG_RUNTIME_DIR", "PWD"} & set(kept)
@@ -345,9 +420,15 @@ def test_contributors_install_what_the_lab_builds_with():
 
 STATE = {
     "routers": [{"name": "web", "instances": [{"family": "ipv4", "state": "master"}]}],
-    "services": [{"servers": [{"address": "10.77.0.11:80", "sorry": False, "state": "up"},
-                              {"address": "10.77.0.12:80", "sorry": False, "state": "down"},
-                              {"address": "10.77.0.9:80", "sorry": True, "state": "standby"}]}],
+    "services": [
+        {
+            "servers": [
+                {"address": "10.77.0.11:80", "sorry": False, "state": "up"},
+                {"address": "10.77.0.12:80", "sorry": False, "state": "down"},
+                {"address": "10.77.0.9:80", "sorry": True, "state": "standby"},
+            ]
+        }
+    ],
 }
 
 
@@ -394,8 +475,15 @@ add_test(suite.dies "sh" "-c" "kill -SEGV $$")
 add_test(suite.missing "/no/such/program")
 add_test([=[suite/odd.name+[x]*(1)]=] "true")
 """
-OUTCOMES = {"suite.passes": "passed", "suite.fails": "failed", "suite.skips": "skipped", "suite.hangs": "failed",
-            "suite.dies": "failed", "suite.missing": "failed", "suite/odd.name+[x]*(1)": "passed"}
+OUTCOMES = {
+    "suite.passes": "passed",
+    "suite.fails": "failed",
+    "suite.skips": "skipped",
+    "suite.hangs": "failed",
+    "suite.dies": "failed",
+    "suite.missing": "failed",
+    "suite/odd.name+[x]*(1)": "passed",
+}
 
 
 @pytest.fixture
@@ -414,9 +502,15 @@ def test_every_test_of_ctest_is_counted_as_what_it_is(ctest_folder):
     assert "what went wrong" in tally.texts["unit/suite.fails"]
 
 
-@pytest.mark.parametrize("pattern, names", [
-    ("passes", ["suite.passes"]), (r"unit/suite/odd", ["suite/odd.name+[x]*(1)"]),
-    ("fails|skips", ["suite.fails", "suite.skips"]), ("no such test", [])])
+@pytest.mark.parametrize(
+    "pattern, names",
+    [
+        ("passes", ["suite.passes"]),
+        (r"unit/suite/odd", ["suite/odd.name+[x]*(1)"]),
+        ("fails|skips", ["suite.fails", "suite.skips"]),
+        ("no such test", []),
+    ],
+)
 def test_a_pattern_selects_tests_of_ctest(ctest_folder, pattern, names):
     tally = Tally()
     suites.ctest_suite("unit", ctest_folder, tally, Selection("short", pattern))
@@ -440,8 +534,10 @@ def run_gtest(folder, status: int, *names: str) -> dict:
     program.write_text(GTEST.replace("{status}", str(status)))
     program.chmod(0o755)
     told = {}
-    gtest.run([{"name": f"program.{name}", "command": [str(program), f"--gtest_filter=Suite.{name}"]} for name in names],
-              lambda name, outcome, seconds, text: told.update({name: (outcome, text)}))
+    gtest.run(
+        [{"name": f"program.{name}", "command": [str(program), f"--gtest_filter=Suite.{name}"]} for name in names],
+        lambda name, outcome, seconds, text: told.update({name: (outcome, text)}),
+    )
     return told
 
 
@@ -487,15 +583,23 @@ def marked_file(tmp_path, monkeypatch):
     return tmp_path / "test_x.py"
 
 
-@pytest.mark.parametrize("selection, ran, left_out", [
-    (Selection("short"), MARKED[2:], MARKED[:2]), (Selection("full"), (), MARKED), (Selection("long"), MARKED, ()),
-    (Selection("short", "alone"), MARKED[:1], ())])
+@pytest.mark.parametrize(
+    "selection, ran, left_out",
+    [
+        (Selection("short"), MARKED[2:], MARKED[:2]),
+        (Selection("full"), (), MARKED),
+        (Selection("long"), MARKED, ()),
+        (Selection("short", "alone"), MARKED[:1], ()),
+    ],
+)
 def test_long_tests_are_named_and_not_counted(marked_file, selection, ran, left_out):
     marked_file.write_text(LONG.replace("KEPT", "b"))
     tally = tallies.Tally()
     for job in plan.jobs("netns", suites.collect("netns", [marked_file], tally), selection, tally.leave_out):
         suites.pytest_suite(job, tally, [])
-    assert {result.id.removeprefix("netns/test_x.py"): result.outcome for result in tally.results} == dict.fromkeys(ran, "passed")
+    assert {result.id.removeprefix("netns/test_x.py"): result.outcome for result in tally.results} == dict.fromkeys(
+        ran, "passed"
+    )
     assert {name.removeprefix("netns/test_x.py") for name in tally.left_out} == set(left_out)
 
 
@@ -517,13 +621,21 @@ def test_a_file_that_cannot_be_collected_is_a_failure(marked_file, text):
     assert ("netns/collection", "failed") in tally.results
 
 
-@pytest.mark.parametrize("selection, ran", [
-    (Selection("rest"), "a"), (Selection("short"), "a"), (Selection("full"), "b"), (Selection("long"), "abc"),
-    (Selection("short", "unit/"), "ab")])
+@pytest.mark.parametrize(
+    "selection, ran",
+    [
+        (Selection("rest"), "a"),
+        (Selection("short"), "a"),
+        (Selection("full"), "b"),
+        (Selection("long"), "abc"),
+        (Selection("short", "unit/"), "ab"),
+    ],
+)
 def test_a_label_of_ctest_names_the_run(ctest_folder, selection, ran):
     (ctest_folder / "CTestTestfile.cmake").write_text(
         'add_test(a "true")\nadd_test(b "true")\nadd_test(c "true")\n'
-        "set_tests_properties(b PROPERTIES LABELS full)\nset_tests_properties(c PROPERTIES LABELS long)\n")
+        "set_tests_properties(b PROPERTIES LABELS full)\nset_tests_properties(c PROPERTIES LABELS long)\n"
+    )
     tally = tallies.Tally()
     suites.ctest_suite("unit", ctest_folder, tally, selection)
     assert sorted(result.id for result in tally.results) == [f"unit/{name}" for name in ran]

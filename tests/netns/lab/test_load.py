@@ -11,7 +11,9 @@ from labkit.waiting import wait_for
 
 
 def first_failure(load) -> dict:
-    return json.loads(wait_for(lambda: next(line for line in load.output().splitlines() if '"event"' in line), 20, "it fails"))
+    return json.loads(
+        wait_for(lambda: next(line for line in load.output().splitlines() if '"event"' in line), 20, "it fails")
+    )
 
 
 def test_a_refused_request_was_not_accepted(make_cluster):

@@ -53,6 +53,8 @@ def test_the_readme_links_to_the_result_of_the_soak():
 
     assert "performance.md#the-soak" in performance.README.read_text()
     soak = section(performance.PAGE.read_text(), "The soak")
-    assert f"for {KNOWN['soak']['seconds']['found'] // 60} minutes, through {total('events')} changes and faults" in soak
+    assert (
+        f"for {KNOWN['soak']['seconds']['found'] // 60} minutes, through {total('events')} changes and faults" in soak
+    )
     assert f"{total('sessions broken without')} of {total('IPVS sessions')} IPVS sessions" in soak
     assert f"{total('requests failed')} of {total('responses', 'requests failed')} requests" in soak

@@ -103,8 +103,9 @@ with Cluster(topology.dr()) as cluster:
 
 def start_builder() -> tuple[subprocess.Popen, str, int]:
     """A process of its own that holds a cluster with a daemon in it."""
-    builder = subprocess.Popen([sys.executable, "-c", BUILDER, str(TESTS)], stdout=subprocess.PIPE, text=True,
-                               stderr=subprocess.DEVNULL)
+    builder = subprocess.Popen(
+        [sys.executable, "-c", BUILDER, str(TESTS)], stdout=subprocess.PIPE, text=True, stderr=subprocess.DEVNULL
+    )
     prefix, sleeper = builder.stdout.readline().split()
     return builder, prefix, int(sleeper)
 

@@ -12,14 +12,25 @@ from labkit.waiting import wait_for
 from netns.proxy.test_proxy import make_certificate
 
 VIP, OWN = "192.0.2.10", "192.0.2.2"
-CLUSTER_API, SNI_DEFAULT = ((Path(__file__).parent / "cases" / name).read_text() for name in ("cluster-api.toml", "sni-default.toml"))
+CLUSTER_API, SNI_DEFAULT = (
+    (Path(__file__).parent / "cases" / name).read_text() for name in ("cluster-api.toml", "sni-default.toml")
+)
 GATEWAY = ("default via 192.0.2.1",)
-NETWORK = Topology(("lan", "far"), (
-    Node("r1", "router", (Link("lan", ("192.0.2.1/24",)), Link("far", ("198.51.100.1/24",))), sysctls={"net.ipv4.ip_forward": 1}),
-    Node("d1", DIRECTOR, (Link("lan", (f"{OWN}/24", f"{VIP}/24")),), routes=GATEWAY, sysctls=DIRECTOR_SYSCTLS),
-    *(Node(f"s{n}", SERVER, (Link("lan", (f"192.0.2.1{n}/24",)),), routes=GATEWAY) for n in (1, 2, 3)),
-    Node("near", CLIENT, (Link("lan", ("192.0.2.50/24",)),)),
-    Node("c1", CLIENT, (Link("far", ("198.51.100.7/24",)),), routes=("default via 198.51.100.1",))))
+NETWORK = Topology(
+    ("lan", "far"),
+    (
+        Node(
+            "r1",
+            "router",
+            (Link("lan", ("192.0.2.1/24",)), Link("far", ("198.51.100.1/24",))),
+            sysctls={"net.ipv4.ip_forward": 1},
+        ),
+        Node("d1", DIRECTOR, (Link("lan", (f"{OWN}/24", f"{VIP}/24")),), routes=GATEWAY, sysctls=DIRECTOR_SYSCTLS),
+        *(Node(f"s{n}", SERVER, (Link("lan", (f"192.0.2.1{n}/24",)),), routes=GATEWAY) for n in (1, 2, 3)),
+        Node("near", CLIENT, (Link("lan", ("192.0.2.50/24",)),)),
+        Node("c1", CLIENT, (Link("far", ("198.51.100.7/24",)),), routes=("default via 198.51.100.1",)),
+    ),
+)
 NGINX = """
 daemon off; master_process off; pid {folder}/nginx.pid; error_log {folder}/nginx.log; events {{}}
 http {{
@@ -73,8 +84,15 @@ def check_cluster_api(make_cluster, config):
 
 def check_sni_default(make_cluster, config):
     cluster, director = start(make_cluster, config)
-    rows = {"git.example.org": "s1", "GIT.example.org": "s1", "a.apps.example.org": "s2", "a.b.apps.example.org": "s2",
-            "apps.example.org": "s3", "other.example.net": "s3", None: "s3"}
+    rows = {
+        "git.example.org": "s1",
+        "GIT.example.org": "s1",
+        "a.apps.example.org": "s2",
+        "a.b.apps.example.org": "s2",
+        "apps.example.org": "s3",
+        "other.example.net": "s3",
+        None: "s3",
+    }
     assert {name: ask(cluster, "c1", 443, name)[0] for name in rows} == rows
     return director
 

@@ -41,7 +41,9 @@ def service(keys, hosts=(WWW,), name="site", port=443):
 
 
 def acme(pebble, hosts=(WWW,), keys=""):
-    return f'[acme]\naccept_terms = true\nemail = "admin@example.org"\n{pebble.keys()}{keys}\n' + service("acme = true", hosts)
+    return f'[acme]\naccept_terms = true\nemail = "admin@example.org"\n{pebble.keys()}{keys}\n' + service(
+        "acme = true", hosts
+    )
 
 
 def start(cluster, name, text):
@@ -79,7 +81,7 @@ def put_file(node, host, days=30):
     """Returns the certificate as DER."""
     (node.directory / "tls").mkdir(exist_ok=True)
     text = self_signed(node.directory / "tls" / f"{host}.pem", f"DNS:{host}", days).read_text()
-    return ssl.PEM_cert_to_DER_cert(text[text.index("-----BEGIN CERTIFICATE"):])
+    return ssl.PEM_cert_to_DER_cert(text[text.index("-----BEGIN CERTIFICATE") :])
 
 
 @pytest.mark.parametrize("version", [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3], ids=["1.2", "1.3"])
@@ -109,7 +111,9 @@ def test_the_last_file_on_any_director_counts_on_both(cluster):
     assert not {"own-certificate", "self-check"} & set(alerts(first)) and listed(first)[WWW]["director"] == "d2"
     shorter = put_file(cluster["d1"], WWW, days=30)
     first.accept(first.config.read_text())
-    wait_for(lambda: f"certificate-renewed: a new certificate for {WWW}" in second.log(), 20, "the backup has the new file")
+    wait_for(
+        lambda: f"certificate-renewed: a new certificate for {WWW}" in second.log(), 20, "the backup has the new file"
+    )
     fail_over(first, second)
     second.restart()
     wait_for(lambda: listed(second), 20, "the next lvsd runs")
@@ -120,7 +124,9 @@ def test_an_expired_file_takes_no_client_from_a_valid_wildcard(cluster):
     node, file = cluster["d1"], cluster["d1"].directory / "tls" / f"{WWW}.pem"
     wildcard = put_file(node, "*.example.org")
     put_file(node, WWW)
-    file.write_text(node.run(["sh", "-ec", 'openssl x509 -in "$0" -key "$0" -days 0; openssl pkey -in "$0"', file]).stdout)
+    file.write_text(
+        node.run(["sh", "-ec", 'openssl x509 -in "$0" -key "$0" -days 0; openssl pkey -in "$0"', file]).stdout
+    )
     director = start(cluster, "d1", service(OWN_FILES))
     wait_for(lambda: "has expired" in director.log(), 20, "the file has expired")
     assert wait_for(lambda: Client(cluster["c1"], VIP).certificate(WWW), 20, "a response") == wildcard
@@ -133,7 +139,9 @@ def test_an_apply_needs_the_file_only_where_it_runs(cluster):
     first.lvsctl("apply")
     assert listed(second)[WWW]["director"] == "d1" and not {"own-certificate", "self-check"} & set(alerts(second))
     check = ["lvsd", "--check", "--config", second.config, "--state-dir", second.state]
-    wait_for(lambda: "no such file" not in second.node.run(check).stderr, 10, "lvsd --check knows the stored certificate")
+    wait_for(
+        lambda: "no such file" not in second.node.run(check).stderr, 10, "lvsd --check knows the stored certificate"
+    )
     assert "no such file" in second.node.run([*check[:-1], second.node.directory]).stderr
     assert "no such file" not in second.lvsctl("doctor", "--json", check=False).stdout
 
@@ -193,7 +201,9 @@ def test_a_certificate_is_renewed_before_it_expires(cluster):
     former = wait_for(lambda: client.certificate(WWW), 30, "the first certificate")
     fail_over(first, second)
     seen = []
-    wait_for(lambda: seen.append(client.certificate(WWW)) or seen[-1] != former, 40, "another certificate", interval=0.5)
+    wait_for(
+        lambda: seen.append(client.certificate(WWW)) or seen[-1] != former, 40, "another certificate", interval=0.5
+    )
     assert None not in seen and f"a new certificate for {WWW}, from ACME on d2" in second.log()
 
 
@@ -204,10 +214,14 @@ def test_a_reload_gets_a_wildcard_by_the_hook(cluster):
     with tempfile.TemporaryDirectory(prefix="lvsd-hook.") as folder:
         os.chmod(folder, 0o755)
         hook = Path(folder) / "hook"
-        hook.write_text('#!/bin/sh\n[ "$2" = begin ] || exit 0\n'
-                        'exec curl -sf -d "{\\"host\\":\\"_acme-challenge.$4.\\",\\"value\\":\\"$6\\"}" "$1/set-txt"\n')
+        hook.write_text(
+            '#!/bin/sh\n[ "$2" = begin ] || exit 0\n'
+            'exec curl -sf -d "{\\"host\\":\\"_acme-challenge.$4.\\",\\"value\\":\\"$6\\"}" "$1/set-txt"\n'
+        )
         hook.chmod(0o755)
-        director.accept(director.config.read_text() + acme(pebble, ("*.example.org",), f'dns_hook = ["{hook}", "{pebble.dns_api}"]'))
+        director.accept(
+            director.config.read_text() + acme(pebble, ("*.example.org",), f'dns_hook = ["{hook}", "{pebble.dns_api}"]')
+        )
         client = Client(cluster["c1"], VIP, root=pebble.root())
         wait_for(lambda: client.certificate(SHOP), 30, "the wildcard is in use")
 
@@ -234,7 +248,9 @@ def test_retry_after_outlives_a_restart_but_not_a_change_of_the_settings(cluster
 
     pebble, pauses, context = Pebble(cluster["c1"], VIP), [2, 7200], ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(pebble.ca_file)
-    with cluster["c1"].in_namespace(lambda: http.server.HTTPServer(("127.0.0.1", 0), Busy, bind_and_activate=False)) as busy:
+    with cluster["c1"].in_namespace(
+        lambda: http.server.HTTPServer(("127.0.0.1", 0), Busy, bind_and_activate=False)
+    ) as busy:
         busy.socket = context.wrap_socket(busy.socket, server_side=True)
         busy.socket.bind(("0.0.0.0", 14001))
         busy.server_activate()
@@ -257,8 +273,14 @@ def test_a_proxy_and_an_external_account_leak_no_secret(cluster, tmp_path):
     director = start_alone(cluster, acme(pebble, keys=f'proxy = "http://lvsd:sesame@{node.address()}:3128"'))
     assert "set `eab_key_id`" in director.refusal("certificates", "renew", "--wait")
     proxy.send(signal.SIGSTOP)
-    director.accept(director.config.read_text().replace("[acme]", f'[acme]\neab_key_id = "kid-1"\neab_key_file = "{tmp_path}/eab.key"'))
-    public = wait_for(lambda: node.run(["pgrep", "-af", "^/usr/bin/uacme.*--eab"], check=False).stdout, 20, "uacme runs")
+    director.accept(
+        director.config.read_text().replace(
+            "[acme]", f'[acme]\neab_key_id = "kid-1"\neab_key_file = "{tmp_path}/eab.key"'
+        )
+    )
+    public = wait_for(
+        lambda: node.run(["pgrep", "-af", "^/usr/bin/uacme.*--eab"], check=False).stdout, 20, "uacme runs"
+    )
     assert "an order is running" in director.lvsctl("certificates").stdout
     proxy.send(signal.SIGCONT)
     wait_for(lambda: listed(director)[WWW]["expires_us"], 40, "a certificate")
@@ -270,8 +292,22 @@ def run_uacme(pebble, director, folder, *words):
     (folder / "private").mkdir()
     index = (director.state / "cluster/index").read_bytes()
     (folder / "private/key.pem").write_bytes(re.search(rb"-----BEGIN.*?-----END[ A-Z]+-----\n", index, re.S)[0])
-    pebble.node.run(["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/ssl/certs/ca-certificates.crt && exec "$@"', pebble.ca_file,
-                     "uacme", "--acme-url", pebble.directory, "--confdir", folder, *words])
+    pebble.node.run(
+        [
+            "unshare",
+            "--mount",
+            "sh",
+            "-c",
+            'mount --bind "$0" /etc/ssl/certs/ca-certificates.crt && exec "$@"',
+            pebble.ca_file,
+            "uacme",
+            "--acme-url",
+            pebble.directory,
+            "--confdir",
+            folder,
+            *words,
+        ]
+    )
 
 
 def test_renew_replaces_one_certificate_even_with_a_deactivated_account(cluster, tmp_path):
@@ -283,7 +319,11 @@ def test_renew_replaces_one_certificate_even_with_a_deactivated_account(cluster,
     assert director.lvsctl("certificates", "renew", "--wait", WWW).stdout == f"{WWW} has a new certificate.\n"
     wait_for(lambda: client.certificate(WWW) not in (None, www), 10, "clients get it")
     assert client.certificate(SHOP) == shop
-    assert director.json("certificates", "renew", "--wait") == {"action": "renew", "hosts": [SHOP, WWW], "changed": True}
+    assert director.json("certificates", "renew", "--wait") == {
+        "action": "renew",
+        "hosts": [SHOP, WWW],
+        "changed": True,
+    }
     assert (pebble.count("POST /order-plz"), pebble.process.output().count("accounts in memory")) == (5, 2)
 
 

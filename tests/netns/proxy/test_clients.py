@@ -29,7 +29,9 @@ servers = ["127.0.0.1:80"]
 
 
 def connect(director, source, port=80):
-    link = http.client.HTTPConnection("::1" if ":" in source else "127.0.0.1", port, timeout=20, source_address=(source, 0))
+    link = http.client.HTTPConnection(
+        "::1" if ":" in source else "127.0.0.1", port, timeout=20, source_address=(source, 0)
+    )
     link.auto_open = False
     with contextlib.suppress(ConnectionResetError):
         director.node.in_namespace(link.connect)
@@ -72,8 +74,16 @@ def test_the_heaviest_and_the_limited_clients_are_named(director):
     idle = [connect(director, BAD, 81) for _ in range(3)]
     assert [get(link) for link in idle] == [200] * 3 and not is_served(director, BAD, 81)
     wanted = [("203.0.113.7", 0, 0, 40), ("::/64", 1, 1, 30), (BAD, 0, 20, 20)]
-    wait_for(lambda: listed(director, "heaviest", "client open connections requests", "--count", "3") == wanted, 20, "all workers have counted")
-    wait_for(lambda: listed(director, "heaviest", "client open", "tcp", "--sort", "open") == [(BAD, 3)], 20, "idle connections count")
+    wait_for(
+        lambda: listed(director, "heaviest", "client open connections requests", "--count", "3") == wanted,
+        20,
+        "all workers have counted",
+    )
+    wait_for(
+        lambda: listed(director, "heaviest", "client open", "tcp", "--sort", "open") == [(BAD, 3)],
+        20,
+        "idle connections count",
+    )
     assert listed(director, "limited", "client service limited") == [(BAD, "site", 18), (BAD, "tcp", 1)]
     assert BAD in director.restart().lvsctl("clients").stdout.partition("Limited")[2]
     assert "there is no service none" in director.refusal("clients", "none")
@@ -86,11 +96,15 @@ def test_no_worker_can_write_the_blocks_also_after_a_restart(director):
         for pid in workers:
             smaps = Path(f"/proc/{pid}/smaps")
             wait_for(lambda: "memfd:" in smaps.read_text(), 20, "the worker has the shared memory")
-            [(addresses, flags)] = re.findall(r"^(\S+) .*lvsd-proxy-control(?s:.*?)VmFlags:(.*)", smaps.read_text(), re.MULTILINE)
+            [(addresses, flags)] = re.findall(
+                r"^(\S+) .*lvsd-proxy-control(?s:.*?)VmFlags:(.*)", smaps.read_text(), re.MULTILINE
+            )
 
             # The kernel sets "mw" (may write) if the descriptor was writable, and mprotect(2) needs that flag.
             assert not {"wr", "mw"} & set(flags.split())
-            assert Path(f"/proc/{pid}/map_files/{addresses}").stat().st_mode & 0o077 == 0, "its user could open it again"
+            assert (
+                Path(f"/proc/{pid}/map_files/{addresses}").stat().st_mode & 0o077 == 0
+            ), "its user could open it again"
 
     check_workers()
     serving(director.restart())
@@ -102,7 +116,10 @@ def test_a_block_ends_open_connections_also_in_the_workers_of_the_former_lvsd(di
     assert get(good) == get(bad[0]) == 200
     serving(director.restart())
     bad += [connect(director, BAD), connect(director, "::1")]
-    assert director.lvsctl("block", f"::ffff:{BAD}", "--for", "1h", "--reason", "scraper").stdout == f"{BAD} is blocked for 1h\n"
+    assert (
+        director.lvsctl("block", f"::ffff:{BAD}", "--for", "1h", "--reason", "scraper").stdout
+        == f"{BAD} is blocked for 1h\n"
+    )
     director.lvsctl("block", "::5/64")
     assert [get(link) for link in (good, *bad)] == [200, None, None, None]
     assert not is_served(director, BAD) and not is_served(director, BAD, 81)
@@ -129,12 +146,19 @@ def test_a_client_behind_a_trusted_proxy_is_blocked_alone(director):
 
 
 def test_a_block_that_would_hit_other_clients_needs_force(director):
-    for network, why in (("0.0.0.0/0", "wider than a /16"), ("::ffff:0:0/96", "wider than a /16"), ("2000::/3", "wider than a /32"),
-                         (f"{RELAY}/24", "has a proxy"), ("127.0.0.1", "has the server"), ("example.org", "is no address")):
+    for network, why in (
+        ("0.0.0.0/0", "wider than a /16"),
+        ("::ffff:0:0/96", "wider than a /16"),
+        ("2000::/3", "wider than a /32"),
+        (f"{RELAY}/24", "has a proxy"),
+        ("127.0.0.1", "has the server"),
+        ("example.org", "is no address"),
+    ):
         assert why in director.refusal("block", network)
     assert "wider than a /16" in director.refusal("block", "0.0.0.0/0", "--dry-run")
     assert director.json("block", BAD, "--dry-run")["lines"] == [
-        f"{BAD} would reach no service until lvsctl unblock, and its open connections would stop"]
+        f"{BAD} would reach no service until lvsctl unblock, and its open connections would stop"
+    ]
     assert not director.json("clients")["blocked"]
     director.lvsctl("block", "0.0.0.0/0", "--force")
     assert director.json("unblock", "0.0.0.0/0", "--dry-run")["changes"] and "forced=" in director.log()
@@ -144,11 +168,16 @@ def test_a_block_that_would_hit_other_clients_needs_force(director):
 def test_blocks_hold_on_all_members_and_a_snapshot_brings_none_back(make_cluster):
     cluster = make_cluster(topology.dr(directors=3, servers=0, clients=0))
     router = f'[virtual_router.r]\ninterface = "eth0"\nvrid = 51\naddresses = ["{cluster.topology.vip}/24"]\n'
-    first, second, third = members = [serving(each) for each in make_members([cluster[f"d{n}"] for n in (1, 2, 3)], CONFIG + router)]
+    first, second, third = members = [
+        serving(each) for each in make_members([cluster[f"d{n}"] for n in (1, 2, 3)], CONFIG + router)
+    ]
 
     def backups_name_the_master():
         masters = [each for each in members if "master" in each.routers().values()]
-        return masters and all((f"{masters[0].node.name} is master" in each.lvsctl("clients").stdout) == (each not in masters) for each in members)
+        return masters and all(
+            (f"{masters[0].node.name} is master" in each.lvsctl("clients").stdout) == (each not in masters)
+            for each in members
+        )
 
     wait_for(backups_name_the_master, 30, "the backups say where the clients are")
     first.node.run(["env", "SUDO_USER=alice", "lvsctl", "--socket", first.socket, "block", BAD])
@@ -164,13 +193,17 @@ def test_blocks_hold_on_all_members_and_a_snapshot_brings_none_back(make_cluster
     shutil.rmtree(third.state)
     snapshot.rename(third.state)
     serving(third.start())
-    wait_for(lambda: all(is_served(each, BAD) and not is_served(each, "::1") for each in members), 20, "it has caught up")
+    wait_for(
+        lambda: all(is_served(each, BAD) and not is_served(each, "::1") for each in members), 20, "it has caught up"
+    )
 
 
 def test_a_table_of_unknown_blocks_goes_and_a_failure_of_nft_is_an_alert(make_cluster):
     node = make_cluster(topology.dr(directors=1, servers=0, clients=0))["d1"]
     node.run(["nft", "add", "table", "inet", "lvsd_blocks"])
-    director = Member(node, '[virtual_service.web]\naddress = "192.0.2.10:80"\nforward = "nat"\nservers = ["192.0.2.11"]\n').start(hosts="")
+    director = Member(
+        node, '[virtual_service.web]\naddress = "192.0.2.10:80"\nforward = "nat"\nservers = ["192.0.2.11"]\n'
+    ).start(hosts="")
     wait_for(lambda: not node.run(["nft", "list", "tables"]).stdout, 20, "the table is gone")
     slow = node.directory / "nft"
     slow.write_text("#!/bin/sh\nsleep 1\nexit 1\n")

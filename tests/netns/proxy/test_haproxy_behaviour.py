@@ -22,18 +22,26 @@ from netns.proxy.test_from_haproxy import CLIENTS, HAPROXY, LVSD, NETWORK, OFFIC
 
 BOTH = (HAPROXY, LVSD)
 SOURCE_OF = {HAPROXY: HAPROXY, LVSD: "192.0.2.2"}
-DEFAULTS = "defaults\nmode http\n" + "".join(f"timeout {each} 30s\n" for each in ("connect", "client", "server", "check"))
+DEFAULTS = "defaults\nmode http\n" + "".join(
+    f"timeout {each} 30s\n" for each in ("connect", "client", "server", "check")
+)
 S1, S2, S3 = (f"server s{n} 192.0.2.1{n}:8080" for n in (1, 2, 3))
 TUNING = Path(__file__).resolve().parents[3] / "lvsd/import/haproxy/tuning.cpp"
 
 
 class Pair(Site):
     def start(self, text: str, top: str = "") -> None:
-        imported = self.translate(f"global\nmaxconn 1000\n{top}\n{DEFAULTS}{text}\n{DEFAULTS}listen ready\nbind :79\nmonitor-uri /\n")
+        imported = self.translate(
+            f"global\nmaxconn 1000\n{top}\n{DEFAULTS}{text}\n{DEFAULTS}listen ready\nbind :79\nmonitor-uri /\n"
+        )
         assert imported.returncode == 0, imported.stderr + imported.stdout
         self.haproxy = self.cluster["d2"].start("haproxy", ["haproxy", "-db", "-C", self.folder, "-f", "haproxy.cfg"])
         self.director = Director(self.cluster["d1"], imported.stdout).start()
-        wait_for(lambda: "Fatal" in self.haproxy.output() or all(":79 " in self.sockets(to, "-l") for to in BOTH), 60, "both listen")
+        wait_for(
+            lambda: "Fatal" in self.haproxy.output() or all(":79 " in self.sockets(to, "-l") for to in BOTH),
+            60,
+            "both listen",
+        )
         assert "Fatal" not in self.haproxy.output(), self.haproxy.output()
 
     def sockets(self, to: str, *words) -> str:
@@ -67,7 +75,9 @@ class Pair(Site):
                     gate.wait(60)
                 status = re.search(r" /(\d+) ", " ".join(lines) + " /200 ")[1]
                 kind = "image/png" if ".png" in " ".join(lines) else "text/html"
-                link.sendall(f"HTTP/1.1 {status} X\r\nConnection: close\r\nContent-Type: {kind}\r\nContent-Length: 600\r\n\r\n{'ready ' * 100}".encode())
+                link.sendall(
+                    f"HTTP/1.1 {status} X\r\nConnection: close\r\nContent-Type: {kind}\r\nContent-Length: 600\r\n\r\n{'ready ' * 100}".encode()
+                )
 
         def accept():
             with suppress(OSError), listener:
@@ -94,31 +104,53 @@ def step(path: str) -> str:
 
 
 # Whether the server is up, and the lines of the backend; then the options of the server, and the lines of `defaults`.
-CHECKS = ((True, "option httpchk"), (True, "option httpchk /302"), (False, "option httpchk HEAD /404"), (True, "option httpchk OPTIONS *"),
-          (True, "option httpchk GET / HTTP/1.1"), (True, "option httpchk GET /a;http-check send ver HTTP/1.1 hdr Host b hdr X-C d"),
-          (True, r"option httpchk GET /404;http-check expect ! rstatus ^5"), (False, "option httpchk GET /;http-check expect ! status 200"),
-          (True, "option httpchk GET /401;http-check expect rstatus (200|401)"), (True, "option httpchk GET /500;http-check expect string ready"),
-          (False, "option httpchk GET /;http-check expect ! string dy"), (True, "option httpchk GET /;http-check expect ! rstring bu+sy"),
-          (True, "option httpchk;" + step("/a") + step("/b")), (False, "option httpchk;" + step("/500") + step("/500")),
-          (False, "option httpchk;" + step("/a") + step("/500")),
-          (True, "option httpchk GET /302", "", "option httpchk GET /a;http-check expect status 200"),
-          (False, "", "", "option httpchk GET /302;http-check expect status 200"), (True, "http-check send hdr X-C d", "", "option httpchk GET /500"),
-          (True, "option httpchk", "send-proxy"), (True, "option httpchk;" + step("/a"), "send-proxy"), (True, "option httpchk", "check-send-proxy"),
-          (True, "option httpchk;http-check connect send-proxy;http-check send uri /a"),
-          (True, r"option tcp-check;tcp-check connect;tcp-check send a\n\n;tcp-check expect string ready;"
-                 r"tcp-check connect;tcp-check send b\n\n;tcp-check expect string ready"))
+CHECKS = (
+    (True, "option httpchk"),
+    (True, "option httpchk /302"),
+    (False, "option httpchk HEAD /404"),
+    (True, "option httpchk OPTIONS *"),
+    (True, "option httpchk GET / HTTP/1.1"),
+    (True, "option httpchk GET /a;http-check send ver HTTP/1.1 hdr Host b hdr X-C d"),
+    (True, r"option httpchk GET /404;http-check expect ! rstatus ^5"),
+    (False, "option httpchk GET /;http-check expect ! status 200"),
+    (True, "option httpchk GET /401;http-check expect rstatus (200|401)"),
+    (True, "option httpchk GET /500;http-check expect string ready"),
+    (False, "option httpchk GET /;http-check expect ! string dy"),
+    (True, "option httpchk GET /;http-check expect ! rstring bu+sy"),
+    (True, "option httpchk;" + step("/a") + step("/b")),
+    (False, "option httpchk;" + step("/500") + step("/500")),
+    (False, "option httpchk;" + step("/a") + step("/500")),
+    (True, "option httpchk GET /302", "", "option httpchk GET /a;http-check expect status 200"),
+    (False, "", "", "option httpchk GET /302;http-check expect status 200"),
+    (True, "http-check send hdr X-C d", "", "option httpchk GET /500"),
+    (True, "option httpchk", "send-proxy"),
+    (True, "option httpchk;" + step("/a"), "send-proxy"),
+    (True, "option httpchk", "check-send-proxy"),
+    (True, "option httpchk;http-check connect send-proxy;http-check send uri /a"),
+    (
+        True,
+        r"option tcp-check;tcp-check connect;tcp-check send a\n\n;tcp-check expect string ready;"
+        r"tcp-check connect;tcp-check send b\n\n;tcp-check expect string ready",
+    ),
+)
 
 
 def test_checks_send_the_same_requests_and_reach_the_same_verdicts(pair):
     text, heads = "", {}
     for port, (_, lines, options, inherited, *_) in enumerate(((*each, "", "") for each in CHECKS), 2000):
         heads[port] = pair.serve(port)
-        text += (f"{DEFAULTS}{inherited};listen l{port};bind :{port};monitor-uri /;monitor fail if {{ nbsrv(l{port}) eq 0 }};{lines};"
-                 f"server s 192.0.2.11:{port} check inter 1s fall 1 rise 1 {options};")
+        text += (
+            f"{DEFAULTS}{inherited};listen l{port};bind :{port};monitor-uri /;monitor fail if {{ nbsrv(l{port}) eq 0 }};{lines};"
+            f"server s 192.0.2.11:{port} check inter 1s fall 1 rise 1 {options};"
+        )
     pair.start(text.replace(";", "\n"))
 
     def requests(port, to):
-        return {tuple(line for line in head if line not in ("user-agent: lvsd", "accept: */*")) for head in heads[port][SOURCE_OF[to]] if head}
+        return {
+            tuple(line for line in head if line not in ("user-agent: lvsd", "accept: */*"))
+            for head in heads[port][SOURCE_OF[to]]
+            if head
+        }
 
     for port, (is_up, *_) in enumerate(CHECKS, 2000):
         wait_for(lambda: all(len(heads[port][each]) >= 3 for each in SOURCE_OF.values()), 30, "both have ended a check")
@@ -128,20 +160,31 @@ def test_checks_send_the_same_requests_and_reach_the_same_verdicts(pair):
 
 def test_an_external_check_gets_the_same_arguments(pair):
     program = pair.folder / "check"
-    program.write_text('#!/bin/sh\n[ "$* $HAPROXY_SERVER_NAME $HAPROXY_SERVER_ADDR $HAPROXY_PROXY_NAME" = "0.0.0.0 80 192.0.2.12 8080 s2 192.0.2.12 l" ]\n')
+    program.write_text(
+        '#!/bin/sh\n[ "$* $HAPROXY_SERVER_NAME $HAPROXY_SERVER_ADDR $HAPROXY_PROXY_NAME" = "0.0.0.0 80 192.0.2.12 8080 s2 192.0.2.12 l" ]\n'
+    )
     program.chmod(0o755)
-    pair.start(f"listen l\nbind :80\noption external-check\nexternal-check command {program}\ndefault-server check inter 1s\n{S2}\n{S1}",
-               "external-check\ninsecure-fork-wanted")
+    pair.start(
+        f"listen l\nbind :80\noption external-check\nexternal-check command {program}\ndefault-server check inter 1s\n{S2}\n{S1}",
+        "external-check\ninsecure-fork-wanted",
+    )
     for to in BOTH:
         wait_for(lambda: pair.servers(4, 80, to=to) == ["s2"] * 4, 30, "only s2 passes")
 
 
 def test_rules_follow_the_health_of_servers(pair):
     checked = "option httpchk /health\ndefault-server check inter 500ms fall 1 rise 1"
-    pair.start("frontend f\nbind :80\nuse_backend spare if { nbsrv(main) lt 2 }\ndefault_backend main\n"
-               "frontend m\nbind :81\nmonitor-uri /\nmonitor fail if { nbsrv(main) le 1 } || { nbsrv(stream) eq 0 }\n"
-               f"backend main\n{checked}\n{S1}\n{S2}\nbackend spare\n{S3}\nlisten stream\nmode tcp\nbind :82\n{checked}\n{S3}")
-    for failed, status, servers in ((None, 200, {"s1", "s2"}), ("s3", 503, {"s1", "s2"}), (None, 200, {"s1", "s2"}), ("s2", 503, {"s3"})):
+    pair.start(
+        "frontend f\nbind :80\nuse_backend spare if { nbsrv(main) lt 2 }\ndefault_backend main\n"
+        "frontend m\nbind :81\nmonitor-uri /\nmonitor fail if { nbsrv(main) le 1 } || { nbsrv(stream) eq 0 }\n"
+        f"backend main\n{checked}\n{S1}\n{S2}\nbackend spare\n{S3}\nlisten stream\nmode tcp\nbind :82\n{checked}\n{S3}"
+    )
+    for failed, status, servers in (
+        (None, 200, {"s1", "s2"}),
+        ("s3", 503, {"s1", "s2"}),
+        (None, 200, {"s1", "s2"}),
+        ("s2", 503, {"s3"}),
+    ):
         for name in ("s2", "s3"):
             pair.fail(name, *["/health"] * (name == failed))
         pair.wait_status(status, 81)
@@ -152,31 +195,49 @@ def test_rules_follow_the_health_of_servers(pair):
 def test_limits(pair):
     gate = threading.Event()
     heads = pair.serve(2000, gate)
-    pair.start("listen few\nmode tcp\nbind :81\nmaxconn 2\nbacklog 50\nserver s 192.0.2.11:5432\n"
-               "frontend f\nbind :80\nuse_backend b if { path /b }\nuse_backend c if { path /c }\ndefault_backend a\n"
-               + "".join(f"backend {name}\ntimeout queue 1s\nserver s 192.0.2.11:2000 maxconn {limit}\n" for name, limit in zip("abc", (1, 1, 2)))
-               + f"listen large\nbind :82\n{S1}", "tune.bufsize 32768\ntune.http.maxhdr 30")
+    pair.start(
+        "listen few\nmode tcp\nbind :81\nmaxconn 2\nbacklog 50\nserver s 192.0.2.11:5432\n"
+        "frontend f\nbind :80\nuse_backend b if { path /b }\nuse_backend c if { path /c }\ndefault_backend a\n"
+        + "".join(
+            f"backend {name}\ntimeout queue 1s\nserver s 192.0.2.11:2000 maxconn {limit}\n"
+            for name, limit in zip("abc", (1, 1, 2))
+        )
+        + f"listen large\nbind :82\n{S1}",
+        "tune.bufsize 32768\ntune.http.maxhdr 30",
+    )
     held = []
     for to in BOTH:
         links = [mirror.connect(pair.cluster["c1"], to, 81) for _ in range(3)]
         assert [each.recv(2) for each in links[:2]] == [b"s1"] * 2
         held += [pair.send(to, 80, path) for path in ("/a", "/b", "/c", "/c")]
         wait_for(lambda: len(heads[SOURCE_OF[to]]) == 4, 30, "each backend has reached its own limit")
-        assert [response_on(each).status for each in [pair.send(to, 80, path) for path in ("/a", "/b", "/c")]] == [503] * 3
+        assert [response_on(each).status for each in [pair.send(to, 80, path) for path in ("/a", "/b", "/c")]] == [
+            503
+        ] * 3
         assert pair.sockets(to, "-l", "sport = :81").split()[1] == "1", "the third client waits"
         links[0].close()
         assert links[2].recv(2) == b"s1"
     gate.set()
     assert {response_on(each).status for each in held} == {200}
     sizes = (["A: " + "a" * 30000], ["A: " + "a" * 33000], ["A: a"] * 20, ["A: a"] * 40)
-    assert pair.same(lambda to: [pair.ask(82, to=to, headers=each).status == 200 for each in sizes]) == [True, False, True, False]
+    assert pair.same(lambda to: [pair.ask(82, to=to, headers=each).status == 200 for each in sizes]) == [
+        True,
+        False,
+        True,
+        False,
+    ]
 
 
 def test_retries(pair):
     closed = "server closed 192.0.2.11:2001"
-    pair.start("".join(f"listen {mode}\nmode {mode}\nbind :{port}\nretries 20\nserver s 192.0.2.11:2000\n" for mode, port in (("http", 80), ("tcp", 81)))
-               + f"listen never\nbind :82\nretries 0\n{closed}\n{S2}\nlisten other\nbind :83\noption redispatch\n{closed}\n{S2}\n"
-               f"listen once\nbind :84\nretries 1\n{closed}")
+    pair.start(
+        "".join(
+            f"listen {mode}\nmode {mode}\nbind :{port}\nretries 20\nserver s 192.0.2.11:2000\n"
+            for mode, port in (("http", 80), ("tcp", 81))
+        )
+        + f"listen never\nbind :82\nretries 0\n{closed}\n{S2}\nlisten other\nbind :83\noption redispatch\n{closed}\n{S2}\n"
+        f"listen once\nbind :84\nretries 1\n{closed}"
+    )
     waiting = [pair.send(to, port) for to in BOTH for port in (80, 81)]
     assert pair.same(lambda to: {pair.ask(82, to=to).status for _ in range(8)}) == {200, 503}
     assert pair.same(lambda to: pair.servers(4, 83, to=to)) == ["s2"] * 4
@@ -188,9 +249,13 @@ def test_retries(pair):
 def test_persistence_through_a_failure(pair):
     table = "stick-table type ip size 1k expire 1h\nstick on src"
     ways = {80: table, 81: "mode tcp\n" + table, 82: "balance source", 83: "cookie to insert indirect"}
-    pair.start("option httpchk /health\ndefault-server check inter 500ms fall 1 rise 1\n"
-               + "".join(f"listen l{port}\nbind :{port}\n{way}\n{S1} cookie a\n{S2} cookie b\n" for port, way in ways.items())
-               + "frontend m\nbind :90\n" + "".join(f"http-request deny if {{ path /{n} }} !{{ nbsrv(l80) eq {n} }}\n" for n in (1, 2)) + "http-request return")
+    pair.start(
+        "option httpchk /health\ndefault-server check inter 500ms fall 1 rise 1\n"
+        + "".join(f"listen l{port}\nbind :{port}\n{way}\n{S1} cookie a\n{S2} cookie b\n" for port, way in ways.items())
+        + "frontend m\nbind :90\n"
+        + "".join(f"http-request deny if {{ path /{n} }} !{{ nbsrv(l80) eq {n} }}\n" for n in (1, 2))
+        + "http-request return"
+    )
     cookies = defaultdict(list)
 
     def server(to, port):
@@ -219,18 +284,23 @@ def test_persistence_through_a_failure(pair):
 def test_logins_certificates_compression_and_logs(pair):
     hashed = pair.cluster["c1"].run(["openssl", "passwd", "-5", "two"]).stdout.strip()
     heads = pair.serve(2000)
-    pair.start(f"listen logged\nbind :80\nlog global\nhttp-request auth realm Staff unless {{ http_auth(staff) }} || {{ src {OFFICE} }}\n"
-               "http-request auth realm Staff if { path /admin } !{ http_auth_group(staff) admins }\n"
-               f"http-request redirect code 301 location /new if {{ path /old }}\n{S1}\n"
-               "listen quiet\nbind :81\ncompression algo gzip\ncompression type text/\ncompression offload\nserver s 192.0.2.11:2000\n"
-               "listen tls\nbind :443 ssl crt site.pem ciphers ECDH+AESGCM:ECDH+3DES:!aNULL alpn http/1.1 verify optional ca-file ca.pem\n"
-               f"bind :82 crt site.pem\nhttp-request deny if {{ path /admin }} !{{ ssl_c_used }}\n{S1}\n"
-               f"userlist staff\ngroup admins users ann\nuser ann insecure-password secret-one\nuser bob password {hashed}", "log stdout local0")
+    pair.start(
+        f"listen logged\nbind :80\nlog global\nhttp-request auth realm Staff unless {{ http_auth(staff) }} || {{ src {OFFICE} }}\n"
+        "http-request auth realm Staff if { path /admin } !{ http_auth_group(staff) admins }\n"
+        f"http-request redirect code 301 location /new if {{ path /old }}\n{S1}\n"
+        "listen quiet\nbind :81\ncompression algo gzip\ncompression type text/\ncompression offload\nserver s 192.0.2.11:2000\n"
+        "listen tls\nbind :443 ssl crt site.pem ciphers ECDH+AESGCM:ECDH+3DES:!aNULL alpn http/1.1 verify optional ca-file ca.pem\n"
+        f"bind :82 crt site.pem\nhttp-request deny if {{ path /admin }} !{{ ssl_c_used }}\n{S1}\n"
+        f"userlist staff\ngroup admins users ann\nuser ann insecure-password secret-one\nuser bob password {hashed}",
+        "log stdout local0",
+    )
     assert "secret-one" not in pair.director.config.read_text()
 
     def compressed(to, path, coding):
         response = response_on(pair.send(to, 81, path, f"Accept-Encoding: {coding}\r\n"))
-        assert (gzip.decompress if response.getheader("content-encoding") else bytes)(response.read()) == b"ready " * 100
+        assert (gzip.decompress if response.getheader("content-encoding") else bytes)(
+            response.read()
+        ) == b"ready " * 100
         return response.getheader("content-encoding")
 
     asked = (("/unlogged", "gzip"), ("/", "br"), ("/a.png", "gzip"), ("/404", "gzip"))
@@ -238,54 +308,118 @@ def test_logins_certificates_compression_and_logs(pair):
     assert "gzip" not in str(heads)
 
     def logged_in(to, path, login, source):
-        answer = pair.ask(80, path, to=to, source=source, headers=["Authorization: Basic " + base64.b64encode(login).decode()] * bool(login))
+        answer = pair.ask(
+            80,
+            path,
+            to=to,
+            source=source,
+            headers=["Authorization: Basic " + base64.b64encode(login).decode()] * bool(login),
+        )
         return answer.status, (answer.header("www-authenticate") or "").split(",")[0], answer["headers"]
 
-    answers = pair.same(lambda to: [logged_in(to, path, login, source) for path in ("/", "/admin", "/old") for source in CLIENTS[1:]
-                                    for login in (b"", b"ann:secret-one", b"ann:two", b"bob:two")])
+    answers = pair.same(
+        lambda to: [
+            logged_in(to, path, login, source)
+            for path in ("/", "/admin", "/old")
+            for source in CLIENTS[1:]
+            for login in (b"", b"ann:secret-one", b"ann:two", b"bob:two")
+        ]
+    )
     assert {each[0] for each in answers} == {200, 301, 401}
     wait_for(lambda: "/old" in pair.director.log() and "(logged/HTTP)" in pair.haproxy.output(), 30, "both log")
     assert "/unlogged" not in pair.director.log() and "(quiet/HTTP)" not in pair.haproxy.output()
     known = ssl._create_unverified_context(certfile=pair.folder / "site.pem")
     known.set_alpn_protocols(["h2", "http/1.1"])
-    assert pair.same(lambda to: [pair.ask(port, path, to=to, tls=tls).status for port, tls in ((443, known), (443, True), (82, False))
-                                 for path in ("/", "/admin")]) == [200, 200, 200, 403, 200, 403]
+    assert pair.same(
+        lambda to: [
+            pair.ask(port, path, to=to, tls=tls).status
+            for port, tls in ((443, known), (443, True), (82, False))
+            for path in ("/", "/admin")
+        ]
+    ) == [200, 200, 200, 403, 200, 403]
 
 
 def test_the_default_port_of_a_scheme_is_no_part_of_the_host(pair):
-    pair.start(f"listen l\nbind :80\nbind :443 ssl crt site.pem alpn h2,http/1.1\nhttp-request deny if {{ hdr(host) -i a.org }} || {{ hdr_end(host) b.org }}\n{S1}")
+    pair.start(
+        f"listen l\nbind :80\nbind :443 ssl crt site.pem alpn h2,http/1.1\nhttp-request deny if {{ hdr(host) -i a.org }} || {{ hdr_end(host) b.org }}\n{S1}"
+    )
     curl = ["curl", "-sk", "--noproxy", "*", "-o", "/dev/null", "-w", "%{http_code}", "--http2"]
-    assert pair.same(lambda to: [pair.cluster["c1"].run([*curl, "-H", f"Host: {host}", f"https://{to}/"]).stdout
-                                 for host in ("a.org:443", "b.org:443", "a.org:80")]) == ["403", "403", "200"]
-    assert pair.same(lambda to: [pair.ask(80, target, "a.org:80", to=to).status for target in ("http://a.org:80/", "/")]) == [403, 200]
+    assert pair.same(
+        lambda to: [
+            pair.cluster["c1"].run([*curl, "-H", f"Host: {host}", f"https://{to}/"]).stdout
+            for host in ("a.org:443", "b.org:443", "a.org:80")
+        ]
+    ) == ["403", "403", "200"]
+    assert pair.same(
+        lambda to: [pair.ask(80, target, "a.org:80", to=to).status for target in ("http://a.org:80/", "/")]
+    ) == [403, 200]
 
 
 def test_a_file_of_tls_that_lvsd_refuses_needs_a_review(pair):
-    for line in ("bind :443 ssl crt missing.pem", "bind :443 ssl crt site.pem verify required ca-file haproxy.cfg",
-                 f"{S1} ssl ca-file haproxy.cfg", f"{S1} ssl verify none crt haproxy.cfg"):
+    for line in (
+        "bind :443 ssl crt missing.pem",
+        "bind :443 ssl crt site.pem verify required ca-file haproxy.cfg",
+        f"{S1} ssl ca-file haproxy.cfg",
+        f"{S1} ssl verify none crt haproxy.cfg",
+    ):
         assert pair.translate(f"{DEFAULTS}listen l\nbind :80\nmonitor-uri /\n{line}\n").returncode == 2, line
 
 
 def test_no_client_notices_the_dropped_tuning(pair):
     """Each word has a port of its own, and those of `global` count for all ports."""
-    values = {"cpu-map": "1/1 0-63", "tune.maxrewrite": 1024, "tune.ssl.default-dh-param": 2048, "tune.ssl.maxrecord": 1400, "tune.ssl.cachesize": 1000,
-              "http-reuse": "always", "hash-type": "consistent", "tfo": ""}
-    lists = {name: " ".join(re.findall('"(.*?)"', text)).split() for name, text in re.findall(r"kUnnoticed(\w+) =(.*?);", TUNING.read_text(), re.S)}
+    values = {
+        "cpu-map": "1/1 0-63",
+        "tune.maxrewrite": 1024,
+        "tune.ssl.default-dh-param": 2048,
+        "tune.ssl.maxrecord": 1400,
+        "tune.ssl.cachesize": 1000,
+        "http-reuse": "always",
+        "hash-type": "consistent",
+        "tfo": "",
+    }
+    lists = {
+        name: " ".join(re.findall('"(.*?)"', text)).split()
+        for name, text in re.findall(r"kUnnoticed(\w+) =(.*?);", TUNING.read_text(), re.S)
+    }
     settings = lambda name: [f"{word} {values.get(word, 2)}" for word in lists.pop(name)]
-    sites = [("", "", ""), *(("", line, "") for line in settings("InProxy")), *(("", f"option {word}", "") for word in lists.pop("Options")),
-             *((option, "", "") for option in settings("InBind")), *(("", "", option) for option in settings("InServer"))]
-    pair.start("".join(f"listen l{port}\nbind :{port} {bind}\n{line}\n{S1} {server}\n" for port, (bind, line, server) in enumerate(sites, 2000))
-               + f"listen tls\nbind :443 ssl crt site.pem\n{S1}", "\n".join(settings("InGlobal")))
+    sites = [
+        ("", "", ""),
+        *(("", line, "") for line in settings("InProxy")),
+        *(("", f"option {word}", "") for word in lists.pop("Options")),
+        *((option, "", "") for option in settings("InBind")),
+        *(("", "", option) for option in settings("InServer")),
+    ]
+    pair.start(
+        "".join(
+            f"listen l{port}\nbind :{port} {bind}\n{line}\n{S1} {server}\n"
+            for port, (bind, line, server) in enumerate(sites, 2000)
+        )
+        + f"listen tls\nbind :443 ssl crt site.pem\n{S1}",
+        "\n".join(settings("InGlobal")),
+    )
     assert not lists
 
     def conversation(to, port):
         link, out = mirror.connect(pair.cluster["c1"], to, port), []
         with ssl._create_unverified_context().wrap_socket(link) if port == 443 else link as link:
-            for method, body, last in (("GET", "", ""), ("POST", "a" * 100_000, ""), ("GET", "", "Connection: close\r\n")):
-                link.sendall(f"{method} /a?b HTTP/1.1\r\nHost: a\r\nContent-Length: {len(body)}\r\n{last}\r\n{body}".encode())
+            for method, body, last in (
+                ("GET", "", ""),
+                ("POST", "a" * 100_000, ""),
+                ("GET", "", "Connection: close\r\n"),
+            ):
+                link.sendall(
+                    f"{method} /a?b HTTP/1.1\r\nHost: a\r\nContent-Length: {len(body)}\r\n{last}\r\n{body}".encode()
+                )
                 response = response_on(link)
                 answer = mirror.Answer(response.status, [], response.read().decode())
-                out.append((response.status, sorted(name.lower() for name, _ in response.getheaders()), answer["target"], answer["size"]))
+                out.append(
+                    (
+                        response.status,
+                        sorted(name.lower() for name, _ in response.getheaders()),
+                        answer["target"],
+                        answer["size"],
+                    )
+                )
             return out, link.recv(1)
 
     plain = conversation(HAPROXY, 2000)

@@ -30,6 +30,7 @@ def wait_until_still(progress) -> None:
 
 # A server closes an idle connection while a request is on its way.
 
+
 @every_client
 @pytest.mark.parametrize("method", ["POST", "PATCH"])
 def test_the_first_post_of_a_client_gets_a_new_connection(site, version, method):
@@ -74,7 +75,10 @@ def test_a_later_post_fails_as_it_would_without_a_proxy(site, version, is_read):
         assert client.is_closed()
         client = service.client()
     else:
-        assert (exchange.result().status, exchange.reset_code) == (None, ErrorCodes.INTERNAL_ERROR if is_read else ErrorCodes.REFUSED_STREAM)
+        assert (exchange.result().status, exchange.reset_code) == (
+            None,
+            ErrorCodes.INTERNAL_ERROR if is_read else ErrorCodes.REFUSED_STREAM,
+        )
     service.get(client)  # the server gets this request, and not the POST again
 
 
@@ -110,17 +114,23 @@ def test_a_stream_that_the_server_refuses_can_be_repeated(site, refusal):
     else:
         with served.connection.sending() as state:
             state.close_connection(last_stream_id=max(0, served.number - 2))
-    soon(lambda: exchange.line or exchange.reset_code or (again := service.server.waiting()) and again.answer(), "lvsd reacts")
+    soon(
+        lambda: exchange.line or exchange.reset_code or (again := service.server.waiting()) and again.answer(),
+        "lvsd reacts",
+    )
     assert (exchange.result().status, exchange.reset_code) in ((200, None), (None, ErrorCodes.REFUSED_STREAM))
 
 
 # A response begins before the request has ended.
 
+
 @pytest.mark.parametrize("refuser", ["server", "max_body"])
 def test_no_reset_is_in_the_tls_record_of_an_early_error(site, refuser):
     """curl 7.88 would drop the response."""
     service = site.service(route="max_body = 1000" if refuser == "max_body" else "", is_tls=True)
-    exchange = service.client("http2").request("POST", fields={"content-length": 5 * MB}, body=bytes(16000), is_whole=False)
+    exchange = service.client("http2").request(
+        "POST", fields={"content-length": 5 * MB}, body=bytes(16000), is_whole=False
+    )
     if refuser == "server":
         served = service.server.next()
         served.read_head()
@@ -134,7 +144,9 @@ def test_no_reset_is_in_the_tls_record_of_an_early_error(site, refuser):
 def test_an_upload_goes_on_after_an_early_success(site, version, has_length):
     service, first, rest = site.service(), b"a" * 1000, b"b" * 30000
     is_chunked = version == "http1" and not has_length
-    fields = {"content-length": len(first + rest)} if has_length else {"transfer-encoding": "chunked"} if is_chunked else {}
+    fields = (
+        {"content-length": len(first + rest)} if has_length else {"transfer-encoding": "chunked"} if is_chunked else {}
+    )
     client = service.client(version)
     exchange = client.request("POST", fields=fields, body=chunk(first) if is_chunked else first, is_whole=False)
     served = service.server.next()
@@ -160,11 +172,14 @@ def test_a_client_that_reads_only_after_a_slow_upload_gets_its_413(site):
     client = site.service(route="max_body = 1000").client()
     client.request("POST", fields={"content-length": MB}, is_whole=False)
     end = time.monotonic() + 5
-    wait_for(lambda: client.send(bytes(1000)) or time.monotonic() > end, 10, "the client has sent for five seconds", 0.1)
+    wait_for(
+        lambda: client.send(bytes(1000)) or time.monotonic() > end, 10, "the client has sent for five seconds", 0.1
+    )
     assert client.result().status == 413
 
 
 # Requests of HTTP/1.0.
+
 
 @pytest.mark.parametrize("server", VERSIONS)
 def test_a_request_without_a_host_gets_the_address_of_the_service(site, server):
@@ -223,7 +238,12 @@ def test_a_response_with_two_different_lengths_is_refused(site):
 
 def test_requests_stay_strict(site):
     service = site.service()
-    for rest in (LENGTH + CHUNKED + CHUNKS, b"X: a\nContent-Length: 0\r\n\r\n", b"Host: b\r\n\r\n", b"Content-Length: 2, 2\r\n\r\nok"):
+    for rest in (
+        LENGTH + CHUNKED + CHUNKS,
+        b"X: a\nContent-Length: 0\r\n\r\n",
+        b"Host: b\r\n\r\n",
+        b"Content-Length: 2, 2\r\n\r\nok",
+    ):
         client = service.client()
         client.send(b"POST / HTTP/1.1\r\nHost: a\r\n" + rest)
         assert client.result().status == 400, rest
@@ -243,7 +263,9 @@ def test_a_response_without_a_length_reaches_the_client_in_chunks(site):
 
 
 @every_client
-@pytest.mark.parametrize("rest", [LENGTH + b"\r\n{}", LENGTH + b"\r\n", CHUNKED + b"\r\n0\r\n\r\n"], ids=["body", "length", "chunks"])
+@pytest.mark.parametrize(
+    "rest", [LENGTH + b"\r\n{}", LENGTH + b"\r\n", CHUNKED + b"\r\n0\r\n\r\n"], ids=["body", "length", "chunks"]
+)
 def test_status_204_has_no_length_and_no_body(site, version, rest):
     service = site.service()
     client = service.client(version)
@@ -266,15 +288,25 @@ def test_an_interim_response_has_no_length(site):
 
 # gRPC needs trailers and the codes of resets.
 
+
 @pytest.mark.parametrize("server", VERSIONS)
 def test_trailers_may_be_as_large_as_a_head(site, server):
     service, trailers = site.service(server), {"grpc-status": "3", "grpc-message": "a" * 15000}
-    exchange, served = service.client("http2").request("POST", fields={"te": "trailers"}, body=b"ab"), service.server.next()
+    exchange, served = (
+        service.client("http2").request("POST", fields={"te": "trailers"}, body=b"ab"),
+        service.server.next(),
+    )
     if server == "http2":
         served.answer(trailers=trailers)
     else:
         served.result()
-        served.send(OK + CHUNKED + b"\r\n2\r\nok\r\n0\r\n" + "".join(f"{name}: {value}\r\n" for name, value in trailers.items()).encode() + b"\r\n")
+        served.send(
+            OK
+            + CHUNKED
+            + b"\r\n2\r\nok\r\n0\r\n"
+            + "".join(f"{name}: {value}\r\n" for name, value in trailers.items()).encode()
+            + b"\r\n"
+        )
     assert (exchange.result().reset_code, exchange.body) == (None, b"ok") and exchange.trailers == trailers
 
 
@@ -306,8 +338,11 @@ def test_a_clients_cancel_reaches_the_server_and_ends_no_other_call(site):
 UPGRADE = {"connection": "Upgrade", "upgrade": "tcp"}
 
 
-@pytest.mark.parametrize("fields, body", [({"content-length": 2}, b"{}"), ({"transfer-encoding": "chunked"}, chunk(b"{}") + chunk(b""))],
-                         ids=["length", "chunks"])
+@pytest.mark.parametrize(
+    "fields, body",
+    [({"content-length": 2}, b"{}"), ({"transfer-encoding": "chunked"}, chunk(b"{}") + chunk(b""))],
+    ids=["length", "chunks"],
+)
 def test_a_request_with_a_body_can_upgrade(site, fields, body):
     """As `docker exec -i` does."""
     service = site.service()
@@ -378,10 +413,14 @@ def test_a_redirect_of_options_for_the_whole_server_has_no_asterisk(site, versio
 
 # Many streams at once.
 
+
 def test_queued_uploads_do_not_stall_a_running_one(site):
     service, body = site.service(keys='upper_threshold = 1\nqueue_timeout = "10m"'), bytes(2 * MB)
     client = service.client("http2")
-    running, served = client.request("POST", fields={"content-length": len(body)}, is_whole=False), service.server.next()
+    running, served = (
+        client.request("POST", fields={"content-length": len(body)}, is_whole=False),
+        service.server.next(),
+    )
     for _ in range(99):
         client.request("POST", body=body)
     wait_until_still(lambda: client.sent)
@@ -440,7 +479,9 @@ def fresh_site():
     """Its worker has no freed memory to use again. Small socket buffers make the test short."""
     with running_site() as made, one_test(made):
         for name in ("d1", "s1"):
-            made.cluster[name].sysctl({"net.ipv4.tcp_rmem": "4096 65536 65536", "net.ipv4.tcp_wmem": "4096 65536 65536"})
+            made.cluster[name].sysctl(
+                {"net.ipv4.tcp_rmem": "4096 65536 65536", "net.ipv4.tcp_wmem": "4096 65536 65536"}
+            )
         yield made
 
 
@@ -487,6 +528,7 @@ def test_downloads_that_the_client_does_not_read_take_bounded_memory(fresh_site,
 
 # Reloads, limits and the log.
 
+
 @every_client
 def test_connections_to_a_removed_address_close_when_they_are_idle(site, version):
     service, body = site.service(), bytes(range(256)) * 100
@@ -513,11 +555,14 @@ def many_fields(count: int) -> dict:
     return {f"x-{number}": "v" for number in range(count)}
 
 
-LIMITS = {"default-size": ("", large_head(15500), large_head(17000)), "default-count": ("", many_fields(90), many_fields(101)),
-          "larger": ("max_header_size = 65536", large_head(60000), large_head(66000)),
-          "smaller": ("max_header_size = 4096", large_head(3500), large_head(4400)),
-          "more": ("max_headers = 200", many_fields(190), many_fields(201)),
-          "fewer": ("max_headers = 30", many_fields(20), many_fields(31))}
+LIMITS = {
+    "default-size": ("", large_head(15500), large_head(17000)),
+    "default-count": ("", many_fields(90), many_fields(101)),
+    "larger": ("max_header_size = 65536", large_head(60000), large_head(66000)),
+    "smaller": ("max_header_size = 4096", large_head(3500), large_head(4400)),
+    "more": ("max_headers = 200", many_fields(190), many_fields(201)),
+    "fewer": ("max_headers = 30", many_fields(20), many_fields(31)),
+}
 
 
 @every_client
@@ -529,7 +574,11 @@ def test_the_limits_of_a_head(site, version, name):
     exchange = client.request(fields=allowed)
     assert allowed.items() <= service.server.next().answer(fields=allowed).fields.items()
     assert allowed.items() <= exchange.result().fields.items()
-    for fields, status in ((large_head(60000), 200), (large_head(66000), 502), (many_fields(1001), 502)):  # whatever the keys say
+    for fields, status in (
+        (large_head(60000), 200),
+        (large_head(66000), 502),
+        (many_fields(1001), 502),
+    ):  # whatever the keys say
         exchange = service.client(version).request()
         service.server.next().answer(fields=fields)
         assert exchange.result().status == status
@@ -539,7 +588,9 @@ def test_the_limits_of_a_head(site, version, name):
 def test_max_header_size_has_a_limit(site):
     file = site.cluster.directory / "large.toml"
     for size, is_valid in ((65536, True), (65537, False)):
-        file.write_text(f'[virtual_service.a]\naddress = "{FRONT}:80"\nroutes = [{{ redirect = "https" }}]\nmax_header_size = {size}\n')
+        file.write_text(
+            f'[virtual_service.a]\naddress = "{FRONT}:80"\nroutes = [{{ redirect = "https" }}]\nmax_header_size = {size}\n'
+        )
         checked = site.cluster["d1"].run(["lvsd", "--check", "--config", file], check=False)
         assert (checked.returncode == 0) == is_valid, checked.stdout + checked.stderr
 
@@ -548,14 +599,19 @@ def test_max_header_size_has_a_limit(site):
 def test_every_failure_is_logged_with_its_server_and_reason(site, style):
     service = site.service()
     servers = f'servers = ["{service.server.address}"]'
-    site.configure(service.name, f'address = "{FRONT}:{service.port}"\naccess_log = "{style}"\n'
-                                 f'routes = [{{ {servers} }}, {{ path = "/silent", timeout = "1s", {servers} }}]')
+    site.configure(
+        service.name,
+        f'address = "{FRONT}:{service.port}"\naccess_log = "{style}"\n'
+        f'routes = [{{ {servers} }}, {{ path = "/silent", timeout = "1s", {servers} }}]',
+    )
 
     def reason_of(path: str, status: int, act) -> str:
         client = service.client().request(path=path)
         act()
         assert client.result().status == status
-        line = soon(lambda: re.search(rf"(?m)^(.*\b{service.name}\b.*{path}\b.*)\n", site.director.log()), f"{path} is logged")[1]
+        line = soon(
+            lambda: re.search(rf"(?m)^(.*\b{service.name}\b.*{path}\b.*)\n", site.director.log()), f"{path} is logged"
+        )[1]
         if style == "json":
             entry = json.loads(line)
             assert (entry["status"], entry["server"]) == (status, service.server.address)
@@ -571,8 +627,11 @@ def test_every_failure_is_logged_with_its_server_and_reason(site, style):
         if closes:
             served.close()
 
-    reasons = [reason_of("/garbage", 502, lambda: reply(b"no HTTP\r\n\r\n")), reason_of("/half", 502, lambda: reply(OK)),
-               reason_of("/silent", 504, lambda: reply(b"", closes=False))]
+    reasons = [
+        reason_of("/garbage", 502, lambda: reply(b"no HTTP\r\n\r\n")),
+        reason_of("/half", 502, lambda: reply(OK)),
+        reason_of("/silent", 504, lambda: reply(b"", closes=False)),
+    ]
     service.get(service.client())
     service.server.close()
     reasons.append(reason_of("/refused", 503, lambda: None))
@@ -603,5 +662,8 @@ def test_a_503_of_the_queue_is_logged_with_its_reason(site):
     service.client().request()
     service.server.next()
     assert service.client().request(path="/queued").result().status == 503
-    line = soon(lambda: re.search(rf'(?m)^{{"service":"{service.name}".*/queued.*\n', site.director.log()), "the request is logged")[0]
+    line = soon(
+        lambda: re.search(rf'(?m)^{{"service":"{service.name}".*/queued.*\n', site.director.log()),
+        "the request is logged",
+    )[0]
     assert json.loads(line).get("reason")

@@ -57,12 +57,15 @@ servers = ["{SERVER}:{SESSIONS}"]
 
 class Origin(http.server.BaseHTTPRequestHandler):
     """A request takes 20 ms."""
+
     protocol_version, wbufsize = "HTTP/1.1", -1
 
     def do_GET(self):
         self.rfile.read(int(self.headers.get("content-length", 0)))
         threading.Event().wait(0.02)
-        self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Type: text/html\r\nCache-Control: no-store\r\nContent-Length: 2\r\n\r\nok")
+        self.wfile.write(
+            b"HTTP/1.1 200 OK\r\nContent-Type: text/html\r\nCache-Control: no-store\r\nContent-Length: 2\r\n\r\nok"
+        )
 
     do_POST = do_GET
 
@@ -72,7 +75,9 @@ class Pair:
         self.cluster, self.stack, self.client = cluster, stack, cluster["c1"]
         self.listener = stack.enter_context(cluster["s1"].in_namespace(lambda: socket.create_server(("", SESSIONS))))
         self.listener.settimeout(PATIENCE)
-        origin = stack.enter_context(cluster["s1"].in_namespace(lambda: http.server.ThreadingHTTPServer(("", 80), Origin)))
+        origin = stack.enter_context(
+            cluster["s1"].in_namespace(lambda: http.server.ThreadingHTTPServer(("", 80), Origin))
+        )
         origin.socket.listen(1000)
         threading.Thread(target=origin.serve_forever, args=(0.05,), daemon=True).start()
         stack.callback(origin.shutdown)
@@ -145,6 +150,7 @@ def assert_alive(ends):
 
 # ---- planned moves
 
+
 def test_a_hold_resets_the_sessions_of_its_addresses_also_from_before_a_restart(pair):
     former = pair.session()
     wait_resumed(pair.first.restart())
@@ -194,7 +200,9 @@ def test_a_half_open_connection_is_served_and_a_new_one_reaches_the_next_master(
     with ThreadPoolExecutor() as pool:
         moved = pool.submit(pair.first.lvsctl, "failover")
         assert idle.is_closed()
-        new = [pool.submit(pair.connect, *to) for to in ((SESSIONS, VIP), (SESSIONS_ON_ALL, VIP), (SESSIONS_ON_ALL, VIP6))]
+        new = [
+            pool.submit(pair.connect, *to) for to in ((SESSIONS, VIP), (SESSIONS_ON_ALL, VIP), (SESSIONS_ON_ALL, VIP6))
+        ]
         assert_alive(pair.session(SESSIONS_ON_ALL, pair.first.node.address()))
         assert_alive(pair.session(SESSIONS_ON_ALL, pair.first.node.address(6)))
         pair.first.node.run(["iptables", "-D", *rule])
@@ -207,7 +215,9 @@ def test_a_half_open_connection_is_served_and_a_new_one_reaches_the_next_master(
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("end", [Member.restart, lambda member: member.kill() or member.start()], ids=["restart", "crash"])
+@pytest.mark.parametrize(
+    "end", [Member.restart, lambda member: member.kill() or member.start()], ids=["restart", "crash"]
+)
 def test_the_next_lvsd_calls_a_drain_off(pair, end):
     _, idle = pair.session(), pair.idle(Http1)
     pair.first.node.start("failover", ["lvsctl", "--socket", pair.first.socket, "failover"])
@@ -227,10 +237,14 @@ def test_a_new_master_forgets_where_its_addresses_were(pair):
     for address in (VIP, VIP6, "10.77.0.99"):
         node.run(["ip", "neigh", "replace", address, "dev", "eth0", "lladdr", "02:00:00:00:00:99", "nud", "stale"])
     pair.switchover()
-    soon(lambda: {VIP, VIP6, "10.77.0.99"} & set(node.run(["ip", "neigh"]).stdout.split()) == {"10.77.0.99"}, "only the other host is left")
+    soon(
+        lambda: {VIP, VIP6, "10.77.0.99"} & set(node.run(["ip", "neigh"]).stdout.split()) == {"10.77.0.99"},
+        "only the other host is left",
+    )
 
 
 # ---- unplanned losses
+
 
 @pytest.mark.parametrize("timeout", [PATIENCE, pytest.param(2, marks=pytest.mark.full)])
 def test_a_fault_resets_both_sides(pair, timeout):
@@ -263,6 +277,7 @@ def test_sessions_outlive_a_flap_of_the_link(pair):
 
 # ---- under load
 
+
 def post(pair, version, reuses, served, stop):
     """Sends POSTs, and repeats none."""
     while not stop.is_set():
@@ -271,32 +286,51 @@ def post(pair, version, reuses, served, stop):
                 response = client.request("POST", body=b"x").result()
                 assert (response.status, response.body) == (200, b"ok")
                 served[version.__name__, reuses] += 1
-                if not reuses or response.fields.get("connection") == "close" or (version is Http2 and client.state.has_goaway):
+                if (
+                    not reuses
+                    or response.fields.get("connection") == "close"
+                    or (version is Http2 and client.state.has_goaway)
+                ):
                     break
 
 
 def moves_of(how, count, mark):
     """A preemption or a stop needs a second move for the way back."""
-    move, moves = {"switchovers": (Pair.switchover, count), "preemptions": (Pair.preempt_or_return, 2 * count),
-                   "stops": (Pair.stop_or_start, 2 * count)}[how]
+    move, moves = {
+        "switchovers": (Pair.switchover, count),
+        "preemptions": (Pair.preempt_or_return, 2 * count),
+        "stops": (Pair.stop_or_start, 2 * count),
+    }[how]
     return pytest.param(move, moves, marks=mark, id=f"{count}-{how}")
 
 
 @pytest.mark.timeout(1200)
-@pytest.mark.parametrize("move, count", [moves_of("preemptions", 3, pytest.mark.full), moves_of("switchovers", 50, pytest.mark.long),
-                                         moves_of("stops", 3, pytest.mark.full), moves_of("preemptions", 50, pytest.mark.long)])
+@pytest.mark.parametrize(
+    "move, count",
+    [
+        moves_of("preemptions", 3, pytest.mark.full),
+        moves_of("switchovers", 50, pytest.mark.long),
+        moves_of("stops", 3, pytest.mark.full),
+        moves_of("preemptions", 50, pytest.mark.long),
+    ],
+)
 @pytest.mark.parametrize("has_witness", [False, True], ids=["plain", "witness"])
 def test_no_short_request_fails(pair, move, count, has_witness):
     pair.add_backup()
     if has_witness:
-        pair.first.config.write_text(pair.first.config.read_text() + witness_table(Etcd(pair.cluster["s1"]).start().wait().url))
+        pair.first.config.write_text(
+            pair.first.config.read_text() + witness_table(Etcd(pair.cluster["s1"]).start().wait().url)
+        )
         pair.first.lvsctl("apply")
     kinds = [(version, reuses) for version in (Http1, Http2) for reuses in (True, False)]
     served, stop = collections.Counter(), threading.Event()
 
     def wait_served():
         before = served.copy()
-        soon(lambda: len(served - before) == len(kinds) or any(each.done() for each in clients), "all kinds of clients are served")
+        soon(
+            lambda: len(served - before) == len(kinds) or any(each.done() for each in clients),
+            "all kinds of clients are served",
+        )
         for each in clients:
             assert not each.done(), each.result()
 
@@ -330,8 +364,17 @@ class Firefox:
     def __init__(self, node, url):
         import websocket
 
-        node.start("firefox", ["firefox-esr", "--headless", "--remote-debugging-port=9222"], env=dict(os.environ, HOME=str(node.directory)))
-        link = wait_for(lambda: node.in_namespace(lambda: socket.create_connection(("127.0.0.1", 9222), 180)), 180, "Firefox listens", 0.5)
+        node.start(
+            "firefox",
+            ["firefox-esr", "--headless", "--remote-debugging-port=9222"],
+            env=dict(os.environ, HOME=str(node.directory)),
+        )
+        link = wait_for(
+            lambda: node.in_namespace(lambda: socket.create_connection(("127.0.0.1", 9222), 180)),
+            180,
+            "Firefox listens",
+            0.5,
+        )
         self.link = websocket.create_connection("ws://127.0.0.1:9222/session", socket=link, suppress_origin=True)
         self.call("session.new", capabilities={"alwaysMatch": {"acceptInsecureCerts": True}})
         self.tab = self.call("browsingContext.create", type="tab")["context"]
@@ -344,7 +387,9 @@ class Firefox:
         return answer["result"]
 
     def run(self, script):
-        return self.call("script.evaluate", expression=script, target={"context": self.tab}, awaitPromise=True)["result"].get("value")
+        return self.call("script.evaluate", expression=script, target={"context": self.tab}, awaitPromise=True)[
+            "result"
+        ].get("value")
 
 
 @pytest.mark.timeout(1200)
@@ -354,9 +399,11 @@ def test_no_request_of_firefox_fails(pair, move, count):
     pair.add_backup()
     firefox = Firefox(pair.client, f"https://{VIP}/")
     assert firefox.run("performance.getEntriesByType('navigation')[0].nextHopProtocol") == "h2"
-    firefox.run("""var results = [], busy = false;
+    firefox.run(
+        """var results = [], busy = false;
         var ask = method => results.push(fetch('/' + results.length, {method}).then(response => response.text()).catch(String));
-        setInterval(() => busy && ask(results.length % 2 ? 'GET' : 'POST'), 100)""")
+        setInterval(() => busy && ask(results.length % 2 ? 'GET' : 'POST'), 100)"""
+    )
     for number in range(count):
         firefox.run(f"busy = {number // 2 % 2}")
         move(pair)

@@ -47,7 +47,9 @@ class PoolSite:
         opened.callback(self.release.set)
 
     def start(self, config: str, workers: int = 1, host: str = "127.0.0.1") -> None:
-        self.director = Director(self.node, f'global.workers = {workers}\nmetrics.listen = "127.0.0.1:9650"\n{config}').start()
+        self.director = Director(
+            self.node, f'global.workers = {workers}\nmetrics.listen = "127.0.0.1:9650"\n{config}'
+        ).start()
         wait_for(lambda: self.ask(host=host).result().status == 200, 60, "the service answers")
 
     def imported(self, text: str) -> str:
@@ -56,7 +58,9 @@ class PoolSite:
         return self.node.run(["lvsctl", "import", file]).stdout
 
     def ask(self, path="/", port=80, host="127.0.0.1", source=None, **request) -> Http1:
-        client = Http1(self.node.in_namespace(lambda: socket.create_connection((host, port), PATIENCE, source and (source, 0))))
+        client = Http1(
+            self.node.in_namespace(lambda: socket.create_connection((host, port), PATIENCE, source and (source, 0)))
+        )
         self.opened.callback(client.close)
         return client.request(path=path, **request)
 
@@ -64,11 +68,14 @@ class PoolSite:
         def sums():
             queues = [queue for service in self.director.status()["services"] for queue in service["queues"]]
             return {name: sum(queue[name] for queue in queues) for name in wanted}
+
         wait_for(lambda: sums() == wanted, PATIENCE, f"the queues have {wanted}")
 
     def set_health(self, is_up: bool) -> None:
         self.is_sick = not is_up
-        wait_for(lambda: ("down" not in self.director.servers("web").values()) == is_up, PATIENCE, "the verdict has come")
+        wait_for(
+            lambda: ("down" not in self.director.servers("web").values()) == is_up, PATIENCE, "the verdict has come"
+        )
 
 
 def servers_of(clients) -> Counter:
@@ -83,7 +90,9 @@ def site(make_cluster):
 
 
 def test_an_imported_backend_has_one_limit_and_one_server_for_a_client(site):
-    site.start(site.imported("""
+    site.start(
+        site.imported(
+            """
 frontend outside
  bind 127.0.0.1:80
  use_backend sticky if { path_beg /login }
@@ -100,7 +109,10 @@ backend sticky
  server b 127.0.0.2:8000
 backend limited
  server c 127.0.0.3:8000 maxconn 4
-"""), workers=2)
+"""
+        ),
+        workers=2,
+    )
     requests = [{"path": "/login"}, {"fields": {"x-cart": 1}}, {"path": "/login", "port": 81}]
     used = {"".join(servers_of(site.ask(source=f"127.0.1.{i}", **each) for each in requests)) for i in range(1, 11)}
     assert used == {"1", "2"}
@@ -112,17 +124,24 @@ backend limited
 
 
 def test_a_full_queue_is_shown_and_costs_another_service_nothing(site):
-    site.start(f"{WEB}upper_threshold = 2\nroutes = [{{ name = 'slow', servers = [{ONE}] }}]\n"
-               f"{OTHER}upper_threshold = 2\nforward = 'proxy'\nservers = [{TWO}]")
+    site.start(
+        f"{WEB}upper_threshold = 2\nroutes = [{{ name = 'slow', servers = [{ONE}] }}]\n"
+        f"{OTHER}upper_threshold = 2\nforward = 'proxy'\nservers = [{TWO}]"
+    )
     flood = [site.ask("/hold") for _ in range(2100)]
     site.wait_queues(waiting=2048, rejected=50)
     assert ["slow", "2048"] in [line.split()[:2] for line in site.director.screen("web").splitlines()]
-    assert 'lvsd_pool_queue_length{service="web",pool="slow"} 2048' in site.node.run(["curl", "-s", "127.0.0.1:9650/metrics"]).stdout
+    assert (
+        'lvsd_pool_queue_length{service="web",pool="slow"} 2048'
+        in site.node.run(["curl", "-s", "127.0.0.1:9650/metrics"]).stdout
+    )
     clients = [site.ask("/hold", 81) for _ in range(20)]
     for client in clients:
         client.link.shutdown(socket.SHUT_WR)
     site.wait_queues(waiting=2066, rejected=50)
-    wait_for(lambda: "service web loses requests" in str(site.director.status()["daemon"]), PATIENCE, "the alert is raised")
+    wait_for(
+        lambda: "service web loses requests" in str(site.director.status()["daemon"]), PATIENCE, "the alert is raised"
+    )
     for client in flood:
         client.close()
     site.release.set()
@@ -156,14 +175,18 @@ def test_waiting_requests_follow_a_renamed_pool_and_a_half_close_gets_a_status(s
 
 
 def test_waiting_requests_move_to_the_queues_of_a_split_pool(site):
-    site.start(f"[server_group.app]\nservers = [{ONE}]\n{WEB}upper_threshold = 1\n"
-               "routes = [{ path = '/hold', group = 'app' }, { group = 'app' }]")
+    site.start(
+        f"[server_group.app]\nservers = [{ONE}]\n{WEB}upper_threshold = 1\n"
+        "routes = [{ path = '/hold', group = 'app' }, { group = 'app' }]"
+    )
     slow = [site.ask("/hold") for _ in range(3)]
     site.wait_queues(waiting=2)
     quick = site.ask()
     site.wait_queues(waiting=3)
     text = site.director.config.read_text()
-    site.director.accept(text.replace("group = 'app'", f"servers = [{ONE}]", 1).replace("group = 'app'", f"servers = [{TWO}]"))
+    site.director.accept(
+        text.replace("group = 'app'", f"servers = [{ONE}]", 1).replace("group = 'app'", f"servers = [{TWO}]")
+    )
     assert servers_of([quick]) == {"2": 1}
     site.wait_queues(waiting=2)
     site.release.set()
@@ -171,8 +194,10 @@ def test_waiting_requests_move_to_the_queues_of_a_split_pool(site):
 
 
 def test_a_small_weight_gets_its_share_while_another_pool_flaps(site):
-    site.start(f"{WEB}routes = [{{ servers = [{{ address = {ONE}, weight = 98 }}, {{ address = {TWO}, weight = 2 }}] }},"
-               f"{{ path = '/other', servers = ['127.0.0.3:8000'], {CHECK} }}]")
+    site.start(
+        f"{WEB}routes = [{{ servers = [{{ address = {ONE}, weight = 98 }}, {{ address = {TWO}, weight = 2 }}] }},"
+        f"{{ path = '/other', servers = ['127.0.0.3:8000'], {CHECK} }}]"
+    )
     served = Counter()
     for turn in range(5):
         site.set_health(turn % 2 == 1)
@@ -182,8 +207,11 @@ def test_a_small_weight_gets_its_share_while_another_pool_flaps(site):
 
 def test_the_failover_scheduler_holds_where_the_proxy_stands_in_for_full_nat(site):
     site.node.run(["ip", "address", "add", "2001:db8::10/128", "dev", "lo", "nodad"])
-    site.start('[virtual_service.web]\naddress = "[2001:db8::10]:80"\nforward = "fullnat"\nscheduler = "fo"\n'
-               f"servers = [{ONE}, {{ address = {TWO}, weight = 2 }}]", host="2001:db8::10")
+    site.start(
+        '[virtual_service.web]\naddress = "[2001:db8::10]:80"\nforward = "fullnat"\nscheduler = "fo"\n'
+        f"servers = [{ONE}, {{ address = {TWO}, weight = 2 }}]",
+        host="2001:db8::10",
+    )
     assert servers_of(site.ask(host="2001:db8::10") for _ in range(10)) == {"2": 10}
 
 
@@ -199,12 +227,18 @@ def test_idle_clients_of_one_service_lock_nobody_out_and_raise_an_alert(site, mo
 
 
 def test_persistent_clients_outlive_a_new_route_of_their_group(site):
-    site.start(f"[server_group.app]\nservers = [{ONE}, {TWO}]\n{WEB}scheduler = 'rr'\npersistence = '1h'\n"
-               "routes = [{ name = 'all', group = 'app' }]")
+    site.start(
+        f"[server_group.app]\nservers = [{ONE}, {TWO}]\n{WEB}scheduler = 'rr'\npersistence = '1h'\n"
+        "routes = [{ name = 'all', group = 'app' }]"
+    )
     clients = [f"127.0.1.{n}" for n in range(1, 9)]
     before = {client: site.ask(source=client).result().body for client in clients}
     text = site.director.config.read_text()
-    site.director.reload(text.replace("routes = [", "routes = [{ path = '/a', group = 'app', scheduler = 'lc' }, { path = '/b', respond = 204 },"))
+    site.director.reload(
+        text.replace(
+            "routes = [", "routes = [{ path = '/a', group = 'app', scheduler = 'lc' }, { path = '/b', respond = 204 },"
+        )
+    )
     wait_for(lambda: site.ask("/b").result().status == 204, PATIENCE, "the worker has the new routes")
     assert {client: site.ask(source=client).result().body for client in sorted(clients, key=before.get)} == before
 
@@ -214,8 +248,10 @@ def test_persistent_clients_outlive_a_new_route_of_their_group(site):
 
 
 def test_a_route_with_the_name_of_a_group_has_its_own_persistent_clients(site):
-    site.start(f"[server_group.app]\nservers = [{ONE}, {TWO}]\n{WEB}scheduler = 'rr'\npersistence = '1h'\n"
-               "routes = [{ name = 'app', path = '/a', servers = ['127.0.0.3:8000'] }, { group = 'app' }]")
+    site.start(
+        f"[server_group.app]\nservers = [{ONE}, {TWO}]\n{WEB}scheduler = 'rr'\npersistence = '1h'\n"
+        "routes = [{ name = 'app', path = '/a', servers = ['127.0.0.3:8000'] }, { group = 'app' }]"
+    )
     assert sorted(servers_of(site.ask(path) for path in ["/", "/a"] * 4).values()) == [4, 4]
 
 
@@ -242,4 +278,6 @@ def test_requests_that_wait_across_a_restart_get_only_servers_in_use(site, event
         site.node.run(["lvsctl", "--socket", site.director.socket, "drain", "--force", "127.0.0.1:8000"])
     site.wait_queues(waiting=1 if event == "nothing" else 0)
     site.release.set()
-    assert Counter(client.result().status for client in clients) == ({200: 6} if event == "nothing" else {200: 1, 503: 5})
+    assert Counter(client.result().status for client in clients) == (
+        {200: 6} if event == "nothing" else {200: 1, 503: 5}
+    )

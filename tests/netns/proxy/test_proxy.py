@@ -62,9 +62,30 @@ socketserver.ThreadingTCPServer(("", 8080), Echo).serve_forever()
 
 
 def make_certificate(folder, name, alternative="", days=30):
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", str(days), "-subj",
-                    f"/CN={name}", "-addext", f"subjectAltName=DNS:{alternative or name}", "-keyout", folder / "server.key", "-out",
-                    folder / "server.pem"], check=True, capture_output=True)
+    subprocess.run(
+        [
+            "openssl",
+            "req",
+            "-x509",
+            "-newkey",
+            "ec",
+            "-pkeyopt",
+            "ec_paramgen_curve:P-256",
+            "-nodes",
+            "-days",
+            str(days),
+            "-subj",
+            f"/CN={name}",
+            "-addext",
+            f"subjectAltName=DNS:{alternative or name}",
+            "-keyout",
+            folder / "server.key",
+            "-out",
+            folder / "server.pem",
+        ],
+        check=True,
+        capture_output=True,
+    )
     return (folder / "server.pem").read_text() + (folder / "server.key").read_text()
 
 
@@ -89,8 +110,10 @@ def cluster(make_cluster, tmp_path):
 
 def service(routes, name="site", port=80, more=""):
     listed = "".join(f"    {route},\n" for route in routes)
-    return (f'[virtual_service.{name}]\naddress = "{VIP}:{port}"\nroutes = [\n{listed}]\n'
-            f'check = {{ kind = "tcp", interval = "200ms", timeout = "10s", rise = 1, fall = 1 }}\n{more}\n')
+    return (
+        f'[virtual_service.{name}]\naddress = "{VIP}:{port}"\nroutes = [\n{listed}]\n'
+        f'check = {{ kind = "tcp", interval = "200ms", timeout = "10s", rise = 1, fall = 1 }}\n{more}\n'
+    )
 
 
 def curl(cluster, *arguments, **options):
@@ -103,16 +126,24 @@ def get(cluster, host, path="/"):
 
 def started(cluster, config):
     director = Director(cluster["d1"], config).start()
-    wait_for(lambda: {server["state"] == "starting" for each in director.status()["services"] for server in each["servers"]} == {False},
-             60, "every server is checked")
+    wait_for(
+        lambda: {server["state"] == "starting" for each in director.status()["services"] for server in each["servers"]}
+        == {False},
+        60,
+        "every server is checked",
+    )
     wait_for(lambda: get(cluster, "www.example.org").startswith("s"), 30, "a server answers through lvsd-proxy")
     return director
 
 
-TWO = service([f'{{ host = "www.example.org", servers = ["{S1}:80"] }}',
-               f'{{ host = "www.example.org", path = "/api/", servers = ["{S2}:80"] }}',
-               f'{{ host = "*.example.org", servers = ["{S2}:80"] }}',
-               '{ host = "old.example.org", redirect = "https" }'])
+TWO = service(
+    [
+        f'{{ host = "www.example.org", servers = ["{S1}:80"] }}',
+        f'{{ host = "www.example.org", path = "/api/", servers = ["{S2}:80"] }}',
+        f'{{ host = "*.example.org", servers = ["{S2}:80"] }}',
+        '{ host = "old.example.org", redirect = "https" }',
+    ]
+)
 
 
 def test_requests_go_where_the_routes_say(cluster):
@@ -121,22 +152,49 @@ def test_requests_go_where_the_routes_say(cluster):
     assert get(cluster, "WWW.example.org.:80", "/api/x") == f"s2 http WWW.example.org.:80 /api/x {CLIENT}\n"
     assert get(cluster, "a.b.example.org") == f"s2 http a.b.example.org / {CLIENT}\n"
     assert get(cluster, "example.net").startswith("404 ")
-    moved = curl(cluster, "-o", "/dev/null", "-w", "%{http_code} %{redirect_url}", "-H", "Host: old.example.org", f"http://{VIP}/a")
+    moved = curl(
+        cluster,
+        "-o",
+        "/dev/null",
+        "-w",
+        "%{http_code} %{redirect_url}",
+        "-H",
+        "Host: old.example.org",
+        f"http://{VIP}/a",
+    )
     assert moved.stdout == "301 https://old.example.org/a"
     # Both requests on one connection, to two servers.
-    both = curl(cluster, "-w", "%{num_connects}\n", "-H", "Host: www.example.org", f"http://{VIP}/", f"http://{VIP}/api/").stdout
+    both = curl(
+        cluster, "-w", "%{num_connects}\n", "-H", "Host: www.example.org", f"http://{VIP}/", f"http://{VIP}/api/"
+    ).stdout
     assert [line[:2].strip() for line in both.splitlines()] == ["s1", "1", "s2", "0"]
     # A body with a length, and one in chunks.
     for framing in ("Content-Length: 300000", "Transfer-Encoding: chunked"):
         (cluster.folder / "body").write_bytes(b"y" * 300000)
-        sent = curl(cluster, "-H", "Host: www.example.org", "-H", framing, "--data-binary", f"@{cluster.folder}/body", f"http://{VIP}/post")
+        sent = curl(
+            cluster,
+            "-H",
+            "Host: www.example.org",
+            "-H",
+            framing,
+            "--data-binary",
+            f"@{cluster.folder}/body",
+            f"http://{VIP}/post",
+        )
         assert sent.stdout.startswith("s1 ")
 
 
 def test_a_service_can_have_many_addresses(cluster):
-    started(cluster, f'{TWO}[virtual_service.many]\naddresses = ["{VIP}:9000-9299"]\nroutes = [{{ servers = ["{S1}:80"] }}]\n')
+    started(
+        cluster,
+        f'{TWO}[virtual_service.many]\naddresses = ["{VIP}:9000-9299"]\nroutes = [{{ servers = ["{S1}:80"] }}]\n',
+    )
     for port in (9000, 9299):
-        wait_for(lambda: curl(cluster, f"http://{VIP}:{port}/", check=False).stdout.startswith("s1 "), 20, "the service works")
+        wait_for(
+            lambda: curl(cluster, f"http://{VIP}:{port}/", check=False).stdout.startswith("s1 "),
+            20,
+            "the service works",
+        )
 
 
 def test_a_smuggled_request_reaches_no_server(cluster):
@@ -144,8 +202,10 @@ def test_a_smuggled_request_reaches_no_server(cluster):
 
     def ask():
         with socket.create_connection((VIP, 80), timeout=20) as client:
-            client.sendall(b"POST / HTTP/1.1\r\nHost: www.example.org\r\nContent-Length: 4\r\nTransfer-Encoding: chunked\r\n\r\n"
-                           b"0\r\n\r\nGET /api/secret HTTP/1.1\r\nHost: www.example.org\r\n\r\n")
+            client.sendall(
+                b"POST / HTTP/1.1\r\nHost: www.example.org\r\nContent-Length: 4\r\nTransfer-Encoding: chunked\r\n\r\n"
+                b"0\r\n\r\nGET /api/secret HTTP/1.1\r\nHost: www.example.org\r\n\r\n"
+            )
             answer = b""
             while part := client.recv(4096):
                 answer += part
@@ -164,7 +224,9 @@ def test_a_server_that_fails_gets_no_requests(cluster):
     assert [sum(answer.startswith(name) for answer in answers) for name in ("s1", "s2")] == [10, 30]
     cluster.nginx["s2"].stop(signal.SIGKILL)
     cluster["s2"].kill_all()
-    assert get(cluster, "a").startswith("s1 "), "a refused connection goes to another server, before any check has failed"
+    assert get(cluster, "a").startswith(
+        "s1 "
+    ), "a refused connection goes to another server, before any check has failed"
     director.wait_servers("site", {f"{S1}:80": "up", f"{S2}:80": "down"})
     cluster["s1"].kill_all()
     wait_for(lambda: get(cluster, "a").startswith("503 "), 20, "nobody is left")
@@ -180,7 +242,11 @@ def test_a_request_leaves_an_idle_connection_whose_server_has_lost_power(cluster
         slow.settimeout(20)
         routes = [f'{{ servers = ["{S1}:80", "{S2}:80"] }}', f'{{ path = "/slow", servers = ["{S2}:8080"] }}']
         config = service(routes, more='scheduler = "rr"\nconnect_timeout = "1s"')
-        started(cluster, "global.workers = 1\n" + config.replace('interval = "200ms", timeout = "10s"', 'port = 80, interval = "1h"'))
+        started(
+            cluster,
+            "global.workers = 1\n"
+            + config.replace('interval = "200ms", timeout = "10s"', 'port = 80, interval = "1h"'),
+        )
         patient = cluster["c1"].start("patient", ["curl", "-sS", f"http://{VIP}/slow"])
         with slow.accept()[0] as waiting:
             assert {get(cluster, "a")[:2] for _ in range(2)} == {"s1", "s2"}
@@ -216,8 +282,20 @@ def test_reloads_cut_nothing(cluster):
     cluster["s1"].start("upgrade", ["python3", "-c", UPGRADE])
     with_socket = TWO.replace("routes = [", f'routes = [\n    {{ path = "/ws", servers = ["{S1}:8080"] }},')
     director.accept(with_socket)
-    download = cluster["c1"].start("download", ["curl", "-sS", "--limit-rate", "2M", "-o", cluster.folder / "got", "-H",
-                                                "Host: www.example.org", f"http://{VIP}/big"])
+    download = cluster["c1"].start(
+        "download",
+        [
+            "curl",
+            "-sS",
+            "--limit-rate",
+            "2M",
+            "-o",
+            cluster.folder / "got",
+            "-H",
+            "Host: www.example.org",
+            f"http://{VIP}/big",
+        ],
+    )
 
     def open_socket():
         return socket.create_connection((VIP, 80), timeout=20)
@@ -248,7 +326,9 @@ def test_a_reload_counts_for_open_connections(cluster):
         return client.recv(4096).decode().split("\r\n\r\n")[1][:3]
 
     assert ask() == "s1 "
-    director.accept(TWO.replace(f'"www.example.org", servers = ["{S1}:80"]', f'"www.example.org", servers = ["{S2}:80"]'))
+    director.accept(
+        TWO.replace(f'"www.example.org", servers = ["{S1}:80"]', f'"www.example.org", servers = ["{S2}:80"]')
+    )
     wait_for(lambda: get(cluster, "www.example.org").startswith("s2 "), 20, "new connections go to the other server")
     assert ask() == "s2 "
 
@@ -258,6 +338,7 @@ def test_a_connection_that_gets_no_more_reloads_closes_after_an_answer(cluster):
     director = started(cluster, TWO)
     answers = []
     with cluster["c1"].in_namespace(lambda: socket.create_connection((VIP, 80), timeout=20)) as client:
+
         def ask():
             client.sendall(b"GET / HTTP/1.1\r\nHost: www.example.org\r\n\r\n")
             answers.append(client.recv(4096))
@@ -272,8 +353,18 @@ def test_a_connection_that_gets_no_more_reloads_closes_after_an_answer(cluster):
 
 
 def test_tls_is_passed_through_by_name(cluster):
-    director = started(cluster, TWO + service([f'{{ sni = "a.example.org", servers = ["{S1}:443"] }}', f'{{ sni = "*.example.org", servers = ["{S2}:443"] }}'],
-                                   name="tls", port=443))
+    director = started(
+        cluster,
+        TWO
+        + service(
+            [
+                f'{{ sni = "a.example.org", servers = ["{S1}:443"] }}',
+                f'{{ sni = "*.example.org", servers = ["{S2}:443"] }}',
+            ],
+            name="tls",
+            port=443,
+        ),
+    )
 
     def ask(host, **options):
         return curl(cluster, "-k", "--resolve", f"{host}:443:{VIP}", f"https://{host}/", **options)
@@ -289,12 +380,21 @@ def test_tls_is_passed_through_by_name(cluster):
 
 
 def test_a_server_gets_the_address_of_the_client(cluster):
-    config = "".join(service([f'{{ sni = "a.org", servers = ["{S1}:444"] }}'], name=version, port=port, more=f'proxy_protocol = "{version}"')
-                     for version, port in (("v1", 443), ("v2", 444)))
+    config = "".join(
+        service(
+            [f'{{ sni = "a.org", servers = ["{S1}:444"] }}'],
+            name=version,
+            port=port,
+            more=f'proxy_protocol = "{version}"',
+        )
+        for version, port in (("v1", 443), ("v2", 444))
+    )
     started(cluster, TWO + config)
     for port in (443, 444):
         address = ["-k", "--resolve", f"a.org:{port}:{VIP}", f"https://a.org:{port}/"]
-        wait_for(lambda: curl(cluster, *address, check=False).stdout == f"{CLIENT}\n", 20, "the server knows the client")
+        wait_for(
+            lambda: curl(cluster, *address, check=False).stdout == f"{CLIENT}\n", 20, "the server knows the client"
+        )
 
 
 def test_tls_ends_here(cluster):
@@ -312,11 +412,32 @@ def test_tls_ends_here(cluster):
 
     wait_for(lambda: ask("www.example.org").stdout == f"s1 http www.example.org / {CLIENT}\n", 20, "HTTPS works")
     assert "CN=first" in ask("www.example.org").stderr and "CN=other" in ask("www.example.net").stderr
-    got = json.loads(wait_for(lambda: re.search(r'(?m)^{"service":"tls".*\n', director.log()), 20, "the request is logged")[0])
-    assert (got["client"], got["method"], got["host"], got["target"], got["status"]) == (CLIENT, "GET", "www.example.org", "/", 200)
+    got = json.loads(
+        wait_for(lambda: re.search(r'(?m)^{"service":"tls".*\n', director.log()), 20, "the request is logged")[0]
+    )
+    assert (got["client"], got["method"], got["host"], got["target"], got["status"]) == (
+        CLIENT,
+        "GET",
+        "www.example.org",
+        "/",
+        200,
+    )
     # A new file takes effect without a reload, and ends no connection.
-    download = cluster["c1"].start("download", ["curl", "-sSk", "--http1.1", "--limit-rate", "1M", "-o", cluster.folder / "got", "--resolve",
-                                                f"www.example.org:443:{VIP}", "https://www.example.org/big"])
+    download = cluster["c1"].start(
+        "download",
+        [
+            "curl",
+            "-sSk",
+            "--http1.1",
+            "--limit-rate",
+            "1M",
+            "-o",
+            cluster.folder / "got",
+            "--resolve",
+            f"www.example.org:443:{VIP}",
+            "https://www.example.org/big",
+        ],
+    )
     (folder / "a.pem").write_text(make_certificate(work, "second", "*.example.org"))
     wait_for(lambda: "CN=second" in ask("www.example.org").stderr, 30, "clients get the new certificate", 0.5)
     (folder / "a.pem").write_text("nonsense")
@@ -328,7 +449,11 @@ def test_tls_ends_here(cluster):
     assert download.popen.wait(60) == 0
     assert (cluster.folder / "got").stat().st_size == BIG
     leave_during_an_answer(cluster)
-    wait_for(lambda: {state_of(pid) for pid in director.children("lvsd-proxy")} == {"S"}, 20, "all processes wait for clients")
+    wait_for(
+        lambda: {state_of(pid) for pid in director.children("lvsd-proxy")} == {"S"},
+        20,
+        "all processes wait for clients",
+    )
     # Without any file, clients still get the old certificate, also from a new process.
     for file in folder.iterdir():
         file.unlink()
@@ -347,7 +472,11 @@ def test_tls_ends_here(cluster):
 def test_http2(cluster):
     folder, url = cluster.folder, f"https://{VIP}"
     (folder / "a.pem").write_text(make_certificate(folder, "www.example.org"))
-    routes = [f'{{ servers = ["{S1}:80"] }}', f'{{ path = "/api/", servers = ["{S2}:80"] }}', f'{{ path = "/dead", servers = ["{S2}:9"] }}']
+    routes = [
+        f'{{ servers = ["{S1}:80"] }}',
+        f'{{ path = "/api/", servers = ["{S2}:80"] }}',
+        f'{{ path = "/dead", servers = ["{S2}:9"] }}',
+    ]
     config = TWO + service(routes, name="tls", port=443, more=f'certificates = ["{folder}/a.pem"]')
     director = started(cluster, config)
     workers = director.children("lvsd-proxy")
@@ -355,8 +484,11 @@ def test_http2(cluster):
     def ask(*words):
         return curl(cluster, "-k", "-w", "%{http_version} %{http_code} %{num_connects};", *words).stdout
 
-    wait_for(lambda: ask(url, f"{url}/api/") == f"s1 http {VIP} / {CLIENT}\n2 200 1;s2 http {VIP} /api/ {CLIENT}\n2 200 0;", 20,
-             "two streams of one connection go to two servers")
+    wait_for(
+        lambda: ask(url, f"{url}/api/") == f"s1 http {VIP} / {CLIENT}\n2 200 1;s2 http {VIP} /api/ {CLIENT}\n2 200 0;",
+        20,
+        "two streams of one connection go to two servers",
+    )
     assert ask("--http1.1", url).endswith("1.1 200 1;")
     assert ask(f"{url}/dead").endswith("2 503 1;")
     assert f"content-length: {BIG}" in ask("-I", f"{url}/big")
@@ -370,13 +502,16 @@ def test_http2(cluster):
     cluster["c1"].run(["nghttp", "-n", "-m", "4", "-w", "14", "-W", "16", f"{url}/files/a"])
     load = cluster["c1"].start("h2load", ["h2load", "-n", "4000", "-c", "2", "-m", "50", url, f"{url}/api/"])
     for number in range(10):
-        director.accept(config.replace("{ path = ", f'{{ path = "/new{number}", servers = ["{S1}:80"] }}, {{ path = ', 1))
+        director.accept(
+            config.replace("{ path = ", f'{{ path = "/new{number}", servers = ["{S1}:80"] }}, {{ path = ', 1)
+        )
     assert load.popen.wait(100) == 0 and " 4000 2xx" in load.output(), load.output()
     assert director.children("lvsd-proxy") == workers
 
 
 def test_a_service_gets_one_more_address(cluster):
     """The processes get a socket again that they have already."""
+
     def with_ports(ports):
         return f'{TWO}[virtual_service.more]\naddresses = ["{VIP}:{ports}"]\nroutes = [{{ servers = ["{S1}:80"] }}]\n'
 
@@ -384,9 +519,12 @@ def test_a_service_gets_one_more_address(cluster):
     director.accept(with_ports("9000-9001"))
     wait_for(lambda: curl(cluster, f"http://{VIP}:9001/").stdout.startswith("s1 "), 20, "the new address works")
     for pid in director.children("lvsd-proxy"):
+
         def watches_only_its_own(pid=pid):
             files = list(Path(f"/proc/{pid}/fdinfo").iterdir())
-            watched = [line.split()[1] for file in files for line in file.read_text().splitlines() if line.startswith("tfd:")]
+            watched = [
+                line.split()[1] for file in files for line in file.read_text().splitlines() if line.startswith("tfd:")
+            ]
             return len(watched) == len(set(watched) & {file.name for file in files})
 
         wait_for(watches_only_its_own, 10, "epoll has no socket that was closed")
@@ -396,7 +534,9 @@ def leave_during_an_answer(cluster):
     """As browsers do: says goodbye, and closes before it has read everything."""
     context = ssl.create_default_context()
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
-    with context.wrap_socket(cluster["c1"].in_namespace(lambda: socket.create_connection((VIP, 443), timeout=20))) as client:
+    with context.wrap_socket(
+        cluster["c1"].in_namespace(lambda: socket.create_connection((VIP, 443), timeout=20))
+    ) as client:
         client.sendall(b"GET /big HTTP/1.1\r\nHost: a\r\n\r\n")
         assert client.recv(100)
         client.setblocking(False)
@@ -412,7 +552,11 @@ def restart_processes(director):
     before = director.children("lvsd-proxy")
     for pid in before:
         director.node.run(["kill", "-KILL", str(pid)])
-    wait_for(lambda: len(set(director.children("lvsd-proxy")) - set(before)) == len(before), 20, "all processes were replaced")
+    wait_for(
+        lambda: len(set(director.children("lvsd-proxy")) - set(before)) == len(before),
+        20,
+        "all processes were replaced",
+    )
 
 
 def test_new_connections_wait_for_the_next_process(cluster):
@@ -426,8 +570,15 @@ def test_new_connections_wait_for_the_next_process(cluster):
 
 def test_a_log_that_nobody_reads_delays_no_client(cluster):
     director = Director(cluster["d1"], TWO.replace("routes =", 'access_log = "text"\nroutes ='))
-    cluster["d1"].start("lvsd", ["sh", "-c", f"lvsd --config {director.config} --socket {director.socket} --state-dir {director.state} 2>&1 |"
-                                             " sleep 1000"])
+    cluster["d1"].start(
+        "lvsd",
+        [
+            "sh",
+            "-c",
+            f"lvsd --config {director.config} --socket {director.socket} --state-dir {director.state} 2>&1 |"
+            " sleep 1000",
+        ],
+    )
     wait_for(lambda: get(cluster, "www.example.org").startswith("s"), 30, "a server answers through lvsd-proxy")
     answers = curl(cluster, "-H", "Host: www.example.org", f"http://{VIP}/{'long' * 100}[1-400]").stdout
     assert answers.count("s1 http") == 400
@@ -440,10 +591,15 @@ def test_a_taken_port_is_told(cluster):
     assert f"virtual service late: listen on {VIP}:8000: Address already in use" in director.log()
     wait_for(lambda: "cannot listen" in director.screen(), 20, "the status says so")
     # A service that moves to a taken port leaves its old one, and gets the other as soon as it is free.
-    director.accept(TWO.replace(f"{VIP}:80\"", f"{VIP}:8000\""))
+    director.accept(TWO.replace(f'{VIP}:80"', f'{VIP}:8000"'))
     wait_for(lambda: curl(cluster, f"http://{VIP}/", check=False).returncode == 7, 20, "the old port is closed")
     taken.close()
-    wait_for(lambda: curl(cluster, "-H", "Host: www.example.org", f"http://{VIP}:8000/", check=False).stdout.startswith("s1 "), 20,
-             "the service works")
+    wait_for(
+        lambda: curl(cluster, "-H", "Host: www.example.org", f"http://{VIP}:8000/", check=False).stdout.startswith(
+            "s1 "
+        ),
+        20,
+        "the service works",
+    )
     wait_for(lambda: "cannot listen" not in director.screen(), 20, "the status is well again")
     assert "IPVS: not used" in director.node.run(["lvsctl", "--socket", director.socket, "status"]).stdout

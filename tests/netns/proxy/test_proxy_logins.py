@@ -43,11 +43,18 @@ def test_a_login_belongs_to_its_client_connection(cluster):
     assert len({each[:2] for each in strangers}) < 20, "strangers share their connections"
 
     director.accept(service([f'{{ {BOTH}, timeout = "30s" }}']))
-    wait_for(lambda: not server_connections(cluster) & {each[:2] for each in strangers}, 20, "the idle connections have timed out", 0.2)
+    wait_for(
+        lambda: not server_connections(cluster) & {each[:2] for each in strangers},
+        20,
+        "the idle connections have timed out",
+        0.2,
+    )
     for visitor, login in users.items():
         assert [visitor.ask() for _ in range(3)] == [login] * 3
         visitor.link.close()
-        wait_for(lambda: login[:2] not in server_connections(cluster), 20, f"{login} closes with the client's connection")
+        wait_for(
+            lambda: login[:2] not in server_connections(cluster), 20, f"{login} closes with the client's connection"
+        )
         assert Visitor(cluster).ask()[2] == "nobody"
 
 
@@ -64,15 +71,21 @@ def test_an_offer_of_another_server_does_not_end_a_login(cluster):
 
 
 def test_a_login_by_a_header_rule_is_private(cluster):
-    start(cluster, service([f"{{ {ONE} }}", f'{{ path = "/robot", set_headers = ["Authorization: Kerberos robot"], {ONE} }}']), "login")
+    start(
+        cluster,
+        service([f"{{ {ONE} }}", f'{{ path = "/robot", set_headers = ["Authorization: Kerberos robot"], {ONE} }}']),
+        "login",
+    )
     assert Visitor(cluster).ask(path="/robot")[2] == "robot"
     assert {Visitor(cluster).ask()[2] for _ in range(20)} == {"nobody"}
 
 
 def test_a_login_by_http2_is_private_too(cluster):
     start(cluster, service([f"{{ {BOTH} }}"], port=443, more=certificate(cluster)), "login")
-    steps = [["-k", "--http2", "-w", " %{http_version}\n", "-H", f"Authorization:{value}", f"https://{VIP}/"]
-             for value in (" Negotiate hello", " Negotiate alice", "")]
+    steps = [
+        ["-k", "--http2", "-w", " %{http_version}\n", "-H", f"Authorization:{value}", f"https://{VIP}/"]
+        for value in (" Negotiate hello", " Negotiate alice", "")
+    ]
     answers = curl(cluster, *steps[0], "--next", *steps[1], "--next", *steps[2]).stdout.splitlines()
     assert [line.split()[2:] for line in answers] == [["nobody", "2"], ["alice", "2"], ["alice", "2"]]
     assert {curl(cluster, *steps[2]).stdout.split()[2] for _ in range(10)} == {"nobody"}

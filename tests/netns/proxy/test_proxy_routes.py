@@ -17,19 +17,26 @@ ONE, TWO = f'"{S1}:80"', f'"{S2}:80"'
 
 
 def test_a_route_uses_its_backup_while_another_route_has_a_server(cluster):
-    backup = f'{{ address = {TWO}, tier = 1 }}'
-    director = start(cluster, service([f'{{ host = "a", servers = ["{S1}:82", {backup}] }}', f"{{ servers = [{ONE}, {backup}] }}"]))
+    backup = f"{{ address = {TWO}, tier = 1 }}"
+    director = start(
+        cluster, service([f'{{ host = "a", servers = ["{S1}:82", {backup}] }}', f"{{ servers = [{ONE}, {backup}] }}"])
+    )
     lvsctl(director, "drain", "--now", f"site/{S1}:82")
     wait_for(lambda: get(cluster, "a").startswith("s2 "), 30, "the backup serves its route")
     assert {get(cluster, "b")[:2] for _ in range(4)} == {"s1"}
     assert director.servers("site")[f"{S2}:80"] == "up"
     assert f"It goes to {S2}:80." in lvsctl(director, "trace", "http://a/")
     assert lvsctl(director, "trace", "http://b/").splitlines()[2:] == [
-        f"It goes to {S1}:80.", f"  {S2}:80: standby in this pool", f"  {S1}:80: gets 1 of 1"]
+        f"It goes to {S1}:80.",
+        f"  {S2}:80: standby in this pool",
+        f"  {S1}:80: gets 1 of 1",
+    ]
 
 
 def test_a_drain_keeps_sticky_sessions_until_it_ends(cluster):
-    director = start(cluster, service([f'{{ servers = [{ONE}, {TWO}], sticky_cookie = "to" }}'], more='drain_timeout = "4s"'))
+    director = start(
+        cluster, service([f'{{ servers = [{ONE}, {TWO}], sticky_cookie = "to" }}'], more='drain_timeout = "4s"')
+    )
     jar = cluster.folder / "jar"
 
     def names(*options):
@@ -38,7 +45,9 @@ def test_a_drain_keeps_sticky_sessions_until_it_ends(cluster):
     (own,) = names("-b", jar, "-c", jar)
     server, other = (f"{S1}:80", "s2") if own == "s1" else (f"{S2}:80", "s1")
     lvsctl(director, "drain", f"site/{server}", "--timeout", "10m")
-    wait_for(lambda: "0 connections left" in lvsctl(director, "trace", "http://a/"), 30, "the drain has counted the requests")
+    wait_for(
+        lambda: "0 connections left" in lvsctl(director, "trace", "http://a/"), 30, "the drain has counted the requests"
+    )
     assert (names(), names("-b", jar), director.servers("site")[server]) == ({other}, {own}, "draining")
     assert "unless the cookie to names one that is up or drains" in lvsctl(director, "trace", "http://a/")
     lvsctl(director, "drain", f"site/{server}", "--wait")
@@ -48,7 +57,12 @@ def test_a_drain_keeps_sticky_sessions_until_it_ends(cluster):
 @pytest.mark.parametrize("count", [1000, pytest.param(20000, marks=pytest.mark.full)])
 def test_many_routes(cluster, count):
     def routes(server):
-        return service([f'{{ path = "/app{i}/", servers = [{server if i == count - 1 else (ONE, TWO)[i % 2]}] }}' for i in range(count)])
+        return service(
+            [
+                f'{{ path = "/app{i}/", servers = [{server if i == count - 1 else (ONE, TWO)[i % 2]}] }}'
+                for i in range(count)
+            ]
+        )
 
     director = start(cluster, routes(ONE))
     wait_for(lambda: get(cluster, "a", f"/app{count - 1}/x").startswith("s1 "), 30, "the last route works")
@@ -79,8 +93,15 @@ def test_a_log_that_blocks_delays_no_client_and_counts_its_losses(cluster):
     reader, terminal = pty.openpty()
     tty.setraw(terminal)
     director = Director(cluster["d1"], service(['{ redirect = "https" }'], more='access_log = "text"'))
-    cluster["d1"].start("lvsd", ["sh", "-c", f"exec taskset -c {min(os.sched_getaffinity(0))} lvsd --config {director.config} "
-                                             f"--socket {director.socket} --state-dir {director.state} 2>{os.ttyname(terminal)}"])
+    cluster["d1"].start(
+        "lvsd",
+        [
+            "sh",
+            "-c",
+            f"exec taskset -c {min(os.sched_getaffinity(0))} lvsd --config {director.config} "
+            f"--socket {director.socket} --state-dir {director.state} 2>{os.ttyname(terminal)}",
+        ],
+    )
     wait_for(lambda: get(cluster, "a").startswith("301 "), 30, "the service answers")
     seen, count = bytearray(), 3000  # long lines, twice the buffer; on a busy host each request waits for the scheduler
     assert curl(cluster, f"http://{VIP}/{'long' * 1500}[1-{count}]").stdout.count("301 ") == count

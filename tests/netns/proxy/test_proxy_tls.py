@@ -11,9 +11,17 @@ from labkit.director import Director, make_members
 from labkit import routers
 from labkit.waiting import wait_for
 
-KEYS = {"ec": ["ec", "-pkeyopt", "ec_paramgen_curve:P-256"], "p384": ["ec", "-pkeyopt", "ec_paramgen_curve:P-384"], "rsa": ["rsa:2048"]}
+KEYS = {
+    "ec": ["ec", "-pkeyopt", "ec_paramgen_curve:P-256"],
+    "p384": ["ec", "-pkeyopt", "ec_paramgen_curve:P-384"],
+    "rsa": ["rsa:2048"],
+}
 MODERN, OLD = [], ["-tls1_2"]
-ONLY_RSA = (["-tls1_2", "-cipher", "ECDHE+aRSA"], ["-tls1_2", "-sigalgs", "RSA+SHA256"], ["-tls1_3", "-sigalgs", "rsa_pss_rsae_sha256"])
+ONLY_RSA = (
+    ["-tls1_2", "-cipher", "ECDHE+aRSA"],
+    ["-tls1_2", "-sigalgs", "RSA+SHA256"],
+    ["-tls1_3", "-sigalgs", "rsa_pss_rsae_sha256"],
+)
 
 
 @pytest.fixture
@@ -28,9 +36,26 @@ def node(cluster):
 
 def put(node, file, label, name, kind="ec", key_file=None, has_dns_name=True):
     """The organisation of the certificate is `label`."""
-    made = subprocess.run(["openssl", "req", "-x509", "-newkey", *KEYS[kind], "-nodes", "-days", "30", "-subj", f"/O={label}/CN={name}",
-                           *(["-addext", f"subjectAltName=DNS:{name}"] if has_dns_name else []), "-keyout", "-"],
-                          check=True, capture_output=True, text=True).stdout
+    made = subprocess.run(
+        [
+            "openssl",
+            "req",
+            "-x509",
+            "-newkey",
+            *KEYS[kind],
+            "-nodes",
+            "-days",
+            "30",
+            "-subj",
+            f"/O={label}/CN={name}",
+            *(["-addext", f"subjectAltName=DNS:{name}"] if has_dns_name else []),
+            "-keyout",
+            "-",
+        ],
+        check=True,
+        capture_output=True,
+        text=True,
+    ).stdout
     split = made.index("-----BEGIN CERTIFICATE")
     for each, text in ({key_file: made[:split], file: made[split:]} if key_file else {file: made}).items():
         (path := node.directory / "tls" / each).parent.mkdir(parents=True, exist_ok=True)
@@ -44,8 +69,18 @@ def site(patterns=("*",), more=""):
 
 
 def handshake(node, name, options):
-    return node.run(["openssl", "s_client", "-connect", "127.0.0.1:443", *(["-servername", name] if name else ["-noservername"]), *options],
-                    check=False, env=os.environ | {"OPENSSL_CONF": os.devnull}).stdout
+    return node.run(
+        [
+            "openssl",
+            "s_client",
+            "-connect",
+            "127.0.0.1:443",
+            *(["-servername", name] if name else ["-noservername"]),
+            *options,
+        ],
+        check=False,
+        env=os.environ | {"OPENSSL_CONF": os.devnull},
+    ).stdout
 
 
 def label(node, name, options=()):
@@ -68,18 +103,38 @@ def check(node, config):
 
 
 def test_a_client_gets_the_best_certificate_that_it_can_use(node):
-    for number, each in enumerate([("first-rsa", "first.net", "rsa"), ("first-ec", "first.net"), ("wild-ec", "*.a.org"),
-                                   ("wild-rsa", "*.a.org", "rsa"), ("only-ec", "ec.a.org"), ("only-rsa", "rsa.a.org", "rsa"),
-                                   ("large", "large.a.org", "p384")]):
+    for number, each in enumerate(
+        [
+            ("first-rsa", "first.net", "rsa"),
+            ("first-ec", "first.net"),
+            ("wild-ec", "*.a.org"),
+            ("wild-rsa", "*.a.org", "rsa"),
+            ("only-ec", "ec.a.org"),
+            ("only-rsa", "rsa.a.org", "rsa"),
+            ("large", "large.a.org", "p384"),
+        ]
+    ):
         put(node, f"{number}.pem", *each)
     put(node, "8.pem", "common", "common.org", has_dns_name=False)
     assert "certificate" not in check(node, site()).stderr
     start(node, site())
     names = (None, "unknown.org", "x.a.org", "ec.a.org", "rsa.a.org")
     for options in (MODERN, OLD, ["-groups", "ffdhe2048:X25519"]):
-        assert [label(node, name, options) for name in names] == ["first-ec", "first-ec", "wild-ec", "only-ec", "only-rsa"], options
+        assert [label(node, name, options) for name in names] == [
+            "first-ec",
+            "first-ec",
+            "wild-ec",
+            "only-ec",
+            "only-rsa",
+        ], options
     for options in ONLY_RSA:
-        assert [label(node, name, options) for name in names] == ["first-rsa", "first-rsa", "wild-rsa", "wild-rsa", "only-rsa"], options
+        assert [label(node, name, options) for name in names] == [
+            "first-rsa",
+            "first-rsa",
+            "wild-rsa",
+            "wild-rsa",
+            "only-rsa",
+        ], options
     assert label(node, "common.org") == "common"
     assert label(node, "large.a.org", ["-groups", "X25519"]) == "large"
     assert label(node, "large.a.org", ["-tls1_2", "-groups", "P-256"]) == "wild-ec"
@@ -94,7 +149,11 @@ def test_check_warns_of_files_that_no_client_gets(node):
 
 
 def test_keys_in_files_of_their_own(node):
-    pairs = {"a.org": ("a.pem", "a.pem.key"), "b.org": ("b.crt", "b.key"), "c.org": ("live/fullchain.pem", "live/privkey.pem")}
+    pairs = {
+        "a.org": ("a.pem", "a.pem.key"),
+        "b.org": ("b.crt", "b.key"),
+        "c.org": ("live/fullchain.pem", "live/privkey.pem"),
+    }
     for name, (file, key_file) in pairs.items():
         put(node, file, "old", name, key_file=key_file)
     for part in ("cert.pem", "chain.pem"):

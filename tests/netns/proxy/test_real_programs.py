@@ -57,10 +57,24 @@ def start_nginx(site, folder: Path):
 
 
 def start_gunicorn(site, folder: Path, ports=(8000,)):
-    return start_server(site, "gunicorn", ["gunicorn", "--threads=4", f"--keep-alive={KEEP_ALIVE}", f"--chdir={folder}", f"--pythonpath={HELPERS}",
-                                           f"--access-logfile={folder}/requests", "--access-logformat=%(U)s %({transfer-encoding}i)s",
-                                           f"--error-logfile={folder}/errors", *(f"--bind={BACK}:{port}" for port in ports), "_application"],
-                        ports[-1], env=os.environ | {"PYTHONDONTWRITEBYTECODE": "1"})
+    return start_server(
+        site,
+        "gunicorn",
+        [
+            "gunicorn",
+            "--threads=4",
+            f"--keep-alive={KEEP_ALIVE}",
+            f"--chdir={folder}",
+            f"--pythonpath={HELPERS}",
+            f"--access-logfile={folder}/requests",
+            "--access-logformat=%(U)s %({transfer-encoding}i)s",
+            f"--error-logfile={folder}/errors",
+            *(f"--bind={BACK}:{port}" for port in ports),
+            "_application",
+        ],
+        ports[-1],
+        env=os.environ | {"PYTHONDONTWRITEBYTECODE": "1"},
+    )
 
 
 def route_to(port: int, more: str = "") -> str:
@@ -75,15 +89,24 @@ def curl(site, *words, **options):
 def test_git_pushes_and_clones(site, tmp_path, version):
     def git(*words) -> str:
         settings = ["user.name=Lab", "user.email=lab@example.org", f"http.version={version}", "core.compression=0"]
-        return site.cluster["c1"].run(["git", *(word for each in settings for word in ("-c", each)), *words], cwd=tmp_path,
-                                      env={"PATH": os.environ["PATH"], "GIT_SSL_CAINFO": str(site.certificate)}).stdout
+        return (
+            site.cluster["c1"]
+            .run(
+                ["git", *(word for each in settings for word in ("-c", each)), *words],
+                cwd=tmp_path,
+                env={"PATH": os.environ["PATH"], "GIT_SSL_CAINFO": str(site.certificate)},
+            )
+            .stdout
+        )
 
     # libcurl 7.88 repeats bytes of an HTTP/2 upload when its socket is full, also with HAProxy. This buffer holds the whole push.
     client, buffers = site.cluster["c1"], "net.ipv4.tcp_wmem"
     site.opened.callback(client.sysctl, {buffers: " ".join(client.run(["sysctl", "-n", buffers]).stdout.split())})
     client.sysctl({buffers: f"4096 {32 << 20} {32 << 20}"})
     start_gunicorn(site, tmp_path)
-    url, content = f"{site.service(routes=route_to(8000), is_tls=True).url}/git/shared.git", random.Random(1).randbytes(8 << 20)
+    url, content = f"{site.service(routes=route_to(8000), is_tls=True).url}/git/shared.git", random.Random(1).randbytes(
+        8 << 20
+    )
     git("init", "--bare", "-b", "main", "shared.git")
     git("init", "-b", "main", "first")
     (tmp_path / "first/large").write_bytes(content)
@@ -98,25 +121,44 @@ def test_git_pushes_and_clones(site, tmp_path, version):
 
 def test_apt_updates_and_downloads_with_pipelining(site, tmp_path):
     """apt checks only the size and the hash of a download, so the packages are random bytes."""
-    files = {f"p{number}": random.Random(number).randbytes(1 + number ** 3 * 20) for number in range(30)}
-    for name in ("debian", "got", "apt/etc/apt/preferences.d", "apt/var/lib/apt/lists/partial", "apt/var/cache/apt/archives/partial"):
+    files = {f"p{number}": random.Random(number).randbytes(1 + number**3 * 20) for number in range(30)}
+    for name in (
+        "debian",
+        "got",
+        "apt/etc/apt/preferences.d",
+        "apt/var/lib/apt/lists/partial",
+        "apt/var/cache/apt/archives/partial",
+    ):
         (tmp_path / name).mkdir(parents=True)
     for name, content in files.items():
         (tmp_path / f"debian/{name}.deb").write_bytes(content)
-    index = "".join(f"Package: {name}\nVersion: 1\nArchitecture: all\nFilename: ./{name}.deb\nSize: {len(content)}\n"
-                    f"SHA256: {hashlib.sha256(content).hexdigest()}\n\n" for name, content in files.items()).encode()
+    index = "".join(
+        f"Package: {name}\nVersion: 1\nArchitecture: all\nFilename: ./{name}.deb\nSize: {len(content)}\n"
+        f"SHA256: {hashlib.sha256(content).hexdigest()}\n\n"
+        for name, content in files.items()
+    ).encode()
     (tmp_path / "debian/Packages").write_bytes(index)
-    (tmp_path / "debian/Release").write_text("Date: Sat, 01 Jan 2022 00:00:00 UTC\n"
-                                             f"SHA256:\n {hashlib.sha256(index).hexdigest()} {len(index)} Packages\n")
+    (tmp_path / "debian/Release").write_text(
+        "Date: Sat, 01 Jan 2022 00:00:00 UTC\n" f"SHA256:\n {hashlib.sha256(index).hexdigest()} {len(index)} Packages\n"
+    )
     start_nginx(site, tmp_path)
-    (tmp_path / "apt/etc/apt/sources.list").write_text(f"deb [trusted=yes] {site.service(routes=route_to(80)).url}/debian ./\n")
-    (tmp_path / "apt.conf").write_text(f'Dir "{tmp_path}/apt"; Dir::State::Status "/dev/null"; APT::Sandbox::User "root";\n'
-                                       'Acquire::Retries "0"; Acquire::http::Pipeline-Depth "10"; Debug::Acquire::http "true";\n')
+    (tmp_path / "apt/etc/apt/sources.list").write_text(
+        f"deb [trusted=yes] {site.service(routes=route_to(80)).url}/debian ./\n"
+    )
+    (tmp_path / "apt.conf").write_text(
+        f'Dir "{tmp_path}/apt"; Dir::State::Status "/dev/null"; APT::Sandbox::User "root";\n'
+        'Acquire::Retries "0"; Acquire::http::Pipeline-Depth "10"; Debug::Acquire::http "true";\n'
+    )
     for words in (["update", "--error-on=any"], ["download", *files]):
-        done = site.cluster["c1"].run(["apt-get", *words], cwd=tmp_path / "got",
-                                      env={"PATH": os.environ["PATH"], "APT_CONFIG": str(tmp_path / "apt.conf")})
+        done = site.cluster["c1"].run(
+            ["apt-get", *words],
+            cwd=tmp_path / "got",
+            env={"PATH": os.environ["PATH"], "APT_CONFIG": str(tmp_path / "apt.conf")},
+        )
     assert {path.name.partition("_")[0]: path.read_bytes() for path in (tmp_path / "got").iterdir()} == files
-    assert any(part.count("GET /") > 1 for part in done.stderr.split("Answer for:")), "apt has sent requests without waiting"
+    assert any(
+        part.count("GET /") > 1 for part in done.stderr.split("Answer for:")
+    ), "apt has sent requests without waiting"
     assert done.stderr.count("GET /") == len(files), "apt has repeated no request"
 
 
@@ -137,7 +179,9 @@ def test_posts_at_the_end_of_gunicorns_keep_alive_succeed(site, tmp_path):
 
     with ThreadPoolExecutor(len(ports)) as pool:
         assert list(pool.map(visit, ports)) == [[200] * 4] * len(ports)
-    assert sorted((tmp_path / "posted").read_text().split()) == [f"{port}-{turn}" for port in ports for turn in range(4)]
+    assert sorted((tmp_path / "posted").read_text().split()) == [
+        f"{port}-{turn}" for port in ports for turn in range(4)
+    ]
 
 
 @contextmanager
@@ -148,8 +192,26 @@ def posting(site, url: str):
     def post(version: str) -> None:
         while not is_over.is_set():
             batch = [str(next(numbers)) for _ in range(20)]
-            words = [word for number in batch for word in ("--next", version, "-sS", "--noproxy", "*", "--cacert", site.certificate, "-o",
-                                                           "/dev/null", "-w", "%{http_code} ", "-d", number, f"{url}/post?{number}")]
+            words = [
+                word
+                for number in batch
+                for word in (
+                    "--next",
+                    version,
+                    "-sS",
+                    "--noproxy",
+                    "*",
+                    "--cacert",
+                    site.certificate,
+                    "-o",
+                    "/dev/null",
+                    "-w",
+                    "%{http_code} ",
+                    "-d",
+                    number,
+                    f"{url}/post?{number}",
+                )
+            ]
             statuses.update(zip(batch, site.cluster["c1"].run(["curl", *words[1:]]).stdout.split(), strict=True))
 
     with ThreadPoolExecutor() as pool:
@@ -162,8 +224,11 @@ def posting(site, url: str):
                 client.result()
 
 
-@pytest.mark.parametrize("start, port, reloads, has_left", [(start_nginx, 80, 30, "exited with code 0"), (start_gunicorn, 8000, 4, "Worker exiting")],
-                         ids=["nginx", "gunicorn"])
+@pytest.mark.parametrize(
+    "start, port, reloads, has_left",
+    [(start_nginx, 80, 30, "exited with code 0"), (start_gunicorn, 8000, 4, "Worker exiting")],
+    ids=["nginx", "gunicorn"],
+)
 def test_posts_succeed_once_while_the_server_reloads(site, tmp_path, start, port, reloads, has_left):
     server = start(site, tmp_path)
     with posting(site, site.service(routes=route_to(port), is_tls=True).url) as statuses:
@@ -173,7 +238,10 @@ def test_posts_succeed_once_while_the_server_reloads(site, tmp_path, start, port
             server.send(signal.SIGHUP)
             wait_for(lambda: (tmp_path / "errors").read_text().count(has_left) >= count, 60, "the old worker has left")
     assert {number: status for number, status in statuses.items() if status != "200"} == {}
-    soon(lambda: sorted((tmp_path / "posted").read_text().split()) == sorted(statuses), "the server has got each POST once")
+    soon(
+        lambda: sorted((tmp_path / "posted").read_text().split()) == sorted(statuses),
+        "the server has got each POST once",
+    )
 
 
 @pytest.mark.parametrize("limit", ["", "max_body = 1000, "], ids=["nginx", "max_body"])
@@ -194,13 +262,18 @@ def test_chromium_posts_after_the_server_has_closed(site):
 
         def serve_until(condition):
             """The server answers one request on each connection, and closes it when the next one arrives."""
+
             def step():
                 served = service.server.waiting()
                 if served in used:
                     served.close()
                 elif served:
                     used.append(served)
-                    posted.append(served.answer(fields={"content-type": "text/html"}, body=b'<link rel="icon" href="data:,">').body.decode())
+                    posted.append(
+                        served.answer(
+                            fields={"content-type": "text/html"}, body=b'<link rel="icon" href="data:,">'
+                        ).body.decode()
+                    )
                 return outcome.done()
 
             with ThreadPoolExecutor() as pool:
@@ -209,11 +282,16 @@ def test_chromium_posts_after_the_server_has_closed(site):
             return outcome.result()
 
         serve_until(lambda: browser.call("Page.navigate", url=service.url))
-        soon(lambda: browser.run("document.readyState == 'complete' && location.origin") == service.url, "the page is loaded")
+        soon(
+            lambda: browser.run("document.readyState == 'complete' && location.origin") == service.url,
+            "the page is loaded",
+        )
         assert browser.run("performance.getEntriesByType('navigation')[0].nextHopProtocol") == protocol
         for number in range(3):
-            browser.run(f"outcome = null; fetch('/', {{ method: 'POST', body: '{number}' }}).then(got => outcome = got.status, "
-                        "error => outcome = String(error))")
+            browser.run(
+                f"outcome = null; fetch('/', {{ method: 'POST', body: '{number}' }}).then(got => outcome = got.status, "
+                "error => outcome = String(error))"
+            )
             assert serve_until(lambda: browser.run("outcome")) == 200
         assert list(filter(None, posted)) == ["0", "1", "2"]
 
@@ -222,6 +300,13 @@ def test_chromium_posts_after_the_server_has_closed(site):
 def test_grpc_streams_cancels_and_fails_with_details(site, is_tls):
     start_server(site, "grpc", [*ORIGIN, "grpc", "s1"], 50051)
     service = site.service(routes=route_to(50051, 'server_protocol = "http2", '), is_tls=is_tls)
-    seen = json.loads(site.cluster["c1"].run([*ORIGIN, "outcomes", f"{FRONT}:{service.port}", *[site.certificate] * is_tls]).stdout)
-    assert seen == {"streamed": 50 * 100_000, "error": ["INVALID_ARGUMENT", 9000], "cancelled": "CANCELLED", "server saw the cancel": True,
-                    "cancelled by the server": "CANCELLED"}
+    seen = json.loads(
+        site.cluster["c1"].run([*ORIGIN, "outcomes", f"{FRONT}:{service.port}", *[site.certificate] * is_tls]).stdout
+    )
+    assert seen == {
+        "streamed": 50 * 100_000,
+        "error": ["INVALID_ARGUMENT", 9000],
+        "cancelled": "CANCELLED",
+        "server saw the cancel": True,
+        "cancelled by the server": "CANCELLED",
+    }

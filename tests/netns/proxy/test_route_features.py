@@ -36,14 +36,23 @@ class Site:
 
     def __init__(self, cluster):
         self.node, self.folder = cluster["d1"], cluster.directory
-        for name, content in {"a.txt": TEXT, "a.png": TEXT, "small.txt": b"a", "up8080": b"", "up8081": b"", "up8082": b""}.items():
+        for name, content in {
+            "a.txt": TEXT,
+            "a.png": TEXT,
+            "small.txt": b"a",
+            "up8080": b"",
+            "up8081": b"",
+            "up8082": b"",
+        }.items():
             (self.folder / name).write_bytes(content)
         (self.folder / "nginx.conf").write_text(NGINX.replace("FOLDER", str(self.folder)))
         self.node.start("nginx", ["nginx", "-c", self.folder / "nginx.conf"])
         wait_for(lambda: self.connect(8080), 30, "nginx listens")
 
     def text(self, keys: str) -> str:
-        return f'[global]\nworkers = 2\n[virtual_service.site]\naddress = "127.0.0.1:80"\n{keys}\n'.replace("@", "127.0.0.2:")
+        return f'[global]\nworkers = 2\n[virtual_service.site]\naddress = "127.0.0.1:80"\n{keys}\n'.replace(
+            "@", "127.0.0.2:"
+        )
 
     def run(self, keys: str) -> Member:
         director = Member(self.node, self.text(keys)).start()
@@ -87,7 +96,12 @@ def test_compression_keeps_vary_etags_and_ranges_right(site, route):
     assert plain.body == gzip.decompress(packed.body) == TEXT
     tag = plain.headers["ETag"]
     for each in (packed, site.get("/a.txt", accept, method="HEAD")):
-        assert [each.headers[name] for name in ("ETag", "Content-Encoding", "Accept-Ranges", "Content-Length")] == ["W/" + tag, "gzip", None, None]
+        assert [each.headers[name] for name in ("ETag", "Content-Encoding", "Accept-Ranges", "Content-Length")] == [
+            "W/" + tag,
+            "gzip",
+            None,
+            None,
+        ]
     for known in (tag, "W/" + tag):
         same = site.get("/a.txt", accept, f"If-None-Match: {known}")
         assert (same.status, same.headers["ETag"]) == (304, known)
@@ -128,14 +142,22 @@ def test_passwords_of_htpasswd(site):
         return subprocess.check_output(["htpasswd", "-nb", method, user, "pä:ss"], text=True).strip() + "\n"
 
     users = site.folder / "users"
-    users.write_text(line("-B", "ann") + line("-5", "bo") + line("-s", "old") + "yes:$y$j9T$abcd$AI3HZP9PzsLqNn6A6uUAlrX44Zjb3w/H5TcvbO4sby8\n")
+    users.write_text(
+        line("-B", "ann")
+        + line("-5", "bo")
+        + line("-s", "old")
+        + "yes:$y$j9T$abcd$AI3HZP9PzsLqNn6A6uUAlrX44Zjb3w/H5TcvbO4sby8\n"
+    )
     keys = f'routes = [{{ servers = ["@8080"], basic_auth = "{users}" }}, {{ path = "/own", respond = 204, basic_auth = "{users}" }}]'
     director = site.run(keys)
     assert "line 3 of" in director.log()
     assert site.get("/who").headers["WWW-Authenticate"] == 'Basic realm="Restricted"'
     for path, status in (("/own", 204), ("/who", 200)):
         assert {site.get(path, login(f"{user}:pä:ss")).status for user in ("ann", "bo", "yes")} == {status}
-        assert {site.get(path, login(each)).status for each in ("ann:", "ann:pä:s", "ann:pä:ss\0", "old:pä:ss", "eve:pä:ss", "ann")} == {401}
+        assert {
+            site.get(path, login(each)).status
+            for each in ("ann:", "ann:pä:s", "ann:pä:ss\0", "old:pä:ss", "eve:pä:ss", "ann")
+        } == {401}
     users.write_text(line("-B", "bo") + line("-B", "slow").replace("$05$", "$25$"))
     director.accept(site.text(keys))
     wait_for(lambda: {site.get("/who", login("ann:pä:ss")).status for _ in range(8)} == {401}, 30, "ann is gone")
@@ -151,7 +173,9 @@ def test_passwords_of_htpasswd(site):
 def test_the_default_hash_of_htpasswd(site):
     passwords = {f"u{size}": "ä" * (size // 2) + "x" * (size % 2) for size in (0, 1, 15, 16, 17, 32, 70, 255)}
     lines = [subprocess.check_output(["htpasswd", "-nb", *each], text=True).strip() for each in passwords.items()]
-    lines.append("short:" + subprocess.check_output(["openssl", "passwd", "-apr1", "-salt", "a", "b"], text=True).strip())
+    lines.append(
+        "short:" + subprocess.check_output(["openssl", "passwd", "-apr1", "-salt", "a", "b"], text=True).strip()
+    )
     assert all("$apr1$" in line for line in lines)
     site.run(f'routes = [{{ servers = ["@8080"], basic_auth_users = {lines} }}]')
     for user, password in {**passwords, "short": "b"}.items():
@@ -159,23 +183,35 @@ def test_the_default_hash_of_htpasswd(site):
 
 
 def test_a_guess_that_waits_too_long_is_no_failure_of_the_route(site):
-    site.run(f'queue_timeout = "1s"\nroutes = [{{ servers = ["@8080"], basic_auth_users = ["slow:$2y$25${"e" * 53}"] }}]')
+    site.run(
+        f'queue_timeout = "1s"\nroutes = [{{ servers = ["@8080"], basic_auth_users = ["slow:$2y$25${"e" * 53}"] }}]'
+    )
     assert site.get("/who", login("slow:a")).status == 429
 
 
 def test_a_refused_client_gets_no_cookie_and_nothing_that_a_cdn_would_store(site):
     user = subprocess.check_output(["htpasswd", "-nbB", "ann", "a"], text=True).strip()
-    site.run(f"""add_response_headers = ["Set-Cookie: pass=secret", "CDN-Cache-Control: max-age=9", "Surrogate-Control: max-age=9", "A: b"]
-        routes = [{{ servers = ["@8080"], basic_auth_users = ["{user}"] }}, {{ path = "/in", servers = ["@8080"], allow = ["10.0.0.0/8"] }}]""")
+    site.run(
+        f"""add_response_headers = ["Set-Cookie: pass=secret", "CDN-Cache-Control: max-age=9", "Surrogate-Control: max-age=9", "A: b"]
+        routes = [{{ servers = ["@8080"], basic_auth_users = ["{user}"] }}, {{ path = "/in", servers = ["@8080"], allow = ["10.0.0.0/8"] }}]"""
+    )
     assert site.get("/who", login("ann:a")).headers["Set-Cookie"] == "pass=secret"
-    for status, each in ((401, site.get("/who")), (401, site.get("/who", login("ann:b"))), (403, site.get("/in")), (400, site.get("/%00"))):
+    for status, each in (
+        (401, site.get("/who")),
+        (401, site.get("/who", login("ann:b"))),
+        (403, site.get("/in")),
+        (400, site.get("/%00")),
+    ):
         assert (each.status, each.headers["A"]) == (status, "b")
         assert "secret" not in str(each.headers) and "max-age" not in str(each.headers)
 
 
 def test_the_variable_for_host_has_one_value(site):
     site.run('routes = [{ servers = ["@8080"], set_response_headers = ["A: ${header:Host} ${header_last:host}"] }]')
-    assert "a: b:80 b:80" in site.curl("-i", "--http2-prior-knowledge", "-H", "Host: b:80", "http://127.0.0.1/who").splitlines()
+    assert (
+        "a: b:80 b:80"
+        in site.curl("-i", "--http2-prior-knowledge", "-H", "Host: b:80", "http://127.0.0.1/who").splitlines()
+    )
 
 
 @pytest.mark.parametrize("method, readers", [("GET", 3), ("POST", 1)])
@@ -191,17 +227,26 @@ def test_retries_do_not_take_a_deadly_request_to_every_server(site, method, read
 
 def test_monitor_and_servers_up_follow_the_checks(site):
     servers = 'servers = ["@8080", "@8081"]'
-    director = site.run(CHECK + f"""sorry_server = "@9000"\nroutes = [{{ name = "main", {servers} }}, {{ path = "/1", monitor = 1, {servers} }},
-        {{ path = "/2", monitor = 2, {servers} }}, {{ path = "/who", servers_up = "main < 2", respond = 410 }}]""")
+    director = site.run(
+        CHECK
+        + f"""sorry_server = "@9000"\nroutes = [{{ name = "main", {servers} }}, {{ path = "/1", monitor = 1, {servers} }},
+        {{ path = "/2", monitor = 2, {servers} }}, {{ path = "/who", servers_up = "main < 2", respond = 410 }}]"""
+    )
     for gone, wanted in (("up8082", [200, 200, 200]), ("up8080", [200, 503, 410]), ("up8081", [503, 503, 410])):
         (site.folder / gone).unlink()
-        wait_for(lambda: [site.get(path).status for path in ("/1", "/2", "/who")] == wanted, 30, f"the routes answer {wanted}")
+        wait_for(
+            lambda: [site.get(path).status for path in ("/1", "/2", "/who")] == wanted,
+            30,
+            f"the routes answer {wanted}",
+        )
         assert f"the response is {wanted[1]}" in director.lvsctl("trace", "http://a/2").stdout
 
 
 def test_the_503_of_a_monitor_is_no_failure(site):
-    director = site.run('''routes = [{ name = "broken", servers = ["@1"] },
-        { name = "monitor", path = "/2", monitor = 2, servers = ["@8080", { address = "@8081", weight = 0 }] }]''')
+    director = site.run(
+        """routes = [{ name = "broken", servers = ["@1"] },
+        { name = "monitor", path = "/2", monitor = 2, servers = ["@8080", { address = "@8081", weight = 0 }] }]"""
+    )
 
     def failing():
         assert {site.get(path).status for path in ["/2"] * 20 + ["/"] * 10} == {503}
@@ -212,8 +257,11 @@ def test_the_503_of_a_monitor_is_no_failure(site):
 
 
 def test_weight_and_proxy_protocol_of_a_route(site):
-    keys = CHECK + """scheduler = "wrr"\nroutes = [{ servers = [{ address = "@8080", weight = 3 }, "@8081"] },
+    keys = (
+        CHECK
+        + """scheduler = "wrr"\nroutes = [{ servers = [{ address = "@8080", weight = 3 }, "@8081"] },
         { path = "/who/b", servers = ["@8080", { address = "@8081", weight = 7 }] }, { path = "/who/c", servers = ["@8082"], proxy_protocol = "v2" }]"""
+    )
     director = site.run(keys)
 
     def shares(path):
@@ -229,8 +277,10 @@ def test_weight_and_proxy_protocol_of_a_route(site):
 @pytest.mark.parametrize("limit, key", [(2, ""), (1, "separate_limits = true")])
 def test_each_route_has_its_own_limit(site, limit, key):
     listener = site.listen()
-    site.run(f"""{key}\nqueue_timeout = "1s"\nroutes = [{{ servers = [{{ address = "@9000", upper_threshold = {limit} }}] }},
-        {{ path = "/slow", servers = [{{ address = "@9000", upper_threshold = 1 }}] }}]""")
+    site.run(
+        f"""{key}\nqueue_timeout = "1s"\nroutes = [{{ servers = [{{ address = "@9000", upper_threshold = {limit} }}] }},
+        {{ path = "/slow", servers = [{{ address = "@9000", upper_threshold = 1 }}] }}]"""
+    )
     busy = [(site.send(path), listener.accept()) for path in ["/"] * limit + ["/slow"]]
     assert [link.recv(12) for link in (site.send("/"), site.send("/slow"))] == [b"HTTP/1.1 503"] * 2 and busy
 
@@ -246,7 +296,9 @@ def test_max_connections_holds_for_all_workers_and_across_a_reload_and_a_restart
     wait_for(lambda: len(served()) == 3, 30, "three are served")
     director.restart()
     wait_for(lambda: "loses requests" in str(director.alerts()), 30, "the alert comes")
-    urgent = wait_for(lambda: [each for each in director.status()["daemon"]["alerts"] if each["urgent"]], 30, "it pages")
+    urgent = wait_for(
+        lambda: [each for each in director.status()["daemon"]["alerts"] if each["urgent"]], 30, "it pages"
+    )
     assert "max_connections" in urgent[0]["summary"] and urgent[0]["command"].startswith("lvsctl clients")
     assert director.status()["services"][0]["state"] == "failing"
     assert len(served()) == 3

@@ -45,8 +45,11 @@ class Rig:
             self.listen(name, 5432)
 
     def bound(self, name, port):
-        return self.stack.enter_context(self.cluster[name].in_namespace(
-            lambda: socket.create_server(("::", port), family=socket.AF_INET6, dualstack_ipv6=True, backlog=4096)))
+        return self.stack.enter_context(
+            self.cluster[name].in_namespace(
+                lambda: socket.create_server(("::", port), family=socket.AF_INET6, dualstack_ipv6=True, backlog=4096)
+            )
+        )
 
     def listen(self, name, port):
         self.listeners[name, port] = self.bound(name, port)
@@ -57,11 +60,14 @@ class Rig:
         return self.director
 
     def wait_up(self):
-        wait_for(lambda: {each["state"] for each in self.director.status()["services"]} == {"up"}, 60, "all servers are up")
+        wait_for(
+            lambda: {each["state"] for each in self.director.status()["services"]} == {"up"}, 60, "all servers are up"
+        )
 
     def connect(self, to=(VIP, 5432), source=None):
         return self.stack.enter_context(
-            self.cluster["c1"].in_namespace(lambda: socket.create_connection(to, PATIENCE, source and (source, 0))))
+            self.cluster["c1"].in_namespace(lambda: socket.create_connection(to, PATIENCE, source and (source, 0)))
+        )
 
     def accept(self):
         """The name of the server that gets the next connection, and its end of it."""
@@ -84,7 +90,9 @@ class Rig:
         return self.cluster["d1"].run(["lvsctl", "--socket", self.director.socket, *words]).stdout
 
     def server(self, address):
-        return next(each for each in self.director.status()["services"][0]["servers"] if each["address"] == f"{address}:5432")
+        return next(
+            each for each in self.director.status()["services"][0]["servers"] if each["address"] == f"{address}:5432"
+        )
 
     def each_worker(self):
         """Yields once for each process, while only that one runs."""
@@ -93,7 +101,11 @@ class Rig:
             others = [pid for pid in workers if pid != running]
             for pid in others:
                 os.kill(pid, signal.SIGSTOP)
-            wait_for(lambda: all(") T " in Path(f"/proc/{pid}/stat").read_text() for pid in others), PATIENCE, "the others rest")
+            wait_for(
+                lambda: all(") T " in Path(f"/proc/{pid}/stat").read_text() for pid in others),
+                PATIENCE,
+                "the others rest",
+            )
             yield
             for pid in others:
                 os.kill(pid, signal.SIGCONT)
@@ -136,13 +148,17 @@ def test_bytes_ends_and_resets_pass(rig):
         client.sendall(data)
         client.shutdown(socket.SHUT_WR)
         assert received.result() == data
-        pipes = [os.readlink(file) for pid in director.children("lvsd-proxy") for file in Path(f"/proc/{pid}/fd").iterdir()]
+        pipes = [
+            os.readlink(file) for pid in director.children("lvsd-proxy") for file in Path(f"/proc/{pid}/fd").iterdir()
+        ]
         assert any(each.startswith("pipe:") for each in pipes), "the answer waits in a pipe"
         answer = pool.submit(read_all, client)
         answered.result()
         server.close()
         assert answer.result() == data[::-1]
-    line = json.loads(wait_for(lambda: re.search(r'(?m)^{"service":"db".*\n', director.log()), PATIENCE, "the log has it")[0])
+    line = json.loads(
+        wait_for(lambda: re.search(r'(?m)^{"service":"db".*\n', director.log()), PATIENCE, "the log has it")[0]
+    )
     assert (line["client"], line["to"], line["bytes"]) == (C1.address(), f"{VIP}:5432", len(data) + 1)
     assert line["server"] in (f"{S1}:5432", f"{S2}:5432")
     _, client, server = rig.session()
@@ -150,21 +166,28 @@ def test_bytes_ends_and_resets_pass(rig):
     assert client.recv(10) == b""
     with ThreadPoolExecutor(1) as pool:  # urgent data stops splice(2)
         received = pool.submit(read_all, server)
-        client.sendall(data[:1 << 20])
+        client.sendall(data[: 1 << 20])
         client.send(b"!", socket.MSG_OOB)
-        client.sendall(data[:1 << 20])
+        client.sendall(data[: 1 << 20])
         client.close()
-        assert received.result() == data[:1 << 20] * 2
+        assert received.result() == data[: 1 << 20] * 2
     _, client, server = rig.session()
     server.sendall(b"last words")
     abort(server)
     assert client.recv(100) == b"last words"
     assert_reset(client)
     _, client, server = rig.session()
-    wait_for(lambda: rig.cluster["d1"].run(["ss", "-Htno"]).stdout.count("keepalive") == 2, PATIENCE, "both sides have keepalive", 0.2)
+    wait_for(
+        lambda: rig.cluster["d1"].run(["ss", "-Htno"]).stdout.count("keepalive") == 2,
+        PATIENCE,
+        "both sides have keepalive",
+        0.2,
+    )
     abort(client)
     assert_reset(server)
-    wait_for(lambda: director.status()["services"][0]["traffic"]["in_bytes"] > len(data), PATIENCE, "the bytes are counted")
+    wait_for(
+        lambda: director.status()["services"][0]["traffic"]["in_bytes"] > len(data), PATIENCE, "the bytes are counted"
+    )
     assert "IPVS: not used" in director.screen() and "wlc, proxy" in director.screen("db")
     traced = rig.lvsctl("trace", C1.address(), f"{VIP}:5432")
     assert "lvsd-proxy takes it" in traced and f"{S1}:5432" in traced
@@ -209,11 +232,18 @@ def test_all_workers_schedule_as_one(rig):
 
 
 def test_a_connection_tries_other_servers_and_waits_for_a_place(rig):
-    config = service('scheduler = "rr"\nconnect_timeout = "1s"\nupper_threshold = 2\nqueue_timeout = "1m"', (S1, S2, S3))
+    config = service(
+        'scheduler = "rr"\nconnect_timeout = "1s"\nupper_threshold = 2\nqueue_timeout = "1m"', (S1, S2, S3)
+    )
     director = rig.start(config)
     rig.listeners.pop(("s1", 5432)).close()
-    rig.cluster["s2"].run(["nft", "add table inet t; add chain inet t c { type filter hook input priority 0; }; "
-                                  "add rule inet t c tcp dport 5432 drop"])
+    rig.cluster["s2"].run(
+        [
+            "nft",
+            "add table inet t; add chain inet t c { type filter hook input priority 0; }; "
+            "add rule inet t c tcp dport 5432 drop",
+        ]
+    )
     held = [rig.session() for _ in range(2)]
     assert [name for name, *_ in held] == ["s3", "s3"]
     director.accept(config.replace(f'"{S1}", "{S2}", ', ""))
@@ -279,7 +309,11 @@ def test_a_restart_ends_no_session_and_loses_none_from_sight(rig):
     assert "no server" in director.status()["daemon"]["config"]["last_error"]
     rig.lvsctl("apply", "--force")
     for address in (S2, S3):
-        wait_for(lambda: rig.server(address)["reason"].endswith("1 connections left"), PATIENCE, "the drain counts the session")
+        wait_for(
+            lambda: rig.server(address)["reason"].endswith("1 connections left"),
+            PATIENCE,
+            "the drain counts the session",
+        )
     assert_works(*held["s2"])
     abort(held["s2"][0])
     wait_for(lambda: rig.server(S2)["state"] == "drained", PATIENCE, "the drain has ended")
@@ -300,7 +334,10 @@ def test_a_session_that_no_lvsd_can_end_does_not_become_a_second_writer(rig):
     director.config.write_text(service('select = "one"'))  # the usual lease outlasts the restart below
     director.start()
     rig.wait_up()
-    assert set(select.select([server], [], [], PATIENCE)[0] + select.select([client], [], [], PATIENCE)[0]) == {server, client}
+    assert set(select.select([server], [], [], PATIENCE)[0] + select.select([client], [], [], PATIENCE)[0]) == {
+        server,
+        client,
+    }
     _, client, server = rig.session()
     director.restart()
     rig.wait_up()
@@ -311,8 +348,14 @@ def test_all_addresses_both_families_and_the_proxy_protocol(rig):
     six = NETWORK.named("s1").address(6)
     exact = service(servers=[f"{S2}:5432"], name="exact", address=f'address = "{VIP}:5433"')
     director = rig.start(exact)
-    director.accept(exact + service('proxy_protocol = "v1"\nproxy_protocol_from = ["10.77.0.222/32"]', [six],
-                                    address='addresses = ["*:5432-5433"]'))
+    director.accept(
+        exact
+        + service(
+            'proxy_protocol = "v1"\nproxy_protocol_from = ["10.77.0.222/32"]',
+            [six],
+            address='addresses = ["*:5432-5433"]',
+        )
+    )
     rig.wait_up()
     rig.listen("s1", 5433)
     for to in ((VIP, 5432), (D1.address(6), 5433)):
@@ -337,7 +380,9 @@ def test_all_addresses_both_families_and_the_proxy_protocol(rig):
 @pytest.mark.parametrize("start", range(5))
 def test_a_service_listens_before_the_first_status_shows_it(rig, start):
     director = Director(rig.cluster["d1"], service().replace(CHECK, "")).start()
-    with real_time(), closing(wait_for(lambda: Peer(director.socket, PATIENCE), PATIENCE, "lvsd answers", 0.001)) as lvsd:
+    with real_time(), closing(
+        wait_for(lambda: Peer(director.socket, PATIENCE), PATIENCE, "lvsd answers", 0.001)
+    ) as lvsd:
         wait_for(lambda: json.loads(lvsd.call(*DESCRIBE))["services"], PATIENCE, "the service is shown", 0)
         assert_works(rig.connect(), rig.accept()[1])
 
@@ -348,7 +393,9 @@ def test_a_service_on_all_addresses_does_not_connect_to_itself_for_ever(rig):
     director = rig.start(config)
     with pytest.raises(ConnectionResetError):  # the reset follows the handshake at once, so connect() may report it
         rig.connect().recv(10)
-    wait_for(lambda: director.status()["services"][0]["traffic"]["connections"] == 2, PATIENCE, "the client, and one more")
+    wait_for(
+        lambda: director.status()["services"][0]["traffic"]["connections"] == 2, PATIENCE, "the client, and one more"
+    )
     assert "is this service itself" in rig.cluster["d1"].run(["lvsd", "--check", "--config", director.config]).stderr
 
 
@@ -372,8 +419,10 @@ def test_tls_ends_here_also_if_the_server_speaks_first(rig, tmp_path):
 
 def test_a_service_follows_its_router_and_a_host_name(rig):
     vip = NETWORK.vip
-    config = (f'[virtual_router.r]\ninterface = "eth0"\nvrid = 5\nadvert_interval = "{STEADY}"\naddresses = ["{vip}/24"]\n' +
-              service('active = "master"\nrouter = "r"\nresolve = "start"', ["db.test"], address='address = "*:5432"'))
+    config = (
+        f'[virtual_router.r]\ninterface = "eth0"\nvrid = 5\nadvert_interval = "{STEADY}"\naddresses = ["{vip}/24"]\n'
+        + service('active = "master"\nrouter = "r"\nresolve = "start"', ["db.test"], address='address = "*:5432"')
+    )
     rig.director = Director(rig.cluster["d1"], config).start(hosts=f"{S2} db.test\n")
     wait_for(lambda: rig.server(S2)["effective_weight"], 60, "the director is master")
     name, *ends = rig.session((vip, 5432))

@@ -23,7 +23,9 @@ def test_the_smallest_file_serves_through_a_reload_and_a_restart(make_cluster):
     def connect():
         return cluster["c1"].in_namespace(lambda: socket.create_connection((node.address(), 80), 20))
 
-    with server.in_namespace(lambda: socket.create_server(("", 7))) as listener, wait_for(connect, 20, "lvsd listens") as client:
+    with server.in_namespace(lambda: socket.create_server(("", 7))) as listener, wait_for(
+        connect, 20, "lvsd listens"
+    ) as client:
         with listener.accept()[0] as session:
             director.accept(config + 'scheduler = "rr"\n')
             director.restart()

@@ -32,7 +32,7 @@ class Relay:
         pem.write_text(make_certificate(node.directory, "a.org"))
         self.server = opened.enter_context(node.in_namespace(lambda: socket.create_server(("127.0.0.1", 8000))))
         self.server.settimeout(PATIENCE)
-        self.config = f'''global.workers = 2
+        self.config = f"""global.workers = 2
             [virtual_service.tls]
             address = "127.0.0.1:443"
             forward = "proxy"
@@ -41,7 +41,7 @@ class Relay:
             [virtual_service.web]
             address = "127.0.0.1:80"
             routes = [{{ redirect = "https" }}]
-            '''
+            """
         self.director = Director(node, self.config).start()
         self.wait_workers()
 
@@ -49,10 +49,15 @@ class Relay:
         def listening():
             shown, workers = self.node.run(["ss", "-Htlnp"]).stdout, self.director.children("lvsd-proxy")
             return [shown.count(f"pid={pid},") for pid in workers] == [2, 2] and workers
+
         return wait_for(listening, 60, "two workers listen")
 
     def connect(self, port: int, count: int = 1) -> list[socket.socket]:
-        return self.node.in_namespace(lambda: [self.opened.enter_context(socket.create_connection(("127.0.0.1", port), PATIENCE)) for _ in range(count)])
+        return self.node.in_namespace(
+            lambda: [
+                self.opened.enter_context(socket.create_connection(("127.0.0.1", port), PATIENCE)) for _ in range(count)
+            ]
+        )
 
     def tunnel(self, version) -> tuple[ssl.SSLSocket, socket.socket]:
         """The client raises an error at an end without close_notify."""
@@ -101,7 +106,7 @@ def test_a_slow_reader_gets_every_byte_through_a_reload_and_a_restart(relay, ver
     with ThreadPoolExecutor() as pool, client, client.makefile("rb") as reader:
         pool.submit(lambda: (server.sendall(data), server.shutdown(socket.SHUT_WR)))
         assert reader.read(100_000) == data[:100_000]
-        relay.director.accept(relay.config.replace('forward =', 'tls_min_version = "1.3"\nforward ='))
+        relay.director.accept(relay.config.replace("forward =", 'tls_min_version = "1.3"\nforward ='))
         assert reader.read(100_000) == data[100_000:200_000]
         relay.director.restart()
         assert reader.read() == data[200_000:]
@@ -130,7 +135,9 @@ def test_close_notify_waits_for_room_in_the_socket(relay, version):
 
 def test_a_client_gets_one_ticket_and_learns_why_it_is_refused(relay):
     def messages(*options) -> str:
-        return relay.node.run(["openssl", "s_client", "-connect", "127.0.0.1:443", "-msg", "-ign_eof", *options], check=False).stdout
+        return relay.node.run(
+            ["openssl", "s_client", "-connect", "127.0.0.1:443", "-msg", "-ign_eof", *options], check=False
+        ).stdout
 
     assert "fatal handshake_failure" in messages("-tls1_2", "-cipher", "AES128-SHA")
     with ThreadPoolExecutor() as pool:
@@ -142,7 +149,9 @@ def test_a_stalled_or_dead_worker_keeps_no_client_waiting(relay):
     running, stalled = relay.wait_workers()
     stop(stalled)
     clients = relay.connect(80, 100)
-    relay.director.accept(relay.config.replace('address = "127.0.0.1:80"', 'addresses = ["127.0.0.1:80", "127.0.0.2:80"]'))
+    relay.director.accept(
+        relay.config.replace('address = "127.0.0.1:80"', 'addresses = ["127.0.0.1:80", "127.0.0.2:80"]')
+    )
     relay.director.process.send(signal.SIGSTOP)  # it would replace the worker
     try:
         assert_served(clients + relay.connect(80, 100))

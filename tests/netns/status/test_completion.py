@@ -24,11 +24,46 @@ forward = "nat"
 servers = ["[::1]:9"]
 """
 SERVERS = {"shop/127.0.0.1:9", "shop/127.0.0.1:10", "shop6/[::1]:9"}
-COMMANDS = {"status", "health", "top", "servers", "routers", "trace", "doctor", "events", "run-check", "plan", "apply", "drain",
-            "clients", "block", "unblock", "report",
-            "undrain", "enable", "failover", "hold", "release", "weight", "config", "import", "version",
-            "leave", "return", "switchover", "certificates", "cluster", "confirm", "history", "rollback", "server",
-            "reload", "takeover", "backup", "restore"}
+COMMANDS = {
+    "status",
+    "health",
+    "top",
+    "servers",
+    "routers",
+    "trace",
+    "doctor",
+    "events",
+    "run-check",
+    "plan",
+    "apply",
+    "drain",
+    "clients",
+    "block",
+    "unblock",
+    "report",
+    "undrain",
+    "enable",
+    "failover",
+    "hold",
+    "release",
+    "weight",
+    "config",
+    "import",
+    "version",
+    "leave",
+    "return",
+    "switchover",
+    "certificates",
+    "cluster",
+    "confirm",
+    "history",
+    "rollback",
+    "server",
+    "reload",
+    "takeover",
+    "backup",
+    "restore",
+}
 GLOBAL = {"--host", "--socket", "--system", "--no-pager"}
 
 BASH = """
@@ -57,7 +92,9 @@ def director():
 
 
 def bash(director, line, breaks="' '"):
-    return director.node.run(["bash", "-c", BASH.format(file=ROOT / "etc/completion/lvsctl.bash", line=line, breaks=breaks)])
+    return director.node.run(
+        ["bash", "-c", BASH.format(file=ROOT / "etc/completion/lvsctl.bash", line=line, breaks=breaks)]
+    )
 
 
 def zsh(director, line):
@@ -72,24 +109,47 @@ def fish(director, line):
 
 def offered(shell, director, line):
     """Options only where one is begun: some shells show them without, too."""
-    words = {word.split("\t")[0] for word in shell(director, f"lvsctl --socket {director.socket} {line}").stdout.splitlines()}
+    words = {
+        word.split("\t")[0] for word in shell(director, f"lvsctl --socket {director.socket} {line}").stdout.splitlines()
+    }
     last = line.split(" ")[-1]
-    return {word for word in words if word.startswith(last or "") and word.startswith("-") <= last.startswith("-")} - {""}
+    return {word for word in words if word.startswith(last or "") and word.startswith("-") <= last.startswith("-")} - {
+        ""
+    }
 
 
 LINES = {
-    "": COMMANDS, "ser": {"servers", "server"}, "cluster ": {"init", "join", "remove", "rekey"}, "config ": {"check"},
-    "servers --state d": {"down", "draining", "drained"}, "events --fo": {"--follow"},
-    "servers --over": {"--overridden"}, "status sh": {"shop", "shop6"}, "status --": GLOBAL | {"--all", "--help", "--json"},
-    "drain ": SERVERS, "weight ": SERVERS, "drain --reason x ": SERVERS, "drain --json ": SERVERS,
-    "undrain shop/": {"shop/127.0.0.1:9", "shop/127.0.0.1:10"}, "drain shop/127.0.0.1:1": {"shop/127.0.0.1:10"},
-    "enable shop6/[::1]:": {"shop6/[::1]:9"}, "failover ": {"web"}, "hold w": {"web"}, "release --json ": {"web"},
-    "routers --router ": {"web"}, "servers --service ": {"shop", "shop6"},
+    "": COMMANDS,
+    "ser": {"servers", "server"},
+    "cluster ": {"init", "join", "remove", "rekey"},
+    "config ": {"check"},
+    "servers --state d": {"down", "draining", "drained"},
+    "events --fo": {"--follow"},
+    "servers --over": {"--overridden"},
+    "status sh": {"shop", "shop6"},
+    "status --": GLOBAL | {"--all", "--help", "--json"},
+    "drain ": SERVERS,
+    "weight ": SERVERS,
+    "drain --reason x ": SERVERS,
+    "drain --json ": SERVERS,
+    "undrain shop/": {"shop/127.0.0.1:9", "shop/127.0.0.1:10"},
+    "drain shop/127.0.0.1:1": {"shop/127.0.0.1:10"},
+    "enable shop6/[::1]:": {"shop6/[::1]:9"},
+    "failover ": {"web"},
+    "hold w": {"web"},
+    "release --json ": {"web"},
+    "routers --router ": {"web"},
+    "servers --service ": {"shop", "shop6"},
     "servers --server ": {"127.0.0.1:9", "127.0.0.1:10", "[::1]:9"},
-    "plan ": {"new.toml"}, "apply --force ": {"new.toml"}, "config check n": {"new.toml"}, "--socket n": {"new.toml"},
+    "plan ": {"new.toml"},
+    "apply --force ": {"new.toml"},
+    "config check n": {"new.toml"},
+    "--socket n": {"new.toml"},
     "trace 203.0.113.7 ": {"shop", "shop6"},
     # Neither a name nor a command where none belongs.
-    "weight shop/127.0.0.1:9 ": set(), "drain --reason ": set(), "plan new.toml ": set(),
+    "weight shop/127.0.0.1:9 ": set(),
+    "drain --reason ": set(),
+    "plan new.toml ": set(),
     "trace ": set(),
 }
 

@@ -122,11 +122,16 @@ def test_overrides_hold_over_a_kill_and_expire(director, node):
     wait_for(lambda: "the override of" in director.log(), 20, "the log says so")
 
 
-ROUTERS = "".join(router(name, vrid, [f"192.0.2.{vrid - 31}/24"])
-                  for name, vrid in (("outside", 51), ("inside", 52), ("other", 53))) + """
+ROUTERS = (
+    "".join(
+        router(name, vrid, [f"192.0.2.{vrid - 31}/24"])
+        for name, vrid in (("outside", 51), ("inside", 52), ("other", 53))
+    )
+    + """
 [sync_group.both]
 routers = ["outside", "inside"]
 """
+)
 
 
 def roles(director):
@@ -165,12 +170,20 @@ def test_without_services_ipvs_is_not_missed(node):
 
 
 def test_a_quorum_of_0_means_1_as_in_keepalived(node):
-    service = ('[virtual_service.q{0}]\naddress = "192.0.2.1:8{0}"\nforward = "nat"\nquorum = {0}\nservers = ["{1}:8{0}"]\ncheck = "tcp"\n'
-               'sorry_server = "10.0.0.99:8{0}"\n')
+    service = (
+        '[virtual_service.q{0}]\naddress = "192.0.2.1:8{0}"\nforward = "nat"\nquorum = {0}\nservers = ["{1}:8{0}"]\ncheck = "tcp"\n'
+        'sorry_server = "10.0.0.99:8{0}"\n'
+    )
     director = started(Director(node, "".join(service.format(quorum, node.address()) for quorum in (0, 1))))
-    wait_for(lambda: {service["name"]: sorted(server["state"] for server in service["servers"])
-                      for service in director.status()["services"]} == {"q0": ["down", "sorry"], "q1": ["down", "sorry"]},
-             20, "both services use their sorry servers")
+    wait_for(
+        lambda: {
+            service["name"]: sorted(server["state"] for server in service["servers"])
+            for service in director.status()["services"]
+        }
+        == {"q0": ["down", "sorry"], "q1": ["down", "sorry"]},
+        20,
+        "both services use their sorry servers",
+    )
 
 
 def test_what_is_wrong_is_said(director):

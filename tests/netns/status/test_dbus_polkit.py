@@ -43,8 +43,11 @@ class Machine:
         self._replace("/etc/passwd", Path("/etc/passwd").read_text() + people)
         kept = [line for line in Path("/etc/group").read_text().splitlines() if not line.startswith("lvsd:")]
         self._replace("/etc/group", "\n".join(kept) + "\n" + groups)
-        for target, content in {"/usr/share/polkit-1/actions": "org.linuxvirtualserver.lvsd.policy",
-                                "/usr/share/polkit-1/rules.d": "lvsd.rules", "/etc/polkit-1/rules.d": None}.items():
+        for target, content in {
+            "/usr/share/polkit-1/actions": "org.linuxvirtualserver.lvsd.policy",
+            "/usr/share/polkit-1/rules.d": "lvsd.rules",
+            "/etc/polkit-1/rules.d": None,
+        }.items():
             folder = self.files / target.replace("/", "_")
             folder.mkdir()
             if content:
@@ -69,8 +72,11 @@ def machine(directory):  # noqa: F811
 
 @pytest.fixture
 def bus(directory, machine):  # noqa: F811
-    bus = Bus(directory, extra="<include>/usr/share/dbus-1/system.d/org.freedesktop.PolicyKit1.conf</include>",
-              prefix=machine.enter())
+    bus = Bus(
+        directory,
+        extra="<include>/usr/share/dbus-1/system.d/org.freedesktop.PolicyKit1.conf</include>",
+        prefix=machine.enter(),
+    )
     bus.start()
     yield bus
     bus.stop()
@@ -87,8 +93,9 @@ def demo(directory, machine, bus):  # noqa: F811
 @pytest.fixture
 def polkit(machine, bus, demo):
     environment = dict(os.environ, DBUS_SYSTEM_BUS_ADDRESS=bus.address)
-    daemon = subprocess.Popen(machine.enter(str(POLKITD), "--no-debug"), env=environment, stdout=subprocess.DEVNULL,
-                              stderr=subprocess.DEVNULL)
+    daemon = subprocess.Popen(
+        machine.enter(str(POLKITD), "--no-debug"), env=environment, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL
+    )
     wait_for(lambda: owner_pid(demo) == daemon.pid, DEADLINE, "polkitd is on the bus")
     yield daemon
     daemon.kill()
@@ -98,13 +105,27 @@ def polkit(machine, bus, demo):
 def call(demo, who: int, path: str, interface: str, method: str, *arguments: str) -> str:
     """The answer to the caller."""
     groups = [GROUP] if who == MONA else []
-    done = demo.run("busctl", "--system", "--allow-interactive-authorization=no", "call", NAME, path, f"{NAME}.{interface}",
-                    method, *arguments, user=who, group=who, extra_groups=groups)
+    done = demo.run(
+        "busctl",
+        "--system",
+        "--allow-interactive-authorization=no",
+        "call",
+        NAME,
+        path,
+        f"{NAME}.{interface}",
+        method,
+        *arguments,
+        user=who,
+        group=who,
+        extra_groups=groups,
+    )
     return done.stdout + done.stderr
 
 
 def owner_pid(demo, name="org.freedesktop.PolicyKit1") -> int:
-    said = demo.busctl("call", "org.freedesktop.DBus", "/", "org.freedesktop.DBus", "GetConnectionUnixProcessID", "s", name)
+    said = demo.busctl(
+        "call", "org.freedesktop.DBus", "/", "org.freedesktop.DBus", "GetConnectionUnixProcessID", "s", name
+    )
     return int(said.split()[1])
 
 
@@ -141,8 +162,13 @@ def test_a_polkit_that_hangs_holds_up_nobody_else(demo, polkit):
     pid = owner_pid(demo)
     os.kill(pid, signal.SIGSTOP)
     try:
-        waiting = subprocess.Popen(["busctl", "--system", "call", NAME, BASE, f"{NAME}.Manager", "Reload"],
-                                   env=demo.environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        waiting = subprocess.Popen(
+            ["busctl", "--system", "call", NAME, BASE, f"{NAME}.Manager", "Reload"],
+            env=demo.environment,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            text=True,
+        )
         begin = time.monotonic()
         for _ in range(3):
             assert "daemon" in demo.busctl("call", NAME, BASE, f"{NAME}.Manager", "Describe")
@@ -174,13 +200,24 @@ def test_a_rule_holds_on_the_bus_and_on_the_socket(directory, make_cluster, mach
     config, socket = directory / "lvsd.toml", directory / "real.sock"
     program = shutil.copy(shutil.which("lvsctl"), directory)
     config.write_text(SITE)
-    start = machine.enter("env", f"DBUS_SYSTEM_BUS_ADDRESS={bus.address}", "lvsd", "--config", config, "--socket", socket,
-                          "--state-dir", directory / "state")
+    start = machine.enter(
+        "env",
+        f"DBUS_SYSTEM_BUS_ADDRESS={bus.address}",
+        "lvsd",
+        "--config",
+        config,
+        "--socket",
+        socket,
+        "--state-dir",
+        directory / "state",
+    )
     daemon = node.start("lvsd", start)
     private, system = f"--socket {socket}", "--system"
 
     def lvsctl(way, words, who=MONA):
-        return demo.run(program, *way.split(), *words.split(), user=who, group=who, extra_groups=[GROUP] if who == MONA else [])
+        return demo.run(
+            program, *way.split(), *words.split(), user=who, group=who, extra_groups=[GROUP] if who == MONA else []
+        )
 
     for way in (private, system):
         wait_for(lambda: lvsctl(way, "apply").returncode == 0, DEADLINE, "the group may apply")
@@ -191,8 +228,20 @@ def test_a_rule_holds_on_the_bus_and_on_the_socket(directory, make_cluster, mach
     (machine.local_rules / "10-drains.rules").write_text(ONLY_DRAINS)
     wait_for(lambda: "polkit does not" in lvsctl(system, "confirm").stderr, DEADLINE, "polkitd has read the rule")
     for way in (private, system):
-        for words in ("apply", f"apply {config}", f"plan {config}", "reload", "rollback", "confirm", "leave", "hold web",
-                      "weight site/127.0.0.1:8001 0", "server add site/127.0.0.1:8003", "drain 127.0.0.1:8002", "takeover --force"):
+        for words in (
+            "apply",
+            f"apply {config}",
+            f"plan {config}",
+            "reload",
+            "rollback",
+            "confirm",
+            "leave",
+            "hold web",
+            "weight site/127.0.0.1:8001 0",
+            "server add site/127.0.0.1:8003",
+            "drain 127.0.0.1:8002",
+            "takeover --force",
+        ):
             assert "polkit does not allow it" in lvsctl(way, words).stderr, (way, words)
         for words in readers:
             shown = lvsctl(way, words).stdout
@@ -212,8 +261,9 @@ def test_a_rule_holds_on_the_bus_and_on_the_socket(directory, make_cluster, mach
 
 
 @pytest.mark.parametrize("has_polkit", [True, False])
-def test_may_drain_allows_the_drains_of_one_service_and_nothing_else(directory, make_cluster, machine, bus, demo,  # noqa: F811
-                                                                     has_polkit, request):
+def test_may_drain_allows_the_drains_of_one_service_and_nothing_else(
+    directory, make_cluster, machine, bus, demo, has_polkit, request  # noqa: F811
+):
     if has_polkit:
         request.getfixturevalue("polkit")
     demo.process.kill()
@@ -222,12 +272,26 @@ def test_may_drain_allows_the_drains_of_one_service_and_nothing_else(directory, 
     program = shutil.copy(shutil.which("lvsctl"), directory)
     other = SITE.replace("site", "other").replace("8080", "8081")
     config.write_text(other + SITE)
-    node.start("lvsd", machine.enter("env", f"DBUS_SYSTEM_BUS_ADDRESS={bus.address}", "lvsd", "--config", config, "--socket", socket,
-                                     "--state-dir", directory / "state"))
+    node.start(
+        "lvsd",
+        machine.enter(
+            "env",
+            f"DBUS_SYSTEM_BUS_ADDRESS={bus.address}",
+            "lvsd",
+            "--config",
+            config,
+            "--socket",
+            socket,
+            "--state-dir",
+            directory / "state",
+        ),
+    )
     one, two = "site/127.0.0.1:8001", "site/127.0.0.1:8002"
 
     def lvsctl(words, who=ULF):
-        return demo.run("env", "SUDO_USER=alice", program, *way.split(), *words.split(), user=who, group=who, extra_groups=[])
+        return demo.run(
+            "env", "SUDO_USER=alice", program, *way.split(), *words.split(), user=who, group=who, extra_groups=[]
+        )
 
     for way, name in ((f"--socket {socket}", "ulf"), ("--system", "@ulf")):
         config.write_text(other + SITE + 'may_drain = ["alice", "@lvsd"]')
@@ -235,9 +299,21 @@ def test_may_drain_allows_the_drains_of_one_service_and_nothing_else(directory, 
         assert "`may_drain` of the service site does not name ulf" in lvsctl(f"drain {one}").stderr
         config.write_text(other + SITE + f'may_drain = ["{name}"]')
         assert lvsctl("apply", 0).returncode == 0
-        for words in ("drain other/127.0.0.1:8001", "drain 127.0.0.1:8001", f"drain {one} --force", f"drain {one} --local",
-                      f"drain --now {one}", f"weight {one} 0", f"enable --reinstate {one}", "server add site/127.0.0.1:8003", "apply",
-                      f"apply --dry-run {config}", "rollback", "history 1", "hold web"):
+        for words in (
+            "drain other/127.0.0.1:8001",
+            "drain 127.0.0.1:8001",
+            f"drain {one} --force",
+            f"drain {one} --local",
+            f"drain --now {one}",
+            f"weight {one} 0",
+            f"enable --reinstate {one}",
+            "server add site/127.0.0.1:8003",
+            "apply",
+            f"apply --dry-run {config}",
+            "rollback",
+            "history 1",
+            "hold web",
+        ):
             done = lvsctl(words)
             assert done.returncode == 1 and "root" in done.stderr, (way, words)
         assert lvsctl(f"drain {one} --wait --reason by-{name}").returncode == 0
@@ -274,14 +350,30 @@ print(answers[-1].get_args_list()[0])
 
 
 @pytest.mark.parametrize("method, member", [("Timeline", '"events"'), ("CountConnections", '"connections"')])
-def test_a_user_with_many_calls_locks_nobody_out(make_cluster, directory, machine, bus, demo, method, member):  # noqa: F811
+def test_a_user_with_many_calls_locks_nobody_out(
+    make_cluster, directory, machine, bus, demo, method, member
+):  # noqa: F811
     demo.process.kill()
     node = make_cluster(topology.dr(directors=1, servers=0, clients=1))["d1"]
     config = directory / "lvsd.toml"
     config.write_text(SITE + 'may_drain = ["nobody"]')
-    node.start("lvsd", machine.enter("env", f"DBUS_SYSTEM_BUS_ADDRESS={bus.address}", "lvsd", "--config", config,
-                                     "--socket", directory / "real.sock", "--state-dir", directory / "state"))
+    node.start(
+        "lvsd",
+        machine.enter(
+            "env",
+            f"DBUS_SYSTEM_BUS_ADDRESS={bus.address}",
+            "lvsd",
+            "--config",
+            config,
+            "--socket",
+            directory / "real.sock",
+            "--state-dir",
+            directory / "state",
+        ),
+    )
     wait_for(lambda: demo.lvsctl("--system", "apply").returncode == 0, DEADLINE, "lvsd takes commands")
     for other in (0, NOBODY):
-        done = demo.run("/usr/bin/python3", "-c", CROWD, str(owner_pid(demo, NAME)), method, f"{ULF}:30", f"{ULF}:30", f"{other}:1")
+        done = demo.run(
+            "/usr/bin/python3", "-c", CROWD, str(owner_pid(demo, NAME)), method, f"{ULF}:30", f"{ULF}:30", f"{other}:1"
+        )
         assert member in done.stdout, done.stdout + done.stderr

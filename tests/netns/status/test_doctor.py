@@ -33,7 +33,11 @@ def pair(cluster):
     second = Director(cluster["d2"], named("lb-b", 100)).start()
     wait_master(cluster["d1"], cluster["d2"])
     for director in (first, second):
-        wait_for(lambda: (status := director.status())["cluster"]["directors"] and not status["daemon"]["alerts"], 30, "the pair is healthy")
+        wait_for(
+            lambda: (status := director.status())["cluster"]["directors"] and not status["daemon"]["alerts"],
+            30,
+            "the pair is healthy",
+        )
     return first, second
 
 
@@ -51,8 +55,13 @@ def findings(director, *options):
 
 def find(director, what, evidence="", timeout=30):
     """The finding with these words, as soon as there is one."""
-    return wait_for(lambda: next((each for each in findings(director) if what in each["summary"] and evidence in each["detail"]), None),
-                    timeout, f"it finds: {what}")
+    return wait_for(
+        lambda: next(
+            (each for each in findings(director) if what in each["summary"] and evidence in each["detail"]), None
+        ),
+        timeout,
+        f"it finds: {what}",
+    )
 
 
 def mend(director, finding):
@@ -131,6 +140,8 @@ def test_a_tunnel_that_is_narrower_than_the_way_of_the_clients(pair):
     first, _ = pair
     side(first.node)
     first.node.run(["sh", "-c", "ip link set side0 mtu 1400; ip address add 198.51.100.1/24 dev side0"])
-    first.config.write_text(named("lb-a", 150, more=SERVICE.replace("10.77.0.99", "198.51.100.9").replace('"nat"', '"tun"')))
+    first.config.write_text(
+        named("lb-a", 150, more=SERVICE.replace("10.77.0.99", "198.51.100.9").replace('"nat"', '"tun"'))
+    )
     first.node.run(find(first, "the tunnel on side0 has an MTU of 1380")["command"].split())
     assert not any("MTU" in each["summary"] for each in findings(first))

@@ -9,9 +9,22 @@ from labkit.waiting import wait_for
 
 # The node, more keys of the router, the cause and its end, the kind of the alert, and its evidence.
 FAILURES = {
-    "route": ("d1", 'routes = ["203.0.113.0/24 via 10.77.0.250"]', "ip route add 203.0.113.0/24 via 10.77.0.251",
-              "ip route del 203.0.113.0/24", "router-failed", "route-add 203.0.113.0: File exists"),
-    "adverts": ("d1", 'peers = ["10.77.0.255"]', "true", "ip route del table local 10.77.0.255", "router-failed", "web: send"),
+    "route": (
+        "d1",
+        'routes = ["203.0.113.0/24 via 10.77.0.250"]',
+        "ip route add 203.0.113.0/24 via 10.77.0.251",
+        "ip route del 203.0.113.0/24",
+        "router-failed",
+        "route-add 203.0.113.0: File exists",
+    ),
+    "adverts": (
+        "d1",
+        'peers = ["10.77.0.255"]',
+        "true",
+        "ip route del table local 10.77.0.255",
+        "router-failed",
+        "web: send",
+    ),
     "conflict": ("d2", "", f"ip addr add {VIP}/24 dev eth0", f"ip addr del {VIP}/24 dev eth0", "address-conflict", VIP),
 }
 

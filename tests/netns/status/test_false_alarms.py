@@ -57,7 +57,9 @@ def director(make_cluster):
 
 def send(director, request):
     """The connections end with a reset."""
-    links = [director.node.in_namespace(lambda: socket.create_connection(("127.0.0.1", 80), 20)) for _ in range(CLIENTS)]
+    links = [
+        director.node.in_namespace(lambda: socket.create_connection(("127.0.0.1", 80), 20)) for _ in range(CLIENTS)
+    ]
     for link in links:
         link.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
         link.sendall(request.encode())
@@ -69,7 +71,9 @@ def route(director, name):
 
 
 def is_judged_failing(director, name):
-    wait_for(lambda: route(director, name)["responses"]["recent_requests"] == CLIENTS, 30, "all requests are judged", 0.3)
+    wait_for(
+        lambda: route(director, name)["responses"]["recent_requests"] == CLIENTS, 30, "all requests are judged", 0.3
+    )
     return route(director, name)["failing"]
 
 
@@ -123,6 +127,10 @@ def test_a_configured_503_is_no_error_in_the_graph(director):
 
 
 def test_only_the_services_that_need_ipvs_fail_without_it(director):
-    director.accept(CONFIG + '[virtual_service.web]\naddress = "127.0.0.1:81"\nforward = "nat"\nservers = ["10.77.0.11"]\n')
+    director.accept(
+        CONFIG + '[virtual_service.web]\naddress = "127.0.0.1:81"\nforward = "nat"\nservers = ["10.77.0.11"]\n'
+    )
     wanted = ["up", "up" if Path("/proc/net/ip_vs").exists() else "failing"]
-    wait_for(lambda: [each["state"] for each in director.status()["services"]] == wanted, 20, f"the states are {wanted}")
+    wait_for(
+        lambda: [each["state"] for each in director.status()["services"]] == wanted, 20, f"the states are {wanted}"
+    )

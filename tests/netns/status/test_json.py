@@ -30,15 +30,53 @@ address = "{NETWORK.vip}:80"
 routes = [{{ servers = ["127.0.0.1:9", "127.0.0.1:10"] }}]
 """
 # Every command, with its arguments.
-READS = {"status": "", "top": "", "servers": "", "routers": "", "certificates": "", "version": "",
-         "trace": "http://example.org/", "doctor": "", "health": "--live", "plan": "", "history": "", "cluster": "",
-         "config check": "lvsd.toml", "import": "table", "events": "--last 1", "clients": ""}
-CHANGES = {"certificates renew": "", "block": "203.0.113.7", "unblock": "203.0.113.7", "report": "",
-           "apply": "", "confirm": "", "rollback": "", "drain": SERVER, "undrain": SERVER, "enable": SERVER,
-           "weight": f"{SERVER} 5", "server add": ADDED, "server remove": ADDED, "failover": "", "hold": "",
-           "release": "", "leave": "--force", "return": "", "switchover": "", "cluster init": "", "cluster join": "none",
-           "cluster remove": "none", "cluster rekey": "", "reload": "", "takeover": "--force",
-           "backup": "a.tgz", "restore": "a.tgz"}
+READS = {
+    "status": "",
+    "top": "",
+    "servers": "",
+    "routers": "",
+    "certificates": "",
+    "version": "",
+    "trace": "http://example.org/",
+    "doctor": "",
+    "health": "--live",
+    "plan": "",
+    "history": "",
+    "cluster": "",
+    "config check": "lvsd.toml",
+    "import": "table",
+    "events": "--last 1",
+    "clients": "",
+}
+CHANGES = {
+    "certificates renew": "",
+    "block": "203.0.113.7",
+    "unblock": "203.0.113.7",
+    "report": "",
+    "apply": "",
+    "confirm": "",
+    "rollback": "",
+    "drain": SERVER,
+    "undrain": SERVER,
+    "enable": SERVER,
+    "weight": f"{SERVER} 5",
+    "server add": ADDED,
+    "server remove": ADDED,
+    "failover": "",
+    "hold": "",
+    "release": "",
+    "leave": "--force",
+    "return": "",
+    "switchover": "",
+    "cluster init": "",
+    "cluster join": "none",
+    "cluster remove": "none",
+    "cluster rekey": "",
+    "reload": "",
+    "takeover": "--force",
+    "backup": "a.tgz",
+    "restore": "a.tgz",
+}
 FAILS = {"run-check": f"{SERVER} --config lvsd.toml"}
 WITHOUT_LVSD = {"run-check", "version", "doctor", "config check", "import", "backup", "restore", "report"}
 
@@ -53,8 +91,14 @@ def commands(*group) -> set[str]:
 
 def run(director, line, answers=""):
     """The exit status and the only document."""
-    done = subprocess.run(["lvsctl", "--socket", director.socket, *line.split(), "--json"], input=answers, text=True,
-                          capture_output=True, cwd=director.node.directory, timeout=60)
+    done = subprocess.run(
+        ["lvsctl", "--socket", director.socket, *line.split(), "--json"],
+        input=answers,
+        text=True,
+        capture_output=True,
+        cwd=director.node.directory,
+        timeout=60,
+    )
     assert done.stdout.count("\n") == 1, (line, done.stdout, done.stderr)
     return done.returncode, json.loads(done.stdout)
 
@@ -90,7 +134,9 @@ def director(cluster):
 
 def test_every_command_prints_one_document(director):
     assert commands() == READS.keys() | CHANGES.keys() | FAILS.keys()
-    (director.node.directory / "table").write_text("-A -t 192.0.2.1:80 -s rr\n-a -t 192.0.2.1:80 -r 10.0.0.1:80 -m -w 1\n")
+    (director.node.directory / "table").write_text(
+        "-A -t 192.0.2.1:80 -s rr\n-a -t 192.0.2.1:80 -r 10.0.0.1:80 -m -w 1\n"
+    )
     for name, arguments in READS.items():
         status, document = run(director, f"{name} {arguments}")
         assert status in (0, 2) and "error" not in document and "changed" not in document, (name, document)
@@ -102,8 +148,11 @@ def test_every_command_prints_one_document(director):
 
 def test_a_frozen_lvsd_is_a_timeout(director):
     director.process.send(signal.SIGSTOP)
-    done = director.node.run(["env", "SYSTEMD_BUS_TIMEOUT=100ms", "lvsctl", "--socket", director.socket, "status", "--json"],
-                             check=False, timeout=30)
+    done = director.node.run(
+        ["env", "SYSTEMD_BUS_TIMEOUT=100ms", "lvsctl", "--socket", director.socket, "status", "--json"],
+        check=False,
+        timeout=30,
+    )
     assert done.returncode == 1 and "timed out" in json.loads(done.stdout)["error"]
 
 
@@ -122,7 +171,14 @@ def test_every_command_reports_wrong_usage_and_a_missing_lvsd(cluster):
 
 
 def test_a_refusal_has_its_reason(director):
-    for line in ("status nix", "drain nix", "hold nix", "trace 192.0.2.200 nix", "plan nix", "server add nix/127.0.0.1:9"):
+    for line in (
+        "status nix",
+        "drain nix",
+        "hold nix",
+        "trace 192.0.2.200 nix",
+        "plan nix",
+        "server add nix/127.0.0.1:9",
+    ):
         assert "nix" in failure(director, line)
     assert "no other director is known" in failure(director, "switchover", 3)
     director.config.write_text(CONFIG.replace("51", "300"))
@@ -132,7 +188,9 @@ def test_a_refusal_has_its_reason(director):
 
 
 def test_the_last_line_of_a_stream_has_the_error(director):
-    with subprocess.Popen(["lvsctl", "--socket", director.socket, "events", "-f", "--json"], stdout=subprocess.PIPE, text=True) as watch:
+    with subprocess.Popen(
+        ["lvsctl", "--socket", director.socket, "events", "-f", "--json"], stdout=subprocess.PIPE, text=True
+    ) as watch:
         assert "sequence" in json.loads(watch.stdout.readline())
         director.stop()
         assert "lvsd" in [json.loads(line) for line in watch.stdout][-1]["error"]
@@ -142,9 +200,23 @@ def test_the_last_line_of_a_stream_has_the_error(director):
 def test_a_repeated_command_changes_nothing(director):
     assert_changes_once(director, f"drain {SERVER} --wait --timeout 1h")
     assert not changed(director, f"drain {SERVER} --timeout 2h"), "it is drained"
-    assert_changes_once(director, f"drain {SERVER} --reason deploy", f"undrain {SERVER}", "drain 127.0.0.1 --force",
-                        f"enable {SERVER}", "enable 127.0.0.1", f"weight {SERVER} 5", f"weight {SERVER} 6", f"weight {SERVER} reset",
-                        f"server add {ADDED}", f"server add {ADDED} --weight 3", "leave --force", "return", "hold", "release")
+    assert_changes_once(
+        director,
+        f"drain {SERVER} --reason deploy",
+        f"undrain {SERVER}",
+        "drain 127.0.0.1 --force",
+        f"enable {SERVER}",
+        "enable 127.0.0.1",
+        f"weight {SERVER} 5",
+        f"weight {SERVER} 6",
+        f"weight {SERVER} reset",
+        f"server add {ADDED}",
+        f"server add {ADDED} --weight 3",
+        "leave --force",
+        "return",
+        "hold",
+        "release",
+    )
     assert changed(director, f"drain --now {SERVER} --for 1h") and changed(director, f"drain --now {SERVER} --for 2h")
     assert changed(director, f"server remove {ADDED}")
     assert "there is no server" in failure(director, f"server remove {ADDED}")
@@ -177,7 +249,9 @@ def test_a_repeated_command_changes_nothing_in_a_cluster(cluster, director):
 
 def test_a_second_address_is_shown_and_traced(cluster):
     addresses = ["127.0.0.1:8080", "127.0.0.2:8081"]
-    text = f'[virtual_service.web]\naddresses = {json.dumps(addresses)}\nroutes = [{{ servers = ["127.0.0.1:9001"] }}]\n'
+    text = (
+        f'[virtual_service.web]\naddresses = {json.dumps(addresses)}\nroutes = [{{ servers = ["127.0.0.1:9001"] }}]\n'
+    )
     director = Member(cluster["d1"], text).start()
     director.wait_servers("web", {"127.0.0.1:9001": "up"})
     assert "127.0.0.1:9001" in director.lvsctl("trace", "http://example.org:8081/").stdout

@@ -19,9 +19,19 @@ from labkit.waiting import wait_for
 
 PROGRAM = ROOT / "lvsd/runner/mail-notify"
 ALONE = topology.dr(directors=1, servers=0, clients=1)
-EVENT = {"EVENT": "server-state", "SUBJECT": "server", "OBJECT": "web 10.0.0.1:80", "SERVICE": "web", "SERVER": "10.0.0.1:80",
-         "FROM": "up", "TO": "down", "MESSAGE": "10.0.0.1:80 is down", "REASON": "got 503", "SEQUENCE": "7",
-         "TIME_US": "1700000000000000"}
+EVENT = {
+    "EVENT": "server-state",
+    "SUBJECT": "server",
+    "OBJECT": "web 10.0.0.1:80",
+    "SERVICE": "web",
+    "SERVER": "10.0.0.1:80",
+    "FROM": "up",
+    "TO": "down",
+    "MESSAGE": "10.0.0.1:80 is down",
+    "REASON": "got 503",
+    "SEQUENCE": "7",
+    "TIME_US": "1700000000000000",
+}
 
 # It prints each mail as a line of JSON, and refuses the recipient "gone".
 SMTP_SERVER = r"""
@@ -49,8 +59,13 @@ def send(tmp_path):
 
     def run(*arguments, **changed):
         environment = {f"LVSD_{name}": value for name, value in (EVENT | changed).items()}
-        return subprocess.run([PROGRAM, *arguments], env=environment | {"PATH": f"{tmp_path}:/usr/bin:/bin", "TZ": "UTC"},
-                              capture_output=True, timeout=30, check=False)
+        return subprocess.run(
+            [PROGRAM, *arguments],
+            env=environment | {"PATH": f"{tmp_path}:/usr/bin:/bin", "TZ": "UTC"},
+            capture_output=True,
+            timeout=30,
+            check=False,
+        )
 
     return run
 
@@ -69,7 +84,10 @@ def test_sendmail_gets_the_mail(send):
 
 def test_the_text_of_an_event_makes_no_header_and_no_line(send):
     hostile = "x\r\nBcc: thief@example.org\n\n.\r\nQUIT\x1b\u00e4$(echo run)" + "y" * 2000
-    usual, text = send("root").stdout, send("root", MESSAGE=hostile, REASON=hostile, FROM=hostile, SERVICE=hostile).stdout
+    usual, text = (
+        send("root").stdout,
+        send("root", MESSAGE=hostile, REASON=hostile, FROM=hostile, SERVICE=hostile).stdout,
+    )
     assert [line.split(b":")[0] for line in text.split(b"\n")] == [line.split(b":")[0] for line in usual.split(b"\n")]
     assert all(len(line) < 998 and line.decode("ascii").isprintable() for line in text.split(b"\n"))
     assert b"$(echo run)" in text
@@ -81,7 +99,9 @@ def test_the_text_of_an_event_makes_no_header_and_no_line(send):
 def test_only_selected_events_and_news_are_sent(send):
     for only in ("server-state", "reload,server-state/web", "server-state/web/10.0.0.1:80,stop"):
         assert send("--only", only, "root").stdout, only
-    for done in [send("--only", only, "root") for only in ("vrrp-state/web", "server-state/we", "server-state/web/10.0.0.1:8080")]:
+    for done in [
+        send("--only", only, "root") for only in ("vrrp-state/web", "server-state/we", "server-state/web/10.0.0.1:8080")
+    ]:
         assert (done.returncode, done.stdout) == (0, b"")
     assert not send("root", FROM="starting", TO="up").stdout
     assert send("root", FROM="starting", TO="down").stdout
@@ -101,7 +121,10 @@ def test_lvsd_sends_by_smtp_and_logs_a_failure(make_cluster, readable_program):
     notify = (ROOT / "docs/mail.md").read_text().split("```")[1].partition("\n")[2]
     notify = notify.replace("/usr/libexec/lvsd/mail-notify", str(readable_program))
     notify = notify.replace('"127.0.0.1"', '"[::1]:2525", "--helo", "lb"').replace('"admin@', '"gone", "admin@')
-    director = Director(node, notify + f"""
+    director = Director(
+        node,
+        notify
+        + f"""
 [virtual_router.web]
 interface = "eth0"
 vrid = 51
@@ -114,13 +137,16 @@ forward = "nat"
 servers = ["127.0.0.1:9", {{ address = "127.0.0.1:10", checks = [] }}]
 check = {{ kind = "tcp", interval = "200ms", timeout = "10s", fall = 1 }}
 notify = ["{readable_program}", "--server", "127.0.0.1", "root"]
-""").start()
+""",
+    ).start()
     for subject in ("web is master", "shop: 127.0.0.1:9 is down"):
         wait_for(lambda: f"] {subject}\\r\\n" in server.output(), 30, f"a mail says: {subject}")
     assert "127.0.0.1:10" not in server.output()
     commands, text = json.loads(server.output().splitlines()[1])
-    assert commands == [f"{each}\r\n" for each in ("HELO lb", "MAIL FROM:<lvsd@example.org>", "RCPT TO:<gone>",
-                                                    "RCPT TO:<admin@example.org>", "DATA")]
+    assert commands == [
+        f"{each}\r\n"
+        for each in ("HELO lb", "MAIL FROM:<lvsd@example.org>", "RCPT TO:<gone>", "RCPT TO:<admin@example.org>", "DATA")
+    ]
     assert "\n" not in text.replace("\r\n", "")
     for reason in ("replied to RCPT TO:<gone> with: 550 no such user", "cannot connect to 127.0.0.1"):
         wait_for(lambda: reason in director.log(), 30, f"the log says: {reason}")
@@ -131,7 +157,9 @@ def test_a_restart_of_a_healthy_director_sends_no_mail(make_cluster, readable_pr
     server = node.start("smtp", ["python3", "-c", SMTP_SERVER])
     wait_for(lambda: "ready" in server.output(), 30, "the SMTP server listens")
     web = node.serve("web", "0.0.0.0:80")
-    director = Director(node, f"""
+    director = Director(
+        node,
+        f"""
 global.proxy_restart_lease = "10s"
 notify.events = ["vrrp-state", "service-state"]
 notify.command = ["{readable_program}", "--server", "[::1]:2525", "root"]
@@ -141,10 +169,17 @@ address = "{ALONE.vip}:81"
 forward = "proxy"
 servers = ["127.0.0.1:80", "127.0.0.2:80"]
 check = {{ kind = "tcp", interval = "200ms", timeout = "5s", fall = 1 }}
-""").start()
-    wait_for(lambda: "web is master" in server.output() and "service shop is up" in director.log(), 30, "lvsd has started")
+""",
+    ).start()
+    wait_for(
+        lambda: "web is master" in server.output() and "service shop is up" in director.log(), 30, "lvsd has started"
+    )
     director.restart()
-    wait_for(lambda: director.log().count("service shop is up") == director.log().count("web is master") == 2, 30, "lvsd has resumed")
+    wait_for(
+        lambda: director.log().count("service shop is up") == director.log().count("web is master") == 2,
+        30,
+        "lvsd has resumed",
+    )
     web.stop()  # the mails about one object keep their order
     wait_for(lambda: "] service shop is down" in server.output(), 30, "a mail reports the outage")
     assert "] service shop is up" not in server.output() and server.output().count("] web is master") == 1

@@ -67,11 +67,13 @@ def test_only_a_confined_process_holds_a_connection(node):
 
 def test_each_request_gets_its_status(node):
     director = started(node)
-    statuses = {b"GET /metrics HTTP/1.0\r\n\r\n": "200",
-                b"GET /nothing HTTP/1.0\r\n\r\n": "404",
-                b"POST /metrics HTTP/1.0\r\n\r\n": "405",
-                b"nonsense\r\n\r\n": "400",
-                b"GET /metrics HTTP/1.1\r\nX: ".ljust(8192, b"x"): "431"}
+    statuses = {
+        b"GET /metrics HTTP/1.0\r\n\r\n": "200",
+        b"GET /nothing HTTP/1.0\r\n\r\n": "404",
+        b"POST /metrics HTTP/1.0\r\n\r\n": "405",
+        b"nonsense\r\n\r\n": "400",
+        b"GET /metrics HTTP/1.1\r\nX: ".ljust(8192, b"x"): "431",
+    }
     for request, status in statuses.items():
         head, body = ask(connect(node), request).split("\r\n\r\n")
         assert head.split()[1] == status

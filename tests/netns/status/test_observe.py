@@ -100,8 +100,12 @@ def test_watch_filters_and_reads_well(node):
     assert {event["object"] for event in checks} == {"tcp 127.0.0.1:9", "tcp 127.0.0.1:10"}
     assert "refused" in checks[0]["reason"]
     text = lvsctl(director, "events", "--local", "--last", "100").stdout
-    assert re.search(r"^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3} +\d+  warning  server-state +127.0.0.1:9 is down from=starting "
-                     r"service=shop", text, re.M), text
+    assert re.search(
+        r"^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3} +\d+  warning  server-state +127.0.0.1:9 is down from=starting "
+        r"service=shop",
+        text,
+        re.M,
+    ), text
 
 
 # ---- lvsctl's lists -----------------------------------------------------------------------------------------
@@ -111,8 +115,10 @@ def test_lists(node):
     director = started(node, ROUTER + SERVICE)
     wait_for(lambda: set(director.servers("shop").values()) == {"down"}, DEADLINE, "the servers are down")
     rows = json.loads(lvsctl(director, "servers", "--down", "--json").stdout)
-    assert [(row["service"], row["address"], row["state"]) for row in rows] == \
-        [("shop", "127.0.0.1:9", "down"), ("shop", "127.0.0.1:10", "down")]
+    assert [(row["service"], row["address"], row["state"]) for row in rows] == [
+        ("shop", "127.0.0.1:9", "down"),
+        ("shop", "127.0.0.1:10", "down"),
+    ]
     assert json.loads(lvsctl(director, "servers", "--service", "x*", "--json").stdout) == []
     assert json.loads(lvsctl(director, "routers", "--json").stdout)[0]["router"] == "web"
     assert json.loads(lvsctl(director, "version", "--json").stdout)["lvsd"]
@@ -130,15 +136,29 @@ def test_config_check(node):
     assert done.returncode == 1 and f"{bad}:2:8: " in done.stderr
     done = node.run(["lvsctl", "config", "check", bad, "--json"], check=False)
     problems = json.loads(done.stdout)["diagnostics"]
-    assert done.returncode == 1 and {"line": 2, "column": 8} in [{k: p[k] for k in ("line", "column")} for p in problems]
+    assert done.returncode == 1 and {"line": 2, "column": 8} in [
+        {k: p[k] for k in ("line", "column")} for p in problems
+    ]
 
 
 # ---- metrics ------------------------------------------------------------------------------------------------
 
 
 def scrape(node, socket, accept="text/plain"):
-    return node.run(["curl", "-sS", "--fail", "--max-time", "20", "--unix-socket", socket, "-H", f"Accept: {accept}",
-                     "http://lvsd/metrics"]).stdout
+    return node.run(
+        [
+            "curl",
+            "-sS",
+            "--fail",
+            "--max-time",
+            "20",
+            "--unix-socket",
+            socket,
+            "-H",
+            f"Accept: {accept}",
+            "http://lvsd/metrics",
+        ]
+    ).stdout
 
 
 def metrics_config(socket):
@@ -150,17 +170,26 @@ def test_metrics_pass_promtool_and_hold_what_happens(node):
     director = started(node, metrics_config(socket))
     wait_for(lambda: set(director.servers("shop").values()) == {"down"}, DEADLINE, "the servers are down")
     master = 'lvsd_vrrp_master{router="web",family="ipv4"} 1\n'
-    text = wait_for(lambda: master in (scraped := scrape(node, socket)) and scraped, DEADLINE, "the metrics show the master")
-    done = subprocess.run(["promtool", "check", "metrics"], input=text, capture_output=True, text=True, timeout=DEADLINE)
+    text = wait_for(
+        lambda: master in (scraped := scrape(node, socket)) and scraped, DEADLINE, "the metrics show the master"
+    )
+    done = subprocess.run(
+        ["promtool", "check", "metrics"], input=text, capture_output=True, text=True, timeout=DEADLINE
+    )
     assert done.returncode == 0 and done.stderr == "", done.stderr
-    for line in ('lvsd_service_up{service="shop"} 0',
-                 'lvsd_server_state{service="shop",server="127.0.0.1:9",state="down"} 1',
-                 'lvsd_check_up{service="shop",server="127.0.0.1:10",kind="tcp",target="127.0.0.1:10",check="1"} 0'):
+    for line in (
+        'lvsd_service_up{service="shop"} 0',
+        'lvsd_server_state{service="shop",server="127.0.0.1:9",state="down"} 1',
+        'lvsd_check_up{service="shop",server="127.0.0.1:10",kind="tcp",target="127.0.0.1:10",check="1"} 0',
+    ):
         assert line in text.splitlines(), line
     counted = int(re.search(r'^lvsd_events_total\{event="server-state"\} (\d+)$', text, re.M)[1])
     assert counted == len(past(director, "--event", "server-state"))
-    wait_for(lambda: re.search(r'^lvsd_check_duration_seconds_count\{kind="tcp"\} [1-9]', scrape(node, socket), re.M),
-             DEADLINE, "checks are measured")
+    wait_for(
+        lambda: re.search(r'^lvsd_check_duration_seconds_count\{kind="tcp"\} [1-9]', scrape(node, socket), re.M),
+        DEADLINE,
+        "checks are measured",
+    )
     measured = scrape(node, socket)
     assert re.search(r'^lvsd_check_duration_seconds_bucket\{kind="tcp",le="[0-9.]+"\} [1-9]', measured, re.M)
     for which in ("p50", "p99", "max"):
@@ -266,7 +295,11 @@ def lines(path):
 def test_notify_scripts_run_in_order_as_nobody(node, shared):
     own = f"echo $(id -un) $1 $LVSD_FROM-$LVSD_TO $LVSD_PRIORITY $LVSD_FAMILY >> {shared}/own"
     director = started(node, notify_config(shared, own))
-    wait_for(lambda: lines(shared / "own")[-1] == "nobody an argument backup-master 150 ipv4", DEADLINE, "the script was told of the master")
+    wait_for(
+        lambda: lines(shared / "own")[-1] == "nobody an argument backup-master 150 ipv4",
+        DEADLINE,
+        "the script was told of the master",
+    )
     for priority in (160, 170, 180):
         director.reload(notify_config(shared, own).replace("150", str(priority)))
     wait_for(lambda: sum("reload" in line for line in lines(shared / "all")) == 3, DEADLINE, "all reloads were told")
@@ -283,6 +316,9 @@ def test_a_hung_script_holds_nothing_up(node, shared):
     failed = past(director, "--event", "notify-failed")[0]
     assert "killed" in failed["message"] and failed["details"]["program"] == "/bin/sh"
     director.wait_routers("master")
-    wait_for(lambda: any(" vrrp-state web master" in line for line in lines(shared / "all")), DEADLINE,
-             "the script for everything is run after the one that hangs")
+    wait_for(
+        lambda: any(" vrrp-state web master" in line for line in lines(shared / "all")),
+        DEADLINE,
+        "the script for everything is run after the one that hangs",
+    )
     assert director.stop() == 0

@@ -34,7 +34,9 @@ REPLICA = b"*5\r\n$5\r\nslave\r\n$1\r\nx\r\n:1\r\n$9\r\nconnected\r\n:0\r\n"
 
 def outage(cause, service="site", has_event=True):
     """`cause`: a pattern for the first line of doctor. `service` must not be up; None: the directors fail as a whole."""
-    return lambda story: OUTAGES.setdefault(story.__name__, SimpleNamespace(story=story, cause=cause, service=service, has_event=has_event))
+    return lambda story: OUTAGES.setdefault(
+        story.__name__, SimpleNamespace(story=story, cause=cause, service=service, has_event=has_event)
+    )
 
 
 def planned(story):
@@ -62,7 +64,11 @@ def the_server_of_an_idle_route_stops(site):
 
 @outage("no server for the clients of api.*api-1")
 def one_of_many_routes_loses_its_server(site):
-    site.apply(CONFIG.replace("routes = [", "routes = [" + "".join(f'{{ path = "/{n}/", respond = 200 }}, ' for n in range(101))))
+    site.apply(
+        CONFIG.replace(
+            "routes = [", "routes = [" + "".join(f'{{ path = "/{n}/", respond = 200 }}, ' for n in range(101))
+        )
+    )
     site.servers["api-1"].stop()
 
 
@@ -103,8 +109,10 @@ def the_servers_speak_another_protocol(site):
 
 @outage("clients of mail reach no server.*refuse", "mail")
 def the_check_tries_another_port(site):
-    site.apply(CONFIG + f'[virtual_service.mail]\naddress = "{VIP}:25"\nforward = "proxy"\n{servers("mail-1")}\n'
-                        f'check = {{ kind = "tcp", port = 8001, {SLOWLY} }}')
+    site.apply(
+        CONFIG + f'[virtual_service.mail]\naddress = "{VIP}:25"\nforward = "proxy"\n{servers("mail-1")}\n'
+        f'check = {{ kind = "tcp", port = 8001, {SLOWLY} }}'
+    )
     site.port = 25
     site.servers["mail-1"].stop()
 
@@ -149,12 +157,24 @@ def the_address_has_a_typo(site):
 def the_certificate_expires(site):
     pem = self_signed(site.node.directory / "site.pem", "DNS:www.example.org")
     (pem.parent / "index").touch()
-    (pem.parent / "ca.conf").write_text("[ca]\ndefault_ca = ca\nserial = serial\ndatabase = index\npolicy = any\ncopy_extensions = copy\n[any]\nCN = supplied\n")
+    (pem.parent / "ca.conf").write_text(
+        "[ca]\ndefault_ca = ca\nserial = serial\ndatabase = index\npolicy = any\ncopy_extensions = copy\n[any]\nCN = supplied\n"
+    )
     end = time.strftime("%y%m%d%H%M%SZ", time.gmtime(time.time() + 30))
-    site.node.run(["sh", "-ec", "openssl pkey -in site.pem -out key; openssl x509 -in site.pem -x509toreq -copy_extensions copy -key key -out csr;"
-                   f"openssl ca -batch -config ca.conf -selfsign -keyfile key -in csr -enddate {end} -rand_serial -md sha256 -outdir . "
-                   "-notext -out new; cat new key > site.pem"], cwd=pem.parent)
-    site.apply(CONFIG + f'[virtual_service.secure]\naddress = "{VIP}:443"\ncertificates = ["{pem}"]\nroutes = [{{ respond = 200 }}]')
+    site.node.run(
+        [
+            "sh",
+            "-ec",
+            "openssl pkey -in site.pem -out key; openssl x509 -in site.pem -x509toreq -copy_extensions copy -key key -out csr;"
+            f"openssl ca -batch -config ca.conf -selfsign -keyfile key -in csr -enddate {end} -rand_serial -md sha256 -outdir . "
+            "-notext -out new; cat new key > site.pem",
+        ],
+        cwd=pem.parent,
+    )
+    site.apply(
+        CONFIG
+        + f'[virtual_service.secure]\naddress = "{VIP}:443"\ncertificates = ["{pem}"]\nroutes = [{{ respond = 200 }}]'
+    )
 
 
 @outage("held|hold", None)
@@ -203,8 +223,11 @@ def both_directors_die(site):
 @planned
 def a_rolling_deploy(site):
     for index, name in enumerate(("web-1", "web-2")):
+
         def is_checked_as(state):
-            return all(each.status()["services"][0]["servers"][index]["checks"][0]["state"] == state for each in site.members)
+            return all(
+                each.status()["services"][0]["servers"][index]["checks"][0]["state"] == state for each in site.members
+            )
 
         site.d1.lvsctl("drain", name, "--wait")
         site.servers[name].stop()
@@ -257,9 +280,14 @@ def night(request):
 
         def is_over():
             for alert in prometheus.query('ALERTS{alertstate="firing",severity="critical"}'):
-                paged.setdefault(alert["cluster"], (time.monotonic() - sites[alert["cluster"]].began, alert["alertname"]))
-            return all(plays[name].done() and (plays[name].exception() or name in paged or time.monotonic() > site.finished + LIMIT)
-                       for name, site in sites.items())
+                paged.setdefault(
+                    alert["cluster"], (time.monotonic() - sites[alert["cluster"]].began, alert["alertname"])
+                )
+            return all(
+                plays[name].done()
+                and (plays[name].exception() or name in paged or time.monotonic() > site.finished + LIMIT)
+                for name, site in sites.items()
+            )
 
         wait_for(is_over, 600, "every story has paged or has had its time", 2)
         yield SimpleNamespace(sites=sites, plays=plays, paged=paged, prometheus=prometheus)

@@ -53,15 +53,19 @@ MISPLACED = """querySelectorAll("main :is(button, .badge, .whole, td.number, fig
 @pytest.fixture(scope="module")
 def site():
     """A pair whose route `api` fails. Its clients keep their connections open."""
-    with Cluster(topology.one_armed(directors=2, servers=2, clients=1)) as cluster, pytest.MonkeyPatch.context() as patch:
+    with Cluster(
+        topology.one_armed(directors=2, servers=2, clients=1)
+    ) as cluster, pytest.MonkeyPatch.context() as patch:
         for server in cluster.with_role(topology.SERVER):
             (server.directory / "nginx.conf").write_text(NGINX)
             server.start("nginx", ["nginx", "-p", server.directory, "-c", "nginx.conf"])
         bus = Bus(cluster["d1"].directory)
         bus.start()
         try:
-            first, second = (Director(cluster[name], config(priority, interval="1s", more=key_table(cluster) + SITE))
-                             for name, priority in (("d1", 150), ("d2", 100)))
+            first, second = (
+                Director(cluster[name], config(priority, interval="1s", more=key_table(cluster) + SITE))
+                for name, priority in (("d1", 150), ("d2", 100))
+            )
             second.start("--name", "d2")
             patch.setenv("DBUS_SYSTEM_BUS_ADDRESS", bus.address)
             first.start("--name", "d1")
@@ -88,7 +92,12 @@ def test_a_change_needs_access_shows_its_plan_and_is_recorded(site):
     page = site.page
 
     def drained() -> list[str]:
-        return [each["name"] for service in site.director.status()["services"] for each in service["servers"] if each["overrides"]]
+        return [
+            each["name"]
+            for service in site.director.status()["services"]
+            for each in service["servers"]
+            if each["overrides"]
+        ]
 
     page.click('[data-action="drain"]')
     page.shows("#refusal", "This needs administrative access")
@@ -109,7 +118,9 @@ def test_a_change_needs_access_shows_its_plan_and_is_recorded(site):
     page.shows("#details", "Nothing was done yet")
     assert not drained()
     page.click("#confirm")
-    wait_for(lambda: drained() == ["web-2"] and not page.of("dialog", "open"), PATIENCE, "the second plan is carried out")
+    wait_for(
+        lambda: drained() == ["web-2"] and not page.of("dialog", "open"), PATIENCE, "the second plan is carried out"
+    )
 
 
 @pytest.mark.parametrize("width, height", [(1366, 1250), (390, 2400)])
@@ -117,8 +128,14 @@ def test_a_change_needs_access_shows_its_plan_and_is_recorded(site):
 def test_everything_fits_in_the_style_of_the_shell(site, width, height, style):
     page = site.page
     page.resize(width, height)
-    page.run(f'localStorage.setItem("shell:style", "{style}"); dispatchEvent(new StorageEvent("storage", {{key: "shell:style"}}))')
-    wait_for(lambda: page.of("html", 'computedStyleMap().get("color-scheme") == "dark"') == (style == "dark"), PATIENCE, "the style is set")
+    page.run(
+        f'localStorage.setItem("shell:style", "{style}"); dispatchEvent(new StorageEvent("storage", {{key: "shell:style"}}))'
+    )
+    wait_for(
+        lambda: page.of("html", 'computedStyleMap().get("color-scheme") == "dark"') == (style == "dark"),
+        PATIENCE,
+        "the style is set",
+    )
     shows_the_outage(page)
     page.of("html", "scrollTo(0, 0)")  # a dialog gives the focus back to its button, which scrolls the page
     folder = BUILD / "test-logs/page"
@@ -131,17 +148,28 @@ def test_the_listener_serves_it_read_only_and_only_on_request(site):
     director = site.director
 
     def status(path: str, *options) -> str:
-        return director.node.run(["curl", "-s", "-o", "/dev/null", "-w", "%{http_code}", *options, LISTENER + path]).stdout
+        return director.node.run(
+            ["curl", "-s", "-o", "/dev/null", "-w", "%{http_code}", *options, LISTENER + path]
+        ).stdout
 
     page = Browser(director.node)
     page.call("Page.navigate", url=LISTENER)
     page.click('[data-action="open"][data-target="shop"]')
     shows_the_outage(page)
-    assert page.run('[...document.querySelectorAll("button")].filter(each => each.checkVisibility()).map(each => each.dataset.action)') == ["open"] * 2
+    assert (
+        page.run(
+            '[...document.querySelectorAll("button")].filter(each => each.checkVisibility()).map(each => each.dataset.action)'
+        )
+        == ["open"] * 2
+    )
     service = page.get(f"{LISTENER}/service.json?name=shop")
     assert "(hidden)" in service and SECRET not in service
     assert json.loads(page.get(f"{LISTENER}/overview.json?filter=%3A25&order=name&first=0"))["matching"] == 1
-    assert [status("/", "-X", "POST"), status("/orders.js"), status("/overview.json?order=size&first=0")] == ["405", "404", "404"]
+    assert [status("/", "-X", "POST"), status("/orders.js"), status("/overview.json?order=size&first=0")] == [
+        "405",
+        "404",
+        "404",
+    ]
 
     # Chromium resolves every name below localhost to the loopback, and lvsd does not know this one.
     page.call("Page.navigate", url=LISTENER.replace("127.0.0.1", "foreign.localhost") + "/metrics")

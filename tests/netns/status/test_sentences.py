@@ -46,7 +46,7 @@ class Relay(socketserver.BaseRequestHandler):
         head = lvsd.recv(16, socket.MSG_WAITALL)
         size, _, fields = struct.unpack("<4xIII", head)
         rest = lvsd.recv(-(-fields // 8) * 8 + size, socket.MSG_WAITALL)
-        head, body = head + rest[:len(rest) - size], rest[len(rest) - size:]
+        head, body = head + rest[: len(rest) - size], rest[len(rest) - size :]
         if body[4:6] == b'{"':
             return head + body[:4] + re.sub(rb'"(?:\\.|[^"\\])*"', hashed, body[4:])
         return head + re.sub(rb"(?<=\0\0)[ -~]{9,}(?=\0)", hashed, body)  # the texts of errors and events
@@ -58,7 +58,11 @@ def twins(make_cluster):
     cluster = make_cluster(NETWORK)
     directors = []
     for number, name in enumerate(("d1", "d2")):
-        text = CONFIG.replace("51", f"6{number}").replace(str(NETWORK.vip), f"10.77.0.20{number}").replace('"d1"', f'"{name}"')
+        text = (
+            CONFIG.replace("51", f"6{number}")
+            .replace(str(NETWORK.vip), f"10.77.0.20{number}")
+            .replace('"d1"', f'"{name}"')
+        )
         directors.append(Member(cluster[name], text + 'check = { kind = "tcp", interval = "100ms" }\n').start())
     for each in directors:
         each.wait_routers("master")

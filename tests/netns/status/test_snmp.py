@@ -37,16 +37,24 @@ def test_routers_look_as_those_of_keepalived(snmpd):
             snmpd.wait(f".2.6.1.10.{row}.1", "INTEGER: 2")
 
         def faults():
-            return sorted(list(each.items()) for each in snmpd.traps(GROUP, INSTANCE)[before:] if FAULT in each.values())
+            return sorted(
+                list(each.items()) for each in snmpd.traps(GROUP, INSTANCE)[before:] if FAULT in each.values()
+            )
+
         wait_for(lambda: len(faults()) >= 4, 30, "the traps of three routers and a group")
         return as_master, snmpd.walk(), faults()
 
     node = snmpd.node
     node.run(["ip", "-batch", "-"], input="link add up0 up type veth peer name up1\nlink set up1 up\n")
-    text = snmpd.global_defs() + "vrrp_sync_group G {\ngroup {\nV1\nV2\n}\n}\n" + "".join(
-        f"vrrp_instance V{n} {{\ninterface eth0\nvirtual_router_id {n}\npriority 12{n}\ntrack_interface {{\nup0\n}}\n"
-        f"virtual_ipaddress {{\n{addresses}\n}}\n}}\n"
-        for n, addresses in enumerate(("192.0.2.1/24\n192.0.2.9", "192.0.2.2/24", "2001:db8::1/64"), 1))
+    text = (
+        snmpd.global_defs()
+        + "vrrp_sync_group G {\ngroup {\nV1\nV2\n}\n}\n"
+        + "".join(
+            f"vrrp_instance V{n} {{\ninterface eth0\nvirtual_router_id {n}\npriority 12{n}\ntrack_interface {{\nup0\n}}\n"
+            f"virtual_ipaddress {{\n{addresses}\n}}\n}}\n"
+            for n, addresses in enumerate(("192.0.2.1/24\n192.0.2.9", "192.0.2.2/24", "2001:db8::1/64"), 1)
+        )
+    )
     keepalived = Keepalived(node, text).start()
     theirs = observe()
     director = Director(node, run_import(node.directory / "k.conf", text).stdout)
@@ -69,7 +77,11 @@ def test_rows_keep_their_numbers_and_end_with_lvsd(snmpd):
     assert snmpd.walk(".2.3.1.2") == {"K.2.3.1.2.2": 'STRING: "b"', "K.2.3.1.2.3": 'STRING: "c"'}
     director.stop()
     wait_for(lambda: not snmpd.walk(), 30, "no stale master", 0.2)
-    wait_for(lambda: len({each["K.2.3.1.2"] for each in snmpd.traps(INSTANCE) if "INTEGER: 5" in each.values()}) == 3, 30, "three stops")
+    wait_for(
+        lambda: len({each["K.2.3.1.2"] for each in snmpd.traps(INSTANCE) if "INTEGER: 5" in each.values()}) == 3,
+        30,
+        "three stops",
+    )
 
 
 @pytest.mark.full

@@ -92,8 +92,12 @@ def test_commands_keep_their_options():
 def test_dbus_keeps_its_members():
     facts = set()
     for name in ("Manager", "VirtualRouter", "VirtualService", "RealServer", "Check"):
-        for member in xml.fromstring(output("lvsd", "--print-dbus-interface", f"org.linuxvirtualserver.Lvsd1.{name}")).find("interface"):
-            types = [f"{each.get('direction', 'out')} {each.get('type')}" for each in member.iter("arg")] or [member.get("type", "")]
+        for member in xml.fromstring(
+            output("lvsd", "--print-dbus-interface", f"org.linuxvirtualserver.Lvsd1.{name}")
+        ).find("interface"):
+            types = [f"{each.get('direction', 'out')} {each.get('type')}" for each in member.iter("arg")] or [
+                member.get("type", "")
+            ]
             facts.add(f"{name}.{member.get('name')}: {member.tag}({', '.join(types)})")
     assert lost("dbus", facts) == []
 
@@ -114,7 +118,10 @@ def pair(make_cluster):
     cluster = make_cluster(NETWORK)
     cluster["s1"].serve("web", SERVER)
     certificate = self_signed(cluster["d1"].directory / "site.pem", "DNS:example.org")
-    first, second = Member(cluster["d1"], CONFIG.replace("CERTIFICATE", str(certificate))).start(), Member(cluster["d2"], "").start()
+    first, second = (
+        Member(cluster["d1"], CONFIG.replace("CERTIFICATE", str(certificate))).start(),
+        Member(cluster["d2"], "").start(),
+    )
     second.join(first.invitation())
     wait_connected([first, second])
     first.wait_routers("master")
@@ -132,7 +139,9 @@ def facts_of_json(value, path: str):
         for each in value:
             yield from facts_of_json(each, f"{path}[]")
     else:
-        yield f"{path}: " + {bool: "boolean", int: "number", float: "number", str: "string", type(None): "present"}[type(value)]
+        yield f"{path}: " + {bool: "boolean", int: "number", float: "number", str: "string", type(None): "present"}[
+            type(value)
+        ]
     yield f"{path}: present"
 
 
@@ -152,17 +161,43 @@ def test_json_and_metrics_keep_their_members(pair):
 
     def has_all() -> bool:
         # `recent_rates` is empty below one connection a second.
-        first.node.run(["curl", "-sfk", "--http1.0", "--no-alpn", "--resolve", f"example.org:443:{NETWORK.vip}", "https://example.org/?[1-20]"])
-        for line in ("servers", "routers", "certificates", "history", "cluster", "version", "doctor", "health --live",
-                     "events --last 1", "plan"):
+        first.node.run(
+            [
+                "curl",
+                "-sfk",
+                "--http1.0",
+                "--no-alpn",
+                "--resolve",
+                f"example.org:443:{NETWORK.vip}",
+                "https://example.org/?[1-20]",
+            ]
+        )
+        for line in (
+            "servers",
+            "routers",
+            "certificates",
+            "history",
+            "cluster",
+            "version",
+            "doctor",
+            "health --live",
+            "events --last 1",
+            "plan",
+        ):
             ask(first, line)
         for director in pair:
             ask(director, "status")
             metrics.update(facts_of_metrics(scrape(director)))
         return not lost("json", members) + lost("metrics", metrics)
 
-    for line in ("drain web/10.77.0.11:9 --wait", "enable web/10.77.0.11:9 --timeout 100ms", f"undrain web/{SERVER}",
-                 "enable nothing", "hold", "release"):
+    for line in (
+        "drain web/10.77.0.11:9 --wait",
+        "enable web/10.77.0.11:9 --timeout 100ms",
+        f"undrain web/{SERVER}",
+        "enable nothing",
+        "hold",
+        "release",
+    ):
         ask(second, line)
     first.config.write_text(first.config.read_text().replace('path = "/"', 'path = "/", name = "site"'))
     try:

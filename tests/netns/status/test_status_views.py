@@ -33,8 +33,10 @@ class Watched(Director):
     """With a system bus of its own, metrics, and a browser that shows it."""
 
     def __init__(self, node, name: str, priority: int, browser: Browser, monkeypatch):
-        self.good = config(priority, interval="200ms", more=proxied("www", f"{VIP}:80")) + \
-            f'[cluster]\nname = "{name}"\n[metrics]\nlisten = "{node.directory}/metrics.sock"\n'
+        self.good = (
+            config(priority, interval="200ms", more=proxied("www", f"{VIP}:80"))
+            + f'[cluster]\nname = "{name}"\n[metrics]\nlisten = "{node.directory}/metrics.sock"\n'
+        )
         super().__init__(node, self.good)
         self.page = browser
         self.bus = Bus(node.directory)
@@ -50,12 +52,26 @@ class Watched(Director):
         def everywhere():
             for shown in (self.screen(), self.page.of("#alerts", "innerText")):
                 assert words in shown and command in shown, shown
-            metrics = self.node.run(["curl", "-sS", "--unix-socket", self.node.directory / "metrics.sock", "http://lvsd/metrics"]).stdout
+            metrics = self.node.run(
+                ["curl", "-sS", "--unix-socket", self.node.directory / "metrics.sock", "http://lvsd/metrics"]
+            ).stdout
             assert f'\nlvsd_alert{{kind="{kind}",' in metrics
-            told = self.node.run(["busctl", f"--address={self.bus.address}", "--json=short", "get-property", NAME, BASE,
-                                  f"{NAME}.Manager", "Alerts"]).stdout
-            return any(each["kind"]["data"] == kind and words in each["summary"]["data"] and command in each["command"]["data"]
-                       for each in json.loads(told)["data"])
+            told = self.node.run(
+                [
+                    "busctl",
+                    f"--address={self.bus.address}",
+                    "--json=short",
+                    "get-property",
+                    NAME,
+                    BASE,
+                    f"{NAME}.Manager",
+                    "Alerts",
+                ]
+            ).stdout
+            return any(
+                each["kind"]["data"] == kind and words in each["summary"]["data"] and command in each["command"]["data"]
+                for each in json.loads(told)["data"]
+            )
 
         wait_for(everywhere, deadline - time.monotonic(), f"every screen of {self.node.name} says: {words}")
 
@@ -72,7 +88,9 @@ def browsers():
 @pytest.fixture
 def pair(make_cluster, browsers, monkeypatch):
     cluster = make_cluster(DIRECTORS)
-    both = Watched(cluster["d1"], "lb-a", 150, browsers[0], monkeypatch), Watched(cluster["d2"], "lb-b", 100, browsers[1], monkeypatch)
+    both = Watched(cluster["d1"], "lb-a", 150, browsers[0], monkeypatch), Watched(
+        cluster["d2"], "lb-b", 100, browsers[1], monkeypatch
+    )
     try:
         wait_master(cluster["d1"], cluster["d2"])
         for each in both:
@@ -96,7 +114,11 @@ def both_tell(pair, here: tuple, there: tuple, seconds: float = PROMISED) -> Non
 def test_two_masters(pair):
     pair[1].node.run(["iptables", "-A", "INPUT", "-p", "112", "-j", "DROP"])
     wait_for(lambda: holds(pair[1].node), 20, "both hold the address")
-    both_tell(pair, ("two-masters", "TWO MASTERS: lb-a and lb-b", "lvsctl doctor"), ("two-masters", "TWO MASTERS: lb-b and lb-a", "lvsctl doctor"))
+    both_tell(
+        pair,
+        ("two-masters", "TWO MASTERS: lb-a and lb-b", "lvsctl doctor"),
+        ("two-masters", "TWO MASTERS: lb-b and lb-a", "lvsctl doctor"),
+    )
 
 
 def test_a_service_on_an_address_that_nobody_holds(pair):
@@ -111,14 +133,21 @@ def test_a_service_on_an_address_that_nobody_holds(pair):
 
 def test_directors_whose_files_differ(pair):
     pair[1].accept(pair[1].good.replace("200ms", "210ms"))
-    both_tell(pair, ("cluster", "lb-b has another configuration", "compare both"), ("cluster", "lb-a has another configuration", "compare both"))
+    both_tell(
+        pair,
+        ("cluster", "lb-b has another configuration", "compare both"),
+        ("cluster", "lb-a has another configuration", "compare both"),
+    )
 
 
 def test_a_file_that_was_never_loaded_and_then_is_applied(pair):
     first, page = pair[0], pair[0].page
     first.config.write_text(first.good.replace("10.0.0.2:80", "10.0.0.3:80"))
-    both_tell(pair, ("config-not-loaded", "the configuration on disk is not loaded", "lvsctl apply"),
-              ("peer", "on lb-a: the configuration on disk is not loaded", "# on lb-a"))
+    both_tell(
+        pair,
+        ("config-not-loaded", "the configuration on disk is not loaded", "lvsctl apply"),
+        ("peer", "on lb-a: the configuration on disk is not loaded", "# on lb-a"),
+    )
     page.click("#plan")
     page.shows("dialog", "Apply the configuration on disk?", "10.0.0.3:80")
     assert "10.0.0.3:80" not in first.servers("www")
@@ -135,7 +164,11 @@ def test_a_director_that_cannot_balance(pair):
     pair[0].accept(pair[0].good + f'[virtual_service.plain]\naddress = "{VIP}:81"\nforward = "nat"\n{SERVERS}\n')
     wait_for(lambda: pair[0].status()["daemon"]["self_check_error"], 20, "it gives up")
     advice = "modprobe ip_vs" if not pair[0].status()["daemon"]["ipvs"]["available"] else "lvsctl doctor"
-    both_tell(pair, ("self-check", "this director cannot balance traffic", advice), ("no-standby", "lb-a is not ready to take over", "# on lb-a"))
+    both_tell(
+        pair,
+        ("self-check", "this director cannot balance traffic", advice),
+        ("no-standby", "lb-a is not ready to take over", "# on lb-a"),
+    )
 
 
 def test_the_page_shows_a_failover_and_goes_grey(pair):
@@ -149,7 +182,9 @@ def test_the_page_shows_a_failover_and_goes_grey(pair):
     begun = time.monotonic()
     first.page.shows("#directors", f"took over: {second.node.address()} was silent for", timeout=PROMISED)
     print(f"the failover is shown after {time.monotonic() - begun:.2f} s")
-    assert f"took over: {second.node.address()} was silent for" in first.screen() and "master-down" not in first.screen("web")
+    assert f"took over: {second.node.address()} was silent for" in first.screen() and "master-down" not in first.screen(
+        "web"
+    )
     second.page.shows("#age", "lvsd does not answer")
     assert second.page.run('getComputedStyle(document.querySelector("main")).filter') == "grayscale(1)"
     second.kill()
@@ -179,22 +214,50 @@ def test_the_page_drains_a_server_and_changes_its_weight(pair):
 
 def test_the_page_and_top_show_the_responses_of_routes_and_servers(pair):
     first = pair[0]
-    first.accept(first.good.replace(SERVERS, 'name = "shop", servers = [{ address = "127.0.0.1:9", name = "web-1", upper_threshold = 9 }]'))
-    wait_for(lambda: first.node.run(["curl", "-s", VIP]) and first.server()["responses"]["recent_errors"], 20, "a request has failed")
+    first.accept(
+        first.good.replace(
+            SERVERS, 'name = "shop", servers = [{ address = "127.0.0.1:9", name = "web-1", upper_threshold = 9 }]'
+        )
+    )
+    wait_for(
+        lambda: first.node.run(["curl", "-s", VIP]) and first.server()["responses"]["recent_errors"],
+        20,
+        "a request has failed",
+    )
     first.page.click('[data-action="open"]')
     first.page.shows("#services", "web-1", "127.0.0.1:9", "pool shop", "100 %", "Waiting")
     with Terminal(["lvsctl", "--socket", first.socket, "top"]) as top:
         top.shows("www", "q quit")
         top.type("\r")
-        assert re.search(r"^shop +1 server +\d+ +100%", top.shows("web-1 127.0.0.1:9", "5XX", "ROUTE"), re.MULTILINE), top.text()
+        assert re.search(
+            r"^shop +1 server +\d+ +100%", top.shows("web-1 127.0.0.1:9", "5XX", "ROUTE"), re.MULTILINE
+        ), top.text()
 
 
 def test_the_page_lists_the_certificates(pair):
     first = pair[0]
     first.page.shows("#certificates", "No service has a certificate.")
     pem = first.node.directory / "site.pem"
-    first.node.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-days", "30", "-subj", "/CN=site",
-                    "-addext", "subjectAltName=DNS:www.example.org", "-keyout", pem, "-out", pem])
+    first.node.run(
+        [
+            "openssl",
+            "req",
+            "-x509",
+            "-newkey",
+            "ed25519",
+            "-nodes",
+            "-days",
+            "30",
+            "-subj",
+            "/CN=site",
+            "-addext",
+            "subjectAltName=DNS:www.example.org",
+            "-keyout",
+            pem,
+            "-out",
+            pem,
+        ]
+    )
     first.accept(first.good + proxied("tls", f"{VIP}:443") + f'certificates = ["{pem}"]\n')
     first.page.shows("#certificates", "www.example.org", "expires in 29 d", f"{pem} on lb-a")
 
@@ -226,10 +289,14 @@ def test_the_page_makes_a_cluster_applies_on_all_and_goes_back(pair):
     assert "10.0.0.3:80" in second.servers("www")
     second.page.click('[data-action="keep"]')
     second.page.click("#confirm")
-    first.page.shows("#history", "root on d1", "current")  # a page from before the apply would go back one entry too far
+    first.page.shows(
+        "#history", "root on d1", "current"
+    )  # a page from before the apply would go back one entry too far
     first.page.click('[data-action="rollback"]')
     first.page.click("#confirm")
-    wait_for(lambda: "10.0.0.2:80" in second.servers("www") and not first.page.of("dialog", "open"), 20, "it has gone back")
+    wait_for(
+        lambda: "10.0.0.2:80" in second.servers("www") and not first.page.of("dialog", "open"), 20, "it has gone back"
+    )
     first.page.click('[data-action="open"]')
     first.page.click('[data-action="add-server"]')
     first.page.type('[name="address"]', "10.0.0.9:80")
@@ -240,7 +307,12 @@ def test_the_page_makes_a_cluster_applies_on_all_and_goes_back(pair):
 
 def test_a_thousand_services(pair):
     first, page = pair[0], pair[0].page
-    first.accept(first.good + "".join(f'[virtual_service.s{n}]\naddress = "{VIP}:{1000 + n}"\nforward = "nat"\n{SERVERS}\n' for n in range(999)))
+    first.accept(
+        first.good
+        + "".join(
+            f'[virtual_service.s{n}]\naddress = "{VIP}:{1000 + n}"\nforward = "nat"\n{SERVERS}\n' for n in range(999)
+        )
+    )
     took = []
     for _ in range(3):
         page.visit(first.bus.address)

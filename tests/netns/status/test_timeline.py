@@ -27,7 +27,9 @@ def nodes(make_cluster):
 
 
 def events(member, *options):
-    return [json.loads(line) for line in member.lvsctl("events", "--json", "--since", "1h", *options).stdout.splitlines()]
+    return [
+        json.loads(line) for line in member.lvsctl("events", "--json", "--since", "1h", *options).stdout.splitlines()
+    ]
 
 
 def mark(member, reason):
@@ -35,7 +37,10 @@ def mark(member, reason):
 
 
 def marks(member):
-    return [(each["director"], each["reason"]) for each in events(member, "--event", "override-changed", "--object", "web-1")]
+    return [
+        (each["director"], each["reason"])
+        for each in events(member, "--event", "override-changed", "--object", "web-1")
+    ]
 
 
 def test_the_events_of_a_dead_director_stay_and_return_to_its_new_disk(nodes):
@@ -46,7 +51,9 @@ def test_the_events_of_a_dead_director_stay_and_return_to_its_new_disk(nodes):
     wait_for(lambda: marks(first) == marks(second) == both, 20, "both have both events")
     second.die()
     first.restart()
-    shown = wait_for(lambda: (done := first.lvsctl("events", "--since", "yesterday")).stderr and done, 20, "d1 misses d2")
+    shown = wait_for(
+        lambda: (done := first.lvsctl("events", "--since", "yesterday")).stderr and done, 20, "d1 misses d2"
+    )
     print(shown.stdout)
     assert "d2 is not connected" in shown.stderr and "web-1 127.0.0.1:8001" in shown.stdout
     assert marks(first) == both
@@ -61,8 +68,10 @@ def test_one_command_is_one_line_with_its_user(nodes):
     first, second = make_members(nodes, ROUTER + SITE)
 
     def lines(*options):
-        return [(each["director"], each["details"]["override"], "user" in each["details"])
-                for each in events(second, "--event", "override-changed", *options)]
+        return [
+            (each["director"], each["details"]["override"], "user" in each["details"])
+            for each in events(second, "--event", "override-changed", *options)
+        ]
 
     commands = [("drain", "web-1"), ("enable", "web-1"), ("block", "203.0.113.7"), ("unblock", "203.0.113.7")]
     for words in commands:
@@ -93,8 +102,11 @@ def test_root_reads_the_timeline_after_a_crash_in_a_transaction(nodes, tmp_path)
 
 @pytest.mark.full
 def test_a_flood_of_one_account_pushes_out_no_other_on_any_member(nodes):
-    services = "".join(f'virtual_service.s{port} = {{ address = "127.0.0.1:{port}", forward = "proxy", may_drain = ["nobody"], '
-                       'servers = ["127.0.0.2:1", "127.0.0.3:1"] }\n' for port in range(100, 150))
+    services = "".join(
+        f'virtual_service.s{port} = {{ address = "127.0.0.1:{port}", forward = "proxy", may_drain = ["nobody"], '
+        'servers = ["127.0.0.2:1", "127.0.0.3:1"] }\n'
+        for port in range(100, 150)
+    )
     first, second = make_members(nodes, ROUTER + services + SITE)
     mark(first, "before")
 
@@ -103,11 +115,30 @@ def test_a_flood_of_one_account_pushes_out_no_other_on_any_member(nodes):
 
     # JSON has six bytes for each bell, so these commands make more than 8 MiB of events.
     for number in range(30):
-        first.node.run(["setpriv", "--reuid", "65534", "--regid", "65534", "--clear-groups", "env", f"SUDO_USER=person{number}",
-                        "lvsctl", "--socket", first.socket, "drain", "127.0.0.2:1", "--reason", str(number) + "\a" * 990])
+        first.node.run(
+            [
+                "setpriv",
+                "--reuid",
+                "65534",
+                "--regid",
+                "65534",
+                "--clear-groups",
+                "env",
+                f"SUDO_USER=person{number}",
+                "lvsctl",
+                "--socket",
+                first.socket,
+                "drain",
+                "127.0.0.2:1",
+                "--reason",
+                str(number) + "\a" * 990,
+            ]
+        )
 
     for member in (first, second):
-        wait_for(lambda: reasons(member) & {"0", "29"} == {"29"}, 60, "the end of the flood has pushed out its beginning")
+        wait_for(
+            lambda: reasons(member) & {"0", "29"} == {"29"}, 60, "the end of the flood has pushed out its beginning"
+        )
         assert marks(member) == [("d1", "before")]
         assert "\a" not in member.log()
 
@@ -141,9 +172,13 @@ def test_a_long_timeline_is_whole_and_times_narrow_it(nodes):
     alone = Member(nodes[0], SITE).start()
     time = wait_for(lambda: events(alone), 20, "lvsd has started")[0]["time_us"]
     alone.stop()
-    with closing(sqlite3.connect(alone.state / "events.db", 20)) as database, database:  # more than one answer, all at the same time
-        database.executemany("INSERT INTO events (run, sequence, director, time, json) VALUES (1, ?, 'd9', ?, ?)",
-                             [(n, time, json.dumps({"event": "claim", "sequence": n})) for n in range(2100)])
+    with closing(
+        sqlite3.connect(alone.state / "events.db", 20)
+    ) as database, database:  # more than one answer, all at the same time
+        database.executemany(
+            "INSERT INTO events (run, sequence, director, time, json) VALUES (1, ?, 'd9', ?, ?)",
+            [(n, time, json.dumps({"event": "claim", "sequence": n})) for n in range(2100)],
+        )
     assert [each["sequence"] for each in events(alone.start(), "--event", "claim")] == list(range(2100))
     assert len(events(alone, "--last", "3")) == 3
     assert events(alone, "--until", "30 minutes ago") == []
@@ -156,9 +191,16 @@ def test_a_long_timeline_is_whole_and_times_narrow_it(nodes):
 def test_an_alert_begins_while_nobody_asks_and_ends_after_a_restart(nodes, routes):
     more = "".join(f'{{ path = "/{n}/", respond = 503 }}, ' for n in range(routes))
     alone = Member(nodes[0], SITE.replace("routes = [", "routes = [" + more)).start()
-    wait_for(lambda: alone.node.run(["curl", "-s", "127.0.0.1/?[1-10]"], check=False) and "to=firing" in alone.log(), 30, "it fires", 0.5)
+    wait_for(
+        lambda: alone.node.run(["curl", "-s", "127.0.0.1/?[1-10]"], check=False) and "to=firing" in alone.log(),
+        30,
+        "it fires",
+        0.5,
+    )
     assert alone.status()["services"][0]["state"] == "failing"
     alone.restart()
     wait_for(lambda: "to=resolved" in alone.log(), 30, "the next lvsd ends it")
     begin, end = events(alone, "--event", "alert")
-    assert begin["details"] == end["details"] and begin["details"]["kind"] == "route-failing" and begin["object"] == "site"
+    assert (
+        begin["details"] == end["details"] and begin["details"]["kind"] == "route-failing" and begin["object"] == "site"
+    )

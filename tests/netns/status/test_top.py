@@ -26,7 +26,11 @@ def test_a_large_terminal_has_routes_events_and_history(make_cluster):
     with Terminal(["lvsctl", "--socket", director.socket, "top"]) as top:
         assert not re.search("ROUTE|EVENT|CONFIGURATION", top.shows("shop", "q quit"))
         top.resize(200, 50)
-        wait_for(lambda: director.node.run(["curl", "-s", "127.0.0.1:8080/cart/"]) and "REQUESTS/S OF shop" in top.text(), 20, "a chart")
+        wait_for(
+            lambda: director.node.run(["curl", "-s", "127.0.0.1:8080/cart/"]) and "REQUESTS/S OF shop" in top.text(),
+            20,
+            "a chart",
+        )
         shown = top.shows("ROUTE", "new disk", "vacuum", "CONFIGURATION", "current", "q quit")
         assert re.search(r"^shop +cart +status 200 +[1-9]", shown, re.MULTILINE), shown
         # The end of the first drain has its reason, too, and can come after the second drain.

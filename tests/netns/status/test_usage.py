@@ -56,16 +56,30 @@ def test_each_help_has_an_example_that_parses():
         examples = re.findall(r"^    lvsctl ([^>\n]*)", text, re.MULTILINE)
         assert examples, command
         for words in map(shlex.split, examples):
-            assert words[:len(command)] == command and is_accepted(*words), (command, words)
+            assert words[: len(command)] == command and is_accepted(*words), (command, words)
 
 
-@pytest.mark.parametrize("line, hint", [
-    ("staus", "`status`"), ("help staus", "`status`"), ("cluster jion", "`join`"), ("server ad x", "`add`"),
-    ("drain x --wiat", "`--wait`"), ("--sockte=x status", "`--socket`"), ("cluster join --froce x", "`--force`"),
-    ("events --event vrrp-stat", "`vrrp-state`"), ("events -f --event drain", "override-changed"),
-    ("watch --last 5", "events --follow"), ("services", "lvsctl status"), ("checks --help", "lvsctl status"),
-    ("disable x", "drain --now"), ("maintenance x", "lvsctl drain"), ("reinstate x", "lvsctl enable"),
-    ("config new", "lvsd run --print")])
+@pytest.mark.parametrize(
+    "line, hint",
+    [
+        ("staus", "`status`"),
+        ("help staus", "`status`"),
+        ("cluster jion", "`join`"),
+        ("server ad x", "`add`"),
+        ("drain x --wiat", "`--wait`"),
+        ("--sockte=x status", "`--socket`"),
+        ("cluster join --froce x", "`--force`"),
+        ("events --event vrrp-stat", "`vrrp-state`"),
+        ("events -f --event drain", "override-changed"),
+        ("watch --last 5", "events --follow"),
+        ("services", "lvsctl status"),
+        ("checks --help", "lvsctl status"),
+        ("disable x", "drain --now"),
+        ("maintenance x", "lvsctl drain"),
+        ("reinstate x", "lvsctl enable"),
+        ("config new", "lvsd run --print"),
+    ],
+)
 def test_a_wrong_word_gets_a_hint(line, hint):
     done = lvsctl(*line.split())
     assert done.returncode == 2 and hint in done.stderr, done
@@ -79,8 +93,10 @@ def test_every_event_can_be_asked_for():
 def test_a_server_is_known_by_each_of_its_names(director):
     for name in ("cherry", "shop/cherry", "127.0.0.3", "127.0.0.3:9", "shop/127.0.0.3:9"):
         shown = director.lvsctl("status", name).stdout
-        assert re.search(r"cherry.* tcp .* down .*refused", shown) and "LAST EVENTS" in shown and "apple" not in shown, shown
-        service, = director.json("status", name)["services"]
+        assert (
+            re.search(r"cherry.* tcp .* down .*refused", shown) and "LAST EVENTS" in shown and "apple" not in shown
+        ), shown
+        (service,) = director.json("status", name)["services"]
         assert [server["name"] for server in service["servers"]] == ["cherry"]
         assert "tcp check of 127.0.0.3:9 failed" in director.refusal("run-check", name)
 
@@ -89,9 +105,16 @@ def test_a_server_is_known_by_each_of_its_names(director):
         assert director.lvsctl("run-check", *wrong, check=False).returncode == 2
     assert re.search(r"apple.* tcp .* up ", director.screen("shop"))
 
-    for line, meant in {"status shpo": "shop", "status chery": "cherry", "drain aple": "apple", "drain shpo/apple": "shop/apple",
-                        "run-check aple": "apple", "clients shpo": "shop", "trace 192.0.2.7 shpo": "shop",
-                        "server add shpo/127.0.0.4:9": "shop"}.items():
+    for line, meant in {
+        "status shpo": "shop",
+        "status chery": "cherry",
+        "drain aple": "apple",
+        "drain shpo/apple": "shop/apple",
+        "run-check aple": "apple",
+        "clients shpo": "shop",
+        "trace 192.0.2.7 shpo": "shop",
+        "server add shpo/127.0.0.4:9": "shop",
+    }.items():
         assert f"did you mean `{meant}`?" in director.lvsctl(*line.split(), check=False).stderr, line
 
 
@@ -104,6 +127,12 @@ def test_the_timeline_and_the_stream_have_the_same_filters(director):
         return [json.loads(line)["details"]["user"] for line in lines]
 
     wait_for(lambda: users() == ["alice", "bob"], 20, "the events are stored")
-    for words, expected in {"--last 1": ["bob"], "--user alice --last 1": ["alice"], "--user carol": [], "--object cherry": ["bob"],
-                            "--since 1h": ["alice", "bob"], "--since now": []}.items():
+    for words, expected in {
+        "--last 1": ["bob"],
+        "--user alice --last 1": ["alice"],
+        "--user carol": [],
+        "--object cherry": ["bob"],
+        "--since 1h": ["alice", "bob"],
+        "--since now": [],
+    }.items():
         assert users(*words.split()) == users("--local", *words.split()) == expected, words

@@ -25,7 +25,9 @@ def cloud():
 
 def claiming(node, cloud, priority, before=":", more=""):
     body = f"cd {cloud}; {before}; echo {node.name} $LVSD_REASON $LVSD_ROUTER $LVSD_ADDRESSES >> claims"
-    return Director(node, config(priority, extra=f'claim = ["/bin/sh", "-c", "{body}"]\nclaim_refresh = "0s"', more=more)).start()
+    return Director(
+        node, config(priority, extra=f'claim = ["/bin/sh", "-c", "{body}"]\nclaim_refresh = "0s"', more=more)
+    ).start()
 
 
 def lines(path):
@@ -94,16 +96,30 @@ def test_a_claim_that_hangs_is_killed(make_cluster, cloud, end):
 
 @pytest.mark.parametrize("on_master", ["/bin/echo claim", "/bin/echo other"])
 def test_the_import_makes_a_claim(tmp_path, on_master):
-    done = run_import(tmp_path / "keepalived.conf", "vrrp_instance V {\ninterface eth0\nvirtual_router_id 51\n"
-                      f'notify_master "{on_master}"\nnotify_master_rx_lower_pri "/bin/echo claim"\n'
-                      "virtual_ipaddress {\n192.0.2.10\n}\n}\n")
+    done = run_import(
+        tmp_path / "keepalived.conf",
+        "vrrp_instance V {\ninterface eth0\nvirtual_router_id 51\n"
+        f'notify_master "{on_master}"\nnotify_master_rx_lower_pri "/bin/echo claim"\n'
+        "virtual_ipaddress {\n192.0.2.10\n}\n}\n",
+    )
     router = effective(tmp_path / "lvsd.toml", done.stdout)["virtual_router"]["V"]
-    reasons = [each for each in ("master", "other-master") if subprocess.check_output(router["claim"], env={"LVSD_REASON": each})]
-    assert (reasons, "notify" in router) == ((["master", "other-master"], False) if "claim" in on_master else (["other-master"], True))
+    reasons = [
+        each
+        for each in ("master", "other-master")
+        if subprocess.check_output(router["claim"], env={"LVSD_REASON": each})
+    ]
+    assert (reasons, "notify" in router) == (
+        (["master", "other-master"], False) if "claim" in on_master else (["other-master"], True)
+    )
 
 
 def test_the_file_of_the_guide_is_valid(tmp_path):
-    assert effective(tmp_path / "lvsd.toml", files("cloud")["/etc/lvsd/lvsd.toml"])["virtual_router"]["web"]["claim_refresh"] == "1m"
+    assert (
+        effective(tmp_path / "lvsd.toml", files("cloud")["/etc/lvsd/lvsd.toml"])["virtual_router"]["web"][
+            "claim_refresh"
+        ]
+        == "1m"
+    )
 
 
 STAND_IN = """#!/bin/sh -e
@@ -118,7 +134,7 @@ esac
 
 @pytest.mark.parametrize("command", ["aws", "hcloud", "openstack"])
 def test_a_recipe_moves_the_address_once_and_reports_a_failure(tmp_path, command):
-    recipe, = (each for each in re.findall(r"```text\n(#!.*?)```", text_of("cloud"), re.S) if command in each)
+    (recipe,) = (each for each in re.findall(r"```text\n(#!.*?)```", text_of("cloud"), re.S) if command in each)
     for name, text in (command, STAND_IN), ("claim", recipe.replace("/etc/", "./")):
         (tmp_path / name).write_text(text)
         (tmp_path / name).chmod(0o755)

@@ -38,14 +38,32 @@ def test_another_version_is_told_with_what_to_do(cluster):
     d1, d2 = cluster["d1"], cluster["d2"]
     file = d2.directory / "keepalived.conf"
     file.write_text(KEEPALIVED)
-    d2.start("keepalived", ["keepalived", "--dont-fork", "--log-console", "--vrrp", "--use-file", file, "--pid",
-                            d2.directory / "ka.pid", "--vrrp_pid", d2.directory / "vrrp.pid"])
+    d2.start(
+        "keepalived",
+        [
+            "keepalived",
+            "--dont-fork",
+            "--log-console",
+            "--vrrp",
+            "--use-file",
+            file,
+            "--pid",
+            d2.directory / "ka.pid",
+            "--vrrp_pid",
+            d2.directory / "vrrp.pid",
+        ],
+    )
     wait_for(lambda: holds(d2), 20, "keepalived is master")
     director = Director(d1, config(150, interval="1s")).start()
     wait_for(lambda: problems(director, "discarded"), 20, "it is told")
     told = problems(director, "discarded")[0]
-    for part in (d2.address(), "VRRP version 2", "[virtual_router.web] has `version = 3`", "vrrp_version",
-                 "both directors can be master"):
+    for part in (
+        d2.address(),
+        "VRRP version 2",
+        "[virtual_router.web] has `version = 3`",
+        "vrrp_version",
+        "both directors can be master",
+    ):
         assert part in told, told
     director.reload(config(150, interval="1s", extra="version = 2"))
     wait_master(d1, d2)
@@ -80,7 +98,13 @@ def test_a_backup_keeps_the_only_address_of_an_interface(cluster):
     """A typo has made the backup's own address a virtual one."""
     d1, d2 = cluster["d1"], cluster["d2"]
     for node, own in ((d1, "10.9.0.2"), (d2, "10.9.0.3")):
-        node.run(["sh", "-ec", f"ip link add inside up type veth peer name end; ip link set end up; ip addr add {own}/24 dev inside"])
+        node.run(
+            [
+                "sh",
+                "-ec",
+                f"ip link add inside up type veth peer name end; ip link set end up; ip addr add {own}/24 dev inside",
+            ]
+        )
     typo = 'excluded_addresses = ["10.9.0.3/24 dev inside"]'
     start_steady(Director(d1, config(150, extra=typo)))
     second = Director(d2, steady(config(100, extra=typo))).start()
@@ -105,13 +129,19 @@ def neighbour(node) -> str:
 
 def test_a_server_that_missed_a_failover_learns_the_master_when_it_returns(cluster):
     server, address = cluster["c1"], f"{cluster['c1'].address()}:80"
-    director = start_steady(Director(cluster["d1"], config(150, extra='garp_repeat = []\ngarp_refresh = "0s"') + f"""
+    director = start_steady(
+        Director(
+            cluster["d1"],
+            config(150, extra='garp_repeat = []\ngarp_refresh = "0s"')
+            + f"""
 [virtual_service.web]
 address = "{VIP}:80"
 forward = "proxy"
 servers = ["{address}"]
 check = {{ kind = "tcp", interval = "500ms", timeout = "20s" }}
-"""))
+""",
+        )
+    )
     director.wait_servers("web", {address: "down"})
     wait_for(lambda: holds(cluster["d1"]), 20, "master")
     server.run(["ping", "-c1", VIP])
@@ -124,7 +154,9 @@ check = {{ kind = "tcp", interval = "500ms", timeout = "20s" }}
 @pytest.mark.parametrize("virtual_mac", ["false", "true"])
 def test_clients_return_when_the_other_host_gives_the_address_up(cluster, virtual_mac):
     d1, rival, client = cluster["d1"], cluster["d2"], cluster["c1"]
-    first = start_steady(Director(d1, config(150, extra=f'garp_repeat = ["100ms"]\ngarp_refresh = "0s"\nvirtual_mac = {virtual_mac}')))
+    first = start_steady(
+        Director(d1, config(150, extra=f'garp_repeat = ["100ms"]\ngarp_refresh = "0s"\nvirtual_mac = {virtual_mac}'))
+    )
     wait_for(lambda: holds(d1), 20, "master")
     client.run(["ping", "-c1", VIP])
     right = neighbour(client)
@@ -135,7 +167,10 @@ def test_clients_return_when_the_other_host_gives_the_address_up(cluster, virtua
     rival.run(["ip", "addr", "del", f"{VIP}/32", "dev", "eth0"])
     wait_for(lambda: neighbour(client) == right, 20, "the silent client has the master's MAC address again")
     wait_for(lambda: f"no longer has the virtual address {VIP}" in first.log(), 20, "lvsd reports the end")
-    assert "also has the virtual" not in d1.run(["lvsctl", "--socket", first.socket, "--json", "doctor"], check=False).stdout
+    assert (
+        "also has the virtual"
+        not in d1.run(["lvsctl", "--socket", first.socket, "--json", "doctor"], check=False).stdout
+    )
 
 
 def test_a_host_that_claims_the_address_but_ignores_probes_stays_a_finding(cluster):
@@ -156,7 +191,9 @@ def test_a_host_that_claims_the_address_but_ignores_probes_stays_a_finding(clust
         wait_for(claim, 30, "lvsd reports the conflict")
         wait_for(lambda: neighbour(client) == right, 20, "the client has the master's MAC address again")
     assert first.log().count("address-conflict") == 1
-    assert "also has the virtual" in d1.run(["lvsctl", "--socket", first.socket, "--json", "doctor"], check=False).stdout
+    assert (
+        "also has the virtual" in d1.run(["lvsctl", "--socket", first.socket, "--json", "doctor"], check=False).stdout
+    )
 
 
 def test_a_missing_interface_of_one_address_leaves_the_others(cluster):
@@ -189,5 +226,6 @@ def test_a_program_of_keepalived_gets_the_arguments_of_keepalived(cluster, tmp_p
     director = Director(d1, config(150, interval=STEADY, extra=notify, more='[notify]\nuser = "root"\n')).start()
     wait_for(lambda: told.exists() and "MASTER" in told.read_text(), 20, "master")
     assert director.stop() == 0
-    assert told.read_text().splitlines() == [f"root own argument INSTANCE web {state} 150"
-                                             for state in ("BACKUP", "MASTER", "STOP")]
+    assert told.read_text().splitlines() == [
+        f"root own argument INSTANCE web {state} 150" for state in ("BACKUP", "MASTER", "STOP")
+    ]

@@ -11,8 +11,21 @@ import pytest
 from netns.proxy.test_proxy import make_certificate
 
 from labkit.director import Director
-from labkit.routers import DIRECTORS, VIP, VIP6, config, holds, instance, router, side, steady_pair, took_over, wait_follows, \
-    wait_master, wait_resumed
+from labkit.routers import (
+    DIRECTORS,
+    VIP,
+    VIP6,
+    config,
+    holds,
+    instance,
+    router,
+    side,
+    steady_pair,
+    took_over,
+    wait_follows,
+    wait_master,
+    wait_resumed,
+)
 from labkit.waiting import wait_for
 
 INTERVAL = "200ms"
@@ -62,6 +75,7 @@ def answers(cluster, scheme="http"):
 
 # ---- interfaces
 
+
 def test_a_master_without_its_inside_cable_gives_way_and_comes_back(cluster, takes_over):
     first, second = pair(cluster, lambda priority: text(priority, addresses=INSIDE))
     cable(first, "down")
@@ -70,7 +84,9 @@ def test_a_master_without_its_inside_cable_gives_way_and_comes_back(cluster, tak
     wait_for(lambda: why in first.screen(), 10, "the status names the interface")
     assert why in first.node.run(["lvsctl", "--socket", first.socket, "doctor", "--json"], check=False).stdout
     wait_for(lambda: "device side0" in first.log(), 20, "the log names it")
-    wait_for(lambda: why in second.status()["cluster"]["directors"][0]["not_ready_reason"], 10, "the other director knows it")
+    wait_for(
+        lambda: why in second.status()["cluster"]["directors"][0]["not_ready_reason"], 10, "the other director knows it"
+    )
     cable(second, "down")
     wait_master(first.node, second.node)  # nobody is better, so the priorities decide
     cable(second, "up")
@@ -87,11 +103,24 @@ KINDS = {
     "low-priorities": lambda priority: text(priority // 50, addresses=INSIDE, extra="preempt = false"),
     "preempt-delay": lambda priority: text(priority, addresses=INSIDE, extra='preempt_delay = "1h"'),
     "owner": lambda priority: text(255 if priority == 150 else priority, addresses=INSIDE),
-    "weight": lambda priority: text(priority, addresses=INSIDE, extra='track = ["t weight 104"]',
-                                    more=f'[tracker.t]\ninterface = "{"eth0" if priority == 150 else "none"}"'),
-    "group": lambda priority: text(priority + 100, extra="preempt = false", more=router(
-        "in", 52, ["198.51.100.1/24 dev side0"], priority=priority - 90, interval=INTERVAL,
-        extra='[sync_group.both]\nrouters = ["web", "in"]')),
+    "weight": lambda priority: text(
+        priority,
+        addresses=INSIDE,
+        extra='track = ["t weight 104"]',
+        more=f'[tracker.t]\ninterface = "{"eth0" if priority == 150 else "none"}"',
+    ),
+    "group": lambda priority: text(
+        priority + 100,
+        extra="preempt = false",
+        more=router(
+            "in",
+            52,
+            ["198.51.100.1/24 dev side0"],
+            priority=priority - 90,
+            interval=INTERVAL,
+            extra='[sync_group.both]\nrouters = ["web", "in"]',
+        ),
+    ),
 }
 
 
@@ -106,7 +135,9 @@ def test_every_kind_of_router_gives_way(cluster, takes_over, kind):
 
 
 def test_the_warden_and_the_next_lvsd_follow_the_cable(cluster, takes_over):
-    first, second = pair(cluster, lambda priority: '[global]\nrestart_lease = "1m"\n' + text(priority, addresses=INSIDE))
+    first, second = pair(
+        cluster, lambda priority: '[global]\nrestart_lease = "1m"\n' + text(priority, addresses=INSIDE)
+    )
     first.kill()
     cable(first, "down")
     takes_over(second, first)
@@ -130,6 +161,7 @@ def test_a_reload_brings_a_dead_interface_and_takes_it_away(cluster, takes_over)
 
 # ---- the proxy
 
+
 def test_a_director_whose_port_is_taken_is_master_only_while_it_is_alone(cluster, takes_over):
     with cluster["d1"].in_namespace(lambda: socket.create_server(("", 80))):
         first = Director(cluster["d1"], text(150, extra="preempt = false", more=SITE)).start()
@@ -148,8 +180,11 @@ def test_a_director_whose_port_is_taken_is_master_only_while_it_is_alone(cluster
 
 
 def secure(folder, priority, pattern="{}.pem"):
-    return text(priority, more=f'{SITE}[virtual_service.tls]\naddress = "{VIP}:443"\nroutes = [{{ redirect = "https" }}]\n'
-                               f'certificates = ["{folder}/{pattern.format(priority)}"]\n')
+    return text(
+        priority,
+        more=f'{SITE}[virtual_service.tls]\naddress = "{VIP}:443"\nroutes = [{{ redirect = "https" }}]\n'
+        f'certificates = ["{folder}/{pattern.format(priority)}"]\n',
+    )
 
 
 def restart_without_state(director):
@@ -164,7 +199,11 @@ def test_a_director_without_a_certificate_gives_way(cluster, takes_over, tmp_pat
     first, second = pair(cluster, lambda priority: secure(tmp_path, priority))
     # Before the first certificate, one director serves the challenges of ACME and takes other changes.
     wait_for(lambda: answers(cluster), 10, "port 80 answers")
-    wait_for(lambda: "no usable certificate for virtual service tls" in unable(first) and unable(second), 20, "the status says why")
+    wait_for(
+        lambda: "no usable certificate for virtual service tls" in unable(first) and unable(second),
+        20,
+        "the status says why",
+    )
     for director, priority in ((first, 150), (second, 100)):
         director.accept(secure(tmp_path, priority))
         (tmp_path / f"{priority}.pem").write_text(good)
@@ -228,7 +267,11 @@ def test_a_director_whose_proxy_keeps_dying_gives_way(cluster, takes_over, tmp_p
 
     wait_for(lambda: answers(cluster), 10, "the proxy runs")
     killed = kill_workers()
-    wait_for(lambda: len(set(first.children("lvsd-proxy")) - killed) == len(killed) and answers(cluster), 10, "they are replaced")
+    wait_for(
+        lambda: len(set(first.children("lvsd-proxy")) - killed) == len(killed) and answers(cluster),
+        10,
+        "they are replaced",
+    )
     assert not unable(first) and took_over(second, 0), "one crash is no reason"
     broken.touch()
     kill_workers()

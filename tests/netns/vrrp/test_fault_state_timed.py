@@ -5,7 +5,10 @@ import time
 
 import pytest
 from netns.vrrp.test_fault_state import (  # noqa: F401 (pytest finds tests and fixtures by name)
-    SITE, cluster, pair, text,
+    SITE,
+    cluster,
+    pair,
+    text,
     test_a_master_without_its_inside_cable_gives_way_and_comes_back,
     test_every_kind_of_router_gives_way,
     test_the_warden_and_the_next_lvsd_follow_the_cable,

@@ -54,8 +54,10 @@ def test_the_address_of_another_host_needs_force(cluster):
 def test_an_address_on_lo_and_a_service_as_a_server_are_no_other_hosts(cluster):
     cluster["d1"].run(["ip", "address", "add", f"{FREE}/32", "dev", "lo", "label", "lo:0"])
     director = Member(cluster["d1"], config()).start()
-    services = "".join(f'[virtual_service.s{port}]\naddress = "{FREE}:{port}"\nforward = "proxy"\nservers = ["{server}:81"]\n'
-                       for port, server in ((80, FREE), (81, SILENT_SERVER)))
+    services = "".join(
+        f'[virtual_service.s{port}]\naddress = "{FREE}:{port}"\nforward = "proxy"\nservers = ["{server}:81"]\n'
+        for port, server in ((80, FREE), (81, SILENT_SERVER))
+    )
     director.config.write_text(config(FREE) + services)
     director.lvsctl("apply", "--dry-run")
 
@@ -75,8 +77,11 @@ def test_a_dry_run_names_the_holder(cluster, holder):
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("added, more", [([FREE, FREE6], ""), ([FREE, FREE6], "virtual_mac = true"), ([], f'excluded_addresses = ["{FREE}/24"]')],
-                         ids=["listed", "virtual-mac", "excluded"])
+@pytest.mark.parametrize(
+    "added, more",
+    [([FREE, FREE6], ""), ([FREE, FREE6], "virtual_mac = true"), ([], f'excluded_addresses = ["{FREE}/24"]')],
+    ids=["listed", "virtual-mac", "excluded"],
+)
 def test_the_master_may_have_its_virtual_addresses_only(cluster, added, more):
     master = Member(cluster["d1"], config(*added, priority=200, more=more)).start()
     wait_for(lambda: all(holds(master.node, each) for each in (FREE, *added)), 20, "d1 is master")

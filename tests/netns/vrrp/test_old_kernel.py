@@ -23,7 +23,12 @@ MARKED = "metric 1819702116"
 
 @pytest.fixture
 def node(make_cluster, tmp_path, monkeypatch):
-    subprocess.run(["gcc", "-shared", "-fPIC", "-o", tmp_path / "old.so", "-xc", "-", "-lnl-3"], input=LIBRARY, text=True, check=True)
+    subprocess.run(
+        ["gcc", "-shared", "-fPIC", "-o", tmp_path / "old.so", "-xc", "-", "-lnl-3"],
+        input=LIBRARY,
+        text=True,
+        check=True,
+    )
     made = make_cluster(DIRECTORS)["d1"]
     made.run(["ip", "address", "add", f"{FOREIGN}/24", "dev", "eth0"])
     monkeypatch.setenv("LD_PRELOAD", str(tmp_path / "old.so"))
@@ -36,7 +41,9 @@ def network(node) -> tuple:
 
 def started(node, lease: str) -> Director:
     addresses = [f"{FOREIGN}/24", f"{VIP}/24", "198.51.100.1/24", f"{VIP6}/64", "2001:db8:99::1/64"]
-    director = start_steady(Director(node, config(150, addresses=addresses, more=f'[global]\nrestart_lease = "{lease}"')))
+    director = start_steady(
+        Director(node, config(150, addresses=addresses, more=f'[global]\nrestart_lease = "{lease}"'))
+    )
     wait_for(lambda: node.run(["ip", "address"]).stdout.count(MARKED) == 4, 20, "its own addresses have the mark")
     return director
 

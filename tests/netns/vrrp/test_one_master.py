@@ -19,13 +19,13 @@ from labkit.waiting import wait_for
 NETWORK = topology.nat(directors=3, servers=1, clients=1)
 VIP, VIP6, OTHER_VIP = NETWORK.vip, NETWORK.vip6, "10.77.0.101"
 SERVER = NETWORK.named("s1").address()
-SERVICE = f'''[virtual_service.db]
+SERVICE = f"""[virtual_service.db]
 address = "{VIP}:80"
 forward = "proxy"
 select = "one"
 servers = ["{SERVER}:80"]
 check = {{ kind = "tcp" }}
-'''
+"""
 DIRECTIONS = {"dead": ("iifname", "oifname"), "mute": ("iifname",), "deaf": ("oifname",)}
 full = pytest.mark.full
 
@@ -59,6 +59,7 @@ class Site:
             except OSError as error:
                 return isinstance(error, ConnectionRefusedError)
             return True
+
         return self.cluster["c1"].in_namespace(connect)
 
     def switch(self, network, command):
@@ -112,11 +113,16 @@ def site(make_cluster):
 
 
 def networks(member):
-    return [{path["interface"] for path in each["paths"] if path["mutual"]} for each in member.status()["cluster"]["directors"]]
+    return [
+        {path["interface"] for path in each["paths"] if path["mutual"]}
+        for each in member.status()["cluster"]["directors"]
+    ]
 
 
 def wait_alert(member, text):
-    wait_for(lambda: any(text in alert for alert in member.alerts()), 20, f"{member.node.name} says: {text}", interval=0.2)
+    wait_for(
+        lambda: any(text in alert for alert in member.alerts()), 20, f"{member.node.name} says: {text}", interval=0.2
+    )
 
 
 @pytest.mark.parametrize("how", ["dead", *(pytest.param(how, marks=full) for how in ("deaf", "mute", "unplugged"))])
@@ -157,7 +163,10 @@ def test_the_address_moves_once_and_returns_after_the_repair(site, how):
 def test_a_director_that_is_cut_off_asks_five_neighbors_a_second(site):
     d1, d2 = site.start()
     gone = [f"10.77.0.{n}" for n in range(120, 150)]
-    d1.node.run(["ip", "-batch", "-"], input="".join(f"neigh add {each} lladdr 02:00:00:00:00:01 dev eth0 nud stale\n" for each in gone))
+    d1.node.run(
+        ["ip", "-batch", "-"],
+        input="".join(f"neigh add {each} lladdr 02:00:00:00:00:01 dev eth0 nud stale\n" for each in gone),
+    )
     with arp.Requests(d1.node, "eth0") as requests:
         site.break_port("d1")
         site.wait_master(d2)

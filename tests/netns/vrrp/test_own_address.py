@@ -53,6 +53,8 @@ def test_it_is_the_source_again_when_it_comes_back(node):
         node.run(["ip", "addr", "del", f"{OWN}/24", "dev", "side0"])
         wait_for(lambda: holds(node, FIRST) and holds(node, SECOND), 20, "the virtual addresses are back first")
         node.run(["ip", "addr", "add", f"{OWN}/24", "dev", "side0"])
-        wait_for(lambda: f"src {OWN} " in node.run(["ip", "route", "get", "198.51.100.77"]).stdout, 20, "it is the source")
+        wait_for(
+            lambda: f"src {OWN} " in node.run(["ip", "route", "get", "198.51.100.77"]).stdout, 20, "it is the source"
+        )
         wait_for(lambda: holds(node, FIRST) and holds(node, SECOND), 20, "the virtual addresses are behind it")
     assert took_over(director, 1)

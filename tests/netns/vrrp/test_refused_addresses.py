@@ -11,9 +11,12 @@ INNER = "2001:db8:88::1"
 NO_IPV6 = "net.ipv6.conf.side0.disable_ipv6"
 SHAPES = {
     "only-address": lambda priority, extra: config(priority, addresses=[f"{INNER}/64 dev side0"], extra=extra),
-    "one-of-two": lambda priority, extra: config(priority, addresses=[f"{VIP6}/64", f"{INNER}/64 dev side0"], extra=extra),
-    "sync-group": lambda priority, extra: config(priority, addresses=[f"{INNER}/64 dev side0"], extra=extra) +
-    router("outer", 52, [f"{VIP}/24"], priority=priority, extra=extra) + '[sync_group.both]\nrouters = ["web", "outer"]\n',
+    "one-of-two": lambda priority, extra: config(
+        priority, addresses=[f"{VIP6}/64", f"{INNER}/64 dev side0"], extra=extra
+    ),
+    "sync-group": lambda priority, extra: config(priority, addresses=[f"{INNER}/64 dev side0"], extra=extra)
+    + router("outer", 52, [f"{VIP}/24"], priority=priority, extra=extra)
+    + '[sync_group.both]\nrouters = ["web", "outer"]\n',
 }
 
 
@@ -43,13 +46,17 @@ def test_it_gives_way_once_and_comes_back(nodes, shape):
     d1.sysctl({NO_IPV6: 0})
     wait_master(d1, d2, INNER)
     first.wait_routers("master")
-    wait_for(lambda: not first.evidence("router-failed") and not first.evidence("self-check"), 20, "the alerts have ended")
+    wait_for(
+        lambda: not first.evidence("router-failed") and not first.evidence("self-check"), 20, "the alerts have ended"
+    )
 
 
 def test_if_both_are_refused_one_serves_the_other_addresses(nodes):
     d1, d2 = nodes
     d2.sysctl({NO_IPV6: 1})
-    for director in [Director(node, SHAPES["sync-group"](priority, "")).start() for node, priority in ((d1, 150), (d2, 100))]:
+    for director in [
+        Director(node, SHAPES["sync-group"](priority, "")).start() for node, priority in ((d1, 150), (d2, 100))
+    ]:
         wait_for(lambda: director.evidence("router-failed"), 20, "it has tried")
     wait_master(d1, d2)
 
@@ -69,9 +76,27 @@ def test_another_device_has_the_virtual_mac(nodes, priority):
 
 def test_with_read_only_sysctls_only_ipv6_has_no_virtual_mac(nodes):
     d1 = nodes[0]
-    director = Director(d1, config(150, extra="virtual_mac = true") + router("six", 52, [f"{VIP6}/64"], extra="virtual_mac = true"))
-    d1.start("lvsd", ["unshare", "--mount", "sh", "-c", 'mount --bind -o ro /proc/sys /proc/sys && exec "$@"', "-", "lvsd",
-                      "--config", director.config, "--socket", director.socket, "--state-dir", director.state])
+    director = Director(
+        d1, config(150, extra="virtual_mac = true") + router("six", 52, [f"{VIP6}/64"], extra="virtual_mac = true")
+    )
+    d1.start(
+        "lvsd",
+        [
+            "unshare",
+            "--mount",
+            "sh",
+            "-c",
+            'mount --bind -o ro /proc/sys /proc/sys && exec "$@"',
+            "-",
+            "lvsd",
+            "--config",
+            director.config,
+            "--socket",
+            director.socket,
+            "--state-dir",
+            director.state,
+        ],
+    )
     wait_for(lambda: holds(d1), 20, "it has the IPv4 address")
     assert "vrrp4" not in d1.run(["ip", "-6", "-o", "addr"]).stdout
     wait_for(lambda: director.evidence("router-failed") == "six: virtual-mac: Read-only file system", 20, "the alert")

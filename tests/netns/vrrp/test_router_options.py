@@ -19,8 +19,12 @@ def test_the_device_has_its_name_after_reloads_and_restarts(make_cluster):
 
     def wait_device(name: str, vrid: int) -> None:
         def devices() -> list:
-            return [(link["ifname"], link["address"], [each["local"] for each in link["addr_info"]])
-                    for link in json.loads(node.run(["ip", "-j", "address"]).stdout) if link["ifname"].startswith("vip")]
+            return [
+                (link["ifname"], link["address"], [each["local"] for each in link["addr_info"]])
+                for link in json.loads(node.run(["ip", "-j", "address"]).stdout)
+                if link["ifname"].startswith("vip")
+            ]
+
         wait_for(lambda: devices() == [(name, f"00:00:5e:00:01:{vrid:02x}", [VIP])], 20, f"only {name} has the address")
 
     def text(name: str, vrid: int) -> str:
@@ -38,11 +42,18 @@ def test_the_device_has_its_name_after_reloads_and_restarts(make_cluster):
     assert "virtual-mac" not in director.log()
 
 
-@pytest.mark.parametrize("text, error", [
-    (config(100, extra='virtual_mac_dev = "vip0"'), "without `virtual_mac = true`"),
-    (config(100, addresses=[f"{VIP}/24", f"{VIP6}/64"], extra=NAMED.format("vip0")), "need one each"),
-    (config(100, extra=NAMED.format("vip0"), more=router("b", 52, [], extra=NAMED.format("vip0"))), "already in use"),
-], ids=["alone", "two-families", "twice"])
+@pytest.mark.parametrize(
+    "text, error",
+    [
+        (config(100, extra='virtual_mac_dev = "vip0"'), "without `virtual_mac = true`"),
+        (config(100, addresses=[f"{VIP}/24", f"{VIP6}/64"], extra=NAMED.format("vip0")), "need one each"),
+        (
+            config(100, extra=NAMED.format("vip0"), more=router("b", 52, [], extra=NAMED.format("vip0"))),
+            "already in use",
+        ),
+    ],
+    ids=["alone", "two-families", "twice"],
+)
 def test_a_name_that_cannot_work_is_refused(tmp_path, text, error):
     (tmp_path / "a.toml").write_text(text)
     done = subprocess.run(["lvsd", "--check", "--config", tmp_path / "a.toml"], capture_output=True, text=True)
@@ -51,8 +62,11 @@ def test_a_name_that_cannot_work_is_refused(tmp_path, text, error):
 
 def test_no_track_leaves_the_priority(make_cluster):
     def text(flag: str) -> str:
-        return config(150, addresses=[f"{VIP}/24", "198.51.100.1/24 dev side0 no_track"],
-                      extra=f'routes = ["203.0.113.0/24 dev side0 mtu 1400{flag}"]')
+        return config(
+            150,
+            addresses=[f"{VIP}/24", "198.51.100.1/24 dev side0 no_track"],
+            extra=f'routes = ["203.0.113.0/24 dev side0 mtu 1400{flag}"]',
+        )
 
     node = make_cluster(DIRECTORS)["d1"]
     side(node)
@@ -71,9 +85,13 @@ def test_no_track_leaves_the_priority(make_cluster):
 
 
 def test_the_import_has_all_three(tmp_path):
-    (tmp_path / "k.conf").write_text("vrrp_instance V {\ninterface eth0\nvirtual_router_id 1\nuse_vmac vip0\n"
-                                     "virtual_ipaddress {\n192.0.2.1/24 dev eth1 no_track\n}\n"
-                                     "virtual_routes {\n10.0.0.0/8 dev eth1 mtu 1400 no_track\n}\n}\n")
-    (made,) = tomllib.loads(subprocess.check_output(["lvsd-import", tmp_path / "k.conf"], text=True))["virtual_router"].values()
+    (tmp_path / "k.conf").write_text(
+        "vrrp_instance V {\ninterface eth0\nvirtual_router_id 1\nuse_vmac vip0\n"
+        "virtual_ipaddress {\n192.0.2.1/24 dev eth1 no_track\n}\n"
+        "virtual_routes {\n10.0.0.0/8 dev eth1 mtu 1400 no_track\n}\n}\n"
+    )
+    (made,) = tomllib.loads(subprocess.check_output(["lvsd-import", tmp_path / "k.conf"], text=True))[
+        "virtual_router"
+    ].values()
     assert made["virtual_mac_dev"] == "vip0" and "no_track" in str(made["addresses"])
     assert "no_track" in str(made["routes"]) and "1400" in str(made["routes"])

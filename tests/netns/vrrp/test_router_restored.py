@@ -6,8 +6,21 @@ import time
 import pytest
 
 from labkit.director import Director
-from labkit.routers import DIRECTORS, VIP, VIP6, config, everything_is_there, holds, instance, nothing_is_there, ours, side, \
-    start_steady, took_over, with_everything
+from labkit.routers import (
+    DIRECTORS,
+    VIP,
+    VIP6,
+    config,
+    everything_is_there,
+    holds,
+    instance,
+    nothing_is_there,
+    ours,
+    side,
+    start_steady,
+    took_over,
+    with_everything,
+)
 from labkit.waiting import wait_for
 
 
@@ -31,14 +44,18 @@ def told(director):
     return director.log().count('reason="restored ')
 
 
-@pytest.mark.parametrize("words", [
-    ["route", "del", "203.0.113.0/24", "proto", "108"],
-    ["route", "flush", "proto", "108"],
-    ["route", "flush", "table", "4000"],
-    ["rule", "del", "priority", "1000"],
-    ["-6", "route", "del", "2001:db8:99::/48"],
-    ["-6", "rule", "del", "priority", "1002"],
-], ids=lambda words: "-".join(words).replace("/", "_"))
+@pytest.mark.parametrize(
+    "words",
+    [
+        ["route", "del", "203.0.113.0/24", "proto", "108"],
+        ["route", "flush", "proto", "108"],
+        ["route", "flush", "table", "4000"],
+        ["rule", "del", "priority", "1000"],
+        ["-6", "route", "del", "2001:db8:99::/48"],
+        ["-6", "rule", "del", "priority", "1002"],
+    ],
+    ids=lambda words: "-".join(words).replace("/", "_"),
+)
 def test_a_route_or_rule_comes_back(master, words):
     node, director = master
     node.run(["ip", *words])
@@ -46,8 +63,11 @@ def test_a_route_or_rule_comes_back(master, words):
     wait_for(lambda: told(director) > 0, 10, "it is told")
 
 
-@pytest.mark.parametrize("address", [f"{VIP}/24 dev eth0", f"{VIP6}/64 dev eth0", "198.51.100.1/24 dev side0"],
-                         ids=["ipv4", "ipv6", "with-a-route"])
+@pytest.mark.parametrize(
+    "address",
+    [f"{VIP}/24 dev eth0", f"{VIP6}/64 dev eth0", "198.51.100.1/24 dev side0"],
+    ids=["ipv4", "ipv6", "with-a-route"],
+)
 def test_an_address_comes_back_with_the_routes_that_went_with_it(master, address):
     node, director = master
     node.run(["ip", "addr", "del", *address.split()])
@@ -58,8 +78,19 @@ def test_an_address_comes_back_with_the_routes_that_went_with_it(master, address
 def test_all_of_it_at_once(master):
     node, director = master
     batch = node.directory / "batch"
-    batch.write_text("\n".join(["route flush proto 108", "route flush table 4000", "rule del priority 1000",
-                                f"addr del {VIP}/24 dev eth0", "rule del priority 1001", "addr flush dev side0"]) + "\n")
+    batch.write_text(
+        "\n".join(
+            [
+                "route flush proto 108",
+                "route flush table 4000",
+                "rule del priority 1000",
+                f"addr del {VIP}/24 dev eth0",
+                "rule del priority 1001",
+                "addr flush dev side0",
+            ]
+        )
+        + "\n"
+    )
     node.run(["ip", "-batch", batch])
     wait_for(lambda: everything_is_there(node) and holds(node) and holds(node, "198.51.100.1"), 20, "all is back")
     assert director.stop() == 0
@@ -139,7 +170,9 @@ def test_an_address_that_was_there_before_is_replaced_when_its_owner_takes_it_aw
 
 def test_what_we_remove_ourselves_is_not_told(master):
     node, director = master
-    director.reload(director.config.read_text().replace("priority = 1001", "priority = 1005").replace("metric 7", "metric 8"))
+    director.reload(
+        director.config.read_text().replace("priority = 1001", "priority = 1005").replace("metric 7", "metric 8")
+    )
     wait_for(lambda: 1005 in {rule["priority"] for rule in ours(node, "rule")}, 10, "a reload changes a rule")
     wait_for(lambda: ours(node, "route") and instance(director)["state"] == "master", 10, "and a route")
     assert told(director) == 0

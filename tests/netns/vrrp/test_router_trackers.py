@@ -54,6 +54,7 @@ def tracker(director):
 
 # ---- scripts -------------------------------------------------------------------------------------------------
 
+
 def test_a_script_without_privileges_decides(cluster, shared):
     d1, d2 = cluster["d1"], cluster["d2"]
     say(shared, 0)
@@ -74,7 +75,7 @@ def test_a_script_without_privileges_decides(cluster, shared):
 def test_rise_and_fall_count_results_in_a_row(cluster, shared):
     """The script itself alternates: never two failures in a row are no failure."""
     d1 = cluster["d1"]
-    body = 'if [ -e odd ]; then rm odd; exit 1; fi; touch odd; exit 0'
+    body = "if [ -e odd ]; then rm odd; exit 1; fi; touch odd; exit 0"
     director = Director(d1, config(150, extra='track = ["ready"]', more=script(shared, body=body, fall=2))).start()
     wait_for(lambda: holds(d1), 20, "the first result decides at once")
     before = len(runs(shared))
@@ -154,7 +155,7 @@ def test_a_runner_that_is_killed_is_no_news(cluster, shared):
     more = script(shared, body=body)
     director = Director(d1, config(150, extra='track = ["ready"]', more=more)).start()
     wait_for(lambda: holds(d1), 20, "master")
-    runner, = director.children("lvsd-runner")
+    (runner,) = director.children("lvsd-runner")
     (shared / "hold").touch()
     wait_for((shared / "held").exists, 20, "a run is under way")
     (shared / "hold").unlink()
@@ -169,6 +170,7 @@ def test_a_runner_that_is_killed_is_no_news(cluster, shared):
 
 # ---- delays --------------------------------------------------------------------------------------------------
 
+
 def filed(folder, **keys):
     more = "".join(f'{key} = "{value}"\n' for key, value in keys.items())
     return f'[tracker.ready]\nfile = "{folder / "file"}"\n{more}'
@@ -178,7 +180,9 @@ def test_a_change_is_believed_after_its_delay(cluster, tmp_path):
     d1, d2 = cluster["d1"], cluster["d2"]
     file = tmp_path / "file"
     file.write_text("up\n")
-    Director(d1, config(150, extra='track = ["ready"]', more=filed(tmp_path, down_delay="700ms", up_delay="900ms"))).start()
+    Director(
+        d1, config(150, extra='track = ["ready"]', more=filed(tmp_path, down_delay="700ms", up_delay="900ms"))
+    ).start()
     Director(d2, config(100)).start()
     wait_master(d1, d2)
     for word, winner, loser, delay in (("down", d2, d1, 0.7), ("up", d1, d2, 0.9)):
@@ -230,6 +234,7 @@ def test_a_preempt_delay_leaves_a_lower_master_in_place_for_a_while(cluster):
 
 # ---- reloads -------------------------------------------------------------------------------------------------
 
+
 def test_a_tracker_that_comes_with_a_reload_moves_nothing_before_it_speaks(cluster, shared):
     d1, d2 = cluster["d1"], cluster["d2"]
     first = Director(d1, config(150)).start()
@@ -274,16 +279,20 @@ def test_a_service_that_comes_back_with_a_reload_moves_nothing_while_it_is_check
 def test_a_service_that_comes_with_a_reload_moves_nothing_while_its_names_are_looked_up(cluster):
     first = Director(cluster["d1"], config(150)).start()
     first.wait_routers("master")
-    service = f'[virtual_service.web]\naddress = "{VIP}:80"\nforward = "nat"\nresolve = "start"\nservers = ["localhost:80"]\n'
+    service = (
+        f'[virtual_service.web]\naddress = "{VIP}:80"\nforward = "nat"\nresolve = "start"\nservers = ["localhost:80"]\n'
+    )
     first.accept(config(150, extra='track = ["web"]', more='[tracker.web]\nservice = "web"\n' + service))
     wait_for(lambda: tracker(first) == "up", 20, "the service has its server")
     assert took_over(first, 1)
 
 
 def test_a_tracker_that_gets_another_service_hears_nothing_of_the_former(cluster):
-    services = "".join(f'[virtual_service.{name}]\naddress = "{VIP}:{port}"\nroutes = [{{ servers = ["127.0.0.1:81"] }}]\n'
-                       f'check = {{ kind = "script", command = ["/bin/{program}"], interval = "1s", timeout = "20s", fall = 1 }}\n'
-                       for name, port, program in (("bad", 8080, "false"), ("good", 8081, "true")))
+    services = "".join(
+        f'[virtual_service.{name}]\naddress = "{VIP}:{port}"\nroutes = [{{ servers = ["127.0.0.1:81"] }}]\n'
+        f'check = {{ kind = "script", command = ["/bin/{program}"], interval = "1s", timeout = "20s", fall = 1 }}\n'
+        for name, port, program in (("bad", 8080, "false"), ("good", 8081, "true"))
+    )
 
     def watching(name):
         more = f'[tracker.web]\nservice = "{name}"\nup_delay = "60s"\n{services}'
@@ -319,7 +328,11 @@ def test_a_router_with_a_new_tracker_joins_a_master_and_moves_nothing(cluster, s
     director = Director(cluster["d1"], config(150)).start()
     wait_for(lambda: holds(director.node), 20, "master")
     say(shared, 0)
-    director.accept(config(150, more=other_router("eth0") + 'advert_interval = "100ms"\ntrack = ["ready"]\n' + GROUP + script(shared)))
+    director.accept(
+        config(
+            150, more=other_router("eth0") + 'advert_interval = "100ms"\ntrack = ["ready"]\n' + GROUP + script(shared)
+        )
+    )
     wait_for(lambda: holds(director.node, "192.0.2.20"), 20, "the new router is master")
     assert took_over(director, 1)
     say(shared, 1)
@@ -347,13 +360,33 @@ def test_a_router_that_would_hold_back_a_master_needs_force(cluster):
 
 # ---- files that are being written, and processes of other users ------------------------------------------------
 
+
 def with_capabilities_of_the_unit(director, proc_options="hidepid=0"):
     """Starts lvsd with a /proc of its own."""
-    names = re.search(r"^CapabilityBoundingSet=(.*)", (ROOT / "systemd/lvsd.service").read_text(), re.MULTILINE)[1].split()
+    names = re.search(r"^CapabilityBoundingSet=(.*)", (ROOT / "systemd/lvsd.service").read_text(), re.MULTILINE)[
+        1
+    ].split()
     bounds = "--bounding-set=-all," + ",".join("+" + name.removeprefix("CAP_").lower() for name in names)
-    director.process = director.node.start("lvsd", [
-        "unshare", "--mount", "sh", "-c", f'mount -t proc -o {proc_options} proc /proc && exec "$@"', "sh", "setpriv", bounds,
-        "lvsd", "--config", director.config, "--socket", director.socket, "--state-dir", director.state])
+    director.process = director.node.start(
+        "lvsd",
+        [
+            "unshare",
+            "--mount",
+            "sh",
+            "-c",
+            f'mount -t proc -o {proc_options} proc /proc && exec "$@"',
+            "sh",
+            "setpriv",
+            bounds,
+            "lvsd",
+            "--config",
+            director.config,
+            "--socket",
+            director.socket,
+            "--state-dir",
+            director.state,
+        ],
+    )
     return director
 
 
@@ -384,7 +417,9 @@ def test_a_file_that_is_being_written_changes_nothing(cluster, shared):
             writer.write(b"wn\n")
         wait_for(lambda: trackers(director)["ready"] == "down", 20, "the whole word counts")
     (shared / "file").unlink()
-    cluster["d1"].run(["sh", "-c", f"for _ in $(seq 30); do echo down > {shared}/file; sleep 0.01; rm {shared}/file; done"])
+    cluster["d1"].run(
+        ["sh", "-c", f"for _ in $(seq 30); do echo down > {shared}/file; sleep 0.01; rm {shared}/file; done"]
+    )
     stays("down")
     assert "tracker ready is up" not in director.log()
     (shared / "file").touch()
@@ -398,7 +433,9 @@ def test_a_process_without_a_command_line_is_not_taken_for_a_program_of_its_name
     more = f'[tracker.name]\nprocess = "{name}"\n[tracker.other]\nprocess = "/usr/sbin/{name}"\n'
     with subprocess.Popen(["", "1000"], executable=shared / name, user=33, group=33) as process:
         try:
-            director = with_capabilities_of_the_unit(Director(cluster["d1"], config(150, extra='track = ["name", "other"]', more=more)))
+            director = with_capabilities_of_the_unit(
+                Director(cluster["d1"], config(150, extra='track = ["name", "other"]', more=more))
+            )
             wait_for(lambda: trackers(director) == {"name": "up", "other": "down"}, 20, "only its name counts")
         finally:
             process.kill()
@@ -415,7 +452,9 @@ def test_the_process_of_another_user_is_seen(cluster, shared, options):
     targets = {"name": name, "path": program, "link": shared / "link" / name, "other": shared / "other" / name}
     more = "".join(f'[tracker.{key}]\nprocess = "{target}"\ninterval = "50ms"\n' for key, target in targets.items())
     tracks = ", ".join(f'"{key} weight -1"' for key in targets)
-    director = with_capabilities_of_the_unit(Director(cluster["d1"], config(150, extra=f"track = [{tracks}]", more=more)), options)
+    director = with_capabilities_of_the_unit(
+        Director(cluster["d1"], config(150, extra=f"track = [{tracks}]", more=more)), options
+    )
     # The second one has rewritten its command line, and has more capabilities than lvsd.
     for first_word, user, other in ((program, 33, "down"), (f"{name}: master process", 0, "up")):
         wait_for(lambda: trackers(director) == dict.fromkeys(targets, "down"), 20, "there is no such process")

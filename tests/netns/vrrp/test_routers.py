@@ -10,8 +10,27 @@ import subprocess
 import pytest
 
 from labkit.director import Director
-from labkit.routers import DIRECTORS, STEADY, VIP, VIP6, config, everything_is_there, holds, instance, nothing_is_there, ours, \
-    side, start_steady, steady, steady_pair, took_over, wait_follows, wait_holds, wait_master, with_everything
+from labkit.routers import (
+    DIRECTORS,
+    STEADY,
+    VIP,
+    VIP6,
+    config,
+    everything_is_there,
+    holds,
+    instance,
+    nothing_is_there,
+    ours,
+    side,
+    start_steady,
+    steady,
+    steady_pair,
+    took_over,
+    wait_follows,
+    wait_holds,
+    wait_master,
+    with_everything,
+)
 from labkit.waiting import wait_for
 
 
@@ -22,19 +41,26 @@ def cluster(make_cluster):
 
 # ---- trackers ------------------------------------------------------------------------------------------------
 
+
 def test_a_file_is_watched_and_a_fault_says_goodbye(cluster, tmp_path):
     d1, d2 = cluster["d1"], cluster["d2"]
     ready = tmp_path / "ready"
     ready.touch()
-    first = start_steady(Director(d1, config(150, extra='track = ["ready"]', more=f'[tracker.ready]\nfile = "{ready}"\n')))
+    first = start_steady(
+        Director(d1, config(150, extra='track = ["ready"]', more=f'[tracker.ready]\nfile = "{ready}"\n'))
+    )
     second = wait_follows(Director(d2, steady(config(100))).start())
     wait_master(d1, d2)
     ready.write_text("down\n")
     wait_master(d2, d1)
     wait_for(lambda: instance(first)["state"] == "fault", 10, "the router is in fault")
     assert instance(first)["reason"] == "fault: ready"
-    wait_for(lambda: "web is in the FAULT state" in first.log() and "FAULT: a tracker" in first.log(), 10, "the log says so")
-    assert instance(first)["trackers"] == [{"name": "ready", "state": "down", "weight": 0, "reason": "the file says down"}]
+    wait_for(
+        lambda: "web is in the FAULT state" in first.log() and "FAULT: a tracker" in first.log(), 10, "the log says so"
+    )
+    assert instance(first)["trackers"] == [
+        {"name": "ready", "state": "down", "weight": 0, "reason": "the file says down"}
+    ]
     wait_for(lambda: "reason=priority-zero" in second.log(), 10, "it said goodbye")
     first.accept(first.config.read_text().replace(STEADY, "250ms"))
     ready.write_text("up\n")
@@ -56,8 +82,11 @@ def test_a_process_that_ends_hands_over_and_one_that_starts_takes_back(cluster, 
         process.kill()
         process.wait(10)
         wait_master(d2, d1)
-        wait_for(lambda: (instance(first)["effective_priority"], instance(first)["priority"]) == (90, 150), 10,
-                 "the tracker's weight is shown")
+        wait_for(
+            lambda: (instance(first)["effective_priority"], instance(first)["priority"]) == (90, 150),
+            10,
+            "the tracker's weight is shown",
+        )
         wait_for(lambda: "reason=lower-priority" in second.log(), 10, "the backup did not wait for silence")
         process = subprocess.Popen([program, "1000"])
         wait_master(d1, d2)
@@ -91,8 +120,10 @@ def test_an_interface_is_watched_for_carrier_and_address(cluster):
 
 def test_one_router_depends_on_another(cluster):
     d1, d2 = cluster["d1"], cluster["d2"]
-    other = ('[virtual_router.other]\ninterface = "eth0"\nvrid = 52\npriority = {}\nadvert_interval = "250ms"\n'
-             'addresses = ["10.77.0.201/24"]\ntrack = ["web"]\n[tracker.web]\nrouter = "web"\n')
+    other = (
+        '[virtual_router.other]\ninterface = "eth0"\nvrid = 52\npriority = {}\nadvert_interval = "250ms"\n'
+        'addresses = ["10.77.0.201/24"]\ntrack = ["web"]\n[tracker.web]\nrouter = "web"\n'
+    )
     first = Director(d1, config(150, more=other.format(50))).start()
     Director(d2, config(100, more=other.format(200))).start()
     wait_master(d1, d2)
@@ -103,6 +134,7 @@ def test_one_router_depends_on_another(cluster):
 
 
 # ---- moving together -----------------------------------------------------------------------------------------
+
 
 def test_both_families_of_a_router_move_together(cluster):
     d1, d2 = cluster["d1"], cluster["d2"]
@@ -123,8 +155,10 @@ def test_both_families_of_a_router_move_together(cluster):
 def test_a_group_moves_together_and_adds_its_weights(cluster, tmp_path):
     d1, d2 = cluster["d1"], cluster["d2"]
     drain = tmp_path / "drain"
-    more = ('[virtual_router.inside]\ninterface = "eth0"\nvrid = 53\npriority = {}\nadvert_interval = "250ms"\n'
-            'addresses = ["10.77.0.202/24"]\n{}\n[sync_group.site]\nrouters = ["web", "inside"]\n')
+    more = (
+        '[virtual_router.inside]\ninterface = "eth0"\nvrid = 53\npriority = {}\nadvert_interval = "250ms"\n'
+        'addresses = ["10.77.0.202/24"]\n{}\n[sync_group.site]\nrouters = ["web", "inside"]\n'
+    )
     tracker = f'[tracker.drain]\nfile = "{drain}"\ninvert = true\n'
     first = Director(d1, config(150, more=more.format(150, 'track = ["drain weight -80"]') + tracker)).start()
     Director(d2, config(100, more=more.format(100, ""))).start()
@@ -140,6 +174,7 @@ def test_a_group_moves_together_and_adds_its_weights(cluster, tmp_path):
 
 
 # ---- what a master has in the kernel -------------------------------------------------------------------------
+
 
 def test_routes_rules_labels_and_other_interfaces(cluster):
     d1, d2 = cluster["d1"], cluster["d2"]
@@ -189,6 +224,7 @@ def test_a_route_that_is_in_the_way_is_reported_and_left(cluster):
 
 
 # ---- interfaces that come and go -----------------------------------------------------------------------------
+
 
 def test_an_interface_that_is_renamed_or_made_anew(cluster):
     d1 = cluster["d1"]
@@ -261,7 +297,9 @@ def test_a_virtual_address_that_another_host_has_is_told(cluster):
     d1, d2 = cluster["d1"], cluster["d2"]
     d1.sysctl({"net.ipv6.conf.eth0.accept_dad": 1, "net.ipv6.conf.eth0.dad_transmits": 1})
     d2.run(["ip", "addr", "add", "2001:db8:77::210/64", "dev", "eth0", "nodad"])
-    director = Director(d1, config(150, addresses=(f"{VIP6}/64",), extra='excluded_addresses = ["2001:db8:77::210/64 dad"]'))
+    director = Director(
+        d1, config(150, addresses=(f"{VIP6}/64",), extra='excluded_addresses = ["2001:db8:77::210/64 dad"]')
+    )
     director.start()
     wait_for(lambda: "address-add 2001:db8:77::210: Address already in use" in director.log(), 20, "it is told")
     director.wait_routers("master")
@@ -289,6 +327,7 @@ def test_lost_notifications_are_read_again(cluster):
 
 # ---- ways of speaking ----------------------------------------------------------------------------------------
 
+
 def test_version_2_with_a_password(cluster):
     d1, d2 = cluster["d1"], cluster["d2"]
     secret = 'version = 2\npassword = "secret"'
@@ -296,7 +335,9 @@ def test_version_2_with_a_password(cluster):
     second = Director(d2, config(100, interval="1s", extra=secret)).start()
     wait_master(d1, d2)
     second.reload(config(100, interval="1s", extra='version = 2\npassword = "wrong"'))
-    wait_for(lambda: (instance(second)["ignored"] or {}).get("authentication", 0) > 0, 20, "a wrong password is counted")
+    wait_for(
+        lambda: (instance(second)["ignored"] or {}).get("authentication", 0) > 0, 20, "a wrong password is counted"
+    )
 
 
 def test_unicast_peers(cluster):

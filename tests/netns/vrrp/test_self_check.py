@@ -48,7 +48,9 @@ def test_a_server_with_a_host_name_needs_forwarding_too(cluster):
     named = SERVICE.replace("10.77.0.201", "web.invalid") + 'resolve = "start"\n'
     first = Director(cluster["d1"], config(150, more=named)).start(hosts="10.77.0.201 web.invalid\n")
     first.wait_servers("web", {"10.77.0.201:80": "up"})
-    wait_for(lambda: "net.ipv4.ip_forward is 0" in first.status()["daemon"]["self_check_error"], 20, "the status says why")
+    wait_for(
+        lambda: "net.ipv4.ip_forward is 0" in first.status()["daemon"]["self_check_error"], 20, "the status says why"
+    )
 
 
 def test_it_starts_as_backup(cluster):

@@ -12,17 +12,29 @@ BOTH = (f"{VIP}/24", f"{VIP6}/64")
 
 def drop_multicast(cluster):
     """On the first network."""
-    cluster["d1"].run(["ip", "netns", "exec", cluster.namespaces[0], "nft", """table bridge loss { chain c {
+    cluster["d1"].run(
+        [
+            "ip",
+            "netns",
+            "exec",
+            cluster.namespaces[0],
+            "nft",
+            """table bridge loss { chain c {
         type filter hook forward priority 0; iifname { "d1.0", "d2.0" } jump group; }
-        chain group { ip daddr 224.0.0.18 drop; ip6 daddr ff02::12 drop; }; }"""])
+        chain group { ip daddr 224.0.0.18 drop; ip6 daddr ff02::12 drop; }; }""",
+        ]
+    )
 
 
 def stays_backup(director):
     """It receives adverts for longer than a master-down interval, and has never been master."""
     for family in ("ipv4", "ipv6"):
         before = wait_for(lambda: instance(director, family=family)["adverts_received"], 20, f"{family} adverts arrive")
-        wait_for(lambda: instance(director, family=family)["adverts_received"] > before + (4 if family == "ipv4" else 0),
-                 20, "they go on")
+        wait_for(
+            lambda: instance(director, family=family)["adverts_received"] > before + (4 if family == "ipv4" else 0),
+            20,
+            "they go on",
+        )
         assert instance(director, family=family)["transitions"] == 0
 
 
@@ -30,14 +42,23 @@ def test_no_second_master_through_restarts_and_a_reboot(make_cluster):
     cluster = make_cluster(DIRECTORS)
     d1, d2 = cluster["d1"], cluster["d2"]
     drop_multicast(cluster)
-    text = config(100, interval=STEADY, addresses=BOTH, extra='preferred = "lb-a"',
-                  more=f'[global]\nrestart_lease = "1m"\n[cluster]\npeers = ["{d1.address()}", "{d2.address()}"]')
+    text = config(
+        100,
+        interval=STEADY,
+        addresses=BOTH,
+        extra='preferred = "lb-a"',
+        more=f'[global]\nrestart_lease = "1m"\n[cluster]\npeers = ["{d1.address()}", "{d2.address()}"]',
+    )
     first = start_steady(Director(d1, text), "--name", "lb-a")
     wait_master(d1, d2)
     second = Director(d2, text).start()
     stays_backup(second)
     for director in (first, second):
-        wait_for(lambda: NOTE in director.screen() and director.status()["daemon"]["alerts"] == [], 20, "a note, and no alert")
+        wait_for(
+            lambda: NOTE in director.screen() and director.status()["daemon"]["alerts"] == [],
+            20,
+            "a note, and no alert",
+        )
 
     # From here on, the directors have no cluster link.
     d1.run(["nft", "table inet link { chain c { type filter hook input priority 0; udp dport 8849 drop; }; }"])

@@ -26,7 +26,9 @@ def tracking(node, tracker, track="uplink weight -60"):
 
 
 def wait_tracker(director, state):
-    return wait_for(lambda: [each for each in instance(director)["trackers"] or [] if each["state"] == state], 60, f"it is {state}")[0]
+    return wait_for(
+        lambda: [each for each in instance(director)["trackers"] or [] if each["state"] == state], 60, f"it is {state}"
+    )[0]
 
 
 def follow_the_uplink(cluster, tracker, *packets):
@@ -57,11 +59,14 @@ def test_the_address_follows_bfd(make_cluster, daemon):
     cluster = make_cluster(DIRECTORS)
     d1 = cluster["d1"]
     cluster["c1"].sysctl({"net.ipv4.ip_local_port_range": "49152 65535"})
-    bird(cluster["c1"], f"""protocol device {{}}
+    bird(
+        cluster["c1"],
+        f"""protocol device {{}}
         protocol bfd {{ interface "*" {{ interval {PATIENT_BFD} ms; multiplier 3; }}; neighbor {d1.address()}; }}
         protocol static {{ ipv4; route 0.0.0.0/0 blackhole; }}
         protocol bgp {{ local as 65000; neighbor {d1.address()} as 65001; passive; error wait time 1,1;
-                       ipv4 {{ import none; export all; }}; }}""")
+                       ipv4 {{ import none; export all; }}; }}""",
+    )
     recipe, tracker = blocks(f"With {daemon}")[:2]
     if daemon == "BIRD":
         bird(d1, recipe)
@@ -70,8 +75,11 @@ def test_the_address_follows_bfd(make_cluster, daemon):
     follow_the_uplink(cluster, tracker)
 
 
-@pytest.mark.parametrize("key", ['check = { kind = "script", command = ["/bin/true"], timeout = "60s" }', 'route = "10.77.0.0/24"'],
-                         ids=["check", "route"])
+@pytest.mark.parametrize(
+    "key",
+    ['check = { kind = "script", command = ["/bin/true"], timeout = "60s" }', 'route = "10.77.0.0/24"'],
+    ids=["check", "route"],
+)
 def test_a_reload_and_a_restart_move_nothing(make_cluster, key):
     director = start_steady(tracking(make_cluster(DIRECTORS)["d1"], f"[tracker.uplink]\n{key}", "uplink"))
     before = instance(director)["transitions"]
@@ -83,17 +91,27 @@ def test_a_reload_and_a_restart_move_nothing(make_cluster, key):
     assert took_over(director, before)
 
 
-@pytest.mark.parametrize("prefix, wider", [("198.51.100.0/24", "198.51.100.0/23"), ("2001:db8:8::/48", "::/0"), ("::/0", "::/1")])
+@pytest.mark.parametrize(
+    "prefix, wider", [("198.51.100.0/24", "198.51.100.0/23"), ("2001:db8:8::/48", "::/0"), ("::/0", "::/1")]
+)
 def test_only_a_usable_route_to_the_prefix_counts(make_cluster, prefix, wider):
     node = make_cluster(DIRECTORS)["d1"]
     director = tracking(node, f'[tracker.uplink]\nroute = "{prefix}"\ntable = 1000\ninterval = "50ms"').start()
     assert wait_tracker(director, "down")["reason"] == f"table 1000 has no usable route to {prefix}"
-    node.run(["ip", "-batch", "-"], input=f"link add up0 up type veth peer name up1\nlink set up1 up\nroute add {prefix} dev eth0\n"
-                                          f"route add {wider} dev eth0 table 1000\n")
+    node.run(
+        ["ip", "-batch", "-"],
+        input=f"link add up0 up type veth peer name up1\nlink set up1 up\nroute add {prefix} dev eth0\n"
+        f"route add {wider} dev eth0 table 1000\n",
+    )
     route = f"{prefix} table 1000"
-    for command, state in ((f"route add {route} dev up0", "up"), ("link set up1 down", "down"), ("link set up1 up", "up"),
-                           (f"route replace unreachable {route}", "down"), (f"route replace {route} dev up0", "up"),
-                           (f"route del {route}", "down")):
+    for command, state in (
+        (f"route add {route} dev up0", "up"),
+        ("link set up1 down", "down"),
+        ("link set up1 up", "up"),
+        (f"route replace unreachable {route}", "down"),
+        (f"route replace {route} dev up0", "up"),
+        (f"route del {route}", "down"),
+    ):
         node.run(["ip", *command.split()])
         wait_tracker(director, state)
 
@@ -104,13 +122,17 @@ def test_a_check_that_cannot_run_is_an_alert(make_cluster):
     wait_for(lambda: "cannot test tracker uplink" in str(director.status()), 30, "the alert")
 
 
-@pytest.mark.parametrize("keys, error", [
-    ('check = "icmp"', "needs an `address`"),
-    ('check = { kind = "tcp", address = "::1" }', "needs a `port`"),
-    ('check = { kind = "tcp", address = "::1", port = 1, via = "service" }', "remove `via`"),
-    ('check = { kind = "icmp", address = "::1" }\nfall = 2', "move it into the check"),
-    ('route = "192.0.2.1/24"', "or a network"),
-    ('file = "/a"\ntable = 3', "`table` has no effect")])
+@pytest.mark.parametrize(
+    "keys, error",
+    [
+        ('check = "icmp"', "needs an `address`"),
+        ('check = { kind = "tcp", address = "::1" }', "needs a `port`"),
+        ('check = { kind = "tcp", address = "::1", port = 1, via = "service" }', "remove `via`"),
+        ('check = { kind = "icmp", address = "::1" }\nfall = 2', "move it into the check"),
+        ('route = "192.0.2.1/24"', "or a network"),
+        ('file = "/a"\ntable = 3', "`table` has no effect"),
+    ],
+)
 def test_mistakes_have_their_place(tmp_path, keys, error):
     (tmp_path / "a.toml").write_text(f"[tracker.t]\n{keys}\n")
     done = subprocess.run(["lvsd", "--check", "--config", tmp_path / "a.toml"], capture_output=True, text=True)
@@ -122,6 +144,19 @@ def test_a_plan_hides_the_secrets_of_a_check(make_cluster):
     director = tracking(make_cluster(DIRECTORS)["d1"], text).start()
     wait_tracker(director, "up")
     director.config.write_text(director.config.read_text().replace("hunter2", "hunter3"))
-    plan = director.node.run(["setpriv", "--reuid", "65534", "--regid", "65534", "--clear-groups", "lvsctl", "--socket", director.socket,
-                              "plan"], check=False).stdout
+    plan = director.node.run(
+        [
+            "setpriv",
+            "--reuid",
+            "65534",
+            "--regid",
+            "65534",
+            "--clear-groups",
+            "lvsctl",
+            "--socket",
+            director.socket,
+            "plan",
+        ],
+        check=False,
+    ).stdout
     assert "check of tracker uplink" in plan and "hunter" not in plan

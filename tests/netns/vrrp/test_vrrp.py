@@ -139,7 +139,11 @@ def test_a_tracker_moves_mastership_and_a_fault_says_goodbye(cluster):
     wait_master(d1, d2)
     first.make_steady().say("fault on")
     wait_master(d2, d1)
-    wait_for(lambda: ("initialize", "fault") in first.states() and ("master", "priority-zero") in second.states(), 20, "it said goodbye")
+    wait_for(
+        lambda: ("initialize", "fault") in first.states() and ("master", "priority-zero") in second.states(),
+        20,
+        "it said goodbye",
+    )
     first.say("interval 50ms")
     first.say("fault off")
     wait_master(d1, d2)
@@ -150,7 +154,11 @@ def test_the_operator_holds_hands_over_and_releases(cluster):
     first, second = pair(d1, d2)
     first.say("failover")
     wait_master(d2, d1)
-    wait_for(lambda: first.states()[-1] == ("backup", "failover") and ("master", "priority-zero") in second.states(), 20, "it said goodbye")
+    wait_for(
+        lambda: first.states()[-1] == ("backup", "failover") and ("master", "priority-zero") in second.states(),
+        20,
+        "it said goodbye",
+    )
     heard = len(second.states())
     first.say("hold")
     first.say("release")  # ends the failover too: it preempts again
@@ -249,8 +257,10 @@ def test_after_two_masters_the_one_that_stays_announces_again(cluster, first):
 def test_the_speaker_allocates_nothing_in_peace(cluster):
     """Neither as master nor as backup: it must never wait for the allocator's lock."""
     d1, d2 = cluster["d1"], cluster["d2"]
-    nodes = [(d1, Speaker(d1, 150, interval="20ms", addresses=(f"{VIP}/24", f"{VIP6}/64"))),
-             (d2, Speaker(d2, 100, interval="20ms", addresses=(f"{VIP}/24", f"{VIP6}/64")))]
+    nodes = [
+        (d1, Speaker(d1, 150, interval="20ms", addresses=(f"{VIP}/24", f"{VIP6}/64"))),
+        (d2, Speaker(d2, 100, interval="20ms", addresses=(f"{VIP}/24", f"{VIP6}/64"))),
+    ]
     wait_master(d1, d2)
     wait_master(d1, d2, VIP6)
 
@@ -259,6 +269,7 @@ def test_the_speaker_allocates_nothing_in_peace(cluster):
         return [int(re.search(rf"{word}=(\d+)", text).group(1)) for word in ("allocations", "wakeups")]
 
     for node, process in nodes:
+
         def in_peace():
             start = measured(process)
             first, deadline = measured(process), time.monotonic() + 1

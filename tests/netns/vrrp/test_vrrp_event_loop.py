@@ -47,10 +47,17 @@ def test_families_that_go_together_lose_their_interface_and_get_it_back(node):
 def test_a_group_over_two_interfaces_goes_when_either_goes(node):
     side(node)
     node.run(["ip", "addr", "add", "198.51.100.2/24", "dev", "side0"])
-    director = Director(node, config(100, more=router("inside", 52, ["198.51.100.1/24"], interface="side0") + """
+    director = Director(
+        node,
+        config(
+            100,
+            more=router("inside", 52, ["198.51.100.1/24"], interface="side0")
+            + """
 [sync_group.both]
 routers = ["web", "inside"]
-""")).start()
+""",
+        ),
+    ).start()
     wait_roles(director, "master")
     first = pid(director)
     for name in ("eth0", "side0", "eth0", "side0"):
@@ -64,8 +71,16 @@ routers = ["web", "inside"]
 def test_a_tracker_takes_both_families_away_and_brings_them_back(node):
     flag = node.directory / "flag"
     flag.write_text("up")
-    director = Director(node, config(100, interval="50ms", addresses=BOTH_FAMILIES, extra='track = ["flag"]',
-                                     more=f'[tracker.flag]\nfile = "{flag}"\n')).start()
+    director = Director(
+        node,
+        config(
+            100,
+            interval="50ms",
+            addresses=BOTH_FAMILIES,
+            extra='track = ["flag"]',
+            more=f'[tracker.flag]\nfile = "{flag}"\n',
+        ),
+    ).start()
     wait_roles(director, "master")
     first = pid(director)
     for _ in range(2):
@@ -82,8 +97,13 @@ def test_a_master_that_hears_a_lower_one_when_it_wakes_up_late(make_cluster):
     master = Director(cluster["d1"], config(150, interval="50ms")).start()
     wait_roles(master, "master")
     first = pid(master)
-    cluster["d2"].run(["nft", "add table ip t; add chain ip t in { type filter hook input priority 0; }; "
-                             "add rule ip t in ip protocol 112 drop"])
+    cluster["d2"].run(
+        [
+            "nft",
+            "add table ip t; add chain ip t in { type filter hook input priority 0; }; "
+            "add rule ip t in ip protocol 112 drop",
+        ]
+    )
     lower = Director(cluster["d2"], config(100, interval="10ms")).start()
     wait_roles(lower, "master")
     for _ in range(30):
@@ -97,9 +117,14 @@ def test_a_master_that_hears_a_lower_one_when_it_wakes_up_late(make_cluster):
 
 def test_an_address_on_an_interface_that_is_down_costs_nothing(node):
     side(node)
-    director = Director(node, config(100, interval="50ms",
-                                     extra='excluded_addresses = [{ address = "198.51.100.1/24", dev = "side0" }]\n'
-                                           'garp_refresh = "1s"')).start()
+    director = Director(
+        node,
+        config(
+            100,
+            interval="50ms",
+            extra='excluded_addresses = [{ address = "198.51.100.1/24", dev = "side0" }]\n' 'garp_refresh = "1s"',
+        ),
+    ).start()
     wait_roles(director, "master")
     node.run(["ip", "link", "set", "side0", "down"])
 

@@ -26,8 +26,16 @@ MACS = {4: "00:00:5e:00:01:33", 6: "00:00:5e:00:02:33"}
 class Ours:
     def __init__(self, node, priority, version, family, virtual_mac, name="ours"):
         self.node, self.address = node, VIP if family == 4 else VIP6
-        self.process = Speaker(node, priority, "--version", version, *(["--virtual-mac"] if virtual_mac else []), name=name,
-                               interval="1s" if version == 2 else "100ms", addresses=[f"{VIP}/24" if family == 4 else f"{VIP6}/64"])
+        self.process = Speaker(
+            node,
+            priority,
+            "--version",
+            version,
+            *(["--virtual-mac"] if virtual_mac else []),
+            name=name,
+            interval="1s" if version == 2 else "100ms",
+            addresses=[f"{VIP}/24" if family == 4 else f"{VIP6}/64"],
+        )
 
     def is_master(self):
         return self.address in self.node.addresses()
@@ -42,15 +50,18 @@ class Keepalived:
     def __init__(self, node, priority, version, family):
         self.node, self.address = node, VIP if family == 4 else VIP6
         config = node.directory / "keepalived.conf"
-        config.write_text(f"global_defs {{\n vrrp_version {version}\n}}\nvrrp_instance r {{\n state BACKUP\n"
-                          f" interface eth0\n use_vmac\n virtual_router_id 51\n priority {priority}\n"
-                          f" advert_int {1 if version == 2 else 0.1}\n virtual_ipaddress {{\n"
-                          f" {self.address}/{24 if family == 4 else 64}\n }}\n}}\n")
+        config.write_text(
+            f"global_defs {{\n vrrp_version {version}\n}}\nvrrp_instance r {{\n state BACKUP\n"
+            f" interface eth0\n use_vmac\n virtual_router_id 51\n priority {priority}\n"
+            f" advert_int {1 if version == 2 else 0.1}\n virtual_ipaddress {{\n"
+            f" {self.address}/{24 if family == 4 else 64}\n }}\n}}\n"
+        )
         pids = [node.directory / name for name in ("k.pid", "v.pid")]
         for pid in pids:
             pid.unlink(missing_ok=True)
-        self.process = node.start("keepalived", ["keepalived", "-n", "-l", "-P", "-f", config, "-p", pids[0], "-r",
-                                                 pids[1]])
+        self.process = node.start(
+            "keepalived", ["keepalived", "-n", "-l", "-P", "-f", config, "-p", pids[0], "-r", pids[1]]
+        )
 
     def is_master(self):
         return self.address in self.node.addresses()
@@ -65,8 +76,9 @@ class Frr:
     def __init__(self, node, priority, version, family):
         self.node, self.family = node, family
         address, length = (VIP, 24) if family == 4 else (VIP6, 64)
-        node.run(["ip", "link", "add", "vrrp0", "link", "eth0", "address", MACS[family], "type", "macvlan", "mode",
-                  "bridge"])
+        node.run(
+            ["ip", "link", "add", "vrrp0", "link", "eth0", "address", MACS[family], "type", "macvlan", "mode", "bridge"]
+        )
         node.run(["ip", "addr", "add", f"{address}/{length}", "dev", "vrrp0"])
         node.run(["ip", "link", "set", "vrrp0", "up"])
         self.directory = Path(tempfile.mkdtemp(prefix="lvsdlab-frr-"))  # its user must reach it
@@ -74,7 +86,8 @@ class Frr:
         (self.directory / "vrrpd.conf").write_text(
             f"interface eth0\n vrrp 51 version {version}\n vrrp 51 priority {priority}\n"
             f" vrrp 51 advertisement-interval {1000 if version == 2 else 100}\n"
-            f" vrrp 51 {'ip' if family == 4 else 'ipv6'} {address}\n")
+            f" vrrp 51 {'ip' if family == 4 else 'ipv6'} {address}\n"
+        )
         for path in (self.directory, *self.directory.iterdir()):
             shutil.chown(path, "frr", "frrvty")
         self.processes = [self.start("zebra")]
@@ -83,8 +96,22 @@ class Frr:
 
     def start(self, name):
         d = self.directory
-        return self.node.start(name, [FRR / name, "-f", d / f"{name}.conf", "-z", d / "zserv.api", "-i",
-                                      d / f"{name}.pid", "--vty_socket", d, "-P", "0"])
+        return self.node.start(
+            name,
+            [
+                FRR / name,
+                "-f",
+                d / f"{name}.conf",
+                "-z",
+                d / "zserv.api",
+                "-i",
+                d / f"{name}.pid",
+                "--vty_socket",
+                d,
+                "-P",
+                "0",
+            ],
+        )
 
     def is_master(self):
         return ask_frr(self.directory, "vrrpd", "vrrp")[0][f"v{self.family}"]["status"] == "Master"
@@ -121,14 +148,22 @@ def alone(one, two):
 
 def isolate(cluster, yes):
     for port in ("d1.0", "d2.0"):
-        subprocess.run(["bridge", "-n", cluster.namespaces[0], "link", "set", "dev", port, "isolated",
-                        "on" if yes else "off"], check=True)
+        subprocess.run(
+            ["bridge", "-n", cluster.namespaces[0], "link", "set", "dev", port, "isolated", "on" if yes else "off"],
+            check=True,
+        )
 
 
-CASES = [(kind, version, family, virtual_mac)
-         for kind in (Frr, Keepalived) for version, family in ((3, 4), (3, 6), (2, 4)) for virtual_mac in (True, False)]
-NAMES = [f"{kind.__name__.lower()}-v{version}-ipv{family}-{'virtual' if mac else 'own'}-mac"
-         for kind, version, family, mac in CASES]
+CASES = [
+    (kind, version, family, virtual_mac)
+    for kind in (Frr, Keepalived)
+    for version, family in ((3, 4), (3, 6), (2, 4))
+    for virtual_mac in (True, False)
+]
+NAMES = [
+    f"{kind.__name__.lower()}-v{version}-ipv{family}-{'virtual' if mac else 'own'}-mac"
+    for kind, version, family, mac in CASES
+]
 
 
 @pytest.mark.parametrize("kind,version,family,virtual_mac", CASES, ids=NAMES)
@@ -165,13 +200,19 @@ def test_keepalived_that_joins_a_running_lvsd_stays_backup(cluster, priority):
     d1, d2 = cluster["d1"], cluster["d2"]
     director = routers.start_steady(Director(d1, routers.config(100)))
     config = d2.directory / "keepalived.conf"
-    config.write_text("global_defs {\n vrrp_version 3\n}\nvrrp_instance r {\n state BACKUP\n nopreempt\n interface eth0\n"
-                      f" virtual_router_id 51\n priority {priority}\n advert_int {seconds(routers.STEADY)}\n"
-                      f" virtual_ipaddress {{\n {VIP}/24\n }}\n}}\n")
-    theirs = d2.start("keepalived", ["keepalived", "-n", "-l", "-P", "-f", config, "-p", d2.directory / "k.pid", "-r",
-                                     d2.directory / "v.pid"])
+    config.write_text(
+        "global_defs {\n vrrp_version 3\n}\nvrrp_instance r {\n state BACKUP\n nopreempt\n interface eth0\n"
+        f" virtual_router_id 51\n priority {priority}\n advert_int {seconds(routers.STEADY)}\n"
+        f" virtual_ipaddress {{\n {VIP}/24\n }}\n}}\n"
+    )
+    theirs = d2.start(
+        "keepalived",
+        ["keepalived", "-n", "-l", "-P", "-f", config, "-p", d2.directory / "k.pid", "-r", d2.directory / "v.pid"],
+    )
     wait_for(lambda: "Entering BACKUP" in theirs.output(), 20, "keepalived listens")
     enough = routers.instance(director)["adverts_sent"] + 5  # it would be master after 4 intervals
-    wait_for(lambda: routers.instance(director)["adverts_sent"] >= enough or routers.holds(d2), 20, "five adverts are sent")
+    wait_for(
+        lambda: routers.instance(director)["adverts_sent"] >= enough or routers.holds(d2), 20, "five adverts are sent"
+    )
     assert "checksum" not in theirs.output() and "Entering MASTER" not in theirs.output()
     assert routers.holds(d1) and not routers.holds(d2)

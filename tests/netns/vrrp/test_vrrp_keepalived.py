@@ -18,11 +18,15 @@ def cluster(make_cluster):
 def keepalived(node, priority, version=3, interval=1, extra="", addresses=(f"{VIP}/24",)):
     config = node.directory / "keepalived.conf"
     listed = "\n".join(addresses)
-    config.write_text(f"global_defs {{\n vrrp_version {version}\n}}\nvrrp_instance r {{\n state BACKUP\n interface eth0\n"
-                      f" virtual_router_id 51\n priority {priority}\n advert_int {interval}\n {extra}\n"
-                      f" virtual_ipaddress {{\n {listed}\n }}\n}}\n")
-    return node.start("keepalived", ["keepalived", "-n", "-l", "-P", "-f", config, "-p", node.directory / "k.pid", "-r",
-                                     node.directory / "v.pid"])
+    config.write_text(
+        f"global_defs {{\n vrrp_version {version}\n}}\nvrrp_instance r {{\n state BACKUP\n interface eth0\n"
+        f" virtual_router_id 51\n priority {priority}\n advert_int {interval}\n {extra}\n"
+        f" virtual_ipaddress {{\n {listed}\n }}\n}}\n"
+    )
+    return node.start(
+        "keepalived",
+        ["keepalived", "-n", "-l", "-P", "-f", config, "-p", node.directory / "k.pid", "-r", node.directory / "v.pid"],
+    )
 
 
 VARIANTS = {
@@ -30,14 +34,20 @@ VARIANTS = {
     "v3-ipv4-plain-checksum": ((), dict(interval=0.1, extra="v3_checksum_as_v2"), "100ms", VIP, f"{VIP}/24"),
     "v3-ipv6": ((), dict(interval=0.1), "100ms", VIP6, f"{VIP6}/64"),
     "v2": (("--version", "2"), dict(version=2), "1s", VIP, f"{VIP}/24"),
-    "v2-password": (("--version", "2", "--password", "secret"),
-                    dict(version=2, extra="authentication {\n auth_type PASS\n auth_pass secret\n }"), "1s", VIP,
-                    f"{VIP}/24"),
+    "v2-password": (
+        ("--version", "2", "--password", "secret"),
+        dict(version=2, extra="authentication {\n auth_type PASS\n auth_pass secret\n }"),
+        "1s",
+        VIP,
+        f"{VIP}/24",
+    ),
 }
 
 
-@pytest.mark.parametrize("ours_first,variant", [(first, variant) for first in (True, False) for variant in VARIANTS
-                                                if first or "password" not in variant])
+@pytest.mark.parametrize(
+    "ours_first,variant",
+    [(first, variant) for first in (True, False) for variant in VARIANTS if first or "password" not in variant],
+)
 def test_keepalived_and_we_take_turns(cluster, variant, ours_first):
     options, theirs, interval, address, prefix = VARIANTS[variant]
     d1, d2 = cluster["d1"], cluster["d2"]

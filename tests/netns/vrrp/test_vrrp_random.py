@@ -20,11 +20,22 @@ STEPS = 40
 def text(node, priority, interval="50ms", addresses=(ALONE,), extra=""):
     """A router of both families, two in a group over two interfaces, one with an address elsewhere."""
     both = {"priority": priority, "interval": interval}
-    return "".join((
-        router("both", 51, [f"{VIP}/24", f"{VIP6}/64"], extra='track = ["flag", "wish weight -60"]', **both),
-        router("outside", 52, [f"{address}/24" for address in addresses], **both),
-        router("inside", 53, [f"{SIDE}/24"], interface="side0", **both,
-               extra=f'excluded_addresses = [{{ address = "203.0.113.1/32", dev = "eth0" }}]\n{extra}'))) + f"""
+    return (
+        "".join(
+            (
+                router("both", 51, [f"{VIP}/24", f"{VIP6}/64"], extra='track = ["flag", "wish weight -60"]', **both),
+                router("outside", 52, [f"{address}/24" for address in addresses], **both),
+                router(
+                    "inside",
+                    53,
+                    [f"{SIDE}/24"],
+                    interface="side0",
+                    **both,
+                    extra=f'excluded_addresses = [{{ address = "203.0.113.1/32", dev = "eth0" }}]\n{extra}',
+                ),
+            )
+        )
+        + f"""
 [sync_group.group]
 routers = ["outside", "inside"]
 [tracker.flag]
@@ -32,6 +43,7 @@ file = "{node.directory}/flag"
 [tracker.wish]
 file = "{node.directory}/wish"
 """
+    )
 
 
 def side_network(d1, d2):
@@ -79,9 +91,15 @@ class Anything:
         new.replace(self.director.config)
 
     def reload(self):
-        self.write(text(
-            self.node, self.chance.choice((90, 100, 150)), self.chance.choice(("20ms", "50ms", "200ms")),
-            self.chance.choice(((ALONE,), (ALONE, MORE), (MORE,))), self.chance.choice(("", "preempt = false\n"))))
+        self.write(
+            text(
+                self.node,
+                self.chance.choice((90, 100, 150)),
+                self.chance.choice(("20ms", "50ms", "200ms")),
+                self.chance.choice(((ALONE,), (ALONE, MORE), (MORE,))),
+                self.chance.choice(("", "preempt = false\n")),
+            )
+        )
         self.director.process.send(signal.SIGHUP)
 
     def stall(self):
@@ -90,8 +108,9 @@ class Anything:
         self.director.process.send(signal.SIGCONT)
 
     def once(self):
-        self.chance.choice((self.link, self.link, self.flap, self.tracker, self.steal, self.steal, self.order, self.reload,
-                            self.stall))()
+        self.chance.choice(
+            (self.link, self.link, self.flap, self.tracker, self.steal, self.steal, self.order, self.reload, self.stall)
+        )()
 
     def mend(self):
         for name in ("flag", "wish"):
@@ -126,8 +145,12 @@ def test_whatever_happened_one_has_everything_and_the_other_nothing(make_cluster
     first, second = (each.director for each in both)
 
     def settled():
-        return set(first.routers().values()) == {"master"} and set(second.routers().values()) == {"backup"} and \
-            placed(nodes[0]) == {VIP, VIP6, ALONE, SIDE, "203.0.113.1"} and not placed(nodes[1])
+        return (
+            set(first.routers().values()) == {"master"}
+            and set(second.routers().values()) == {"backup"}
+            and placed(nodes[0]) == {VIP, VIP6, ALONE, SIDE, "203.0.113.1"}
+            and not placed(nodes[1])
+        )
 
     wait_for(settled, 30, "the first is master of all")
     pids = [director.status()["daemon"]["pid"] for director in (first, second)]
@@ -140,4 +163,6 @@ def test_whatever_happened_one_has_everything_and_the_other_nothing(make_cluster
     for director in (first, second):
         woken, sent = director.status()["daemon"]["vrrp"]["wakeups"], adverts(first)
         wait_for(lambda sent=sent: adverts(first) > sent + 40, 20, "time passes")
-        assert director.status()["daemon"]["vrrp"]["wakeups"] - woken < 20 * (adverts(first) - sent), "it is busy with nothing"
+        assert director.status()["daemon"]["vrrp"]["wakeups"] - woken < 20 * (
+            adverts(first) - sent
+        ), "it is busy with nothing"

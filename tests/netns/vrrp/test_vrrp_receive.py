@@ -91,12 +91,15 @@ def test_a_master_discards_unicast_adverts_of_a_stranger(cluster):
     wait_for(lambda: discarded(process) == {"source": 3}, 20, "it is counted")
 
 
-@pytest.mark.parametrize("reason,packet", [
-    ("authentication", advert(version=2, interval=1, tail=b"\0" * 8)),
-    ("authentication", advert(version=2, interval=1, auth=1, tail=b"wrong\0\0\0")),
-    ("authentication", advert(version=2, interval=1, auth=2, tail=b"secret\0\0")),
-    ("interval", advert(version=2, interval=2, auth=1, tail=b"secret\0\0")),
-])
+@pytest.mark.parametrize(
+    "reason,packet",
+    [
+        ("authentication", advert(version=2, interval=1, tail=b"\0" * 8)),
+        ("authentication", advert(version=2, interval=1, auth=1, tail=b"wrong\0\0\0")),
+        ("authentication", advert(version=2, interval=1, auth=2, tail=b"secret\0\0")),
+        ("interval", advert(version=2, interval=2, auth=1, tail=b"secret\0\0")),
+    ],
+)
 def test_adverts_of_version_2_are_discarded_for_more_reasons(cluster, reason, packet):
     d1, client = cluster["d1"], cluster["c1"]
     process = speaker(d1, "--version", "2", "--password", "secret")
@@ -153,13 +156,17 @@ def test_memory_for_unread_adverts_is_bounded(cluster):
 def next_checksum(node, sender):
     """The kind of checksum in the next advert of `sender`."""
     with node.in_namespace(lambda: socket.socket(socket.AF_INET, socket.SOCK_RAW, 112)) as listener:
-        listener.setsockopt(socket.IPPROTO_IP, socket.IP_ADD_MEMBERSHIP, socket.inet_aton(GROUP) + socket.inet_aton(node.address()))
+        listener.setsockopt(
+            socket.IPPROTO_IP, socket.IP_ADD_MEMBERSHIP, socket.inet_aton(GROUP) + socket.inet_aton(node.address())
+        )
         listener.settimeout(10)
         while (packet := listener.recv(2048))[12:16] != socket.inet_aton(sender.address()):
             pass
     message = packet[20:]
     pseudo_header = packet[12:20] + struct.pack("!HH", 112, len(message))
-    return "message" if checksum(message) == 0 else "pseudo-header" if checksum(pseudo_header + message) == 0 else "wrong"
+    return (
+        "message" if checksum(message) == 0 else "pseudo-header" if checksum(pseudo_header + message) == 0 else "wrong"
+    )
 
 
 def test_the_checksum_has_a_pseudo_header_until_a_router_of_version_3_sends_none(cluster):

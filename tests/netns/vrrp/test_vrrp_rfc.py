@@ -78,8 +78,11 @@ def test_the_link_local_address_comes_first(cluster):
     heard = adverts(client, 6)
     speaker(d1, 150, addresses=(f"{VIP6}/64", "fe80::100/64", "2001:db8:77::101/64"))
     listed = heard()[0][1][8:]
-    assert [socket.inet_ntop(socket.AF_INET6, listed[i:i + 16]) for i in (0, 16, 32)] == [
-        "fe80::100", VIP6, "2001:db8:77::101"]
+    assert [socket.inet_ntop(socket.AF_INET6, listed[i : i + 16]) for i in (0, 16, 32)] == [
+        "fe80::100",
+        VIP6,
+        "2001:db8:77::101",
+    ]
 
 
 def test_another_list_of_addresses_is_told_and_followed(cluster):

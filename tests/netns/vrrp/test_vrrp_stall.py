@@ -23,8 +23,20 @@ def speaker(node, priority, *options, name="vrrp"):
     pipe = node.directory / f"{name}.commands"
     if not pipe.exists():
         os.mkfifo(pipe)
-    words = [BIN / "vrrp_node", "--interface", "eth0", "--vrid", "51", "--priority", priority, "--interval", "200ms",
-             "--address", f"{VIP}/24", *options]
+    words = [
+        BIN / "vrrp_node",
+        "--interface",
+        "eth0",
+        "--vrid",
+        "51",
+        "--priority",
+        priority,
+        "--interval",
+        "200ms",
+        "--address",
+        f"{VIP}/24",
+        *options,
+    ]
     return node.start(name, ["sh", "-c", f"exec {' '.join(str(word) for word in words)} <> {pipe}"])
 
 
@@ -33,8 +45,9 @@ def status(node, process, name="vrrp"):
     before = len(process.output())
     with open(node.directory / f"{name}.commands", "w") as pipe:
         pipe.write("status\n")
-    return wait_for(lambda: re.search(r"status .*\n(?:discarded .*\n)*speaker .*\n", process.output()[before:]), 10,
-                    "a status").group(0)
+    return wait_for(
+        lambda: re.search(r"status .*\n(?:discarded .*\n)*speaker .*\n", process.output()[before:]), 10, "a status"
+    ).group(0)
 
 
 def number(text, name):
@@ -89,7 +102,9 @@ def test_a_stalled_master_leaves_the_next_one_alone_without_preemption(cluster):
     wait_for(lambda: ("backup", "started") in states(second), 10, "the second listens")
     stall(first, d2, second)
     alone(d2, d1)
-    wait_for(lambda: ("backup", "stalled") in states(first), 10, "the first reports its step")  # the address goes before that
+    wait_for(
+        lambda: ("backup", "stalled") in states(first), 10, "the first reports its step"
+    )  # the address goes before that
     assert states(first)[-1][0] == "backup" and len(states(second)) == 2, "nobody moved after that"
 
 

@@ -20,7 +20,15 @@ BOTH = (f"{VIP}/24", f"{VIP6}/64")
 
 
 def speaker(node, priority, *options, addresses=BOTH, interval="100ms", name="vrrp", virtual=True):
-    return Speaker(node, priority, *(["--virtual-mac"] if virtual else []), *options, addresses=addresses, interval=interval, name=name)
+    return Speaker(
+        node,
+        priority,
+        *(["--virtual-mac"] if virtual else []),
+        *options,
+        addresses=addresses,
+        interval=interval,
+        name=name,
+    )
 
 
 def devices(node):
@@ -30,8 +38,9 @@ def devices(node):
 
 
 def holds(node, address=VIP):
-    return address in node.addresses() and \
-        any(a.get("local") == address for link in devices(node).values() for a in link.get("addr_info", ()))
+    return address in node.addresses() and any(
+        a.get("local") == address for link in devices(node).values() for a in link.get("addr_info", ())
+    )
 
 
 def is_up(link):
@@ -140,8 +149,10 @@ def test_two_masters_with_one_mac_hear_each_other_again(cluster):
 def isolate(cluster, yes):
     """Directors do not reach each other, but keep their carrier."""
     for port in ("d1.0", "d2.0"):
-        subprocess.run(["bridge", "-n", cluster.namespaces[0], "link", "set", "dev", port, "isolated",
-                        "on" if yes else "off"], check=True)
+        subprocess.run(
+            ["bridge", "-n", cluster.namespaces[0], "link", "set", "dev", port, "isolated", "on" if yes else "off"],
+            check=True,
+        )
 
 
 def test_a_stop_leaves_nothing(cluster):
@@ -158,8 +169,22 @@ def test_a_stop_leaves_nothing(cluster):
 def test_a_restart_after_a_crash_removes_exactly_ours(cluster):
     d1 = cluster["d1"]
     d1.sysctl({"net.ipv4.conf.eth0.arp_ignore": 0, "net.ipv4.conf.eth0.arp_announce": 1})
-    d1.run(["ip", "link", "add", "vrrp.foreign", "link", "eth0", "address", "00:00:5e:00:01:63", "type", "macvlan",
-            "mode", "bridge"])
+    d1.run(
+        [
+            "ip",
+            "link",
+            "add",
+            "vrrp.foreign",
+            "link",
+            "eth0",
+            "address",
+            "00:00:5e:00:01:63",
+            "type",
+            "macvlan",
+            "mode",
+            "bridge",
+        ]
+    )
     d1.run(["ip", "addr", "add", "10.77.0.240/24", "dev", "vrrp.foreign"])
     process = speaker(d1, 150)
     wait_for(lambda: holds(d1) and holds(d1, VIP6), 20, "master")

@@ -28,9 +28,20 @@ class Client:
     def __init__(self, node):
         self.node, self.config, self.hosts = node, node.directory / "lvsd.toml", node.directory / "hosts"
         self.hosts.touch()
-        command = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', self.hosts,
-                   "witness_client", shutil.which("lvsd-witness"), self.config]
-        self.process = node.in_namespace(lambda: subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
+        command = [
+            "unshare",
+            "--mount",
+            "sh",
+            "-c",
+            'mount --bind "$0" /etc/hosts && exec "$@"',
+            self.hosts,
+            "witness_client",
+            shutil.which("lvsd-witness"),
+            self.config,
+        ]
+        self.process = node.in_namespace(
+            lambda: subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        )
         self.lease = 0
 
     def use(self, *urls, more=""):
@@ -80,7 +91,12 @@ def test_only_one_of_two_claims_is_written(cluster, client, etcd):
     other = Client(cluster["d2"]).use(etcd.url)
     revision = client.view()["revision"]
     won, lost = client.view(revision, 1, A, B), other.view(revision, 2, A)
-    assert won["has_put"] and not lost["has_put"] and won["records"] == lost["records"] == {"1": [A, B]} and won["ttl"] == "4s"
+    assert (
+        won["has_put"]
+        and not lost["has_put"]
+        and won["records"] == lost["records"] == {"1": [A, B]}
+        and won["ttl"] == "4s"
+    )
     assert etcd.ctl("get", "--prefix", "/lvsd/").split() == [KEY, f'{{"name":"lb","addresses":["{A}","{B}"]}}']
     assert other.view(lost["revision"], 2)["has_put"]
     assert not client.view(won["revision"], 1)["has_put"]
@@ -181,10 +197,18 @@ def test_a_user_needs_only_its_prefix(client, etcd):
 def test_no_request_fails_when_a_token_ends(cluster, client, authority, kind):
     key = authority.folder / "jwt.key"
     cluster["s1"].run(["openssl", "ecparam", "-genkey", "-name", "prime256v1", "-noout", "-out", key])
-    etcd = Etcd(cluster["s1"], "--auth-token", f"jwt,priv-key={key},sign-method=ES256,ttl=2s" if kind == "jwt" else kind).start().wait()
+    etcd = (
+        Etcd(cluster["s1"], "--auth-token", f"jwt,priv-key={key},sign-method=ES256,ttl=2s" if kind == "jwt" else kind)
+        .start()
+        .wait()
+    )
     etcd.enable_auth()
     client.use(etcd.url, more=etcd.login_keys()).view()
-    etcd.node.run([*etcd.client, "user", "passwd", "lvsd", "--interactive=false"], input="secret\n", env={"PATH": os.environ["PATH"]})
+    etcd.node.run(
+        [*etcd.client, "user", "passwd", "lvsd", "--interactive=false"],
+        input="secret\n",
+        env={"PATH": os.environ["PATH"]},
+    )
     answers = []
     wait_for(lambda: answers.append(client.ask()) or len(answers) == 20, 60, "four seconds of requests", 0.2)
     assert not [each for each in answers if isinstance(each, str)]
@@ -197,7 +221,9 @@ def test_the_certificate_of_etcd_is_verified(cluster, client, authority):
     client.use(f"https://[{etcd.node.address(6)}]:2379", more=ca).view()
     assert "unable to get local issuer" in client.use(etcd.url).ask()
     assert "no address is known" in client.use("https://etcd.example.org:2379", more=ca).ask()
-    client.hosts.write_text(f"{cluster['d2'].address()} etcd.example.org\n{etcd.node.address()} etcd.example.org other.example.org\n")
+    client.hosts.write_text(
+        f"{cluster['d2'].address()} etcd.example.org\n{etcd.node.address()} etcd.example.org other.example.org\n"
+    )
     wait_for(client.view, 30, "the second address of the name answers")
     client.use("https://other.example.org:2379", more=ca)
     wait_for(lambda: "hostname mismatch" in client.ask(), 30, "another name is refused")
@@ -222,15 +248,22 @@ def test_wrong_responses(cluster, client):
         with contextlib.suppress(OSError):
             while True:
                 with listener.accept()[0] as connection, contextlib.suppress(OSError):
-                    connection.sendall(response if b"/txn" in connection.recv(65536) else http('{"header":{},"ID":"1","TTL":"4"}'))
+                    connection.sendall(
+                        response if b"/txn" in connection.recv(65536) else http('{"header":{},"ID":"1","TTL":"4"}')
+                    )
 
     with cluster["s1"].in_namespace(lambda: socket.create_server(("", 80))) as listener:
         threading.Thread(target=serve, daemon=True).start()
         client.use(f"http://{cluster['s1'].address()}:80")
         for response, reason in [
-                (b"SSH-2.0-x\r\n\r\n", "not HTTP"), (http("{}")[:-1], "closed the connection"), (http("x" * 2**21), "more than 1 MiB"),
-                (http("[]"), "not that of etcd"), (http("a\x1bb", "502 X"), "status 502: a?b"), (http('{"header":{}}'), "has no keys"),
-                (http('{"header":{},"responses":[{"response_range":{"count":"1"}}]}'), "lacks some keys"),
-                (http('{"header":{"raft_term":"1"},"responses":[{"response_range":{}}]}'), "another leader")]:
+            (b"SSH-2.0-x\r\n\r\n", "not HTTP"),
+            (http("{}")[:-1], "closed the connection"),
+            (http("x" * 2**21), "more than 1 MiB"),
+            (http("[]"), "not that of etcd"),
+            (http("a\x1bb", "502 X"), "status 502: a?b"),
+            (http('{"header":{}}'), "has no keys"),
+            (http('{"header":{},"responses":[{"response_range":{"count":"1"}}]}'), "lacks some keys"),
+            (http('{"header":{"raft_term":"1"},"responses":[{"response_range":{}}]}'), "another leader"),
+        ]:
             assert reason in client.ask()
         listener.shutdown(socket.SHUT_RDWR)

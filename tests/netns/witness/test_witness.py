@@ -71,12 +71,21 @@ class Rig:
 
     def wait_holder(self, name, *addresses):
         for address in addresses or [VIP]:
-            wait_for(lambda: self.trace.holders(address) == ({name} if name else set()), 30, f"{name or 'nobody'} holds {address}")
+            wait_for(
+                lambda: self.trace.holders(address) == ({name} if name else set()),
+                30,
+                f"{name or 'nobody'} holds {address}",
+            )
 
     def assert_unmoved(self, address=VIP):
         """Since settle(), and for longer than a lease from now."""
         end = time.monotonic() + TTL + 2
-        wait_for(lambda: time.monotonic() > end or len(self.trace.periods(address, self.since)) > 1, 30, "a lease has passed", 0.1)
+        wait_for(
+            lambda: time.monotonic() > end or len(self.trace.periods(address, self.since)) > 1,
+            30,
+            "a lease has passed",
+            0.1,
+        )
         assert len(self.trace.periods(address, self.since)) == 1
 
     def assert_planned_move(self, name):
@@ -89,7 +98,9 @@ def rig(make_cluster):
     made = Rig(make_cluster(NETWORK))
     with contextlib.closing(made.trace):
         yield made
-        assert [each for address in (VIP, VIP6, OTHER) for each in made.trace.periods(address) if len(each.holders) > 1] == []
+        assert [
+            each for address in (VIP, VIP6, OTHER) for each in made.trace.periods(address) if len(each.holders) > 1
+        ] == []
 
 
 def wait_alert(director, kind):
@@ -138,9 +149,13 @@ def test_the_guide_works(make_cluster):
     reader.follow(text_of("cluster", "Members").partition("```console")[0])
     reader.type("w1", "true")
     reader.add_program("w1", "chown", "#!/bin/sh\n")
-    reader.add_program("w1", "systemctl", f"#!/bin/sh\nset -a; . {home}/default; setsid etcd > {home}/etcd.log 2>&1 &\n")
+    reader.add_program(
+        "w1", "systemctl", f"#!/bin/sh\nset -a; . {home}/default; setsid etcd > {home}/etcd.log 2>&1 &\n"
+    )
     reader.add_program("d1", "scp", '#!/bin/bash\ncp "${@#w1:}"\n')
-    reader.follow(text_of("witness").replace("/etc/etcd", f"{home}/etc").replace("/etc/default/etcd", f"{home}/default"))
+    reader.follow(
+        text_of("witness").replace("/etc/etcd", f"{home}/etc").replace("/etc/default/etcd", f"{home}/default")
+    )
     reader.type("w1", ". etc/client.sh; etcdctl user add root:root; etcdctl auth enable")
     reader.assert_healthy()
     assert reader.at("d2", "/etc/lvsd/etcd-client.key").stat().st_mode & 0o077 == 0
@@ -171,8 +186,12 @@ def test_a_healthy_cluster_writes_nothing_to_etcd(rig):
 @pytest.mark.parametrize("fault", ["kill", "wipe", "freeze", "cut from the master"])
 def test_an_outage_of_etcd_is_only_an_alert(rig, fault):
     first, _ = rig.start()
-    {"kill": rig.etcd.kill, "wipe": rig.etcd.wipe, "freeze": lambda: rig.etcd.process.send(signal.SIGSTOP),
-     "cut from the master": lambda: cut(rig.cluster, *both_ways("d1", "s1"))}[fault]()
+    {
+        "kill": rig.etcd.kill,
+        "wipe": rig.etcd.wipe,
+        "freeze": lambda: rig.etcd.process.send(signal.SIGSTOP),
+        "cut from the master": lambda: cut(rig.cluster, *both_ways("d1", "s1")),
+    }[fault]()
     rig.assert_unmoved()
     assert rig.etcd.url in wait_alert(first, "witness") and not first.evidence("no-lease")
     cut(rig.cluster)
@@ -327,7 +346,9 @@ def test_a_stop_and_a_preemption_wait_for_no_lease(rig):
 
 @full
 def test_a_sync_group_moves_as_one(rig):
-    first, second = rig.start(rig.config(web() + web(OTHER, name="inside", vrid=52) + '[sync_group.all]\nrouters = ["web", "inside"]\n'))
+    first, second = rig.start(
+        rig.config(web() + web(OTHER, name="inside", vrid=52) + '[sync_group.all]\nrouters = ["web", "inside"]\n')
+    )
     rig.cluster.isolate("d1")
     rig.wait_holder("d2", VIP, OTHER)
     second.wait_routers("master")
@@ -354,7 +375,9 @@ def test_three_directors(rig):
     rig.etcd.process.send(signal.SIGSTOP)
     rig.assert_unmoved()
     rig.etcd.process.send(signal.SIGCONT)
-    cut(rig.cluster, *both_ways("d1", "d3", "s1"), *both_ways("d2", "d3", "s1"))  # the promise of d2 alone is not enough
+    cut(
+        rig.cluster, *both_ways("d1", "d3", "s1"), *both_ways("d2", "d3", "s1")
+    )  # the promise of d2 alone is not enough
     rig.wait_holder("d3")
     cut(rig.cluster)
     rig.wait_holder("d1")
@@ -367,7 +390,9 @@ def test_three_directors(rig):
 @full
 def test_a_master_that_was_removed_during_a_cut_keeps_its_lease(rig):
     rig.etcd.start()  # a removal changes the key, so the directors cannot share its file
-    first, second, _ = rig.directors = make_members(rig.cluster.with_role("director"), web() + witness_table(rig.etcd.url))
+    first, second, _ = rig.directors = make_members(
+        rig.cluster.with_role("director"), web() + witness_table(rig.etcd.url)
+    )
     rig.settle()
     cut(rig.cluster, *both_ways("d1", "d2", "d3"))
     wait_alert(second, "witness")
@@ -398,12 +423,16 @@ def test_another_witness_needs_all_members_or_force(rig):
 @full
 def test_sessions_of_select_one_end_before_the_backup_serves(rig):
     server = f"{rig.cluster['s2'].address()}:5432"
-    service = f'[virtual_service.db]\naddress = "{VIP}:5432"\nforward = "proxy"\nselect = "one"\nservers = ["{server}"]\n'
+    service = (
+        f'[virtual_service.db]\naddress = "{VIP}:5432"\nforward = "proxy"\nselect = "one"\nservers = ["{server}"]\n'
+    )
     rig.cluster["s2"].serve("health", "0.0.0.0:9")
     with rig.cluster["s2"].in_namespace(lambda: socket.create_server(("", 5432))) as listener:
         listener.settimeout(20)
         rig.start(rig.config(web() + service + 'check = { kind = "tcp", port = 9 }\n'))
-        with rig.cluster["c1"].in_namespace(lambda: socket.create_connection((VIP, 5432), 20)), listener.accept()[0] as session:
+        with rig.cluster["c1"].in_namespace(lambda: socket.create_connection((VIP, 5432), 20)), listener.accept()[
+            0
+        ] as session:
             cut(rig.cluster, *both_ways("d1", "d2", "s1"))
             assert select.select([session], [], [], 20)[0] and "d2" not in rig.trace.holders(VIP)
             rig.wait_holder("d2")
@@ -527,7 +556,12 @@ def test_preemption_works_if_the_cluster_link_has_only_another_network(make_clus
     cluster = make_cluster(nat(directors=2, servers=1, clients=1))
     with contextlib.closing((rig := Rig(cluster)).trace):
         for name in ("d1", "d2"):
-            cluster[name].run(["nft", 'table inet f { chain c { type filter hook input priority 0; iifname "eth0" th dport 8849 drop; }; }'])
+            cluster[name].run(
+                [
+                    "nft",
+                    'table inet f { chain c { type filter hook input priority 0; iifname "eth0" th dport 8849 drop; }; }',
+                ]
+            )
         rig.cluster_table += f"peers = {[cluster[name].address(link=1) for name in ('d1', 'd2')]}\n"
         first, _ = rig.start()
         first.stop()
@@ -547,4 +581,6 @@ def test_the_replication_link_follows_real_addresses_but_no_renewals(rig):
     rig.assert_unmoved()
     assert before and watchers() == before
     first.node.run(["ip", "address", "add", "10.78.0.1/24", "dev", "eth0"])
-    wait_for(lambda: "10.78.0.1:8849" in first.node.run(["ss", "-Hltn"]).stdout, 20, "the link listens on the new address")
+    wait_for(
+        lambda: "10.78.0.1:8849" in first.node.run(["ss", "-Hltn"]).stdout, 20, "the link listens on the new address"
+    )

@@ -33,7 +33,9 @@ inline const char* const chosen_mutant = std::getenv("MUTANT");
 
 def plant(mutant, text: str) -> str:
     old, new, switch = "\n".join(mutant.old), "\n".join(mutant.new), f'IS_MUTANT("{mutant.name}")'
-    mutant.new = [f"{{ if ({switch}) {{ {new} }} else {{ {old} }} }}" if old.endswith(";") else f"({switch} ? ({new}) : ({old}))"]
+    mutant.new = [
+        f"{{ if ({switch}) {{ {new} }} else {{ {old} }} }}" if old.endswith(";") else f"({switch} ? ({new}) : ({old}))"
+    ]
     return mutant.apply(text)
 
 
@@ -43,13 +45,18 @@ def build_program(build: Path, target: str, mutants) -> Path:
     sources: dict[str, str] = {}
     for mutant in mutants:
         sources[mutant.source] = plant(mutant, sources.get(mutant.source) or (ROOT / mutant.source).read_text())
-    for name, text in {**{name: '#include "switch.hpp"\n' + text for name, text in sources.items()}, "switch.hpp": SWITCH}.items():
+    for name, text in {
+        **{name: '#include "switch.hpp"\n' + text for name, text in sources.items()},
+        "switch.hpp": SWITCH,
+    }.items():
         (out / name).parent.mkdir(parents=True, exist_ok=True)
         (out / name).write_text(text)
     objects = []
     for entry in json.loads((build / "compile_commands.json").read_text()):
         unit = Path(entry["file"]).read_text() if "/Unity/" in entry["file"] else f'#include "{entry["file"]}"\n'
-        changed = re.sub(rf'"{re.escape(str(ROOT))}/(.*?)"', lambda found: f'"{found[1]}"' if found[1] in sources else found[0], unit)
+        changed = re.sub(
+            rf'"{re.escape(str(ROOT))}/(.*?)"', lambda found: f'"{found[1]}"' if found[1] in sources else found[0], unit
+        )
         if changed == unit and f"/{target}.dir/" not in entry["command"]:  # the simulator includes changed headers
             continue
         source = out / f"unit{len(objects)}.cpp"
@@ -57,13 +64,18 @@ def build_program(build: Path, target: str, mutants) -> Path:
         objects.append(source.with_suffix(".o"))
         compiler, *options = shlex.split(entry["command"])
         print(f"compiling {entry['file']}", flush=True)
-        subprocess.run([compiler, f"-I{out}", *options[:options.index("-o")], "-O1", "-w", "-o", objects[-1], "-c", source],
-                       cwd=build, check=True)
-    commands = subprocess.run(["ninja", "-C", build, "-t", "commands", target], check=True, text=True, capture_output=True)
+        subprocess.run(
+            [compiler, f"-I{out}", *options[: options.index("-o")], "-O1", "-w", "-o", objects[-1], "-c", source],
+            cwd=build,
+            check=True,
+        )
+    commands = subprocess.run(
+        ["ninja", "-C", build, "-t", "commands", target], check=True, text=True, capture_output=True
+    )
     link = shlex.split(commands.stdout.splitlines()[-1].split("&&")[1])
     link = [word for word in link if not word.endswith(".o")]
     place = link.index("-o")
-    link[place:place + 2] = [*objects, "-o", out / target]
+    link[place : place + 2] = [*objects, "-o", out / target]
     subprocess.run(link, cwd=build, check=True)
     return out / target
 
@@ -71,7 +83,13 @@ def build_program(build: Path, target: str, mutants) -> Path:
 def hunt(program: Path, name: str, count: int = HISTORIES) -> tuple[bool, str]:
     """Whether the simulator fails or crashes within so many histories, and how."""
     before = os.times()
-    done = subprocess.run([program, "--count", str(count)], env={**os.environ, "MUTANT": name}, text=True, capture_output=True, check=False)
+    done = subprocess.run(
+        [program, "--count", str(count)],
+        env={**os.environ, "MUTANT": name},
+        text=True,
+        capture_output=True,
+        check=False,
+    )
     seconds = os.times().children_user + os.times().children_system - before.children_user - before.children_system
     if done.returncode == 0:
         return False, f"nothing in {seconds:.0f} s"

@@ -51,8 +51,12 @@ class Follower:
 
     def make_group(self, hops: set) -> None:
         numbers = {hop: str(9000 + int(hop.rpartition(".")[2])) for hop in sorted(hops)}
-        lines = [f"nexthop replace id {number} via {hop} dev eth0" for hop, number in numbers.items() if hop not in self.hops]
-        lines.append(f"nexthop replace id 9000 group {'/'.join(numbers.values())} type resilient buckets 240 idle_timer 0")
+        lines = [
+            f"nexthop replace id {number} via {hop} dev eth0" for hop, number in numbers.items() if hop not in self.hops
+        ]
+        lines.append(
+            f"nexthop replace id 9000 group {'/'.join(numbers.values())} type resilient buckets 240 idle_timer 0"
+        )
         (self.node.directory / "group").write_text("\n".join([*lines, f"route replace {VIP} nhid 9000 table 7\n"]))
         self.node.run(["ip", "-batch", self.node.directory / "group"])
 
@@ -85,7 +89,12 @@ def test_no_connection_breaks_while_directors_and_servers_change(make_cluster, r
     directors = {name: active.start(cluster, name, [1, 2, 3]) for name in ("d1", "d2", "d3")}
 
     def carried_by(what: str, *names: str) -> None:
-        wait_for(lambda: follower.hops == {cluster[name].address() for name in names}, 120, f"the router uses {names}", interval=0.1)
+        wait_for(
+            lambda: follower.hops == {cluster[name].address() for name in names},
+            120,
+            f"the router uses {names}",
+            interval=0.1,
+        )
         before = {name: packets(cluster[name]) for name in directors}
         broken = crowd.everybody_speaks()
         carried = {name: packets(cluster[name]) - before[name] for name in directors}

@@ -76,7 +76,9 @@ class Site:
     def __init__(self, cluster):
         self.cluster = cluster
         self.directors = {"d1": lab.start(cluster["d1"])}
-        self.listeners = [lab.listen(cluster[name], *where) for name in ("s1", "s2") for where in ((80,), (53, SOCK_DGRAM))]
+        self.listeners = [
+            lab.listen(cluster[name], *where) for name in ("s1", "s2") for where in ((80,), (53, SOCK_DGRAM))
+        ]
         self.listeners.append(lab.listen(cluster["s1"], 81))
         for each in self.listeners:
             in_background(accept if each.type == SOCK_STREAM else answer, each)
@@ -88,6 +90,7 @@ class Site:
 
     def ask_often(self) -> None:
         """Two calls draw some source ports twice."""
+
         def run():
             for _ in range(1000):
                 with socket.socket(type=SOCK_DGRAM) as flow:
@@ -97,7 +100,9 @@ class Site:
         self.cluster["c1"].in_namespace(run)
 
     def socket(self, kind: int = SOCK_STREAM, address: str = VIP):
-        made = self.cluster["c1"].in_namespace(lambda: socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, kind))
+        made = self.cluster["c1"].in_namespace(
+            lambda: socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, kind)
+        )
         made.settimeout(PATIENCE)
         return made
 
@@ -167,14 +172,22 @@ def test_privileged_ports_have_their_owners_too(site):
 def test_no_changed_relay_reaches_the_client(site):
     relay_version, headers = 0x81, 28
     lab.spread(site.cluster, ["d1"], ["d2"])
-    with (site.cluster["d1"].in_namespace(lambda: socket.socket(type=socket.SOCK_RAW, proto=socket.IPPROTO_UDP)) as capture,
-          site.connect(53) as flow):
+    with (
+        site.cluster["d1"].in_namespace(
+            lambda: socket.socket(type=socket.SOCK_RAW, proto=socket.IPPROTO_UDP)
+        ) as capture,
+        site.connect(53) as flow,
+    ):
         capture.settimeout(PATIENCE)
         ask(flow)
         while (relay := capture.recv(65536)[headers:])[0] != relay_version:
             pass
-        changed = [relay[:at] + bytes([relay[at] ^ 1]) + relay[at + 1:] for at in range(len(relay))]
-        for name, datagrams in (("d2", [*changed, relay[:1], relay[:-1], relay + bytes(9000)]), ("d3", [relay]), ("c1", [relay])):
+        changed = [relay[:at] + bytes([relay[at] ^ 1]) + relay[at + 1 :] for at in range(len(relay))]
+        for name, datagrams in (
+            ("d2", [*changed, relay[:1], relay[:-1], relay + bytes(9000)]),
+            ("d3", [relay]),
+            ("c1", [relay]),
+        ):
             with site.cluster[name].in_namespace(lambda: socket.socket(type=SOCK_DGRAM)) as forger:
                 for each in datagrams:
                     forger.sendto(each, ("10.77.0.2", 8848))
@@ -190,7 +203,9 @@ def test_a_refused_connection_goes_to_the_other_server_and_ports_return(site):
     ports.write_text("32")
     try:
         for number in range(96):
-            with site.connect(81) if number < 8 else wait_for(lambda: site.connect(81), PATIENCE, "a port is spare") as connection:
+            with site.connect(81) if number < 8 else wait_for(
+                lambda: site.connect(81), PATIENCE, "a port is spare"
+            ) as connection:
                 talk(connection)
                 talk(connection)
     finally:
@@ -219,8 +234,13 @@ def test_a_director_without_the_record_resets_nothing(site):
     deaf = site.cluster["d3"]
     lab.spread(site.cluster, ["d1"], ["d1"])
     # It drops the datagrams that have a batch of records.
-    deaf.run(["nft", "add table ip t; add chain ip t c { type filter hook input priority 0; };"
-                     "add rule ip t c udp dport 8848 udp length > 80 @th,64,8 2 drop"])
+    deaf.run(
+        [
+            "nft",
+            "add table ip t; add chain ip t c { type filter hook input priority 0; };"
+            "add rule ip t c udp dport 8848 udp length > 80 @th,64,8 2 drop",
+        ]
+    )
     try:
         with site.connect() as connection:
             lab.spread(site.cluster, ["d3"], ["d3"])
@@ -269,7 +289,12 @@ def test_no_connection_breaks_while_each_director_is_killed_in_turn(site):
             new = [pool.submit(repeat, 0.5, use_new_flow, port) for port in (80, 53) * 4]
             ports = [f" {flow.getsockname()[1]:04X} C633640A 0035 " for flow in flows]
             for name in ALL:
-                wait_for(lambda: all(map(site.entries(name).__contains__, ports)), PATIENCE, f"{name} has the UDP flows", interval=1)
+                wait_for(
+                    lambda: all(map(site.entries(name).__contains__, ports)),
+                    PATIENCE,
+                    f"{name} has the UDP flows",
+                    interval=1,
+                )
             for name in ALL:
                 cluster.isolate(name)
                 cluster[name].kill_all()

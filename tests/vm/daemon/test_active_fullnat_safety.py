@@ -27,8 +27,10 @@ class Site:
     def __init__(self, cluster, stack):
         self.cluster, self.stack = cluster, stack
         self.directors = {name: lab.start(cluster[name]) for name in ("d1", "d2")}
-        self.web, self.dns = ([stack.enter_context(lab.listen(cluster[name], *where)) for name in ("s1", "s2")]
-                              for where in ((80,), (53, socket.SOCK_DGRAM)))
+        self.web, self.dns = (
+            [stack.enter_context(lab.listen(cluster[name], *where)) for name in ("s1", "s2")]
+            for where in ((80,), (53, socket.SOCK_DGRAM))
+        )
         lab.wait_until_well(self.directors.values())
         self.directors["d3"] = lab.start(cluster["d3"], has_key=False)
         wait_for(lambda: SOURCE in bgp.signals(cluster["d3"]), PATIENCE, "d3 serves", interval=1)
@@ -107,7 +109,9 @@ def test_a_forged_relay_is_dropped_and_a_replay_is_a_mere_duplicate(site):
         return payload
 
     def send(sender, payload: bytes) -> None:
-        sender.sendto(struct.pack("!4H", SYNC_PORT, SYNC_PORT, 8 + len(payload), 0) + payload, (site.cluster["d1"].address(), 0))
+        sender.sendto(
+            struct.pack("!4H", SYNC_PORT, SYNC_PORT, 8 + len(payload), 0) + payload, (site.cluster["d1"].address(), 0)
+        )
 
     lab.spread(site.cluster, ["d1"], ["d2"])
     at_owner, peer, stranger = (tap(name, socket.IPPROTO_UDP) for name in ("d1", "d2", "d3"))
@@ -118,7 +122,7 @@ def test_a_forged_relay_is_dropped_and_a_replay_is_a_mere_duplicate(site):
     send(stranger, syn_ack)
     for at in range(1, len(syn_ack)):
         send(peer, syn_ack[:at])
-        send(peer, syn_ack[:at] + bytes([syn_ack[at] ^ 2]) + syn_ack[at + 1:])
+        send(peer, syn_ack[:at] + bytes([syn_ack[at] ^ 2]) + syn_ack[at + 1 :])
     send(peer, syn_ack)
     server.shutdown(socket.SHUT_WR)  # the FIN is relayed behind them
     flags = []
@@ -132,4 +136,9 @@ def test_a_forged_relay_is_dropped_and_a_replay_is_a_mere_duplicate(site):
 def test_a_director_without_the_source_address_is_not_well(site):
     for verb, is_missing in (("del", True), ("add", False)):
         site.cluster["d2"].run(["ip", "route", verb, "local", SOURCE, "dev", "lo"])
-        wait_for(lambda: (f"lacks {SOURCE}" in site.alerts("d2")) == is_missing, 120, "the alert follows the route", interval=1)
+        wait_for(
+            lambda: (f"lacks {SOURCE}" in site.alerts("d2")) == is_missing,
+            120,
+            "the alert follows the route",
+            interval=1,
+        )

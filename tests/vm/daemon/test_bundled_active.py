@@ -31,13 +31,17 @@ def test_tables_are_equal_and_connections_move(make_cluster):
         active.wait_announced(d1)
         active.spread(cluster, "d1")
         crowd.connect(100)
-        time.sleep(2)  # a connection is synchronised only when it has lasted 1 to 1.5 s, and d1 alone does not show that
+        time.sleep(
+            2
+        )  # a connection is synchronised only when it has lasted 1 to 1.5 s, and d1 alone does not show that
         assert d1.node.run(["sysctl", "-n", "net.ipv4.vs.sloppy_tcp"]).stdout == "1\n"
         first = wait_for(lambda: checksum(d1), 20, "the table has a checksum")
 
         # d2 never sees the second server with a weight, and its table gives half of the clients other servers.
         def later(name):
-            return active.config(name, [1, 3], check=False).replace("servers = [", 'servers = [{ address = "10.77.0.12:80", weight = 0 }, ')
+            return active.config(name, [1, 3], check=False).replace(
+                "servers = [", 'servers = [{ address = "10.77.0.12:80", weight = 0 }, '
+            )
 
         d1.accept(later("d1"))
         wait_for(lambda: checksum(d1) != first, 20, "other servers make another table")
@@ -49,16 +53,26 @@ def test_tables_are_equal_and_connections_move(make_cluster):
         active.spread(cluster, "d2")
         assert crowd.everybody_speaks() == 0
         assert f"Maglev table: checksum {checksum(d1)}" in d2.screen("web")
-        metric = re.search(r"^lvsd_service_maglev_checksum\S* (\d+)$", d2.node.run(["curl", "-s", "127.0.0.1:9107/metrics"]).stdout, re.M)
+        metric = re.search(
+            r"^lvsd_service_maglev_checksum\S* (\d+)$",
+            d2.node.run(["curl", "-s", "127.0.0.1:9107/metrics"]).stdout,
+            re.M,
+        )
         assert int(metric[1]) == checksum(d1)
 
         lvsctl(d2, "weight", "web/10.77.0.11:80", "5")
         wait_for(lambda: "d2 has other Maglev tables" in d1.screen(), 20, "d1 warns")
         lvsctl(d2, "weight", "web/10.77.0.11:80", "reset")
-        wait_for(lambda: not {"cluster", "two-masters"} & {alert["kind"] for alert in d1.status()["daemon"]["alerts"]}, 20, "the warning ends")
+        wait_for(
+            lambda: not {"cluster", "two-masters"} & {alert["kind"] for alert in d1.status()["daemon"]["alerts"]},
+            20,
+            "the warning ends",
+        )
 
         leave = d2.node.start("leave", ["lvsctl", "--socket", d2.socket, "leave"])
-        wait_for(lambda: re.search("traffic still arrives after [3-9]s", leave.output()), 30, "d2 waits for the traffic")
+        wait_for(
+            lambda: re.search("traffic still arrives after [3-9]s", leave.output()), 30, "d2 waits for the traffic"
+        )
         assert bgp.signals(d2.node) == {active.VIP: (1000, 109)}
         active.spread(cluster, "d1")
         assert leave.popen.wait(30) == 0 and leave.output().endswith("d2 has left: the traffic has left\n")
@@ -75,7 +89,10 @@ def test_only_connections_that_last_are_told(make_cluster):
     active.wait_announced(*directors)
     wait_for(lambda: all("by unicast" in each.log() for each in directors), 30, "the directors have met")
     active.spread(cluster, "d1")
-    with cluster["s1"].in_namespace(lambda: socket.create_server(("", 80))), cluster["s2"].in_namespace(lambda: socket.create_server(("", 80))):
+    with cluster["s1"].in_namespace(lambda: socket.create_server(("", 80))), cluster["s2"].in_namespace(
+        lambda: socket.create_server(("", 80))
+    ):
+
         def connect() -> socket.socket:
             return socket.create_connection((active.VIP, 80), 30)
 
@@ -84,8 +101,14 @@ def test_only_connections_that_last_are_told(make_cluster):
 
         cluster["c1"].in_namespace(lambda: [connect().close() for _ in range(20)])
         with cluster["c1"].in_namespace(connect) as idle:
-            wait_for(lambda: any(f" {idle.getsockname()[1]:04X} " in row for row in rows("d2")), 20, "d2 knows the idle connection")
-            assert len(rows("d1")) == 21 and len(rows("d2")) < 5, "a slow machine may have kept a short one for a second"
+            wait_for(
+                lambda: any(f" {idle.getsockname()[1]:04X} " in row for row in rows("d2")),
+                20,
+                "d2 knows the idle connection",
+            )
+            assert (
+                len(rows("d1")) == 21 and len(rows("d2")) < 5
+            ), "a slow machine may have kept a short one for a second"
 
 
 def test_a_download_is_told_though_its_client_has_closed_its_side(make_cluster):
@@ -94,12 +117,18 @@ def test_a_download_is_told_though_its_client_has_closed_its_side(make_cluster):
     active.wait_announced(*directors)
     wait_for(lambda: all("by unicast" in each.log() for each in directors), 30, "the directors have met")
     active.spread(cluster, "d1")
-    with cluster["s1"].in_namespace(lambda: socket.create_server(("", 80))) as listener, \
-            cluster["c1"].in_namespace(lambda: socket.create_connection((active.VIP, 80), 30)) as client:
+    with cluster["s1"].in_namespace(lambda: socket.create_server(("", 80))) as listener, cluster["c1"].in_namespace(
+        lambda: socket.create_connection((active.VIP, 80), 30)
+    ) as client:
         client.shutdown(socket.SHUT_WR)
         with listener.accept()[0] as server:
-            wait_for(lambda: server.send(b"x") and client.recv(9) and "FIN_WAIT" in cluster["d2"].run(["cat", "/proc/net/ip_vs_conn"]).stdout,
-                     30, "d2 knows the connection")
+            wait_for(
+                lambda: server.send(b"x")
+                and client.recv(9)
+                and "FIN_WAIT" in cluster["d2"].run(["cat", "/proc/net/ip_vs_conn"]).stdout,
+                30,
+                "d2 knows the connection",
+            )
 
 
 @pytest.mark.parametrize("sync", (False, True))

@@ -7,4 +7,6 @@ from labkit.loading import load
 
 LAB = {"size": "long", "kernels": ["6.1"], "ipvs": "bundled", "memory": 2048, "timeout": 900}
 
-test_only_allowed_clients_reach_the_servers = load(Path(__file__).with_name("test_client_filter.py")).test_only_allowed_clients_reach_the_servers
+test_only_allowed_clients_reach_the_servers = load(
+    Path(__file__).with_name("test_client_filter.py")
+).test_only_allowed_clients_reach_the_servers

@@ -10,5 +10,6 @@ LAB = {"size": "long", "kernels": ["6.1"], "ipvs": "bundled", "memory": 2048, "t
 stock = load(Path(__file__).with_name("test_control.py"))
 stock.OURS = True
 ON_OURS = ("test_what_vandals", "test_what_the_kernel", "test_killed", "test_the_module", "test_more_is_told")
-globals().update({name: value for name, value in vars(stock).items()
-                  if name.startswith(ON_OURS) or name in ("lvsd", "tiny_disk")})
+globals().update(
+    {name: value for name, value in vars(stock).items() if name.startswith(ON_OURS) or name in ("lvsd", "tiny_disk")}
+)

@@ -29,16 +29,21 @@ def test_an_alert_says_that_ipsec_drops_the_packets(make_cluster, serve):
     """The policies cover only the source address, so no check would notice them."""
     cluster = make_cluster(shared.site())
     serve(cluster["s3"])
-    director = shared.master(cluster["d1"], shared.router() + shared.service("dns", f"{VIP}:53", "192.0.2.13:7", 'protocol = "udp"'))
+    director = shared.master(
+        cluster["d1"], shared.router() + shared.service("dns", f"{VIP}:53", "192.0.2.13:7", 'protocol = "udp"')
+    )
     leg = ipsec.Leg(cluster["d1"], VIP, cluster["s3"], "192.0.2.13")
 
     with shared.connect(cluster["c1"], VIP, 53, socket.SOCK_DGRAM) as session:
+
         def alert_after_a_query() -> str:
             session.send(b"?")
             return director.evidence("no-answers")
 
         for direction, each in (("out", leg), ("in", leg.reversed())):
-            with ipsec.policies(cluster["d1"], f"policy add {each.selector()} dir {direction} tmpl {ipsec.association(each, 'tunnel')}"):
+            with ipsec.policies(
+                cluster["d1"], f"policy add {each.selector()} dir {direction} tmpl {ipsec.association(each, 'tunnel')}"
+            ):
                 wait_for(lambda: "IPsec" in alert_after_a_query(), 60, "the alert")
                 assert director.status()["services"][0]["state"] == "failing"
             wait_for(lambda: not alert_after_a_query(), 60, "its end")
@@ -47,9 +52,14 @@ def test_an_alert_says_that_ipsec_drops_the_packets(make_cluster, serve):
 @contextmanager
 def interface_without_a_key(leg: ipsec.Leg):
     """The route to the server leads into an xfrm interface, as in a route-based VPN."""
-    leg.director.run(["ip", "-batch", "-"], input="link add vpn up type xfrm dev eth0 if_id 7\n"
-                     f"route add {leg.peer_address} dev vpn src {leg.director.address(4)}\n")
-    with ipsec.policies(leg.director, f"policy add src 0.0.0.0/0 dst 0.0.0.0/0 dir out if_id 7 tmpl {ipsec.association(leg, 'tunnel')}"):
+    leg.director.run(
+        ["ip", "-batch", "-"],
+        input="link add vpn up type xfrm dev eth0 if_id 7\n"
+        f"route add {leg.peer_address} dev vpn src {leg.director.address(4)}\n",
+    )
+    with ipsec.policies(
+        leg.director, f"policy add src 0.0.0.0/0 dst 0.0.0.0/0 dir out if_id 7 tmpl {ipsec.association(leg, 'tunnel')}"
+    ):
         yield
     leg.director.run(["ip", "link", "del", "vpn"])
 
@@ -69,6 +79,7 @@ def test_an_alert_says_that_a_key_is_missing_outside_the_module(make_cluster, se
     director = shared.master(cluster["d1"], 'global.reconcile_interval = "1s"\n' + shared.router() + service)
 
     with shared.connect(cluster["c1"], VIP, 53, socket.SOCK_DGRAM) as session:
+
         def alert_after_a_query() -> str:
             with suppress(OSError):  # an xfrm interface answers with an ICMP error
                 session.send(b"?")
@@ -86,12 +97,18 @@ def test_the_source_is_an_address_that_ipsec_protects(make_cluster, serve):
     from_fixed = from_vip._replace(address=cluster["d1"].address(4))
 
     with ipsec.protected(from_fixed), ipsec.no_plain_packets(from_vip):
-        director = shared.master(cluster["d1"], shared.router() + shared.service("dns", f"{VIP}:53", "192.0.2.13:7", 'protocol = "udp"'))
+        director = shared.master(
+            cluster["d1"], shared.router() + shared.service("dns", f"{VIP}:53", "192.0.2.13:7", 'protocol = "udp"')
+        )
         with shared.connect(cluster["c1"], VIP, 53, socket.SOCK_DGRAM) as session:
             session.send(b"?")
             assert session.recv(100)
 
-    wait_for(lambda: director.status()["services"][0]["full_nat"]["sources"] == [VIP], 30, "without the policy, the VIP is the source")
+    wait_for(
+        lambda: director.status()["services"][0]["full_nat"]["sources"] == [VIP],
+        30,
+        "without the policy, the VIP is the source",
+    )
 
 
 def test_sessions_outlive_a_director_and_its_return(make_cluster, serve):
@@ -100,9 +117,11 @@ def test_sessions_outlive_a_director_and_its_return(make_cluster, serve):
         cluster[name].sysctl({"net.ipv4.ip_forward": 1})  # for late binding
     for name in ("s1", "s3", "s4"):
         serve(cluster[name])
-    services = (shared.service("inside", f"{VIP}:1", "10.0.0.11:7", 'proxy_protocol = "v2"\nproxy_protocol_in_kernel = true') +
-                shared.service("far", f"{VIP}:2", "198.51.100.14:7") +
-                f'[virtual_service.tls]\naddress = "{VIP}:443"\nlate_binding = "on"\nroutes = [{{ sni = "www.example.org", servers = ["192.0.2.13:7"] }}]\n')
+    services = (
+        shared.service("inside", f"{VIP}:1", "10.0.0.11:7", 'proxy_protocol = "v2"\nproxy_protocol_in_kernel = true')
+        + shared.service("far", f"{VIP}:2", "198.51.100.14:7")
+        + f'[virtual_service.tls]\naddress = "{VIP}:443"\nlate_binding = "on"\nroutes = [{{ sni = "www.example.org", servers = ["192.0.2.13:7"] }}]\n'
+    )
     inside = ', "10.0.0.1/24 dev eth1"'
     first = shared.master(cluster["d1"], shared.router(inside, 150) + services)
     second = Director(cluster["d2"], shared.router(inside) + services).start()
@@ -144,26 +163,40 @@ def test_doctor_names_the_rule_for_the_responses_and_the_fast_path_stays(make_cl
     director = shared.master(cluster["d1"], shared.router() + shared.service("web", f"{VIP}:80", "10.0.0.11:7"))
 
     def commands() -> list[str]:
-        return [each["command"] for each in json.loads(lvsctl_of(director)[1]("doctor", "--json").stdout) if "nft" in each["command"]]
+        return [
+            each["command"]
+            for each in json.loads(lvsctl_of(director)[1]("doctor", "--json").stdout)
+            if "nft" in each["command"]
+        ]
 
     (command,) = commands()
     cluster["d1"].run(["sh", "-c", command])
     assert commands() == []
     with shared.connect(cluster["c1"], VIP, 80) as session:
-        wait_for(lambda: all(shared.source_of(session) for _ in range(100)) and
-                 director.status()["services"][0]["fast_path"]["percent"] > 50, 30, "the fast path has most packets")
+        wait_for(
+            lambda: all(shared.source_of(session) for _ in range(100))
+            and director.status()["services"][0]["fast_path"]["percent"] > 50,
+            30,
+            "the fast path has most packets",
+        )
 
 
 def test_a_switchover_does_not_wait_for_sessions_that_only_the_master_has(make_cluster, serve):
     """The kernel does not show the mark of a connection, so lvsd could count it for a service with the same server."""
     cluster = make_cluster(shared.site(directors=2))
     serve(cluster["s3"])
-    services = (shared.service("own", f"{VIP}:1", "192.0.2.13:7", 'router = "web"\nactive = "master"') +
-                '[virtual_service.marked]\nfwmark = 7\nforward = "fullnat"\nservers = ["192.0.2.13"]\n')
+    services = (
+        shared.service("own", f"{VIP}:1", "192.0.2.13:7", 'router = "web"\nactive = "master"')
+        + '[virtual_service.marked]\nfwmark = 7\nforward = "fullnat"\nservers = ["192.0.2.13"]\n'
+    )
     first = shared.master(cluster["d1"], shared.router(priority=150) + services)
     Director(cluster["d2"], shared.router() + services).start()
     wait_for(lambda: "backup, ready" in first.screen() and "by unicast" in first.log(), 20, "the directors have met")
     with shared.connect(cluster["c1"], VIP, 1) as session:
-        wait_for(lambda: shared.source_of(session) and first.status()["services"][0]["active_connections"], 20, "lvsd counts it")
+        wait_for(
+            lambda: shared.source_of(session) and first.status()["services"][0]["active_connections"],
+            20,
+            "lvsd counts it",
+        )
         done = lvsctl_of(first)[1]("switchover")
         assert done.returncode == 0 and "connections of own can break" in done.stderr, done

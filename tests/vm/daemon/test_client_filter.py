@@ -40,9 +40,14 @@ def test_only_allowed_clients_reach_the_servers(make_cluster, forward):
     ways = [(network.vip, 7), (network.vip6, 7), (network.vip, 7, socket.SOCK_DGRAM)]
 
     def config(keys):
-        return "".join(f'[virtual_service.{name}]\naddress = "{address}:7"\nprotocol = "{protocol}"\nforward = "{forward}"\nservers = ["{to}"]\n{keys}\n'
-                       for name, address, protocol, to in (("tcp", network.vip, "tcp", server.address()), ("udp", network.vip, "udp", server.address()),
-                                                           ("six", f"[{network.vip6}]", "tcp", server.address(6))))
+        return "".join(
+            f'[virtual_service.{name}]\naddress = "{address}:7"\nprotocol = "{protocol}"\nforward = "{forward}"\nservers = ["{to}"]\n{keys}\n'
+            for name, address, protocol, to in (
+                ("tcp", network.vip, "tcp", server.address()),
+                ("udp", network.vip, "udp", server.address()),
+                ("six", f"[{network.vip6}]", "tcp", server.address(6)),
+            )
+        )
 
     def has_table():
         return "lvsd_clients" in node.run(["nft", "list", "tables"]).stdout
@@ -50,7 +55,11 @@ def test_only_allowed_clients_reach_the_servers(make_cluster, forward):
     director = Director(node, config("")).start()
     wait_for(lambda: all(is_served(bad, *way) for way in ways), 60, "everybody is served")
     with bad.in_namespace(lambda: socket.create_connection((network.vip, 7), 20)) as session:
-        director.accept(config(f'allow = ["{good.address()}/24", "{good.address(6)}/64"]\ndeny = ["{bad.address()}", "{bad.address(6)}"]'))
+        director.accept(
+            config(
+                f'allow = ["{good.address()}/24", "{good.address(6)}/64"]\ndeny = ["{bad.address()}", "{bad.address(6)}"]'
+            )
+        )
         wait_for(has_table, 60, "the table is there")
         assert [is_served(client, *way) for client in (good, bad) for way in ways] == [True] * 3 + [False] * 3
         session.sendall(REQUEST)
@@ -63,7 +72,9 @@ def test_only_allowed_clients_reach_the_servers(make_cluster, forward):
     director.die()
     director.config.write_text(config(""))
     director.start()
-    wait_for(lambda: not has_table() and is_served(bad, *ways[0]), 60, "the next lvsd removes the table of the former one")
+    wait_for(
+        lambda: not has_table() and is_served(bad, *ways[0]), 60, "the next lvsd removes the table of the former one"
+    )
     director.accept(config(f'allow = "{good.address()}"'))
     wait_for(has_table, 60, "the table is there")
     assert [is_served(good, *way) for way in ways[:2]] == [True, False], "`allow` has no address of IPv6"

@@ -45,10 +45,14 @@ def test_the_heaviest_client_is_named_and_blocked(make_cluster, forward):
         node.run(["ip", "address", "add", address, "dev", "eth0", "nodad"])
     for address in (f"{network.gateway}/24", f"{network.gateway6}/64") if forward == "nat" else ():
         node.run(["ip", "address", "add", address, "dev", "eth1", "nodad"])
-    config = "".join(f'[virtual_service.{name}]\naddress = "{address}:7"\nforward = "{forward}"\nservers = ["{to}"]\n{keys}\n'
-                     for name, address, to, keys in (("tcp", network.vip, server.address(), 'persistence = "5m"'),
-                                                     ("udp", network.vip, server.address(), 'protocol = "udp"'),
-                                                     ("six", f"[{network.vip6}]", server.address(6), 'fast_path = "always"' if is_ours() else "")))
+    config = "".join(
+        f'[virtual_service.{name}]\naddress = "{address}:7"\nforward = "{forward}"\nservers = ["{to}"]\n{keys}\n'
+        for name, address, to, keys in (
+            ("tcp", network.vip, server.address(), 'persistence = "5m"'),
+            ("udp", network.vip, server.address(), 'protocol = "udp"'),
+            ("six", f"[{network.vip6}]", server.address(6), 'fast_path = "always"' if is_ours() else ""),
+        )
+    )
     ways = [(network.vip, socket.SOCK_STREAM), (network.vip6, socket.SOCK_STREAM), (network.vip, socket.SOCK_DGRAM)]
 
     def connect(client, address, kind, patience=20):
@@ -69,7 +73,10 @@ def test_the_heaviest_client_is_named_and_blocked(make_cluster, forward):
     links = {good: [wait_for(lambda: echoes(link := connect(good, *way), 2) and link, 60, "it serves") for way in ways]}
     links[bad] = [connect(bad, *way) for way in ways + ways[:1] * 9]
     assert all(echoes(link) for link in links[bad] * 3)
-    listed = [(each["client"], each["service"], each["open"], each["connections"]) for each in director.json("clients")["heaviest"]]
+    listed = [
+        (each["client"], each["service"], each["open"], each["connections"])
+        for each in director.json("clients")["heaviest"]
+    ]
     assert listed[0] == (bad.address(), "tcp", 10, 10) and (bad.address(), "udp", 0, 1) in listed
     assert [each["client"][-3:] for each in director.json("clients", "six")["heaviest"]] == ["/64"]
 

@@ -23,7 +23,9 @@ def test_a_virtual_mac_stays_in_the_vrf_of_its_interface(cluster):
     wait_for(lambda: holds(d1), 20, "master")
     members = {link["ifname"] for link in json.loads(d1.run(["ip", "-j", "link", "show", "master", "red"]).stdout)}
     assert "eth0" in members and any(name.startswith("vrrp4.51.") for name in members), members
-    wait_for(lambda: client.run(["ping", "-q", "-c", "1", "-W", "1", VIP], check=False).returncode == 0, 20, "it answers")
+    wait_for(
+        lambda: client.run(["ping", "-q", "-c", "1", "-W", "1", VIP], check=False).returncode == 0, 20, "it answers"
+    )
     assert director.stop() == 0
 
 

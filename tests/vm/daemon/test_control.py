@@ -24,8 +24,9 @@ FOREIGN = "198.51.100.1:443"
 
 
 def ipvsadm(*words, check=True):
-    return subprocess.run(["ipvsadm", *words], check=check, text=True, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT).stdout
+    return subprocess.run(
+        ["ipvsadm", *words], check=check, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT
+    ).stdout
 
 
 def table():
@@ -77,8 +78,11 @@ class Daemon:
         self.write(text, top)
         with open(self.logfile, "a") as log:
             self.process = subprocess.Popen(
-                ["lvsd", "--config", self.config, "--socket", self.socket, "--state-dir", self.state], stdout=log,
-                stderr=log, env={**os.environ, **environment})
+                ["lvsd", "--config", self.config, "--socket", self.socket, "--state-dir", self.state],
+                stdout=log,
+                stderr=log,
+                env={**os.environ, **environment},
+            )
         return self
 
     def stop(self, number=signal.SIGTERM):
@@ -92,8 +96,13 @@ class Daemon:
         return self.logfile.read_text() if self.logfile.exists() else ""
 
     def status(self):
-        done = subprocess.run(["lvsctl", "--socket", self.socket, "status", "--json"], check=False, text=True,
-                              stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
+        done = subprocess.run(
+            ["lvsctl", "--socket", self.socket, "status", "--json"],
+            check=False,
+            text=True,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.DEVNULL,
+        )
         return json.loads(done.stdout)["daemon"] if done.returncode == 0 else {}
 
     def settled(self, timeout=30):
@@ -114,6 +123,7 @@ def lvsd(tmp_path):
 THEIRS = {FOREIGN: ("lc", {"10.8.0.1:443": 1})}
 TWO = service(1, [1, 2]) + service(2, [1, 2, 3])
 TWO_HELD = {**held(1, [1, 2]), **held(2, [1, 2, 3]), **THEIRS}
+
 
 def looks_seldom(lvsd):
     """Where lvsd is told of changes it is not to be a look that finds them. Returns within how many seconds it must."""
@@ -148,8 +158,13 @@ def test_what_vandals_do_is_repaired_in_time_and_said(lvsd):
         if words == ("-C",):
             ipvsadm("-A", "-t", FOREIGN, "-s", "lc")
             ipvsadm("-a", "-t", FOREIGN, "-r", "10.8.0.1:443", "-g")
-    for repair in ("add service TCP 192.0.2.1:80", "set service TCP 192.0.2.1:80", "set server 10.9.2.1:80",
-                   "add server 10.9.2.3:80", "delete server 10.9.2.9:80"):
+    for repair in (
+        "add service TCP 192.0.2.1:80",
+        "set service TCP 192.0.2.1:80",
+        "set server 10.9.2.1:80",
+        "add server 10.9.2.3:80",
+        "delete server 10.9.2.9:80",
+    ):
         assert re.search(f"repairing: {re.escape(repair)}", lvsd.log()), f"the log does not say: {repair}"
     assert lvsd.status()["ipvs"]["module"] == ("lvsd" if OURS else "stock")
 
@@ -228,10 +243,14 @@ def test_killed_at_every_step_of_an_apply(lvsd, tmp_path):
     subprocess.run(["gcc", "-shared", "-fPIC", "-O1", "-o", killer, source, "-ldl"], check=True)
     # From each to the other: services come, change and go, servers too.
     sides = [
-        ("".join(service(n, [1, 2, 3]) for n in range(1, 13)),
-         {**THEIRS, **{key: value for n in range(1, 13) for key, value in held(n, [1, 2, 3]).items()}}),
-        ("".join(service(n, [2, 3, 4], 2, "rr") for n in range(7, 19)),
-         {**THEIRS, **{key: value for n in range(7, 19) for key, value in held(n, [2, 3, 4], 2, "rr").items()}}),
+        (
+            "".join(service(n, [1, 2, 3]) for n in range(1, 13)),
+            {**THEIRS, **{key: value for n in range(1, 13) for key, value in held(n, [1, 2, 3]).items()}},
+        ),
+        (
+            "".join(service(n, [2, 3, 4], 2, "rr") for n in range(7, 19)),
+            {**THEIRS, **{key: value for n in range(7, 19) for key, value in held(n, [2, 3, 4], 2, "rr").items()}},
+        ),
     ]
     lvsd.start(sides[1][0])
     wait_for(lambda: table() == sides[1][1], 30, "the first table")
@@ -242,7 +261,9 @@ def test_killed_at_every_step_of_an_apply(lvsd, tmp_path):
         lvsd.start(text, LD_PRELOAD=str(killer), KILL_AT=str(step))
 
         def over():
-            return lvsd.process.poll() is not None or (table() == wanted and lvsd.status().get("ipvs", {}).get("available"))
+            return lvsd.process.poll() is not None or (
+                table() == wanted and lvsd.status().get("ipvs", {}).get("available")
+            )
 
         wait_for(over, 60, f"step {step}: killed, or done")
         finished = lvsd.process.poll() is None
@@ -276,8 +297,13 @@ def fill(folder):
 
 
 def override(lvsd, *words):
-    return subprocess.run(["lvsctl", "--socket", lvsd.socket, *words], text=True, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, check=False).stdout
+    return subprocess.run(
+        ["lvsctl", "--socket", lvsd.socket, *words],
+        text=True,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        check=False,
+    ).stdout
 
 
 def test_a_full_disk_stops_nothing_and_is_said(lvsd, tiny_disk):
@@ -364,8 +390,11 @@ def test_the_module_goes_and_comes_again(lvsd):
 
 def lost_messages(pid):
     """Messages that the kernel could not give to the process's netlink sockets for want of room (/proc/net/netlink, Drops)."""
-    inodes = {re.sub(r"\D", "", os.readlink(fd)) for fd in Path(f"/proc/{pid}/fd").iterdir()
-              if os.readlink(fd).startswith("socket:")}
+    inodes = {
+        re.sub(r"\D", "", os.readlink(fd))
+        for fd in Path(f"/proc/{pid}/fd").iterdir()
+        if os.readlink(fd).startswith("socket:")
+    }
     rows = [line.split() for line in Path("/proc/net/netlink").read_text().splitlines()[1:]]
     return sum(int(row[8]) for row in rows if row[9] in inodes)
 
@@ -379,8 +408,10 @@ def test_more_is_told_than_there_is_room_for(lvsd):
     wait_for(lambda: table() == TWO_HELD, 30, "the table is written")
     lvsd.process.send_signal(signal.SIGSTOP)
     ipvsadm("-D", "-t", "192.0.2.1:80")
-    lines = "".join(f"-a -t {FOREIGN} -r 10.8.{n >> 8}.{n & 255}:443 -g -w 1\n-d -t {FOREIGN} -r 10.8.{n >> 8}.{n & 255}:443\n"
-                    for n in range(256, 1256))
+    lines = "".join(
+        f"-a -t {FOREIGN} -r 10.8.{n >> 8}.{n & 255}:443 -g -w 1\n-d -t {FOREIGN} -r 10.8.{n >> 8}.{n & 255}:443\n"
+        for n in range(256, 1256)
+    )
 
     def overflowed():
         subprocess.run(["ipvsadm", "-R"], input=lines, text=True, check=True)

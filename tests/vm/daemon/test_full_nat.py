@@ -41,17 +41,26 @@ def far(number: int) -> Link:
 def site(directors: int = 1) -> Topology:
     """s1 and s2 are on a network of the directors and have no gateway, s3 is beside the client, s4 behind a router."""
     sysctls = {} if is_ours() else {"net.ipv4.ip_forward": 1, "net.ipv6.conf.all.forwarding": 1}
-    nodes = [Node(f"d{n}", DIRECTOR, (lan(1 + n), inside(1 + n)), routes=("default via 192.0.2.1",), sysctls=sysctls)
-             for n in range(1, directors + 1)]
-    nodes += [Node("s1", SERVER, (inside(11),)), Node("s2", SERVER, (inside(12),)), Node("s3", SERVER, (lan(13),)),
-              Node("s4", SERVER, (far(14),), routes=("default via 198.51.100.1",)),
-              Node("r1", "router", (lan(1), far(1)), sysctls={"net.ipv4.ip_forward": 1}), Node("c1", CLIENT, (lan(200),))]
+    nodes = [
+        Node(f"d{n}", DIRECTOR, (lan(1 + n), inside(1 + n)), routes=("default via 192.0.2.1",), sysctls=sysctls)
+        for n in range(1, directors + 1)
+    ]
+    nodes += [
+        Node("s1", SERVER, (inside(11),)),
+        Node("s2", SERVER, (inside(12),)),
+        Node("s3", SERVER, (lan(13),)),
+        Node("s4", SERVER, (far(14),), routes=("default via 198.51.100.1",)),
+        Node("r1", "router", (lan(1), far(1)), sysctls={"net.ipv4.ip_forward": 1}),
+        Node("c1", CLIENT, (lan(200),)),
+    ]
     return Topology(("lan", "inside", "far"), tuple(nodes))
 
 
 def router(more: str = "", priority: int = 100) -> str:
-    return (f'[virtual_router.web]\ninterface = "eth0"\nvrid = 51\nadvert_interval = "200ms"\npriority = {priority}\n'
-            f'addresses = ["{VIP}/24", "{VIP6}/64"{more}]\n')
+    return (
+        f'[virtual_router.web]\ninterface = "eth0"\nvrid = 51\nadvert_interval = "200ms"\npriority = {priority}\n'
+        f'addresses = ["{VIP}/24", "{VIP6}/64"{more}]\n'
+    )
 
 
 def service(name: str, address: str, server: str, more: str = "") -> str:
@@ -67,6 +76,7 @@ def serve():
         def quietly():
             with suppress(OSError):
                 function(*arguments)
+
         threading.Thread(target=quietly, daemon=True).start()
 
     def session(peer, source):
@@ -118,7 +128,9 @@ def seen_from(node, address: str, port: int, kind: int = socket.SOCK_STREAM) -> 
 
 
 def page(node, timeout: float) -> str:
-    with node.in_namespace(lambda: socket.create_connection((VIP, 80), timeout)) as session, session.makefile() as response:
+    with node.in_namespace(
+        lambda: socket.create_connection((VIP, 80), timeout)
+    ) as session, session.makefile() as response:
         session.sendall(b"GET / HTTP/1.0\r\n\r\n")
         return response.read().partition("\n\n")[2]
 
@@ -129,7 +141,9 @@ def alerts(director) -> set[str]:
 
 def master(node, config: str) -> Director:
     if not is_ours():  # the first table would make the kernel run modprobe 60 times, which is slow in the emulator
-        node.run("modprobe -qa nft_chain_nat nft_ct nft_fib_inet nft_masq nft_nat nft_connlimit nft_reject_inet".split())
+        node.run(
+            "modprobe -qa nft_chain_nat nft_ct nft_fib_inet nft_masq nft_nat nft_connlimit nft_reject_inet".split()
+        )
     director = Director(node, config).start()
     director.wait_routers("master", 60)  # the first start in a machine reads all programs from the busy host
     return director
@@ -162,12 +176,22 @@ def test_servers_stand_anywhere(make_cluster, serve):
     cluster = make_cluster(site())
     for name in ("s1", "s3", "s4"):
         serve(cluster[name])
-    director = master(cluster["d1"], router(', "10.0.0.1/24 dev eth1", "10.0.0.5/24 dev eth1"') + "".join((
-        service("inside", f"{VIP}:1", "10.0.0.11:7"), service("beside", f"{VIP}:2", "192.0.2.13:7"),
-        service("far", f"{VIP}:3", "198.51.100.14:7"), service("udp", f"{VIP}:4", "10.0.0.11:7", 'protocol = "udp"'),
-        service("six", f"[{VIP6}]:5", "[2001:db8::13]:7"), service("mixed", f"[{VIP6}]:6", "10.0.0.11:7"),
-        service("two", f"{VIP}:8", "10.0.0.11:7", 'source_addresses = ["10.0.0.1", "10.0.0.5"]'),
-        service("ports", "10.0.0.5:0", "192.0.2.13", 'persistence = "1m"'))))
+    director = master(
+        cluster["d1"],
+        router(', "10.0.0.1/24 dev eth1", "10.0.0.5/24 dev eth1"')
+        + "".join(
+            (
+                service("inside", f"{VIP}:1", "10.0.0.11:7"),
+                service("beside", f"{VIP}:2", "192.0.2.13:7"),
+                service("far", f"{VIP}:3", "198.51.100.14:7"),
+                service("udp", f"{VIP}:4", "10.0.0.11:7", 'protocol = "udp"'),
+                service("six", f"[{VIP6}]:5", "[2001:db8::13]:7"),
+                service("mixed", f"[{VIP6}]:6", "10.0.0.11:7"),
+                service("two", f"{VIP}:8", "10.0.0.11:7", 'source_addresses = ["10.0.0.1", "10.0.0.5"]'),
+                service("ports", "10.0.0.5:0", "192.0.2.13", 'persistence = "1m"'),
+            )
+        ),
+    )
     client = cluster["c1"]
     back, front, front6 = ("10.0.0.1", VIP, VIP6) if is_ours() else ("10.0.0.2", "192.0.2.2", "2001:db8::2")
     assert [seen_from(client, VIP, port) for port in (1, 2, 3)] == [back, front, front]
@@ -199,7 +223,11 @@ def test_requests_and_the_resets_of_lvsd_obey_ipsec(make_cluster, serve, version
         director.accept(config.replace(':7"', ':8"'))
         with pytest.raises(ConnectionResetError):
             session.recv(1)
-        wait_for(lambda: not cluster["s3"].run(["ss", "-Htn", "state", "established"]).stdout, 30, "the server's end is reset")
+        wait_for(
+            lambda: not cluster["s3"].run(["ss", "-Htn", "state", "established"]).stdout,
+            30,
+            "the server's end is reset",
+        )
 
 
 def test_a_session_outlives_reloads_and_a_restart(make_cluster, serve):
@@ -234,8 +262,10 @@ def test_nginx_and_its_checks_get_the_proxy_header(make_cluster, version, in_ker
     cluster = make_cluster(site())
     server = cluster["s1"]
     settings = server.directory / "nginx.conf"
-    settings.write_text(f"daemon off; master_process off; pid {server.directory}/pid; events {{}}\n"
-                        "http { access_log off; server { listen 80 proxy_protocol; return 200 $proxy_protocol_addr; } }\n")
+    settings.write_text(
+        f"daemon off; master_process off; pid {server.directory}/pid; events {{}}\n"
+        "http { access_log off; server { listen 80 proxy_protocol; return 200 $proxy_protocol_addr; } }\n"
+    )
     server.start("nginx", ["nginx", "-e", "stderr", "-c", settings])
     checks = 'checks = [{ kind = "http", interval = "500ms" }, { kind = "http", interval = "500ms", via = "service" }]'
     header = f'proxy_protocol = "{version}"\n' + "proxy_protocol_in_kernel = true\n" * in_kernel
@@ -252,9 +282,19 @@ def test_one_packet_gets_its_responses(make_cluster, serve):
     cluster = make_cluster(site())
     serve(cluster["s1"])
     serve(cluster["s3"])
-    director = master(cluster["d1"], router() + service("dns", f"{VIP}:53", '10.0.0.11:7", "192.0.2.13:7',
-                                                        'protocol = "udp"\nscheduler = "rr"\none_packet = true'))
-    wait_for(lambda: is_ours() or "lvsd_fullnat" in cluster["d1"].run(["nft", "list", "tables"]).stdout, 60, "nftables has the table", 0.5)
+    director = master(
+        cluster["d1"],
+        router()
+        + service(
+            "dns", f"{VIP}:53", '10.0.0.11:7", "192.0.2.13:7', 'protocol = "udp"\nscheduler = "rr"\none_packet = true'
+        ),
+    )
+    wait_for(
+        lambda: is_ours() or "lvsd_fullnat" in cluster["d1"].run(["nft", "list", "tables"]).stdout,
+        60,
+        "nftables has the table",
+        0.5,
+    )
     with connect(cluster["c1"], VIP, 53, socket.SOCK_DGRAM) as session:
         assert len({source_of(session) for _ in range(4)}) == (2 if is_ours() else 1)
     assert ("`one_packet` is off" in director.screen()) != is_ours()
@@ -295,7 +335,9 @@ def test_a_director_waits_for_a_slow_nft_and_recovers_without_one(make_cluster, 
 
 def test_the_setups_that_come_from_haproxy(make_cluster):
     cases.check_cluster_api(make_cluster, cases.CLUSTER_API.replace('"proxy"', '"fullnat"'))
-    director = cases.check_sni_default(make_cluster, cases.SNI_DEFAULT.replace("routes =", 'late_binding = "on"\nroutes ='))
+    director = cases.check_sni_default(
+        make_cluster, cases.SNI_DEFAULT.replace("routes =", 'late_binding = "on"\nroutes =')
+    )
     assert ("late binding: used full NAT: from" in " ".join(director.screen("tls").split())) == is_ours()
 
 
@@ -311,11 +353,18 @@ def test_the_directors_are_servers_themselves(make_cluster, serve):
         for port in (1, 2):
             with connect(cluster[client], VIP, port) as session:
                 at = f"{session.getsockname()[0]}:{session.getsockname()[1]} "
-                wait_for(lambda: source_of(session) and at in cluster["d2"].run(["ipvsadm", "-Lnc"]).stdout, 20,
-                         f"the backup knows the connection of {client} to port {port}")
+                wait_for(
+                    lambda: source_of(session) and at in cluster["d2"].run(["ipvsadm", "-Lnc"]).stdout,
+                    20,
+                    f"the backup knows the connection of {client} to port {port}",
+                )
                 assert source_of(session), (client, port)
     with connect(cluster["c1"], VIP, 2):
-        wait_for(lambda: first.status()["services"][1]["active_connections"] and "backup, ready" in first.screen(), 20, "d2 is ready")
+        wait_for(
+            lambda: first.status()["services"][1]["active_connections"] and "backup, ready" in first.screen(),
+            20,
+            "d2 is ready",
+        )
         assert ("connections of other can break" in lvsctl_of(first)[1]("switchover").stderr) != is_ours()
 
 
@@ -327,7 +376,11 @@ def test_the_default_follows_the_host_and_cuts_no_connection(make_cluster, serve
     web = f'[virtual_service.web]\naddress = "{address}:80"\nservers = ["10.0.0.11:7"]\n'
 
     def method_of(director) -> str:
-        wait_for(lambda: director.servers("web") and seen_from(node, address, 80) == source, 90, "a client on the director is served")
+        wait_for(
+            lambda: director.servers("web") and seen_from(node, address, 80) == source,
+            90,
+            "a client on the director is served",
+        )
         return director.status()["services"][0]["forward"]
 
     node.sysctl({"net.ipv4.ip_forward": 0})

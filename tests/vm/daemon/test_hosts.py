@@ -25,8 +25,9 @@ def ip(node, *commands: str) -> None:
 
 def services(more: str = "") -> str:
     """Full NAT on port 1, and NAT on port 2."""
-    return base.service("full", f"{VIP}:1", "10.0.0.11:7", more) + \
-        base.service("nat", f"{VIP}:2", "10.0.0.11:7", more).replace("fullnat", "nat")
+    return base.service("full", f"{VIP}:1", "10.0.0.11:7", more) + base.service(
+        "nat", f"{VIP}:2", "10.0.0.11:7", more
+    ).replace("fullnat", "nat")
 
 
 @pytest.fixture
@@ -39,7 +40,12 @@ def site(make_cluster, serve):
 
 
 def wait_states(director, *states: str) -> None:
-    wait_for(lambda: tuple(each["state"] for each in director.status()["services"]) == states, 120, f"the services are {states}", 1)
+    wait_for(
+        lambda: tuple(each["state"] for each in director.status()["services"]) == states,
+        120,
+        f"the services are {states}",
+        1,
+    )
 
 
 def check(director):
@@ -61,34 +67,55 @@ def test_dockers_rules(site):
     else:
         assert_unserved(site["c1"], 1)
     assert "chain ip filter FORWARD" in " ".join(lvsctl_of(director)[1]("doctor").stdout.split())
-    site["d1"].run(["iptables-nft", *check(director).stderr.splitlines()[0].partition("to fix it: iptables")[2].split()])
+    site["d1"].run(
+        ["iptables-nft", *check(director).stderr.splitlines()[0].partition("to fix it: iptables")[2].split()]
+    )
     assert base.seen_from(site["c1"], VIP, 1) and base.seen_from(site["c1"], VIP, 2)
     wait_states(director, "up", "up")
-    assert ("conn_tab_bits=20" in check(director).stdout) == (not is_ours() and "size=4096" in Path("/proc/net/ip_vs").read_text())
+    assert ("conn_tab_bits=20" in check(director).stdout) == (
+        not is_ours() and "size=4096" in Path("/proc/net/ip_vs").read_text()
+    )
 
 
 def test_direct_routing_shares_a_vip_with_full_nat(site, serve):
     serve(site["s3"])
     site["s3"].sysctl({"net.ipv4.conf.all.arp_ignore": 1, "net.ipv4.conf.all.arp_announce": 2})
     ip(site["s3"], f"address add {VIP}/32 dev lo")
-    base.master(site["d1"], ROUTER + services() + base.service("direct", f"{VIP}:7", "192.0.2.13:7").replace("fullnat", "dr"))
+    base.master(
+        site["d1"], ROUTER + services() + base.service("direct", f"{VIP}:7", "192.0.2.13:7").replace("fullnat", "dr")
+    )
     assert base.seen_from(site["c1"], VIP, 1).startswith("10.0.0.")
     assert base.seen_from(site["c1"], VIP, 7) == "192.0.2.200"
 
 
 def test_responses_follow_a_rule_for_the_vip(site):
     """s4 is a client behind the second uplink, and the management has a VRF."""
-    ip(site["d1"], "route replace default via 10.0.0.12", f"rule add from {VIP} lookup 7", "route add default via 192.0.2.1 table 7",
-       "link add mgmt up type vrf table 8")
+    ip(
+        site["d1"],
+        "route replace default via 10.0.0.12",
+        f"rule add from {VIP} lookup 7",
+        "route add default via 192.0.2.1 table 7",
+        "link add mgmt up type vrf table 8",
+    )
     director = base.master(site["d1"], ROUTER + services())
-    assert base.seen_from(site["s4"], VIP, 1).startswith("10.0.0.") and base.seen_from(site["s4"], VIP, 2) == "198.51.100.14"
+    assert (
+        base.seen_from(site["s4"], VIP, 1).startswith("10.0.0.")
+        and base.seen_from(site["s4"], VIP, 2) == "198.51.100.14"
+    )
     assert check(director).returncode == 0 and not base.alerts(director)
 
 
 def test_a_vrf_for_management_may_lead_to_the_servers_too(site, serve):
     serve(site["s4"])
-    ip(site["d1"], "link add mgmt up type vrf table 8", "link set eth1 master mgmt", "route add 198.51.0.0/16 via 10.0.0.12 table 8")
-    director = base.master(site["d1"], base.router() + base.service("far", f"{VIP}:1", "198.51.100.14:7", 'check = { kind = "tcp" }'))
+    ip(
+        site["d1"],
+        "link add mgmt up type vrf table 8",
+        "link set eth1 master mgmt",
+        "route add 198.51.0.0/16 via 10.0.0.12 table 8",
+    )
+    director = base.master(
+        site["d1"], base.router() + base.service("far", f"{VIP}:1", "198.51.100.14:7", 'check = { kind = "tcp" }')
+    )
     wait_states(director, "up")
     assert base.seen_from(site["c1"], VIP, 1) and check(director).returncode == 0
 

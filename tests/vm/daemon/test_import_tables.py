@@ -15,24 +15,42 @@ LAB = {"kernels": ["6.1"], "timeout": 900}
 
 ONE = "real_server 10.77.0.11 80 {\n}\n"
 SERVICES = [
-    "persistence_timeout 0\n" + ONE, "persistence_timeout 1.5\n" + ONE, "persistence_timeout 9999999\n" + ONE,
-    "persistence_timeout\n" + ONE, "persistence_granularity 255.255.255.0\n" + ONE, "lb_algo RR\n" + ONE,
-    "lb_algo rr\nlb_algo none\n" + ONE, "lb_algo sh\n" + ONE, "sh-port\nlb_algo sh\n" + ONE,
-    "lb_algo mh\nmh-port\nmh-fallback\nsh-port\n" + ONE, "lb_kind dr\n" + ONE, ONE + "lb_kind DR\n",
-    "lb_kind DR\n" + ONE + "lb_kind NAT\nreal_server 10.77.0.12 8080 {\n}\n", "lb_kind TUN type gue port 6080 csum\n" + ONE,
-    "lb_kind TUN type gue\n" + ONE, "lb_kind TUN type gre remcsum\n" + ONE, "ops\n" + ONE, "protocol UDP\nlb_kind DR\nops\n" + ONE,
+    "persistence_timeout 0\n" + ONE,
+    "persistence_timeout 1.5\n" + ONE,
+    "persistence_timeout 9999999\n" + ONE,
+    "persistence_timeout\n" + ONE,
+    "persistence_granularity 255.255.255.0\n" + ONE,
+    "lb_algo RR\n" + ONE,
+    "lb_algo rr\nlb_algo none\n" + ONE,
+    "lb_algo sh\n" + ONE,
+    "sh-port\nlb_algo sh\n" + ONE,
+    "lb_algo mh\nmh-port\nmh-fallback\nsh-port\n" + ONE,
+    "lb_kind dr\n" + ONE,
+    ONE + "lb_kind DR\n",
+    "lb_kind DR\n" + ONE + "lb_kind NAT\nreal_server 10.77.0.12 8080 {\n}\n",
+    "lb_kind TUN type gue port 6080 csum\n" + ONE,
+    "lb_kind TUN type gue\n" + ONE,
+    "lb_kind TUN type gre remcsum\n" + ONE,
+    "ops\n" + ONE,
+    "protocol UDP\nlb_kind DR\nops\n" + ONE,
     "weight 5\n" + ONE + "real_server 10.77.0.12 80 {\nweight 2\n}\nreal_server 10.77.0.13 {\nweight -1\n}\n",
     "real_server 10.77.0.11 80 {\nweight 3x\nlb_kind DR\n}\nreal_server 10.77.0.11 80 {\nweight 4\n}\n",
-    ONE + "real_server 2001:db8:77::b 80 {\n}\nreal_server 10.77.0.12 http {\n}\n", "sorry_server 10.77.0.19 80\n",
+    ONE + "real_server 2001:db8:77::b 80 {\n}\nreal_server 10.77.0.12 http {\n}\n",
+    "sorry_server 10.77.0.19 80\n",
     "quorum 0\nsorry_server 10.77.0.19 80\n" + ONE,
 ]
-TABLE = "".join(f"virtual_server 192.0.2.{number} 80 {{\nprotocol TCP\n{lines}}}\n" for number, lines in enumerate(SERVICES, 1)) + """
+TABLE = (
+    "".join(
+        f"virtual_server 192.0.2.{number} 80 {{\nprotocol TCP\n{lines}}}\n" for number, lines in enumerate(SERVICES, 1)
+    )
+    + """
 virtual_server_group G {\n192.0.2.101-102 80\n192.0.2.103 443\n192.0.2.105/30 80\nfwmark 7\n}
 virtual_server group G {\nprotocol TCP\nreal_server 10.77.0.11 80 {\n}\nreal_server 10.77.0.12 {\nlvs_method DR\n}\n}
 virtual_server fwmark 8 {\nlb_kind DR\npersistence_granularity 64\nreal_server 2001:db8:77::b 80 {\n}\n}
 virtual_server 192.0.2.110 0 {\nprotocol TCP\nlb_kind DR\nreal_server 10.77.0.11 {\n}\n}
 virtual_server 192.0.2.111 http {\nprotocol TCP\nreal_server 10.77.0.11 80 {\n}\n}
 """
+)
 RULES = """-A -t 192.0.2.1:80 -s sh -p
 -a -t 192.0.2.1:80 -r 10.77.0.11 -m -w 3
 -a -t 192.0.2.1:80 -r 10.77.0.12:8080
@@ -54,7 +72,11 @@ def table_of(node) -> list[str]:
 
 def assert_import_makes(node, text, theirs):
     director = Director(node, run_import(node.directory / "original", text).stdout).start()
-    wait_for(lambda: director.status().get("services") and len(table_of(node)) >= len(theirs), 60, "lvsd has filled the table")
+    wait_for(
+        lambda: director.status().get("services") and len(table_of(node)) >= len(theirs),
+        60,
+        "lvsd has filled the table",
+    )
     assert table_of(node) == theirs
     director.stop()
 
@@ -64,7 +86,11 @@ def test_the_table_is_that_of_keepalived(d1):
     config = TABLE + "virtual_server 192.0.2.200 80 {\nprotocol TCP\n" + ONE + "}\n"
     d1.run(["ipvsadm", "-Ln"])  # brings the module
     keepalived = Keepalived(d1, config).start("-C")
-    wait_for(lambda: any(line.startswith("-a -t 192.0.2.200:") for line in table_of(d1)), 60, "keepalived has filled the table")
+    wait_for(
+        lambda: any(line.startswith("-a -t 192.0.2.200:") for line in table_of(d1)),
+        60,
+        "keepalived has filled the table",
+    )
     theirs = table_of(d1)
     keepalived.stop()
     d1.run(["ipvsadm", "-C"])
@@ -81,18 +107,29 @@ def test_the_table_is_that_of_ipvsadm(d1):
 
 URL = "url {\npath /\n}\n"
 CHECKS = [
-    "TCP_CHECK {\n}", "TCP_CHECK {\nnb_get_retry 3\nconnect_port 81\n}", "retry 0\nTCP_CHECK {\n}", "TCP_CHECK {\nretry 0\n}",
-    "retry 4\ndelay_loop 0\nTCP_CHECK {\nconnect_timeout 0\ndelay_before_retry 2.5\n}", "alpha\nTCP_CHECK {\nalpha OFF\n}",
-    "TCP_CHECK {\nconnect_port 0\nconnect_ip 10.77.0.99\ndelay_loop 7\n}", "HTTP_GET {\n}", "HTTP_GET {\nurl {\nstatus_code 200\n}\n}",
-    "connect_timeout 9\nHTTP_GET {\nnb_get_retry 3\n" + URL + "}", "DNS_CHECK {\n}", "UDP_CHECK {\n}", "MISC_CHECK {\n}",
+    "TCP_CHECK {\n}",
+    "TCP_CHECK {\nnb_get_retry 3\nconnect_port 81\n}",
+    "retry 0\nTCP_CHECK {\n}",
+    "TCP_CHECK {\nretry 0\n}",
+    "retry 4\ndelay_loop 0\nTCP_CHECK {\nconnect_timeout 0\ndelay_before_retry 2.5\n}",
+    "alpha\nTCP_CHECK {\nalpha OFF\n}",
+    "TCP_CHECK {\nconnect_port 0\nconnect_ip 10.77.0.99\ndelay_loop 7\n}",
+    "HTTP_GET {\n}",
+    "HTTP_GET {\nurl {\nstatus_code 200\n}\n}",
+    "connect_timeout 9\nHTTP_GET {\nnb_get_retry 3\n" + URL + "}",
+    "DNS_CHECK {\n}",
+    "UDP_CHECK {\n}",
+    "MISC_CHECK {\n}",
     "SMTP_CHECK {\nhost {\nconnect_ip 10.77.0.97\nconnect_timeout 2\n}\nhost {\nconnect_port 26\nconnect_timeout 3\n}\n}",
     "SMTP_CHECK {\nconnect_port 27\nhost {\nconnect_ip 10.77.0.97\nconnect_timeout 2\nretry 3\n}\n}",
 ]
 
 
 def test_the_checks_are_those_of_the_dump_of_keepalived(d1):
-    config = "".join(f"virtual_server 192.0.2.{number} 80 {{\nprotocol TCP\nreal_server 10.77.0.11 80 {{\n{lines}\n}}\n}}\n"
-                     for number, lines in enumerate(CHECKS, 1))
+    config = "".join(
+        f"virtual_server 192.0.2.{number} 80 {{\nprotocol TCP\nreal_server 10.77.0.11 80 {{\n{lines}\n}}\n}}\n"
+        for number, lines in enumerate(CHECKS, 1)
+    )
     d1.run(["ipvsadm", "-Ln"])
     keepalived = Keepalived(d1, config).start("-C")
     wait_for(lambda: "Activating healthchecker" in keepalived.log(), 60, "keepalived has dumped its configuration")
@@ -101,12 +138,29 @@ def test_the_checks_are_those_of_the_dump_of_keepalived(d1):
     parts = re.split(r"(?m)^ \[192\.0\.2\.(\d+)\]:tcp:80 -> ", keepalived.log().partition("< Health checkers >")[2])
     for number, dump in zip(parts[1::2], parts[2::2]):
         value = dict(re.findall(r"(?m)^ +([A-Z][\w ]+) = (\S+)", dump))
-        theirs[CHECKS[int(number) - 1]].append((
-            re.sub(r"[][]", "", value["Dest"]), int(value["Delay loop"]) / 1e6, float(value["Timeout"]), int(value["Retries"]) + 1,
-            int(value.get("Delay before retry", value["Delay loop"])) / 1e6, value["Alpha"] == "yes"))
+        theirs[CHECKS[int(number) - 1]].append(
+            (
+                re.sub(r"[][]", "", value["Dest"]),
+                int(value["Delay loop"]) / 1e6,
+                float(value["Timeout"]),
+                int(value["Retries"]) + 1,
+                int(value.get("Delay before retry", value["Delay loop"])) / 1e6,
+                value["Alpha"] == "yes",
+            )
+        )
     services = effective(d1.directory / "lvsd.toml", run_import(keepalived.config, config).stdout)["virtual_service"]
-    ours = {lines: [(f"{check.get('address', '10.77.0.11')}:{check.get('port', 80)}", seconds(check["interval"]),
-                     seconds(check["timeout"]), check["fall"], seconds(check.get("fast_interval", "0s")) or seconds(check["interval"]),
-                     check.get("start") == "down") for check in service.get("checks", [])]
-            for lines, service in zip(CHECKS, services.values())}
+    ours = {
+        lines: [
+            (
+                f"{check.get('address', '10.77.0.11')}:{check.get('port', 80)}",
+                seconds(check["interval"]),
+                seconds(check["timeout"]),
+                check["fall"],
+                seconds(check.get("fast_interval", "0s")) or seconds(check["interval"]),
+                check.get("start") == "down",
+            )
+            for check in service.get("checks", [])
+        ]
+        for lines, service in zip(CHECKS, services.values())
+    }
     assert ours == theirs

@@ -38,7 +38,10 @@ def wait_for(condition, seconds=60):
 class Keeper:
     def __init__(self, state, interval_ms=3_600_000, *options):
         self.process = subprocess.Popen(
-            ["ipvs_keeper", str(state), str(interval_ms), *options], stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0
+            ["ipvs_keeper", str(state), str(interval_ms), *options],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            bufsize=0,
         )
         self.text = b""
         self.lines = []
@@ -103,7 +106,11 @@ def test_writes_only_the_difference_and_leaves_foreign_services_alone(keeper):
     assert [line.split()[:2] for line in one.want(1, 2, 3)] == [["applied", "3"], ["settled"]]
     assert rules() == sorted(
         FOREIGN
-        + ["-A -t 198.18.0.0:80 -s wlc", "-a -t 198.18.0.0:80 -r 10.0.0.1:80 -m -w 3", "-a -t 198.18.0.0:80 -r 10.0.0.2:80 -m -w 3"]
+        + [
+            "-A -t 198.18.0.0:80 -s wlc",
+            "-a -t 198.18.0.0:80 -r 10.0.0.1:80 -m -w 3",
+            "-a -t 198.18.0.0:80 -r 10.0.0.2:80 -m -w 3",
+        ]
     )
     one.kill()
     assert keeper().want(1, 2, 3) == ["settled"], "what is there already is not written again"
@@ -215,4 +222,6 @@ def test_two_thousand_services(keeper, record_property, capsys):
     ipvsadm("-R", stdin="\n".join(sorted(lines, key=lambda line: line[1] != "A")) + "\n")
     theirs = time.monotonic() - started
     with capsys.disabled():
-        print(f"\n2000 services x 3: written and read back {whole:.2f} s, looked at {look:.2f} s, ipvsadm -R {theirs:.2f} s")
+        print(
+            f"\n2000 services x 3: written and read back {whole:.2f} s, looked at {look:.2f} s, ipvsadm -R {theirs:.2f} s"
+        )

@@ -90,7 +90,9 @@ def answers(client, vip=VIP, count=6):
 
 
 def up(cluster, *names, version=4):
-    return {f"{VIP if version == 4 else '[' + VIP6 + ']'}:{PORT}": {address(cluster, name, version): 1 for name in names}}
+    return {
+        f"{VIP if version == 4 else '[' + VIP6 + ']'}:{PORT}": {address(cluster, name, version): 1 for name in names}
+    }
 
 
 def test_a_client_is_served_and_a_stop_leaves_only_what_is_foreign(cluster):
@@ -220,14 +222,18 @@ def test_the_worker_has_no_rights(cluster):
 
 def traced(director, client, *, port=None):
     """The answer of `lvsctl trace` when no connection is busy, so that the next one finds the same table."""
-    wait_for(lambda: "ESTABLISHED" not in director.node.run(["ipvsadm", "-Lnc"]).stdout, 20, "every connection has ended")
+    wait_for(
+        lambda: "ESTABLISHED" not in director.node.run(["ipvsadm", "-Lnc"]).stdout, 20, "every connection has ended"
+    )
     where = client if port is None else f"{client}:{port}"
-    return json.loads(director.node.run(["lvsctl", "--socket", director.socket, "trace", "--json", where, "web"]).stdout)
+    return json.loads(
+        director.node.run(["lvsctl", "--socket", director.socket, "trace", "--json", where, "web"]).stdout
+    )
 
 
 def server_after(cluster, answer):
     """The server that answers the client next, which `lvsctl trace` has foretold."""
-    told, = answers(cluster["c1"], count=1)
+    (told,) = answers(cluster["c1"], count=1)
     assert answer["server"] == address(cluster, told), answer
     return told
 
@@ -261,11 +267,18 @@ def test_trace_follows_packets_and_status_shows_their_traffic(cluster):
     wait_for(lambda: director.screen() and any(director.status()["services"][0]["recent_rates"]), 30, "the curve rises")
     is_ours = director.status()["daemon"]["ipvs"]["module"] == "lvsd"
     assert ("fast path: " in director.screen("web")) == is_ours
-    d1.run(["nft", f"table inet t {{ chain bans {{ type filter hook input priority 0; ip saddr {c1.address()} drop; }}; }}"])
+    d1.run(
+        [
+            "nft",
+            f"table inet t {{ chain bans {{ type filter hook input priority 0; ip saddr {c1.address()} drop; }}; }}",
+        ]
+    )
     verdict("The packets end in this director")
     if is_ours:
         d1.run(["nft", "add rule inet t bans tcp dport 80 counter"])
-        wait_for(lambda: "can count its packets: table inet t, chain bans" in director.screen("web"), 30, "the rule is named")
+        wait_for(
+            lambda: "can count its packets: table inet t, chain bans" in director.screen("web"), 30, "the rule is named"
+        )
 
 
 def test_trace_knows_persistence_and_when_it_ends(cluster):
@@ -274,7 +287,7 @@ def test_trace_knows_persistence_and_when_it_ends(cluster):
     wait_table(d1, up(cluster, "s1", "s2"))
     director.wait_routers("master")
     assert traced(director, client)["why"] == "scheduler rr takes each server in turn"
-    kept, = answers(cluster["c1"], count=3)
+    (kept,) = answers(cluster["c1"], count=3)
     answer = traced(director, client)
     assert answer["why"].startswith("`persistence` keeps this client there for")
     assert server_after(cluster, answer) == kept
@@ -298,7 +311,7 @@ def test_vandals_are_undone(cluster):
     def drift():
         return [each for each in director.status()["daemon"]["alerts"] if each["kind"] == "drift"]
 
-    alert, = wait_for(drift, 10, "repeated drift is an alert")
+    (alert,) = wait_for(drift, 10, "repeated drift is an alert")
     assert "kube-proxy" not in str(alert)
     d1.run(["modprobe", "dummy", "numdummies=0"])
     d1.run(["ip", "link", "add", "kube-ipvs0", "type", "dummy"])
@@ -392,7 +405,10 @@ def test_no_ipvs_in_the_kernel_is_said_clearly_and_overcome(cluster):
         wait_for(lambda: "the kernel has no IPVS" in director.log(), 20, "the trouble is in the log")
         assert "modprobe ip_vs" in director.log()
         wait_for(lambda: "no IPVS" in director.status()["daemon"]["ipvs"]["last_error"], 20, "and in the status")
-        emptied = Director(cluster["c1"], '[virtual_service.gone]\naddress = "198.51.100.7:80"\nforward = "nat"\nservers = ["198.51.100.8:80"]\n')
+        emptied = Director(
+            cluster["c1"],
+            '[virtual_service.gone]\naddress = "198.51.100.7:80"\nforward = "nat"\nservers = ["198.51.100.8:80"]\n',
+        )
         emptied.start()
         wait_for(lambda: "the kernel has no IPVS" in emptied.log(), 20, "another lvsd has the same trouble")
         emptied.config.write_text("")

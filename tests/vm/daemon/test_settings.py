@@ -103,8 +103,9 @@ def test_a_client_port_of_a_dead_server_is_answered_by_another(cluster):
     d1, client = cluster["d1"], cluster["c1"]
     stop_web(cluster["s2"])
     checked = [cluster[name].serve("checked", "0.0.0.0:8081") for name in ("s1", "s2")]
-    text = re.sub("check = .*", 'check = { kind = "tcp", port = 8081, interval = "300ms", timeout = "250ms" }',
-                  config(cluster))
+    text = re.sub(
+        "check = .*", 'check = { kind = "tcp", port = 8081, interval = "300ms", timeout = "250ms" }', config(cluster)
+    )
     director = Director(d1, text.replace("[global]", "[global]\nexpire_nodest_conn = false")).start()
     wait_table(d1, up(cluster, "s1", "s2"))
     director.wait_routers("master")

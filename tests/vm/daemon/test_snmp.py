@@ -65,7 +65,11 @@ ONLY_OURS = "K.3.3.1.71.", "K.3.3.1.8.3"
 
 def comparable(values):
     """A rate depends on the moment, so only its type counts."""
-    return {name: value.split(":")[0] if RATES.match(name) else value for name, value in values.items() if not name.startswith(ONLY_OURS)}
+    return {
+        name: value.split(":")[0] if RATES.match(name) else value
+        for name, value in values.items()
+        if not name.startswith(ONLY_OURS)
+    }
 
 
 def test_services_look_as_those_of_keepalived(make_cluster):
@@ -83,7 +87,11 @@ def test_services_look_as_those_of_keepalived(make_cluster):
             snmpd.wait(".3.4.1.18.2.1", "Counter32: 3")
             healthy, before = snmpd.walk(), len(snmpd.traps(*TRAPS))
         wait_for(lambda: len(snmpd.traps(*TRAPS)) >= before + 2, 60, "the traps of the server and the quorum")
-        return comparable(healthy), comparable(snmpd.walk()), sorted(list(each.items()) for each in snmpd.traps(*TRAPS)[before:])
+        return (
+            comparable(healthy),
+            comparable(snmpd.walk()),
+            sorted(list(each.items()) for each in snmpd.traps(*TRAPS)[before:]),
+        )
 
     def start_lvsd(node, snmpd, text):
         snmpd.serve(Director(node, run_import(node.directory / "k.conf", text).stdout).start())

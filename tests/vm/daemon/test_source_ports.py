@@ -29,11 +29,20 @@ class Site:
     def __init__(self, make_cluster, version: int, stack: ExitStack):
         def inside(number):
             return Link("inside", (f"10.0.0.{number}/24", f"2001:db8:1::{number}/64"))
+
         lan, far, forwards = full_nat.lan, full_nat.far, {"net.ipv4.ip_forward": 1, "net.ipv6.conf.all.forwarding": 1}
-        self.nodes = make_cluster(Topology(("lan", "inside", "far"), (
-            Node("d1", DIRECTOR, (lan(2), inside(2)), routes=("default via 192.0.2.202",), sysctls=forwards),
-            Node("s1", SERVER, (inside(11),)), Node("c1", CLIENT, (lan(201),)), Node("c2", CLIENT, (lan(202), far(1)), sysctls=forwards),
-            Node("c3", CLIENT, (far(3),), routes=("default via 198.51.100.1",)))))
+        self.nodes = make_cluster(
+            Topology(
+                ("lan", "inside", "far"),
+                (
+                    Node("d1", DIRECTOR, (lan(2), inside(2)), routes=("default via 192.0.2.202",), sysctls=forwards),
+                    Node("s1", SERVER, (inside(11),)),
+                    Node("c1", CLIENT, (lan(201),)),
+                    Node("c2", CLIENT, (lan(202), far(1)), sysctls=forwards),
+                    Node("c3", CLIENT, (far(3),), routes=("default via 198.51.100.1",)),
+                ),
+            )
+        )
         self.version, self.stack = version, stack
         self.family, self.vip = (socket.AF_INET, full_nat.VIP) if version == 4 else (socket.AF_INET6, full_nat.VIP6)
         self.tcp, self.udp = self.socket("s1", port=7), self.socket("s1", UDP, 7)
@@ -41,14 +50,20 @@ class Site:
 
     def start(self, more: str = ""):
         ends = (f"{self.vip}:7", "10.0.0.11:7") if self.version == 4 else (f"[{self.vip}]:7", "[2001:db8:1::11]:7")
-        return full_nat.master(self.nodes["d1"], full_nat.router(', "10.0.0.1/24 dev eth1"') + full_nat.service("tcp", *ends, more) +
-                               full_nat.service("udp", *ends, f'protocol = "udp"\n{more}'))
+        return full_nat.master(
+            self.nodes["d1"],
+            full_nat.router(', "10.0.0.1/24 dev eth1"')
+            + full_nat.service("tcp", *ends, more)
+            + full_nat.service("udp", *ends, f'protocol = "udp"\n{more}'),
+        )
 
     def run(self, command: str, node: str = "d1") -> str:
         return self.nodes[node].run(command.split()).stdout
 
     def socket(self, node: str, kind: int = socket.SOCK_STREAM, port: int = 0, protocol: int = 0):
-        made = self.stack.enter_context(self.nodes[node].in_namespace(lambda: socket.socket(self.family, kind, protocol)))
+        made = self.stack.enter_context(
+            self.nodes[node].in_namespace(lambda: socket.socket(self.family, kind, protocol))
+        )
         made.settimeout(20)
         if port:
             made.bind(("", port))
@@ -72,6 +87,7 @@ class Site:
 
     def flood(self, node: str, ports: range) -> set[int]:
         """Sends a datagram from each port. Returns the ports that the server has seen."""
+
         def send():
             seen = set()
             for port in ports:
@@ -81,6 +97,7 @@ class Site:
                 while is_readable(self.udp):
                     seen.add(self.udp.recvfrom(100)[1][1])
             return seen
+
         self.ask(node, 65535)[0].close()  # now the neighbours are known
         return self.nodes[node].in_namespace(send)
 
@@ -143,14 +160,18 @@ def test_one_client_cannot_take_all_udp_ports(site):
     assert waiting.recv(10) == b"late"
 
 
-@pytest.mark.parametrize("narrow", [("ip link set eth1 mtu 576", "c2"), ("ip route add 198.51.100.3 via 192.0.2.202 mtu 576", "d1")],
-                         ids=["router", "director"])
+@pytest.mark.parametrize(
+    "narrow",
+    [("ip link set eth1 mtu 576", "c2"), ("ip route add 198.51.100.3 via 192.0.2.202 mtu 576", "d1")],
+    ids=["router", "director"],
+)
 def test_a_narrow_client_is_served_and_narrows_no_other(site, narrow):
     site.run(*narrow)
     site.start()
 
     def mss():
         return site.connect("c1")[1].getsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG)
+
     client, server = site.connect("c3")
     data = bytes(range(250)) * 40
     server.sendall(data)
@@ -212,6 +233,10 @@ class TestConnectionTracking:
         assert "reject" in site.run("nft list chain inet lvsd_fullnat handshake")
         site.ask("c1")
         site.run("nft add table ip other")
-        wait_for(lambda: re.search(r"expires 1?\ds", site.run("nft list set inet lvsd_fullnat reserved_ip")), 30,
-                 "the reservation is ten seconds old", 1)
+        wait_for(
+            lambda: re.search(r"expires 1?\ds", site.run("nft list set inet lvsd_fullnat reserved_ip")),
+            30,
+            "the reservation is ten seconds old",
+            1,
+        )
         assert director.log().count("lvsd has repaired it") == 1

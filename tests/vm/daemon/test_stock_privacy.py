@@ -25,8 +25,12 @@ FEW_PORTS = f"""table ip few {{ chain ports {{ type nat hook postrouting priorit
 
 def config(priority: int) -> str:
     ends = f"{full_nat.VIP}:{PORT}", f"10.0.0.11:{PORT}"
-    return ('[sync]\ninterface = "eth1"\n' + full_nat.router(', "10.0.0.1/24 dev eth1"', priority) + full_nat.service("tcp", *ends) +
-            full_nat.service("udp", *ends, 'protocol = "udp"\nidle_timeout = "2s"'))
+    return (
+        '[sync]\ninterface = "eth1"\n'
+        + full_nat.router(', "10.0.0.1/24 dev eth1"', priority)
+        + full_nat.service("tcp", *ends)
+        + full_nat.service("udp", *ends, 'protocol = "udp"\nidle_timeout = "2s"')
+    )
 
 
 @pytest.mark.timeout(3600)
@@ -56,5 +60,7 @@ def test_nobody_gets_a_byte_of_another_client(make_cluster, count):
                 first.node.run(["lvsctl", "--socket", first.socket, command, "web"])
                 while full_nat.VIP not in master.node.addresses():
                     flows.run(seconds=1)
-            print(f"seed {seed}: {flows.served[TCP]} TCP and {flows.served[UDP]} UDP flows were served, of {flows.begun}")
+            print(
+                f"seed {seed}: {flows.served[TCP]} TCP and {flows.served[UDP]} UDP flows were served, of {flows.begun}"
+            )
             assert not flows.leaks(), f"seed {seed}"

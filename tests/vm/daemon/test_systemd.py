@@ -35,8 +35,14 @@ check = {{ kind = "tcp", interval = "300ms", timeout = "200ms", rise = 1, fall =
 
 
 def run(*command, check=True):
-    done = subprocess.run([str(word) for word in command], text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                          timeout=60, check=False)
+    done = subprocess.run(
+        [str(word) for word in command],
+        text=True,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        timeout=60,
+        check=False,
+    )
     assert not check or done.returncode == 0, f"{command}: {done.stdout}"
     return done
 
@@ -46,8 +52,16 @@ def show(name):
 
 
 def describe():
-    reply = run("busctl", "--json=short", "call", "org.linuxvirtualserver.Lvsd1", "/org/linuxvirtualserver/Lvsd1",
-                "org.linuxvirtualserver.Lvsd1.Manager", "Describe", check=False)
+    reply = run(
+        "busctl",
+        "--json=short",
+        "call",
+        "org.linuxvirtualserver.Lvsd1",
+        "/org/linuxvirtualserver/Lvsd1",
+        "org.linuxvirtualserver.Lvsd1.Manager",
+        "Describe",
+        check=False,
+    )
     return json.loads(json.loads(reply.stdout)["data"][0]) if reply.returncode == 0 else {}
 
 
@@ -62,8 +76,13 @@ def installed():
     run("systemd-tmpfiles", "--create", "/usr/lib/tmpfiles.d/lvsd.conf")
     run("systemctl", "daemon-reload")
     run("busctl", "call", "org.freedesktop.DBus", "/org/freedesktop/DBus", "org.freedesktop.DBus", "ReloadConfig")
-    for command in ("modprobe dummy", "ip link add dummy88 type dummy", "ip link set dummy88 up multicast on arp on",
-                    "ip addr add 10.88.0.1/24 dev dummy88", "sysctl -qw net.ipv4.ip_forward=1"):
+    for command in (
+        "modprobe dummy",
+        "ip link add dummy88 type dummy",
+        "ip link set dummy88 up multicast on arp on",
+        "ip addr add 10.88.0.1/24 dev dummy88",
+        "sysctl -qw net.ipv4.ip_forward=1",
+    ):
         run(*command.split())
     CONFIG.parent.mkdir(exist_ok=True)
     web = subprocess.Popen(["lab-load", "echo", "--listen", "10.88.0.1:8088", "--id", "here"])
@@ -113,10 +132,14 @@ def test_an_override_outlives_a_restart_without_a_lease_and_a_state_directory(se
 
 
 def test_host_names_are_looked_up_from_within_the_unit(service):
-    CONFIG.write_text(GOOD.replace('"10.88.0.1:8088"]', '"10.88.0.1:8088", "localhost:8088", "none.invalid:8088"]\nresolve = "start"'))
+    CONFIG.write_text(
+        GOOD.replace('"10.88.0.1:8088"]', '"10.88.0.1:8088", "localhost:8088", "none.invalid:8088"]\nresolve = "start"')
+    )
     run("systemctl", "reload", "lvsd")
     for text in ("localhost is 127.0.0.1", "the server is not used: no name server gave a response"):
-        wait_for(lambda: text in run("journalctl", "-u", "lvsd", "--no-pager", "-n", "40").stdout, 30, f"lvsd logs: {text}")
+        wait_for(
+            lambda: text in run("journalctl", "-u", "lvsd", "--no-pager", "-n", "40").stdout, 30, f"lvsd logs: {text}"
+        )
 
 
 def test_the_settings_of_ipvs_are_set_from_within_the_unit(service):
@@ -133,14 +156,17 @@ def test_the_settings_of_ipvs_are_set_from_within_the_unit(service):
 def test_the_proxy_gets_its_files_and_sockets_within_the_unit(service):
     Path("/var/lib/acme/files").mkdir(parents=True)
     Path("/var/lib/acme/files/a").write_text("a file")
-    CONFIG.write_text(GOOD + f"""[virtual_service.site]
+    CONFIG.write_text(
+        GOOD
+        + f"""[virtual_service.site]
 address = "{VIP}:81"
 routes = [{{ servers = ["10.88.0.1:8088"] }}, {{ path = "/files/", webroot = "/var/lib/acme" }}]
 upper_threshold = 1
 transparent = true
 access_log = "text"
 access_log_file = "/var/log/lvsd/site.log"
-""")
+"""
+    )
     run("systemctl", "reload", "lvsd")
     wait_for(lambda: run("curl", "-sf", f"{VIP}:81/files/a").stdout == "a file", 60, "the file is served")
     assert "here" in run("curl", "-sfi", f"{VIP}:81").stdout
@@ -159,8 +185,14 @@ def test_requests_push_no_event_out_of_the_journal_and_a_report_has_only_its_eve
     limit = Path("/run/systemd/system/lvsd.service.d/limit.conf")
     limit.parent.mkdir(exist_ok=True)
     limit.write_text("[Service]\nLogRateLimitIntervalSec=1h\nLogRateLimitBurst=50\n")
-    CONFIG.write_text(GOOD + "".join(f'[virtual_service.s{port}]\naddress = "127.0.0.1:{port}"\nroutes = [{{ respond = 200 }}]\naccess_log = "text"\n'
-                                     for port in (82, 83)) + 'access_log_file = "/absent/a.log"\n')
+    CONFIG.write_text(
+        GOOD
+        + "".join(
+            f'[virtual_service.s{port}]\naddress = "127.0.0.1:{port}"\nroutes = [{{ respond = 200 }}]\naccess_log = "text"\n'
+            for port in (82, 83)
+        )
+        + 'access_log_file = "/absent/a.log"\n'
+    )
     try:
         run("systemctl", "daemon-reload")
         run("systemctl", "restart", "lvsd")
@@ -169,7 +201,11 @@ def test_requests_push_no_event_out_of_the_journal_and_a_report_has_only_its_eve
         CONFIG.write_text("zqxj = 1\nzqxj = 2\n")
         run("systemctl", "reload", "lvsd", check=False)
         run("lvsctl", "block", "203.0.113.7", "--for", "1s")
-        told = wait_for(lambda: "no longer blocked" in (text := run("journalctl", "-u", "lvsd").stdout) and text, 20, "the journal has the event")
+        told = wait_for(
+            lambda: "no longer blocked" in (text := run("journalctl", "-u", "lvsd").stdout) and text,
+            20,
+            "the journal has the event",
+        )
         assert 0 < told.count("/zqxj") < 400 and re.search(r"lvsd.toml:2:.*zqxj", told)
         run("lvsctl", "report", tmp_path / "a.tgz")
         assert "zqxj" not in run("tar", "-xOf", tmp_path / "a.tgz").stdout
@@ -185,14 +221,29 @@ def test_the_files_of_an_apply_on_another_member_are_written_within_the_unit(ser
     folder = Path("/run/lvsd-other")  # everybody can read it; a text from a private folder would get mode 0600
     folder.mkdir()
     (folder / "lvsd.toml").write_text("cluster.port = 8850\n")
-    other = subprocess.Popen(["lvsd", "--name", "other", "--config", folder / "lvsd.toml", "--state-dir", folder / "state",
-                              "--socket", folder / "sock"])
+    other = subprocess.Popen(
+        [
+            "lvsd",
+            "--name",
+            "other",
+            "--config",
+            folder / "lvsd.toml",
+            "--state-dir",
+            folder / "state",
+            "--socket",
+            folder / "sock",
+        ]
+    )
     CONFIG.write_text("")
     try:
         run("lvsctl", "apply", "--force")
         lvsctl = ("lvsctl", "--socket", folder / "sock")
-        token = wait_for(lambda: json.loads(run(*lvsctl, "cluster", "init", "--json").stdout)["token"], 30, "the other one runs")
-        subprocess.run(["lvsctl", "cluster", "join", "--force", "127.0.0.1:8850"], input=token, text=True, timeout=60, check=True)
+        token = wait_for(
+            lambda: json.loads(run(*lvsctl, "cluster", "init", "--json").stdout)["token"], 30, "the other one runs"
+        )
+        subprocess.run(
+            ["lvsctl", "cluster", "join", "--force", "127.0.0.1:8850"], input=token, text=True, timeout=60, check=True
+        )
         (folder / "conf.d").mkdir()
         (folder / "conf.d/more.toml").write_text("global.garp_rate = 7\n")
         (folder / "lvsd.toml").write_text('include = ["conf.d/*.toml"]\ncluster.port = 8850\n')
@@ -211,14 +262,20 @@ def test_the_files_of_an_apply_on_another_member_are_written_within_the_unit(ser
 def test_a_certificate_is_ordered_within_the_unit(service):
     folder = Path("/run/lvsd-pebble")  # the unit has a /tmp of its own
     folder.mkdir()
-    node = SimpleNamespace(directory=folder, address=lambda: "10.88.0.1", run=lambda words: run(*words),
-                           start=lambda name, words, **more: started.append(subprocess.Popen(words, **more)))
+    node = SimpleNamespace(
+        directory=folder,
+        address=lambda: "10.88.0.1",
+        run=lambda words: run(*words),
+        start=lambda name, words, **more: started.append(subprocess.Popen(words, **more)),
+    )
     started = []
     try:
         pebble = load(ROOT / "tests/netns/_tls.py").Pebble(node, VIP)
-        CONFIG.write_text(GOOD.partition("[virtual_service")[0] + f"[acme]\naccept_terms = true\n{pebble.keys()}"
-                          f'[virtual_service.site]\naddress = "{VIP}:443"\nacme = true\n'
-                          'routes = [{ host = "www.example.org", servers = ["10.88.0.1:8088"] }]\n')
+        CONFIG.write_text(
+            GOOD.partition("[virtual_service")[0] + f"[acme]\naccept_terms = true\n{pebble.keys()}"
+            f'[virtual_service.site]\naddress = "{VIP}:443"\nacme = true\n'
+            'routes = [{ host = "www.example.org", servers = ["10.88.0.1:8088"] }]\n'
+        )
         run("lvsctl", "apply", "--force")
         wait_for(lambda: "Pebble" in run("lvsctl", "certificates").stdout, 100, "the certificate is there", interval=1)
     finally:
@@ -235,18 +292,28 @@ def test_trackers_see_processes_and_files_of_other_users_within_the_unit(service
     process = subprocess.Popen([program, "1000"], user=33, group=33)
     with flag.open("w") as writer:
         shutil.chown(flag, 33, 33)
-        CONFIG.write_text(GOOD.replace("vrid", 'track = ["name weight -1", "path weight -1", "flag weight -1"]\nvrid') +
-                          f'[tracker.name]\nprocess = "{program.name}"\n[tracker.path]\nprocess = "{program}"\n'
-                          f'[tracker.flag]\nfile = "{flag}"\n')
+        CONFIG.write_text(
+            GOOD.replace("vrid", 'track = ["name weight -1", "path weight -1", "flag weight -1"]\nvrid')
+            + f'[tracker.name]\nprocess = "{program.name}"\n[tracker.path]\nprocess = "{program}"\n'
+            f'[tracker.flag]\nfile = "{flag}"\n'
+        )
         run("systemctl", "reload", "lvsd")
         wait_for(lambda: trackers()["name"] == trackers()["path"] == "up", 30, "the process is seen")
         sent = describe()["routers"][0]["instances"][0]["adverts_sent"]
-        wait_for(lambda: describe()["routers"][0]["instances"][0]["adverts_sent"] > sent + 25, 30, "lvsd has read the file often")
+        wait_for(
+            lambda: describe()["routers"][0]["instances"][0]["adverts_sent"] > sent + 25,
+            30,
+            "lvsd has read the file often",
+        )
         assert trackers()["flag"] == "unknown"
         writer.write("up\n")
     process.kill()
     process.wait()
-    wait_for(lambda: [trackers()[name] for name in ("name", "path", "flag")] == ["down", "down", "up"], 30, "all have changed")
+    wait_for(
+        lambda: [trackers()[name] for name in ("name", "path", "flag")] == ["down", "down", "up"],
+        30,
+        "all have changed",
+    )
     program.unlink()
     flag.unlink()
 
@@ -256,11 +323,13 @@ def test_the_journal_has_fields_ids_and_explanations(service):
     told = map(json.loads, run("lvsctl", "events", "--local", "--last", "8192", "--json").stdout.splitlines())
     events = [event for event in told if event["severity"] != "debug"]  # the log leaves those out
     starts = [n for n in range(1, len(events)) if events[n]["sequence"] <= events[n - 1]["sequence"]]
-    events = events[max(starts, default=0):]  # the others are from a former lvsd
+    events = events[max(starts, default=0) :]  # the others are from a former lvsd
     assert len(events) > 3
 
     def read_journal():
-        lines = run("journalctl", "-u", "lvsd", "--no-pager", "-o", "json", f"_PID={show('MainPID')}").stdout.splitlines()
+        lines = run(
+            "journalctl", "-u", "lvsd", "--no-pager", "-o", "json", f"_PID={show('MainPID')}"
+        ).stdout.splitlines()
         found = {int(entry["LVSD_SEQUENCE"]): entry for entry in map(json.loads, lines) if "LVSD_SEQUENCE" in entry}
         return found if {event["sequence"] for event in events} <= set(found) else {}
 
@@ -278,9 +347,16 @@ def test_the_journal_has_fields_ids_and_explanations(service):
 
 
 def test_what_is_installed_can_be_read(service):
-    for path in ("man/man5/lvsd.toml.5.gz", "man/man1/lvsctl.1.gz", "lvsd/lvsd.schema.json", "doc/lvsd/lvsd.rules.yml",
-                 "doc/lvsd/lvsd.json", "zsh/vendor-completions/_lvsctl", "fish/vendor_completions.d/lvsctl.fish",
-                 "bash-completion/completions/lvsctl"):
+    for path in (
+        "man/man5/lvsd.toml.5.gz",
+        "man/man1/lvsctl.1.gz",
+        "lvsd/lvsd.schema.json",
+        "doc/lvsd/lvsd.rules.yml",
+        "doc/lvsd/lvsd.json",
+        "zsh/vendor-completions/_lvsctl",
+        "fish/vendor_completions.d/lvsctl.fish",
+        "bash-completion/completions/lvsctl",
+    ):
         assert Path("/usr/share", path).stat().st_size > 500, path
     assert json.loads(Path("/usr/share/lvsd/lvsd.schema.json").read_text())["properties"]["metrics"]
 
@@ -320,7 +396,9 @@ def test_a_restart_and_a_crash_move_no_address(service):
     for end in (["restart"], ["kill", "--kill-whom=main", "-s", "KILL"]):
         pid = show("MainPID")
         run("systemctl", *end, "lvsd")
-        wait_for(lambda pid=pid: show("MainPID") not in (pid, "0") and role() == ["master"], 60, "another lvsd is master")
+        wait_for(
+            lambda pid=pid: show("MainPID") not in (pid, "0") and role() == ["master"], 60, "another lvsd is master"
+        )
         instance = describe()["routers"][0]["instances"][0]
         assert (instance["reason"], instance["transitions"]) == ("resumed", 1)
         assert "-r 10.88.0.1:8088 -m -w 1" in run("ipvsadm", "-Sn").stdout
@@ -353,8 +431,14 @@ def test_announced_addresses_outlive_a_crash_for_the_lease(service):
     first = announce("1h")
     run("systemctl", "kill", "--kill-whom=main", "-s", "KILL", "lvsd")
     gaps = []
-    wait_for(lambda: gaps.append(VIP not in routes()) or role() == ["master"] and len(set(first + wardens())) == 2 and
-             first[0] not in wardens(), 60, "the next lvsd has taken over")
+    wait_for(
+        lambda: gaps.append(VIP not in routes())
+        or role() == ["master"]
+        and len(set(first + wardens())) == 2
+        and first[0] not in wardens(),
+        60,
+        "the next lvsd has taken over",
+    )
     assert not any(gaps)
     announce("2s")
     CONFIG.write_text("nonsense = 1\n")

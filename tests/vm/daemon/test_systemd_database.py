@@ -37,15 +37,29 @@ check = {{ kind = "mysql", role = "primary", tls = true, ca = "/etc/lvsd/db.pem"
 def sql(installed, tmp_path):
     """Without the tables of accounts, the server starts in seconds. It blocks only addresses that have a name."""
     (tmp_path / "hosts").write_text(f"127.0.0.1 localhost\n10.89.0.1 director\n{VIP} vip\n")
-    for command in ("ip netns add db", "ip link add db0 up type veth peer name eth0 netns db", "ip addr add 10.89.0.1/24 dev db0",
-                    "ip -n db link set eth0 up", f"ip -n db addr add {SERVER}/24 dev eth0",
-                    f"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=db -addext subjectAltName=IP:{SERVER} "
-                    f"-keyout {tmp_path}/key -out /etc/lvsd/db.pem"):
+    for command in (
+        "ip netns add db",
+        "ip link add db0 up type veth peer name eth0 netns db",
+        "ip addr add 10.89.0.1/24 dev db0",
+        "ip -n db link set eth0 up",
+        f"ip -n db addr add {SERVER}/24 dev eth0",
+        f"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=db -addext subjectAltName=IP:{SERVER} "
+        f"-keyout {tmp_path}/key -out /etc/lvsd/db.pem",
+    ):
         run(*command.split())
-    server = subprocess.Popen(["ip", "netns", "exec", "db", "sh", "-c",
-                               f"mount --bind {tmp_path}/hosts /etc/hosts; exec /usr/sbin/mariadbd --no-defaults --user=root --datadir={tmp_path} "
-                               f"--socket={tmp_path}/socket --skip-grant-tables --skip-innodb --default-storage-engine=myisam "
-                               f"--max-connect-errors=5 --ssl-cert=/etc/lvsd/db.pem --ssl-key={tmp_path}/key"])
+    server = subprocess.Popen(
+        [
+            "ip",
+            "netns",
+            "exec",
+            "db",
+            "sh",
+            "-c",
+            f"mount --bind {tmp_path}/hosts /etc/hosts; exec /usr/sbin/mariadbd --no-defaults --user=root --datadir={tmp_path} "
+            f"--socket={tmp_path}/socket --skip-grant-tables --skip-innodb --default-storage-engine=myisam "
+            f"--max-connect-errors=5 --ssl-cert=/etc/lvsd/db.pem --ssl-key={tmp_path}/key",
+        ]
+    )
     yield lambda text: run("mariadb", "--no-defaults", f"--socket={tmp_path}/socket", "-Ne", text).stdout
     run("systemctl", "stop", "lvsd")
     server.kill()

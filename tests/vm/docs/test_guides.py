@@ -12,7 +12,9 @@ from labkit.guides.reader import CONFIG, Reader
 LAB = {"kernels": ["6.1"], "timeout": 1800}
 pytestmark = pytest.mark.timeout(600)
 
-VSFTPD = "listen=YES\nlisten_ipv6=NO\nbackground=NO\nanonymous_enable=YES\nseccomp_sandbox=NO\nconnect_from_port_20=YES\n"
+VSFTPD = (
+    "listen=YES\nlisten_ipv6=NO\nbackground=NO\nanonymous_enable=YES\nseccomp_sandbox=NO\nconnect_from_port_20=YES\n"
+)
 
 
 @pytest.mark.parametrize("guide", ["nat", "fullnat", "tun", "ipv6", "dns"])
@@ -26,7 +28,11 @@ def test_the_guide_works(make_cluster, guide):
 def test_direct_routing(make_cluster):
     reader = Reader(make_cluster(ONE_NETWORK))
     reader.follow(text_of("dr"))
-    replies = [line for line in reader.type("c1", "arping -b -c 2 -I eth0 192.0.2.10").stdout.splitlines() if "reply from" in line]
+    replies = [
+        line
+        for line in reader.type("c1", "arping -b -c 2 -I eth0 192.0.2.10").stdout.splitlines()
+        if "reply from" in line
+    ]
     assert len({line.split()[4] for line in replies}) == 1, "only the master answers"
     reader.assert_healthy()
 

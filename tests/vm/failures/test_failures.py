@@ -27,8 +27,9 @@ def many_clients(node):
     return replace(node, links=(replace(node.links[0], addresses=addresses + node.links[0].addresses[1:]),))
 
 
-CLUSTER = replace(NETWORK, nodes=tuple(many_clients(node) if node.role == topology.CLIENT else node
-                                       for node in NETWORK.nodes))
+CLUSTER = replace(
+    NETWORK, nodes=tuple(many_clients(node) if node.role == topology.CLIENT else node for node in NETWORK.nodes)
+)
 
 
 @pytest.fixture
@@ -76,6 +77,7 @@ def tcp(scheduler, more=""):
 
 def connect_from_all(cluster):
     """How many of the clients are refused."""
+
     def connect():
         refused = 0
         for n in range(CLIENTS):
@@ -126,8 +128,11 @@ def test_no_client_is_refused_while_the_operator_keeps_a_server_out(cluster, sch
     victim = server_in_use(cluster)
     address = f"{victim.address()}:{PORT}"
     target = f"web/{address}"
-    for out, back in ((["drain", target], ["enable", target]), (["drain", "--now", target], ["enable", target]),
-                      (["weight", target, "0"], ["weight", target, "reset"])):
+    for out, back in (
+        (["drain", target], ["enable", target]),
+        (["drain", "--now", target], ["enable", target]),
+        (["weight", target, "0"], ["weight", target, "reset"]),
+    ):
         director.node.run(["lvsctl", "--socket", director.socket, *out])
         wait_for(lambda: weight_of(cluster, address) in (0, None), 20, f"{address} gets no new connections")
         assert connect_from_all(cluster) == 0, out
@@ -193,8 +198,13 @@ FLOWS = {
 def test_a_client_without_a_connection_leaves_a_failed_server(cluster, kind, ending):
     d1 = cluster["d1"]
     if kind == "marked":
-        d1.run(["nft", "add table ip t; add chain ip t in { type filter hook prerouting priority mangle; }; "
-                f"add rule ip t in ip daddr {VIP} udp dport {PORT} meta mark set 7"])
+        d1.run(
+            [
+                "nft",
+                "add table ip t; add chain ip t in { type filter hook prerouting priority mangle; }; "
+                f"add rule ip t in ip daddr {VIP} udp dport {PORT} meta mark set 7",
+            ]
+        )
     director = start_lvsd(cluster, FLOWS[kind])
     client = Datagrams(cluster["c1"], PORT)
     wait_for(client.ask, 10, "the client is answered")

@@ -37,7 +37,9 @@ def test_a_suspect_that_passes_its_check_is_back_at_once(cluster):
     director = stock.start_lvsd(cluster, stock.tcp("rr", "passive_check = true\n"), SELDOM)
     victim = cluster["s1"]
     address = f"{victim.address()}:{stock.PORT}"
-    victim.run(["iptables", "-I", "INPUT", "-p", "tcp", "-s", "10.77.0.0/24", "-j", "REJECT", "--reject-with", "tcp-reset"])
+    victim.run(
+        ["iptables", "-I", "INPUT", "-p", "tcp", "-s", "10.77.0.0/24", "-j", "REJECT", "--reject-with", "tcp-reset"]
+    )
     assert stock.connect_from_all(cluster) == 0
     wait_for(lambda: re.search(r"server-state.*waiting for its checks", director.log()), 10, "the server was a suspect")
     wait_for(lambda: stock.weight_of(cluster, address) == 1, 10, f"{address} gets connections again")
@@ -64,6 +66,9 @@ def test_the_limit_follows_the_memory_and_binds_containers():
     knob = Path("/proc/sys/net/ipv4/vs/conn_max")
     most = int(knob.read_text())
     assert most == int(Path("/proc/meminfo").read_text().split()[1]) * 1024 // 8 // 256
-    accepted = [subprocess.run(["unshare", "-Urn", "sh", "-c", f"echo {value} > {knob}"]).returncode == 0 for value in (most, most + 1)]
+    accepted = [
+        subprocess.run(["unshare", "-Urn", "sh", "-c", f"echo {value} > {knob}"]).returncode == 0
+        for value in (most, most + 1)
+    ]
     # Like the kernel's own IPVS, ours shows a user namespace no settings on 6.1.
     assert accepted == [not os.uname().release.startswith("6.1."), False]

@@ -22,8 +22,13 @@ LAB = {"timeout": 900}
 PAUSE = 0.3  # seconds between two requests of a flow; our module probes a server that owes an answer for so long
 NAT, DIRECT = topology.nat(directors=1, servers=2), topology.dr(directors=1, servers=4)
 # s1 and s2 are behind the director. s3 and s4 are on the network of the client, and have the virtual addresses.
-NETWORK = replace(NAT, nodes=NAT.nodes + tuple(
-    replace(node, links=(replace(node.links[0], network="outside"),)) for node in map(DIRECT.named, ("s3", "s4"))))
+NETWORK = replace(
+    NAT,
+    nodes=NAT.nodes
+    + tuple(
+        replace(node, links=(replace(node.links[0], network="outside"),)) for node in map(DIRECT.named, ("s3", "s4"))
+    ),
+)
 FORWARD = {"nat": ("-m", ("s1", "s2")), "dr": ("-g", ("s3", "s4")), "tun": ("-i", ("s3", "s4"))}
 
 # A short run meets few random losses. So each server also loses every third probe of each family, and every seventh SYN.
@@ -50,13 +55,20 @@ class Service:
         return f"{address}:{self.port}" if self.version == 4 else f"[{address}]:{self.port}"
 
     def open(self, node):
-        made = node.in_namespace(lambda: socket.socket(socket.AF_INET if self.version == 4 else socket.AF_INET6,
-                                                       socket.SOCK_STREAM if self.protocol == "tcp" else socket.SOCK_DGRAM))
+        made = node.in_namespace(
+            lambda: socket.socket(
+                socket.AF_INET if self.version == 4 else socket.AF_INET6,
+                socket.SOCK_STREAM if self.protocol == "tcp" else socket.SOCK_DGRAM,
+            )
+        )
         made.setblocking(False)
         return made
 
 
-SERVICES = [Service(*kind, port) for port, kind in enumerate(itertools.product(FORWARD, (4, 6), ("tcp", "udp"), (False, True)), 8000)]
+SERVICES = [
+    Service(*kind, port)
+    for port, kind in enumerate(itertools.product(FORWARD, (4, 6), ("tcp", "udp"), (False, True)), 8000)
+]
 
 
 def shell(node, text):
@@ -72,9 +84,12 @@ def prepare(cluster):
         rules.append(f"-A {key} -s rr" + (" -p 3600" if service.persistent else ""))
         rules += [f"-a {key} -r {service.end(cluster[name].address(service.version))} {method}" for name in servers]
     # A deprecated address does not become the source of a tunnel.
-    shell(cluster["d1"], f"ip addr add {NETWORK.vip}/32 dev eth0; ip addr add {NETWORK.vip6}/128 dev eth0 nodad preferred_lft 0; "
-          f"ip addr add {NETWORK.gateway}/24 dev eth1; ip addr add {NETWORK.gateway6}/64 dev eth1 nodad; "
-          "ipvsadm -R <<END\n" + "\n".join(rules) + "\nEND")
+    shell(
+        cluster["d1"],
+        f"ip addr add {NETWORK.vip}/32 dev eth0; ip addr add {NETWORK.vip6}/128 dev eth0 nodad preferred_lft 0; "
+        f"ip addr add {NETWORK.gateway}/24 dev eth1; ip addr add {NETWORK.gateway6}/64 dev eth1 nodad; "
+        "ipvsadm -R <<END\n" + "\n".join(rules) + "\nEND",
+    )
 
 
 def lose_packets(cluster, certain):
@@ -86,6 +101,7 @@ def lose_packets(cluster, certain):
 
 async def serve(node, service):
     """Answers each request with the name of the node. Returns the object that closes the server."""
+
     class Answer(asyncio.Protocol, asyncio.DatagramProtocol):
         def connection_made(self, transport):
             self.transport = transport
@@ -110,7 +126,9 @@ async def use(node, service, is_done):
     async def ask(client):
         await loop.sock_sendall(client, b"?")
         with contextlib.suppress(asyncio.TimeoutError):
-            names.append((await asyncio.wait_for(loop.sock_recv(client, 2), 1 if service.protocol == "udp" else None)).decode())
+            names.append(
+                (await asyncio.wait_for(loop.sock_recv(client, 2), 1 if service.protocol == "udp" else None)).decode()
+            )
         await asyncio.sleep(PAUSE)
 
     while not is_done(names):
@@ -130,8 +148,15 @@ async def run(cluster, seconds):
     end = time.monotonic() + seconds
     servers = [await serve(cluster[name], service) for service in SERVICES for name in FORWARD[service.forward][1]]
     try:
-        return zip(SERVICES, await asyncio.gather(*(
-            use(cluster["c1"], service, lambda names: len(names) >= 12 and time.monotonic() >= end) for service in SERVICES)))
+        return zip(
+            SERVICES,
+            await asyncio.gather(
+                *(
+                    use(cluster["c1"], service, lambda names: len(names) >= 12 and time.monotonic() >= end)
+                    for service in SERVICES
+                )
+            ),
+        )
     finally:
         for server in servers:
             server.close()
@@ -141,11 +166,18 @@ def check(cluster, seconds, certain):
     prepare(cluster)
     lose_packets(cluster, certain)
     answers = dict(asyncio.run(run(cluster, seconds)))
-    lost = sum(int(count) for node in cluster.nodes.values() for count in re.findall(r"dropped (\d+)", shell(node, "tc -s qdisc")))
+    lost = sum(
+        int(count)
+        for node in cluster.nodes.values()
+        for count in re.findall(r"dropped (\d+)", shell(node, "tc -s qdisc"))
+    )
     print(f"{sum(map(len, answers.values()))} answers, {lost} packets lost at random")
     assert lost
-    changed = {service: [name for name, _ in itertools.groupby(names)] for service, names in answers.items()
-               if set(names) not in ({name} for name in FORWARD[service.forward][1])}
+    changed = {
+        service: [name for name, _ in itertools.groupby(names)]
+        for service, names in answers.items()
+        if set(names) not in ({name} for name in FORWARD[service.forward][1])
+    }
     assert not changed, "\n".join(f"{service}: {names}" for service, names in changed.items())
 
 

@@ -34,13 +34,16 @@ class Site:
         node.run(["ip", "address", "add", f"{VIP}/32", "dev", "eth0"])
         if forward == "nat":
             node.run(["ip", "address", "add", f"{network.gateway}/24", "dev", "eth1"])
-        self.director = Member(node, f"""global.reconcile_interval = "1s"
+        self.director = Member(
+            node,
+            f"""global.reconcile_interval = "1s"
 [virtual_service.web]
 address = "{VIP}:80"
 forward = "{forward}"
 servers = ["{server.address()}"]
 check = {{ kind = "tcp", via = "{via}" }}
-""").start()
+""",
+        ).start()
         wait_for(self.serves, 60, "it serves")
         wait_for(lambda: self.verdict() == ("up", []), 60, "it is healthy")
 
@@ -72,7 +75,13 @@ PAGING = {
     "other-gateway": (["nat"], "s1", "ip route replace default via 10.78.0.99", NO_ANSWERS, "another gateway"),
     "legacy": (["nat"], "d1", "iptables-legacy -P FORWARD DROP", NO_ANSWERS, "a filter drops"),
     "requests-in-postrouting": (["nat"], "d1", drop("postrouting", f"ip saddr {CLIENT}"), NO_ANSWERS, "a filter drops"),
-    "no-vip-with-via": (["dr", "service"], "s1", f"ip address del {VIP}/32 dev lo", ("down", ["service-down"]), "through the service"),
+    "no-vip-with-via": (
+        ["dr", "service"],
+        "s1",
+        f"ip address del {VIP}/32 dev lo",
+        ("down", ["service-down"]),
+        "through the service",
+    ),
 }
 # The director sees the same in all of these, and the floods must not page.
 HALF_OPEN = {

@@ -29,6 +29,7 @@ def test_from_the_first_refusal_to_weight_0(cluster):
     cluster["s1"].kill_all()
     clients = cluster["c1"].in_namespace(lambda: [socket.socket(), socket.socket()])  # one for each server
     with cluster["d1"].in_namespace(lambda: open("/proc/thread-self/net/ip_vs")) as table:
+
         def is_out():
             table.seek(0)
             return re.search("Masq +0 ", table.read())

@@ -34,14 +34,20 @@ class Site:
         def end(address):
             return f"{address}:{PORT}" if version == 4 else f"[{address}]:{PORT}"
 
-        rules = [f"-A -u {end(self.vip)} -s rr", *(f"-a -u {end(self.vip)} -r {end(each)} -m" for each in self.addresses)]
+        rules = [
+            f"-A -u {end(self.vip)} -s rr",
+            *(f"-a -u {end(self.vip)} -r {end(each)} -m" for each in self.addresses),
+        ]
         self.director.run(["ipvsadm", "-R"], input="\n".join(rules) + "\n")
         # The kernel itself asks for each server only once.
         self.director.sysctl({f"net.ipv{version}.neigh.eth1.delay_first_probe_time": 3600})
 
         def open_sockets():
             family = socket.AF_INET if version == 4 else socket.AF_INET6
-            return [stack.enter_context(socket.socket(family, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK)) for _ in range(count)]
+            return [
+                stack.enter_context(socket.socket(family, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK))
+                for _ in range(count)
+            ]
 
         self.clients = cluster["c1"].in_namespace(open_sockets)
         self.servers = dict(zip(self.addresses, self.host.in_namespace(open_sockets)))
@@ -55,7 +61,10 @@ class Site:
 
     def add_addresses(self, node, device, addresses):
         options = "nodad" if self.length == 64 else ""
-        node.run(["ip", "-batch", "-"], input="".join(f"address add {each}/{self.length} dev {device} {options}\n" for each in addresses))
+        node.run(
+            ["ip", "-batch", "-"],
+            input="".join(f"address add {each}/{self.length} dev {device} {options}\n" for each in addresses),
+        )
 
     def receive(self, answers=False):
         """Returns whether all datagrams have arrived."""
@@ -93,8 +102,13 @@ class Site:
 
     def drop_probes(self, match):
         hook = "type filter hook input priority 0"
-        self.host.run(["nft", f"table arp switch {{ chain c {{ {hook}; arp operation request {match} drop; }}; }}; "
-                              f"table ip6 switch {{ chain c {{ {hook}; icmpv6 type nd-neighbor-solicit {match} drop; }}; }}"])
+        self.host.run(
+            [
+                "nft",
+                f"table arp switch {{ chain c {{ {hook}; arp operation request {match} drop; }}; }}; "
+                f"table ip6 switch {{ chain c {{ {hook}; icmpv6 type nd-neighbor-solicit {match} drop; }}; }}",
+            ]
+        )
 
 
 @pytest.fixture(params=[4, 6], ids=["ipv4", "ipv6"])
@@ -116,8 +130,11 @@ def test_probes_follow_a_sign_of_failure_and_stay_within_the_budget(make_site):
     assert arp.peak(site.probes()) <= BUDGET
 
 
-@pytest.mark.parametrize("match", ["", "numgen inc mod 2 0", "numgen random mod 10 < 8", "limit rate over 1/second burst 1 packets"],
-                         ids=["all", "alternate", "random", "limit"])
+@pytest.mark.parametrize(
+    "match",
+    ["", "numgen inc mod 2 0", "numgen random mod 10 < 8", "limit rate over 1/second burst 1 packets"],
+    ids=["all", "alternate", "random", "limit"],
+)
 @pytest.mark.long(unless=["ipv4-limit", "ipv6-all"])
 def test_dropped_probes_move_no_flow_and_lose_no_datagram(make_site, match):
     site = make_site(10)

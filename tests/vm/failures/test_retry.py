@@ -66,7 +66,9 @@ class Field(Case):
     def __init__(self, world, six=False, protocol="tcp", scheduler="rr", method=MASQ, **options):
         super().__init__("chance", stage.RetryingDirector(world))
         self.directors.append(self.director)
-        self.client, self.vip, self.servers = (CLIENTS6[0], VIP6, SERVERS6[:3]) if six else (CLIENTS[0], VIP, SERVERS[:3])
+        self.client, self.vip, self.servers = (
+            (CLIENTS6[0], VIP6, SERVERS6[:3]) if six else (CLIENTS[0], VIP, SERVERS[:3])
+        )
         self.ip, self.six, self.key = ip6 if six else ip4, six, (protocol, self.vip, 80)
         self.cluster(self.key, self.servers, scheduler, method=method, **options)
 
@@ -79,10 +81,14 @@ class Field(Case):
 
     def seen(self, packets):
         family, begin, end = (socket.AF_INET6, 24, 40) if self.six else (socket.AF_INET, 16, 20)
-        return [(socket.inet_ntop(family, packet[begin:end]), packet) for packet in packets if packet[0] >> 4 == (6 if self.six else 4)]
+        return [
+            (socket.inet_ntop(family, packet[begin:end]), packet)
+            for packet in packets
+            if packet[0] >> 4 == (6 if self.six else 4)
+        ]
 
     def l4(self, packet):
-        return packet[40 if self.six else 20:]
+        return packet[40 if self.six else 20 :]
 
     def unreachable(self, packet):
         return icmp6(1, 4, packet) if self.six else icmp4(3, 3, packet)
@@ -103,7 +109,9 @@ def read_health(body, six=False):
     found = dict(nl.parse(body[4:]))
     address = dict(nl.parse(found[SERVER]))[1]
     text = socket.inet_ntop(socket.AF_INET6, address) if six else socket.inet_ntoa(address[:4])
-    return text, *(int.from_bytes(found.get(kind, b""), sys.byteorder) for kind in (REFUSED, UNANSWERED, MOVED, STREAK, REASON))
+    return text, *(
+        int.from_bytes(found.get(kind, b""), sys.byteorder) for kind in (REFUSED, UNANSWERED, MOVED, STREAK, REASON)
+    )
 
 
 def refusal(port, seq=1000):
@@ -213,7 +221,12 @@ def test_an_unanswered_syn_with_nat(world, conntrack):
 def test_an_unanswered_syn_in_a_conntrack_zone(world):
     field = Field(world)
     field.sysctl("conntrack", 1)
-    field.command("nft", "-f", "-", text="table ip z {\nchain p {\ntype filter hook prerouting priority -300\nct zone set 1\n}\n}\n")
+    field.command(
+        "nft",
+        "-f",
+        "-",
+        text="table ip z {\nchain p {\ntype filter hook prerouting priority -300\nct zone set 1\n}\n}\n",
+    )
     [(first, _)] = field.ask(tcp(1000, 80, SYN))
     time.sleep(0.3)
     [(second, _)] = field.ask(tcp(1000, 80, SYN))
@@ -313,8 +326,14 @@ def error_about(field, sent, source=None):
 
 def stop_arp(field, *servers, state="stale"):
     """The director may now probe these servers, and nobody answers."""
-    field.command("ip", "-batch", "-", text="".join(
-        f"neigh replace {server} lladdr {stage.mac_of(server).hex(':')} dev sa nud {state}\n" for server in servers))
+    field.command(
+        "ip",
+        "-batch",
+        "-",
+        text="".join(
+            f"neigh replace {server} lladdr {stage.mac_of(server).hex(':')} dev sa nud {state}\n" for server in servers
+        ),
+    )
 
 
 def add_witness(field):
@@ -451,9 +470,14 @@ def test_a_translated_packet_is_not_sent_again(world, protocol):
     """Its answer would come from port 80, and the client has asked port 8080."""
     field = Field(world, protocol=protocol)
     field.sysctl("conntrack", 1)
-    field.command("nft", f"table ip t {{ chain p {{ type nat hook prerouting priority -100; {protocol} dport 8080 dnat to {VIP}:80; }}; }}")
+    field.command(
+        "nft",
+        f"table ip t {{ chain p {{ type nat hook prerouting priority -100; {protocol} dport 8080 dnat to {VIP}:80; }}; }}",
+    )
     [(first, sent)] = field.ask(udp(1000, 8080) if protocol == "udp" else tcp(1000, 8080, SYN))
-    assert [to for to, _ in field.answer(first, field.unreachable(sent) if protocol == "udp" else refusal(1000))] == [field.client]
+    assert [to for to, _ in field.answer(first, field.unreachable(sent) if protocol == "udp" else refusal(1000))] == [
+        field.client
+    ]
 
 
 @FAMILIES
@@ -462,7 +486,9 @@ def test_a_translated_packet_is_not_sent_again(world, protocol):
 def test_a_silent_server_loses_new_flows_at_once_and_the_others_when_it_is_dead(world, method, six):
     """So a server may pause. The flows in use: UDP, a persistent client of SCTP, and UDP that a hash finds."""
     field = Field(world, six, "udp", "fo", method, weights=[3, 2, 1])
-    field.cluster(("sctp", field.vip, 80), field.servers, "fo", method, weights=[3, 2, 1], flags=PERSISTENT, timeout=300)
+    field.cluster(
+        ("sctp", field.vip, 80), field.servers, "fo", method, weights=[3, 2, 1], flags=PERSISTENT, timeout=300
+    )
     field.cluster(("udp", field.vip, 81), field.servers, "sh", method, weights=[1000, 1, 1])
     field.cluster(("udp", field.vip, 82), field.servers, "fo", method, weights=[3, 2, 1])
     ports, left = itertools.count(2000), {}
@@ -471,8 +497,12 @@ def test_a_silent_server_loses_new_flows_at_once_and_the_others_when_it_is_dead(
         field.ask(payload)
         return server_of(field, struct.unpack_from("!H", field.l4(field.ip(field.client, field.vip, payload)))[0])
 
-    flows = {"in use": lambda: visit(udp(1000, 80)), "persistent": lambda: visit(sctp(next(ports), 80, chunk(1, bytes(16)), tag=0)),
-             "hashed": lambda: visit(udp(next(ports), 81)), "new": lambda: visit(udp(next(ports), 82))}
+    flows = {
+        "in use": lambda: visit(udp(1000, 80)),
+        "persistent": lambda: visit(sctp(next(ports), 80, chunk(1, bytes(16)), tag=0)),
+        "hashed": lambda: visit(udp(next(ports), 81)),
+        "new": lambda: visit(udp(next(ports), 82)),
+    }
     first = {name: flow() for name, flow in flows.items()}
     silent = set(first.values())
     assert len(silent) < len(field.servers)
@@ -481,7 +511,13 @@ def test_a_silent_server_loses_new_flows_at_once_and_the_others_when_it_is_dead(
     stop_arp(field, *silent, state="failed")
 
     def all_have_left():
-        left.update({name: time.monotonic() - begun for name, flow in flows.items() if name not in left and flow() != first[name]})
+        left.update(
+            {
+                name: time.monotonic() - begun
+                for name, flow in flows.items()
+                if name not in left and flow() != first[name]
+            }
+        )
         return len(left) == len(flows)
 
     wait_for(all_have_left, 30, "all flows leave the dead server", interval=0.1)
@@ -495,8 +531,13 @@ def test_a_refused_syn_goes_to_a_silent_server_if_no_other_is_left(world, six):
     doubted, refusing, _ = field.servers
     ports = itertools.count(1000)
     stop_arp(field, doubted)
-    wait_for(lambda: [field.ask(tcp(port, 80, SYN)) and server_of(field, port) for port in itertools.islice(ports, 2)] == [refusing] * 2,
-             20, "new connections avoid the silent server", interval=0.1)
+    wait_for(
+        lambda: [field.ask(tcp(port, 80, SYN)) and server_of(field, port) for port in itertools.islice(ports, 2)]
+        == [refusing] * 2,
+        20,
+        "new connections avoid the silent server",
+        interval=0.1,
+    )
     port = next(ports)
     field.ask(tcp(port, 80, SYN))
     assert field.client not in [to for to, _ in field.answer(refusing, refusal(port))]
@@ -515,7 +556,9 @@ def test_a_connection_with_the_port_of_a_closed_one_is_retried(world, method):
         field.ask(tcp(1000, 80, flags, seq=1001, ack=6))
     [(_, sent)] = field.ask(tcp(1000, 80, SYN, seq=9000))
     assert server_of(field, 1000) == first
-    assert field.client not in [to for to, _ in field.seen(send_as(field, error_about(field, sent, first), "sa", first))]
+    assert field.client not in [
+        to for to, _ in field.seen(send_as(field, error_about(field, sent, first), "sa", first))
+    ]
     assert server_of(field, 1000) != first
 
 
@@ -526,7 +569,12 @@ def test_no_flow_moves_while_no_server_answers(world):
     field.answer(first, udp(80, 1000))
     stop_arp(field, *field.servers)
     end = time.monotonic() + PROOF + 2
-    wait_for(lambda: (field.ask(udp(1000, 80)), server_of(field, 1000) != first or time.monotonic() > end)[1], 30, "time passes", interval=0.1)
+    wait_for(
+        lambda: (field.ask(udp(1000, 80)), server_of(field, 1000) != first or time.monotonic() > end)[1],
+        30,
+        "time passes",
+        interval=0.1,
+    )
     assert server_of(field, 1000) == first
 
 
@@ -614,10 +662,30 @@ def make(make_cluster, forward, scheduler, version):
     d1, vip = cluster["d1"], cluster.topology.vip if version == 4 else cluster.topology.vip6
     length = 32 if version == 4 else 128
     # As lvsd adds it. Else the kernel takes it for the source of a tunnel, and the servers, which have it as well, drop that.
-    d1.run(["ip", "addr", "add", f"{vip}/{length}", "dev", "eth0", *(["nodad", "preferred_lft", "0"] if version == 6 else [])])
+    d1.run(
+        [
+            "ip",
+            "addr",
+            "add",
+            f"{vip}/{length}",
+            "dev",
+            "eth0",
+            *(["nodad", "preferred_lft", "0"] if version == 6 else []),
+        ]
+    )
     if forward == "nat":
         gateway = cluster.topology.gateway if version == 4 else cluster.topology.gateway6
-        d1.run(["ip", "addr", "add", f"{gateway}/{24 if version == 4 else 64}", "dev", "eth1", *(["nodad"] if version == 6 else [])])
+        d1.run(
+            [
+                "ip",
+                "addr",
+                "add",
+                f"{gateway}/{24 if version == 4 else 64}",
+                "dev",
+                "eth1",
+                *(["nodad"] if version == 6 else []),
+            ]
+        )
     at = vip if version == 4 else f"[{vip}]"
     for kind in ("-t", "-u"):
         d1.run(["ipvsadm", "-A", kind, f"{at}:80", "-s", scheduler])
@@ -637,13 +705,20 @@ class Datagrams:
     """One client's port."""
 
     def __init__(self, client, to):
-        self.process = client.start("datagrams", ["lab-load", "udp", "--to", to, "--interval", "10ms", "--report", "100ms"])
+        self.process = client.start(
+            "datagrams", ["lab-load", "udp", "--to", to, "--interval", "10ms", "--report", "100ms"]
+        )
 
     def lines(self):
-        return [json.loads(line) for line in self.process.output().splitlines() if line.startswith("{") and line.endswith("}")]
+        return [
+            json.loads(line)
+            for line in self.process.output().splitlines()
+            if line.startswith("{") and line.endswith("}")
+        ]
 
     def wait(self, what):
         """Until a hundred more are answered."""
+
         def received():
             return max((line["received"] for line in self.lines() if "received" in line), default=0)
 
@@ -659,10 +734,16 @@ class Load:
     """Requests that wait as long as real clients do."""
 
     def __init__(self, client, to, rate=40):
-        self.process = client.start("load", ["lab-load", "http", "--to", to, "--rate", str(rate), "--timeout", "5s", "--report", "200ms"])
+        self.process = client.start(
+            "load", ["lab-load", "http", "--to", to, "--rate", str(rate), "--timeout", "5s", "--report", "200ms"]
+        )
 
     def lines(self):
-        return [json.loads(line) for line in self.process.output().splitlines() if line.startswith("{") and line.endswith("}")]
+        return [
+            json.loads(line)
+            for line in self.process.output().splitlines()
+            if line.startswith("{") and line.endswith("}")
+        ]
 
     def wait(self, count, what):
         """Until so many more requests were answered."""

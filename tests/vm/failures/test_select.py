@@ -26,7 +26,9 @@ class Site:
         if method not in ("nat", "dr"):  # unchanged servers
             shape = replace(shape, nodes=tuple(replace(node, loopback=()) for node in shape.nodes))
         self.cluster, self.method = make_cluster(shape), method
-        self.servers = [StandIn(node, (5432, 5000, 3306), {"/synced"}) for node in self.cluster.with_role(topology.SERVER)]
+        self.servers = [
+            StandIn(node, (5432, 5000, 3306), {"/synced"}) for node in self.cluster.with_role(topology.SERVER)
+        ]
 
     def address(self, number: int, port: int, version: int = 4) -> str:
         """Direct routing cannot change the port."""
@@ -34,14 +36,25 @@ class Site:
         return f"{host if version == 4 else f'[{host}]'}:{port if self.method == 'dr' else 5432}"
 
     def service(self, name: str, port: int, keys: str, version: int = 4, tiers: tuple = (0, 0)) -> str:
-        servers = ", ".join(f'{{ address = "{self.address(number, port, version)}", tier = {tier} }}' for number, tier in enumerate(tiers, 1))
-        return (f'[virtual_service.{name}]\naddress = "{VIP if version == 4 else f"[{VIP6}]"}:{port}"\n'
-                f'forward = "{self.method}"\nservers = [{servers}]\n{keys}\n')
+        servers = ", ".join(
+            f'{{ address = "{self.address(number, port, version)}", tier = {tier} }}'
+            for number, tier in enumerate(tiers, 1)
+        )
+        return (
+            f'[virtual_service.{name}]\naddress = "{VIP if version == 4 else f"[{VIP6}]"}:{port}"\n'
+            f'forward = "{self.method}"\nservers = [{servers}]\n{keys}\n'
+        )
 
     def director(self, name: str, services: str) -> Director:
         shape = self.cluster.topology
-        addresses = [f"{VIP}/24", f"{VIP6}/64", *([f"{shape.gateway}/24 dev eth1", f"{shape.gateway6}/64 dev eth1"] if shape.gateway else [])]
-        router = f'[virtual_router.db]\ninterface = "eth0"\nvrid = 51\nadvert_interval = "500ms"\naddresses = {addresses}\n'
+        addresses = [
+            f"{VIP}/24",
+            f"{VIP6}/64",
+            *([f"{shape.gateway}/24 dev eth1", f"{shape.gateway6}/64 dev eth1"] if shape.gateway else []),
+        ]
+        router = (
+            f'[virtual_router.db]\ninterface = "eth0"\nvrid = 51\nadvert_interval = "500ms"\naddresses = {addresses}\n'
+        )
         return Director(self.cluster[name], f'{router}priority = {150 if name == "d1" else 100}\n{services}').start()
 
     def connect(self, port: int, server: str, address: str = VIP):
@@ -63,7 +76,12 @@ def make_site(make_cluster):
 
 
 def wait_states(director, service: str, states: str) -> None:
-    wait_for(lambda: " ".join(director.servers(service).values()) == states, 30, f"{service} on {director.node.name} has {states}", interval=0.2)
+    wait_for(
+        lambda: " ".join(director.servers(service).values()) == states,
+        30,
+        f"{service} on {director.node.name} has {states}",
+        interval=0.2,
+    )
 
 
 def lvsctl(director, *words) -> str:
@@ -82,8 +100,11 @@ def test_a_replicated_database_as_behind_haproxy(make_site, method):
     site = make_site(method)
     s1, s2, _ = site.servers
     s1.passes.add("/primary")
-    director = site.director("d1", site.service("writer", 5000, f'select = "one"\ncheck = {CHECK("/primary")}') +
-                             site.service("one-at-a-time", 3306, f'check = {CHECK("/synced")}', tiers=(0, 1, 2)))
+    director = site.director(
+        "d1",
+        site.service("writer", 5000, f'select = "one"\ncheck = {CHECK("/primary")}')
+        + site.service("one-at-a-time", 3306, f'check = {CHECK("/synced")}', tiers=(0, 1, 2)),
+    )
     director.wait_routers("master", 60)
     idle = site.wait_for_clients(5000, "s1")
     assert [(each["state"], each["servers_up"]) for each in director.status()["services"]] == [("up", 2), ("up", 3)]
@@ -167,7 +188,11 @@ def test_a_pair_has_one_writer_and_does_not_fail_back(make_site, method):
     wait_closed([session])
     wait_states(second, "db", "up standby")
     former = site.cluster["s2"].address()
-    wait_for(lambda: former not in second.node.run(["ipvsadm", "-Lnc"]).stdout, 20, "the backup has no session of the former server")
+    wait_for(
+        lambda: former not in second.node.run(["ipvsadm", "-Lnc"]).stdout,
+        20,
+        "the backup has no session of the former server",
+    )
     assert first.stop() == 0
     second.wait_routers("master")
     site.wait_for_clients(3306, "s1")
@@ -180,16 +205,29 @@ def test_every_removal_resets_idle_clients(make_site, method):
     site = make_site(method)
     s1, client = site.servers[0], site.cluster["c1"]
     s1.passes.add("/primary")  # the last server loses its sessions only with its role
-    director = site.director("d1", site.service("db", 3306, f'on_failure = "remove"\ncheck = {CHECK("/primary")}', tiers=(0,)) +
-                             site.service("other", 5000, "", tiers=(0,)))
+    director = site.director(
+        "d1",
+        site.service("db", 3306, f'on_failure = "remove"\ncheck = {CHECK("/primary")}', tiers=(0,))
+        + site.service("other", 5000, "", tiers=(0,)),
+    )
     director.wait_routers("master", 60)
 
     # No server is left, a firewall tracks connections, and the first tickles are lost.
-    director.node.run(["nft", "table inet t { chain input { type filter hook input priority 0; tcp dport { 3306, 5000 } accept; "
-                              "tcp sport 5432 accept; ct state invalid drop; }; }"])
+    director.node.run(
+        [
+            "nft",
+            "table inet t { chain input { type filter hook input priority 0; tcp dport { 3306, 5000 } accept; "
+            "tcp sport 5432 accept; ct state invalid drop; }; }",
+        ]
+    )
     idle, bystander = [site.wait_for_clients(3306, "s1") for _ in range(3)], site.connect(5000, "s1")
-    client.run(["nft", "table ip t { chain input { type filter hook input priority 0; tcp sequence 0 tcp flags == ack "
-                       "numgen inc mod 1000 < 3 drop; }; }"])
+    client.run(
+        [
+            "nft",
+            "table ip t { chain input { type filter hook input priority 0; tcp sequence 0 tcp flags == ack "
+            "numgen inc mod 1000 < 3 drop; }; }",
+        ]
+    )
     s1.passes.clear()
     wait_closed(idle)
     wait_for(lambda: len(s1.sessions) == 1, 20, "only the session of the other service is left")
@@ -204,7 +242,9 @@ def test_every_removal_resets_idle_clients(make_site, method):
     if method == "proxy" or (method == "fullnat" and not is_ours()):
         return
     s1.passes.add("/synced")
-    director.accept(director.config.read_text() + site.service("sloppy", 5432, f'select = "one"\ncheck = {CHECK("/synced")}'))
+    director.accept(
+        director.config.read_text() + site.service("sloppy", 5432, f'select = "one"\ncheck = {CHECK("/synced")}')
+    )
     director.node.sysctl({"net.ipv4.vs.sloppy_tcp": 1})
     idle = site.wait_for_clients(5432, "s1")
     s1.passes.clear()

@@ -8,4 +8,6 @@ from labkit.loading import load
 LAB = {"kernels": ["6.1"], "ipvs": "bundled", "memory": 2048, "timeout": 900}
 
 stock = load(Path(__file__).with_name("test_select.py"))
-globals().update({name: value for name, value in vars(stock).items() if name.startswith("test_") or name == "make_site"})
+globals().update(
+    {name: value for name, value in vars(stock).items() if name.startswith("test_") or name == "make_site"}
+)

@@ -17,7 +17,9 @@ PORT, DIRECT = 80, 81
 
 
 def make(make_cluster, forward):
-    cluster = make_cluster(topology.nat(directors=1, servers=2) if forward == "nat" else topology.dr(directors=1, servers=2))
+    cluster = make_cluster(
+        topology.nat(directors=1, servers=2) if forward == "nat" else topology.dr(directors=1, servers=2)
+    )
     for server in cluster.with_role(topology.SERVER):
         if forward == "tun":
             server.accept_tunnels(4)
@@ -98,7 +100,9 @@ def test_dr_a_missing_address_and_a_firewall_are_found(make_cluster):
     director = start(cluster, "dr")
     address = ["dev", "lo"]
     vip = cluster.topology.vip + "/32"
-    broken_and_mended(cluster, director, "dr", ["ip", "addr", "del", vip, *address], ["ip", "addr", "add", vip, *address])
+    broken_and_mended(
+        cluster, director, "dr", ["ip", "addr", "del", vip, *address], ["ip", "addr", "add", vip, *address]
+    )
     block = drop(cluster, PORT)
     broken_and_mended(cluster, director, "dr", rule(block, "A"), rule(block, "D"))
 
@@ -107,15 +111,22 @@ def test_dr_over_ipv6(make_cluster):
     cluster = make(make_cluster, "dr")
     director = start(cluster, "dr", version=6)
     vip = cluster.topology.vip6 + "/128"
-    broken_and_mended(cluster, director, "dr", ["ip", "addr", "del", vip, "dev", "lo"],
-                      ["ip", "addr", "add", vip, "dev", "lo", "nodad"], version=6)
+    broken_and_mended(
+        cluster,
+        director,
+        "dr",
+        ["ip", "addr", "del", vip, "dev", "lo"],
+        ["ip", "addr", "add", vip, "dev", "lo", "nodad"],
+        version=6,
+    )
 
 
 def test_tun_a_wrong_tunnel_is_found(make_cluster):
     cluster = make(make_cluster, "tun")
     director = start(cluster, "tun")
-    broken_and_mended(cluster, director, "tun", ["ip", "link", "set", "tunl0", "down"],
-                      ["ip", "link", "set", "tunl0", "up"])
+    broken_and_mended(
+        cluster, director, "tun", ["ip", "link", "set", "tunl0", "down"], ["ip", "link", "set", "tunl0", "up"]
+    )
 
 
 def test_nat_a_firewall_for_other_addresses_is_found(make_cluster):
@@ -129,7 +140,7 @@ def test_nat_a_firewall_for_other_addresses_is_found(make_cluster):
 def test_a_backup_checks_as_well_and_a_master_that_holds_the_address_goes_on(make_cluster):
     cluster = make(make_cluster, "dr")
     d1 = cluster["d1"]
-    text = config(cluster, "dr").replace("vrid = 51", "vrid = 51\nstartup_delay = \"8s\"")
+    text = config(cluster, "dr").replace("vrid = 51", 'vrid = 51\nstartup_delay = "8s"')
     director = Director(d1, text).start()
     director.wait_servers("through", states(cluster, PORT), timeout=40)
     assert cluster.topology.vip not in d1.addresses(), "it was master before its servers were known"
@@ -141,8 +152,13 @@ def test_a_backup_checks_as_well_and_a_master_that_holds_the_address_goes_on(mak
 
 
 def checks(director):
-    return [check for service in director.status()["services"] if service["name"] == "through"
-            for server in service["servers"] for check in server["checks"]]
+    return [
+        check
+        for service in director.status()["services"]
+        if service["name"] == "through"
+        for server in service["servers"]
+        for check in server["checks"]
+    ]
 
 
 def test_ways_are_told_apart_from_services_and_repaired(make_cluster):
@@ -168,10 +184,15 @@ def test_where_answers_are_dropped_nothing_is_said_of_the_server(make_cluster):
     d1.run(["ip", "link", "add", "vip0", "up", "type", "dummy"])
     d1.run(["ip", "addr", "add", cluster.topology.vip + "/32", "dev", "vip0"])
     d1.sysctl({"net.ipv4.conf.eth0.rp_filter": 1})
-    director = Director(d1, config(cluster, "dr").partition("[virtual_router.web]")[0] + services_of(cluster, "dr")).start()
+    director = Director(
+        d1, config(cluster, "dr").partition("[virtual_router.web]")[0] + services_of(cluster, "dr")
+    ).start()
     refused = "not checked: this host refuses responses from the service's address"
-    wait_for(lambda: [check["reason"][:len(refused)] for check in checks(director)] == [refused] * 2, 40,
-             "both checks say that they cannot be")
+    wait_for(
+        lambda: [check["reason"][: len(refused)] for check in checks(director)] == [refused] * 2,
+        40,
+        "both checks say that they cannot be",
+    )
     d1.sysctl({"net.ipv4.conf.eth0.rp_filter": 2})
     director.wait_servers("through", states(cluster, PORT), timeout=40)
     assert " is down" not in director.log()

@@ -33,12 +33,17 @@ def test_sessions_and_adverts_end_with_the_grant(make_site):
     site = make_site("nat", directors=2)
     cluster = site.cluster
     with contextlib.closing(AddressTrace(cluster)) as trace:
+
         def wait_holder(name):
             wait_for(lambda: trace.holders(VIP) == trace.holders(VIP6) == {name}, 60, f"{name} has the addresses", 0.1)
 
         cluster["d1"].run(["modprobe", "ip_vs"])
         etcd = Etcd(cluster["s3"]).start()
-        text = site.service("db", 5000, f'select = "one"\ncheck = {select.CHECK("/synced")}') + key_table(cluster) + witness_table(etcd.url)
+        text = (
+            site.service("db", 5000, f'select = "one"\ncheck = {select.CHECK("/synced")}')
+            + key_table(cluster)
+            + witness_table(etcd.url)
+        )
         first = site.director("d1", text)
         wait_holder("d1")
 
@@ -46,7 +51,9 @@ def test_sessions_and_adverts_end_with_the_grant(make_site):
         assert says(session, b"hello")
         etcd.process.send(signal.SIGSTOP)
         wait_for(lambda: not trace.holders(VIP), 20, "d1 gives up")
-        wait_for(lambda: is_closed(session) and not site.servers[0].sessions, 2, "both ends are reset before the lease ends")
+        wait_for(
+            lambda: is_closed(session) and not site.servers[0].sessions, 2, "both ends are reset before the lease ends"
+        )
         etcd.process.send(signal.SIGCONT)
         site.wait_for_clients(5000, "s1")
 

@@ -22,8 +22,15 @@ def test_modprobe_finds_the_kernels_own_modules(module):
 
 
 def test_the_usual_file_systems_are_there():
-    for path in ("/proc/self", "/sys/class/net/lo", "/dev/null", "/dev/pts/ptmx", "/sys/kernel/debug/sched",
-                 "/sys/kernel/tracing/trace", "/sys/fs/cgroup/cgroup.procs"):
+    for path in (
+        "/proc/self",
+        "/sys/class/net/lo",
+        "/dev/null",
+        "/dev/pts/ptmx",
+        "/sys/kernel/debug/sched",
+        "/sys/kernel/tracing/trace",
+        "/sys/fs/cgroup/cgroup.procs",
+    ):
         assert os.path.exists(path), path
     for directory in ("/tmp", "/run", "/var/lib", "/dev/shm", "/etc"):
         path = Path(directory, "lab-writes-here")

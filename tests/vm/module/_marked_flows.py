@@ -33,8 +33,12 @@ class MarkedFlows(ExitStack):
         self.callback(lambda: [self._close(key.fileobj) for key in list(self.selector.get_map().values())])
         self.open = 0
         ports = ", ".join(str(where[1]) for where in services.values())
-        self.counters = [self.enter_context(rules(node, "input", f"meta l4proto {{ tcp, udp }} th sport {{ {ports} }} @ih,0,8 != {number} counter"))
-                         for number, node in enumerate(clients)]
+        self.counters = [
+            self.enter_context(
+                rules(node, "input", f"meta l4proto {{ tcp, udp }} th sport {{ {ports} }} @ih,0,8 != {number} counter")
+            )
+            for number, node in enumerate(clients)
+        ]
         listener, datagrams = (open_socket(server, 4, protocol, ("", port)) for protocol in (TCP, UDP))
         listener.listen(1024)
         self._watch(listener, self._accept)
@@ -68,6 +72,7 @@ class MarkedFlows(ExitStack):
 
     def _later(self, longest: float, action, *arguments) -> None:
         """Most delays are short."""
+
         def act() -> None:
             with suppress(OSError):
                 action(*arguments)
@@ -84,7 +89,9 @@ class MarkedFlows(ExitStack):
     # The clients
 
     def _begin_some(self) -> None:
-        number, kinds = self.dice.randrange(len(self.clients)), self.dice.choices((socket.SOCK_STREAM, socket.SOCK_DGRAM), k=10)
+        number, kinds = self.dice.randrange(len(self.clients)), self.dice.choices(
+            (socket.SOCK_STREAM, socket.SOCK_DGRAM), k=10
+        )
         for one in self.clients[number].in_namespace(lambda: [socket.socket(type=kind) for kind in kinds]):
             self._begin(one, MARK.pack(number, self.begun, time.monotonic()))
 
@@ -115,8 +122,15 @@ class MarkedFlows(ExitStack):
         """A TCP client closes, resets or vanishes."""
         self.open -= 1
         with suppress(OSError):
-            one.setsockopt(*self.dice.choice([(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 0, 0)),
-                                              (socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0)), (TCP, TCP_REPAIR, 1)]))
+            one.setsockopt(
+                *self.dice.choice(
+                    [
+                        (socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 0, 0)),
+                        (socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0)),
+                        (TCP, TCP_REPAIR, 1),
+                    ]
+                )
+            )
         self._close(one)
 
     # The server

@@ -14,7 +14,9 @@ TESTS = Path(__file__).resolve().parents[2]
 
 
 def sh(command):
-    return subprocess.run(command, shell=True, check=True, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT).stdout
+    return subprocess.run(
+        command, shell=True, check=True, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT
+    ).stdout
 
 
 @pytest.mark.short
@@ -26,12 +28,16 @@ def test_anyone_can_tell_which_module_is_loaded():
 
 @pytest.mark.short
 def test_the_example_of_the_lvs_documentation():
-    sh("ipvsadm -A -t 207.175.44.110:80 -s rr; ipvsadm -a -t 207.175.44.110:80 -r 192.168.10.1:80 -m;"
-       "ipvsadm -a -t 207.175.44.110:80 -r 192.168.10.2:80 -m")
+    sh(
+        "ipvsadm -A -t 207.175.44.110:80 -s rr; ipvsadm -a -t 207.175.44.110:80 -r 192.168.10.1:80 -m;"
+        "ipvsadm -a -t 207.175.44.110:80 -r 192.168.10.2:80 -m"
+    )
     saved = sh("ipvsadm -Sn")
-    assert saved == ("-A -t 207.175.44.110:80 -s rr\n"
-                     "-a -t 207.175.44.110:80 -r 192.168.10.1:80 -m -w 1\n"
-                     "-a -t 207.175.44.110:80 -r 192.168.10.2:80 -m -w 1\n")
+    assert saved == (
+        "-A -t 207.175.44.110:80 -s rr\n"
+        "-a -t 207.175.44.110:80 -r 192.168.10.1:80 -m -w 1\n"
+        "-a -t 207.175.44.110:80 -r 192.168.10.2:80 -m -w 1\n"
+    )
     shown = sh("ipvsadm -Ln")
     assert "TCP  207.175.44.110:80 rr\n" in shown and "-> 192.168.10.1:80              Masq    1" in shown
     sh("ipvsadm -C")
@@ -41,11 +47,13 @@ def test_the_example_of_the_lvs_documentation():
 @pytest.fixture
 def two_ends():
     """A director `near` and a server `far`, in namespaces of their own."""
-    sh("ip netns add near; ip netns add far; ip link add to0 netns near type veth peer name to1 netns far;"
-       "for n in near far; do ip -n $n link set lo up; done; ip -n near link set to0 up; ip -n far link set to1 up;"
-       "ip -n near addr add 192.0.2.1/32 dev lo; ip -n near addr add 2001:db8:f::1/128 dev lo nodad;"
-       "ip -n near addr add 10.0.1.1/24 dev to0; ip -n far addr add 10.0.1.2/24 dev to1;"
-       "ip -n near addr add 2001:db8:1::1/64 dev to0 nodad; ip -n far addr add 2001:db8:1::2/64 dev to1 nodad")
+    sh(
+        "ip netns add near; ip netns add far; ip link add to0 netns near type veth peer name to1 netns far;"
+        "for n in near far; do ip -n $n link set lo up; done; ip -n near link set to0 up; ip -n far link set to1 up;"
+        "ip -n near addr add 192.0.2.1/32 dev lo; ip -n near addr add 2001:db8:f::1/128 dev lo nodad;"
+        "ip -n near addr add 10.0.1.1/24 dev to0; ip -n far addr add 10.0.1.2/24 dev to1;"
+        "ip -n near addr add 2001:db8:1::1/64 dev to0 nodad; ip -n far addr add 2001:db8:1::2/64 dev to1 nodad"
+    )
     yield
     sh("ip netns del near; ip netns del far")
 

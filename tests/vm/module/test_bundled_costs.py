@@ -56,7 +56,9 @@ def test_namespaces_end_together():
     subprocess.run(["modprobe", "ip_vs"], check=True)
     unused = min(seconds_to_end(60) for _ in range(3))
     used = min(seconds_to_end(60, with_service=True) for _ in range(3))
-    print(f"60 namespaces end in {without:.3f} s without the module, {unused:.3f} s with it, {used:.3f} s with services")
+    print(
+        f"60 namespaces end in {without:.3f} s without the module, {unused:.3f} s with it, {used:.3f} s with services"
+    )
     assert unused < 1.5 * without + 0.1
     assert used < 2 * without + 0.3
 
@@ -69,8 +71,10 @@ def allocations():
     """Allocations and frees, from the kernel's own trace."""
     if not (TRACING / "events").exists():
         subprocess.run(["mount", "-t", "tracefs", "tracefs", TRACING], check=True)
-    events = {TRACING / "events/kmem/kmem_cache_free": 'name == "ip_vs_conn"',
-              TRACING / "events/kmem/kmem_cache_alloc": "bytes_alloc == 128"}
+    events = {
+        TRACING / "events/kmem/kmem_cache_free": 'name == "ip_vs_conn"',
+        TRACING / "events/kmem/kmem_cache_alloc": "bytes_alloc == 128",
+    }
     (TRACING / "buffer_size_kb").write_text("8192\n")
     for event, only in events.items():
         (event / "filter").write_text(only + "\n")
@@ -87,7 +91,11 @@ def test_a_datagram_scheduled_alone_leaves_nothing_behind(allocations):
     world = stage.World()
     director = stage.Director(world)
     with director.inside():
-        subprocess.run(f"ipvsadm -A -u {VIP}:80 -s rr -o; ipvsadm -a -u {VIP}:80 -r {stage.SERVERS[0]}:80 -m", shell=True, check=True)
+        subprocess.run(
+            f"ipvsadm -A -u {VIP}:80 -s rr -o; ipvsadm -a -u {VIP}:80 -r {stage.SERVERS[0]}:80 -m",
+            shell=True,
+            check=True,
+        )
     for port in range(2000, 2400):
         director.inject("cl", wire.ip(stage.CLIENTS[0], VIP, wire.udp(port, 80)))
     assert len(director.harvest()) == 400
@@ -121,8 +129,10 @@ def test_totals_are_read_without_looking_at_every_server(name):
         path = f"/proc/thread-self/net/{name}"
         subprocess.run(f"ipvsadm -A -u {VIP}:80", shell=True, check=True)
         alone = seconds_to_read(path)
-        lines = [f"-A -u {VIP}:{port}\n" + "".join(f"-a -u {VIP}:{port} -r {server}:80 -m\n" for server in stage.SERVERS[:5])
-                 for port in range(1000, 1500)]
+        lines = [
+            f"-A -u {VIP}:{port}\n" + "".join(f"-a -u {VIP}:{port} -r {server}:80 -m\n" for server in stage.SERVERS[:5])
+            for port in range(1000, 1500)
+        ]
         subprocess.run(["ipvsadm", "-R"], input="".join(lines), text=True, check=True)
         among_many = seconds_to_read(path)
     director.close()

@@ -68,17 +68,21 @@ class Control:
 
     def command(self, text: str) -> None:
         """The server must see that all its bytes have arrived."""
-        packet, = self.field.send(ip(self.client, self.vip, tcp(4000, 21, ACK, self.client_next, self.received, text.encode())))
+        (packet,) = self.field.send(
+            ip(self.client, self.vip, tcp(4000, 21, ACK, self.client_next, self.received, text.encode()))
+        )
         self.client_next += len(text)
         assert struct.unpack_from("!I", packet, self.header + 8)[0] == self.server_next
 
     def reply(self, text: str) -> str:
         """Returns the text that the client gets, which must follow the text before it."""
-        packet, = self.field.reply(ip(self.server, self.client, tcp(2100, 4000, ACK, self.server_next, self.client_next, text.encode())))
+        (packet,) = self.field.reply(
+            ip(self.server, self.client, tcp(2100, 4000, ACK, self.server_next, self.client_next, text.encode()))
+        )
         assert struct.unpack_from("!I", packet, self.header + 4)[0] == self.received
         self.server_next += len(text)
         self.received += len(packet) - self.header - 20
-        return packet[self.header + 20:].decode()
+        return packet[self.header + 20 :].decode()
 
     def expected(self) -> list[tuple[int, int]]:
         """The client's port and the virtual port of each expected data connection; 0 stands for any."""
@@ -148,7 +152,12 @@ def test_a_sip_template_counts_as_three_connections(field):
     field.sysctl("conn_max", 90)
     assert field.ipvsadm(f"-A -u {VIP}:5060 -s rr -p 60 --pe sip --ops").returncode == 0
     field.dest(("udp", VIP, 5060), SERVER, 5060)
-    field.send(*(ip(CLIENT, VIP, udp(5060, 5060, f"INVITE sip:a SIP/2.0\r\nCall-ID: {call:0255}\r\n\r\n".encode())) for call in range(100)))
+    field.send(
+        *(
+            ip(CLIENT, VIP, udp(5060, 5060, f"INVITE sip:a SIP/2.0\r\nCall-ID: {call:0255}\r\n\r\n".encode()))
+            for call in range(100)
+        )
+    )
     templates = len(field.connections())
     assert 20 <= templates <= 30
     assert field.limits()["connections"] == 3 * templates
@@ -156,7 +165,11 @@ def test_a_sip_template_counts_as_three_connections(field):
 
 # ---- tunnels
 
-TUNNELS = {"ipip": ((IPIP, 0, 0), 0), "gue": ((GUE, 6080, 1), 12), "gre": ((GRE, 0, 1), 8)}  # the settings; the size of the header
+TUNNELS = {
+    "ipip": ((IPIP, 0, 0), 0),
+    "gue": ((GUE, 6080, 1), 12),
+    "gre": ((GRE, 0, 1), 8),
+}  # the settings; the size of the header
 UDP_SEGMENT = 103
 
 
@@ -169,7 +182,7 @@ def test_only_plain_tcp_enters_a_tunnel_merged(field, six, kind):
     for protocol in ("tcp", "udp"):
         field.cluster((protocol, vip, 80), [server], method=TUNNEL, tunnel=tunnel)
     field.send(ip(client, vip, tcp(4000, 80, SYN)))
-    merged, = field.send_gso(ip(client, vip, tcp(4000, 80, ACK, data=bytes(3000), partial=True)), 1000)
+    (merged,) = field.send_gso(ip(client, vip, tcp(4000, 80, ACK, data=bytes(3000), partial=True)), 1000)
     assert len(merged) == 2 * header + extra + 20 + 3000
 
     pieces = [b"a" * 1000, b"b" * 1000, b"c" * 500]
@@ -178,8 +191,8 @@ def test_only_plain_tcp_enters_a_tunnel_merged(field, six, kind):
     with sender:
         sender.setsockopt(socket.IPPROTO_UDP, UDP_SEGMENT, 1000)
         sender.sendto(b"".join(pieces), (vip, 80))
-    inner = [packet[header + extra:] for packet in field.send()]
-    assert [packet[header + 8:] for packet in inner] == pieces
+    inner = [packet[header + extra :] for packet in field.send()]
+    assert [packet[header + 8 :] for packet in inner] == pieces
     for packet in inner:
         source, target = (packet[8:24], packet[24:40]) if six else (packet[12:16], packet[16:20])
         assert fold(packet[header:], pseudo(source, target, socket.IPPROTO_UDP, len(packet) - header)) == 0xFFFF
@@ -191,8 +204,12 @@ def test_the_fast_path_segments_for_a_tunnel_too(field):
     field.cluster(("udp", VIP, 80), [SERVER], method=TUNNEL)
     link = field.director.outside["cl"]
     mac = ":".join(f"{octet:02x}" for octet in stage.DIRECTOR_MAC["cl"])
-    subprocess.run(f"ip addr add 10.0.0.99/24 dev {link} && ip neigh add 10.0.0.1 lladdr {mac} dev {link} && "
-                   f"ip route add {VIP} via 10.0.0.1", shell=True, check=True)
+    subprocess.run(
+        f"ip addr add 10.0.0.99/24 dev {link} && ip neigh add 10.0.0.1 lladdr {mac} dev {link} && "
+        f"ip route add {VIP} via 10.0.0.1",
+        shell=True,
+        check=True,
+    )
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as sender:
         sender.setsockopt(socket.IPPROTO_UDP, UDP_SEGMENT, 100)
 
@@ -221,8 +238,12 @@ def test_the_fast_path_does_not_take_rtnl(field):
         (trace / "set_ftrace_filter").write_text("rtnl_lock lvs_fast_watch")
         (trace / "current_tracer").write_text("function")
         field.cluster(("udp", VIP, 80), [SERVER])
-        wait_for(lambda: field.send(ip(CLIENT, VIP, udp(4000, 80))) and (trace / "trace").read_text().count(": lvs_fast_watch ") > 3,
-                 60, "the work item has run four times")
+        wait_for(
+            lambda: field.send(ip(CLIENT, VIP, udp(4000, 80)))
+            and (trace / "trace").read_text().count(": lvs_fast_watch ") > 3,
+            60,
+            "the work item has run four times",
+        )
         assert field.fast() and not re.search(r"rtnl_lock <-lvs_", (trace / "trace").read_text())
     finally:
         trace.rmdir()

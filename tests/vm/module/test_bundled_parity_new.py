@@ -8,5 +8,6 @@ from labkit.loading import load
 LAB = {"size": "long", "kernels": ["new"], "ipvs": "bundled", "memory": 2048, "timeout": 900}
 
 stock = load(Path(__file__).with_name("test_kernel_parity.py"))
-globals().update({name: value for name, value in vars(stock).items()
-                  if name.startswith("test_") or name in ("namespace", "family")})
+globals().update(
+    {name: value for name, value in vars(stock).items() if name.startswith("test_") or name in ("namespace", "family")}
+)

@@ -67,7 +67,11 @@ def test_a_table_is_as_large_as_the_sysctl_says(director):
     assert sum(chains.values()) == 256 and chains["Conn buckets empty"] < 256
     (SYSCTL / "conn_lfactor").write_text("-8\n")
     # A connection by NAT has two entries.
-    wait_for(lambda: told_size() == 16384, 10, "the table has 2^8 buckets for each of 80 entries, rounded down to a power of two")
+    wait_for(
+        lambda: told_size() == 16384,
+        10,
+        "the table has 2^8 buckets for each of 80 entries, rounded down to a power of two",
+    )
     (SYSCTL / "conn_lfactor").write_text("0\n")
     wait_for(lambda: told_size() == 256, 10, "the table is as small as it gets")
     (SYSCTL / "svc_lfactor").write_text("-8\n")

@@ -41,7 +41,10 @@ class Flow:
         self.client = (stage.CLIENTS6 if six else stage.CLIENTS)[0]
         self.server = (stage.SERVERS6 if six else stage.SERVERS)[0]
         bracketed = (f"[{self.vip}]", f"[{self.server}]") if six else (self.vip, self.server)
-        self.run(f"ipvsadm -A -u {bracketed[0]}:80 -s rr", f"ipvsadm -a -u {bracketed[0]}:80 -r {bracketed[1]}:80 {OPTION[method]}")
+        self.run(
+            f"ipvsadm -A -u {bracketed[0]}:80 -s rr",
+            f"ipvsadm -a -u {bracketed[0]}:80 -r {bracketed[1]}:80 {OPTION[method]}",
+        )
         with director.inside():
             self.family = nl.Generic("LVSD_IPVS")
 
@@ -118,17 +121,27 @@ def test_every_packet_is_counted(director):
     assert flow.requests(40) == 40
     assert flow.answers(30) == 30
     with director.inside():
-        listed = subprocess.run(["ipvsadm", "-Ln", "--stats", "--exact"], check=True, text=True, stdout=subprocess.PIPE).stdout
+        listed = subprocess.run(
+            ["ipvsadm", "-Ln", "--stats", "--exact"], check=True, text=True, stdout=subprocess.PIPE
+        ).stdout
     totals = next(line for line in listed.splitlines() if line.startswith("UDP")).split()
     assert totals[3:5] == ["40", "30"]
 
 
-HOOKS = {"prerouting": "requests", "input": "requests", "forward": "answers", "output": "requests", "postrouting": "requests"}
+HOOKS = {
+    "prerouting": "requests",
+    "input": "requests",
+    "forward": "answers",
+    "output": "requests",
+    "postrouting": "requests",
+}
 
 
 def counted(flow: Flow, hook: str) -> int:
     with flow.director.inside():
-        listed = subprocess.run(["nft", "list", "table", "inet", "t"], check=True, text=True, stdout=subprocess.PIPE).stdout
+        listed = subprocess.run(
+            ["nft", "list", "table", "inet", "t"], check=True, text=True, stdout=subprocess.PIPE
+        ).stdout
     return int(listed.split("packets ")[1].split()[0])
 
 
@@ -144,8 +157,16 @@ def test_a_rule_sees_every_packet(director, hook):
     assert send(30) == 30
     assert counted(flow, hook) == 30
     wait_for(lambda: flow.blocker().startswith("nft_do_chain"), 10, "the module says what is in the way")
-    assert flow.blocker().endswith({"prerouting": "PRE_ROUTING", "input": "LOCAL_IN", "forward": "FORWARD",
-                                    "output": "LOCAL_OUT", "postrouting": "POST_ROUTING"}[hook] + ": c")
+    assert flow.blocker().endswith(
+        {
+            "prerouting": "PRE_ROUTING",
+            "input": "LOCAL_IN",
+            "forward": "FORWARD",
+            "output": "LOCAL_OUT",
+            "postrouting": "POST_ROUTING",
+        }[hook]
+        + ": c"
+    )
     flow.run("nft delete table inet t")
     flow.until_fast()
     assert flow.blocker() == ""
@@ -164,31 +185,50 @@ def test_a_rule_stops_the_fast_path_of_its_own_family(director):
 REQUESTS, ANSWERS = 40, 30
 # The packets that each hook sees. IPVS takes the requests out of INPUT at priority 98: before the table "security" of iptables-nft,
 # whose priority is 150, and behind that of iptables-legacy.
-SEEN = {"prerouting": REQUESTS + ANSWERS, "input": REQUESTS, "forward": ANSWERS, "output": REQUESTS, "postrouting": REQUESTS + ANSWERS}
+SEEN = {
+    "prerouting": REQUESTS + ANSWERS,
+    "input": REQUESTS,
+    "forward": ANSWERS,
+    "output": REQUESTS,
+    "postrouting": REQUESTS + ANSWERS,
+}
 EVERY = list(SEEN)
 NFT_TABLES = {"raw": ["prerouting", "output"], "mangle": EVERY, "filter": EVERY[1:4]}
 TABLES = {"iptables-nft": NFT_TABLES, "iptables-legacy": NFT_TABLES | {"security": EVERY[1:4]}}
 
 
 def nft_rules(_) -> str:
-    chains = [f"chain {hook}_{number} {{ type filter hook {hook} priority {priority}; meta l4proto udp counter; }}; "
-              for hook in EVERY for number, priority in enumerate((-300, -150, 0, 50))]
+    chains = [
+        f"chain {hook}_{number} {{ type filter hook {hook} priority {priority}; meta l4proto udp counter; }}; "
+        for hook in EVERY
+        for number, priority in enumerate((-300, -150, 0, 50))
+    ]
     return f"nft 'table inet t {{ {''.join(chains)} }}'"
 
 
 def nft_counts(_) -> list[tuple[str, int]]:
     listed = output("nft", "-j", "list", "table", "inet", "t")
     rules = [entry["rule"] for entry in json.loads(listed)["nftables"] if "rule" in entry]
-    return [(rule["chain"].split("_")[0], part["counter"]["packets"]) for rule in rules for part in rule["expr"] if "counter" in part]
+    return [
+        (rule["chain"].split("_")[0], part["counter"]["packets"])
+        for rule in rules
+        for part in rule["expr"]
+        if "counter" in part
+    ]
 
 
 def iptables_rules(program: str) -> str:
-    return "; ".join(f"{program} -t {table} -A {hook.upper()} -p udp" for table, hooks in TABLES[program].items() for hook in hooks)
+    return "; ".join(
+        f"{program} -t {table} -A {hook.upper()} -p udp" for table, hooks in TABLES[program].items() for hook in hooks
+    )
 
 
 def iptables_counts(program: str) -> list[tuple[str, int]]:
     listed = "".join(output(f"{program}-save", "-c", "-t", table) for table in TABLES[program])
-    return [(hook.lower(), int(packets)) for packets, hook in re.findall(r"^\[(\d+):\d+\] -A (\S+) -p udp", listed, re.MULTILINE)]
+    return [
+        (hook.lower(), int(packets))
+        for packets, hook in re.findall(r"^\[(\d+):\d+\] -A (\S+) -p udp", listed, re.MULTILINE)
+    ]
 
 
 def output(*command: str) -> str:
@@ -213,12 +253,18 @@ def test_each_hook_of_each_table_counts_every_packet(director, program, is_under
 
 def test_rules_at_the_device_see_every_packet_of_the_fast_path(director):
     flow = Flow(director)
-    flow.run("nft 'table netdev t { chain c { type filter hook ingress device cl priority 0; udp length > 0 counter; }; }'")
+    flow.run(
+        "nft 'table netdev t { chain c { type filter hook ingress device cl priority 0; udp length > 0 counter; }; }'"
+    )
     flow.until_fast()
     with director.inside():
+
         def seen() -> int:
-            listed = subprocess.run(["nft", "list", "table", "netdev", "t"], check=True, text=True, stdout=subprocess.PIPE).stdout
+            listed = subprocess.run(
+                ["nft", "list", "table", "netdev", "t"], check=True, text=True, stdout=subprocess.PIPE
+            ).stdout
             return int(listed.split("packets ")[1].split()[0])
+
         before = seen()
     assert flow.requests(30) == 30
     with director.inside():
@@ -244,8 +290,11 @@ def test_always_works_beside_rules_that_change_nothing(director, six, method):
 def test_a_ban_ends_a_flow_that_is_always_fast(director, hook):
     """A firewall is there from the beginning, and a client gets into its set."""
     flow = Flow(director)
-    flow.run(ALWAYS, f"nft 'table inet t {{ set banned {{ type ipv4_addr; }}; "
-                     f"chain c {{ type filter hook {hook} priority 0; meta l4proto udp ip saddr @banned drop; }}; }}'")
+    flow.run(
+        ALWAYS,
+        f"nft 'table inet t {{ set banned {{ type ipv4_addr; }}; "
+        f"chain c {{ type filter hook {hook} priority 0; meta l4proto udp ip saddr @banned drop; }}; }}'",
+    )
     flow.until_fast()
     flow.run(f"nft add element inet t banned '{{ {flow.client} }}'")
     for_a_second(flow.requests)
@@ -275,7 +324,9 @@ def test_off_leaves_no_hook_at_the_device(director):
     flow.until_fast()
 
 
-@pytest.mark.parametrize("change", ["sysctl -q -w net.ipv4.ip_forward=0", "ip rule add iif sa blackhole", "ip link set cl down"])
+@pytest.mark.parametrize(
+    "change", ["sysctl -q -w net.ipv4.ip_forward=0", "ip rule add iif sa blackhole", "ip link set cl down"]
+)
 def test_answers_stop_when_the_stack_would_stop_them(director, change):
     """Flow.answers() needs a director that forwards, so this counts the bytes that leave for the client."""
     size = 1300
@@ -300,9 +351,18 @@ def test_answers_stop_when_the_stack_would_stop_them(director, change):
 
 
 # Docker forwards only what its chains accept. kube-proxy marks clients from outside and hides them behind the node.
-DOCKER = ["-P FORWARD DROP", "-N DOCKER-USER", "-A FORWARD -j DOCKER-USER", "-A DOCKER-USER -p udp -j ACCEPT",
-          f"-A FORWARD -d {stage.FENCE} -j ACCEPT", "-t nat -A POSTROUTING -s 172.17.0.0/16 -j MASQUERADE"]
-KUBE_PROXY = [f"-t nat -A PREROUTING -d {VIP} -j MARK --or-mark 0x4000", "-t nat -A POSTROUTING -m mark --mark 0x4000/0x4000 -j MASQUERADE"]
+DOCKER = [
+    "-P FORWARD DROP",
+    "-N DOCKER-USER",
+    "-A FORWARD -j DOCKER-USER",
+    "-A DOCKER-USER -p udp -j ACCEPT",
+    f"-A FORWARD -d {stage.FENCE} -j ACCEPT",
+    "-t nat -A POSTROUTING -s 172.17.0.0/16 -j MASQUERADE",
+]
+KUBE_PROXY = [
+    f"-t nat -A PREROUTING -d {VIP} -j MARK --or-mark 0x4000",
+    "-t nat -A POSTROUTING -m mark --mark 0x4000/0x4000 -j MASQUERADE",
+]
 
 
 def test_rules_like_dockers_see_every_answer(director):
@@ -317,10 +377,13 @@ def test_rules_like_dockers_see_every_answer(director):
 @pytest.mark.parametrize("mode", [1, 2], ids=["auto", "always"])
 def test_rules_like_kube_proxys_hide_every_request(director, mode):
     flow = Flow(director)
-    flow.run(f"sysctl -q -w net.ipv4.vs.conntrack=1 net.ipv4.vs.fast_path={mode}", *(f"iptables {rule}" for rule in KUBE_PROXY))
+    flow.run(
+        f"sysctl -q -w net.ipv4.vs.conntrack=1 net.ipv4.vs.fast_path={mode}",
+        *(f"iptables {rule}" for rule in KUBE_PROXY),
+    )
     for _ in range(REQUESTS):
         director.inject("cl", wire.ip(flow.client, flow.vip, wire.udp(4000, 80, b"hidden")))
-        (link, frame), = director.harvest()
+        ((link, frame),) = director.harvest()
         assert link == "sa" and socket.inet_aton(flow.client) not in bytes.fromhex(frame)
 
 
@@ -342,12 +405,14 @@ def test_a_path_that_gets_narrow_is_noticed(director):
     flow.run("ip link set sa mtu 600")
     packet = wire.ip(flow.client, flow.vip, wire.udp(4000, 80, bytes(800)))
     director.inject("cl", packet)
-    (link, frame), = director.harvest()
+    ((link, frame),) = director.harvest()
     assert link == "cl" and bytes.fromhex(frame)[10 + 14 + 20] == 3, "an ICMP error: fragmentation needed"
 
 
 @pytest.mark.parametrize("link", ["cl", "sa"])
-@pytest.mark.parametrize("how", ["ip link del {}", "ip netns add away; ip link set {} netns away; ip netns del away"], ids=["gone", "moved"])
+@pytest.mark.parametrize(
+    "how", ["ip link del {}", "ip netns add away; ip link set {} netns away; ip netns del away"], ids=["gone", "moved"]
+)
 def test_a_device_goes_under_traffic(director, link, how):
     """It would not go if a way held it."""
     flow = Flow(director)
@@ -369,7 +434,7 @@ def test_a_neighbour_that_changes_gets_the_next_packet(director):
     flow.until_fast()
     flow.run(f"ip neigh replace {flow.server} lladdr 02:00:00:00:0a:0b dev sa nud permanent")
     director.inject("cl", wire.ip(flow.client, flow.vip, wire.udp(4000, 80, b"next")))
-    (link, frame), = director.harvest()
+    ((link, frame),) = director.harvest()
     assert link == "sa" and bytes.fromhex(frame)[10:16] == bytes.fromhex("020000000a0b")
 
 
@@ -377,8 +442,12 @@ def test_a_device_gets_another_name(director):
     """It has to be down for that, which takes its neighbours away."""
     flow = Flow(director)
     flow.until_fast()
-    flow.run("ip link set cl down", "ip link set cl name renamed", "ip link set renamed up",
-             f"ip neigh replace {flow.client} lladdr {stage.mac_of(flow.client).hex(':')} dev renamed nud permanent")
+    flow.run(
+        "ip link set cl down",
+        "ip link set cl name renamed",
+        "ip link set renamed up",
+        f"ip neigh replace {flow.client} lladdr {stage.mac_of(flow.client).hex(':')} dev renamed nud permanent",
+    )
     director.await_links()
     assert flow.requests(5) == 5
     flow.until_fast()
@@ -409,12 +478,17 @@ def test_the_key_of_a_service_counts_more_than_the_sysctl(make_cluster):
     node, vip = cluster["d1"], cluster["d1"].address()
 
     def text(mode: str) -> str:
-        return f'[virtual_service.dns]\naddress = "{vip}:53"\nforward = "nat"\nprotocol = "udp"\nfast_path = "{mode}"\n' \
-               f'servers = ["{cluster["s1"].address()}:53"]\n'
+        return (
+            f'[virtual_service.dns]\naddress = "{vip}:53"\nforward = "nat"\nprotocol = "udp"\nfast_path = "{mode}"\n'
+            f'servers = ["{cluster["s1"].address()}:53"]\n'
+        )
 
     def fast_of_twenty() -> int:
         def so_far() -> int:
-            return sum(struct.unpack("=I", dict(nl.parse(body[4:]))[PACKETS][:4])[0] for _, body in family.ask(GET_FAST, flags=nl.DUMP)[1])
+            return sum(
+                struct.unpack("=I", dict(nl.parse(body[4:]))[PACKETS][:4])[0]
+                for _, body in family.ask(GET_FAST, flags=nl.DUMP)[1]
+            )
 
         before = so_far()
         for _ in range(20):
@@ -424,9 +498,11 @@ def test_the_key_of_a_service_counts_more_than_the_sysctl(make_cluster):
 
     director = Director(node, text("never")).start()
     wait_for(lambda: "Masq" in node.run(["ipvsadm", "-Ln"]).stdout, 60, "the service is there")
-    with cluster["c1"].in_namespace(lambda: socket.socket(type=socket.SOCK_DGRAM)) as client, \
-            cluster["s1"].in_namespace(lambda: socket.socket(type=socket.SOCK_DGRAM)) as server, \
-            closing(node.in_namespace(lambda: nl.Generic("LVSD_IPVS"))) as family:
+    with cluster["c1"].in_namespace(lambda: socket.socket(type=socket.SOCK_DGRAM)) as client, cluster[
+        "s1"
+    ].in_namespace(lambda: socket.socket(type=socket.SOCK_DGRAM)) as server, closing(
+        node.in_namespace(lambda: nl.Generic("LVSD_IPVS"))
+    ) as family:
         server.bind(("", 53))
         server.settimeout(30)
         assert fast_of_twenty() + fast_of_twenty() == 0

@@ -40,19 +40,31 @@ def both_ways_fast(flow) -> None:
         assert send(5) == 5
         return flow.fast() > before
 
-    wait_for(lambda: all([is_fast(flow.requests), is_fast(flow.answers)]), 30, "both directions take the fast path", interval=0.02)
+    wait_for(
+        lambda: all([is_fast(flow.requests), is_fast(flow.answers)]),
+        30,
+        "both directions take the fast path",
+        interval=0.02,
+    )
 
 
 def counters(flow, table: str = "t") -> list[int]:
     with flow.director.inside():
-        return [int(found) for found in re.findall(r"counter packets (\d+)", plain.output("nft", "list", "table", "inet", table))]
+        return [
+            int(found)
+            for found in re.findall(r"counter packets (\d+)", plain.output("nft", "list", "table", "inet", table))
+        ]
 
 
 # A rule that counts the requests, in a chain that is there already, and the name of that chain.
-COUNTING = {"guide": ("nft insert rule inet lvsd input udp dport 80 counter", "table inet lvsd, chain input"),
-            "firewalld": ("nft insert rule inet firewalld filter_IN_public_log udp dport 80 counter",
-                          "table inet firewalld, chain filter_IN_public_log"),
-            "ufw": ("iptables-nft -I ufw-user-input -p udp --dport 80", "table ip filter, chain ufw-user-input")}
+COUNTING = {
+    "guide": ("nft insert rule inet lvsd input udp dport 80 counter", "table inet lvsd, chain input"),
+    "firewalld": (
+        "nft insert rule inet firewalld filter_IN_public_log udp dport 80 counter",
+        "table inet firewalld, chain filter_IN_public_log",
+    ),
+    "ufw": ("iptables-nft -I ufw-user-input -p udp --dport 80", "table ip filter, chain ufw-user-input"),
+}
 
 
 @pytest.mark.parametrize("name", firewalls.NAMES)
@@ -71,7 +83,10 @@ def test_no_rule_is_skipped_silently(director, tmp_path, name):
         flow.run(command)
         assert flow.requests(30) == 30
         with director.inside():
-            handle, = re.findall(r"udp dport 80 counter packets 30 bytes \d+ # handle (\d+)", plain.output("nft", "-a", "list", "ruleset"))
+            (handle,) = re.findall(
+                r"udp dport 80 counter packets 30 bytes \d+ # handle (\d+)",
+                plain.output("nft", "-a", "list", "ruleset"),
+            )
         lvsd.process.send_signal(signal.SIGCONT)
         named = f"fast path: not used, a rule of the firewall can count its packets: {chain}, handle {handle}"
         wait_for(lambda: named in lvsd.status(), 30, "the status names the rule")
@@ -81,18 +96,32 @@ def test_no_rule_is_skipped_silently(director, tmp_path, name):
 
 
 # Type, hook, priority and match of rules. A rule of REACHED sees so many of 40 requests and 30 answers.
-UNREACHED = [("filter", "prerouting", 0, "udp dport 22"), ("filter", "prerouting", 0, "ct state != new"),
-             ("filter", "input", 0, "ct state != new"), ("filter", "input", 99, ""), ("filter", "forward", 0, "ct state != new"),
-             ("filter", "forward", 100, "ct state != untracked"), ("filter", "output", 0, "ct state != untracked"),
-             ("filter", "postrouting", 0, "ct state != untracked"), ("nat", "input", 0, ""), ("nat", "output", 0, ""),
-             ("nat", "postrouting", 0, "")]
-REACHED = {("filter", "prerouting", -300, "ct state invalid"): 70, ("nat", "prerouting", -100, ""): 70,
-           ("filter", "forward", 0, "ct state new"): 30, ("filter", "output", 0, "ct state untracked"): 40}
+UNREACHED = [
+    ("filter", "prerouting", 0, "udp dport 22"),
+    ("filter", "prerouting", 0, "ct state != new"),
+    ("filter", "input", 0, "ct state != new"),
+    ("filter", "input", 99, ""),
+    ("filter", "forward", 0, "ct state != new"),
+    ("filter", "forward", 100, "ct state != untracked"),
+    ("filter", "output", 0, "ct state != untracked"),
+    ("filter", "postrouting", 0, "ct state != untracked"),
+    ("nat", "input", 0, ""),
+    ("nat", "output", 0, ""),
+    ("nat", "postrouting", 0, ""),
+]
+REACHED = {
+    ("filter", "prerouting", -300, "ct state invalid"): 70,
+    ("nat", "prerouting", -100, ""): 70,
+    ("filter", "forward", 0, "ct state new"): 30,
+    ("filter", "output", 0, "ct state untracked"): 40,
+}
 
 
 def table_of(rules, name: str = "t") -> str:
-    chains = "".join(f"chain c{number} {{ type {kind} hook {hook} priority {priority}; meta l4proto udp {match} counter; }}; "
-                     for number, (kind, hook, priority, match) in enumerate(rules))
+    chains = "".join(
+        f"chain c{number} {{ type {kind} hook {hook} priority {priority}; meta l4proto udp {match} counter; }}; "
+        for number, (kind, hook, priority, match) in enumerate(rules)
+    )
     return f"nft 'add table inet {name}; delete table inet {name}; table inet {name} {{ {chains} }}'"
 
 
@@ -117,13 +146,17 @@ def test_the_rules_see_what_lvsd_expects(director, tmp_path):
 @pytest.mark.long
 def test_what_ends_a_permit(director, tmp_path):
     flow = behind(director, "guide")
-    flow.run("nft 'table inet t { set banned { type ipv4_addr; }; chain c { type filter hook input priority 0; ip saddr @banned drop; }; }'")
+    flow.run(
+        "nft 'table inet t { set banned { type ipv4_addr; }; chain c { type filter hook input priority 0; ip saddr @banned drop; }; }'"
+    )
     with firewalls.Lvsd(tmp_path, flow.vip, flow.server).running(director.inside) as lvsd:
         flow.until_fast()
         flow.run(f"nft add element inet t banned '{{ {flow.client} }}'")
         assert flow.requests(20) == 0
-        flow.run("nft flush set inet t banned",
-                 f"nft 'add chain inet t out {{ type filter hook output priority 0; }}; add rule inet t out ip daddr {stage.SERVERS[1]} counter'")
+        flow.run(
+            "nft flush set inet t banned",
+            f"nft 'add chain inet t out {{ type filter hook output priority 0; }}; add rule inet t out ip daddr {stage.SERVERS[1]} counter'",
+        )
         flow.until_fast()
         lvsd.configure(flow.server, stage.SERVERS[1])
         lvsd.process.send_signal(signal.SIGHUP)
@@ -142,8 +175,12 @@ def test_what_ends_a_permit(director, tmp_path):
 
 def segments(flow, port: int, *steps: tuple[bool, int]) -> list[str]:
     """Each step is a TCP segment: whether the server sends it, and its flags. Returns their fates."""
+
     def fast() -> int:
-        return sum(struct.unpack("=I", dict(nl.parse(body[4:]))[plain.PACKETS])[0] for _, body in flow.family.ask(plain.GET_FAST, flags=nl.DUMP)[1])
+        return sum(
+            struct.unpack("=I", dict(nl.parse(body[4:]))[plain.PACKETS])[0]
+            for _, body in flow.family.ask(plain.GET_FAST, flags=nl.DUMP)[1]
+        )
 
     def fate(back: bool, flags: int) -> str:
         before = fast()
@@ -156,22 +193,36 @@ def segments(flow, port: int, *steps: tuple[bool, int]) -> list[str]:
 
 def test_the_firewall_sees_first_packets_and_what_it_can_tell_apart(director, tmp_path):
     def connection() -> list[str]:
-        return segments(flow, next(ports), (False, wire.SYN), (True, wire.SYN | wire.ACK), *[(False, wire.ACK), (True, wire.ACK)] * 2,
-                        (False, wire.FIN | wire.ACK))
+        return segments(
+            flow,
+            next(ports),
+            (False, wire.SYN),
+            (True, wire.SYN | wire.ACK),
+            *[(False, wire.ACK), (True, wire.ACK)] * 2,
+            (False, wire.FIN | wire.ACK),
+        )
 
     flow, ports = behind(director, "guide"), iter(range(40_000, 60_000))
     with firewalls.Lvsd(tmp_path, flow.vip, flow.server).running(director.inside) as lvsd:
         wait_for(lambda: connection() == ["seen"] * 2 + ["fast"] * 5, 30, "only the first of each direction is seen")
         flow.run("nft insert rule inet lvsd input tcp flags fin drop")
         assert connection()[-1] == "dropped"
-        wait_for(lambda: connection() == ["seen"] * 4 + ["fast"] * 2 + ["dropped"], 30, "only the middle skips the rules")
-        wait_for(lambda: flow.is_fast() and "the firewall sees the first packets" in lvsd.status(), 30, "the status has the cause")
+        wait_for(
+            lambda: connection() == ["seen"] * 4 + ["fast"] * 2 + ["dropped"], 30, "only the middle skips the rules"
+        )
+        wait_for(
+            lambda: flow.is_fast() and "the firewall sees the first packets" in lvsd.status(),
+            30,
+            "the status has the cause",
+        )
 
 
 def test_a_ban_without_a_transaction_and_a_packet_by_another_interface(director, tmp_path):
     flow = behind(director, "guide")
-    flow.run("nft 'table inet t { set banned { type ipv4_addr; flags dynamic; }; chain c { type filter hook input priority -1; "
-             "udp dport 23 add @banned { ip saddr } drop; ip saddr @banned drop; iifname sa drop; }; }'")
+    flow.run(
+        "nft 'table inet t { set banned { type ipv4_addr; flags dynamic; }; chain c { type filter hook input priority -1; "
+        "udp dport 23 add @banned { ip saddr } drop; ip saddr @banned drop; iifname sa drop; }; }'"
+    )
     with firewalls.Lvsd(tmp_path, flow.vip, flow.server).running(director.inside):
         both_ways_fast(flow)
         director.inject("sa", wire.ip(flow.client, flow.vip, wire.udp(4000, 80)))
@@ -189,7 +240,7 @@ def test_a_tracked_flow_of_datagrams(director, tmp_path):
     with firewalls.Lvsd(tmp_path, flow.vip, flow.server).running(director.inside):
         both_ways_fast(flow)
         with director.inside():
-            entry, = plain.output("conntrack", "-L", "-p", "udp").splitlines()
+            (entry,) = plain.output("conntrack", "-L", "-p", "udp").splitlines()
         assert "[ASSURED]" in entry and int(entry.split()[2]) > 60, "the timeout of a stream"
 
 
@@ -215,17 +266,23 @@ def stream(cluster, conntrack: int) -> None:
             left = len(block)
             while left:
                 left -= len(receiver.recv(left)) or pytest.fail("the connection has ended")
-        return struct.unpack("=I", dict(nl.parse(family.ask(plain.GET_FAST, flags=nl.DUMP)[1][0][1][4:]))[plain.PACKETS])[0]
+        return struct.unpack(
+            "=I", dict(nl.parse(family.ask(plain.GET_FAST, flags=nl.DUMP)[1][0][1][4:]))[plain.PACKETS]
+        )[0]
 
-    with cluster["s1"].in_namespace(lambda: socket.create_server(("", 80))) as listener, \
-            cluster["c1"].in_namespace(lambda: socket.create_connection((node.address(), 80), 30)) as client, \
-            listener.accept()[0] as server, closing(node.in_namespace(lambda: nl.Generic("LVSD_IPVS"))) as family:
+    with cluster["s1"].in_namespace(lambda: socket.create_server(("", 80))) as listener, cluster["c1"].in_namespace(
+        lambda: socket.create_connection((node.address(), 80), 30)
+    ) as client, listener.accept()[0] as server, closing(node.in_namespace(lambda: nl.Generic("LVSD_IPVS"))) as family:
         server.settimeout(30)
         wait_for(exchange, 60, "the stream takes the fast path", interval=0.01)
         for _ in range(2):
             before, second_ends = exchange(), time.monotonic() + plain.UNSEEN
-            wait_for(lambda count=before, end=second_ends: exchange() > count + 100 and time.monotonic() > end, 60, "it stays there",
-                     interval=0.001)
+            wait_for(
+                lambda count=before, end=second_ends: exchange() > count + 100 and time.monotonic() > end,
+                60,
+                "it stays there",
+                interval=0.001,
+            )
         entries = node.run(["conntrack", "-L", "-p", "tcp"]).stdout.splitlines()
         assert [int(entry.split()[2]) > 400_000 for entry in entries] == [True] * conntrack, entries
         client.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
@@ -239,7 +296,10 @@ def stream(cluster, conntrack: int) -> None:
 @pytest.mark.long(unless=["firewalld-1-0"])
 def test_conntrack_neither_drops_nor_forgets_a_stream(make_cluster, name, conntrack, loose):
     cluster, node = stream_site(make_cluster, name, conntrack)
-    Director(node, f'[virtual_service.web]\naddress = "{node.address()}:80"\nforward = "nat"\nservers = ["{cluster["s1"].address()}:80"]\n').start()
+    Director(
+        node,
+        f'[virtual_service.web]\naddress = "{node.address()}:80"\nforward = "nat"\nservers = ["{cluster["s1"].address()}:80"]\n',
+    ).start()
     wait_for(lambda: "Masq" in node.run(["ipvsadm", "-Ln"]).stdout, 60, "the service is there")
     node.sysctl({"net.ipv4.vs.conntrack": conntrack, "net.netfilter.nf_conntrack_tcp_loose": loose})
     stream(cluster, conntrack)
@@ -261,16 +321,27 @@ def test_a_permit_by_netlink_for_full_nat(make_cluster, conntrack):
         return dict(nl.parse(table.ours.ask(number_of("CMD_GET_FIREWALL"))[1][0][1][4:]))[serial]
 
     def permit(number: bytes) -> int:
-        return table.ours.ask(number_of("CMD_SET_PERMITS"), [
-            (serial, number), (number_of("ATTR_SERVICE"), key), (number_of("ATTR_PERMIT"), struct.pack("=HBB", 1, 0, 1)),
-            (number_of("ATTR_SERVER"), fullnat.server_nest(server, 80))])[0]
+        return table.ours.ask(
+            number_of("CMD_SET_PERMITS"),
+            [
+                (serial, number),
+                (number_of("ATTR_SERVICE"), key),
+                (number_of("ATTR_PERMIT"), struct.pack("=HBB", 1, 0, 1)),
+                (number_of("ATTR_SERVER"), fullnat.server_nest(server, 80)),
+            ],
+        )[0]
 
     with closing(fullnat.Table(node)) as table:
         key = table.add(node.address(), 80, [(server, 80)], sources=[cluster.topology.gateway])
         node.sysctl({"net.ipv4.vs.conntrack": conntrack})
         old = read_serial()
         # The responses go to the director itself. Only conntrack can know them.
-        node.run(["nft", "add table inet other" if conntrack else "add rule inet lvsd input iifname eth1 tcp sport 80 accept"])
+        node.run(
+            [
+                "nft",
+                "add table inet other" if conntrack else "add rule inet lvsd input iifname eth1 tcp sport 80 accept",
+            ]
+        )
         assert table.ours.socket.recv(99)[16] == number_of("CMD_FIREWALL_CHANGED")
         assert (permit(old), permit(read_serial())) == (errno.ESTALE, 0)
         stream(cluster, conntrack)

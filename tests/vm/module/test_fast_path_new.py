@@ -7,5 +7,10 @@ from labkit.loading import load
 
 LAB = {"size": "long", "kernels": ["new"], "ipvs": "bundled", "memory": 2048, "timeout": 900}
 
-globals().update({name: value for name, value in vars(load(Path(__file__).with_name("test_fast_path.py"))).items()
-                  if name.startswith("test_") or name == "director"})
+globals().update(
+    {
+        name: value
+        for name, value in vars(load(Path(__file__).with_name("test_fast_path.py"))).items()
+        if name.startswith("test_") or name == "director"
+    }
+)

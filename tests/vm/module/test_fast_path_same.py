@@ -25,7 +25,21 @@ METHODS = {"nat": MASQ, "dr": DROUTE, "tun": TUNNEL}
 PLAIN = bytes(stage.VNET_HEADER)
 IP = stage.VNET_HEADER + 14  # where it begins in a captured frame
 TCP_PORT, UDP_PORT, SCTP_PORT = 4000, 4001, 4002
-KINDS = ("usual", "usual", "ttl", "options", "fragments", "padded", "cut", "damaged", "partial", "gso", "no sum", "vlan", "large")
+KINDS = (
+    "usual",
+    "usual",
+    "ttl",
+    "options",
+    "fragments",
+    "padded",
+    "cut",
+    "damaged",
+    "partial",
+    "gso",
+    "no sum",
+    "vlan",
+    "large",
+)
 
 
 def ports(back: bool, port: int) -> tuple[int, int]:
@@ -46,7 +60,9 @@ class Traffic:
             field.cluster((protocol, self.vip, 80), [self.server], method=method)
 
     def packet(self, back: bool, payload, **options) -> bytes:
-        return ip(self.server, self.client, payload, **options) if back else ip(self.client, self.vip, payload, **options)
+        return (
+            ip(self.server, self.client, payload, **options) if back else ip(self.client, self.vip, payload, **options)
+        )
 
     def send(self, what: str, back: bool, *packets: bytes, header: bytes = PLAIN, edit=lambda frame: frame) -> None:
         director, link = self.field.director, "sa" if back else "cl"
@@ -64,7 +80,12 @@ class Traffic:
         """Usual packets of TCP and UDP in each direction, which are not recorded. Do they all take the fast path?"""
         before, ways = self.field.fast(), (False, True) if self.method == MASQ else (False,)
         for back in ways:
-            self.send("", back, self.packet(back, tcp(*ports(back, TCP_PORT), ACK)), self.packet(back, udp(*ports(back, UDP_PORT))))
+            self.send(
+                "",
+                back,
+                self.packet(back, tcp(*ports(back, TCP_PORT), ACK)),
+                self.packet(back, udp(*ports(back, UDP_PORT))),
+            )
             self.seen.pop()
         return self.field.fast() - before == 2 * len(ways)
 
@@ -73,10 +94,16 @@ class Traffic:
         for flags in range(64):
             port, back = 5000 + flags, self.method == MASQ and self.random.random() < 0.5
             self.connect(port)
-            self.send(f"flags {flags}", back, *(self.packet(back, tcp(*ports(back, port), each)) for each in (ACK, flags, ACK)))
+            self.send(
+                f"flags {flags}",
+                back,
+                *(self.packet(back, tcp(*ports(back, port), each)) for each in (ACK, flags, ACK)),
+            )
 
     def step(self, kind: str) -> None:
-        back, data = self.method == MASQ and self.random.random() < 0.4, self.random.randbytes(self.random.choice((0, 1, 200)))
+        back, data = self.method == MASQ and self.random.random() < 0.4, self.random.randbytes(
+            self.random.choice((0, 1, 200))
+        )
         is_tcp = kind == "gso" or (kind != "no sum" and self.random.random() < 0.5)
         ends, network = ports(back, TCP_PORT if is_tcp else UDP_PORT), 40 if self.six else 20
 
@@ -94,11 +121,13 @@ class Traffic:
         elif kind == "padded":
             more["edit"] = lambda frame: frame + b"\xee" * 6
         elif kind == "cut":  # within the transport header, and the IP header knows
-            packets = [made(data=b"", total=network + 6 - (40 if self.six else 0))[:network + 6]]
+            packets = [made(data=b"", total=network + 6 - (40 if self.six else 0))[: network + 6]]
         elif kind == "damaged":  # the sum of IPv4's header; a byte of IPv6's addresses
             packets = [packets[0][:10] + bytes([packets[0][10] ^ 1]) + packets[0][11:]]
         elif kind == "partial":
-            packets, more["header"] = [made(partial=True)], struct.pack("=BBHHHH", 1, 0, 0, 0, 14 + network, 16 if is_tcp else 6)
+            packets, more["header"] = [made(partial=True)], struct.pack(
+                "=BBHHHH", 1, 0, 0, 0, 14 + network, 16 if is_tcp else 6
+            )
         elif kind == "gso":
             packets = [self.packet(back, tcp(*ends, ACK, data=bytes(3000), partial=True))]
             more["header"] = stage.gso_header(packets[0], self.random.choice((1000, 1470)))
@@ -115,19 +144,23 @@ class Traffic:
         """INIT, INIT ACK, COOKIE ECHO, COOKIE ACK, and data."""
         for back, kind in ((False, 1), (True, 2), (False, 10), (True, 11), *((False, 0), (True, 0)) * 5):
             if not back or self.method == MASQ:
-                self.send(f"chunk {kind}", back, self.packet(back, sctp(*ports(back, SCTP_PORT), chunk(kind, bytes(16)))))
+                self.send(
+                    f"chunk {kind}", back, self.packet(back, sctp(*ports(back, SCTP_PORT), chunk(kind, bytes(16))))
+                )
 
 
 def without_chance(frame: bytes) -> str:
     """The director draws the identification of the IPv4 headers and the IPv6 fragment headers that it makes itself."""
     if frame[IP] >> 4 == 4 and frame[IP + 9] in (1, 4):
-        frame = frame[:IP + 4] + bytes(2) + frame[IP + 6:IP + 10] + bytes(2) + frame[IP + 12:]
+        frame = frame[: IP + 4] + bytes(2) + frame[IP + 6 : IP + 10] + bytes(2) + frame[IP + 12 :]
     elif frame[IP] >> 4 == 6 and frame[IP + 6] == 44:
-        frame = frame[:IP + 44] + bytes(4) + frame[IP + 48:]
+        frame = frame[: IP + 44] + bytes(4) + frame[IP + 48 :]
     return frame.hex()
 
 
-def transcript(world: stage.World, six: bool, method: int, fast_path: int, prepare=lambda traffic: None) -> tuple[list, list, list[int]]:
+def transcript(
+    world: stage.World, six: bool, method: int, fast_path: int, prepare=lambda traffic: None
+) -> tuple[list, list, list[int]]:
     """The frames that left, the connections with their states, and the packets on the fast path after each part."""
     field = Field("same", world, "")
     field.sysctl("fast_path", fast_path)
@@ -162,8 +195,16 @@ def test_the_same_leaves_with_it_and_without(six, method):
     assert none == [0, 0, 0] and sctp_too > steps and flags_too > sctp_too + 64
 
 
-@pytest.mark.parametrize("name, forward, family", [("guide", "nat", "ipv4"), ("firewalld", "nat", "ipv4"), ("firewalld", "dr", "ipv6"),
-                                                   ("ufw", "nat", "ipv6"), ("ufw", "tun", "ipv4")])
+@pytest.mark.parametrize(
+    "name, forward, family",
+    [
+        ("guide", "nat", "ipv4"),
+        ("firewalld", "nat", "ipv4"),
+        ("firewalld", "dr", "ipv6"),
+        ("ufw", "nat", "ipv6"),
+        ("ufw", "tun", "ipv4"),
+    ],
+)
 @pytest.mark.long(unless=["guide-nat-ipv4"])
 @pytest.mark.timeout(9000)
 def test_the_same_leaves_behind_a_firewall(tmp_path, name, forward, family):
@@ -173,7 +214,9 @@ def test_the_same_leaves_behind_a_firewall(tmp_path, name, forward, family):
 
     def with_lvsd(traffic: Traffic) -> None:
         raise_firewall(traffic)
-        daemons.enter_context(firewalls.Lvsd(tmp_path, traffic.vip, traffic.server, forward).running(traffic.field.director.inside))
+        daemons.enter_context(
+            firewalls.Lvsd(tmp_path, traffic.vip, traffic.server, forward).running(traffic.field.director.inside)
+        )
 
     stage.prepare_machine()
     world, six = stage.World(), family == "ipv6"

@@ -104,7 +104,9 @@ ftp.quit()
 
 
 def sh(command):
-    return subprocess.run(command, shell=True, check=True, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT).stdout
+    return subprocess.run(
+        command, shell=True, check=True, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT
+    ).stdout
 
 
 @pytest.fixture(scope="module")
@@ -112,8 +114,12 @@ def cluster():
     sh("modprobe ip_vs; modprobe ip_vs_ftp ports=21,2121")
     with Cluster(topology.nat(directors=1, servers=2)) as made:
         director, ends = made["d1"], made.topology
-        for line in (f"addr add {ends.vip}/24 dev eth0", f"addr add {ends.vip6}/64 dev eth0 nodad",
-                     f"addr add {ends.gateway}/24 dev eth1", f"addr add {ends.gateway6}/64 dev eth1 nodad"):
+        for line in (
+            f"addr add {ends.vip}/24 dev eth0",
+            f"addr add {ends.vip6}/64 dev eth0 nodad",
+            f"addr add {ends.gateway}/24 dev eth1",
+            f"addr add {ends.gateway6}/64 dev eth1 nodad",
+        ):
             director.run(["ip", *line.split()])
         for server in (made["s1"], made["s2"]):
             root = Path("/srv", f"lab-{server.name}")
@@ -125,16 +131,23 @@ def cluster():
                 empty = Path("/run/vsftpd/empty")
                 empty.mkdir(parents=True, exist_ok=True)
                 pem = server.directory / "ftp.pem"
-                sh(f"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=s1 -keyout {pem} -out {pem}")
-                conf.write_text(VSFTPD.format(root=root, slow=SLOW, more=f"ssl_enable=YES\nallow_anon_ssl=YES\nrsa_cert_file={pem}"))
+                sh(
+                    f"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=s1 -keyout {pem} -out {pem}"
+                )
+                conf.write_text(
+                    VSFTPD.format(root=root, slow=SLOW, more=f"ssl_enable=YES\nallow_anon_ssl=YES\nrsa_cert_file={pem}")
+                )
                 server.start("vsftpd", ["vsftpd", conf])
             else:
                 conf.write_text(PROFTPD.format(root=root, run=server.directory))
                 server.start("proftpd", ["proftpd", "-n", "-c", conf])
         made["s1"].start("pieces", [sys.executable, "-c", PIECES])
         for server in (made["s1"], made["s2"]):
-            wait_for(lambda: made["d1"].run(["curl", "-s", f"ftp://{server.address()}/name"], check=False).returncode == 0,
-                     60, f"the FTP server of {server.name} answers")
+            wait_for(
+                lambda: made["d1"].run(["curl", "-s", f"ftp://{server.address()}/name"], check=False).returncode == 0,
+                60,
+                f"the FTP server of {server.name} answers",
+            )
         yield made
         sys.stderr.write(made.logs())
 
@@ -147,7 +160,17 @@ def service(cluster, servers=("s1", "s2"), port=21, version=4, options=""):
     director.run(["ipvsadm", "-A", "-t", f"{vip}:{port}", "-s", "rr", *options.split()])
     for name in servers:
         address = cluster[name].address(version)
-        director.run(["ipvsadm", "-a", "-t", f"{vip}:{port}", "-r", f"{address if version == 4 else f'[{address}]'}:{port}", "-m"])
+        director.run(
+            [
+                "ipvsadm",
+                "-a",
+                "-t",
+                f"{vip}:{port}",
+                "-r",
+                f"{address if version == 4 else f'[{address}]'}:{port}",
+                "-m",
+            ]
+        )
     return f"ftp://{vip}:{port}/name"
 
 
@@ -181,7 +204,9 @@ def test_a_port_is_listed_with_its_control_connections(cluster):
     url = service(cluster, ["s1"], port=2121)
     assert cluster["c1"].run(["curl", "-sS", "-m", "30", url]).stdout == "pieces"
     listed = cluster["d1"].run(["cat", "/proc/net/ip_vs_app"]).stdout
-    assert re.fullmatch("prot port    usecnt name\n" "TCP  2121    1      ftp {14}\n" "TCP  21      [0-9]+ +ftp {14}\n", listed), listed
+    assert re.fullmatch(
+        "prot port    usecnt name\n" "TCP  2121    1      ftp {14}\n" "TCP  21      [0-9]+ +ftp {14}\n", listed
+    ), listed
 
 
 def test_a_reply_in_two_segments(cluster):
@@ -213,13 +238,21 @@ def test_tracking_forgets_the_session(cluster, tracked):
     """And a firewall that drops what tracking calls invalid has nothing to drop."""
     director = cluster["d1"]
     director.sysctl({"net.ipv4.vs.conntrack": tracked})
-    rules = "table ip t { chain f { type filter hook forward priority 0; ct state invalid counter drop; }; " \
-            "chain i { type filter hook input priority 0; ct state invalid counter drop; }; }" if tracked else "table ip t { }"
+    rules = (
+        "table ip t { chain f { type filter hook forward priority 0; ct state invalid counter drop; }; "
+        "chain i { type filter hook input priority 0; ct state invalid counter drop; }; }"
+        if tracked
+        else "table ip t { }"
+    )
     director.run(["nft", rules])
     service(cluster, ["s1"])
     client = cluster["c1"]
-    session = subprocess.Popen(["ip", "netns", "exec", client.namespace, sys.executable, "-c", SESSION, cluster.topology.vip],
-                               stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+    session = subprocess.Popen(
+        ["ip", "netns", "exec", client.namespace, sys.executable, "-c", SESSION, cluster.topology.vip],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        text=True,
+    )
     assert session.stdout.readline() == "s1\n"
     if tracked:
         director.run(["conntrack", "-F"])
@@ -247,8 +280,9 @@ def test_a_transfer_survives_weight_0_and_the_removal_of_its_server(cluster, act
     # The server is the slow one: all that a fast one sends would be in the client's receive buffer at once.
     arrived = cluster["c1"].directory / "large"
     arrived.unlink(missing_ok=True)
-    transfer = cluster["c1"].start("transfer", ["curl", "-sS", "-N", "-m", "100", "-o", arrived,
-                                                *(["--ftp-port", "-"] if active else []), url])
+    transfer = cluster["c1"].start(
+        "transfer", ["curl", "-sS", "-N", "-m", "100", "-o", arrived, *(["--ftp-port", "-"] if active else []), url]
+    )
     wait_for(lambda: len(connections() - others) == 2, 60, "control and data connection are listed")
     director.run(["ipvsadm", "-e", *end, "-m", "-w", "0"])
     assert len(connections() - others) == 2
@@ -273,7 +307,10 @@ def test_direct_routing_needs_only_persistence(cluster):
     for server in (cluster["s1"], cluster["s2"]):
         server.run(["ip", "addr", "add", vip, "dev", "lo"])
         director.run(["ipvsadm", "-a", "-t", f"{vip}:21", "-r", server.address(), "-g"])
-    got = {cluster["c1"].run(["sh", "-c", CLIENTS[name].format(url=url)], check=False).stdout for name in ("curl, EPSV", "curl, PASV")}
+    got = {
+        cluster["c1"].run(["sh", "-c", CLIENTS[name].format(url=url)], check=False).stdout
+        for name in ("curl, EPSV", "curl, PASV")
+    }
     for server in (cluster["s1"], cluster["s2"]):
         server.run(["ip", "addr", "del", f"{vip}/32", "dev", "lo"])
     assert got in ({"s1"}, {"s2"})
@@ -283,7 +320,10 @@ def test_lvsd_loads_the_helper_and_a_session_survives_a_drain(cluster):
     vip, server = cluster.topology.vip, f"{cluster['s1'].address()}:21"
     cluster["d1"].run(["ipvsadm", "-C"])
     wait_for(ipvs_modules.unload, 60, "the modules can go")
-    director = Director(cluster["d1"], f'[virtual_service.ftp]\naddress = "{vip}:21"\nforward = "nat"\nhelper = "ftp"\nservers = ["{server}"]\n').start()
+    director = Director(
+        cluster["d1"],
+        f'[virtual_service.ftp]\naddress = "{vip}:21"\nforward = "nat"\nhelper = "ftp"\nservers = ["{server}"]\n',
+    ).start()
     command = CLIENTS["curl, PASV"].format(url=f"ftp://{vip}/name")
     wait_for(lambda: cluster["c1"].run(["sh", "-c", command], check=False).stdout == "s1", 60, "the file arrives")
 

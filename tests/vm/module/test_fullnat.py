@@ -10,7 +10,21 @@ import pytest
 
 from labkit import fullnat
 from labkit.cluster import Cluster
-from labkit.fullnat import CLOSED, PLAIN, TCP, UDP, VIP, ask, carries, connect, greeting_of, nl, packed, rules, server_nest
+from labkit.fullnat import (
+    CLOSED,
+    PLAIN,
+    TCP,
+    UDP,
+    VIP,
+    ask,
+    carries,
+    connect,
+    greeting_of,
+    nl,
+    packed,
+    rules,
+    server_nest,
+)
 from labkit.late import receive
 from labkit.waiting import wait_for
 
@@ -66,10 +80,16 @@ def test_settings_are_checked_listed_and_reported(site):
     s1, batch, servers_step, server = site["s1"].address(), 2, 8, 5
     tcp, udp, sctp = (site.d1.add(VIP[4], 90, [], protocol) for protocol in (TCP, UDP, socket.IPPROTO_SCTP))
     good = server_nest(s1, PLAIN, [VIP[4]])
-    for key, wrong in ((tcp, server_nest(s1, PLAIN, [VIP[4]], method=3)), (tcp, server_nest(s1, PLAIN, proxy=1)), (sctp, good),
-                       (tcp, server_nest(s1, PLAIN, [VIP[4]], 3)), (udp, server_nest(s1, PLAIN, [VIP[4]], 1)),
-                       (tcp, server_nest(s1, PLAIN, [VIP[4]] * 17)), (tcp, server_nest(s1, PLAIN, [VIP[4], "224.0.0.1"])),
-                       *((tcp, [*good[:-1], (fullnat.SOURCES, value)]) for value in (b"", b"\1" * 5, bytes(4)))):
+    for key, wrong in (
+        (tcp, server_nest(s1, PLAIN, [VIP[4]], method=3)),
+        (tcp, server_nest(s1, PLAIN, proxy=1)),
+        (sctp, good),
+        (tcp, server_nest(s1, PLAIN, [VIP[4]], 3)),
+        (udp, server_nest(s1, PLAIN, [VIP[4]], 1)),
+        (tcp, server_nest(s1, PLAIN, [VIP[4]] * 17)),
+        (tcp, server_nest(s1, PLAIN, [VIP[4], "224.0.0.1"])),
+        *((tcp, [*good[:-1], (fullnat.SOURCES, value)]) for value in (b"", b"\1" * 5, bytes(4))),
+    ):
         assert site.d1.set(key, wrong, fullnat.NEW_DEST) == errno.EINVAL, wrong
         assert site.d1.ours.ask(batch, [(servers_step, key), (server, wrong)])[0] == errno.EINVAL, wrong
 
@@ -79,9 +99,15 @@ def test_settings_are_checked_listed_and_reported(site):
         return struct.unpack("=Q", dict(nl.parse(replies[0][1][4:]))[2])[0]
 
     first, two = generation(good), [VIP[4], "10.77.0.101"]
-    assert [generation(nest) - first for nest in (good, server_nest(s1, PLAIN, two), server_nest(s1, PLAIN, two, 2))] == [0, 1, 2]
+    assert [
+        generation(nest) - first for nest in (good, server_nest(s1, PLAIN, two), server_nest(s1, PLAIN, two, 2))
+    ] == [0, 1, 2]
     (listed,) = site.d1.servers(tcp)
-    assert [listed[kind] for kind in (fullnat.SOURCES, fullnat.PROXY, fullnat.NO_PORT)] == [b"".join(map(packed, two)), b"\2\0\0\0", bytes(8)]
+    assert [listed[kind] for kind in (fullnat.SOURCES, fullnat.PROXY, fullnat.NO_PORT)] == [
+        b"".join(map(packed, two)),
+        b"\2\0\0\0",
+        bytes(8),
+    ]
     assert f"-a -t {VIP[4]}:90 -r {s1}:{PLAIN} -m" in site["d1"].run(["ipvsadm", "-Sn"]).stdout
     assert generation(server_nest(s1, PLAIN)) == first + 3 and fullnat.SOURCES not in site.d1.servers(tcp)[0]
 
@@ -92,7 +118,9 @@ def test_a_change_concerns_only_new_connections(site):
     with connect(site["c1"], *where) as first:
         greeting_of(first)
         assert site.d1.set(key, server_nest(s1, PLAIN, ["10.77.0.99", own])) == 0
-        assert {ask(site["c1"], *where).address for _ in range(8)} == {own}, "the director does not have the first address"
+        assert {ask(site["c1"], *where).address for _ in range(8)} == {
+            own
+        }, "the director does not have the first address"
         assert site.d1.set(key, server_nest(s1, PLAIN)) == 0
         assert carries(first, 10_000)
         assert f"{site['c1'].address()}:{first.getsockname()[1]}" in site["d1"].run(["ipvsadm", "-Lnc"]).stdout
@@ -144,8 +172,10 @@ def test_the_client_gets_the_last_refusal(site, version):
 
 
 @both_versions
-@pytest.mark.parametrize("narrow, client, server, to", [("r1", "c1", "s2", "s2"), ("r1", "c2", "s1", "c2"), ("d1", "c1", "s1", "c1"),
-                                                        ("r1", "c2", "d1", "c2")])
+@pytest.mark.parametrize(
+    "narrow, client, server, to",
+    [("r1", "c1", "s2", "s2"), ("r1", "c2", "s1", "c2"), ("d1", "c1", "s1", "c1"), ("r1", "c2", "d1", "c2")],
+)
 def test_both_ends_learn_the_path_mtu(site, version, narrow, client, server, to):
     def timeouts() -> int:
         return int(site[server].run(["nstat", "-asz", "TcpExtTCPTimeouts"]).stdout.split()[2])
@@ -153,7 +183,18 @@ def test_both_ends_learn_the_path_mtu(site, version, narrow, client, server, to)
     route = ["ip", f"-{version}", "route"]
     with connect(site[client], *site.service(version, server)) as session:
         greeting_of(session)
-        site[narrow].run([*route, "add", site[to].address(version), "dev", "eth1" if narrow == "r1" else "eth0", "mtu", "lock", "1300"])
+        site[narrow].run(
+            [
+                *route,
+                "add",
+                site[to].address(version),
+                "dev",
+                "eth1" if narrow == "r1" else "eth0",
+                "mtu",
+                "lock",
+                "1300",
+            ]
+        )
         try:
             before = timeouts()
             assert carries(session, 100_000) and timeouts() - before <= 2
@@ -167,16 +208,29 @@ def test_both_ends_learn_the_path_mtu(site, version, narrow, client, server, to)
 @pytest.mark.parametrize("tracks", (0, 1))
 def test_behind_a_firewall(site, tracks):
     """Without conntrack=1 the rules must accept clients and servers before they ask for the state. Source NAT must not apply."""
-    services = [(site.service(version, server, protocol=protocol, proxy=proxy), protocol)
-                for version in (4, 6) for server in ("s2", "d1") for protocol, proxy in ((TCP, 0), (TCP, 1), (UDP, 0))]
+    services = [
+        (site.service(version, server, protocol=protocol, proxy=proxy), protocol)
+        for version in (4, 6)
+        for server in ("s2", "d1")
+        for protocol, proxy in ((TCP, 0), (TCP, 1), (UDP, 0))
+    ]
     clients, invalid = "th dport 100-999 accept", "ct state invalid drop; ct state established,related accept"
-    accepted = f"{invalid}; {clients}" if tracks else f"{clients}; th sport {{ {PLAIN}, {fullnat.WITH_HEADER} }} accept; {invalid}"
+    accepted = (
+        f"{invalid}; {clients}"
+        if tracks
+        else f"{clients}; th sport {{ {PLAIN}, {fullnat.WITH_HEADER} }} accept; {invalid}"
+    )
     site["d1"].sysctl({"net.ipv4.vs.conntrack": tracks})
-    site["d1"].run(["nft", f"""table inet full {{
+    site["d1"].run(
+        [
+            "nft",
+            f"""table inet full {{
         chain in {{ type filter hook input priority 0; policy drop; meta l4proto ipv6-icmp accept; iif lo accept; {accepted}; }}
         chain on {{ type filter hook forward priority 0; policy drop; }}
         chain nat {{ type nat hook postrouting priority 100; meta l4proto {{ tcp, udp }} masquerade; }}
-        }}"""])
+        }}""",
+        ]
+    )
     try:
         for where, protocol in services:
             with connect(site["c1"], *where, protocol) as session:
@@ -192,8 +246,9 @@ def test_behind_a_firewall(site, tracks):
 def test_one_packet_scheduling_with_conntrack(site):
     site["d1"].sysctl({"net.ipv4.vs.conntrack": 1})
     try:
-        with rules(site["d1"], "output", f"udp dport {PLAIN} ct state != untracked drop"), \
-                connect(site["c1"], *site.service(4, "s1", "s2", protocol=UDP, flags=fullnat.ONE_PACKET), UDP) as session:
+        with rules(site["d1"], "output", f"udp dport {PLAIN} ct state != untracked drop"), connect(
+            site["c1"], *site.service(4, "s1", "s2", protocol=UDP, flags=fullnat.ONE_PACKET), UDP
+        ) as session:
             assert {greeting_of(session).name for _ in range(4)} == {"s1", "s2"}
     finally:
         site["d1"].sysctl({"net.ipv4.vs.conntrack": 0})
@@ -205,7 +260,9 @@ def test_ipsec_policies_apply_to_replies(site, version):
         return int(site["d1"].run(["grep", "XfrmOutPolBlock", "/proc/net/xfrm_stat"]).stdout.split()[1])
 
     where, before = site.service(version, "s1", protocol=UDP), blocked()
-    site["d1"].run(f"ip xfrm policy add src {where[0]} dst {site['c1'].address(version)} proto udp sport {where[1]} dir out action block".split())
+    site["d1"].run(
+        f"ip xfrm policy add src {where[0]} dst {site['c1'].address(version)} proto udp sport {where[1]} dir out action block".split()
+    )
     try:
         with connect(site["c1"], *where, UDP) as session:
             session.send(b"hello")

@@ -48,8 +48,9 @@ def test_ports_of_the_director_are_passed_over(site, version):
     where = site.service(version, "s1")
     last = ask(site["c1"], *where).port
     site.d1.add(VIP[version], behind(last, 2), [])
-    with open_socket(site["d1"], version, TCP, ("", behind(last))) as listener, \
-            connect(site["d1"], site["s1"].address(version), PLAIN, bound=(VIP[version], behind(last, 3))) as own:
+    with open_socket(site["d1"], version, TCP, ("", behind(last))) as listener, connect(
+        site["d1"], site["s1"].address(version), PLAIN, bound=(VIP[version], behind(last, 3))
+    ) as own:
         listener.listen()
         assert greeting_of(own).port == behind(last, 3)
         assert ask(site["c1"], *where).port == behind(last, 4) and carries(own, 1000)
@@ -93,7 +94,9 @@ def test_a_port_that_conntrack_remembers_is_passed_over(site):
                 greeting_of(check)
                 check.sendall(b"bye")
                 assert check.recv(1) == b""
-            wait_for(lambda: f":{port} " not in site["d1"].run(["ss", "-tan"]).stdout, 10, "the director's socket is gone")
+            wait_for(
+                lambda: f":{port} " not in site["d1"].run(["ss", "-tan"]).stdout, 10, "the director's socket is gone"
+            )
             assert ask(site["c1"], *where).port == behind(port)
     finally:
         site["d1"].sysctl({"net.ipv4.vs.conntrack": 0})
@@ -105,7 +108,7 @@ def send_for_ports(site, packet: bytes, at: int, ports) -> None:
     with site["c1"].in_namespace(lambda: socket.socket(socket.AF_PACKET, socket.SOCK_RAW)) as link:
         link.bind(("eth0", 0))
         for port in ports:
-            link.send(mac + b"\2\0\0\0\0\x98\x08\0" + packet[:at] + struct.pack("!H", port) + packet[at + 2:])
+            link.send(mac + b"\2\0\0\0\0\x98\x08\0" + packet[:at] + struct.pack("!H", port) + packet[at + 2 :])
 
 
 def forge(site, port: int, clients, kind: int, ack: int = 1001) -> None:
@@ -116,7 +119,9 @@ def forge(site, port: int, clients, kind: int, ack: int = 1001) -> None:
 def answer(site, source: str, ports=range(FIRST, FIRST + PORTS), kind: int = wire.SYN | wire.ACK) -> None:
     """Answers the forged clients in the name of s1, with the sequence number 1000."""
     site["d1"].run("ip neighbour replace 10.77.0.77 lladdr 02:00:00:00:00:98 dev eth0".split())
-    send_for_ports(site, wire.ip4(site["s1"].address(), source, wire.tcp(PLAIN, 0, kind, 1000, 1001, checksum=1)), 22, ports)
+    send_for_ports(
+        site, wire.ip4(site["s1"].address(), source, wire.tcp(PLAIN, 0, kind, 1000, 1001, checksum=1)), 22, ports
+    )
 
 
 def test_only_the_acknowledgement_of_the_servers_syn_establishes(site):
@@ -148,10 +153,16 @@ def test_forged_records_do_not_use_the_ports_up(site):
     with open_socket(site["c1"], 4, UDP, (site["c1"].address(), 0)) as stranger:
         for first in range(FIRST, FIRST + PORTS, 24):
             ports = (struct.pack("!H", port) for port in range(first, first + 24))
-            stranger.sendto(head + b"".join(record[:10] + port + record[12:38] + port + record[40:] for port in ports),
-                            (sync_wire.GROUP, sync_wire.PORT))
+            stranger.sendto(
+                head + b"".join(record[:10] + port + record[12:38] + port + record[40:] for port in ports),
+                (sync_wire.GROUP, sync_wire.PORT),
+            )
             if first % 6144 == FIRST:  # the socket's buffer is limited
-                wait_for(lambda: struct.unpack("=I", site.d1.servers(key)[0][8])[0] >= first - FIRST - 8, 60, "the records are read")
+                wait_for(
+                    lambda: struct.unpack("=I", site.d1.servers(key)[0][8])[0] >= first - FIRST - 8,
+                    60,
+                    "the records are read",
+                )
     wait_for(lambda: struct.unpack("=I", site.d1.servers(key)[0][8])[0] >= PORTS - 2, 60, "the records hold the ports")
     site["d1"].run(["ipvsadm", "--stop-daemon", "backup"])
     assert [ask(site["c1"], *where, UDP).name for _ in range(10)] == ["s2"] * 10
@@ -170,6 +181,7 @@ def test_ports_run_out_only_for_established_connections(site):
         return struct.unpack("=I", listed[7])[0], struct.unpack("=Q", listed[fullnat.NO_PORT])[0]
 
     with ExitStack() as sessions:
+
         def served() -> fullnat.Greeting:
             return greeting_of(sessions.enter_context(connect(site["c1"], *where)))
 

@@ -22,7 +22,13 @@ LAB = {"ipvs": "bundled", "memory": 2048, "timeout": 900}
 PORTS = 32
 REST = 3  # seconds
 SERVER_PORTS = itertools.count(8200)  # each gets a new pool
-KINDS = {"plain": {}, "ipv6": {"version": 6}, "header": {"proxy": 2}, "late": {"flags": fullnat.LATE, "scheduler": "none"}, "tracked": {}}
+KINDS = {
+    "plain": {},
+    "ipv6": {"version": 6},
+    "header": {"proxy": 2},
+    "late": {"flags": fullnat.LATE, "scheduler": "none"},
+    "tracked": {},
+}
 
 
 @pytest.fixture(scope="module")
@@ -136,7 +142,9 @@ def test_a_server_in_time_wait_accepts_the_next_client(site, stack, kind):
     for client in ("c1", "c2", "c1"):
         # Only the first SYN of each connection leaves the client.
         site[client].run(["nft", "table inet full { set seen { type inet_service; flags dynamic; }; }"])
-        with rules(site[client], "output", "tcp flags == syn tcp sport @seen drop; tcp flags == syn add @seen { tcp sport }"):
+        with rules(
+            site[client], "output", "tcp flags == syn tcp sport @seen drop; tcp flags == syn add @seen { tcp sport }"
+        ):
             for session, served in [service.open_session(client) for _ in range(PORTS)]:
                 served.close()
                 assert session.recv(1) == b""
@@ -160,7 +168,9 @@ def test_a_stray_syn_does_not_end_a_half_closed_connection(site, stack):
     session.shutdown(socket.SHUT_WR)
     assert served.recv(1) == b""
     with site["c1"].in_namespace(lambda: socket.socket(type=socket.SOCK_RAW, proto=TCP)) as raw:
-        raw.sendto(struct.pack("!HHIIBBH4x", session.getsockname()[1], service.where[1], 1, 0, 0x50, 2, 1000), (VIP[4], 0))
+        raw.sendto(
+            struct.pack("!HHIIBBH4x", session.getsockname()[1], service.where[1], 1, 0, 0x50, 2, 1000), (VIP[4], 0)
+        )
     served.sendall(b"more")
     assert session.recv(4) == b"more"
 
@@ -212,7 +222,10 @@ def test_one_packet_needs_one_port_for_a_socket(site, stack):
 def test_the_idle_timeout_is_checked_and_listed_and_needs_no_full_nat(site):
     where = site.service(4, "s1", protocol=UDP, sources=[], idle_timeout=7)
     key = fullnat.service_key(*where, UDP)
-    assert site.d1.set(key, fullnat.server_nest(site["s1"].address(), fullnat.PLAIN, idle_timeout=2_000_001)) == errno.EINVAL
+    assert (
+        site.d1.set(key, fullnat.server_nest(site["s1"].address(), fullnat.PLAIN, idle_timeout=2_000_001))
+        == errno.EINVAL
+    )
     assert site.d1.servers(key)[0][fullnat.IDLE_TIMEOUT] == struct.pack("=I", 7)
     with connect(site["c1"], *where, UDP) as session:
         session.send(b"?")
@@ -228,15 +241,22 @@ def test_a_client_behind_a_narrow_link_is_served_and_the_server_keeps_its_mtu(si
     stack.callback(site["d1"].run, ["ip", "route", "flush", "cache"])
     stack.callback(site[narrow].run, ["ip", "route", "delete", *route])
     for protocol, size in ((TCP, 100_000), (UDP, 1000)):
-        with connect(site[client], *site.service(4, "s1", protocol=protocol, sources=[site["d1"].address()]), protocol) as session:
+        with connect(
+            site[client], *site.service(4, "s1", protocol=protocol, sources=[site["d1"].address()]), protocol
+        ) as session:
             assert greeting_of(session) and carries(session, size)
     assert "mtu" not in site["s1"].run(["ip", "route", "get", site["d1"].address()]).stdout
 
 
 def test_a_narrow_link_behind_routing_by_mark(site, stack):
-    for name, kind, what in (("r1", "route", f"{site['c2'].address()} dev eth1 mtu lock 1000"), ("d1", "rule", "fwmark 7 table 7"),
-                             ("d1", "route", "10.78.0.0/24 via 10.77.0.1 table 7")):
+    for name, kind, what in (
+        ("r1", "route", f"{site['c2'].address()} dev eth1 mtu lock 1000"),
+        ("d1", "rule", "fwmark 7 table 7"),
+        ("d1", "route", "10.78.0.0/24 via 10.77.0.1 table 7"),
+    ):
         site[name].run(["ip", kind, "add", *what.split()])
         stack.callback(site[name].run, ["ip", kind, "delete", *what.split()])
-    with rules(site["d1"], "prerouting", f"tcp sport {fullnat.PLAIN} meta mark set 7"), connect(site["c2"], *site.service(4, "s1")) as session:
+    with rules(site["d1"], "prerouting", f"tcp sport {fullnat.PLAIN} meta mark set 7"), connect(
+        site["c2"], *site.service(4, "s1")
+    ) as session:
         assert greeting_of(session) and carries(session, 10_000)

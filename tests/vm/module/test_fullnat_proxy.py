@@ -57,7 +57,12 @@ def site():
 @pytest.fixture(scope="module")
 def real_servers(site):
     node, folder = site["s2"], site["s2"].directory
-    for name, text in (("nginx.conf", NGINX), ("haproxy.cfg", HAPROXY), ("main.cf", POSTFIX), ("master.cf", POSTFIX_MASTER)):
+    for name, text in (
+        ("nginx.conf", NGINX),
+        ("haproxy.cfg", HAPROXY),
+        ("main.cf", POSTFIX),
+        ("master.cf", POSTFIX_MASTER),
+    ):
         (folder / name).write_text(text.format(folder=folder))
     for name in ("queue/pid", "queue/private", "data"):
         (folder / name).mkdir(parents=True)
@@ -65,7 +70,9 @@ def real_servers(site):
     node.start("nginx", ["nginx", "-c", folder / "nginx.conf"])
     node.start("haproxy", ["haproxy", "-f", folder / "haproxy.cfg"])
     node.start("postfix", ["sh", "-c", f"/usr/lib/postfix/sbin/master -d -c {folder}; echo ended"])
-    wait_for(lambda: all(f":{port} " in node.run(["ss", "-ltn"]).stdout for port in (25, 81, 82)), 90, "the servers listen")
+    wait_for(
+        lambda: all(f":{port} " in node.run(["ss", "-ltn"]).stdout for port in (25, 81, 82)), 90, "the servers listen"
+    )
 
 
 @every_header
@@ -89,17 +96,20 @@ def test_the_header_is_exact_wherever_client_and_server_are(site, version, proxy
                 assert greeting_of(session).header == header_of(session, proxy) and carries(session, 50_000)
 
 
-LOSSES = {"header": ("input", f"tcp dport {WITH_HEADER} tcp flags & psh == psh @th,256,40 0x50524f5859"),
-          "SYN-ACK": ("output", f"tcp sport {WITH_HEADER} tcp flags & syn == syn"),
-          "its ACK": ("output", f"tcp sport {WITH_HEADER} tcp flags == ack")}
+LOSSES = {
+    "header": ("input", f"tcp dport {WITH_HEADER} tcp flags & psh == psh @th,256,40 0x50524f5859"),
+    "SYN-ACK": ("output", f"tcp sport {WITH_HEADER} tcp flags & syn == syn"),
+    "its ACK": ("output", f"tcp sport {WITH_HEADER} tcp flags == ack"),
+}
 
 
 @pytest.mark.parametrize("first", ("server", "client", "FIN"))
 @pytest.mark.parametrize("lost", LOSSES)
 def test_a_loss_in_the_beginning_is_repaired(site, lost, first):
     hook, match = LOSSES[lost]
-    with rules(site["s1"], hook, f"{match} numgen inc mod 1000 == 0 counter drop") as listed, \
-            connect(site["c1"], *site.service(4, "s1", proxy=1)) as session:
+    with rules(site["s1"], hook, f"{match} numgen inc mod 1000 == 0 counter drop") as listed, connect(
+        site["c1"], *site.service(4, "s1", proxy=1)
+    ) as session:
         header, data = header_of(session, 1), bytes(range(256)) * 20 * (first == "client")
         session.sendall(data)
         if first == "FIN":
@@ -109,8 +119,9 @@ def test_a_loss_in_the_beginning_is_repaired(site, lost, first):
 
 
 def test_bytes_come_through_loss_in_both_directions(site):
-    with rules(site["r1"], "forward", "meta l4proto tcp numgen inc mod 23 == 0 drop"), \
-            connect(site["c2"], *site.service(6, "s1", proxy=2)) as session:
+    with rules(site["r1"], "forward", "meta l4proto tcp numgen inc mod 23 == 0 drop"), connect(
+        site["c2"], *site.service(6, "s1", proxy=2)
+    ) as session:
         assert greeting_of(session).header == header_of(session, 2) and carries(session, 500_000)
 
 
@@ -118,7 +129,9 @@ def test_data_in_a_syn_and_multipath_tcp_come_behind_the_header(site):
     where, multipath, without_cookies = site.service(4, "s1", proxy=2), 262, 0x607
     for name in ("c1", "s1"):
         site[name].sysctl({"net.ipv4.tcp_fastopen": without_cookies})
-    with closing(fullnat.open_socket(site["s1"], 4, bound=("", 83))) as listener, fullnat.open_socket(site["c1"]) as session:
+    with closing(fullnat.open_socket(site["s1"], 4, bound=("", 83))) as listener, fullnat.open_socket(
+        site["c1"]
+    ) as session:
         listener.listen()
         session.settimeout(None)
         session.sendto(b"early", socket.MSG_FASTOPEN, site.service(4, "s1:83", proxy=2))
@@ -142,7 +155,11 @@ def test_a_persistent_client_uses_its_port_again(site):
 def test_a_client_that_has_lost_its_connection_uses_the_port_again(site):
     """The server gets one SYN for each connection, and none through the entry of the first."""
     where, repair = site.service(4, "s1", proxy=1), 19  # TCP_REPAIR: the socket closes without a segment
-    with rules(site["s1"], "input", f"tcp dport {WITH_HEADER} tcp flags & syn == syn tcp option maxseg exists ip saddr {VIP[4]} counter") as listed:
+    with rules(
+        site["s1"],
+        "input",
+        f"tcp dport {WITH_HEADER} tcp flags & syn == syn tcp option maxseg exists ip saddr {VIP[4]} counter",
+    ) as listed:
         with connect(site["c1"], *where, bound=("", 5002)) as session:
             first = greeting_of(session).port
             assert carries(session, 10)
@@ -157,17 +174,21 @@ def test_a_client_cannot_write_the_header(site):
     where, client, isn = site.service(4, "s1", proxy=1), site["c1"].address(), 20
     true = f"PROXY TCP4 {client} {VIP[4]} 5001 {where[1]}\r\n".encode()
     forged = true.replace(client.encode(), b"10.66.6.206")
-    with rules(site["c1"], "output", "tcp flags & rst == rst drop"), \
-            site["c1"].in_namespace(lambda: socket.socket(type=socket.SOCK_RAW, proto=socket.IPPROTO_TCP)) as raw:
+    with rules(site["c1"], "output", "tcp flags & rst == rst drop"), site["c1"].in_namespace(
+        lambda: socket.socket(type=socket.SOCK_RAW, proto=socket.IPPROTO_TCP)
+    ) as raw:
         raw.settimeout(30)
 
         def send(flags: int, seq: int, ack: int = 0, data: bytes = b"") -> None:
-            raw.sendto(wire.ip4(client, VIP[4], wire.tcp(5001, where[1], flags, seq % 2**32, ack % 2**32, data))[20:], (VIP[4], 0))
+            raw.sendto(
+                wire.ip4(client, VIP[4], wire.tcp(5001, where[1], flags, seq % 2**32, ack % 2**32, data))[20:],
+                (VIP[4], 0),
+            )
 
         def answer() -> tuple[int, int, bytes]:
             while struct.unpack_from("!H", packet := raw.recv(2000), 22) != (5001,):
                 pass
-            return *struct.unpack_from("!II", packet, 24), packet[20 + (packet[32] >> 4) * 4:]
+            return *struct.unpack_from("!II", packet, 24), packet[20 + (packet[32] >> 4) * 4 :]
 
         with rules(site["s1"], "input", f"@th,{8 * (20 + len('PROXY TCP4 10.'))},16 0x3737 counter drop") as listed:
             send(SYN, isn, data=forged)

@@ -13,7 +13,20 @@ from peers import Peers
 
 from labkit import fullnat, sync_wire
 from labkit.cluster import Cluster
-from labkit.fullnat import PLAIN, TCP, UDP, VIP, WITH_HEADER, ask, carries, connect, greeting_of, header_of, packed, rules
+from labkit.fullnat import (
+    PLAIN,
+    TCP,
+    UDP,
+    VIP,
+    WITH_HEADER,
+    ask,
+    carries,
+    connect,
+    greeting_of,
+    header_of,
+    packed,
+    rules,
+)
 from labkit.late import receive
 from labkit.waiting import wait_for
 from vm.module._marked_flows import MarkedFlows
@@ -28,7 +41,13 @@ MIDDLE = 1024 + 64_512 // 2
 def site():
     with Cluster(fullnat.LAYOUT) as cluster, closing(fullnat.Site(cluster)) as made:
         for name in ("d1", "d2"):
-            cluster[name].run(["sh", "-ec", "for role in master backup; do ipvsadm --start-daemon $role --mcast-interface eth0 --syncid 5; done"])
+            cluster[name].run(
+                [
+                    "sh",
+                    "-ec",
+                    "for role in master backup; do ipvsadm --start-daemon $role --mcast-interface eth0 --syncid 5; done",
+                ]
+            )
         yield made
 
 
@@ -37,7 +56,9 @@ def synchronised(site, way: str):
     with closing(site["d1"].in_namespace(Peers)) as first, closing(site["d2"].in_namespace(Peers)) as second:
         if way != "multicast":
             addresses, key = [site[name].address() for name in ("d1", "d2")], bytes(range(16)) if way == "key" else None
-            assert first.set(addresses[0], addresses[1:], key) == 0 and second.set(addresses[1], addresses[:1], key) == 0
+            assert (
+                first.set(addresses[0], addresses[1:], key) == 0 and second.set(addresses[1], addresses[:1], key) == 0
+            )
             wait_for(lambda: first.is_whole() and second.is_whole(), 30, "the directors have met")
         try:
             yield second
@@ -70,12 +91,28 @@ def backup_has(site, session) -> bool:
 @pytest.mark.short(only=["key"])
 def test_connections_survive_a_failover_and_the_way_back(site, way):
     """Also if a director is their client or their server."""
-    kinds = [(4, "c1", "s2", TCP, 0), (6, "c2", "s1", TCP, 1), (4, "c1", "s1", UDP, 0), (6, "c1", "d2", TCP, 0), (4, "c2", "d1", TCP, 2),
-             (4, "d2", "s1", TCP, 2), (6, "d1", "s1", UDP, 0), (4, "d2", "d2", TCP, 0)]
+    kinds = [
+        (4, "c1", "s2", TCP, 0),
+        (6, "c2", "s1", TCP, 1),
+        (4, "c1", "s1", UDP, 0),
+        (6, "c1", "d2", TCP, 0),
+        (4, "c2", "d1", TCP, 2),
+        (4, "d2", "s1", TCP, 2),
+        (6, "d1", "s1", UDP, 0),
+        (4, "d2", "d2", TCP, 0),
+    ]
     with synchronised(site, way) as backup, ExitStack() as stack:
-        sessions = [stack.enter_context(connect(site[client], *site.service(version, server, protocol=protocol, proxy=proxy, on_both=True),
-                                                protocol, (site[client].address(version), 0)))
-                    for version, client, server, protocol, proxy in kinds]
+        sessions = [
+            stack.enter_context(
+                connect(
+                    site[client],
+                    *site.service(version, server, protocol=protocol, proxy=proxy, on_both=True),
+                    protocol,
+                    (site[client].address(version), 0),
+                )
+            )
+            for version, client, server, protocol, proxy in kinds
+        ]
         for session in sessions:
             assert greeting_of(session).address in VIP.values()
             wait_for(lambda: backup_has(site, session), 30, "the backup has the connection with its source")
@@ -86,7 +123,9 @@ def test_connections_survive_a_failover_and_the_way_back(site, way):
 
 
 def test_the_backup_is_a_client_without_records(site):
-    with rules(site["d1"], "input", "udp dport 8848 drop"), connect(site["d2"], *site.service(4, "s1", on_both=True)) as session:
+    with rules(site["d1"], "input", "udp dport 8848 drop"), connect(
+        site["d2"], *site.service(4, "s1", on_both=True)
+    ) as session:
         assert greeting_of(session).address == VIP[4] and site.d1.connection_of(session)
 
 
@@ -123,19 +162,35 @@ def test_a_forged_record_gets_only_what_the_settings_allow(site):
 
     def record(client: int, where, port: int, source: str = VIP[4], proxy: int = 0) -> sync_wire.Record:
         option = struct.pack("!BBHBBI", 0x21, 12, port, proxy, 0, 0) + packed(source) if port else b""
-        return sync_wire.Record(TCP, ("10.77.0.77", client), where, (server, PLAIN if where == plain else WITH_HEADER), options=option)
+        return sync_wire.Record(
+            TCP, ("10.77.0.77", client), where, (server, PLAIN if where == plain else WITH_HEADER), options=option
+        )
 
-    with connect(site["c1"], *plain) as session, connect(site["d1"], server, PLAIN, bound=(VIP[4], 2000)) as own, \
-            site["c1"].in_namespace(lambda: socket.socket(type=socket.SOCK_DGRAM)) as stranger:
+    with connect(site["c1"], *plain) as session, connect(site["d1"], server, PLAIN, bound=(VIP[4], 2000)) as own, site[
+        "c1"
+    ].in_namespace(lambda: socket.socket(type=socket.SOCK_DGRAM)) as stranger:
         taken = greeting_of(session).port
         greeting_of(own)
-        wrong = [record(1, plain, taken), record(2, plain, 2000), record(3, plain, 22), record(4, plain, 2001, "10.77.0.2"),
-                 record(5, with_header, 2002), record(6, with_header, 0), record(7, plain, 2003, proxy=1)]
+        wrong = [
+            record(1, plain, taken),
+            record(2, plain, 2000),
+            record(3, plain, 22),
+            record(4, plain, 2001, "10.77.0.2"),
+            record(5, with_header, 2002),
+            record(6, with_header, 0),
+            record(7, plain, 2003, proxy=1),
+        ]
         stranger.bind((site["c1"].address(), 0))
-        stranger.sendto(sync_wire.encode([*wrong, record(8, with_header, 2004, proxy=1)], 5), (sync_wire.GROUP, sync_wire.PORT))
+        stranger.sendto(
+            sync_wire.encode([*wrong, record(8, with_header, 2004, proxy=1)], 5), (sync_wire.GROUP, sync_wire.PORT)
+        )
 
         def forged() -> list[str]:
-            return [row.split()[2] for row in site["d1"].run(["cat", "/proc/net/ip_vs_conn"]).stdout.splitlines() if " 0A4D004D " in row]
+            return [
+                row.split()[2]
+                for row in site["d1"].run(["cat", "/proc/net/ip_vs_conn"]).stdout.splitlines()
+                if " 0A4D004D " in row
+            ]
 
         wait_for(lambda: "0008" in forged(), 20, "the last record, which fits, has made a connection")
         assert forged() == ["0008"] and carries(session, 1000) and carries(own, 1000)
@@ -190,7 +245,9 @@ def test_a_server_speaks_first_after_an_upload_and_a_failover(site, service, cas
 def test_the_other_director_completes_a_handshake_with_syn_cookies(site, service):
     site["s1"].sysctl({"net.ipv4.tcp_syncookies": 2})
     try:
-        with rules(site["d1"], "input", f"tcp dport {service.where[1]} tcp flags != syn drop"), connect(site["c1"], *service.where) as session:
+        with rules(site["d1"], "input", f"tcp dport {service.where[1]} tcp flags != syn drop"), connect(
+            site["c1"], *service.where
+        ) as session:
             service.wait_for_backup(session, "SYN_RECV")
             with failed_over(site):
                 session.sendall(b"?")
@@ -217,11 +274,16 @@ def test_an_entry_that_is_out_of_date_gets_no_bytes_of_the_next_client(site, ser
         for _ in range(32):
             _, served = service.open_session("c2")
         assert served.getpeername() == source
-    with rules(site["c1"], "input", f"tcp sport {service.where[1]} ip length > 500 counter") as listed, \
-            failed_over(site) if deaf == "d2" else nullcontext():
+    with rules(site["c1"], "input", f"tcp sport {service.where[1]} ip length > 500 counter") as listed, failed_over(
+        site
+    ) if deaf == "d2" else nullcontext():
         served.sendall(bytes(1000))
-        wait_for(lambda: (service.where, "CLOSE") in [(each.virtual, each.state) for each in getattr(site, deaf).connections()], 30,
-                 "c1 has said that it has no such connection")
+        wait_for(
+            lambda: (service.where, "CLOSE")
+            in [(each.virtual, each.state) for each in getattr(site, deaf).connections()],
+            30,
+            "c1 has said that it has no such connection",
+        )
         assert "packets 0 " in listed()
 
 
@@ -231,11 +293,18 @@ def test_an_entry_that_is_out_of_date_gets_no_bytes_of_the_next_client(site, ser
 def test_nobody_gets_a_byte_of_another_client(site, count):
     """With few ports, short timeouts, loss and failovers. LVSD_SEED repeats the choices, but not the timing."""
     seed, port = int(os.environ.get("LVSD_SEED", random.randrange(10**6))), 9000 + next(site.ports)
-    services = {protocol: site.service(4, f"s1:{port}", protocol=protocol, on_both=True, idle_timeout=2) for protocol in (TCP, UDP)}
+    services = {
+        protocol: site.service(4, f"s1:{port}", protocol=protocol, on_both=True, idle_timeout=2)
+        for protocol in (TCP, UDP)
+    }
     with synchronised(site, "key"), fullnat.few_ports(512), ExitStack() as stack:
         for name in ("d1", "d2"):
-            stack.enter_context(rules(site[name], "prerouting", "meta l4proto { tcp, udp } numgen random mod 50 == 0 drop"))
-        flows = stack.enter_context(MarkedFlows([site[name] for name in ("c1", "c2", "s2")], site["s1"], port, services, seed))
+            stack.enter_context(
+                rules(site[name], "prerouting", "meta l4proto { tcp, udp } numgen random mod 50 == 0 drop")
+            )
+        flows = stack.enter_context(
+            MarkedFlows([site[name] for name in ("c1", "c2", "s2")], site["s1"], port, services, seed)
+        )
         while flows.served.total() < count or min(flows.served[TCP], flows.served[UDP]) < count / 10:
             flows.run(seconds=6)
             with failed_over(site):

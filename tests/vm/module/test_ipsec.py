@@ -35,14 +35,26 @@ both_modes = pytest.mark.parametrize("mode", ("tunnel", "transport"))
 @pytest.fixture(scope="module")
 def site():
     with Cluster(fullnat.LAYOUT) as cluster, closing(fullnat.Site(cluster)) as made:
-        cluster["d1"].sysctl({"net.ipv4.ip_forward": 1, "net.ipv6.conf.all.forwarding": 1,
-                              "net.ipv4.conf.all.send_redirects": 0, "net.ipv4.conf.eth0.send_redirects": 0})
+        cluster["d1"].sysctl(
+            {
+                "net.ipv4.ip_forward": 1,
+                "net.ipv6.conf.all.forwarding": 1,
+                "net.ipv4.conf.all.send_redirects": 0,
+                "net.ipv4.conf.eth0.send_redirects": 0,
+            }
+        )
         cluster["s1"].sysctl({"net.ipv6.conf.eth0.accept_redirects": 0})
         for name in ("d1", "d2"):
-            cluster[name].run(["sh", "-ec", "for role in master backup; do ipvsadm --start-daemon $role --mcast-interface eth0; done"])
-            cluster[name].run(["ip", "-batch", "-"], input="".join(f"route add local {each} dev lo\n" for each in SHARED.values()))
+            cluster[name].run(
+                ["sh", "-ec", "for role in master backup; do ipvsadm --start-daemon $role --mcast-interface eth0; done"]
+            )
+            cluster[name].run(
+                ["ip", "-batch", "-"], input="".join(f"route add local {each} dev lo\n" for each in SHARED.values())
+            )
         for version in (4, 6):
-            cluster["s1"].run(["ip", "route", "add", cluster["c2"].address(version), "via", cluster["d1"].address(version)])  # for NAT
+            cluster["s1"].run(
+                ["ip", "route", "add", cluster["c2"].address(version), "via", cluster["d1"].address(version)]
+            )  # for NAT
             cluster["r1"].run(["ip", "route", "add", SHARED[version], "via", cluster["d2"].address(version)])
         yield made
 
@@ -65,9 +77,12 @@ def forget_path_mtus(site, version: int) -> None:
 
 # ---- the paths ----
 
+
 class Path(NamedTuple):
     leg: Leg
-    probe: Callable[[], Callable[[], bool]]  # sends something along the leg, and returns a function that says if it has arrived
+    probe: Callable[
+        [], Callable[[], bool]
+    ]  # sends something along the leg, and returns a function that says if it has arrived
     service: tuple = ()  # the arguments of connect() for another session, if the server echoes
 
     def passes(self) -> None:
@@ -108,7 +123,14 @@ def echo_path(site, stack, leg: Leg, where: tuple[str, int], client: str = "c2",
 
 
 def full_nat(site, stack, version: int, protocol: int = TCP, proxy: int = 0, flags: int = 0, **how) -> Path:
-    leg = Leg(site["d1"], VIP[version], site["s2"], site["s2"].address(version), protocol, peer_port=WITH_HEADER if proxy else PLAIN)
+    leg = Leg(
+        site["d1"],
+        VIP[version],
+        site["s2"],
+        site["s2"].address(version),
+        protocol,
+        peer_port=WITH_HEADER if proxy else PLAIN,
+    )
     return echo_path(site, stack, leg, site.service(version, "s2", protocol=protocol, proxy=proxy, flags=flags), **how)
 
 
@@ -134,8 +156,12 @@ def tunnel(site, stack, version: int, kind: str) -> Path:
     type_attribute, port_attribute, flags_attribute = 13, 14, 15
     types, with_checksum = ("ipip", "gue", "gre"), 1
     server, where = site["s2"].address(version), (VIP[version], next(site.ports))
-    nest = [*fullnat.server_nest(server, where[1], method=TUNNEL), (flags_attribute, struct.pack("=H", with_checksum)),
-            (type_attribute, bytes([types.index(kind)])), (port_attribute, struct.pack("!H", GUE_PORT))]
+    nest = [
+        *fullnat.server_nest(server, where[1], method=TUNNEL),
+        (flags_attribute, struct.pack("=H", with_checksum)),
+        (type_attribute, bytes([types.index(kind)])),
+        (port_attribute, struct.pack("!H", GUE_PORT)),
+    ]
     assert site.d1.set(site.d1.add(*where, [], UDP), nest, fullnat.NEW_DEST) == 0
 
     client = stack.enter_context(fullnat.open_socket(site["c2"], version, UDP))
@@ -144,7 +170,9 @@ def tunnel(site, stack, version: int, kind: str) -> Path:
         leg = leg._replace(protocol=UDP, peer_port=GUE_PORT)
         receiver = fullnat.open_socket(site["s2"], version, UDP, (server, GUE_PORT))
     else:
-        leg = leg._replace(protocol=socket.IPPROTO_GRE if kind == "gre" else {4: socket.IPPROTO_IPIP, 6: socket.IPPROTO_IPV6}[version])
+        leg = leg._replace(
+            protocol=socket.IPPROTO_GRE if kind == "gre" else {4: socket.IPPROTO_IPIP, 6: socket.IPPROTO_IPV6}[version]
+        )
         receiver = site["s2"].in_namespace(lambda: socket.socket(client.family, socket.SOCK_RAW, leg.protocol))
 
     path = Path(leg, partial(send_marker, lambda data: client.sendto(data, where), stack.enter_context(receiver)))
@@ -202,7 +230,9 @@ ECHO_PATHS = {
     "client_of_nat": partial(client_side, sources=[]),
     "client_of_local_server": partial(client_side, server="d1"),
 }
-PATHS = ECHO_PATHS | {kind: partial(tunnel, kind=kind) for kind in ("ipip", "gue", "gre")} | {"sync": sync, "relay": relay}
+PATHS = (
+    ECHO_PATHS | {kind: partial(tunnel, kind=kind) for kind in ("ipip", "gue", "gre")} | {"sync": sync, "relay": relay}
+)
 
 
 def carries_much(*service) -> None:
@@ -217,6 +247,7 @@ def carries_much(*service) -> None:
 
 
 # ---- each path ----
+
 
 @pytest.mark.short(only=["fullnat-4-tunnel", "gue-6-transport"])
 @both_modes
@@ -242,7 +273,9 @@ def test_nothing_leaves_without_keys(site, stack, name, version):
     policy = f"policy add {leg.selector()} dir out tmpl {ipsec.association(leg, 'tunnel')}"
     with ipsec.policies(leg.director, policy), ipsec.no_plain_packets(leg):
         has_arrived = path.probe()
-        wait_for(lambda: ipsec.counter(leg.director, "XfrmOutNoStates") > before, PATIENCE, "the kernel misses the keys")
+        wait_for(
+            lambda: ipsec.counter(leg.director, "XfrmOutNoStates") > before, PATIENCE, "the kernel misses the keys"
+        )
         assert not has_arrived()
     path.passes()
 
@@ -255,14 +288,21 @@ def test_plain_packets_are_refused(site, stack, name, version):
     inbound = path.leg.reversed() if name in ECHO_PATHS else path.leg
     receiver = inbound.peer
     before = ipsec.counter(receiver, "XfrmInTmplMismatch")
-    with ipsec.policies(receiver, f"policy add {inbound.selector()} dir in tmpl {ipsec.association(inbound, 'tunnel')}"):
+    with ipsec.policies(
+        receiver, f"policy add {inbound.selector()} dir in tmpl {ipsec.association(inbound, 'tunnel')}"
+    ):
         has_arrived = path.probe()
-        wait_for(lambda: has_arrived() or ipsec.counter(receiver, "XfrmInTmplMismatch") > before, PATIENCE, "the packet comes")
+        wait_for(
+            lambda: has_arrived() or ipsec.counter(receiver, "XfrmInTmplMismatch") > before,
+            PATIENCE,
+            "the packet comes",
+        )
         assert not has_arrived()
     path.passes()
 
 
 # ---- other policies and packets ----
+
 
 def all_between(site, version: int, peer: str) -> Leg:
     return Leg(site["d1"], VIP[version], site[peer], site[peer].address(version))

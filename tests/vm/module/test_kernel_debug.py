@@ -22,13 +22,26 @@ from churn import kernel_complaints, take_down  # noqa: E402  (the path comes fi
 
 from labkit.waiting import wait_for  # noqa: E402
 
-LAB = {"size": "long", "kernels": ["debug"], "ipvs": "bundled", "memory": 2048, "timeout": 17000}  # for all limits below
+LAB = {
+    "size": "long",
+    "kernels": ["debug"],
+    "ipvs": "bundled",
+    "memory": 2048,
+    "timeout": 17000,
+}  # for all limits below
 LEAKS = Path("/sys/kernel/debug/kmemleak")
 LEAST_AGE = 5.5  # seconds: kmemleak does not report what is younger
 
 # Some of everything: control, every method in both families, tunnels, states, errors, fragments, schedulers, thresholds.
-CASES = ["random_control_00?", "random_requests_00?", "random_packets_00?", "random_changes_00?", "random_mutations_00?",
-         "random_steady_00[0-2]", "sockopt_*"]
+CASES = [
+    "random_control_00?",
+    "random_requests_00?",
+    "random_packets_00?",
+    "random_changes_00?",
+    "random_mutations_00?",
+    "random_steady_00[0-2]",
+    "sockopt_*",
+]
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -57,7 +70,12 @@ def test_cases():
     """Their results are compared with the kernel's own module elsewhere; here they only have to get through."""
     only = [word for pattern in CASES for word in ("--only", pattern)]
     told = [json.loads(line) for line in run(KERNEL / "run.py", *only).splitlines()]
-    failed = [(case["case"], record["text"]) for case in told[:-1] for record in case["records"] if record["op"] == "exception"]
+    failed = [
+        (case["case"], record["text"])
+        for case in told[:-1]
+        for record in case["records"]
+        if record["op"] == "exception"
+    ]
     assert not failed
     assert told[-1]["complete"] == len(told) - 1 > 20
     assert not kernel_complaints()
@@ -71,52 +89,111 @@ def test_every_allocation_fails_once():
 
 @pytest.mark.timeout(600)
 def test_the_fast_path_while_its_surroundings_change():
-    run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).with_name("test_fast_path.py"), "-k",
+    run(
+        "-m",
+        "pytest",
+        "-q",
+        "-p",
+        "no:cacheprovider",
+        Path(__file__).with_name("test_fast_path.py"),
+        "-k",
         "test_a_device or test_a_route or test_a_neighbour or test_a_path or test_answers_stop or (test_a_rule and input) or "
-        "test_always_works")
+        "test_always_works",
+    )
     assert not kernel_complaints()
 
 
 @pytest.mark.timeout(1200)
 def test_the_fast_path_on_two_cpus_while_routes_neighbours_devices_and_rules_change():
     assert os.cpu_count() >= 2
-    run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).with_name("test_fast_path_ways.py"), "-k",
-        "everything_changes")
+    run(
+        "-m",
+        "pytest",
+        "-q",
+        "-p",
+        "no:cacheprovider",
+        Path(__file__).with_name("test_fast_path_ways.py"),
+        "-k",
+        "everything_changes",
+    )
     assert not kernel_complaints()
 
 
 @pytest.mark.timeout(600)
 def test_probes():
-    run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).parents[1] / "failures/test_probes.py", "-k",
-        "dead_servers or a_device_goes")
+    run(
+        "-m",
+        "pytest",
+        "-q",
+        "-p",
+        "no:cacheprovider",
+        Path(__file__).parents[1] / "failures/test_probes.py",
+        "-k",
+        "dead_servers or a_device_goes",
+    )
     assert not kernel_complaints()
 
 
 @pytest.mark.timeout(600)
 def test_retries_and_tunnels_over_the_other_family():
-    run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).parents[1] / "failures/test_retry.py", "-k",
-        "a_tunnel_over or if_no_other_is_left or port_of_a_closed_one")
+    run(
+        "-m",
+        "pytest",
+        "-q",
+        "-p",
+        "no:cacheprovider",
+        Path(__file__).parents[1] / "failures/test_retry.py",
+        "-k",
+        "a_tunnel_over or if_no_other_is_left or port_of_a_closed_one",
+    )
     assert not kernel_complaints()
 
 
 @pytest.mark.timeout(600)
 def test_helpers_and_merged_packets():
-    run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).with_name("test_bundled_limits.py"), "-k", "not rtnl")
+    run(
+        "-m",
+        "pytest",
+        "-q",
+        "-p",
+        "no:cacheprovider",
+        Path(__file__).with_name("test_bundled_limits.py"),
+        "-k",
+        "not rtnl",
+    )
     assert not kernel_complaints()
 
 
 @pytest.mark.timeout(600)
 def test_the_heartbeat():
-    run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).with_name("test_vrrp_tx.py"), "-k",
-        "test_commands or falls_silent")
+    run(
+        "-m",
+        "pytest",
+        "-q",
+        "-p",
+        "no:cacheprovider",
+        Path(__file__).with_name("test_vrrp_tx.py"),
+        "-k",
+        "test_commands or falls_silent",
+    )
     assert not kernel_complaints()
 
 
 @pytest.mark.timeout(1800)
 def test_the_synchronisation():
     """By unicast between peers, by multicast with noise and forged records, and with the FTP helper."""
-    run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).parents[1] / "sync/test_bundled_peers.py",
-        Path(__file__).parents[1] / "sync/test_bundled_sync.py", Path(__file__).parents[1] / "sync/test_bundled_sync_forged.py", "-k", "not sessions_outlive")
+    run(
+        "-m",
+        "pytest",
+        "-q",
+        "-p",
+        "no:cacheprovider",
+        Path(__file__).parents[1] / "sync/test_bundled_peers.py",
+        Path(__file__).parents[1] / "sync/test_bundled_sync.py",
+        Path(__file__).parents[1] / "sync/test_bundled_sync_forged.py",
+        "-k",
+        "not sessions_outlive",
+    )
     assert not kernel_complaints()
 
 
@@ -128,31 +205,64 @@ def test_attacks():
 
 @pytest.mark.timeout(1200)
 def test_late_binding():
-    run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).with_name("test_late_binding.py"), "-k",
-        "not (loss or different_options or outlive or without_a_gateway or cookies or stalled)")
+    run(
+        "-m",
+        "pytest",
+        "-q",
+        "-p",
+        "no:cacheprovider",
+        Path(__file__).with_name("test_late_binding.py"),
+        "-k",
+        "not (loss or different_options or outlive or without_a_gateway or cookies or stalled)",
+    )
     assert not kernel_complaints()
 
 
 @pytest.mark.timeout(1800)
 def test_full_nat():
     """This kernel has no Multipath TCP, and is too slow to use up the ports in a minute. It serves about one random flow a second."""
-    run("-m", "pytest", "-q", "-p", "no:cacheprovider", *sorted(Path(__file__).parent.glob("test_fullnat*.py")), "-k",
-        "not (multipath or real_servers or ports_run_out or 2000 or 100000 or queries_a_second)")
+    run(
+        "-m",
+        "pytest",
+        "-q",
+        "-p",
+        "no:cacheprovider",
+        *sorted(Path(__file__).parent.glob("test_fullnat*.py")),
+        "-k",
+        "not (multipath or real_servers or ports_run_out or 2000 or 100000 or queries_a_second)",
+    )
     assert not kernel_complaints()
 
 
 @pytest.mark.timeout(1800)
 def test_ipsec():
     """This kernel has no AH."""
-    run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).with_name("test_ipsec.py"), "-k", "not authentication")
+    run(
+        "-m",
+        "pytest",
+        "-q",
+        "-p",
+        "no:cacheprovider",
+        Path(__file__).with_name("test_ipsec.py"),
+        "-k",
+        "not authentication",
+    )
     assert not kernel_complaints()
 
 
 @pytest.mark.timeout(900)
 def test_the_fast_path_behind_a_firewall():
     """This kernel cannot load the rules of firewalld."""
-    run("-m", "pytest", "-q", "-p", "no:cacheprovider", Path(__file__).with_name("test_fast_path_firewall.py"), "-k",
-        "ends_a_permit or by_netlink")
+    run(
+        "-m",
+        "pytest",
+        "-q",
+        "-p",
+        "no:cacheprovider",
+        Path(__file__).with_name("test_fast_path_firewall.py"),
+        "-k",
+        "ends_a_permit or by_netlink",
+    )
     assert not kernel_complaints()
 
 

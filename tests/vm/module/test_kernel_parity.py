@@ -15,7 +15,19 @@ from labkit.waiting import wait_for
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "kmod/vm"))
 
 import nl  # noqa: E402  (the path comes first)
-from case import (DEST, FLUSH, GET_DEST, GET_SERVICE, NEW_DEST, NEW_SERVICE, SERVICE, SET_DEST, port, u16, u32)  # noqa: E402
+from case import (
+    DEST,
+    FLUSH,
+    GET_DEST,
+    GET_SERVICE,
+    NEW_DEST,
+    NEW_SERVICE,
+    SERVICE,
+    SET_DEST,
+    port,
+    u16,
+    u32,
+)  # noqa: E402
 
 VIP = "192.0.2.1"
 
@@ -32,8 +44,12 @@ def namespace():
 
 
 def ipvsadm(namespace: str, words: str) -> str:
-    done = subprocess.run(["ip", "netns", "exec", namespace, "ipvsadm", *words.split()], stdout=subprocess.PIPE,
-                          stderr=subprocess.PIPE, text=True)
+    done = subprocess.run(
+        ["ip", "netns", "exec", namespace, "ipvsadm", *words.split()],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+    )
     assert (done.returncode, done.stderr) == (0, ""), words
     return done.stdout
 
@@ -52,7 +68,10 @@ def test_the_example_of_the_documentation(namespace):
         "  -> 10.0.1.12:80                 Masq    1      0          0         ",
     ]
     assert ipvsadm(namespace, "-Sn").splitlines() == [
-        "-A -t 192.0.2.1:80 -s rr", "-a -t 192.0.2.1:80 -r 10.0.1.11:80 -m -w 1", "-a -t 192.0.2.1:80 -r 10.0.1.12:80 -m -w 1"]
+        "-A -t 192.0.2.1:80 -s rr",
+        "-a -t 192.0.2.1:80 -r 10.0.1.11:80 -m -w 1",
+        "-a -t 192.0.2.1:80 -r 10.0.1.12:80 -m -w 1",
+    ]
 
 
 KEEPALIVED = """
@@ -98,16 +117,37 @@ virtual_server 2001:db8::1 80 {
 
 
 def expected(weight: int) -> set[str]:
-    return {"-A -t 192.0.2.1:80 -s wrr -p 50", f"-a -t 192.0.2.1:80 -r 10.0.1.11:8080 -m -w {weight}",
-            "-a -t 192.0.2.1:80 -r 10.0.1.12:8080 -m -w 1", "-A -u 192.0.2.1:53 -s sh -o",
-            "-a -u 192.0.2.1:53 -r 10.0.1.13:53 -g -w 1", "-A -f 7 -s mh", "-a -f 7 -r 10.0.1.14:0 -i -w 1 --tun-type ipip",
-            "-A -t [2001:db8::1]:80 -s lc", "-a -t [2001:db8::1]:80 -r [2001:db8::2]:80 -g -w 1"}
+    return {
+        "-A -t 192.0.2.1:80 -s wrr -p 50",
+        f"-a -t 192.0.2.1:80 -r 10.0.1.11:8080 -m -w {weight}",
+        "-a -t 192.0.2.1:80 -r 10.0.1.12:8080 -m -w 1",
+        "-A -u 192.0.2.1:53 -s sh -o",
+        "-a -u 192.0.2.1:53 -r 10.0.1.13:53 -g -w 1",
+        "-A -f 7 -s mh",
+        "-a -f 7 -r 10.0.1.14:0 -i -w 1 --tun-type ipip",
+        "-A -t [2001:db8::1]:80 -s lc",
+        "-a -t [2001:db8::1]:80 -r [2001:db8::2]:80 -g -w 1",
+    }
 
 
 @contextlib.contextmanager
 def keepalived(namespace: str, folder: Path):
-    command = ["ip", "netns", "exec", namespace, "keepalived", "--dont-fork", "--log-console", "--check", "--use-file",
-               folder / "k.conf", "--pid", folder / "k.pid", "--checkers_pid", folder / "c.pid"]
+    command = [
+        "ip",
+        "netns",
+        "exec",
+        namespace,
+        "keepalived",
+        "--dont-fork",
+        "--log-console",
+        "--check",
+        "--use-file",
+        folder / "k.conf",
+        "--pid",
+        folder / "k.pid",
+        "--checkers_pid",
+        folder / "c.pid",
+    ]
     with open(folder / "log", "wb") as log:
         running = subprocess.Popen(command, stdout=log, stderr=log)
     try:
@@ -124,7 +164,8 @@ def test_keepalived_manages_it(namespace, tmp_path):
     def has(weight: int) -> bool:
         text = ipvsadm(namespace, "-Sn")
         return {line.replace(" --tun-type ipip", "").strip() for line in text.splitlines()} == {
-            line.replace(" --tun-type ipip", "") for line in expected(weight)}
+            line.replace(" --tun-type ipip", "") for line in expected(weight)
+        }
 
     with keepalived(namespace, tmp_path) as running:
         wait_for(lambda: has(3), 60, "keepalived has configured every service")
@@ -140,6 +181,7 @@ def test_keepalived_manages_it(namespace, tmp_path):
 def family(namespace):
     """The netlink family as seen in the namespace. Entering it is final for a process, so a thread of our own does."""
     import stage
+
     descriptor = os.open(f"/run/netns/{namespace}", os.O_RDONLY)
     here = os.open("/proc/thread-self/ns/net", os.O_RDONLY)
     stage.enter(descriptor)
@@ -181,7 +223,10 @@ def test_requests_of_container_runtimes(family, namespace):
     assert family.ask(SET_DEST, [(SERVICE, runtime_key(80)), (DEST, runtime_server(11, 0))])[0] == 0
     _, dests = family.ask(GET_DEST, [(SERVICE, runtime_key(80))], nl.DUMP)
     found = [dict(nl.parse(dict(nl.parse(body[4:]))[DEST])) for _, body in dests]
-    assert [(each[1][:4], each[4]) for each in found] == [(bytes([10, 0, 1, 12]), u32(1)), (bytes([10, 0, 1, 11]), u32(0))]
+    assert [(each[1][:4], each[4]) for each in found] == [
+        (bytes([10, 0, 1, 12]), u32(1)),
+        (bytes([10, 0, 1, 11]), u32(0)),
+    ]
     assert family.ask(GET_DEST, [(SERVICE, runtime_key(81))], nl.DUMP) == (0, [])
     assert family.ask(FLUSH)[0] == 0
     assert ipvsadm(namespace, "-Sn") == ""

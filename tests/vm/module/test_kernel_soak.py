@@ -15,6 +15,8 @@ SOAK = Path(__file__).resolve().parents[2] / "kmod/vm/soak.py"
 @pytest.mark.timeout(5000)
 def test_an_hour_leaves_nothing():
     seconds = os.environ.get("LVSD_SOAK_SECONDS", "3600")
-    done = subprocess.run([sys.executable, SOAK, "--seconds", seconds], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    done = subprocess.run(
+        [sys.executable, SOAK, "--seconds", seconds], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
+    )
     subprocess.run(["modprobe", "ip_vs"], check=True)  # for the tests that follow
     assert done.returncode == 0 and "no complaint, no leak" in done.stdout, done.stdout

@@ -90,12 +90,17 @@ def greeting_of(session) -> list[str]:
 @pytest.mark.short
 def test_the_name_chooses_the_server_and_lvsd_says_how(site):
     for version in (4, 6):
-        assert [site.ask(name, version) for name in ("www", "two")] == [site.bound("s1", version), site.bound("s2", version)]
+        assert [site.ask(name, version) for name in ("www", "two")] == [
+            site.bound("s1", version),
+            site.bound("s2", version),
+        ]
     assert "late binding: used" in site.director.screen("tls4")
     assert f"TCP  {NAT.vip}:443 none" in site.node.run(["ipvsadm", "-Ln"]).stdout
     with site.connect() as session:
         session.sendall(hello("who"))
-        assert receive(session, 100) == bytes.fromhex("15030300020270"), "lvsd-proxy answers an unknown name with an alert"
+        assert receive(session, 100) == bytes.fromhex(
+            "15030300020270"
+        ), "lvsd-proxy answers an unknown name with an alert"
 
 
 def test_one_service_has_both_paths(site):
@@ -104,8 +109,13 @@ def test_one_service_has_both_paths(site):
             assert site.greet(session, f"GET {path} HTTP/1.1\r\nHost: a.org\r\n\r\n".encode()) == site.bound(server)
     told = site.client.run(["curl", "-si", f"http://{NAT.vip}/old"]).stdout
     assert told.startswith("HTTP/1.1 301") and f"Location: https://{NAT.vip}/old" in told
-    wait_for(lambda: re.search(rf"{site.client.address()}.*GET.*/two/x.*{site.cluster['s2'].address()}", site.director.log()), 20,
-             "the access log has the bound connection")
+    wait_for(
+        lambda: re.search(
+            rf"{site.client.address()}.*GET.*/two/x.*{site.cluster['s2'].address()}", site.director.log()
+        ),
+        20,
+        "the access log has the bound connection",
+    )
 
 
 def set_checksum_offload(node, on: bool) -> None:
@@ -116,9 +126,12 @@ def set_checksum_offload(node, on: bool) -> None:
             fcntl.ioctl(any_socket, siocethtool, struct.pack("16sP16x", b"eth0", value.buffer_info()[0]))
 
 
-@pytest.mark.parametrize("version, name, offload", [(4, "www", True), (6, "www", False), (4, "own", False), (6, "own", True)])
+@pytest.mark.parametrize(
+    "version, name, offload", [(4, "www", True), (6, "www", False), (4, "own", False), (6, "own", True)]
+)
 def test_bytes_come_through_a_loss_of_two_percent(site, version, name, offload):
     """With offload the packets are large, and their checksums partial. The SACK blocks name the right bytes, or nothing is repeated."""
+
     def recoveries() -> int:
         names, values = (line.split() for line in sender.run(["cat", "/proc/net/netstat"]).stdout.splitlines()[:2])
         return int(values[names.index("TCPSackRecovery")])
@@ -129,9 +142,15 @@ def test_bytes_come_through_a_loss_of_two_percent(site, version, name, offload):
         set_checksum_offload(node, offload)
     try:
         with site.connect(version) as session:
-            assert site.greet(session, hello(name)) == (site.proxied("d1", version) if name == "own" else site.bound("s1", version))
+            assert site.greet(session, hello(name)) == (
+                site.proxied("d1", version) if name == "own" else site.bound("s1", version)
+            )
             with rule(site.client, "input", "tcp sport 443 numgen inc mod 50 == 0 drop"):
-                wait_for(lambda: carries(session, 1 << 20) and recoveries() > before, 100, "the sender has repaired a loss by SACK")
+                wait_for(
+                    lambda: carries(session, 1 << 20) and recoveries() > before,
+                    100,
+                    "the sender has repaired a loss by SACK",
+                )
                 assert carries(session, 1 << 20)
     finally:
         for node in (site.client, site.cluster["s1"]):
@@ -156,13 +175,23 @@ def test_bound_connections_take_the_fast_path(site):
 
 def window_seen(node, session) -> int:
     """The window of the other end, as the socket of this node knows it."""
-    told = node.run(["ss", "-tin", f"( sport = {session.getsockname()[1]} or dport = {session.getsockname()[1]} )"]).stdout
+    told = node.run(
+        ["ss", "-tin", f"( sport = {session.getsockname()[1]} or dport = {session.getsockname()[1]} )"]
+    ).stdout
     return int(re.search(r"snd_wnd:(\d+)", told)[1])
 
 
-@pytest.mark.parametrize("who, key, value", [("c1", "tcp_sack", 0), ("c1", "tcp_timestamps", 0), ("s1", "tcp_window_scaling", 0),
-                                             ("c1", "tcp_window_scaling", 0), ("s1", "tcp_rmem", "4096 131072 268435456"),
-                                             ("c1", "tcp_ecn", 1)])
+@pytest.mark.parametrize(
+    "who, key, value",
+    [
+        ("c1", "tcp_sack", 0),
+        ("c1", "tcp_timestamps", 0),
+        ("s1", "tcp_window_scaling", 0),
+        ("c1", "tcp_window_scaling", 0),
+        ("s1", "tcp_rmem", "4096 131072 268435456"),
+        ("c1", "tcp_ecn", 1),
+    ],
+)
 def test_client_and_server_with_different_options(site, who, key, value):
     with settings(site.cluster[who], {f"net.ipv4.{key}": value}), site.connect() as session:
         assert site.greet(session, hello("www")) == site.bound("s1")
@@ -233,7 +262,12 @@ def test_a_banned_client_is_not_served_and_others_are(site, version, verdict):
 @pytest.mark.parametrize("version", (4, 6))
 def test_a_masquerade_rule_gives_no_client_the_address_of_the_director(make_cluster, version):
     with closing(Site(make_cluster(NAT))) as site:
-        site.node.run(["nft", 'table inet late { chain it { type nat hook postrouting priority 100; oifname "eth1" masquerade; }; }'])
+        site.node.run(
+            [
+                "nft",
+                'table inet late { chain it { type nat hook postrouting priority 100; oifname "eth1" masquerade; }; }',
+            ]
+        )
         assert site.ask("www", version) == site.bound("s1", version)
         with rule(site.cluster["s1"], "output", SMALL_SEGMENTS), site.connect(version) as session:
             assert site.greet(session, hello("www")) == site.proxied("s1", version)
@@ -263,14 +297,18 @@ def test_icmp_errors_reach_the_socket_of_lvsd_proxy(site, version):
 
 
 def test_a_server_on_loopback_sees_loopback(site):
-    assert [site.ask("lop", version) for version in (4, 6)] == [["d1", address, "proxied"] for address in ("127.0.0.1", "::1")]
+    assert [site.ask("lop", version) for version in (4, 6)] == [
+        ["d1", address, "proxied"] for address in ("127.0.0.1", "::1")
+    ]
 
 
 def test_lvsd_proxy_and_the_module_never_share_a_port(site):
     """Both connect to one server from the client's address."""
     with site.connect(port=80, source=15_000) as bound, site.connect() as first:
         assert site.greet(bound, b"GET / HTTP/1.1\r\nHost: a.org\r\n\r\n") == site.bound("s1")
-        with settings(site.node, {"net.ipv4.ip_local_port_range": "15000 15003"}), rule(site.cluster["s1"], "output", SMALL_SEGMENTS):
+        with settings(site.node, {"net.ipv4.ip_local_port_range": "15000 15003"}), rule(
+            site.cluster["s1"], "output", SMALL_SEGMENTS
+        ):
             first.sendall(hello("www"))
             port = int(receive(first, 40 + len(hello("www")))[:40].split()[2])
         assert port != 15_000
@@ -294,7 +332,11 @@ def test_without_a_verdict_lvsd_proxy_gets_the_connection(site):
     try:
         session = site.connect()
         session.sendall(hello("www"))
-        wait_for(lambda: f":{session.getsockname()[1]} " in site.node.run(["ss", "-tn"]).stdout, 20, "the listening socket has it")
+        wait_for(
+            lambda: f":{session.getsockname()[1]} " in site.node.run(["ss", "-tn"]).stdout,
+            20,
+            "the listening socket has it",
+        )
     finally:
         for pid in workers:
             os.kill(pid, signal.SIGCONT)
@@ -309,7 +351,11 @@ def test_a_slow_client_goes_to_lvsd_proxy(site, version):
     with site.connect(version) as session:
         session.sendall(data[:1])
         session.sendall(data[1:200])
-        wait_for(lambda: f":{session.getsockname()[1]} " in site.node.run(["ss", "-tn"]).stdout, 20, "the module holds nothing any more")
+        wait_for(
+            lambda: f":{session.getsockname()[1]} " in site.node.run(["ss", "-tn"]).stdout,
+            20,
+            "the module holds nothing any more",
+        )
         session.sendall(data[200:])
         assert greeting_of(session) == site.proxied("s1", version)
 
@@ -321,7 +367,9 @@ class Packets:
     """TCP segments over IPv4 on the link of a node."""
 
     def __init__(self, node):
-        self.socket = node.in_namespace(lambda: socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM, socket.htons(ETH_P_IP)))
+        self.socket = node.in_namespace(
+            lambda: socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM, socket.htons(ETH_P_IP))
+        )
         self.socket.setsockopt(socket.SOL_SOCKET, 33, 16 << 20)  # SO_RCVBUFFORCE
         self.socket.settimeout(30)
 
@@ -330,7 +378,14 @@ class Packets:
             packet = self.socket.recv(70_000)
             *ports, seq, ack, size, flags = struct.unpack_from("!HHIIBB", packet, 20)
             data_at = 20 + (size >> 4) * 4
-            segment = {"seq": seq, "ack": ack, "flags": flags, "options": packet[40:data_at], "tos": packet[1], "data": packet[data_at:]}
+            segment = {
+                "seq": seq,
+                "ack": ack,
+                "flags": flags,
+                "options": packet[40:data_at],
+                "tos": packet[1],
+                "data": packet[data_at:],
+            }
             if packet[9] == socket.IPPROTO_TCP and port in ports and wanted(segment):
                 return segment
 
@@ -343,14 +398,29 @@ class Ghost(Packets):
 
     def __init__(self, site):
         super().__init__(site.client)
-        self.to = ("eth0", ETH_P_IP, 0, 0, bytes.fromhex(site.node.run(["ip", "-br", "link", "show", "eth0"]).stdout.split()[2].replace(":", "")))
+        self.to = (
+            "eth0",
+            ETH_P_IP,
+            0,
+            0,
+            bytes.fromhex(site.node.run(["ip", "-br", "link", "show", "eth0"]).stdout.split()[2].replace(":", "")),
+        )
 
     def send_packet(self, packet: bytes) -> None:
         self.socket.sendto(packet, self.to)
 
     def send(self, flags: int, at: int, data: bytes = b"", options: bytes | None = None, **more) -> None:
         options = b"\1\1\x08\x0a\0\0\x10\0" + self.stamp if options is None else options
-        segment = wire.tcp(self.port, 443, flags, (self.isn + 1 + at) % 2**32, self.ack, data, options, checksum=more.pop("checksum", None))
+        segment = wire.tcp(
+            self.port,
+            443,
+            flags,
+            (self.isn + 1 + at) % 2**32,
+            self.ack,
+            data,
+            options,
+            checksum=more.pop("checksum", None),
+        )
         self.send_packet(wire.ip4(GHOST, NAT.vip, segment, **more))
 
     def open(self, flags: int = SYN, options: bytes = USUAL, port: int = 0, isn: int = 2**32 - 700, **more) -> dict:
@@ -389,7 +459,10 @@ def in_two_records(data: bytes) -> bytes:
 def test_first_messages_of_real_clients(ghost, way):
     for client, segments in HELLOS.items():
         data = in_two_records(b"".join(segments)) if way == "two records" else b"".join(segments)
-        places = {min(len(segments[0]), 1400), *([data.index(b"www.example.org") + 5] if way == "cut in the name" else [])}
+        places = {
+            min(len(segments[0]), 1400),
+            *([data.index(b"www.example.org") + 5] if way == "cut in the name" else []),
+        }
         pieces = cut(data, *sorted(places))
         ghost.open()
         for at, piece in {"reversed": pieces[::-1], "repeated": [pieces[0], *pieces, *pieces]}.get(way, pieces):
@@ -466,11 +539,18 @@ def test_stalled_clients_give_way_when_memory_is_short(site, ghost):
 def test_a_forged_record_does_not_take_a_client_that_waits(site, ghost):
     ghost.open()
     ghost.send(ACK, 0)
-    records = [sync_wire.Record(sync_wire.TCP, (GHOST, port), (NAT.vip, 443), (site.cluster["s2"].address(), 443)) for port in (ghost.port, 9)]
+    records = [
+        sync_wire.Record(sync_wire.TCP, (GHOST, port), (NAT.vip, 443), (site.cluster["s2"].address(), 443))
+        for port in (ghost.port, 9)
+    ]
     with site.client.in_namespace(lambda: socket.socket(socket.AF_INET, socket.SOCK_DGRAM)) as stranger:
         stranger.bind((site.client.address(), 0))
         stranger.sendto(sync_wire.encode(records, 51), (sync_wire.GROUP, sync_wire.PORT))
-    wait_for(lambda: " 0009 " in site.node.run(["cat", "/proc/net/ip_vs_conn"]).stdout, 20, "the second record has made a connection")
+    wait_for(
+        lambda: " 0009 " in site.node.run(["cat", "/proc/net/ip_vs_conn"]).stdout,
+        20,
+        "the second record has made a connection",
+    )
     ghost.send(ACK, 0, SHORT)
     assert ghost.answer(len(SHORT)) == (["s1", GHOST], SHORT)
 
@@ -481,8 +561,11 @@ def test_a_port_that_is_used_again_gets_its_own_server(site, ghost, second):
         ghost.open()
         ghost.send(ACK | FIN, 0, SHORT)
         ghost.answer(len(SHORT))
-        wait_for(lambda: re.search(rf"{ghost.port:04X} .* TIME_WAIT", site.node.run(["cat", "/proc/net/ip_vs_conn"]).stdout), 20,
-                 "the connection has ended")
+        wait_for(
+            lambda: re.search(rf"{ghost.port:04X} .* TIME_WAIT", site.node.run(["cat", "/proc/net/ip_vs_conn"]).stdout),
+            20,
+            "the connection has ended",
+        )
         ghost.open(port=ghost.port, isn=5000)  # the server still waits for the last acknowledgement
         ghost.send(ACK, 0, SHORT.replace(b"www", second.encode()))
         assert ghost.answer(len(SHORT))[0] == ["s1" if second == "www" else "s2", GHOST]
@@ -502,9 +585,15 @@ def test_a_flood_costs_cookies_and_no_memory(site, ghost):
         assert "packets 10000 " in site.node.run(["nft", "list table inet late"]).stdout, "each SYN was answered"
     with site.connect() as session:
         assert site.greet(session, hello("www")) == site.bound("s1") and carries(session, 300_000)
-        assert re.search(r"sack .*wscale:.* mss:1428 ", site.cluster["s1"].run(["ss", "-tino", f"dport = {session.getsockname()[1]}"]).stdout)
+        assert re.search(
+            r"sack .*wscale:.* mss:1428 ",
+            site.cluster["s1"].run(["ss", "-tino", f"dport = {session.getsockname()[1]}"]).stdout,
+        )
     ghost.open()
-    for at, piece in [*cut(hello("www"), 1000)[::-1], cut(hello("www"), 1000)[1]]:  # the second one comes too early, and again
+    for at, piece in [
+        *cut(hello("www"), 1000)[::-1],
+        cut(hello("www"), 1000)[1],
+    ]:  # the second one comes too early, and again
         ghost.send(ACK, at, piece)
     assert ghost.answer(len(hello("www")))[0] == ["s1", GHOST]
 
@@ -552,7 +641,11 @@ def test_bound_connections_outlive_reloads_workers_lvsd_and_the_director(site):
     wait_for(lambda: "by unicast" in other.log() and "by unicast" in director.log(), 60, "the directors have met")
     assert open_one("two", 4) and open_one("two", 6)
     ports = [f" {session.getsockname()[1]:04X} " for session in sessions]
-    wait_for(lambda: all(port in other.node.run(["cat", "/proc/net/ip_vs_conn"]).stdout for port in ports), 30, "the backup has them all")
+    wait_for(
+        lambda: all(port in other.node.run(["cat", "/proc/net/ip_vs_conn"]).stdout for port in ports),
+        30,
+        "the backup has them all",
+    )
     site.cluster.unplug("d1")
     other.wait_routers("master", 60)
     all_go_on()
@@ -563,17 +656,27 @@ def test_bound_connections_outlive_reloads_workers_lvsd_and_the_director(site):
 def test_the_file_alone_chooses_between_full_nat_nat_and_lvsd_proxy(make_cluster):
     with closing(Site(make_cluster(NAT))) as site:
         site.director.accept(config('late_binding = "on"').replace(f', "{NAT.gateway}/24 dev eth1"', ""))
-        wait_for(lambda: site.ask("www") == not_late(site, "s1"), 30, "the server sees the director if that is not its gateway")
+        wait_for(
+            lambda: site.ask("www") == not_late(site, "s1"),
+            30,
+            "the server sees the director if that is not its gateway",
+        )
         assert "late binding: used\nfull NAT: from" in site.director.screen("tls4")
         site.director.accept(config())
         wait_for(lambda: "routes, nat) is up" in site.director.screen("tls4"), 30, "the director is the gateway again")
 
         with rule(site.node, "input", "ct state invalid drop"):
             site.director.accept(config(""))
-            wait_for(lambda: site.ask("www") == not_late(site, "s1"), 30, "lvsd-proxy serves behind a firewall that tracks connections")
+            wait_for(
+                lambda: site.ask("www") == not_late(site, "s1"),
+                30,
+                "lvsd-proxy serves behind a firewall that tracks connections",
+            )
 
 
-@pytest.mark.parametrize("layout, is_gateway", [(topology.nat(1, 1), True), (topology.dr(1, 1), False)], ids=("gateway", "beside"))
+@pytest.mark.parametrize(
+    "layout, is_gateway", [(topology.nat(1, 1), True), (topology.dr(1, 1), False)], ids=("gateway", "beside")
+)
 def test_the_guide_on_a_single_director(make_cluster, layout, is_gateway):
     cluster = make_cluster(layout)
     node, server, client = cluster["d1"], cluster["s1"], cluster["c1"]
@@ -583,7 +686,11 @@ def test_the_guide_on_a_single_director(make_cluster, layout, is_gateway):
     text = re.search(r"^\[virtual_service.*?(?=```)", GUIDE.read_text(), re.MULTILINE | re.DOTALL)[0]
     if not is_gateway:
         text = text.replace('forward = "nat"\n', "")
-    text = text.replace("192.0.2.10", node.address()).replace("10.0.0.31", server.address()).replace("10.0.0.32", server.address())
+    text = (
+        text.replace("192.0.2.10", node.address())
+        .replace("10.0.0.31", server.address())
+        .replace("10.0.0.32", server.address())
+    )
     with closing(Echo(server, 443)):
         director = Director(node, text.replace('"a.example', '"www.example') + 'check = "tcp"\n').start()
 
@@ -594,5 +701,8 @@ def test_the_guide_on_a_single_director(make_cluster, layout, is_gateway):
 
         expected = ["s1", client.address()] if is_gateway else ["s1", node.address(), "proxied"]
         wait_for(lambda: seen_by_the_server() == expected, 60, "the client is served")
-        assert "late binding: used" in director.screen("mail") and ("full NAT: from" in director.screen("mail")) != is_gateway
+        assert (
+            "late binding: used" in director.screen("mail")
+            and ("full NAT: from" in director.screen("mail")) != is_gateway
+        )
         assert_healthy({node: lvsctl_of(director)})

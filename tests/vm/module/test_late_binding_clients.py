@@ -32,8 +32,12 @@ def site():
     """`site.seen` has the address of each client that has read the server's certificate."""
     with Cluster(NAT) as cluster, closing(Site(cluster)) as made:
         file = cluster.directory / "site.pem"
-        subprocess.run(f"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN={NAME} "
-                       f"-addext subjectAltName=DNS:{NAME} -keyout - > {file}", shell=True, check=True)
+        subprocess.run(
+            f"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN={NAME} "
+            f"-addext subjectAltName=DNS:{NAME} -keyout - > {file}",
+            shell=True,
+            check=True,
+        )
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(file)
         made.servers.pop(1).close()
@@ -44,7 +48,9 @@ def site():
             try:
                 context.wrap_socket(session, server_side=True).close()
                 made.seen.append(peer[0])
-            except ssl.SSLError as error:  # Firefox does not trust the certificate, and says so with the keys of the handshake
+            except (
+                ssl.SSLError
+            ) as error:  # Firefox does not trust the certificate, and says so with the keys of the handshake
                 if error.reason in ("TLSV1_ALERT_UNKNOWN_CA", "SSLV3_ALERT_BAD_CERTIFICATE"):
                     made.seen.append(peer[0])
                 print(error)

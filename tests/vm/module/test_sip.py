@@ -26,8 +26,12 @@ def cluster():
     subprocess.run(["modprobe", "ip_vs"], check=True)
     with Cluster(topology.nat(directors=1, servers=2)) as made:
         director, ends = made["d1"], made.topology
-        for line in (f"addr add {ends.vip}/24 dev eth0", f"addr add {ends.vip6}/64 dev eth0 nodad",
-                     f"addr add {ends.gateway}/24 dev eth1", f"addr add {ends.gateway6}/64 dev eth1 nodad"):
+        for line in (
+            f"addr add {ends.vip}/24 dev eth0",
+            f"addr add {ends.vip6}/64 dev eth0 nodad",
+            f"addr add {ends.gateway}/24 dev eth1",
+            f"addr add {ends.gateway6}/64 dev eth1 nodad",
+        ):
             director.run(["ip", *line.split()])
         yield made
         sys.stderr.write(made.logs())
@@ -46,13 +50,40 @@ def calls(cluster, version: int, transport: str, options: str) -> tuple[list[int
     for server in (cluster["s1"], cluster["s2"]):
         address = server.address(version)
         director.run(["ipvsadm", "-a", protocol, vip, "-r", quoted(address) + ":5060", "-m"])
-        server.start("uas", ["sipp", "-sn", "uas", "-i", quoted(address), "-p", 5060, "-t", transport, "-nostdin"],
-                     env={"TERM": "vt100", "PATH": "/usr/bin:/bin"})
+        server.start(
+            "uas",
+            ["sipp", "-sn", "uas", "-i", quoted(address), "-p", 5060, "-t", transport, "-nostdin"],
+            env={"TERM": "vt100", "PATH": "/usr/bin:/bin"},
+        )
         wait_for(lambda: ":5060" in server.run(["ss", "-ln", protocol]).stdout, 60, f"{server.name} listens")
     client = cluster["c1"]
-    done = client.run(["sipp", vip, "-sn", "uac", "-i", quoted(client.address(version)), "-p", 5060, "-t", transport, "-m", CALLS,
-                       "-r", 5, "-d", 100, "-nostdin", "-timeout", 80], check=False, timeout=100,
-                      env={"TERM": "vt100", "PATH": "/usr/bin:/bin"}, cwd=client.directory)
+    done = client.run(
+        [
+            "sipp",
+            vip,
+            "-sn",
+            "uac",
+            "-i",
+            quoted(client.address(version)),
+            "-p",
+            5060,
+            "-t",
+            transport,
+            "-m",
+            CALLS,
+            "-r",
+            5,
+            "-d",
+            100,
+            "-nostdin",
+            "-timeout",
+            80,
+        ],
+        check=False,
+        timeout=100,
+        env={"TERM": "vt100", "PATH": "/usr/bin:/bin"},
+        cwd=client.directory,
+    )
     shown = director.run(["ipvsadm", "-Ln"]).stdout + director.run(["ipvsadm", "-Lnc", "--persistent-conn"]).stdout
     counted = re.findall(r"-> \S+ +(\d+) ", director.run(["ipvsadm", "-Ln", "--stats", "--exact"]).stdout)
     for server in (cluster["s1"], cluster["s2"]):

@@ -24,14 +24,18 @@ pytestmark = pytest.mark.timeout(9000)  # the machine's timeout is in real time,
 
 SO_TIMESTAMPNS, ETH_P_ALL, VRRP = 35, 3, 112
 BOTH = (f"{VIP}/24", f"{VIP6}/64")
-INTERVAL = "500ms" if os.uname().release.endswith("-debug") else "10ms"  # test_kernel_debug.py runs tests that measure no time
+INTERVAL = (
+    "500ms" if os.uname().release.endswith("-debug") else "10ms"
+)  # test_kernel_debug.py runs tests that measure no time
 
 
 class Adverts:
     """The times at which adverts of the first director reach the second, by IP version."""
 
     def __init__(self, node):
-        self.socket = node.in_namespace(lambda: socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(ETH_P_ALL)))
+        self.socket = node.in_namespace(
+            lambda: socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(ETH_P_ALL))
+        )
         self.socket.setsockopt(socket.SOL_SOCKET, SO_TIMESTAMPNS, 1)
         self.socket.setsockopt(socket.SOL_SOCKET, 33, 16 << 20)  # SO_RCVBUFFORCE
         self.socket.setblocking(False)
@@ -51,10 +55,14 @@ class Adverts:
                 self.senders[version].add(frame[6:12])
 
     def until(self, moment: float) -> None:
-        wait_for(lambda: all(times and times[-1] > moment for times in self.read().times.values()), 20, "the adverts go on")
+        wait_for(
+            lambda: all(times and times[-1] > moment for times in self.read().times.values()), 20, "the adverts go on"
+        )
 
     def longest_gap_ms(self) -> float:
-        return 1000 * max(after - before for times in self.read().times.values() for before, after in zip(times, times[1:]))
+        return 1000 * max(
+            after - before for times in self.read().times.values() for before, after in zip(times, times[1:])
+        )
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -72,7 +80,9 @@ def cluster(make_cluster):
 
 def pair(cluster, lease="10s", extra=lambda other: "") -> tuple[Director, Director]:
     def text(priority, other):
-        return f'[global]\nrestart_lease = "{lease}"\n' + config(priority, interval=INTERVAL, addresses=BOTH, extra=extra(cluster[other]))
+        return f'[global]\nrestart_lease = "{lease}"\n' + config(
+            priority, interval=INTERVAL, addresses=BOTH, extra=extra(cluster[other])
+        )
 
     first = Director(cluster["d1"], text(150, "d2")).start()
     first.wait_routers("master")
@@ -92,9 +102,12 @@ def assert_nothing_moved(first, second, adverts, changes):
         assert [instance(second, family=family)[key] for key in ("transitions", "ignored")] == [0, {}]
 
 
-WAYS = {"multicast": lambda other: "", "virtual-mac": lambda other: "virtual_mac = true",
-        "unicast": lambda other: f'peers = ["{other.address()}", "{other.address(6)}"]\n'
-                                 f'source6 = "{DIRECTORS.named("d1" if other.name == "d2" else "d2").address(6)}"'}
+WAYS = {
+    "multicast": lambda other: "",
+    "virtual-mac": lambda other: "virtual_mac = true",
+    "unicast": lambda other: f'peers = ["{other.address()}", "{other.address(6)}"]\n'
+    f'source6 = "{DIRECTORS.named("d1" if other.name == "d2" else "d2").address(6)}"',
+}
 
 
 @pytest.mark.parametrize("way", WAYS)
@@ -115,7 +128,9 @@ def test_unicast_adverts_obey_ipsec(cluster, version):
     assert second.stop() == 0
     first.process.send(signal.SIGSTOP)
     with ipsec.policies(first.node, f"policy add {leg.selector()} dir out action block"), ipsec.no_plain_packets(leg):
-        wait_for(lambda: ipsec.counter(first.node, "XfrmOutPolBlock") > 0, 10, "the policy stops the adverts of the module")
+        wait_for(
+            lambda: ipsec.counter(first.node, "XfrmOutPolBlock") > 0, 10, "the policy stops the adverts of the module"
+        )
     first.process.send(signal.SIGCONT)
 
 
@@ -166,7 +181,9 @@ def test_a_stop_ends_the_lease(cluster):
 
 def number_of(name: str) -> int:
     """A command or attribute of uapi/lvsd_ipvs.h."""
-    names = re.findall(rf"^\tLVSD_IPVS_({name.partition('_')[0]}_\w+),", (ROOT / "ipvs/kmod/uapi/lvsd_ipvs.h").read_text(), re.M)
+    names = re.findall(
+        rf"^\tLVSD_IPVS_({name.partition('_')[0]}_\w+),", (ROOT / "ipvs/kmod/uapi/lvsd_ipvs.h").read_text(), re.M
+    )
     return names.index(name)
 
 
@@ -174,22 +191,38 @@ def advert(source: str, destination: str, vrid: int = 51) -> bytes:
     """Its checksum of VRRP is wrong, which the module does not check in the adverts that it sends."""
     body = struct.pack("!BBBBHH", 0x31, vrid, 100, 0, 1, 0)
     if ":" in source:
-        return struct.pack("!IHBB", 6 << 28, len(body), VRRP, 255) + \
-            b"".join(socket.inet_pton(socket.AF_INET6, one) for one in (source, destination)) + body
-    return struct.pack("!BBHHHBBH", 0x45, 0, 20 + len(body), 0, 0, 255, VRRP, 0) + \
-        socket.inet_aton(source) + socket.inet_aton(destination) + body
+        return (
+            struct.pack("!IHBB", 6 << 28, len(body), VRRP, 255)
+            + b"".join(socket.inet_pton(socket.AF_INET6, one) for one in (source, destination))
+            + body
+        )
+    return (
+        struct.pack("!BBHHHBBH", 0x45, 0, 20 + len(body), 0, 0, 255, VRRP, 0)
+        + socket.inet_aton(source)
+        + socket.inet_aton(destination)
+        + body
+    )
 
 
 @pytest.fixture
 def ask(cluster):
     """ask(command, ATTRIBUTE=value...) returns the errno."""
-    family, index = cluster["d1"].in_namespace(lambda: (load(TESTS / "kmod/vm/nl.py").Generic("LVSD_IPVS"), socket.if_nametoindex("eth0")))
+    family, index = cluster["d1"].in_namespace(
+        lambda: (load(TESTS / "kmod/vm/nl.py").Generic("LVSD_IPVS"), socket.if_nametoindex("eth0"))
+    )
 
     def call(command: str, **values) -> int:
-        values = {"IFINDEX": index, "ROUTER": 51} | ({"INTERVAL": 1000, "LEASE": 60000} if command == "SET" else {}) | values
-        return family.ask(number_of(f"CMD_{command}_BEAT"),
-                          [(number_of(f"ATTR_BEAT_{name}"), value if isinstance(value, bytes) else struct.pack("=I", value))
-                           for name, value in values.items() if value is not None])[0]
+        values = (
+            {"IFINDEX": index, "ROUTER": 51} | ({"INTERVAL": 1000, "LEASE": 60000} if command == "SET" else {}) | values
+        )
+        return family.ask(
+            number_of(f"CMD_{command}_BEAT"),
+            [
+                (number_of(f"ATTR_BEAT_{name}"), value if isinstance(value, bytes) else struct.pack("=I", value))
+                for name, value in values.items()
+                if value is not None
+            ],
+        )[0]
 
     yield call
     family.close()
@@ -199,11 +232,19 @@ def ask(cluster):
 def test_commands_that_are_wrong_change_nothing(cluster, ask):
     good = advert(cluster["d1"].address(), "224.0.0.18")
     large = good[:2] + struct.pack("!H", 2000) + good[4:] + bytes(2000 - len(good))
-    for values, error in [({}, errno.EINVAL), ({"PACKETS": b""}, errno.EINVAL), ({"PACKETS": good[:-4]}, errno.EINVAL),
-                          ({"PACKETS": good + good[:8]}, errno.EINVAL), ({"PACKETS": good, "ROUTER": 52}, errno.EINVAL),
-                          ({"PACKETS": good, "ROUTER": 0x100 + 51}, errno.EINVAL), ({"PACKETS": good, "LEASE": None}, errno.EINVAL),
-                          ({"PACKETS": good[:9] + b"\x11" + good[10:]}, errno.EINVAL), ({"PACKETS": large}, errno.EMSGSIZE),
-                          ({"PACKETS": good, "INTERVAL": 9}, errno.ERANGE), ({"PACKETS": good, "IFINDEX": 999}, errno.ENODEV)]:
+    for values, error in [
+        ({}, errno.EINVAL),
+        ({"PACKETS": b""}, errno.EINVAL),
+        ({"PACKETS": good[:-4]}, errno.EINVAL),
+        ({"PACKETS": good + good[:8]}, errno.EINVAL),
+        ({"PACKETS": good, "ROUTER": 52}, errno.EINVAL),
+        ({"PACKETS": good, "ROUTER": 0x100 + 51}, errno.EINVAL),
+        ({"PACKETS": good, "LEASE": None}, errno.EINVAL),
+        ({"PACKETS": good[:9] + b"\x11" + good[10:]}, errno.EINVAL),
+        ({"PACKETS": large}, errno.EMSGSIZE),
+        ({"PACKETS": good, "INTERVAL": 9}, errno.ERANGE),
+        ({"PACKETS": good, "IFINDEX": 999}, errno.ENODEV),
+    ]:
         assert ask("SET", **values) == error, values
     assert (ask("GET"), ask("DEL")) == (errno.ESRCH, errno.ESRCH)
     assert (ask("SET", PACKETS=good), ask("GET"), ask("DEL"), ask("GET")) == (0, 0, 0, errno.ESRCH)
@@ -212,8 +253,11 @@ def test_commands_that_are_wrong_change_nothing(cluster, ask):
 @pytest.mark.short
 def test_commands_make_the_module_speak_until_its_namespace_ends(cluster, ask):
     here, there = cluster["d1"], cluster["d2"]
-    for to4, to6, mac in [("224.0.0.18", "ff02::12", None), ("224.0.0.18", "ff02::12", bytes.fromhex("00005e000133")),
-                          (there.address(), there.address(6), None)]:
+    for to4, to6, mac in [
+        ("224.0.0.18", "ff02::12", None),
+        ("224.0.0.18", "ff02::12", bytes.fromhex("00005e000133")),
+        (there.address(), there.address(6), None),
+    ]:
         assert ask("SET", PACKETS=advert(here.address(), to4), MAC=mac) == 0
         assert ask("SET", PACKETS=advert(here.address(6), to6), MAC=mac, ROUTER=0x100 + 51) == 0
         adverts = Adverts(there)
@@ -235,10 +279,20 @@ def test_commands_yield_only_to_an_advert_that_lvsd_would_accept(cluster, ask, f
     interval = int(INTERVAL.removesuffix("ms"))
 
     def body(first=version << 4 | 1, priority=200, count=1, timing=b"\1\1", password=b"secret\0\0") -> bytes:
-        return bytes([first, 51, priority, count]) + timing + bytes(2) + bytes(4 if family == 4 else 16) + (password if version == 2 else b"")
+        return (
+            bytes([first, 51, priority, count])
+            + timing
+            + bytes(2)
+            + bytes(4 if family == 4 else 16)
+            + (password if version == 2 else b"")
+        )
 
-    wrong = {"version": body(first=(5 - version) << 4 | 1), "type": body(first=version << 4 | 2), "length": body(count=2),
-             "interval": body(timing=b"\1\2" if version == 2 else bytes(2))}
+    wrong = {
+        "version": body(first=(5 - version) << 4 | 1),
+        "type": body(first=version << 4 | 2),
+        "length": body(count=2),
+        "interval": body(timing=b"\1\2" if version == 2 else bytes(2)),
+    }
     if version == 2:
         wrong |= {"password": body(password=b"another\0"), "authentication": body(timing=b"\0\1")}
     ignored = {what: rival(there, here, message, pseudo_header) for what, message in wrong.items()}
@@ -249,11 +303,18 @@ def test_commands_yield_only_to_an_advert_that_lvsd_would_accept(cluster, ask, f
     adverts = Adverts(cluster["d2"])
     own = rival(here, "224.0.0.18" if family == 4 else "ff02::12", body(priority=100), pseudo_header)
     assert ask("SET", PACKETS=own, ROUTER=51 + 0x100 * (family == 6), INTERVAL=interval) == 0
-    with cluster["d2"].in_namespace(lambda: socket.socket(socket.AF_INET if family == 4 else socket.AF_INET6, socket.SOCK_RAW,
-                                                          socket.IPPROTO_RAW)) as sender:
+    with cluster["d2"].in_namespace(
+        lambda: socket.socket(socket.AF_INET if family == 4 else socket.AF_INET6, socket.SOCK_RAW, socket.IPPROTO_RAW)
+    ) as sender:
         for what, packet in ignored.items():
             sender.sendto(packet, (here, 0))
             enough = len(adverts.read().times[family]) + 3
-            wait_for(lambda: len(adverts.read().times[family]) >= enough, 10, f"the adverts go on after one with a wrong {what}")
+            wait_for(
+                lambda: len(adverts.read().times[family]) >= enough,
+                10,
+                f"the adverts go on after one with a wrong {what}",
+            )
         sender.sendto(rival(there, here, body(), pseudo_header), (here, 0))
-        wait_for(lambda: time.time() - adverts.read().times[family][-1] > 4 * interval / 1000, 10, "the module falls silent")
+        wait_for(
+            lambda: time.time() - adverts.read().times[family][-1] > 4 * interval / 1000, 10, "the module falls silent"
+        )

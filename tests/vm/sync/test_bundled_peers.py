@@ -45,10 +45,15 @@ class Director:
         self.node, self.client = cluster[name], client
         self.others = [cluster[other] for other in NAMES if other != name]
         self.address = self.node.address()
-        servers = "".join(f"ip neigh add {server} lladdr 02:00:00:00:00:99 dev eth0\n"
-                          f"ipvsadm -a -t {CLUSTER.vip}:80 -r {server} -g\n" for server in SERVERS)
-        self.sh(f"""ip addr add {CLUSTER.vip}/32 dev lo; ipvsadm -A -t {CLUSTER.vip}:80 -s rr; {servers}
-                    for role in master backup; do ipvsadm --start-daemon $role --mcast-interface eth0 --syncid 5; done""")
+        servers = "".join(
+            f"ip neigh add {server} lladdr 02:00:00:00:00:99 dev eth0\n"
+            f"ipvsadm -a -t {CLUSTER.vip}:80 -r {server} -g\n"
+            for server in SERVERS
+        )
+        self.sh(
+            f"""ip addr add {CLUSTER.vip}/32 dev lo; ipvsadm -A -t {CLUSTER.vip}:80 -s rr; {servers}
+                    for role in master backup; do ipvsadm --start-daemon $role --mcast-interface eth0 --syncid 5; done"""
+        )
         self.peers = self.node.in_namespace(Peers)
         with packet_socket(self.node) as one:
             self.mac = one.getsockname()[4]
@@ -60,11 +65,15 @@ class Director:
         assert self.peers.set(self.node.address(version), [other.address(version) for other in self.others], key) == 0
 
     def drop(self, match: str) -> None:
-        self.sh(f"nft 'table inet t {{ chain c {{ type filter hook input priority 0; udp dport 8848 {match} drop; }}; }}'")
+        self.sh(
+            f"nft 'table inet t {{ chain c {{ type filter hook input priority 0; udp dport 8848 {match} drop; }}; }}'"
+        )
 
     def gets(self, client: str, *segments: int) -> str:
         for flags in segments:
-            self.client.send(self.mac + b"\2\0\0\0\0\x98\x08\0" + wire.ip(client, CLUSTER.vip, wire.tcp(4000, 80, flags)))
+            self.client.send(
+                self.mac + b"\2\0\0\0\0\x98\x08\0" + wire.ip(client, CLUSTER.vip, wire.tcp(4000, 80, flags))
+            )
         return client
 
     def opens(self, count: int) -> list[str]:
@@ -106,8 +115,11 @@ def directors(all_directors):
 
 
 def in_step(directors, servers: dict[str, str]) -> None:
-    wait_for(lambda: all(one.peers.is_whole() and one.servers(servers) == servers for one in directors), 60,
-             "every director has every connection, with its server")
+    wait_for(
+        lambda: all(one.peers.is_whole() and one.servers(servers) == servers for one in directors),
+        60,
+        "every director has every connection, with its server",
+    )
 
 
 def test_a_record_leaves_before_the_handshake_reaches_the_server(directors):
@@ -129,7 +141,11 @@ def test_a_record_leaves_before_the_handshake_reaches_the_server(directors):
 def test_a_handshake_can_end_at_another_director(directors):
     first, second, _ = directors
     its = [first.gets(next(clients), SYN) for _ in SERVERS]
-    wait_for(lambda: len(second.servers([second.gets(client, ACK) for client in its])) == len(its), 20, "the second forwards them")
+    wait_for(
+        lambda: len(second.servers([second.gets(client, ACK) for client in its])) == len(its),
+        20,
+        "the second forwards them",
+    )
     in_step(directors, second.servers(its))
     assert set(first.servers(its).values()) == set(SERVERS)
 
@@ -226,7 +242,11 @@ def test_recordings_forgeries_and_multicast_are_dropped(directors):
             stranger.sendto(datagram, (second.address, sync_wire.PORT))
         stranger.sendto(plain, (sync_wire.GROUP, sync_wire.PORT))
         expected = {"old": 1, "forged": 2, "foreign": 1, "broken": 1, "heard": 0}
-        wait_for(lambda: {name: second.peers.get()[name] - before[name] for name in expected} == expected, 20, "each is counted")
+        wait_for(
+            lambda: {name: second.peers.get()[name] - before[name] for name in expected} == expected,
+            20,
+            "each is counted",
+        )
         assert not second.servers([client])
         assert second.peers.set(second.address, [first.address], KEY, multicast=True) == 0
         stranger.sendto(plain, (sync_wire.GROUP, sync_wire.PORT))
@@ -250,13 +270,23 @@ def test_a_peer_without_the_key_changes_no_connection_that_is_forwarded(director
     in_step(directors, last)
     second.sh("ipvsadm --set 900 0 0")
     assert first.servers(its) == before and third.servers(its) == second.servers(its)
-    assert max(int(line.split()[8]) for line in first.node.run(["cat", "/proc/net/ip_vs_conn"]).stdout.splitlines()[1:]) < 1100
+    assert (
+        max(int(line.split()[8]) for line in first.node.run(["cat", "/proc/net/ip_vs_conn"]).stdout.splitlines()[1:])
+        < 1100
+    )
 
 
 def test_wrong_settings_change_nothing(directors):
     first = directors[0]
     own, other = first.address, directors[1].address
-    for wrong in ((own, [own]), (own, [other, other]), (own, ["224.0.0.81"]), (own, ["2001:db8::1"]), (own, [other], b"short"), (None, [other])):
+    for wrong in (
+        (own, [own]),
+        (own, [other, other]),
+        (own, ["224.0.0.81"]),
+        (own, ["2001:db8::1"]),
+        (own, [other], b"short"),
+        (None, [other]),
+    ):
         assert first.peers.set(*wrong) == errno.EINVAL, wrong
     assert first.peers.set(own, [f"10.77.1.{n}" for n in range(1, 18)]) == errno.E2BIG
     assert first.peers.is_whole()

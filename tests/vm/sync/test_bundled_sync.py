@@ -40,7 +40,9 @@ def counted(one) -> dict[str, int]:
     code, replies = family.ask(GET_SYNC)
     family.close()
     assert code == 0
-    return {COUNTERS[kind]: struct.unpack("=Q", value)[0] for kind, value in nl.parse(replies[0][1][4:]) if kind in COUNTERS}
+    return {
+        COUNTERS[kind]: struct.unpack("=Q", value)[0] for kind, value in nl.parse(replies[0][1][4:]) if kind in COUNTERS
+    }
 
 
 @pytest.mark.short
@@ -49,7 +51,11 @@ def test_a_connection_is_told_with_its_handshake(director):
     director.ipvsadm("--start-daemon master --mcast-interface sa --syncid 7")
     director.open()
     tcp = {record for record in packets.CONNECTIONS if record.protocol == TCP}
-    wait_for(lambda: director.harvest() is not None and tcp | packets.TEMPLATES <= packets.told(director), 10, "every handshake is told")
+    wait_for(
+        lambda: director.harvest() is not None and tcp | packets.TEMPLATES <= packets.told(director),
+        10,
+        "every handshake is told",
+    )
     assert counted(director)["told"] == 4
 
 
@@ -63,7 +69,11 @@ def start_master(one, **settings) -> None:
 
 def test_sync_persist_mode_tells_a_template_in_place_of_its_connections(director):
     start_master(director, sync_persist_mode=1)
-    wait_for(lambda: director.harvest() is not None and len(packets.told(director)) == 3, 10, "two connections and a template")
+    wait_for(
+        lambda: director.harvest() is not None and len(packets.told(director)) == 3,
+        10,
+        "two connections and a template",
+    )
     assert {record for record in packets.told(director) if record.virtual[1] == 81} == packets.TEMPLATES
     assert counted(director)["told"] == 3
 
@@ -75,7 +85,11 @@ def test_sync_refresh_period_repeats_the_record_of_a_connection_in_use(director)
     def times_told() -> int:
         director.talk()
         director.harvest()
-        return sum(record.server == (packets.SERVER, 8080) for datagram in director.heard for record in sync_wire.decode(datagram))
+        return sum(
+            record.server == (packets.SERVER, 8080)
+            for datagram in director.heard
+            for record in sync_wire.decode(datagram)
+        )
 
     wait_for(lambda: times_told() >= 4, 60, "the connection is told four times", interval=0.1)
 
@@ -87,8 +101,12 @@ def test_sync_ports_spreads_the_records_over_ports(director):
     ports = set()
 
     def seen() -> set[int]:
-        frames = (bytes.fromhex(text)[packets.wire.VNET_HEADER:] for _, text in director.stage.harvest())
-        ports.update(struct.unpack_from("!H", frame, 36)[0] for frame in frames if frame[30:34] == socket.inet_aton(sync_wire.GROUP))
+        frames = (bytes.fromhex(text)[packets.wire.VNET_HEADER :] for _, text in director.stage.harvest())
+        ports.update(
+            struct.unpack_from("!H", frame, 36)[0]
+            for frame in frames
+            if frame[30:34] == socket.inet_aton(sync_wire.GROUP)
+        )
         return ports
 
     wait_for(lambda: seen() == {sync_wire.PORT, sync_wire.PORT + 1}, 10, "both ports get a datagram")
@@ -101,7 +119,9 @@ def test_what_is_not_for_us_is_counted_and_dropped(director):
         director.tell(good[:length])
     for other in range(1, 6):
         director.tell(sync_wire.encode([ONE], 7 + other))
-    director.tell(sync_wire.encode([replace(ONE, server=("10.0.1.99", 80)), replace(ONE, virtual=("192.0.2.77", 80)), ONE], 7))
+    director.tell(
+        sync_wire.encode([replace(ONE, server=("10.0.1.99", 80)), replace(ONE, virtual=("192.0.2.77", 80)), ONE], 7)
+    )
     expected = {"told": 0, "lost": 0, "heard": 1, "unknown": 2, "foreign": 5, "broken": len(good)}
     wait_for(lambda: counted(director) == expected, 10, "each is counted as what it is")
     assert len(director.listed()) == 1
@@ -111,8 +131,14 @@ def test_noise_does_no_harm(director):
     source = random.Random(19)
     director.ipvsadm("--start-daemon backup --mcast-interface sa --syncid 0")
     seq = b"\1\x18" + bytes(24)
-    template = Record(TCP, (packets.CLIENT, 0), (packets.VIP, 81), (packets.OTHER, 81), flags=sync_wire.TEMPLATE,
-                      options=b"\2\5a@b-c\3\3sip")
+    template = Record(
+        TCP,
+        (packets.CLIENT, 0),
+        (packets.VIP, 81),
+        (packets.OTHER, 81),
+        flags=sync_wire.TEMPLATE,
+        options=b"\2\5a@b-c\3\3sip",
+    )
     good = sync_wire.encode([ONE, replace(ONE, options=seq), template], 7)
     for _ in range(3000):
         changed = bytearray(good)
@@ -136,7 +162,17 @@ def pair():
                 made[name].run(["ipvsadm", "-A", "-t", f"{vip}:80", "-s", "rr"])
                 for server in ("s1", "s2"):
                     address = made[server].address(version)
-                    made[name].run(["ipvsadm", "-a", "-t", f"{vip}:80", "-r", f"[{address}]:80" if version == 6 else f"{address}:80", "-m"])
+                    made[name].run(
+                        [
+                            "ipvsadm",
+                            "-a",
+                            "-t",
+                            f"{vip}:80",
+                            "-r",
+                            f"[{address}]:80" if version == 6 else f"{address}:80",
+                            "-m",
+                        ]
+                    )
             for role in ("master", "backup"):
                 made[name].run(["ipvsadm", "--start-daemon", role, "--mcast-interface", "eth0", "--syncid", "5"])
         yield made
@@ -145,9 +181,15 @@ def pair():
 
 def hold(made, name: str, action: str) -> None:
     ends = made.topology
-    for address, device in ((f"{ends.vip}/24", "eth0"), (f"{ends.vip6}/64", "eth0"), (f"{ends.gateway}/24", "eth1"),
-                            (f"{ends.gateway6}/64", "eth1")):
-        made[name].run(["ip", "addr", action, address, "dev", device, *(["nodad"] if ":" in address and action == "add" else [])])
+    for address, device in (
+        (f"{ends.vip}/24", "eth0"),
+        (f"{ends.vip6}/64", "eth0"),
+        (f"{ends.gateway}/24", "eth1"),
+        (f"{ends.gateway6}/64", "eth1"),
+    ):
+        made[name].run(
+            ["ip", "addr", action, address, "dev", device, *(["nodad"] if ":" in address and action == "add" else [])]
+        )
 
 
 def fail_over(made) -> None:
@@ -162,7 +204,11 @@ def test_sessions_outlive_their_director(pair):
     ends, sessions, listeners = pair.topology, [], []
     hold(pair, "d1", "add")
     for server in ("s1", "s2"):
-        listeners.append(pair[server].in_namespace(lambda: socket.create_server(("::", 80), family=socket.AF_INET6, dualstack_ipv6=True)))
+        listeners.append(
+            pair[server].in_namespace(
+                lambda: socket.create_server(("::", 80), family=socket.AF_INET6, dualstack_ipv6=True)
+            )
+        )
         echo(listeners[-1])
     for vip in (ends.vip, ends.vip6) * 5:
         sessions.append(pair["c1"].in_namespace(lambda to=vip: socket.create_connection((to, 80), timeout=20)))
@@ -202,6 +248,7 @@ def test_an_ftp_session_with_longer_replies_outlives_its_director(ftp_helper, pa
     vip, server = pair.topology.vip, pair["s1"]
     hold(pair, "d1", "add")
     with ExitStack() as stack:
+
         def keep(one):
             one.settimeout(20)
             return stack.enter_context(one)
@@ -214,7 +261,10 @@ def test_an_ftp_session_with_longer_replies_outlives_its_director(ftp_helper, pa
 
         def connect(port: int):
             listener = keep(server.in_namespace(lambda: socket.create_server(("", port))))
-            return lambda: (keep(pair["c1"].in_namespace(lambda: socket.create_connection((vip, port), 20))), keep(listener.accept()[0]))
+            return lambda: (
+                keep(pair["c1"].in_namespace(lambda: socket.create_connection((vip, port), 20))),
+                keep(listener.accept()[0]),
+            )
 
         def transfer(port: int):
             opens = connect(port)
@@ -225,7 +275,9 @@ def test_an_ftp_session_with_longer_replies_outlives_its_director(ftp_helper, pa
             return opens()
 
         for name in ("d1", "d2"):
-            pair[name].run(["sh", "-ec", f"ipvsadm -A -t {vip}:21 -s rr; ipvsadm -a -t {vip}:21 -r {server.address()} -m"])
+            pair[name].run(
+                ["sh", "-ec", f"ipvsadm -A -t {vip}:21 -s rr; ipvsadm -a -t {vip}:21 -r {server.address()} -m"]
+            )
         if way == "unicast":
             become_peers()
         elif way == "joins later":
@@ -239,8 +291,11 @@ def test_an_ftp_session_with_longer_replies_outlives_its_director(ftp_helper, pa
             peers = stack.enter_context(closing(pair["d2"].in_namespace(Peers)))
             wait_for(lambda: peers.get()["unknown"] >= len(transfers), 20, "the backup refuses the transfers")
             transfers = []
-        wait_for(lambda: pair["d2"].run(["cat", "/proc/net/ip_vs_conn"]).stdout.count("ESTABLISHED") == 1 + len(transfers), 20,
-                 "the backup has the connections")
+        wait_for(
+            lambda: pair["d2"].run(["cat", "/proc/net/ip_vs_conn"]).stdout.count("ESTABLISHED") == 1 + len(transfers),
+            20,
+            "the backup has the connections",
+        )
         fail_over(pair)
         for receiver, sender in (*transfers, transfer(50002), (near, far)):
             sender.sendall(b"226\r\n")

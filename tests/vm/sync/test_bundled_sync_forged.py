@@ -40,7 +40,7 @@ def forge(director):
     def send(*records: Record) -> None:
         expected = read() + len(records)
         for at in range(0, len(records), 16):
-            director.tell(sync_wire.encode(records[at:at + 16], 7))
+            director.tell(sync_wire.encode(records[at : at + 16], 7))
         wait_for(lambda: read() == expected, 30, "the records are read")
 
     with closing(peers):
@@ -56,8 +56,11 @@ def arrives_at(director, client: str, vip: str, payload) -> list[tuple[bytes, in
     """The link-layer address and the port at which the packet of a client reaches a server."""
     director.harvest()
     director.packet("cl", client, vip, payload)
-    return [(frame[:6], struct.unpack_from("!H", frame, 56 if ":" in client else 36)[0])
-            for link, frame in director.harvest() if link == "sa"]
+    return [
+        (frame[:6], struct.unpack_from("!H", frame, 56 if ":" in client else 36)[0])
+        for link, frame in director.harvest()
+        if link == "sa"
+    ]
 
 
 def at(server: str, port: int) -> list[tuple[bytes, int]]:
@@ -66,27 +69,38 @@ def at(server: str, port: int) -> list[tuple[bytes, int]]:
 
 @pytest.mark.short
 def test_a_record_opens_no_other_port(director, forge):
-    shell(director, f"""ipvsadm -A -t {VIP}:21 -s rr; ipvsadm -a -t {VIP}:21 -r {SERVER}:21 -m
+    shell(
+        director,
+        f"""ipvsadm -A -t {VIP}:21 -s rr; ipvsadm -a -t {VIP}:21 -r {SERVER}:21 -m
         ipvsadm -A -t {VIP}:82 -s rr; ipvsadm -a -t {VIP}:82 -r {SERVER}:82 -m
         ipvsadm -A -t [{VIP6}]:82 -s rr; ipvsadm -a -t [{VIP6}]:82 -r [{SERVER6}]:82 -m
         ipvsadm -A -f 7 -s rr; ipvsadm -a -f 7 -r {SERVER}:0 -m
-        nft 'table ip t {{ chain c {{ type filter hook prerouting priority -150; tcp dport 443 mark set 7; }}; }}'""")
-    wrong = [Record(TCP, (CLIENT, 5000), (VIP, 82), (SERVER, 22)),
-             Record(TCP, (CLIENT6, 5000), (VIP6, 82), (SERVER6, 22)),
-             Record(UDP, (CLIENT, 5000), (VIP, 53), (SERVER, 161), state=0),
-             Record(TCP, (CLIENT, 5000), (VIP, 3306), (SERVER, 3306)),  # like a data connection of FTP
-             Record(TCP, (CLIENT, 5000), (VIP, 443), (SERVER, 22), mark=7),
-             Record(TCP, (CLIENT, 5000), (VIP, 22), (SERVER, 22), mark=7),  # the firewall does not mark this port
-             Record(UDP, (CLIENT, 5000), (VIP, 161), (SERVER, 161), mark=7, state=0)]
+        nft 'table ip t {{ chain c {{ type filter hook prerouting priority -150; tcp dport 443 mark set 7; }}; }}'""",
+    )
+    wrong = [
+        Record(TCP, (CLIENT, 5000), (VIP, 82), (SERVER, 22)),
+        Record(TCP, (CLIENT6, 5000), (VIP6, 82), (SERVER6, 22)),
+        Record(UDP, (CLIENT, 5000), (VIP, 53), (SERVER, 161), state=0),
+        Record(TCP, (CLIENT, 5000), (VIP, 3306), (SERVER, 3306)),  # like a data connection of FTP
+        Record(TCP, (CLIENT, 5000), (VIP, 443), (SERVER, 22), mark=7),
+        Record(TCP, (CLIENT, 5000), (VIP, 22), (SERVER, 22), mark=7),  # the firewall does not mark this port
+        Record(UDP, (CLIENT, 5000), (VIP, 161), (SERVER, 161), mark=7, state=0),
+    ]
     for record in wrong:
-        for payload in ([wire.udp(5000, record.virtual[1])] if record.protocol == UDP else
-                        [wire.tcp(5000, record.virtual[1], flags) for flags in (ACK, SYN)]):
+        for payload in (
+            [wire.udp(5000, record.virtual[1])]
+            if record.protocol == UDP
+            else [wire.tcp(5000, record.virtual[1], flags) for flags in (ACK, SYN)]
+        ):
             forge(record)
             assert arrives_at(director, record.client[0], record.virtual[0], payload) != at(*record.server), record
     forge(Record(TCP, (CLIENT, 0), (VIP, 81), (SERVER, 0), flags=TEMPLATE, mark=7))
     assert arrives_at(director, CLIENT, VIP, wire.tcp(5000, 81, SYN)) == at(OTHER, 81), "the server of another service"
 
-    forge(Record(TCP, (CLIENT, 5001), (VIP, 443), (SERVER, 443), mark=7), Record(0, (CLIENT, 0), (MARK, 0), (SERVER, 0), flags=TEMPLATE, mark=7))
+    forge(
+        Record(TCP, (CLIENT, 5001), (VIP, 443), (SERVER, 443), mark=7),
+        Record(0, (CLIENT, 0), (MARK, 0), (SERVER, 0), flags=TEMPLATE, mark=7),
+    )
     assert arrives_at(director, CLIENT, VIP, wire.tcp(5001, 443, ACK)) == at(SERVER, 443), "a true record works"
     assert [line for line in director.listed() if line[0] == "IP"]
 
@@ -94,9 +108,12 @@ def test_a_record_opens_no_other_port(director, forge):
 def test_a_record_changes_no_connection_that_is_forwarded(director, forge):
     """Until the director has lost the virtual address: the other director has the connections then."""
     second = stage.SERVERS6[2]
-    shell(director, f"""ipvsadm -a -t {VIP}:80 -r {OTHER}:8080 -m -w 0; ipvsadm -a -t [{VIP6}]:80 -r [{second}]:8080 -m -w 0
+    shell(
+        director,
+        f"""ipvsadm -a -t {VIP}:80 -r {OTHER}:8080 -m -w 0; ipvsadm -a -t [{VIP6}]:80 -r [{second}]:8080 -m -w 0
         ipvsadm -a -u {VIP}:53 -r {OTHER}:53 -m -w 0; ipvsadm -a -t {VIP}:81 -r {SERVER}:81 -g -w 0
-        ipvsadm -A -t {VIP}:82 -s rr; ipvsadm -a -t {VIP}:82 -r {SERVER}:8080 -m""")
+        ipvsadm -A -t {VIP}:82 -s rr; ipvsadm -a -t {VIP}:82 -r {SERVER}:8080 -m""",
+    )
     director.open()
     director.talk()
     forge(Record(TCP, (CLIENT, 4001), (VIP, 80), (SERVER, 8080)))
@@ -106,11 +123,19 @@ def test_a_record_changes_no_connection_that_is_forwarded(director, forge):
         return {tuple(line[:8]) for line in director.listed() if line[4] != "0052"}
 
     before, records = table(), []
-    for client, vip, own, other in (((CLIENT, 4000), VIP, SERVER, OTHER), ((CLIENT, 4001), VIP, SERVER, OTHER),
-                                    ((CLIENT6, 4000), VIP6, SERVER6, second)):
-        records += [Record(TCP, client, (vip, 80), (own, 8080), state=CLOSE, timeout=1), Record(TCP, client, (vip, 80), (other, 8080))]
-    records += [Record(UDP, (CLIENT, 4000), (VIP, 53), (OTHER, 53), state=0),
-                Record(TCP, (CLIENT, 0), (VIP, 81), (SERVER, 81), flags=TEMPLATE)]
+    for client, vip, own, other in (
+        ((CLIENT, 4000), VIP, SERVER, OTHER),
+        ((CLIENT, 4001), VIP, SERVER, OTHER),
+        ((CLIENT6, 4000), VIP6, SERVER6, second),
+    ):
+        records += [
+            Record(TCP, client, (vip, 80), (own, 8080), state=CLOSE, timeout=1),
+            Record(TCP, client, (vip, 80), (other, 8080)),
+        ]
+    records += [
+        Record(UDP, (CLIENT, 4000), (VIP, 53), (OTHER, 53), state=0),
+        Record(TCP, (CLIENT, 0), (VIP, 81), (SERVER, 81), flags=TEMPLATE),
+    ]
     # The last record is another connection, whose answers look like those of the first.
     forge(*records, Record(TCP, (CLIENT, 4000), (VIP, 82), (SERVER, 8080)))
     assert table() == before
@@ -132,10 +157,12 @@ def test_a_record_does_not_decide_about_a_new_connection(director, forge):
 
 def test_a_record_gets_no_more_than_the_local_timeout(director, forge):
     director.ipvsadm("--set 400 0 80")
-    records = [Record(TCP, (CLIENT, 5000), (VIP, 80), (SERVER, 8080), timeout=2**31),
-               Record(TCP, (CLIENT6, 5000), (VIP6, 80), (SERVER6, 8080), state=CLOSE, timeout=2**31),
-               Record(UDP, (CLIENT, 5000), (VIP, 53), (SERVER, 53), state=0, timeout=2**31),
-               Record(TCP, (CLIENT, 0), (VIP, 81), (OTHER, 81), flags=TEMPLATE, timeout=2**31)]
+    records = [
+        Record(TCP, (CLIENT, 5000), (VIP, 80), (SERVER, 8080), timeout=2**31),
+        Record(TCP, (CLIENT6, 5000), (VIP6, 80), (SERVER6, 8080), state=CLOSE, timeout=2**31),
+        Record(UDP, (CLIENT, 5000), (VIP, 53), (SERVER, 53), state=0, timeout=2**31),
+        Record(TCP, (CLIENT, 0), (VIP, 81), (OTHER, 81), flags=TEMPLATE, timeout=2**31),
+    ]
     most = {"ESTABLISHED": 451, "CLOSE": 13, "UDP": 91, "ASSURED": 339}
     for _ in ("new", "known"):
         forge(*records)
@@ -145,8 +172,14 @@ def test_a_record_gets_no_more_than_the_local_timeout(director, forge):
 
 @pytest.mark.parametrize("limit", ["conn_max", "threshold", "ovf"])
 def test_records_keep_no_client_out(director, forge, limit):
-    shell(director, {"conn_max": "sysctl -q net.ipv4.vs.conn_max=200", "threshold": f"ipvsadm -e -t {VIP}:80 -r {SERVER}:8080 -m -x 50",
-                     "ovf": f"ipvsadm -E -t {VIP}:80 -s ovf; ipvsadm -e -t {VIP}:80 -r {SERVER}:8080 -m -w 50"}[limit])
+    shell(
+        director,
+        {
+            "conn_max": "sysctl -q net.ipv4.vs.conn_max=200",
+            "threshold": f"ipvsadm -e -t {VIP}:80 -r {SERVER}:8080 -m -x 50",
+            "ovf": f"ipvsadm -E -t {VIP}:80 -s ovf; ipvsadm -e -t {VIP}:80 -r {SERVER}:8080 -m -w 50",
+        }[limit],
+    )
     ports = range(4000, 4010)
     for port in ports:
         forge(*(Record(TCP, ("198.51.100.1", port + 10 * n), (VIP, 80), (SERVER, 8080)) for n in range(60)))

@@ -24,8 +24,10 @@ def firewall(forward: str, conntrack: int) -> str:
     """As `lvsctl doctor` wants it: packets that tracking cannot follow are accepted before the rule."""
     requests = "" if forward == "nat" and conntrack else "tcp dport 80 accept;"
     answers = "" if conntrack else "tcp sport 80 accept;"
-    return (f"flush ruleset; table ip t {{ chain i {{ type filter hook input priority 0; {requests} ct state invalid drop; }}; "
-            f"chain f {{ type filter hook forward priority 0; {answers} ct state invalid drop; }}; }}")
+    return (
+        f"flush ruleset; table ip t {{ chain i {{ type filter hook input priority 0; {requests} ct state invalid drop; }}; "
+        f"chain f {{ type filter hook forward priority 0; {answers} ct state invalid drop; }}; }}"
+    )
 
 
 def move(cluster, old: str | None, new: str) -> None:
@@ -52,10 +54,16 @@ def test_sessions_outlive_their_director(make_cluster, forward, conntrack, way):
     if forward == "tun":
         server.accept_tunnels(4)
     for name in ("d1", "d2"):
-        cluster[name].run(["sh", "-ec", f"""
+        cluster[name].run(
+            [
+                "sh",
+                "-ec",
+                f"""
             ipvsadm -A -t {vip}:80 -s rr; ipvsadm -a -t {vip}:80 -r {server.address()} {OPTION[forward]}
             for role in master backup; do ipvsadm --start-daemon $role --mcast-interface eth0 --syncid 5; done
-            nft '{firewall(forward, conntrack)}'"""])
+            nft '{firewall(forward, conntrack)}'""",
+            ]
+        )
         cluster[name].sysctl({"net.ipv4.vs.conntrack": conntrack})
     move(cluster, None, "d1")
     with ExitStack() as stack:
@@ -65,11 +73,17 @@ def test_sessions_outlive_their_director(make_cluster, forward, conntrack, way):
         listener, sessions = stack.enter_context(server.in_namespace(lambda: socket.create_server(("", 80)))), []
         listener.settimeout(20)
         for _ in range(2):
-            near = stack.enter_context(cluster["c1"].in_namespace(lambda: socket.create_connection((vip, 80), timeout=20)))
+            near = stack.enter_context(
+                cluster["c1"].in_namespace(lambda: socket.create_connection((vip, 80), timeout=20))
+            )
             far = stack.enter_context(listener.accept()[0])
             far.settimeout(20)
             sessions.append((near, far))
-        wait_for(lambda: cluster["d2"].run(["cat", "/proc/net/ip_vs_conn"]).stdout.count("ESTABLISHED") == 2, 20, "the backup has both")
+        wait_for(
+            lambda: cluster["d2"].run(["cat", "/proc/net/ip_vs_conn"]).stdout.count("ESTABLISHED") == 2,
+            20,
+            "the backup has both",
+        )
         move(cluster, "d1", "d2")
         # In one session the client speaks first, in the other the server.
         for one, other in (sessions[0], reversed(sessions[1])):

@@ -81,17 +81,20 @@ class Director:
         """Every frame sent since the last call; datagrams to the group go to self.heard."""
         frames = []
         for link, text in self.stage.harvest():
-            frame = bytes.fromhex(text)[wire.VNET_HEADER:]
+            frame = bytes.fromhex(text)[wire.VNET_HEADER :]
             if frame[:6] == bytes.fromhex("01005e000051") and frame[23] == UDP:
                 assert (link, struct.unpack_from("!H", frame, 36)[0], frame[22]) == ("sa", sync_wire.PORT, 1)
-                self.heard.append(frame[42:14 + struct.unpack_from("!H", frame, 16)[0]])
+                self.heard.append(frame[42 : 14 + struct.unpack_from("!H", frame, 16)[0]])
             else:
                 frames.append((link, frame))
         return frames
 
     def open(self) -> None:
-        for client, vip, port, link, server, sport in ((CLIENT, VIP, 80, "sa", SERVER, 8080), (CLIENT6, VIP6, 80, "sa", SERVER6, 8080),
-                                                       (CLIENT, VIP, 81, None, None, None)):
+        for client, vip, port, link, server, sport in (
+            (CLIENT, VIP, 80, "sa", SERVER, 8080),
+            (CLIENT6, VIP6, 80, "sa", SERVER6, 8080),
+            (CLIENT, VIP, 81, None, None, None),
+        ):
             self.packet("cl", client, vip, wire.tcp(4000, port, SYN))
             if link:
                 self.packet(link, server, client, wire.tcp(sport, 4000, SYNACK))
@@ -138,7 +141,10 @@ def everything_is_told(director: Director) -> bool:
 
 def test_a_master_tells_its_connections(director):
     director.ipvsadm("--start-daemon master --mcast-interface sa --syncid 7")
-    assert "master sync daemon (mcast=sa, syncid=7, maxlen=1472, group=224.0.0.81, port=8848, ttl=1)" in director.ipvsadm("-L --daemon")
+    assert (
+        "master sync daemon (mcast=sa, syncid=7, maxlen=1472, group=224.0.0.81, port=8848, ttl=1)"
+        in director.ipvsadm("-L --daemon")
+    )
     director.open()
     wait_for(lambda: everything_is_told(director), 30, "every connection is told")
     known = CONNECTIONS | TEMPLATES | {replace(record, state=0) for record in TEMPLATES}
@@ -147,7 +153,11 @@ def test_a_master_tells_its_connections(director):
     file = RECORDED / ("ours.json" if is_ours() else "stock.json")
     if os.environ.get("LVSD_RECORD"):
         file.write_text(json.dumps([datagram.hex() for datagram in director.heard], indent=1) + "\n", encoding="ascii")
-    recorded = {plain(record) for text in json.loads(file.read_text(encoding="ascii")) for record in sync_wire.decode(bytes.fromhex(text))}
+    recorded = {
+        plain(record)
+        for text in json.loads(file.read_text(encoding="ascii"))
+        for record in sync_wire.decode(bytes.fromhex(text))
+    }
     assert CONNECTIONS <= recorded <= known
 
 
@@ -179,7 +189,11 @@ def test_a_template_is_told_more_often_than_a_connection_with_a_longer_timeout(d
     def template_records() -> int:
         director.talk()
         director.harvest()
-        return sum(bool(record.flags & sync_wire.TEMPLATE) for datagram in director.heard for record in sync_wire.decode(datagram))
+        return sum(
+            bool(record.flags & sync_wire.TEMPLATE)
+            for datagram in director.heard
+            for record in sync_wire.decode(datagram)
+        )
 
     # The connection itself is told twice in its first 112 seconds.
     wait_for(lambda: template_records() > 2, 30, "the template is told a third time", 0.2)
@@ -209,8 +223,10 @@ def test_a_call_of_sip_keeps_its_server_at_the_backup(director, option):
 
 
 def test_another_group_port_and_length(director):
-    director.ipvsadm("--start-daemon backup --mcast-interface sa --syncid 3 --mcast-group ff02::51 --mcast-port 9000 --mcast-ttl 2 "
-                     "--sync-maxlen 2000")
+    director.ipvsadm(
+        "--start-daemon backup --mcast-interface sa --syncid 3 --mcast-group ff02::51 --mcast-port 9000 --mcast-ttl 2 "
+        "--sync-maxlen 2000"
+    )
     director.ipvsadm("--start-daemon master --mcast-interface cl --syncid 4 --mcast-group 239.1.2.3")
     shown = director.ipvsadm("-L --daemon")
     assert "backup sync daemon (mcast=sa, syncid=3, maxlen=2000, group=ff02::51, port=9000, ttl=2)" in shown

@@ -42,7 +42,9 @@ servers = [{servers}]
 
 def daemons(node) -> set[tuple[str, ...]]:
     """(role, interface, id) of those that run."""
-    return set(re.findall(r"(\w+) sync daemon \(mcast=(\w+), syncid=(\d+)", node.run(["ipvsadm", "-L", "--daemon"]).stdout))
+    return set(
+        re.findall(r"(\w+) sync daemon \(mcast=(\w+), syncid=(\d+)", node.run(["ipvsadm", "-L", "--daemon"]).stdout)
+    )
 
 
 BOTH = {("master", "eth0", "51"), ("backup", "eth0", "51")}
@@ -84,19 +86,35 @@ def test_sessions_outlive_a_director_and_its_return(cluster):
     cluster["d1"].run(["sh", "-ec", "ipvsadm --stop-daemon backup; lvsd --clean-up"])
     cluster.plug("d1")
     # The first datagram with connections is lost: the joiner must notice, and ask again.
-    cluster["d1"].run(["nft", "table ip t { chain c { type filter hook input priority 0; "
-                              "udp dport 8848 udp length > 1000 numgen inc mod 1000 0 counter drop; }; }"])
+    cluster["d1"].run(
+        [
+            "nft",
+            "table ip t { chain c { type filter hook input priority 0; "
+            "udp dport 8848 udp length > 1000 numgen inc mod 1000 0 counter drop; }; }",
+        ]
+    )
     # So is its first ARP request, as often after a link has come up. The kernel repeats it after a second.
-    cluster["d2"].run(["nft", "table arp t { chain c { type filter hook input priority 0; "
-                              f"arp saddr ip {cluster['d1'].address()} numgen inc mod 1000 0 drop; }}; }}"])
+    cluster["d2"].run(
+        [
+            "nft",
+            "table arp t { chain c { type filter hook input priority 0; "
+            f"arp saddr ip {cluster['d1'].address()} numgen inc mod 1000 0 drop; }}; }}",
+        ]
+    )
     cluster["d1"].run(["ip", "neighbour", "flush", "dev", "eth0"])
     first.start().wait_routers("master")
     second.wait_routers("backup")
     sessions += later
-    assert f"this director has {len(sessions)} of the {len(sessions)} connections of" in first.log(), first.log() + second.log()
+    assert f"this director has {len(sessions)} of the {len(sessions)} connections of" in first.log(), (
+        first.log() + second.log()
+    )
     assert "packets 1 " in cluster["d1"].run(["nft", "list", "ruleset"]).stdout
     assert all(says(session, b"back") for session in sessions)
-    wait_for(lambda: re.search(rf"connections: {len(sessions)} here, {len(sessions)} at .*, in sync", first.screen()), 20, "in sync")
+    wait_for(
+        lambda: re.search(rf"connections: {len(sessions)} here, {len(sessions)} at .*, in sync", first.screen()),
+        20,
+        "in sync",
+    )
     for one in (*sessions, *listeners):
         one.close()
 
@@ -118,7 +136,10 @@ def test_a_missing_interface_starts_no_modprobe(cluster, tmp_path):
         cluster["d1"].in_namespace(lambda: pytest.raises(OSError, socket.if_nametoindex, "our-sy0"))
     finally:
         setting.write_text(usual)
-    assert {line.split()[-1] for line in asked.read_text().splitlines() if "sy0" in line} == {"netdev-our-sy0", "our-sy0"}
+    assert {line.split()[-1] for line in asked.read_text().splitlines() if "sy0" in line} == {
+        "netdev-our-sy0",
+        "our-sy0",
+    }
 
 
 def test_an_interface_that_is_made_again_and_a_hand_over_that_would_break_sessions(cluster):
@@ -130,7 +151,9 @@ def test_an_interface_that_is_made_again_and_a_hand_over_that_would_break_sessio
             node.run(["sh", "-ec", f"ip addr add 10.9.0.{number}/24 dev sy0; ip link set sy0 up"])
 
     def connect() -> socket.socket:
-        return stack.enter_context(cluster["c1"].in_namespace(lambda: socket.create_connection((CLUSTER.vip, 80), timeout=30)))
+        return stack.enter_context(
+            cluster["c1"].in_namespace(lambda: socket.create_connection((CLUSTER.vip, 80), timeout=30))
+        )
 
     def has_arrived(session) -> bool:
         return f" {session.getsockname()[1]:04X} " in d2.run(["cat", "/proc/net/ip_vs_conn"]).stdout
@@ -142,8 +165,10 @@ def test_an_interface_that_is_made_again_and_a_hand_over_that_would_break_sessio
         for name in ("s1", "s2"):
             echo(stack.enter_context(cluster[name].in_namespace(lambda: socket.create_server(("0.0.0.0", 80)))))
         wire()
-        first, second = (Director(node, config(cluster, priority, '[sync]\ninterface = "sy0"\n').replace("100ms", "500ms")).start()
-                         for node, priority in ((d1, 150), (d2, 100)))
+        first, second = (
+            Director(node, config(cluster, priority, '[sync]\ninterface = "sy0"\n').replace("100ms", "500ms")).start()
+            for node, priority in ((d1, 150), (d2, 100))
+        )
         first.wait_routers("master")
         wait_for(lambda: "connections: " in first.screen(), 20, "the directors have met")
         assert "sync-exposed" not in alerts(first), "no client has an address on sy0"
@@ -205,7 +230,11 @@ def test_the_kernels_module_does_not_tell_a_template_with_every_packet(cluster):
     node = cluster["d1"]
     period = lambda: node.run(["cat", "/proc/sys/net/ipv4/vs/sync_refresh_period"]).stdout.strip()  # noqa: E731
     director = Director(node, config(cluster, 150) + 'persistence = "60s"\n').start()
-    module = wait_for(lambda: (ipvs := director.status().get("daemon", {}).get("ipvs", {})).get("sync") and ipvs["module"], 20, "both run")
+    module = wait_for(
+        lambda: (ipvs := director.status().get("daemon", {}).get("ipvs", {})).get("sync") and ipvs["module"],
+        20,
+        "both run",
+    )
     wait_for(lambda: period() == ("10" if module == "stock" else "0"), 20, "only that module needs the period")
     assert director.stop() == 0
     assert period() == "0"
@@ -216,7 +245,11 @@ def test_those_of_others_are_left_alone(cluster):
     node.run(["ipvsadm", "--start-daemon", "backup", "--mcast-interface", "eth0", "--syncid", "3"])
     director = Director(node, config(cluster, 150)).start()
     wait_for(lambda: ("master", "eth0", "51") in daemons(node), 20, "the other role runs")
-    wait_for(lambda: "that lvsd did not start runs on eth0 with id 3" in director.process.output(), 20, "lvsd says what is in the way")
+    wait_for(
+        lambda: "that lvsd did not start runs on eth0 with id 3" in director.process.output(),
+        20,
+        "lvsd says what is in the way",
+    )
     assert director.stop() == 0
     assert daemons(node) == {("backup", "eth0", "3")}
     node.run(["ipvsadm", "--stop-daemon", "backup"])

@@ -3,7 +3,17 @@
 
 import importlib
 
-MODULES = ("control", "clients", "sockopt", "packets", "scheduling", "icmp_cases", "environment", "states", "random_cases")
+MODULES = (
+    "control",
+    "clients",
+    "sockopt",
+    "packets",
+    "scheduling",
+    "icmp_cases",
+    "environment",
+    "states",
+    "random_cases",
+)
 
 
 def load() -> None:

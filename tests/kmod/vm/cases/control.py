@@ -8,10 +8,43 @@ import os
 import struct
 
 import nl
-from case import (CASES, DAEMON, DEL_DAEMON, DEL_DEST, DEL_SERVICE, DEST, DROUTE, FLUSH, GET_CONFIG, GET_DAEMON,
-                  GET_DEST, GET_INFO, GET_SERVICE, MASQ, NEW_DAEMON, NEW_DEST, NEW_SERVICE, ONEPACKET, PERSISTENT,
-                  SERVICE, SET_CONFIG, SET_DEST, SET_SERVICE, TUNNEL, VIP, VIP6, ZERO, case, dest_nest, port,
-                  service_key, service_nest, u16, u32, wide)
+from case import (
+    CASES,
+    DAEMON,
+    DEL_DAEMON,
+    DEL_DEST,
+    DEL_SERVICE,
+    DEST,
+    DROUTE,
+    FLUSH,
+    GET_CONFIG,
+    GET_DAEMON,
+    GET_DEST,
+    GET_INFO,
+    GET_SERVICE,
+    MASQ,
+    NEW_DAEMON,
+    NEW_DEST,
+    NEW_SERVICE,
+    ONEPACKET,
+    PERSISTENT,
+    SERVICE,
+    SET_CONFIG,
+    SET_DEST,
+    SET_SERVICE,
+    TUNNEL,
+    VIP,
+    VIP6,
+    ZERO,
+    case,
+    dest_nest,
+    port,
+    service_key,
+    service_nest,
+    u16,
+    u32,
+    wide,
+)
 from nl import DUMP
 from stage import SERVERS, SERVERS6
 
@@ -114,8 +147,23 @@ def dest_attribute_lengths(t):
 def names(t):
     """Scheduler and engine names: lengths, termination, odd content."""
     base = without(service_nest(KEY), 6)
-    for name in (b"rr\0", b"rr", b"", b"\0", b"none\0", b"none", b"RR\0", b"rr \0", b"r\0r\0", b"abcdefghijklmno\0",
-                 b"abcdefghijklmnop\0", b"abcdefghijklmnopq", b"wrr\0\0\0\0\0", b"rr\0" + b"x" * 13, b"rr\0" + b"x" * 20):
+    for name in (
+        b"rr\0",
+        b"rr",
+        b"",
+        b"\0",
+        b"none\0",
+        b"none",
+        b"RR\0",
+        b"rr \0",
+        b"r\0r\0",
+        b"abcdefghijklmno\0",
+        b"abcdefghijklmnop\0",
+        b"abcdefghijklmnopq",
+        b"wrr\0\0\0\0\0",
+        b"rr\0" + b"x" * 13,
+        b"rr\0" + b"x" * 20,
+    ):
         if t.genl(NEW_SERVICE, [(SERVICE, base + [(6, name)])])[0] == 0:
             t.tables()
             t.genl(FLUSH, quiet=True)
@@ -170,7 +218,17 @@ def protocols_and_ports(t):
 
 @case
 def odd_addresses(t):
-    for text in ("0.0.0.0", "255.255.255.255", "127.0.0.1", "224.0.0.1", "10.0.0.10", "::", "::1", "ff02::1", "fe80::1"):
+    for text in (
+        "0.0.0.0",
+        "255.255.255.255",
+        "127.0.0.1",
+        "224.0.0.1",
+        "10.0.0.10",
+        "::",
+        "::1",
+        "ff02::1",
+        "fe80::1",
+    ):
         t.service(("tcp", text, 80))
     t.tables()
     t.proc("ip_vs")
@@ -282,12 +340,33 @@ def server_ranges(t):
 def server_addresses(t):
     t.service(KEY)
     t.service(KEY6)
-    for text in ("0.0.0.0", "10.0.1.255", "255.255.255.255", "127.0.0.1", "224.0.0.1", "10.0.1.1", VIP, "240.0.0.1",
-                 "10.0.1.0", "203.0.113.1"):
+    for text in (
+        "0.0.0.0",
+        "10.0.1.255",
+        "255.255.255.255",
+        "127.0.0.1",
+        "224.0.0.1",
+        "10.0.1.1",
+        VIP,
+        "240.0.0.1",
+        "10.0.1.0",
+        "203.0.113.1",
+    ):
         t.dest(KEY, text, 80)
         t.dest(KEY, text, 81, DROUTE)
-    for text in ("::", "::1", "ff02::1", "fe80::1", "2001:db8:1::1", VIP6, "2001:db8:dead::1", "::ffff:10.0.1.11",
-                 "fec0::1", "fc00::1", "2002:a00:10b::1"):
+    for text in (
+        "::",
+        "::1",
+        "ff02::1",
+        "fe80::1",
+        "2001:db8:1::1",
+        VIP6,
+        "2001:db8:dead::1",
+        "::ffff:10.0.1.11",
+        "fec0::1",
+        "fc00::1",
+        "2002:a00:10b::1",
+    ):
         t.dest(KEY6, text, 80)
         t.dest(KEY6, text, 81, DROUTE)
     for number in (0, 1, 65535):
@@ -300,8 +379,15 @@ def server_addresses(t):
 def server_families(t):
     t.service(KEY)
     t.service(KEY6)
-    for method, tunnel in ((MASQ, None), (DROUTE, None), (TUNNEL, None), (TUNNEL, (1, 6080, 0)), (TUNNEL, (2, 0, 0)), (1, None),
-                           (4, None)):
+    for method, tunnel in (
+        (MASQ, None),
+        (DROUTE, None),
+        (TUNNEL, None),
+        (TUNNEL, (1, 6080, 0)),
+        (TUNNEL, (2, 0, 0)),
+        (1, None),
+        (4, None),
+    ):
         t.dest(KEY, SERVERS6[0], 80, method, tunnel=tunnel)
         t.dest(KEY6, SERVERS[0], 80, method, tunnel=tunnel)
         t.tables()
@@ -357,9 +443,15 @@ def order_of_servers(t):
 @case
 def repeated_and_unknown_attributes(t):
     nest = service_nest(KEY)
-    variants = (nest + [(4, port(81))], [(4, port(81)), *nest], nest + [(99, b"abcd")], nest + [(0, b"")],
-                nest + [(10, b"1234"), (12, b"")], [(kind | 0x8000, value) for kind, value in nest],
-                [(kind | 0x4000, value) for kind, value in nest])
+    variants = (
+        nest + [(4, port(81))],
+        [(4, port(81)), *nest],
+        nest + [(99, b"abcd")],
+        nest + [(0, b"")],
+        nest + [(10, b"1234"), (12, b"")],
+        [(kind | 0x8000, value) for kind, value in nest],
+        [(kind | 0x4000, value) for kind, value in nest],
+    )
     for variant in variants:
         for top in (SERVICE, SERVICE | nl.NESTED):
             if t.genl(NEW_SERVICE, [(top, variant)])[0] == 0:
@@ -373,8 +465,18 @@ def repeated_and_unknown_attributes(t):
 @case
 def malformed_nests(t):
     whole = nl.attributes(service_nest(KEY))
-    bodies = (b"\1", b"\0\0\0\0", b"\3\0\1\0", b"\xff\xff\1\0", whole[:-1], whole[:-5], whole + b"\0", whole + b"\1\2\3",
-              whole + b"\2\0\0\0", b"\0" * 64)
+    bodies = (
+        b"\1",
+        b"\0\0\0\0",
+        b"\3\0\1\0",
+        b"\xff\xff\1\0",
+        whole[:-1],
+        whole[:-5],
+        whole + b"\0",
+        whole + b"\1\2\3",
+        whole + b"\2\0\0\0",
+        b"\0" * 64,
+    )
     for body in bodies:
         for command in (NEW_SERVICE, GET_SERVICE, DEL_SERVICE):
             t.genl(command, [(SERVICE, body)])
@@ -465,6 +567,7 @@ def family_description(t):
 def zero(t):
     from stage import CLIENTS
     from wire import ip, udp
+
     t.cluster(("udp", VIP, 80), SERVERS[:1])
     t.cluster(("udp", VIP, 81), SERVERS[:1])
     t.send(*(ip(CLIENTS[0], VIP, udp(4000, number)) for number in (80, 81)))
@@ -482,6 +585,7 @@ def zero_after_samples(t):
     from stage import CLIENTS
     from wire import ip, udp
     import time
+
     t.cluster(("udp", VIP, 80), SERVERS[:1])
     t.cluster(("udp", VIP, 81), SERVERS[:1])
     t.send(*(ip(CLIENTS[0], VIP, udp(4000, number)) for number in (80, 81, 81)))
@@ -552,10 +656,21 @@ def many_in_one_dump(t):
 def daemons_refused(t):
     """The synchronisation commands with requests that no implementation could follow."""
     name, state, ident = (2, b"sa\0"), (1, u32(1)), (3, u32(1))
-    for nest in ([], [state], [state, name], [state, ident], [name, ident], [(1, u32(0)), name, ident],
-                 [(1, u32(3)), name, ident], [state, (2, b"nosuch\0"), ident], [state, (2, b"x" * 16 + b"\0"), ident],
-                 [state, (2, b"sa"), ident], [state, name, ident, (5, bytes([10, 0, 0, 1]))],
-                 [state, name, ident, (6, wide("2001:db8::1"))], [state, name, ident, (6, b"\xff\2")]):
+    for nest in (
+        [],
+        [state],
+        [state, name],
+        [state, ident],
+        [name, ident],
+        [(1, u32(0)), name, ident],
+        [(1, u32(3)), name, ident],
+        [state, (2, b"nosuch\0"), ident],
+        [state, (2, b"x" * 16 + b"\0"), ident],
+        [state, (2, b"sa"), ident],
+        [state, name, ident, (5, bytes([10, 0, 0, 1]))],
+        [state, name, ident, (6, wide("2001:db8::1"))],
+        [state, name, ident, (6, b"\xff\2")],
+    ):
         t.genl(NEW_DAEMON, [(DAEMON, nest)])
         t.genl(DEL_DAEMON, [(DAEMON, nest)])
     t.genl(GET_DAEMON, flags=DUMP)

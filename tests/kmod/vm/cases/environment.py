@@ -34,16 +34,45 @@ def sysctl_names_and_defaults(t):
 
 
 def _register_sysctls():
-    values = (0, 1, 2, 3, 4, 5, 10, 64, 65, -1, 2147483647, 2147483648, -2147483649, "x", "", "1 2", "3 50", "50 3",
-              "0 0", "5 0", "-1 5", "5 5", "0x10", " 7", "99999999999")
-    for name in ("amemthresh am_droprate drop_entry drop_packet secure_tcp conntrack snat_reroute sync_version sync_ports "
-                 "sync_persist_mode sync_qlen_max sync_sock_size cache_bypass expire_nodest_conn sloppy_tcp sloppy_sctp "
-                 "expire_quiescent_template sync_threshold sync_refresh_period sync_retries nat_icmp_send pmtu_disc "
-                 "backup_only conn_reuse_mode schedule_icmp ignore_tunneled run_estimation lblc_expiration "
-                 "lblcr_expiration").split():
+    values = (
+        0,
+        1,
+        2,
+        3,
+        4,
+        5,
+        10,
+        64,
+        65,
+        -1,
+        2147483647,
+        2147483648,
+        -2147483649,
+        "x",
+        "",
+        "1 2",
+        "3 50",
+        "50 3",
+        "0 0",
+        "5 0",
+        "-1 5",
+        "5 5",
+        "0x10",
+        " 7",
+        "99999999999",
+    )
+    for name in (
+        "amemthresh am_droprate drop_entry drop_packet secure_tcp conntrack snat_reroute sync_version sync_ports "
+        "sync_persist_mode sync_qlen_max sync_sock_size cache_bypass expire_nodest_conn sloppy_tcp sloppy_sctp "
+        "expire_quiescent_template sync_threshold sync_refresh_period sync_retries nat_icmp_send pmtu_disc "
+        "backup_only conn_reuse_mode schedule_icmp ignore_tunneled run_estimation lblc_expiration "
+        "lblcr_expiration"
+    ).split():
+
         def run(t, name=name):
             for value in values:
                 t.sysctl(name, value)
+
         CASES[f"sysctl_{name}"] = run
 
 
@@ -54,6 +83,7 @@ _register_sysctls()
 def sysctls_are_of_the_namespace(t):
     """Written in one, unchanged in another."""
     import stage
+
     other = stage.Director(t.director.world)
     t.sysctl("conn_reuse_mode", 0)
     t.sysctl("sync_threshold", "5 100")
@@ -67,8 +97,13 @@ def sysctls_are_of_the_namespace(t):
     other.close()
 
 
-CHAINS = (("prerouting", (-301, -199, -149, 0)), ("input", (0, 97, 99, 100, 101)), ("forward", (0, 98, 99, 100, 101)),
-          ("output", (-401, -199, -149, -100, -98, -97, 0, 101)), ("postrouting", (0, 99, 101, 301)))
+CHAINS = (
+    ("prerouting", (-301, -199, -149, 0)),
+    ("input", (0, 97, 99, 100, 101)),
+    ("forward", (0, 98, 99, 100, 101)),
+    ("output", (-401, -199, -149, -100, -98, -97, 0, 101)),
+    ("postrouting", (0, 99, 101, 301)),
+)
 
 
 def counters(six: bool) -> str:
@@ -78,10 +113,12 @@ def counters(six: bool) -> str:
     for hook, priorities in CHAINS:
         for priority in priorities:
             name = f"{hook}_{'m' if priority < 0 else ''}{abs(priority)}"
-            lines.append(f"chain {name} {{\ntype filter hook {hook} priority {priority}\n"
-                         + ("ip6 daddr ff00::/8 return\n" if six else "") +
-                         "meta l4proto { 6, 17, 132, 1, 58, 4, 41 } counter\n"
-                         "meta l4proto { 6, 17 } ct state untracked counter\n}")
+            lines.append(
+                f"chain {name} {{\ntype filter hook {hook} priority {priority}\n"
+                + ("ip6 daddr ff00::/8 return\n" if six else "")
+                + "meta l4proto { 6, 17, 132, 1, 58, 4, 41 } counter\n"
+                "meta l4proto { 6, 17 } ct state untracked counter\n}"
+            )
     return "\n".join([*lines, "}"])
 
 
@@ -99,6 +136,7 @@ def hooks(t, clients, vip, servers, method):
 def show(t, *words) -> None:
     """The output of a program in the director."""
     import subprocess
+
     with t.director.inside():
         done = subprocess.run(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60)
     lines = [" ".join(word for word in line.split()) for line in done.stdout.splitlines()]
@@ -125,10 +163,17 @@ def hooks_come_and_go(t):
     show(t, "nft", "list", "hooks")
 
 
-STATES = "ip6 daddr ff00::/8 return\n" + "\n".join(f"ct state {state} counter" for state in ("new", "established", "related", "untracked", "invalid"))
-TRACKING = "table inet track {\n" + "\n".join(
-    f"chain at_{hook} {{\ntype filter hook {hook} priority {priority}\n{STATES}\n}}"
-    for hook, priority in (("forward", 200), ("input", 90), ("output", 90), ("postrouting", 90))) + "\n}\n"
+STATES = "ip6 daddr ff00::/8 return\n" + "\n".join(
+    f"ct state {state} counter" for state in ("new", "established", "related", "untracked", "invalid")
+)
+TRACKING = (
+    "table inet track {\n"
+    + "\n".join(
+        f"chain at_{hook} {{\ntype filter hook {hook} priority {priority}\n{STATES}\n}}"
+        for hook, priority in (("forward", 200), ("input", 90), ("output", 90), ("postrouting", 90))
+    )
+    + "\n}\n"
+)
 MASQUERADE = """table %s nat {
     chain post {
         type nat hook postrouting priority 100
@@ -143,8 +188,10 @@ def _register_tracking():
         for enabled in (0, 1):
             for name, method in (("nat", MASQ), ("dr", DROUTE), ("tun", TUNNEL)):
                 for masquerade in (False, True):
+
                     def run(t, six=six, enabled=enabled, method=method, masquerade=masquerade):
                         tracking(t, *PEERS[six], enabled, method, masquerade)
+
                     CASES[f"conntrack{enabled}_{name}{'_masquerade' if masquerade else ''}{six}"] = run
 
 
@@ -165,8 +212,13 @@ def tracking(t, clients, vip, servers, enabled, method, masquerade):
         t.send(ip(clients[0], vip, udp(4000, 80)))
         for server in servers[:2]:
             t.reply(ip(server, here if masquerade else clients[0], udp(80, 4000)))
-    t.reply(ip(servers[0], here if masquerade else clients[0],
-               icmp(vip, (3, 3), (1, 4), ip(here if masquerade else clients[0], servers[0], udp(4000, 80)))))
+    t.reply(
+        ip(
+            servers[0],
+            here if masquerade else clients[0],
+            icmp(vip, (3, 3), (1, 4), ip(here if masquerade else clients[0], servers[0], udp(4000, 80))),
+        )
+    )
     t.send(ip(clients[0], vip, tcp(4000, 80, RST)))
     t.send(ip(clients[0], vip, tcp(4000, 80, SYN)))
     t.send(ip(clients[0], vip, tcp(4000, 80, SYN)))
@@ -202,9 +254,22 @@ def ipvs_match(t, clients, vip, servers):
     """`-m ipvs` as kube-proxy and others use it. Outside IPVS, only TCP is counted: hosts tell of multicast groups
     whenever they like."""
     tables = "ip6tables" if ":" in vip else "iptables"
-    matches = ("--ipvs", "! --ipvs -p tcp", "--vproto 17", f"--vaddr {vip}", "--vport 80", "--vdir ORIGINAL", "--vdir REPLY",
-               "--vmethod MASQ", "--vmethod GATE", "--vportctl 21", f"--vaddr {vip} --vproto 17 --vport 80")
-    rules = [f"-A {chain} -m ipvs {match}" for chain in ("INPUT", "FORWARD", "OUTPUT", "POSTROUTING") for match in matches]
+    matches = (
+        "--ipvs",
+        "! --ipvs -p tcp",
+        "--vproto 17",
+        f"--vaddr {vip}",
+        "--vport 80",
+        "--vdir ORIGINAL",
+        "--vdir REPLY",
+        "--vmethod MASQ",
+        "--vmethod GATE",
+        "--vportctl 21",
+        f"--vaddr {vip} --vproto 17 --vport 80",
+    )
+    rules = [
+        f"-A {chain} -m ipvs {match}" for chain in ("INPUT", "FORWARD", "OUTPUT", "POSTROUTING") for match in matches
+    ]
     t.command(tables + "-restore", text="\n".join(["*mangle", *rules, "COMMIT", ""]))
     t.cluster(("udp", vip, 80), servers[:1])
     t.cluster(("udp", vip, 81), servers[:1], method=DROUTE)
@@ -217,6 +282,7 @@ def ipvs_match(t, clients, vip, servers):
 @_both
 def ignore_tunneled(t, clients, vip, servers):
     import wire
+
     t.cluster(("udp", vip, 80), servers[:1])
     for enabled in (0, 1):
         t.sysctl("ignore_tunneled", enabled)
@@ -232,7 +298,14 @@ def replies_among_several_paths(t, clients, vip, servers):
     six = ":" in vip
     who, network = ("2001:db8:cc::9", "2001:db8:cc::/64") if six else ("198.51.100.9", "198.51.100.0/24")
     gateways = ("2001:db8:c::fe", "2001:db8:2::21") if six else ("10.0.0.254", "10.0.2.21")
-    t.command("ip", "-6" if six else "-4", "route", "replace", network, *(word for each in gateways for word in ("nexthop", "via", each)))
+    t.command(
+        "ip",
+        "-6" if six else "-4",
+        "route",
+        "replace",
+        network,
+        *(word for each in gateways for word in ("nexthop", "via", each)),
+    )
     t.cluster(("udp", vip, 80), servers)
     source, target, ports = (slice(8, 24), slice(24, 40), 40) if six else (slice(12, 16), slice(16, 20), 20)
     for policy in (0, 1):
@@ -242,14 +315,16 @@ def replies_among_several_paths(t, clients, vip, servers):
         requests = [_packet(data) for _, data in t.director.harvest()]
         for request in requests:
             server = str(ipaddress.ip_address(request[target]))
-            t.director.inject("sa", ip(server, who, udp(80, int.from_bytes(request[ports:ports + 2], "big"))))
-        links = [link for link, data in t.director.harvest() if _packet(data)[source] == ipaddress.ip_address(vip).packed]
+            t.director.inject("sa", ip(server, who, udp(80, int.from_bytes(request[ports : ports + 2], "big"))))
+        links = [
+            link for link, data in t.director.harvest() if _packet(data)[source] == ipaddress.ip_address(vip).packed
+        ]
         t.record(op="other", name=f"policy {policy}", value=[len(requests), len(links), len(set(links))])
 
 
 def _packet(data: str) -> bytes:
     """The payload of the Ethernet frame."""
-    return bytes.fromhex(data)[VNET_HEADER + 14:]
+    return bytes.fromhex(data)[VNET_HEADER + 14 :]
 
 
 @_both
@@ -257,8 +332,12 @@ def policy_routing(t, clients, vip, servers):
     """The route to a server is looked up by its address alone."""
     six = ("-6",) if ":" in vip else ()
     bad = "2001:db8:2::21" if six else "10.0.2.21"
-    t.command("nft", "-f", "-", text="table inet m {\nchain p {\n"
-              "type filter hook prerouting priority -150\nmeta mark set 9\n}\n}\n")
+    t.command(
+        "nft",
+        "-f",
+        "-",
+        text="table inet m {\nchain p {\n" "type filter hook prerouting priority -150\nmeta mark set 9\n}\n}\n",
+    )
     t.command("ip", *six, "rule", "add", "fwmark", "9", "to", servers[0], "lookup", "99")
     t.command("ip", *six, "route", "add", "default", "via", bad, "table", "99")
     for number, method in ((80, MASQ), (81, DROUTE), (82, TUNNEL)):
@@ -275,9 +354,11 @@ def route_changes(t, clients, vip, _servers):
     other = "2001:db8:2::21" if six else "10.0.2.21"
     for number, method in ((80, MASQ), (81, DROUTE), (82, TUNNEL)):
         t.cluster(("udp", vip, number), [server], method=method)
+
     def all_methods():
         for number in (80, 81, 82):
             t.send(ip(clients[0], vip, udp(4000, number)))
+
     all_methods()
     t.command("ip", *six, "route", "replace", prefix, "via", other)
     all_methods()
@@ -304,6 +385,7 @@ def run_estimation_off(t):
 def udp_expires(t):
     """A real wait: a connection whose time is short goes, its server's count with it, its template later."""
     from case import SET_CONFIG, u32
+
     t.genl(SET_CONFIG, [(6, u32(1))])
     t.cluster(("udp", VIP, 80), SERVERS[:1])
     t.cluster(("udp", VIP, 81), SERVERS[:1], flags=1, timeout=2)
@@ -317,6 +399,7 @@ def udp_expires(t):
 @case
 def deleted_server_expires(t):
     from case import SET_CONFIG, u32
+
     t.genl(SET_CONFIG, [(6, u32(1))])
     key = ("udp", VIP, 80)
     t.cluster(key, SERVERS[:2])

@@ -6,12 +6,40 @@ import struct
 
 from case import CASES, DROUTE, MASQ, TUNNEL, VIP, VIP6, case
 from stage import CLIENTS, CLIENTS6, SERVERS, SERVERS6
-from wire import (DESTINATION, FRAGMENT, SYN, chunk, fragments4, fragments6, icmp, icmp4, icmp6, ip, ip4, ip6,
-                  padding_option, raw, sctp, tcp, udp)
+from wire import (
+    DESTINATION,
+    FRAGMENT,
+    SYN,
+    chunk,
+    fragments4,
+    fragments6,
+    icmp,
+    icmp4,
+    icmp6,
+    ip,
+    ip4,
+    ip6,
+    padding_option,
+    raw,
+    sctp,
+    tcp,
+    udp,
+)
 
 PEERS = {4: (CLIENTS, VIP, SERVERS), 6: (CLIENTS6, VIP6, SERVERS6)}
-ERRORS = (((3, 0), (1, 0)), ((3, 3), (1, 4)), ((3, 4), (2, 0)), ((11, 0), (3, 0)), ((12, 0), (4, 0)), ((4, 0), (4, 1)),
-          ((5, 1), (137, 0)), ((8, 0), (128, 0)), ((0, 0), (129, 0)), ((3, 13), (1, 1)), ((11, 1), (3, 1)))
+ERRORS = (
+    ((3, 0), (1, 0)),
+    ((3, 3), (1, 4)),
+    ((3, 4), (2, 0)),
+    ((11, 0), (3, 0)),
+    ((12, 0), (4, 0)),
+    ((4, 0), (4, 1)),
+    ((5, 1), (137, 0)),
+    ((8, 0), (128, 0)),
+    ((0, 0), (129, 0)),
+    ((3, 13), (1, 1)),
+    ((11, 1), (3, 1)),
+)
 
 
 def _both(function):
@@ -66,8 +94,14 @@ def errors_with_other_methods(t, clients, vip, servers):
     t.state()
 
 
-TUNNELS = (("ipip", (0, 0, 0)), ("gre", (2, 0, 0)), ("gre_csum", (2, 0, 1)), ("gue", (1, 6080, 0)),
-           ("gue_csum", (1, 6080, 1)), ("gue_remcsum", (1, 6080, 2)))
+TUNNELS = (
+    ("ipip", (0, 0, 0)),
+    ("gre", (2, 0, 0)),
+    ("gre_csum", (2, 0, 1)),
+    ("gue", (1, 6080, 0)),
+    ("gue_csum", (1, 6080, 1)),
+    ("gue_remcsum", (1, 6080, 2)),
+)
 # The first leaves what IPv6 needs inside, the others leave less.
 WIDE = (((3, 4), (2, 0), 1400),)
 NARROW = (((3, 4), (2, 0), 1300), ((3, 4), (2, 0), 1000), ((3, 4), (2, 0), 0))
@@ -95,13 +129,16 @@ def _register_tunnel_errors():
         if outer == 6 and name.startswith("gue"):
             kinds |= {"narrow": NARROW, "errors": UNREACHABLE}
         for kind, errors in kinds.items():
+
             def run(t, tunnel=tunnel, outer=outer, six=six, errors=errors):
                 _tunnel_errors(t, tunnel, outer, six, errors)
+
             CASES[f"tunnel_{kind}_{name}_{outer}over{six}"] = run
 
 
 def _steady(packet: bytes) -> bytes:
     from generate import canonical
+
     return canonical(packet)
 
 
@@ -134,19 +171,40 @@ def damaged_errors(t, clients, vip, servers):
         for packet in t.send(ip(clients[0], vip, payload)):
             whole = packet + bytes(20)
             head = 20 if four else 40
-            for cut in (0, 1, 7, 8, 19, 20, 21, head, head + 1, head + 3, head + 4, head + 7, head + 8, head + 12, head + 20):
+            for cut in (
+                0,
+                1,
+                7,
+                8,
+                19,
+                20,
+                21,
+                head,
+                head + 1,
+                head + 3,
+                head + 4,
+                head + 7,
+                head + 8,
+                head + 12,
+                head + 20,
+            ):
                 t.reply(ip(servers[0], clients[0], icmp(vip, (3, 3), (1, 4), whole[:cut])), note=f"cut {cut}")
             maker = icmp4 if four else icmp6
             t.reply(ip(servers[0], clients[0], maker(3 if four else 1, 1, whole, checksum=0x1234)), note="bad checksum")
             if four:
                 for first in (0x40, 0x44, 0x46, 0x4F, 0x55, 0x65):
-                    t.reply(ip(servers[0], clients[0], icmp4(3, 3, bytes([first]) + whole[1:])), note=f"first {first:x}")
+                    t.reply(
+                        ip(servers[0], clients[0], icmp4(3, 3, bytes([first]) + whole[1:])), note=f"first {first:x}"
+                    )
                 for fragment in (0x2000, 0x2001, 1, 0x1FFF):
                     quoted = whole[:6] + struct.pack("!H", fragment) + whole[8:]
                     t.reply(ip(servers[0], clients[0], icmp4(3, 3, quoted)), note=f"fragment {fragment:x}")
             else:
                 for after in (0, 43, 44, 59, 60, 255):
-                    t.reply(ip(servers[0], clients[0], icmp6(1, 4, whole[:6] + bytes([after]) + whole[7:])), note=f"next {after}")
+                    t.reply(
+                        ip(servers[0], clients[0], icmp6(1, 4, whole[:6] + bytes([after]) + whole[7:])),
+                        note=f"next {after}",
+                    )
     t.state()
 
 
@@ -163,8 +221,12 @@ def errors_with_options(t):
 @case
 def errors_with_extension_headers(t):
     t.cluster(("udp", VIP6, 80), SERVERS6[:1])
-    chains = ([(DESTINATION, padding_option())], [(0, padding_option(16))],
-              [(FRAGMENT, b"\0" + struct.pack("!HI", 0, 77))], [(FRAGMENT, b"\0" + struct.pack("!HI", 9, 77))])
+    chains = (
+        [(DESTINATION, padding_option())],
+        [(0, padding_option(16))],
+        [(FRAGMENT, b"\0" + struct.pack("!HI", 0, 77))],
+        [(FRAGMENT, b"\0" + struct.pack("!HI", 9, 77))],
+    )
     t.send(ip(CLIENTS6[0], VIP6, udp(4000, 80)))
     for chain in chains:
         quoted = ip6(CLIENTS6[0], SERVERS6[0], udp(4000, 80), extensions=chain)
@@ -190,8 +252,13 @@ def fragmented_requests(t, clients, vip, servers):
     t.cluster(("udp", vip, 82), servers[:1], method=DROUTE)
     body = bytes(range(256)) * 4
     ident = 0x100
-    for payload in (udp(4000, 80, body), tcp(4000, 80, SYN, data=body), sctp(4000, 80, chunk(1, body)), udp(4000, 81, body),
-                    udp(4000, 82, body)):
+    for payload in (
+        udp(4000, 80, body),
+        tcp(4000, 80, SYN, data=body),
+        sctp(4000, 80, chunk(1, body)),
+        udp(4000, 81, body),
+        udp(4000, 82, body),
+    ):
         whole = ip(clients[0], vip, payload)
         for size in (512, 1000, 64, 8):
             ident += 1
@@ -224,6 +291,7 @@ def fragmented_replies(t, clients, vip, servers):
 def fragmented_to_narrow_link(t, clients, vip, servers):
     """Reassembled, and then too large for the way out."""
     from stage import NARROW, NARROW6
+
     narrow = (NARROW if "." in vip else NARROW6)[0]
     cut = fragments4 if "." in vip else fragments6
     for number, method in ((80, MASQ), (81, DROUTE), (82, TUNNEL)):
@@ -240,7 +308,7 @@ def lone_fragments6(t):
     t.send(ip6(CLIENTS6[0], VIP6, udp(4000, 80), extensions=[(FRAGMENT, atomic)]))
     t.reply(ip6(SERVERS6[0], CLIENTS6[0], udp(80, 4000), extensions=[(FRAGMENT, atomic)]))
     t.send(ip6(CLIENTS6[0], VIP6, raw(17), extensions=[(FRAGMENT, atomic)]))
-    t.send(ip6(CLIENTS6[0], VIP6, raw(17, b"12345678"), extensions=[(FRAGMENT, b"\0" + struct.pack("!HI", 0xFFF8, 98))]))
+    t.send(
+        ip6(CLIENTS6[0], VIP6, raw(17, b"12345678"), extensions=[(FRAGMENT, b"\0" + struct.pack("!HI", 0xFFF8, 98))])
+    )
     t.state()
-
-

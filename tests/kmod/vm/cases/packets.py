@@ -1,14 +1,40 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """How packets of each protocol travel, by each method and family, and what the director answers itself."""
 
-from case import (BYPASS, CASES, DROUTE, GRE, GUE, IPIP, LOCALNODE, MASQ, ONEPACKET, TUNNEL, VIP, VIP6, case)
+from case import BYPASS, CASES, DROUTE, GRE, GUE, IPIP, LOCALNODE, MASQ, ONEPACKET, TUNNEL, VIP, VIP6, case
 from stage import CLIENTS, CLIENTS6, NARROW, NARROW6, SERVERS, SERVERS6
-from wire import (ACK, DESTINATION, ESP, FIN, HOP_BY_HOP, PSH, ROUTING, RST, SYN, AH, chunk, fragments4, icmp4, ip, ip4, ip6,
-                  padding_option, raw, sctp, tcp, udp)
+from wire import (
+    ACK,
+    DESTINATION,
+    ESP,
+    FIN,
+    HOP_BY_HOP,
+    PSH,
+    ROUTING,
+    RST,
+    SYN,
+    AH,
+    chunk,
+    fragments4,
+    icmp4,
+    ip,
+    ip4,
+    ip6,
+    padding_option,
+    raw,
+    sctp,
+    tcp,
+    udp,
+)
 
 METHODS = {
-    "nat": (MASQ, None), "dr": (DROUTE, None), "ipip": (TUNNEL, (IPIP, 0, 0)), "gre": (TUNNEL, (GRE, 0, 0)),
-    "gre_csum": (TUNNEL, (GRE, 0, 1)), "gue": (TUNNEL, (GUE, 6080, 0)), "gue_csum": (TUNNEL, (GUE, 6080, 1)),
+    "nat": (MASQ, None),
+    "dr": (DROUTE, None),
+    "ipip": (TUNNEL, (IPIP, 0, 0)),
+    "gre": (TUNNEL, (GRE, 0, 0)),
+    "gre_csum": (TUNNEL, (GRE, 0, 1)),
+    "gue": (TUNNEL, (GUE, 6080, 0)),
+    "gue_csum": (TUNNEL, (GUE, 6080, 1)),
     "gue_remcsum": (TUNNEL, (GUE, 6080, 2)),
 }
 PEERS = {4: (CLIENTS, VIP, SERVERS), 6: (CLIENTS6, VIP6, SERVERS6)}
@@ -76,11 +102,18 @@ def _register_lives():
     for six in (4, 6):
         for method, (number, tunnel) in METHODS.items():
             for protocol, life in LIVES.items():
+
                 def run(t, six=six, number=number, tunnel=tunnel, protocol=protocol, life=life):
                     clients, vip, servers = PEERS[six]
-                    t.cluster((protocol, vip, 80), servers[:1], method=number, tunnel=tunnel,
-                              target=8080 if number == MASQ else 80)
+                    t.cluster(
+                        (protocol, vip, 80),
+                        servers[:1],
+                        method=number,
+                        tunnel=tunnel,
+                        target=8080 if number == MASQ else 80,
+                    )
                     life(t, clients[0], vip, servers[0], number == MASQ)
+
                 CASES[f"{method}_{protocol}{six}"] = run
 
 
@@ -92,13 +125,26 @@ def _register_mixed():
     for method, (number, tunnel) in METHODS.items():
         if number == TUNNEL:
             for six in (4, 6):
+
                 def run(t, six=six, tunnel=tunnel):
                     clients, vip, _ = PEERS[six]
                     t.cluster(("udp", vip, 80), PEERS[10 - six][2][:2], method=TUNNEL, tunnel=tunnel)
                     for number in range(3):
-                        t.send(ip(clients[number], vip, udp(4000, 80, b"mixed" * number, ), tos=number | 40))
+                        t.send(
+                            ip(
+                                clients[number],
+                                vip,
+                                udp(
+                                    4000,
+                                    80,
+                                    b"mixed" * number,
+                                ),
+                                tos=number | 40,
+                            )
+                        )
                     t.send(ip(clients[0], vip, udp(4000, 80, b"z" * 1430)))
                     t.state()
+
                 CASES[f"mixed_{method}{six}"] = run
 
 
@@ -134,8 +180,11 @@ def server_behind_gateway(t, clients, vip, _servers):
     far = ["10.9.3.4", "10.9.3.5"] if "." in vip else ["2001:db8:9::4", "2001:db8:9::5"]
     for key, method in (("tcp", MASQ), ("udp", DROUTE), ("sctp", TUNNEL)):
         t.cluster((key, vip, 80), far, method=method)
-    t.send(ip(clients[0], vip, tcp(4000, 80, SYN)), ip(clients[0], vip, udp(4000, 80)),
-           ip(clients[0], vip, sctp(4000, 80, chunk(1))))
+    t.send(
+        ip(clients[0], vip, tcp(4000, 80, SYN)),
+        ip(clients[0], vip, udp(4000, 80)),
+        ip(clients[0], vip, sctp(4000, 80, chunk(1))),
+    )
     t.state()
 
 
@@ -156,8 +205,11 @@ def type_of_service(t, clients, vip, servers):
     for protocol, method in (("udp", MASQ), ("tcp", DROUTE), ("sctp", TUNNEL)):
         t.cluster((protocol, vip, 80), servers[:1], method=method)
     for tos in (0, 1, 2, 3, 0x10, 0xB8, 0xFF):
-        t.send(ip(clients[0], vip, udp(4000, 80), tos=tos), ip(clients[0], vip, tcp(4000, 80, SYN), tos=tos),
-               ip(clients[0], vip, sctp(4000, 80, chunk(1)), tos=tos))
+        t.send(
+            ip(clients[0], vip, udp(4000, 80), tos=tos),
+            ip(clients[0], vip, tcp(4000, 80, SYN), tos=tos),
+            ip(clients[0], vip, sctp(4000, 80, chunk(1)), tos=tos),
+        )
         t.reply(ip(servers[0], clients[0], udp(80, 4000), tos=tos))
 
 
@@ -245,12 +297,16 @@ def no_service(t, clients, vip, servers):
 @_both
 def tcp_without_connection(t, clients, vip, servers):
     t.cluster(("tcp", vip, 80), servers[:1])
-    for number, flags in enumerate((ACK, FIN, RST, FIN | ACK, SYN | ACK, SYN | RST, SYN | FIN, 0, PSH, SYN | FIN | RST)):
+    for number, flags in enumerate(
+        (ACK, FIN, RST, FIN | ACK, SYN | ACK, SYN | RST, SYN | FIN, 0, PSH, SYN | FIN | RST)
+    ):
         t.send(ip(clients[0], vip, tcp(5000 + number, 80, flags)), note=f"flags {flags}")
         t.reply(ip(servers[0], clients[0], tcp(80, 6000 + number, flags)), note=f"flags {flags}")
     t.state()
     t.sysctl("sloppy_tcp", 1)
-    for number, flags in enumerate((ACK, FIN, RST, FIN | ACK, SYN | ACK, SYN | RST, SYN | FIN, 0, PSH, SYN | FIN | RST)):
+    for number, flags in enumerate(
+        (ACK, FIN, RST, FIN | ACK, SYN | ACK, SYN | RST, SYN | FIN, 0, PSH, SYN | FIN | RST)
+    ):
         t.send(ip(clients[0], vip, tcp(5000 + number, 80, flags)), note=f"sloppy flags {flags}")
     t.state()
 
@@ -288,7 +344,7 @@ def short_headers(t, clients, vip, servers):
         t.cluster((protocol, vip, 80), servers[:1])
     whole = {6: tcp(4000, 80, SYN), 17: udp(4000, 80), 132: sctp(4000, 80, chunk(1, b"1234"))}
     for protocol, payload in whole.items():
-        body = ip(clients[0], vip, payload)[20 if "." in vip else 40:]
+        body = ip(clients[0], vip, payload)[20 if "." in vip else 40 :]
         for size in (0, 1, 3, 4, 7, 8, 11, 12, 13, 15, 16, 19, len(body)):
             t.send(ip(clients[0], vip, raw(protocol, body[:size])), note=f"{protocol} cut to {size}")
     t.send(ip(clients[0], vip, tcp(4001, 80, SYN, offset=4)), note="data offset 4")
@@ -316,8 +372,11 @@ def ip_options(t):
     for protocol, method in (("udp", MASQ), ("tcp", DROUTE), ("sctp", TUNNEL)):
         t.cluster((protocol, VIP, 80), SERVERS[:1], method=method)
     for options in (b"\1\1\1\0", bytes([7, 7, 4, 0, 0, 0, 0, 0]), bytes([148, 4, 0, 0])):
-        t.send(ip4(CLIENTS[0], VIP, udp(4000, 80), options=options), ip4(CLIENTS[0], VIP, tcp(4000, 80, SYN), options=options),
-               ip4(CLIENTS[0], VIP, sctp(4000, 80, chunk(1)), options=options))
+        t.send(
+            ip4(CLIENTS[0], VIP, udp(4000, 80), options=options),
+            ip4(CLIENTS[0], VIP, tcp(4000, 80, SYN), options=options),
+            ip4(CLIENTS[0], VIP, sctp(4000, 80, chunk(1)), options=options),
+        )
         t.reply(ip4(SERVERS[0], CLIENTS[0], udp(80, 4000), options=options))
     t.state()
 
@@ -326,11 +385,16 @@ def ip_options(t):
 def extension_headers(t):
     for protocol, method in (("udp", MASQ), ("tcp", DROUTE), ("sctp", TUNNEL)):
         t.cluster((protocol, VIP6, 80), SERVERS6[:1], method=method)
-    chains = ([(DESTINATION, padding_option())], [(HOP_BY_HOP, padding_option(16))],
-              [(HOP_BY_HOP, padding_option()), (DESTINATION, padding_option(24))],
-              [(DESTINATION, padding_option()), (DESTINATION, padding_option())],
-              [(ROUTING, bytes([0, 0, 0, 0, 0, 0, 0]))], [(51, bytes([4]) + bytes(22))],
-              [(DESTINATION, bytes([200, 1, 4, 0, 0, 0, 0]))], [(59, bytes(7))])
+    chains = (
+        [(DESTINATION, padding_option())],
+        [(HOP_BY_HOP, padding_option(16))],
+        [(HOP_BY_HOP, padding_option()), (DESTINATION, padding_option(24))],
+        [(DESTINATION, padding_option()), (DESTINATION, padding_option())],
+        [(ROUTING, bytes([0, 0, 0, 0, 0, 0, 0]))],
+        [(51, bytes([4]) + bytes(22))],
+        [(DESTINATION, bytes([200, 1, 4, 0, 0, 0, 0]))],
+        [(59, bytes(7))],
+    )
     for number, chain in enumerate(chains):
         for payload in (udp(4000 + number, 80), tcp(4000 + number, 80, SYN), sctp(4000 + number, 80, chunk(1))):
             t.send(ip6(CLIENTS6[0], VIP6, payload, extensions=chain), note=f"chain {number}")
@@ -342,10 +406,19 @@ def extension_headers(t):
 def large_segments(t, clients, vip, servers):
     """GSO: one packet of many segments, as the stack of a local sender or GRO makes them."""
     narrow = NARROW if "." in vip else NARROW6
-    for number, (method, tunnel, servs) in enumerate((
-            (MASQ, None, servers), (DROUTE, None, servers), (TUNNEL, None, servers), (TUNNEL, (GRE, 0, 0), servers),
-            (TUNNEL, (GUE, 6080, 0), servers), (TUNNEL, (GUE, 6080, 1), servers), (MASQ, None, narrow),
-            (DROUTE, None, narrow), (TUNNEL, None, narrow))):
+    for number, (method, tunnel, servs) in enumerate(
+        (
+            (MASQ, None, servers),
+            (DROUTE, None, servers),
+            (TUNNEL, None, servers),
+            (TUNNEL, (GRE, 0, 0), servers),
+            (TUNNEL, (GUE, 6080, 0), servers),
+            (TUNNEL, (GUE, 6080, 1), servers),
+            (MASQ, None, narrow),
+            (DROUTE, None, narrow),
+            (TUNNEL, None, narrow),
+        )
+    ):
         service = 80 + number
         t.cluster(("tcp", vip, service), servs[:1], method=method, tunnel=tunnel)
         t.send(ip(clients[0], vip, tcp(4000, service, SYN)))
@@ -365,8 +438,12 @@ def partial_checksums(t, clients, vip, servers):
     t.cluster(("tcp", vip, 81), servers[:1], method=TUNNEL)
     network = 20 if "." in vip else 40
     import struct
-    for payload, offset in ((tcp(4000, 80, SYN, partial=True), 16), (udp(4000, 80, partial=True), 6),
-                            (tcp(4000, 81, SYN, partial=True), 16)):
+
+    for payload, offset in (
+        (tcp(4000, 80, SYN, partial=True), 16),
+        (udp(4000, 80, partial=True), 6),
+        (tcp(4000, 81, SYN, partial=True), 16),
+    ):
         packet = ip(clients[0], vip, payload)
         t.director.inject("cl", packet, struct.pack("=BBHHHH", 1, 0, 0, 0, 14 + network, offset))
         t.send(note="partial checksum")

@@ -1,8 +1,23 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Which server is chosen: every scheduler, with weights, load, changes; persistence; thresholds; servers that go."""
 
-from case import (CASES, DEL_SERVICE, FLUSH, MASQ, ONEPACKET, PERSISTENT, SCHED1, SCHED2, SERVICE, SET_DEST, SET_SERVICE, VIP, VIP6,
-                  case, service_key)
+from case import (
+    CASES,
+    DEL_SERVICE,
+    FLUSH,
+    MASQ,
+    ONEPACKET,
+    PERSISTENT,
+    SCHED1,
+    SCHED2,
+    SERVICE,
+    SET_DEST,
+    SET_SERVICE,
+    VIP,
+    VIP6,
+    case,
+    service_key,
+)
 from stage import CLIENTS, CLIENTS6, SERVERS, SERVERS6
 from wire import ACK, FIN, RST, SYN, chunk, ip, ip4, sctp, tcp, udp
 
@@ -23,6 +38,7 @@ def connect(t, number, vip, establish=False, dport=80, sport=None):
 def _register_each():
     for scheduler in SCHEDULERS:
         for six in (False, True):
+
             def plain(t, scheduler=scheduler, six=six):
                 vip, servers = (VIP6, SERVERS6) if six else (VIP, SERVERS)
                 t.cluster(("tcp", vip, 80), servers[:6], scheduler, weights=[3, 1, 0, 4, 2, 2], method=3)
@@ -36,6 +52,7 @@ def _register_each():
                 for number in range(40, 70):
                     connect(t, number, vip, establish=number % 2 == 0)
                 t.state()
+
             CASES[f"schedule_{scheduler}{6 if six else 4}"] = plain
 
         def zero(t, scheduler=scheduler):
@@ -46,18 +63,21 @@ def _register_each():
             t.drop_dest(("udp", VIP, 80), SERVERS[2], 80)
             t.send(*(ip(client(n + 1, False), VIP, udp(4001, 80)) for n in range(4)))
             t.state()
+
         CASES[f"schedule_{scheduler}_weight_zero"] = zero
 
         def weights(t, scheduler=scheduler):
             t.cluster(("udp", VIP, 80), SERVERS, scheduler, weights=[10, 20, 30, 40, 50, 60, 70, 0])
             t.send(*(ip(client(n + 1, False), VIP, udp(4000 + n % 7, 80)) for n in range(200)))
             t.state()
+
         CASES[f"schedule_{scheduler}_weights"] = weights
 
         def large(t, scheduler=scheduler):
             t.cluster(("udp", VIP, 80), SERVERS[:3], scheduler, weights=[65535, 1, 0x7FFFFFFF])
             t.send(*(ip(client(n + 1, False), VIP, udp(4000 + n % 7, 80)) for n in range(60)))
             t.state()
+
         CASES[f"schedule_{scheduler}_large_weights"] = large
 
         def many(t, scheduler=scheduler):
@@ -65,6 +85,7 @@ def _register_each():
             t.cluster(("udp", VIP, 80), far, scheduler, weights=[n % 5 for n in range(120)])
             t.send(*(ip(client(n + 1, False), VIP, udp(4000 + n % 7, 80)) for n in range(200)))
             t.state()
+
         CASES[f"schedule_{scheduler}_many_servers"] = many
 
         def switch(t, scheduler=scheduler):
@@ -77,6 +98,7 @@ def _register_each():
             t.service(("udp", VIP, 80), scheduler, command=SET_SERVICE)
             t.send(*(ip(client(n + 1, False), VIP, udp(4003, 80)) for n in range(15)))
             t.state()
+
         CASES[f"schedule_{scheduler}_switch"] = switch
 
 
@@ -87,16 +109,23 @@ def _register_hashes():
     for scheduler in ("sh", "mh"):
         for flags in (0, SCHED1, SCHED2, SCHED1 | SCHED2):
             for protocol in ("tcp", "udp", "sctp"):
+
                 def run(t, scheduler=scheduler, flags=flags, protocol=protocol):
-                    t.cluster((protocol, VIP, 80), SERVERS[:5], scheduler, flags=flags, weights=[1, 0, 2, 3, 1], method=3)
-                    payloads = {"tcp": lambda port: tcp(port, 80, SYN), "udp": lambda port: udp(port, 80),
-                                "sctp": lambda port: sctp(port, 80, chunk(1))}
+                    t.cluster(
+                        (protocol, VIP, 80), SERVERS[:5], scheduler, flags=flags, weights=[1, 0, 2, 3, 1], method=3
+                    )
+                    payloads = {
+                        "tcp": lambda port: tcp(port, 80, SYN),
+                        "udp": lambda port: udp(port, 80),
+                        "sctp": lambda port: sctp(port, 80, chunk(1)),
+                    }
                     for number in range(60):
                         t.send(ip(client(number + 1, False), VIP, payloads[protocol](4000 + number % 5)))
                     t.dest((protocol, VIP, 80), SERVERS[2], 80, 3, weight=0, command=SET_DEST)
                     for number in range(60):
                         t.send(ip(client(number + 1, False), VIP, payloads[protocol](5000 + number % 5)))
                     t.state()
+
                 CASES[f"hash_{scheduler}_flags{flags}_{protocol}"] = run
 
 
@@ -107,6 +136,7 @@ def _register_destination_hashes():
     """dh, lblc and lblcr look at the destination: many VIPs of one mark."""
     for scheduler in ("dh", "lblc", "lblcr"):
         for six in (False, True):
+
             def run(t, scheduler=scheduler, six=six):
                 mark_everything(t, 7)
                 vips = [f"2001:db8:f::{n}" if six else f"192.0.2.{n}" for n in range(1, 40)]
@@ -118,18 +148,24 @@ def _register_destination_hashes():
                         t.send(packet)
                     t.dest((7, 10 if six else 2), servers[turn], 0, 3, weight=turn, command=SET_DEST)
                 t.state()
+
             CASES[f"destination_{scheduler}{6 if six else 4}"] = run
 
 
 def mark_everything(t, mark: int) -> None:
-    t.command("nft", "-f", "-", text=f"""
+    t.command(
+        "nft",
+        "-f",
+        "-",
+        text=f"""
         table inet marks {{
             chain pre {{
                 type filter hook prerouting priority -150
                 meta l4proto != 253 meta mark set {mark}
             }}
         }}
-        """)
+        """,
+    )
 
 
 _register_destination_hashes()
@@ -139,6 +175,7 @@ def _register_persistence():
     for six in (False, True):
         for name, netmask in (("host", None), ("net", 64 if six else 0x00FFFFFF), ("half", 120 if six else 0xF0FFFFFF)):
             for scheduler in ("rr", "wlc", "sh"):
+
                 def run(t, six=six, netmask=netmask, scheduler=scheduler):
                     vip, servers = (VIP6, SERVERS6) if six else (VIP, SERVERS)
                     t.cluster(("tcp", vip, 80), servers[:4], scheduler, flags=PERSISTENT, timeout=120, netmask=netmask)
@@ -149,6 +186,7 @@ def _register_persistence():
                         t.send(ip(client(number, six), vip, udp(4000, 80)))
                     t.send(ip(client(1, six), vip, tcp(4000, 80, ACK)))
                     t.state()
+
                 CASES[f"persistent_{scheduler}_{name}{6 if six else 4}"] = run
 
 
@@ -203,8 +241,11 @@ def firewall_mark(t, clients, vip, servers):
     t.cluster((6, family), servers[3:5])
     t.cluster(("tcp", vip, 81), servers[5:6])
     for number in (80, 81, 82):
-        t.send(ip(clients[0], vip, tcp(4000, number, SYN)), ip(clients[0], vip, udp(4000, number)),
-               ip(clients[0], vip, sctp(4000, number, chunk(1))))
+        t.send(
+            ip(clients[0], vip, tcp(4000, number, SYN)),
+            ip(clients[0], vip, udp(4000, number)),
+            ip(clients[0], vip, sctp(4000, number, chunk(1))),
+        )
     t.reply(ip(servers[2], clients[0], tcp(80, 4000, SYN | ACK)))
     t.state()
 
@@ -286,6 +327,7 @@ def _register_removal():
     for nodest in (0, 1):
         for quiescent in (0, 1):
             for flags in (0, PERSISTENT):
+
                 def run(t, nodest=nodest, quiescent=quiescent, flags=flags):
                     t.sysctl("expire_nodest_conn", nodest)
                     t.sysctl("expire_quiescent_template", quiescent)
@@ -311,6 +353,7 @@ def _register_removal():
                     for number in range(6):
                         t.send(ip(client(number + 1, False), VIP, tcp(4000 + number, 80, ACK)))
                         t.send(ip(client(number + 1, False), VIP, tcp(6000 + number, 80, SYN)))
+
                 CASES[f"removal_nodest{nodest}_quiescent{quiescent}_flags{flags}"] = run
 
 
@@ -371,6 +414,7 @@ def service_returns(t):
 def _register_reuse():
     for mode in (0, 1, 2, 3):
         for flags in (0, PERSISTENT):
+
             def run(t, mode=mode, flags=flags):
                 t.sysctl("conn_reuse_mode", mode)
                 t.cluster(("tcp", VIP, 80), SERVERS[:3], flags=flags, timeout=60)
@@ -379,6 +423,7 @@ def _register_reuse():
                     for event in (SYN, *ending, SYN, ACK):
                         t.send(source(CLIENTS[number], VIP, tcp(4000, 80, event)))
                 t.state()
+
             CASES[f"reuse_mode{mode}_flags{flags}"] = run
 
 
@@ -424,13 +469,16 @@ def same_client_port_to_several_services(t):
 @case
 def configured_timeouts(t):
     from case import SET_CONFIG, u32
+
     t.genl(SET_CONFIG, [(4, u32(777)), (5, u32(55)), (6, u32(44))])
     for protocol in ("tcp", "udp", "sctp"):
         t.cluster((protocol, VIP, 80), SERVERS[:1])
-    t.send(ip(CLIENTS[0], VIP, udp(4000, 80)), ip(CLIENTS[0], VIP, tcp(4000, 80, SYN)), ip(CLIENTS[0], VIP, tcp(4000, 80, ACK)))
+    t.send(
+        ip(CLIENTS[0], VIP, udp(4000, 80)),
+        ip(CLIENTS[0], VIP, tcp(4000, 80, SYN)),
+        ip(CLIENTS[0], VIP, tcp(4000, 80, ACK)),
+    )
     t.send(ip(CLIENTS[0], VIP, tcp(4001, 80, SYN)), ip(CLIENTS[0], VIP, tcp(4001, 80, ACK)))
     t.reply(ip(SERVERS[0], CLIENTS[0], tcp(80, 4001, FIN | ACK)))
     t.send(ip(CLIENTS[0], VIP, sctp(4000, 80, chunk(1))))
     t.state()
-
-

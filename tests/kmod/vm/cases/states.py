@@ -32,20 +32,26 @@ def tcp_sequences(t, first, length, alphabet, vip, client, server, method):
 def _register_tcp():
     for reuse, secure in ((1, 0), (0, 0), (1, 3), (3, 0)):
         for first in BOTH_WAYS:
+
             def run(t, first=first, reuse=reuse, secure=secure):
                 t.sysctl("conn_reuse_mode", reuse)
                 t.sysctl("secure_tcp", secure)
                 tcp_sequences(t, first, 2, BOTH_WAYS, VIP, CLIENTS[0], SERVERS[0], MASQ)
+
             CASES[f"tcp_states_reuse{reuse}_secure{secure}_{first[0]}_{first[1]}"] = run
     for secure in (0, 3):
         for first in ONE_WAY:
+
             def one_way(t, first=first, secure=secure):
                 t.sysctl("secure_tcp", secure)
                 tcp_sequences(t, first, 3, ONE_WAY, VIP, CLIENTS[0], SERVERS[0], DROUTE)
+
             CASES[f"tcp_states_oneway_secure{secure}_{first[1]}"] = one_way
     for first in (("in", "ack"), ("out", "synack")):
+
         def six(t, first=first):
             tcp_sequences(t, first, 2, BOTH_WAYS, VIP6, CLIENTS6[0], SERVERS6[0], MASQ)
+
         CASES[f"tcp_states6_{first[0]}_{first[1]}"] = six
 
 
@@ -67,12 +73,16 @@ def sctp_sequences(t, first, alphabet, method):
 def _register_sctp():
     both = [(way, kind) for way in ("in", "out") for kind in CHUNKS if kind != 192]
     for first in both:
+
         def run(t, first=first):
             sctp_sequences(t, first, both, MASQ)
+
         CASES[f"sctp_states_{first[0]}_{first[1]}"] = run
     for kind in CHUNKS:
+
         def one_way(t, kind=kind):
             sctp_sequences(t, ("in", kind), [("in", other) for other in CHUNKS], DROUTE)
+
         CASES[f"sctp_states_oneway_{kind}"] = one_way
 
 
