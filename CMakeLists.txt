@@ -116,7 +116,7 @@ function(lvs_precompile name)
         "$<$<CXX_COMPILER_ID:Clang>:SHELL:-Xclang -fno-pch-timestamp>") # both let ccache keep the result
     target_precompile_headers(${name} PRIVATE ${P_HEADERS} <algorithm> <array> <chrono> <deque> <expected> <filesystem>
         <functional> <map> <memory> <optional> <ranges> <set> <span> <sstream> <string> <system_error> <thread>
-        <unordered_map> <variant> <vector> <fmt/format.h> <lvsd/model/model.hpp> <tests/precompiled.hpp>)
+        <unordered_map> <variant> <vector> <fmt/format.h> <lvsd/config/model/model.hpp> <tests/precompiled.hpp>)
 endfunction()
 if(LVSD_PCH)
     lvs_precompile(lvs_pch LIBS fmt::fmt)
@@ -192,9 +192,9 @@ lvs_use_pch(lvsctl lvsd-checker lvsd-resolver lvsd-proxy vrrp_node engine_bench 
 if(LVSD_PCH)
     # The targets that include Asio get it precompiled, too. That saves each of them another three seconds.
     find_package(Boost 1.81 CONFIG REQUIRED)
-    lvs_precompile(lvs_asio_pch LIBS fmt::fmt Boost::headers HEADERS <lvsd/runtime/asio.hpp>)
+    lvs_precompile(lvs_asio_pch LIBS fmt::fmt Boost::headers HEADERS <lvsd/base/io/asio.hpp>)
     foreach(name lvsd lvsd-backup lvsd-link lvsd-metrics lvsd-runner lvs_checkers_client lvs_cluster_io lvs_dbus
-            lvs_director_io lvs_firewall_io lvs_ipvs_io lvs_metrics_io lvs_peers_io lvs_proxy_client lvs_runner_client
+            lvs_director_io lvs_firewall_io lvs_ipvs_io lvs_metrics_io lvs_heartbeat_io lvs_proxy_client lvs_runner_client
             lvs_runtime lvs_warden lvs_witness_client check-bench dbus_demo ipvs_keeper witness_client)
         target_precompile_headers(${name} REUSE_FROM lvs_asio_pch)
     endforeach()

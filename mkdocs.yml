@@ -80,6 +80,6 @@ nav:
       - Commands: reference/commands.md
       - Alerts: reference/alerts.md
       - Messages: etc/messages.md
-      - D-Bus and JSON: lvsd/dbus/api.md
+      - D-Bus and JSON: lvsd/api/dbus/api.md
       - Security: SECURITY.md
       - stability.md

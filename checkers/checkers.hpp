@@ -36,10 +36,10 @@
 #include <string_view>
 
 #include "lvsd/base/base.hpp"
+#include "lvsd/base/runner/command.hpp"
 #include "lvsd/base/schema.hpp"
-#include "lvsd/model/finding.hpp"
-#include "lvsd/model/model.hpp"
-#include "lvsd/runner/command.hpp"
+#include "lvsd/config/model/finding.hpp"
+#include "lvsd/config/model/model.hpp"
 
 namespace lvs::checkers {
 

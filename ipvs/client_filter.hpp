@@ -6,7 +6,7 @@
 #pragma once
 
 #include "ipvs/ipvs.hpp"
-#include "lvsd/model/networks.hpp"
+#include "lvsd/config/model/networks.hpp"
 
 namespace lvs::ipvs {
 

@@ -25,7 +25,7 @@
 #include <vector>
 
 #include "lvsd/base/base.hpp"
-#include "lvsd/model/model.hpp"
+#include "lvsd/config/model/model.hpp"
 
 namespace lvs::ipvs {
 

@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "lvsd/model/model.hpp"
+#include "lvsd/config/model/model.hpp"
 
 namespace lvs::ipvs {
 

@@ -1,18 +1,11 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-lvs_library(lvs_base base/time.cpp base/error.cpp base/address.cpp base/host.cpp base/log.cpp base/path.cpp
-    base/script.cpp)
-target_link_libraries(lvs_base PUBLIC fmt::fmt)
-pkg_check_modules(PCRE2 REQUIRED IMPORTED_TARGET libpcre2-8)
-lvs_library(lvs_regex base/regex.cpp)
-target_link_libraries(lvs_regex PUBLIC lvs_base PRIVATE PkgConfig::PCRE2)
-
 # The classes that protoc generates. Only one source file includes each header (lvsd/base/protobuf.hpp).
 pkg_check_modules(PROTOBUF REQUIRED IMPORTED_TARGET protobuf-lite)
 find_program(PROTOC protoc REQUIRED)
 set(generated ${PROJECT_BINARY_DIR}/generated)
 file(MAKE_DIRECTORY ${generated})
 add_library(lvs_protobuf STATIC)
-foreach(name lvsd/cluster/cluster lvsd/director/items lvsd/peers/peers)
+foreach(name lvsd/cluster/replication/cluster lvsd/director/items lvsd/cluster/heartbeat/heartbeat)
     add_custom_command(OUTPUT ${generated}/${name}.pb.cc ${generated}/${name}.pb.h
         COMMAND ${PROTOC} --cpp_out=${generated} ${name}.proto
         WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} DEPENDS ${PROJECT_SOURCE_DIR}/${name}.proto ${PROTOC} VERBATIM)
@@ -23,15 +16,16 @@ target_link_libraries(lvs_protobuf PUBLIC PkgConfig::PROTOBUF PRIVATE lvs_option
 target_compile_options(lvs_protobuf PRIVATE -w)
 set_target_properties(lvs_protobuf PROPERTIES CXX_CLANG_TIDY "")
 
-# Each part adds itself here. tests/lint/includes.py says which part may include which.
-foreach(part model config import engine runtime runner peers cluster proxy acme state metrics dbus ctl announce preflight firewall
-        warden witness timeline director backup snmp)
+# tests/lint/includes.py says which folder may include which.
+foreach(part base base/io base/runner net config/model config status cluster/heartbeat cluster/replication cluster/timeline
+        host/firewall host/preflight balancing/engine certificates/acme proxy failover/announce failover/warden failover/witness
+        api/dbus api/metrics director tools/backup tools/ctl tools/import tools/snmp)
     add_subdirectory(${part})
 endforeach()
 
 find_package(CLI11 REQUIRED)
 find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json)
-add_executable(lvsd main.cpp run/run.cpp run/io/command.cpp)
+add_executable(lvsd main.cpp tools/run/run.cpp tools/run/io/command.cpp)
 target_link_libraries(lvsd PRIVATE lvs_director_io CLI11::CLI11 Boost::json)
 target_compile_definitions(lvsd PRIVATE LVSD_LIBEXECDIR="${LVSD_LIBEXECDIR}")
 install(TARGETS lvsd RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})

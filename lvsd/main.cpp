@@ -14,17 +14,17 @@
 
 #include <boost/json/serialize.hpp>
 #include "checkers/checkers.hpp"
-#include "lvsd/announce/io/exabgp.hpp"
+#include "lvsd/api/dbus/io/dbus.hpp"
+#include "lvsd/base/io/runtime.hpp"
+#include "lvsd/base/io/usage.hpp"
 #include "lvsd/base/log.hpp"
 #include "lvsd/config/config.hpp"
-#include "lvsd/dbus/io/dbus.hpp"
 #include "lvsd/director/io/run.hpp"
-#include "lvsd/run/io/command.hpp"
-#include "lvsd/runtime/runtime.hpp"
-#include "lvsd/runtime/usage.hpp"
-#include "lvsd/state/alert_reference.hpp"
-#include "lvsd/state/state.hpp"
-#include "lvsd/warden/io/process.hpp"
+#include "lvsd/failover/announce/io/exabgp.hpp"
+#include "lvsd/failover/warden/io/process.hpp"
+#include "lvsd/status/alert_reference.hpp"
+#include "lvsd/status/status.hpp"
+#include "lvsd/tools/run/io/command.hpp"
 
 namespace {
 
@@ -159,7 +159,7 @@ void print_diagnostics(const lvs::config::Loaded& loaded) {
 }
 
 boost::json::array as_json(const std::vector<lvs::config::Diagnostic>& list) {
-    using lvs::state::to_utf8;
+    using lvs::status::to_utf8;
     boost::json::array out;
     for (const auto& each : list) {
         boost::json::object one{{"file", to_utf8(each.file)},
@@ -175,7 +175,7 @@ boost::json::array as_json(const std::vector<lvs::config::Diagnostic>& list) {
 
 // Prints the result of --check --json.
 void print_check(const std::string& path, const lvs::config::Loaded& loaded) {
-    boost::json::object out{{"file", lvs::state::to_utf8(path)},
+    boost::json::object out{{"file", lvs::status::to_utf8(path)},
                             {"valid", loaded.config.has_value()},
                             {"routers", loaded.config ? loaded.config->routers.size() : 0},
                             {"services", loaded.config ? loaded.config->services.size() : 0},
@@ -207,7 +207,7 @@ int run_daemon(const Arguments& arguments, lvs::config::Loaded loaded) {
 int print_interface(const std::string& name) {
     const auto xml = lvs::dbus::introspection(name);
     if (xml.empty())
-        fmt::print(stderr, "lvsd: unknown D-Bus interface {}; lvsd/dbus/api.md lists the interfaces\n", name);
+        fmt::print(stderr, "lvsd: unknown D-Bus interface {}; lvsd/api/dbus/api.md lists the interfaces\n", name);
     fmt::print("{}", xml);
     return xml.empty() ? 1 : 0;
 }
@@ -252,7 +252,7 @@ int run(const Arguments& arguments) {
         return 0;
     }
     if (arguments.print_alerts) {
-        fmt::print("{}\n", lvs::state::alert_reference());
+        fmt::print("{}\n", lvs::status::alert_reference());
         return 0;
     }
     if (!arguments.print_interface.empty()) return print_interface(arguments.print_interface);

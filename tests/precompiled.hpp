@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "lvsd/model/model.hpp"
+#include "lvsd/config/model/model.hpp"
 
 namespace lvs::precompiled {
 

@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "lvsd/model/model.hpp"
+#include "lvsd/config/model/model.hpp"
 #include "vrrp/event.hpp"
 
 namespace lvs::vrrp {

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Translates between virtual routers and the grants of single addresses (lvsd/model/grants.hpp). Pure.
+// Translates between virtual routers and the grants of single addresses (lvsd/config/model/grants.hpp). Pure.
 #pragma once
 
 #include <span>
 #include <string>
 #include <vector>
 
-#include "lvsd/model/grants.hpp"
+#include "lvsd/config/model/grants.hpp"
 #include "vrrp/vrrp.hpp"
 
 namespace lvs::vrrp {

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "lvsd/model/unicast_adverts.hpp"
+#include "lvsd/config/model/unicast_adverts.hpp"
 #include "vrrp/event.hpp"
 #include "vrrp/vrrp.hpp"
 

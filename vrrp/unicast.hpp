@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The unicast copies of the adverts of a router without `peers` (lvsd/model/unicast_adverts.hpp). Pure.
+// The unicast copies of the adverts of a router without `peers` (lvsd/config/model/unicast_adverts.hpp). Pure.
 //
 // A master always sends to the multicast group, too, so a wrong decision costs only packets. Only set_member() changes
 // the destinations; no advert does. They stay when the cluster link is lost, and across a restart: the class has no
@@ -11,7 +11,7 @@
 #include <optional>
 #include <span>
 
-#include "lvsd/model/unicast_adverts.hpp"
+#include "lvsd/config/model/unicast_adverts.hpp"
 #include "vrrp/vrrp.hpp"
 
 namespace lvs::vrrp {

@@ -66,7 +66,7 @@
 #include <vector>
 
 #include "lvsd/base/base.hpp"
-#include "lvsd/model/router.hpp"
+#include "lvsd/config/model/router.hpp"
 
 namespace lvs::vrrp {
 

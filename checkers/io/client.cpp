@@ -8,7 +8,7 @@
 #include "checkers/io/closer.hpp"
 #include "checkers/io/privileged_socket.hpp"
 #include "checkers/known_results.hpp"
-#include "lvsd/runtime/clock.hpp"
+#include "lvsd/base/io/clock.hpp"
 
 namespace lvs::checkers {
 

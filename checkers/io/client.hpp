@@ -31,9 +31,9 @@
 
 #include "checkers/checkers.hpp"
 #include "checkers/wire.hpp"
-#include "lvsd/runner/io/client.hpp"
-#include "lvsd/runtime/shared_table.hpp"
-#include "lvsd/runtime/supervisor.hpp"
+#include "lvsd/base/io/shared_table.hpp"
+#include "lvsd/base/io/supervisor.hpp"
+#include "lvsd/base/runner/io/client.hpp"
 
 namespace lvs::checkers {
 

@@ -8,7 +8,7 @@
 #include <array>
 #include <cerrno>
 
-#include "lvsd/runtime/clock.hpp"
+#include "lvsd/base/io/clock.hpp"
 
 namespace lvs::checkers {
 namespace {

@@ -20,7 +20,7 @@
 #include <string>
 
 #include "checkers/checkers.hpp"
-#include "lvsd/runtime/fd.hpp"
+#include "lvsd/base/io/fd.hpp"
 
 namespace lvs::checkers {
 

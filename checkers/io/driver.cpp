@@ -12,7 +12,7 @@
 #include "checkers/kind.hpp"
 #include "checkers/reason.hpp"
 #include "lvsd/base/hash.hpp"
-#include "lvsd/runtime/clock.hpp"
+#include "lvsd/base/io/clock.hpp"
 
 namespace lvs::checkers {
 

@@ -9,8 +9,8 @@
 
 #include <cerrno>
 
-#include "lvsd/runtime/socket_address.hpp"
-#include "lvsd/runtime/socket_options.hpp"
+#include "lvsd/base/io/socket_address.hpp"
+#include "lvsd/base/io/socket_options.hpp"
 
 namespace lvs::checkers {
 

@@ -6,7 +6,7 @@
 #pragma once
 
 #include "checkers/checkers.hpp"
-#include "lvsd/runtime/fd.hpp"
+#include "lvsd/base/io/fd.hpp"
 
 namespace lvs::checkers {
 

@@ -13,9 +13,9 @@
 #include <cerrno>
 
 #include "checkers/reason.hpp"
-#include "lvsd/base/proxy_header.hpp"
-#include "lvsd/runtime/socket_address.hpp"
-#include "lvsd/runtime/socket_options.hpp"
+#include "lvsd/base/io/socket_address.hpp"
+#include "lvsd/base/io/socket_options.hpp"
+#include "lvsd/net/proxy_header.hpp"
 
 namespace lvs::checkers {
 

@@ -11,7 +11,7 @@
 
 #include "checkers/checkers.hpp"
 #include "checkers/io/closer.hpp"
-#include "lvsd/runtime/fd.hpp"
+#include "lvsd/base/io/fd.hpp"
 
 namespace lvs::checkers {
 

@@ -11,8 +11,8 @@
 #include <cerrno>
 #include <cstdio>
 
-#include "lvsd/runtime/clock.hpp"
-#include "lvsd/runtime/fd_link.hpp"
+#include "lvsd/base/io/clock.hpp"
+#include "lvsd/base/io/fd_link.hpp"
 
 namespace lvs::checkers {
 

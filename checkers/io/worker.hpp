@@ -8,7 +8,7 @@
 #include <map>
 
 #include "checkers/io/driver.hpp"
-#include "lvsd/runtime/sandbox.hpp"
+#include "lvsd/base/io/sandbox.hpp"
 
 namespace lvs::checkers {
 

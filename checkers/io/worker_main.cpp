@@ -13,8 +13,8 @@
 
 #include "checkers/io/worker.hpp"
 #include "checkers/tls/tls.hpp"
-#include "lvsd/runtime/authorities.hpp"
-#include "lvsd/runtime/sandbox.hpp"
+#include "lvsd/base/io/authorities.hpp"
+#include "lvsd/base/io/sandbox.hpp"
 
 namespace {
 

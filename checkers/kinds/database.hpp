@@ -6,7 +6,7 @@
 #include <array>
 
 #include "checkers/kind.hpp"
-#include "lvsd/model/wanted_role.hpp"
+#include "lvsd/config/model/wanted_role.hpp"
 
 namespace lvs::checkers {
 

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "checkers/kind.hpp"
-#include "lvsd/base/pem.hpp"
+#include "lvsd/net/tls/pem.hpp"
 
 namespace lvs::checkers {
 

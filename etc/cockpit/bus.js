@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Calls lvsd on the system bus, through Cockpit (lvsd/dbus/api.md).
+// Calls lvsd on the system bus, through Cockpit (lvsd/api/dbus/api.md).
 
 const NAME = "org.linuxvirtualserver.Lvsd1", PATH = "/org/linuxvirtualserver/Lvsd1", MANAGER = `${NAME}.Manager`;
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Graphs of Trend() and of `recent_rates` (lvsd/dbus/api.md).
+// Graphs of Trend() and of `recent_rates` (lvsd/api/dbus/api.md).
 import {byteRate, clock, element, latency, number, percent, remark, strong, toned} from "./elements.js";
 
 const SIDE = 100;  // a drawing is a square, which the style sheet stretches

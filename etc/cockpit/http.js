@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Reads from the listener of lvsd's metrics (lvsd/metrics/http.hpp). The functions are those of bus.js.
+// Reads from the listener of lvsd's metrics (lvsd/api/metrics/http.hpp). The functions are those of bus.js.
 
 async function get(path, query) {
     const response = await fetch(`${path}?${new URLSearchParams(query)}`, {signal: AbortSignal.timeout(10000)});

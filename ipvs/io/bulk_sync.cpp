@@ -6,9 +6,9 @@
 #include <thread>
 
 #include "ipvs/sync_records.hpp"
-#include "lvsd/runtime/fd.hpp"
-#include "lvsd/runtime/interface.hpp"
-#include "lvsd/runtime/socket_address.hpp"
+#include "lvsd/base/io/fd.hpp"
+#include "lvsd/base/io/interface.hpp"
+#include "lvsd/base/io/socket_address.hpp"
 
 namespace lvs::ipvs {
 namespace {

@@ -4,7 +4,7 @@
 #include "ipvs/io/transport.hpp"
 #include "ipvs/io/writer.hpp"
 #include "ipvs/kmod/uapi/lvsd_ipvs.h"
-#include "lvsd/runtime/runtime.hpp"
+#include "lvsd/base/io/runtime.hpp"
 
 namespace lvs::ipvs {
 

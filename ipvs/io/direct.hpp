@@ -7,7 +7,7 @@
 #include <cerrno>
 
 #include "ipvs/io/codec.hpp"
-#include "lvsd/runtime/netlink.hpp"
+#include "lvsd/base/io/netlink.hpp"
 
 namespace lvs::ipvs {
 

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "ipvs/io/session.hpp"
-#include "lvsd/runtime/runtime.hpp"
+#include "lvsd/base/io/runtime.hpp"
 
 namespace lvs::ipvs {
 namespace {

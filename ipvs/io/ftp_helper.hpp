@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "lvsd/base/base.hpp"
-#include "lvsd/runtime/asio.hpp"
+#include "lvsd/base/io/asio.hpp"
 
 namespace lvs::ipvs {
 

@@ -9,8 +9,8 @@
 #include <atomic>
 #include <vector>
 
-#include "lvsd/model/heartbeat.hpp"
-#include "lvsd/runtime/netlink.hpp"
+#include "lvsd/base/io/netlink.hpp"
+#include "lvsd/config/model/heartbeat.hpp"
 
 namespace lvs::ipvs {
 

@@ -29,7 +29,7 @@
 
 #include "ipvs/io/codec.hpp"
 #include "ipvs/reconcile.hpp"
-#include "lvsd/runtime/asio.hpp"
+#include "lvsd/base/io/asio.hpp"
 
 namespace lvs::ipvs {
 

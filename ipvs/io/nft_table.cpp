@@ -6,7 +6,7 @@
 #include <linux/netfilter/nfnetlink.h>
 #include <utility>
 
-#include "lvsd/runtime/program.hpp"
+#include "lvsd/base/io/program.hpp"
 
 namespace lvs::ipvs {
 namespace {

@@ -8,8 +8,8 @@
 
 #include <functional>
 
-#include "lvsd/runtime/blocking_worker.hpp"
-#include "lvsd/runtime/netlink.hpp"
+#include "lvsd/base/io/blocking_worker.hpp"
+#include "lvsd/base/io/netlink.hpp"
 
 namespace lvs::ipvs {
 

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "lvsd/runtime/runtime.hpp"
+#include "lvsd/base/io/runtime.hpp"
 
 namespace lvs::ipvs {
 

@@ -15,8 +15,8 @@
 
 #include "ipvs/event.hpp"
 #include "ipvs/reconcile.hpp"
-#include "lvsd/runtime/asio.hpp"
-#include "lvsd/runtime/runtime.hpp"
+#include "lvsd/base/io/asio.hpp"
+#include "lvsd/base/io/runtime.hpp"
 
 namespace lvs::ipvs {
 

@@ -5,8 +5,8 @@
 
 #include <utility>
 
-#include "lvsd/runtime/interface.hpp"
-#include "lvsd/runtime/runtime.hpp"
+#include "lvsd/base/io/interface.hpp"
+#include "lvsd/base/io/runtime.hpp"
 
 namespace lvs::ipvs {
 namespace {

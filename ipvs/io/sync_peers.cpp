@@ -5,7 +5,7 @@
 
 #include <utility>
 
-#include "lvsd/runtime/runtime.hpp"
+#include "lvsd/base/io/runtime.hpp"
 
 namespace lvs::ipvs {
 namespace {

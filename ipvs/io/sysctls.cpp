@@ -8,7 +8,7 @@
 #include <cerrno>
 #include <utility>
 
-#include "lvsd/runtime/runtime.hpp"
+#include "lvsd/base/io/runtime.hpp"
 
 namespace lvs::ipvs {
 

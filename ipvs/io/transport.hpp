@@ -19,8 +19,8 @@
 #include <memory>
 
 #include "ipvs/io/codec.hpp"
-#include "lvsd/runtime/asio.hpp"
-#include "lvsd/runtime/netlink.hpp"
+#include "lvsd/base/io/asio.hpp"
+#include "lvsd/base/io/netlink.hpp"
 
 namespace lvs::ipvs {
 

@@ -14,8 +14,8 @@
 
 #include "ipvs/io/codec.hpp"
 #include "ipvs/reconcile.hpp"
-#include "lvsd/runtime/asio.hpp"
-#include "lvsd/runtime/netlink.hpp"
+#include "lvsd/base/io/asio.hpp"
+#include "lvsd/base/io/netlink.hpp"
 
 namespace lvs::ipvs {
 

@@ -3,7 +3,7 @@
 // lvs_base: types that every part of lvsd uses.
 //
 //   Time, Duration      points and spans of time. Time's clock has no now(): pure code cannot read a clock, it
-//                       gets the time as an argument. Drivers call lvs::monotonic_now() (runtime/runtime.hpp).
+//                       gets the time as an argument. Drivers call lvs::monotonic_now() (io/runtime.hpp).
 //   Result<T>, Error    a value, or an error code and a description of what failed. Library code returns errors,
 //                       programs log them.
 //   LVS_ASSERT          ends the process if the condition is false, in release builds too: then the other director

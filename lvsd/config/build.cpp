@@ -7,7 +7,7 @@
 #include <algorithm>
 
 #include "lvsd/config/build_check.hpp"
-#include "lvsd/model/tcp_proxy.hpp"
+#include "lvsd/config/model/tcp_proxy.hpp"
 
 namespace lvs::config {
 namespace {

@@ -5,8 +5,8 @@
 #include <fmt/core.h>
 
 #include "lvsd/base/host.hpp"
+#include "lvsd/config/model/proxy_values.hpp"
 #include "lvsd/config/value.hpp"
-#include "lvsd/model/proxy_values.hpp"
 
 namespace lvs::config {
 namespace {

@@ -7,8 +7,8 @@
 #include <array>
 
 #include "lvsd/config/build_check.hpp"
+#include "lvsd/config/model/networks.hpp"
 #include "lvsd/config/value.hpp"
-#include "lvsd/model/networks.hpp"
 
 namespace lvs::config {
 namespace {

@@ -19,9 +19,9 @@
 
 #include "lvsd/base/base.hpp"
 #include "lvsd/base/schema.hpp"
-#include "lvsd/model/impact.hpp"
-#include "lvsd/model/model.hpp"
-#include "lvsd/model/states.hpp"
+#include "lvsd/config/model/impact.hpp"
+#include "lvsd/config/model/model.hpp"
+#include "lvsd/config/model/states.hpp"
 
 namespace lvs::config {
 

@@ -12,10 +12,10 @@
 #include <utility>
 
 #include "lvsd/base/hash.hpp"
+#include "lvsd/config/model/proxy_values.hpp"
+#include "lvsd/config/model/tcp_proxy.hpp"
+#include "lvsd/config/model/weight_zero.hpp"
 #include "lvsd/config/value.hpp"
-#include "lvsd/model/proxy_values.hpp"
-#include "lvsd/model/tcp_proxy.hpp"
-#include "lvsd/model/weight_zero.hpp"
 
 namespace lvs::config {
 namespace {

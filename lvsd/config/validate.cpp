@@ -9,10 +9,10 @@
 #include <set>
 #include <tuple>
 
+#include "lvsd/config/model/host_addresses.hpp"
+#include "lvsd/config/model/tcp_proxy.hpp"
+#include "lvsd/config/model/weight_zero.hpp"
 #include "lvsd/config/value.hpp"
-#include "lvsd/model/host_addresses.hpp"
-#include "lvsd/model/tcp_proxy.hpp"
-#include "lvsd/model/weight_zero.hpp"
 
 namespace lvs::config {
 

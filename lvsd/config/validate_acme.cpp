@@ -3,9 +3,9 @@
 // The rules for [acme] and for services with `acme = true`.
 #include <fmt/core.h>
 
+#include "lvsd/config/model/acme.hpp"
+#include "lvsd/config/model/tcp_proxy.hpp"
 #include "lvsd/config/value.hpp"
-#include "lvsd/model/acme.hpp"
-#include "lvsd/model/tcp_proxy.hpp"
 
 namespace lvs::config {
 namespace {

@@ -5,8 +5,8 @@
 
 #include <set>
 
+#include "lvsd/config/model/moving_addresses.hpp"
 #include "lvsd/config/value.hpp"
-#include "lvsd/model/moving_addresses.hpp"
 
 namespace lvs::config {
 namespace {

@@ -6,9 +6,9 @@
 
 #include <algorithm>
 
+#include "lvsd/config/model/late_binding.hpp"
+#include "lvsd/config/model/tcp_proxy.hpp"
 #include "lvsd/config/value.hpp"
-#include "lvsd/model/late_binding.hpp"
-#include "lvsd/model/tcp_proxy.hpp"
 
 namespace lvs::config {
 namespace {

@@ -8,8 +8,8 @@
 #include "lvsd/base/host.hpp"
 #include "lvsd/base/path.hpp"
 #include "lvsd/base/regex.hpp"
+#include "lvsd/config/model/proxy_values.hpp"
 #include "lvsd/config/value.hpp"
-#include "lvsd/model/proxy_values.hpp"
 
 namespace lvs::config {
 namespace {

@@ -6,9 +6,9 @@
 #include <algorithm>
 #include <set>
 
+#include "lvsd/config/model/limits.hpp"
+#include "lvsd/config/model/wanted_role.hpp"
 #include "lvsd/config/value.hpp"
-#include "lvsd/model/limits.hpp"
-#include "lvsd/model/wanted_role.hpp"
 
 namespace lvs::config {
 namespace {

@@ -17,8 +17,8 @@
 
 #include "lvsd/base/suggest.hpp"
 #include "lvsd/config/config.hpp"
-#include "lvsd/model/keys.hpp"
-#include "lvsd/model/pools.hpp"
+#include "lvsd/config/model/keys.hpp"
+#include "lvsd/config/model/pools.hpp"
 
 namespace lvs::config {
 
@@ -173,7 +173,7 @@ void each_item(const Fields& owner, const KeySpec& key, std::string_view where, 
 [[nodiscard]] std::vector<std::string_view> split_list(std::string_view text);
 [[nodiscard]] bool consists_of(std::string_view text, std::string_view chars);
 
-// ---- the key tables (sections.cpp); most are those of lvsd/model/keys.hpp ------------------------------
+// ---- the key tables (sections.cpp); most are those of lvsd/config/model/keys.hpp ------------------------------
 
 [[nodiscard]] std::span<const KeySpec> group_keys();
 [[nodiscard]] std::span<const KeySpec> top_keys();  // keys outside of tables

@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <map>
 
+#include "lvsd/config/model/grants.hpp"
 #include "lvsd/config/value.hpp"
-#include "lvsd/model/grants.hpp"
 
 namespace lvs::config {
 namespace {

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json)
-lvs_apart(items.cpp)  # the other files must not see the templates of lvsd/cluster/schema.hpp
+lvs_apart(items.cpp)  # the other files must not see the templates of lvsd/cluster/replication/schema.hpp
 lvs_library(lvs_director director.cpp full_nat.cpp handoff.cpp handoff_writer.cpp items.cpp lifecycle.cpp output.cpp
     addresses/address_conflicts.cpp addresses/announced_routes.cpp addresses/virtual_routers.cpp
     addresses/claims.cpp addresses/moves.cpp addresses/witness_agent.cpp
@@ -21,8 +21,8 @@ lvs_library(lvs_director director.cpp full_nat.cpp handoff.cpp handoff_writer.cp
     tls/certificates.cpp tls/shared_files.cpp tls/ticket_keys.cpp tls/tls.cpp tls/tls_agent.cpp
     status/check_command.cpp status/failed_clients.cpp status/transitions.cpp status/failing_services.cpp status/server_names.cpp
     status/cluster_status.cpp status/event_of.cpp status/kernel_status.cpp status/snapshot.cpp status/traffic.cpp)
-target_link_libraries(lvs_director PUBLIC lvs_acme lvs_config lvs_engine lvs_state lvs_metrics lvs_peers lvs_checkers lvs_proxy
-    lvs_cluster lvs_vrrp lvs_runner lvs_resolver lvs_announce lvs_preflight lvs_warden lvs_witness
+target_link_libraries(lvs_director PUBLIC lvs_acme lvs_config lvs_engine lvs_status lvs_metrics lvs_heartbeat lvs_checkers lvs_proxy
+    lvs_cluster lvs_vrrp lvs_runner lvs_names lvs_announce lvs_preflight lvs_warden lvs_witness
     lvs_firewall PRIVATE lvs_protobuf Boost::json)
 lvs_library(lvs_director_io io/change_backlog.cpp io/checker_status.cpp io/config_loader.cpp io/path_faults.cpp io/main_loop.cpp
     io/address_probe.cpp io/port_probe.cpp
@@ -34,5 +34,5 @@ lvs_library(lvs_director_io io/change_backlog.cpp io/checker_status.cpp io/confi
     io/drivers/claim_runner.cpp io/drivers/neighbor_prober.cpp io/drivers/obstacle_watch.cpp io/drivers/timeline_writer.cpp
     io/drivers/sessions.cpp io/drivers/stale_neighbors.cpp io/run_check.cpp io/client_io.cpp
     io/drivers/cluster_files.cpp io/drivers/state_file.cpp io/drivers/trackers.cpp io/drivers/warden_client.cpp)
-target_link_libraries(lvs_director_io PUBLIC lvs_director lvs_metrics_io lvs_timeline lvs_dbus lvs_runtime lvs_peers_io
+target_link_libraries(lvs_director_io PUBLIC lvs_director lvs_metrics_io lvs_timeline lvs_dbus lvs_runtime lvs_heartbeat_io
     lvs_checkers_client lvs_proxy_client lvs_proxy_tls lvs_vrrp_io lvs_ipvs_io lvs_firewall_io lvs_cluster_io lvs_witness_client)

@@ -13,12 +13,12 @@
 
 #include "ipvs/client_filter.hpp"
 #include "ipvs/resets.hpp"
-#include "lvsd/announce/announcer.hpp"
-#include "lvsd/cluster/store.hpp"
+#include "lvsd/cluster/replication/store.hpp"
+#include "lvsd/config/model/tracker_result.hpp"
 #include "lvsd/director/input.hpp"
 #include "lvsd/director/versioned.hpp"
-#include "lvsd/model/tracker_result.hpp"
-#include "lvsd/warden/warden.hpp"
+#include "lvsd/failover/announce/announcer.hpp"
+#include "lvsd/failover/warden/warden.hpp"
 
 namespace lvs::director {
 
@@ -117,12 +117,12 @@ struct Desired {
     Versioned<std::map<std::string, model::TrackerResult>> trackers;  // for services, checks and the self-check
     Versioned<std::set<std::string>> masters;                         // routers that are master of IPv4 here
     Versioned<announce::Exports> exports;
-    Versioned<std::vector<peers::Choice>> choices;        // for the cluster link
-    Versioned<std::vector<peers::Stance>> stances;        // likewise
+    Versioned<std::vector<heartbeat::Choice>> choices;    // for the cluster link
+    Versioned<std::vector<heartbeat::Stance>> stances;    // likewise
     Versioned<std::map<std::string, vrrp::Veto>> vetoes;  // by router; they count from the step that has set them
     Versioned<Probes> probes;
     Versioned<ClaimRuns> claims;
-    Versioned<std::uint32_t> claimed;                // as in peers::Report
+    Versioned<std::uint32_t> claimed;                // as in heartbeat::Report
     Versioned<std::optional<model::Grants>> grants;  // absent: there is no witness
     Versioned<bool> can_get_grants{true};            // or it needs none
     Versioned<std::optional<warden::WardenConfig>> warden;
@@ -204,7 +204,7 @@ struct KillOrphanedProxies {};  // former lvsd-proxy processes that share no mem
 using Effect =
     std::variant<Emit, EmitChanges, LogWarning, Reply, ReadConfig, LookUp, ReadHost, ReadTable, ReadServices, RunChecks,
                  Steer, SendGarp, SendConnections, ListSessions, ResetSessions, KillOrphanedProxies, WriteFiles,
-                 cluster::LinkCommand, peers::Ballot, witness::Request, timeline::Letter, CountClients>;
+                 cluster::LinkCommand, heartbeat::Ballot, witness::Request, timeline::Letter, CountClients>;
 
 struct Outbox {
     std::optional<engine::Patch> patch;  // absent: IPVS is not concerned

@@ -17,8 +17,8 @@ bool is_input_of(const Input& input) {
 
 // It usually repeats known facts. Otherwise the generation or the deadline of its part shows the change.
 bool is_periodic(const Input& input) {
-    return is_input_of<CheckRun, CheckSkipped, HostFacts, CertificatesRead, RoutersRead, ReachRead, peers::Partners,
-                       model::Demand, peers::Ballot, witness::Answer>(input);
+    return is_input_of<CheckRun, CheckSkipped, HostFacts, CertificatesRead, RoutersRead, ReachRead, heartbeat::Partners,
+                       model::Demand, heartbeat::Ballot, witness::Answer>(input);
 }
 
 // It needs a step, but the status shows only its consequences.
@@ -96,13 +96,13 @@ void Director::route(Time now, Input& input) {
         [&](RoleRead& role) { routers_.on_role(now, role); },
         [&](RoutersRead& read) { mastership_.on_routers(std::move(read)); },
         [&](ReachRead& read) { mastership_.on_reach(std::move(read)); },
-        [&](peers::Partners& partners) {
+        [&](heartbeat::Partners& partners) {
             witness_.on_partners(partners);
             claims_.on_partners(partners);
             mastership_.on_partners(std::move(partners));
         },
         [&](model::Demand& demand) { witness_.on_demand(now, std::move(demand)); },
-        [&](peers::Ballot& ballot) { witness_.on_ballot(now, ballot); },
+        [&](heartbeat::Ballot& ballot) { witness_.on_ballot(now, ballot); },
         [&](witness::Answer& answer) { witness_.on_answer(answer); },
         [&](ConnectionsSent& sent) { routers_.on_sent(std::move(sent)); },
         [&](cluster::LinkEvent& event) { cluster_.on_event(now, event); },
@@ -147,7 +147,7 @@ void Director::update(Time now, const Observed& observed) {
     blocks_.update(now);
     routers_.finish_failovers(now, observed);
     commands_.update(now, observed);
-    const bool is_withdrawn = routes_.announcer().membership() != peers::Membership::leaving;
+    const bool is_withdrawn = routes_.announcer().membership() != heartbeat::Membership::leaving;
     routers_.update_moves(now, observed, desired().phase == Phase::leaving && is_withdrawn);
     reloader_.update(now, observed);
     witness_.update(now);
@@ -228,7 +228,7 @@ std::optional<Time> Director::deadline() const {
     return due;
 }
 
-state::Snapshot Director::status(Readings readings) const {
+status::Snapshot Director::status(Readings readings) const {
     for (const auto* part : parts_)
         part->describe(readings);
     return build_snapshot(readings, engine_, host_.facts().late,

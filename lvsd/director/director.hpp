@@ -55,7 +55,7 @@ public:
     [[nodiscard]] bool is_due() const { return deadline() == kAtOnce; }
 
     [[nodiscard]] const Desired& desired() const { return out_.desired(); }  // only step() changes it
-    [[nodiscard]] state::Snapshot status(Readings readings) const;
+    [[nodiscard]] status::Snapshot status(Readings readings) const;
 
 private:
     void route(Time now, Input& input);

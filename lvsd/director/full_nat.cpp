@@ -4,15 +4,15 @@
 #include <fmt/format.h>
 #include <utility>
 
-#include "lvsd/engine/convert.hpp"
-#include "lvsd/model/late_binding.hpp"
-#include "lvsd/model/moving_addresses.hpp"
+#include "lvsd/balancing/engine/convert.hpp"
+#include "lvsd/config/model/late_binding.hpp"
+#include "lvsd/config/model/moving_addresses.hpp"
 
 namespace lvs::director {
 namespace {
 
 using model::Forward;
-using state::FullNatLimit;
+using status::FullNatLimit;
 using Module = FullNatFacts::Module;
 
 template <class Do>
@@ -147,7 +147,8 @@ private:
         const auto ignored = ignored_ipvs_keys(service);
         if (!ignored.empty()) text += fmt::format("; it ignores `{}`", fmt::join(ignored, "`, `"));
         if (can_fail_over(service)) text += "; a failover breaks its connections";
-        out_.shown[service.name] = {.method = state::FullNatMethod::proxy, .survives_failover = false, .summary = text};
+        out_.shown[service.name] = {
+            .method = status::FullNatMethod::proxy, .survives_failover = false, .summary = text};
 
         // A single director that does all that its file says needs no note.
         if (service.forward || !ignored.empty() || can_fail_over(service))
@@ -213,7 +214,7 @@ private:
             is_shared |= moving_.is_virtual(source);
         }
         auto& shown = out_.shown[service.name];
-        shown.method = facts_.is_stock() ? state::FullNatMethod::nftables : state::FullNatMethod::ipvs;
+        shown.method = facts_.is_stock() ? status::FullNatMethod::nftables : status::FullNatMethod::ipvs;
         shown.sources.assign(sources.begin(), sources.end());
         shown.summary = names.empty() ? "no route leads to a server" : fmt::format("from {}", fmt::join(names, ", "));
         if (service.shares_sources)

@@ -25,8 +25,8 @@
 #include <set>
 
 #include "ipvs/source_nat.hpp"
-#include "lvsd/model/model.hpp"
-#include "lvsd/state/state.hpp"
+#include "lvsd/config/model/model.hpp"
+#include "lvsd/status/status.hpp"
 
 namespace lvs::director {
 
@@ -50,9 +50,9 @@ struct FullNatFacts {
 };
 
 struct FullNat {
-    ipvs::SourceNat source_nat{};                         // has sources only with the kernel's module
-    std::map<std::string, state::FullNatStatus> shown{};  // by service, for state::Service::full_nat
-    std::vector<std::string> notes{};                     // for state::Daemon::notes
+    ipvs::SourceNat source_nat{};                          // has sources only with the kernel's module
+    std::map<std::string, status::FullNatStatus> shown{};  // by service, for status::Service::full_nat
+    std::vector<std::string> notes{};                      // for status::Daemon::notes
     std::set<Endpoint> proxied{};  // the addresses of the services that could use IPVS on another host, but not here
 };
 

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "lvsd/base/hash.hpp"
-#include "lvsd/cluster/replicated_set.hpp"
-#include "lvsd/runner/resolver.hpp"
+#include "lvsd/cluster/replication/replicated_set.hpp"
+#include "lvsd/net/names/resolver.hpp"
 
 namespace lvs::director {
 namespace {
@@ -189,7 +189,7 @@ private:
                              get<std::uint8_t>("tier"),
                              get<bool>("siblings"),
                              Time(deadline)};
-        if (!runner::is_server_address(former.server.address) || former.tier > kHighestTier) return false;
+        if (!resolver::is_server_address(former.server.address) || former.tier > kHighestTier) return false;
         for (const auto& each : record_.at("successors").as_array())
             former.successors.insert(parse_endpoint(each.as_string()).value());
         out_.former_addresses.push_back(std::move(former));
@@ -214,7 +214,7 @@ private:
         const bool is_srv = has("srv_name");
         if (!has("host_name") && !is_srv) return true;
         const auto address = IpAddress::parse(get("address"));
-        if (!address || !runner::is_server_address(*address)) return false;
+        if (!address || !resolver::is_server_address(*address)) return false;
         const auto field = [this](const char* key) {
             return static_cast<std::uint16_t>(parse_number(get(key)).value_or(0));
         };

@@ -5,7 +5,7 @@
 // The director writes it to the file `handoff` of the state directory, and gives the same text to its warden. While
 // the state directory refuses it, the runtime directory has a spare copy. The next lvsd takes the newest copy.
 // Roles and check results travel beside it in shared memory, because they must survive a crash
-// without a system call (lvsd/warden/io/handoff.hpp).
+// without a system call (lvsd/failover/warden/io/handoff.hpp).
 //
 // The text has one JSON object on each line, so damage costs only the lines that it hits. A reader skips members and lines
 // that it does not know. The first and the last line have the version, the serial number and the boot.
@@ -19,9 +19,9 @@
 
 #include "ipvs/event.hpp"
 #include "ipvs/sync.hpp"
+#include "lvsd/balancing/engine/engine.hpp"
+#include "lvsd/config/model/host_addresses.hpp"
 #include "lvsd/director/config/former_addresses.hpp"
-#include "lvsd/engine/engine.hpp"
-#include "lvsd/model/host_addresses.hpp"
 
 namespace lvs::director {
 

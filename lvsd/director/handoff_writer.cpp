@@ -125,8 +125,8 @@ void HandoffWriter::report_damage(Time now, const std::string& damage, Effects& 
 }
 
 void HandoffWriter::describe(Readings& readings) const {
-    add_error(readings.problems, state::Cause::state_not_stored, failure_.value);
-    add_error(readings.problems, state::Cause::state_damaged, damage_.value);
+    add_error(readings.problems, status::Cause::state_not_stored, failure_.value);
+    add_error(readings.problems, status::Cause::state_damaged, damage_.value);
 }
 
 }  // namespace lvs::director

@@ -7,7 +7,7 @@
 #include <deque>
 
 #include "lvsd/director/part.hpp"
-#include "lvsd/state/problems.hpp"
+#include "lvsd/status/problems.hpp"
 
 namespace lvs::director {
 

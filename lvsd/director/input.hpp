@@ -9,8 +9,13 @@
 #include <variant>
 #include <vector>
 
-#include "lvsd/cluster/replica.hpp"
-#include "lvsd/dbus/command.hpp"
+#include "lvsd/api/dbus/command.hpp"
+#include "lvsd/base/runner/command.hpp"
+#include "lvsd/cluster/heartbeat/stance.hpp"
+#include "lvsd/cluster/heartbeat/vote.hpp"
+#include "lvsd/cluster/replication/replica.hpp"
+#include "lvsd/cluster/timeline/timeline.hpp"
+#include "lvsd/config/model/grants.hpp"
 #include "lvsd/director/clients/census.hpp"
 #include "lvsd/director/cluster/choices.hpp"
 #include "lvsd/director/full_nat.hpp"
@@ -20,16 +25,11 @@
 #include "lvsd/director/reload/new_ports.hpp"
 #include "lvsd/director/tls/certificates.hpp"
 #include "lvsd/director/tls/tls.hpp"
-#include "lvsd/model/grants.hpp"
-#include "lvsd/peers/stance.hpp"
-#include "lvsd/peers/vote.hpp"
-#include "lvsd/preflight/configured_paths.hpp"
-#include "lvsd/preflight/ipsec_drops.hpp"
-#include "lvsd/preflight/obstacles.hpp"
+#include "lvsd/failover/witness/exchange.hpp"
+#include "lvsd/host/preflight/configured_paths.hpp"
+#include "lvsd/host/preflight/ipsec_drops.hpp"
+#include "lvsd/host/preflight/obstacles.hpp"
 #include "lvsd/proxy/move.hpp"
-#include "lvsd/runner/command.hpp"
-#include "lvsd/timeline/timeline.hpp"
-#include "lvsd/witness/exchange.hpp"
 #include "vrrp/event.hpp"
 
 namespace lvs::director {
@@ -134,8 +134,8 @@ struct RoutersRead {  // after every change, once Desired::vetoes has a generati
     std::map<std::pair<std::string, Family>, RouterSituation> routers;
 };
 struct ReachRead {  // answers Desired::probes, and comes again after every change
-    std::map<std::string, peers::Reach> interfaces;
-    std::map<std::string, std::vector<IpAddress>> hints;  // by interface, as in peers::Stance
+    std::map<std::string, heartbeat::Reach> interfaces;
+    std::map<std::string, std::vector<IpAddress>> hints;  // by interface, as in heartbeat::Stance
     friend bool operator==(const ReachRead&, const ReachRead&) = default;
 };
 struct Stored {  // the state directory has the handoff with this serial number, or refused it
@@ -154,9 +154,9 @@ struct ClaimEnded {                     // answers Desired::claims
 struct SessionsListed {};  // answers ListSessions
 using Input = std::variant<Signal, Request, ConfigLoaded, CertificatesRead, Resolved, HostFacts, TableFound, KernelRead,
                            ConnectionsFailed, CheckResult, CheckRun, CheckSkipped, TrialRun, vrrp::Event, RoleRead,
-                           RoutersRead, ReachRead, peers::Partners, Stored, ConnectionsSent, SessionsListed,
-                           cluster::LinkEvent, FilesWritten, ClusterStored, AcmeReported, model::Demand, peers::Ballot,
-                           witness::Answer, ClaimEnded, timeline::Letter, ClientsCounted>;
+                           RoutersRead, ReachRead, heartbeat::Partners, Stored, ConnectionsSent, SessionsListed,
+                           cluster::LinkEvent, FilesWritten, ClusterStored, AcmeReported, model::Demand,
+                           heartbeat::Ballot, witness::Answer, ClaimEnded, timeline::Letter, ClientsCounted>;
 
 // The drivers have seen the Desired of the last step, and may still be working on it.
 struct Observed {

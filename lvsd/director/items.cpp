@@ -3,7 +3,7 @@
 // Pairs the director's items of the replicated sets with the messages of items.proto.
 #include <lvsd/director/items.pb.h>
 
-#include "lvsd/cluster/schema.hpp"
+#include "lvsd/cluster/replication/schema.hpp"
 #include "lvsd/director/clients/blocks.hpp"
 #include "lvsd/director/cluster/primaries.hpp"
 #include "lvsd/director/cluster/server_orders.hpp"

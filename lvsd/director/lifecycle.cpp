@@ -2,7 +2,7 @@
 #include "lvsd/director/lifecycle.hpp"
 
 #include "lvsd/base/messages.hpp"
-#include "lvsd/model/late_binding.hpp"
+#include "lvsd/config/model/late_binding.hpp"
 
 namespace lvs::director {
 namespace {
@@ -63,15 +63,16 @@ bool Lifecycle::can_detach(const Observed& observed) const {
     return observed.warden_has_handoff && engine_.config().global.restart_lease != Duration{};
 }
 
-std::optional<Phase> Lifecycle::next_phase_to_stop(Time now, const Observed& observed, peers::Membership membership,
+std::optional<Phase> Lifecycle::next_phase_to_stop(Time now, const Observed& observed, heartbeat::Membership membership,
                                                    bool must_drain) const {
     if (!stop_ || desired_.is_ending()) return std::nullopt;
     if (desired_.phase == Phase::leaving)
-        return membership == peers::Membership::leaving || must_drain ? std::nullopt : std::optional(Phase::stopping);
+        return membership == heartbeat::Membership::leaving || must_drain ? std::nullopt
+                                                                          : std::optional(Phase::stopping);
     if (!has_served_ || can_detach(observed)) return Phase::stopping;
     if (stop_->signal == Signal::restart && observed.is_warden_starting && now < stop_->warden_deadline)
         return std::nullopt;
-    return membership == peers::Membership::none && !must_drain ? Phase::stopping : Phase::leaving;
+    return membership == heartbeat::Membership::none && !must_drain ? Phase::stopping : Phase::leaving;
 }
 
 std::optional<Phase> Lifecycle::next_phase(Time now, const Observed& observed, Progress progress) const {
@@ -141,7 +142,7 @@ Deadline Lifecycle::deadline_in_any_phase() const {
 
 void Lifecycle::describe(Readings& readings) const {
     if (has_served_) return;
-    if (resumes_) readings.problems.push_back({state::Cause::resuming});
+    if (resumes_) readings.problems.push_back({status::Cause::resuming});
     readings.vrrp.reset();
 }
 

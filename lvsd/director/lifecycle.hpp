@@ -36,7 +36,7 @@ public:
 
     // Absent: the phase stays. `must_drain`: lvsd-proxy may have clients on a virtual address.
     [[nodiscard]] std::optional<Phase> next_phase_to_stop(Time now, const Observed& observed,
-                                                          peers::Membership membership, bool must_drain) const;
+                                                          heartbeat::Membership membership, bool must_drain) const;
     [[nodiscard]] std::optional<Phase> next_phase(Time now, const Observed& observed, Progress progress) const;
     void enter(Time now, Phase phase, const Observed& observed);
 

@@ -37,8 +37,8 @@ inline constexpr Time kAtOnce{};
     return deadline && *deadline <= now;
 }
 
-[[nodiscard]] inline state::WallTime wall_time_in(const Readings& readings, Time time) {
-    return state::WallTime(time.time_since_epoch() + Duration(readings.wall_offset_ns));
+[[nodiscard]] inline status::WallTime wall_time_in(const Readings& readings, Time time) {
+    return status::WallTime(time.time_since_epoch() + Duration(readings.wall_offset_ns));
 }
 
 class Part {

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "lvsd/base/base.hpp"
-#include "lvsd/model/words.hpp"
+#include "lvsd/config/model/words.hpp"
 
 namespace lvs::proxy {
 

@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <ranges>
 
-#include "lvsd/proxy/http/http1_codec.hpp"
-#include "lvsd/proxy/http/http2_codec.hpp"
+#include "lvsd/net/http/http1_codec.hpp"
+#include "lvsd/net/http/http2_codec.hpp"
 #include "lvsd/proxy/http/tunnel_codec.hpp"
 
 namespace lvs::proxy {

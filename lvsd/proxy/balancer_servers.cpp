@@ -4,10 +4,10 @@
 #include <algorithm>
 #include <ranges>
 
-#include "lvsd/proxy/balancer.hpp"
-#include "lvsd/proxy/http/http1_codec.hpp"
-#include "lvsd/proxy/http/http2_codec.hpp"
+#include "lvsd/net/http/http1_codec.hpp"
+#include "lvsd/net/http/http2_codec.hpp"
 #include "lvsd/proxy/http/tunnel_codec.hpp"
+#include "lvsd/proxy/balancer.hpp"
 #include "lvsd/proxy/proxy_protocol.hpp"
 
 namespace lvs::proxy {

@@ -13,7 +13,7 @@
 
 #include <optional>
 
-#include "lvsd/model/proxy_values.hpp"
+#include "lvsd/config/model/proxy_values.hpp"
 #include "lvsd/proxy/shared_memory.hpp"
 
 namespace lvs::proxy {

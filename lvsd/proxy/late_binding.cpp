@@ -10,8 +10,8 @@
 
 #include "ipvs/kmod/uapi/lvsd_ipvs.h"
 #include "lvsd/base/path.hpp"
+#include "lvsd/net/http/http1_parser.hpp"
 #include "lvsd/proxy/client_hello.hpp"
-#include "lvsd/proxy/http/http1_parser.hpp"
 
 namespace lvs::proxy {
 namespace {

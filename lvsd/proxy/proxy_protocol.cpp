@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/proxy/proxy_protocol.hpp"
 
-#include "lvsd/base/proxy_header.hpp"
+#include "lvsd/net/proxy_header.hpp"
 
 namespace lvs::proxy {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "lvsd/base/base.hpp"
-#include "lvsd/model/words.hpp"
+#include "lvsd/config/model/words.hpp"
 
 namespace lvs::proxy {
 

@@ -17,8 +17,8 @@
 #include <vector>
 
 #include "lvsd/base/regex.hpp"
-#include "lvsd/model/route_match.hpp"
-#include "lvsd/proxy/http/message.hpp"
+#include "lvsd/config/model/route_match.hpp"
+#include "lvsd/net/http/message.hpp"
 
 namespace lvs::proxy {
 

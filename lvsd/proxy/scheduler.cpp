@@ -5,7 +5,7 @@
 #include <numeric>
 
 #include "lvsd/base/hash.hpp"
-#include "lvsd/model/networks.hpp"
+#include "lvsd/config/model/networks.hpp"
 #include "lvsd/proxy/shared_memory.hpp"
 
 namespace lvs::proxy {

@@ -9,7 +9,7 @@
 #include <memory>
 #include <vector>
 
-#include "lvsd/model/proxy_values.hpp"
+#include "lvsd/config/model/proxy_values.hpp"
 #include "lvsd/proxy/access_log.hpp"
 #include "lvsd/proxy/http/basic_auth.hpp"
 #include "lvsd/proxy/pool.hpp"

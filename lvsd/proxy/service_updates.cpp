@@ -5,7 +5,7 @@
 #include <memory>
 #include <utility>
 
-#include "lvsd/model/identity.hpp"
+#include "lvsd/config/model/identity.hpp"
 #include "lvsd/proxy/connection.hpp"
 
 namespace lvs::proxy {

@@ -6,7 +6,7 @@
 //   - A server that its service lists has the listed deadline.
 //   - Any other server gets the `drain_timeout` of its service, also if the whole service is gone.
 //   - A deadline that has passed is final. If the server returns, it gets another slot.
-// Slots follow a service that gets another name or address (lvsd/model/identity.hpp), also across a restart.
+// Slots follow a service that gets another name or address (lvsd/config/model/identity.hpp), also across a restart.
 //
 // A counted server of a [server_group] has a second slot, which all services share. It ends no connection.
 #pragma once
@@ -15,7 +15,7 @@
 #include <map>
 #include <span>
 
-#include "lvsd/model/identity.hpp"
+#include "lvsd/config/model/identity.hpp"
 #include "lvsd/proxy/service.hpp"
 #include "lvsd/proxy/shared_memory.hpp"
 

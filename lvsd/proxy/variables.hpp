@@ -4,8 +4,8 @@
 #pragma once
 
 #include "lvsd/base/regex.hpp"
-#include "lvsd/model/proxy_values.hpp"
-#include "lvsd/proxy/http/message.hpp"
+#include "lvsd/config/model/proxy_values.hpp"
+#include "lvsd/net/http/message.hpp"
 
 namespace lvs::proxy {
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """1,000 reloads under traffic in a machine, and thousands natively to see whether the daemon grows.
 
-The daemon keeps its last 8,192 events (lvsd/state/events.hpp), and a reload makes a few: until that ring is full it
+The daemon keeps its last 8,192 events (lvsd/status/events.hpp), and a reload makes a few: until that ring is full it
 grows by what the events are. So natively the ring is filled first. LVSD_RELOADS says how many reloads (1000).
 """
 

@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The dependency test: every #include must follow the arrows between the parts, and pure code stays pure.
 
-A part is a folder of lvsd/, or one of vrrp/, checkers/ and ipvs/. Its files are pure, except those below its io/. Pure
-code includes pure code only. An io/ may also include lvsd/runtime, and the io/ of the parts that its own part may
+A part is one of the folders that MAY_INCLUDE names; a file belongs to the deepest one. Its files are pure, except those below its io/. Pure
+code includes pure code only. An io/ may also include lvsd/base/io, and the io/ of the parts that its own part may
 include. Tests and tools may include what they like.
 
   includes.py              checks the repository
@@ -17,39 +17,40 @@ from pathlib import Path
 
 from common import CPP, ROOT, expect, files, finish, read
 
-# part -> the parts that it may include, besides itself, base and model
+# part -> the parts that it may include, besides itself and EVERYWHERE. The folders are below lvsd/, except the last three.
+EVERYWHERE = {"base", "config/model"}
 MAY_INCLUDE = {
     "base": set(),
-    "model": set(),
-    "runtime": set(),
+    "base/runner": set(),
+    "config/model": set(),
+    "net": set(),
     "config": set(),
-    "state": set(),
-    "runner": set(),
-    "peers": set(),
-    "cluster": {"config", "peers"},
-    "proxy": set(),
+    "status": set(),
+    "cluster/heartbeat": set(),
+    "cluster/replication": {"config", "cluster/heartbeat", "net"},
+    "cluster/timeline": {"cluster/replication", "status"},
+    "host/firewall": {"ipvs"},
+    "host/preflight": {"config", "host/firewall", "ipvs", "vrrp"},
+    "balancing/engine": {"config", "ipvs"},
+    "proxy": {"net"},
+    "certificates/acme": {"net", "proxy"},
+    "failover/witness": {"base/runner", "cluster/heartbeat", "net", "proxy"},
+    "failover/announce": {"balancing/engine", "cluster/heartbeat", "ipvs", "proxy", "status"},
+    "failover/warden": {"base/runner", "checkers", "config", "failover/announce", "ipvs", "vrrp"},
+    "api/metrics": {"status"},
+    "api/dbus": {"status"},
     "vrrp": set(),
     "ipvs": set(),
-    "acme": {"proxy"},
-    "witness": {"peers", "proxy", "runner"},
-    "import": {"checkers", "config", "proxy"},
-    "checkers": {"runner"},
-    "engine": {"config", "ipvs"},
-    "metrics": {"state"},
-    "timeline": {"cluster", "state"},
-    "dbus": {"state"},
-    "ctl": {"config", "ipvs", "proxy", "state", "timeline"},
-    "announce": {"engine", "ipvs", "peers", "proxy", "state"},
-    "preflight": {"config", "firewall", "ipvs", "vrrp"},
-    "firewall": {"ipvs"},
-    "warden": {"announce", "checkers", "config", "ipvs", "runner", "vrrp"},
+    "checkers": {"base/runner", "net"},
 }
-MAY_INCLUDE["director"] = set(MAY_INCLUDE) - {"ctl", "import"}
-MAY_INCLUDE["run"] = {"director", "preflight", "vrrp"}
-MAY_INCLUDE["main.cpp"] = set(MAY_INCLUDE) - {"ctl", "import"}
-MAY_INCLUDE["backup"] = {"checkers", "cluster", "config", "director", "preflight"}
-MAY_INCLUDE["snmp"] = {"ctl", "state"}
-ALL_IO = {"runtime", "ctl", "main.cpp"}  # parts without pure code, and so without an io/
+MAY_INCLUDE["director"] = set(MAY_INCLUDE)
+MAY_INCLUDE["main.cpp"] = set(MAY_INCLUDE) | {"tools/run"}
+MAY_INCLUDE["tools/run"] = {"director", "host/preflight", "vrrp"}
+MAY_INCLUDE["tools/backup"] = {"checkers", "cluster/replication", "config", "director", "host/preflight"}
+MAY_INCLUDE["tools/ctl"] = {"cluster/timeline", "config", "ipvs", "proxy", "status"}
+MAY_INCLUDE["tools/import"] = {"checkers", "config", "net", "proxy"}
+MAY_INCLUDE["tools/snmp"] = {"status", "tools/ctl"}
+ALL_IO = {"tools/ctl", "main.cpp"}  # parts without pure code, and so without an io/
 MODULE = "ipvs/kmod/"  # has a lint of its own; every part may include its uapi/
 
 # Headers that pure code may not include: clocks, threads, entropy, files, sockets and the libraries that do I/O.
@@ -64,8 +65,8 @@ EXCEPTIONS = [
     ("checkers/http/*", re.compile(r"boost/beast/(http|core)\b|boost/asio/buffer\.hpp")),  # a parser of bytes in memory
     ("lvsd/proxy/http/response.cpp", re.compile(r"boost/beast/http/status\.hpp")),  # the table of reason phrases
     ("lvsd/proxy/http/basic_auth.cpp", re.compile(r"boost/beast/core/detail/base64\.hpp")),  # decodes text in memory
-    ("lvsd/base/pem.hpp", re.compile(r"openssl/")),  # parses text in memory
-    ("lvsd/peers/message.cpp", re.compile(r"openssl/")),  # HMAC over bytes in memory
+    ("lvsd/net/tls/pem.hpp", re.compile(r"openssl/")),  # parses text in memory
+    ("lvsd/cluster/heartbeat/message.cpp", re.compile(r"openssl/")),  # HMAC over bytes in memory
     ("checkers/tls/*", re.compile(r"openssl/|ctime$")),  # TLS over memory buffers; its certificates have dates
 ]
 
@@ -79,7 +80,9 @@ def part_of(path: Path) -> str | None:
     """None: the file is no C++ of the product."""
     if path.as_posix().startswith(MODULE) or path.parts[0] not in ("lvsd", "vrrp", "checkers", "ipvs"):
         return None
-    return path.parts[1] if path.parts[0] == "lvsd" else path.parts[0]
+    names = path.parts[1:] if path.parts[0] == "lvsd" else path.parts
+    nested = "/".join(names[:2])
+    return nested if nested in MAY_INCLUDE else names[0]
 
 
 def is_pure(path: Path) -> bool:
@@ -94,7 +97,7 @@ def check_local(root: Path, path: Path, include: Path) -> str | None:
     part, target = part_of(path), part_of(include)
     if is_pure(path) and not is_pure(include):
         return f"{path.parent} is pure and may not include {include}"
-    if target in MAY_INCLUDE[part] | {part, "base", "runtime"} or (target == "model" and part != "base"):
+    if target in MAY_INCLUDE[part] | {part, "base"} or (target in EVERYWHERE and part != "base"):
         return None
     return f"{part} may not include {target or include.parent} ({include})"
 
@@ -127,16 +130,16 @@ def check(root: Path) -> tuple[list[str], int]:
 
 GOOD_TREE = {
     "lvsd/base/base.hpp": "",
-    "lvsd/model/model.hpp": '#include "lvsd/base/base.hpp"\n',
+    "lvsd/config/model/model.hpp": '#include "lvsd/base/base.hpp"\n',
     "lvsd/config/parse.cpp": '#include <toml++/toml.h>\n#include "lvsd/base/base.hpp"\n',
-    "lvsd/runtime/runtime.hpp": "#include <boost/asio.hpp>\n",
-    "lvsd/engine/engine.cpp": '#include "ipvs/ipvs.hpp"\n',
+    "lvsd/base/io/runtime.hpp": "#include <boost/asio.hpp>\n",
+    "lvsd/balancing/engine/engine.cpp": '#include "ipvs/ipvs.hpp"\n',
     "lvsd/director/io/drivers/routers.cpp": '#include "vrrp/io/io.hpp"\n',
     "lvsd/director/status/event_of.cpp": '#include "vrrp/vrrp.hpp"\n',
     "lvsd/main.cpp": '#include "vrrp/io/io.hpp"\n',
-    "vrrp/vrrp.hpp": '#include "lvsd/model/model.hpp"\n',
+    "vrrp/vrrp.hpp": '#include "lvsd/config/model/model.hpp"\n',
     "vrrp/machine.cpp": '#include "vrrp/vrrp.hpp"\n',
-    "vrrp/io/link.cpp": '#include <sys/socket.h>\n#include "lvsd/runtime/runtime.hpp"\n#include "vrrp/vrrp.hpp"\n',
+    "vrrp/io/link.cpp": '#include <sys/socket.h>\n#include "lvsd/base/io/runtime.hpp"\n#include "vrrp/vrrp.hpp"\n',
     "vrrp/io/io.hpp": "#include <mutex>\n",
     "checkers/http/http.cpp": "#include <boost/beast/http/parser.hpp>\n",
     "checkers/tls/tls.cpp": "#include <openssl/bio.h>\n",
@@ -149,20 +152,20 @@ GOOD_TREE = {
 # (what is planted, where, the parts of the problem that must be found)
 PLANTED = [
     ('#include "vrrp/vrrp.hpp"\n', "lvsd/base/base.hpp", "base may not include vrrp"),
-    ('#include "lvsd/model/model.hpp"\n', "lvsd/base/base.hpp", "base may not include model"),
+    ('#include "lvsd/config/model/model.hpp"\n', "lvsd/base/base.hpp", "base may not include config/model"),
     ('#include "lvsd/config/config.hpp"\n', "vrrp/machine.cpp", "is no file"),
     ('#include "ipvs/ipvs.hpp"\n', "vrrp/machine.cpp", "vrrp may not include ipvs"),
     ('#include "vrrp/vrrp.hpp"\n', "checkers/http/http.cpp", "checkers may not include vrrp"),
     ('#include "vrrp/io/io.hpp"\n', "vrrp/machine.cpp", "vrrp is pure"),
     ('#include "vrrp/io/io.hpp"\n', "lvsd/director/status/event_of.cpp", "status is pure"),
-    ('#include "lvsd/runtime/runtime.hpp"\n', "ipvs/ipvs.hpp", "ipvs is pure"),
+    ('#include "lvsd/base/io/runtime.hpp"\n', "ipvs/ipvs.hpp", "ipvs is pure"),
     ('#include "ipvs/kmod/conn/conn.h"\n', "ipvs/ipvs.hpp", "ipvs may not include ipvs/kmod/conn"),
     ('#include "vrrp/vrrp.hpp"\n', "lvsd/config/parse.cpp", "config may not include vrrp"),
     ('#include "ipvs/ipvs.hpp"\n', "vrrp/io/link.cpp", "vrrp may not include ipvs"),
     ("#include <boost/asio/ip/tcp.hpp>\n", "checkers/http/http.cpp", "checkers/http is pure"),
     ("#include <openssl/ssl.h>\n", "checkers/http/http.cpp", "checkers/http is pure"),
-    ("#include <toml++/toml.h>\n", "lvsd/engine/engine.cpp", "only lvsd/config/parse*.cpp"),
-    ("#include <lvsd/peers/peers.pb.h>\n", "vrrp/vrrp.hpp", "only *.cpp"),
+    ("#include <toml++/toml.h>\n", "lvsd/balancing/engine/engine.cpp", "only lvsd/config/parse*.cpp"),
+    ("#include <lvsd/cluster/heartbeat/heartbeat.pb.h>\n", "vrrp/vrrp.hpp", "only *.cpp"),
     ("#include <string>\n", "lvsd/new/new.hpp", "add the part new"),
 ] + [
     (f"#include <{header}>\n", "vrrp/machine.cpp", "vrrp is pure")

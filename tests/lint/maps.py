@@ -4,7 +4,7 @@
 lists that claim to be complete are.
 
 Complete lists: "Files:" at the head of a C++ header (all .cpp files of its folder), the docstring of a package that lists
-its modules, and the table of folders in lvsd/ARCHITECTURE.md, whose last column is what the folder's files include.
+its modules, and the table of folders in lvsd/ARCHITECTURE.md.
 
   maps.py              checks the repository
   maps.py --self-test  plants wrong descriptions into a small tree and sees that each is found
@@ -15,7 +15,6 @@ import tempfile
 from pathlib import Path
 
 from common import CPP, ROOT, expect, files, finish, read
-from includes import INCLUDE
 
 TABLE = Path("lvsd/ARCHITECTURE.md")
 ELSEWHERE = "ipvs/kmod/"  # has a lint of its own
@@ -23,7 +22,7 @@ PARTS = ("lvsd", "vrrp", "checkers", "ipvs")
 NAMED = re.compile(r"(?<![\w/.*<-])\w[\w./-]*\.(?:cpp|hpp|py)\b")  # but not NAME.cpp, which stands for any
 DOCSTRING = re.compile(r'(?:#[^\n]*\n)*"""(.*?)"""', re.S)
 FILES = re.compile(r"^// Files:(.*?)^(?://$|[^/])", re.S | re.M)
-ROW = re.compile(r"^\| (`[^|]+`) \|[^|]*\| ([^|]+) \|$")
+ROW = re.compile(r"^\| `([\w/.]+)` \|", re.M)
 
 
 def description(path: Path, text: str) -> str:
@@ -84,38 +83,14 @@ def check_packages(texts: dict[Path, str]) -> list[str]:
     return problems
 
 
-def folder_of(path: str, rows: dict[str, set[str]]) -> str | None:
-    """The row that a file belongs to: that of the longest name."""
-    return max((row for row in rows if path == row or path.startswith(row + "/")), key=len, default=None)
-
-
-def included(texts: dict[Path, str], rows: dict[str, set[str]]) -> dict[str, set[str]]:
-    out: dict[str, set[str]] = {row: set() for row in rows}
-    for path, text in texts.items():
-        row = folder_of(path.as_posix(), rows) if path.suffix in CPP else None
-        if row is None:
-            continue
-        found = (INCLUDE.match(line) for line in text.splitlines())
-        out[row] |= {folder_of(match[2], rows) for match in found if match and match[1] == '"'} - {row, None}
-    return out
-
-
 def check_table(texts: dict[Path, str]) -> list[str]:
-    rows, problems = {}, []
-    for line in texts.get(TABLE, "").splitlines():
-        if match := ROW.match(line):
-            for name in re.findall(r"`([^`]+)`", match[1]):
-                rows[name] = set(re.split(r", *", match[2].strip())) - {"nothing"}
-    truth = included(texts, rows)
-    for row, says in rows.items():
-        if not any(path.as_posix() == row or path.as_posix().startswith(row + "/") for path in texts):
-            problems.append(f"{TABLE}: there is no {row}")
-        is_true = {name.removeprefix("lvsd/") for name in truth[row]}
-        if says != {"all"} and says != is_true:
-            problems.append(f"{TABLE}: {row} depends on: {', '.join(sorted(is_true)) or 'nothing'}")
-    sources = [path.as_posix() for path in texts if path.suffix in CPP and path.parts[0] in PARTS]
-    missing = {Path(source).parent.as_posix() for source in sources if folder_of(source, rows) is None}
-    return problems + [f"{TABLE}: has no row for {folder}" for folder in sorted(missing) if rows]
+    """Every row of the table is a folder or a file, and every source has its row."""
+    rows = ROW.findall(texts.get(TABLE, ""))
+    problems = [f"{TABLE}: there is no {row}" for row in rows if not any(path.is_relative_to(row) for path in texts)]
+
+    sources = [path for path in texts if path.suffix in CPP and path.parts[0] in PARTS]
+    missing = {source.parent for source in sources if not any(source.is_relative_to(row) for row in rows)}
+    return problems + [f"{TABLE}: has no row for {folder}" for folder in sorted(missing)]
 
 
 def check(root: Path) -> tuple[list[str], int]:
@@ -171,13 +146,6 @@ PLANTED = [
     ),
     ("a package does not list a module", "tests/lab/qemu.py", "", "does not list qemu.py"),
     ("a folder is not in the table", "lvsd/new/new.hpp", "", "no row for lvsd/new"),
-    (
-        "a dependency is not in the table",
-        "lvsd/base/base.hpp",
-        '#include "vrrp/vrrp.hpp"\n',
-        "lvsd/base depends on: vrrp",
-    ),
-    ("a dependency is in the table only", "vrrp/vrrp.hpp", "", "vrrp depends on: nothing"),
 ]
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""No code opens a configured path by itself: it must use lvsd/runtime/resolved_path.hpp.
+"""No code opens a configured path by itself: it must use lvsd/base/io/resolved_path.hpp.
 
 A call may name a fixed path, such as one in /proc. Any other call needs its file in the list below.
 
@@ -23,45 +23,45 @@ COMMENT = re.compile(r"//.*")
 
 # The origin of the paths that these files use directly.
 TRUSTED = {
-    "the rule itself": ["lvsd/runtime/file*", "lvsd/runtime/resolved_path.cpp", "lvsd/runtime/runtime.hpp"],
-    "the rule has judged them": ["lvsd/runner/io/jobs.cpp"],
+    "the rule itself": ["lvsd/base/io/file*", "lvsd/base/io/resolved_path.cpp", "lvsd/base/io/runtime.hpp"],
+    "the rule has judged them": ["lvsd/base/runner/io/jobs.cpp"],
     "the system": [
         "ipvs/io/ftp_helper.cpp",
         "ipvs/io/modprobe.cpp",
         "ipvs/io/sysctls.cpp",
         "vrrp/io/device.cpp",
-        "lvsd/runner/io/outside.cpp",
-        "lvsd/runtime/process*.cpp",
-        "lvsd/runtime/program.cpp",
-        "lvsd/runtime/route.cpp",
-        "lvsd/runtime/sandbox.cpp",
-        "lvsd/preflight/io/ports.cpp",
+        "lvsd/base/runner/io/outside.cpp",
+        "lvsd/base/io/process*.cpp",
+        "lvsd/base/io/program.cpp",
+        "lvsd/base/io/route.cpp",
+        "lvsd/base/io/sandbox.cpp",
+        "lvsd/host/preflight/io/ports.cpp",
         "lvsd/director/io/drivers/sessions.cpp",
     ],
     "the programs of lvsd": [
         "lvsd/main.cpp",
-        "lvsd/ctl/lvsd_program.cpp",
-        "lvsd/ctl/remote.cpp",
-        "lvsd/runtime/supervisor.cpp",
+        "lvsd/tools/ctl/lvsd_program.cpp",
+        "lvsd/tools/ctl/remote.cpp",
+        "lvsd/base/io/supervisor.cpp",
     ],
     "the state directory": [
-        "lvsd/backup/io/collect.cpp",
-        "lvsd/backup/io/restore.cpp",
-        "lvsd/cluster/io/*_files.cpp",
+        "lvsd/tools/backup/io/collect.cpp",
+        "lvsd/tools/backup/io/restore.cpp",
+        "lvsd/cluster/replication/io/*_files.cpp",
         "lvsd/director/io/drivers/cluster_files.cpp",
         "lvsd/director/io/drivers/state_file.cpp",
         "lvsd/director/io/main_loop.cpp",
-        "lvsd/timeline/io/store.cpp",
+        "lvsd/cluster/timeline/io/store.cpp",
     ],
     "the command line": [
         "lvsd/config/io/files.cpp",
-        "lvsd/run/io/command.cpp",
-        "lvsd/dbus/io/listener.cpp",
-        "lvsd/runtime/user_folders.cpp",
+        "lvsd/tools/run/io/command.cpp",
+        "lvsd/api/dbus/io/listener.cpp",
+        "lvsd/base/io/user_folders.cpp",
         "lvsd/director/io/drivers/config_file_watch.cpp",
-        "lvsd/import/*",
+        "lvsd/tools/import/*",
     ],
-    "a process without privileges": ["lvsd/acme/io/*"],
+    "a process without privileges": ["lvsd/certificates/acme/io/*"],
     "none: its read_file() opens nothing": ["lvsd/base/script.cpp"],
 }
 

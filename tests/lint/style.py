@@ -22,7 +22,7 @@ VAGUE = re.compile(
     r'\s*(?://|/?\*|#|""") ?(?:.*\. +)?(What|Who|Those|Of) (?!happens:)'
 )  # findings have the heading "What happens:"
 VAGUE_BEHIND_CODE = re.compile(r"\s*[^\s/#*].*(?:  #|\s//|\s/\*) (what|who|whose|whoever|those|of) ", re.I)
-NETLINK_OWNER = "lvsd/runtime/netlink.cpp"
+NETLINK_OWNER = "lvsd/base/io/netlink.cpp"
 OPENS_NETLINK = re.compile(r"\bsocket\s*\(\s*[AP]F_NETLINK\b|\bnl_socket_alloc")
 CALLED = re.compile(r"\b[a-z_]\w*(?<!_)(?=\()")  # a name that ends with _ is a member in an initializer list
 VAGUE_VERB = re.compile(r"(?:^|_)(looks?|tells?|told|hears?|heard|keeps?(?!_alive)|touch|touches)(?:_|$)")

@@ -60,11 +60,11 @@ class Contributor:
 
     def add_a_key(self) -> None:
         self.edit(
-            "lvsd/model/model.hpp",
+            "lvsd/config/model/model.hpp",
             (r"^(struct Global \{\n)", r"\1    Duration nap = std::chrono::seconds(5);  // a rest\n"),
         )
         self.edit(
-            "lvsd/model/keys_global.cpp",
+            "lvsd/config/model/keys_global.cpp",
             (
                 r"^(constexpr std::array kGlobal\{\n)",
                 r'\1    member<&Global::nap>({.key = "nap", .min = 0, .max = kHour, '
@@ -89,7 +89,7 @@ class Contributor:
         )
         self.edit("ipvs/lvsd-ipvs", (r'^(SCHEDULERS=".*?)"$', r'\1 newest"'))
         self.edit(
-            "lvsd/model/keys.cpp",
+            "lvsd/config/model/keys.cpp",
             (r"std::string_view, 14> (kSchedulers\{[^}]*)\}", r"std::string_view, 15> \1" r', "newest"}'),
         )
         self.edit("tests/kmod/unit/sched_world.h", (r"^(#include \"sched/nq\.c\")$", r'#include "sched/newest.c"\n\1'))

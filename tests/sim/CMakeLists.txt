@@ -22,10 +22,10 @@ endfunction()
 lvs_simulator(vrrp_sim 1000 100000 LIBS lvs_vrrp SOURCES main.cpp sim.cpp model.cpp)
 
 # The cluster link.
-lvs_simulator(peers_sim 200 10000 LIBS lvs_peers lvs_vrrp SOURCES peers_sim.cpp)
+lvs_simulator(heartbeat_sim 200 10000 LIBS lvs_heartbeat lvs_vrrp SOURCES heartbeat_sim.cpp)
 
 # Adverts by unicast where multicast is dropped.
-lvs_simulator(unicast_sim 10 300 LIBS lvs_peers lvs_vrrp SOURCES unicast_sim.cpp)
+lvs_simulator(unicast_sim 10 300 LIBS lvs_heartbeat lvs_vrrp SOURCES unicast_sim.cpp)
 
 # The addresses that a routing daemon announces.
 lvs_simulator(announce_sim 500 20000 LIBS lvs_announce SOURCES announce_sim.cpp)
@@ -34,7 +34,7 @@ lvs_simulator(announce_sim 500 20000 LIBS lvs_announce SOURCES announce_sim.cpp)
 lvs_simulator(returns_sim 30 3000 LIBS lvs_engine lvs_checkers SOURCES returns_sim.cpp)
 
 # Active directors, routers and servers that come and go.
-lvs_simulator(members_sim 50 2000 LIBS lvs_announce lvs_peers SOURCES members_sim.cpp)
+lvs_simulator(members_sim 50 2000 LIBS lvs_announce lvs_heartbeat SOURCES members_sim.cpp)
 
 # Requests through lvsd-proxy, with both versions of HTTP on both sides.
 lvs_simulator(proxy_sim 300 10000 LIBS lvs_proxy SOURCES proxy_sim.cpp)

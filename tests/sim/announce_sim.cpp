@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "lvsd/announce/announce.hpp"
+#include "lvsd/failover/announce/announce.hpp"
 #include "tests/sim/program.hpp"
 #include "tests/sim/random.hpp"
 

@@ -20,9 +20,9 @@
 #include <utility>
 #include <vector>
 
-#include "lvsd/announce/graceful_withdrawal.hpp"
 #include "lvsd/base/hash.hpp"
-#include "lvsd/peers/bulk_sync.hpp"
+#include "lvsd/cluster/heartbeat/bulk_sync.hpp"
+#include "lvsd/failover/announce/graceful_withdrawal.hpp"
 #include "tests/sim/program.hpp"
 #include "tests/sim/random.hpp"
 
@@ -31,8 +31,8 @@ namespace {
 
 using namespace std::chrono_literals;
 using announce::Preference;
-using peers::BulkSync;
-using peers::Membership;
+using heartbeat::BulkSync;
+using heartbeat::Membership;
 
 constexpr std::size_t kDirectors = 4, kServers = 4, kRouters = 2, kFlows = 12;
 constexpr int kEvents = 12;
@@ -154,8 +154,8 @@ private:
 
     // ---- the directors
 
-    [[nodiscard]] static peers::Member member_of(const Lvsd& lvsd) {
-        peers::Member out;
+    [[nodiscard]] static heartbeat::Member member_of(const Lvsd& lvsd) {
+        heartbeat::Member out;
         out.last_report.conn_sync = lvsd.bulk_sync.sync_state();
         out.last_report.announcing.membership =
             lvsd.bulk_sync.has_ended() ? lvsd.withdrawal.membership() : Membership::starting;
@@ -164,7 +164,7 @@ private:
 
     void share(Director& director) {
         auto& lvsd = *director.lvsd;
-        std::vector<peers::Member> others;
+        std::vector<heartbeat::Member> others;
         for (const auto& other : directors_)
             if (other.lvsd && &other != &director) others.push_back(member_of(*other.lvsd));
         (void)lvsd.bulk_sync.begin(now_);

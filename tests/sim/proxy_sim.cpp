@@ -13,9 +13,9 @@
 #include <set>
 #include <stdexcept>
 
+#include "lvsd/net/http/http1_codec.hpp"
+#include "lvsd/net/http/http2_codec.hpp"
 #include "lvsd/proxy/balancer.hpp"
-#include "lvsd/proxy/http/http1_codec.hpp"
-#include "lvsd/proxy/http/http2_codec.hpp"
 #include "lvsd/proxy/io/mapping.hpp"
 #include "tests/sim/program.hpp"
 

@@ -11,10 +11,10 @@
 #include <utility>
 
 #include "checkers/checkers.hpp"
-#include "lvsd/engine/plan.hpp"
+#include "lvsd/balancing/engine/plan.hpp"
 #include "tests/sim/program.hpp"
 #include "tests/sim/random.hpp"
-#include "tests/unit/engine/builder.hpp"
+#include "tests/unit/balancing/engine/builder.hpp"
 
 namespace lvs::sim {
 namespace {

@@ -11,7 +11,7 @@
 #include <list>
 
 #include "lvsd/director/tls/tls.hpp"
-#include "lvsd/state/alerts.hpp"
+#include "lvsd/status/alerts.hpp"
 #include "tests/sim/program.hpp"
 #include "tests/sim/random.hpp"
 
@@ -314,9 +314,9 @@ private:
             for (const auto& each : node.tls->shown())
                 expect(each.names.front().starts_with("bad") || each.expires > wall_time_of(wall()), node,
                        "has an expired certificate");
-            state::Problems problems;
+            status::Problems problems;
             node.tls->add_problems(problems);
-            const auto order = std::ranges::find(problems, state::Cause::acme, &state::Problem::cause);
+            const auto order = std::ranges::find(problems, status::Cause::acme, &status::Problem::cause);
             expect(
                 order != problems.end() && order->detail.starts_with("bad") && (had_bad_disk_ || problems.size() == 1),
                 node, "has the wrong alerts");

@@ -10,7 +10,7 @@
 #include <memory>
 #include <set>
 
-#include "lvsd/peers/peers.hpp"
+#include "lvsd/cluster/heartbeat/heartbeat.hpp"
 #include "tests/sim/program.hpp"
 #include "tests/sim/random.hpp"
 #include "vrrp/unicast.hpp"
@@ -27,8 +27,8 @@ struct Director {
     IpAddress address;
     std::string key = "a secret";
     vrrp::Config config;
-    std::unique_ptr<peers::Channel> channel;  // null: lvsd does not run
-    std::optional<vrrp::Machine> router;      // absent: the machine is off
+    std::unique_ptr<heartbeat::Channel> channel;  // null: lvsd does not run
+    std::optional<vrrp::Machine> router;          // absent: the machine is off
     vrrp::Unicast unicast;
 };
 
@@ -116,8 +116,8 @@ private:
 
     void start_lvsd(std::size_t which) {
         auto& one = directors_[which];
-        one.channel = std::make_unique<peers::Channel>(random_.next() | 1U);
-        peers::Settings settings{
+        one.channel = std::make_unique<heartbeat::Channel>(random_.next() | 1U);
+        heartbeat::Settings settings{
             .key = one.key, .links = {{"eth0", one.address.family()}}, .peers = {}, .ids = {kRouter}};
         for (const auto& other : directors_)
             if (&other != &one) settings.members.push_back(other.address);
@@ -146,7 +146,7 @@ private:
         }
     }
 
-    void carry(std::size_t from, const peers::Effects& effects) {
+    void carry(std::size_t from, const heartbeat::Effects& effects) {
         for (const auto& datagram : effects.send)
             send(from, datagram.to, datagram.bytes);
     }
@@ -175,7 +175,7 @@ private:
         auto& one = directors_[packet.to];
         const auto& source = directors_[packet.from].address;
         if (const auto* bytes = std::get_if<1>(&packet.content)) {
-            peers::Effects effects;
+            heartbeat::Effects effects;
             if (one.channel)
                 one.channel->receive(Time(now_), {source, "eth0", 255, packet.is_multicast}, *bytes, effects);
             return carry(packet.to, effects);
@@ -195,11 +195,11 @@ private:
     void run_lvsd(std::size_t which) {
         auto& one = directors_[which];
         const auto state = one.router ? one.router->state() : vrrp::State::master;
-        peers::Report report;
+        heartbeat::Report report;
         report.id = which + 1;
         report.roles = {
-            {kRouter, state == vrrp::State::master ? peers::RouterRole::master : peers::RouterRole::backup}};
-        peers::Effects effects;
+            {kRouter, state == vrrp::State::master ? heartbeat::RouterRole::master : heartbeat::RouterRole::backup}};
+        heartbeat::Effects effects;
         one.channel->set_report(Time(now_), report, {}, effects);
         const auto master = one.router ? one.router->master() : std::nullopt;
         one.channel->set_routers(

@@ -28,7 +28,7 @@
 #include <vector>
 
 #include "checkers/io/client.hpp"
-#include "lvsd/runtime/clock.hpp"
+#include "lvsd/base/io/clock.hpp"
 #include "tests/unit/checkers/tls_server.hpp"
 
 namespace {

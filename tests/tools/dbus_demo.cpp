@@ -16,10 +16,10 @@
 #include <cstdio>
 #include <sstream>
 
-#include "lvsd/dbus/io/dbus.hpp"
-#include "lvsd/state/alerts.hpp"
-#include "tests/unit/state/generated.hpp"
-#include "tests/unit/state/sample.hpp"
+#include "lvsd/api/dbus/io/dbus.hpp"
+#include "lvsd/status/alerts.hpp"
+#include "tests/unit/status/generated.hpp"
+#include "tests/unit/status/sample.hpp"
 
 namespace {
 
@@ -27,7 +27,7 @@ using namespace lvs;
 
 class Demo {
 public:
-    Demo(asio::io_context& loop, state::Snapshot snapshot)
+    Demo(asio::io_context& loop, status::Snapshot snapshot)
         : server(loop), loop_(loop), input_(loop, ::dup(STDIN_FILENO)), poll_(loop), snapshot_(std::move(snapshot)) {}
 
     void start() {
@@ -44,8 +44,8 @@ private:
         std::fflush(stdout);
     }
     void show() {
-        state::sum_up(snapshot_);
-        server.update(std::make_shared<const state::Snapshot>(snapshot_));
+        status::sum_up(snapshot_);
+        server.update(std::make_shared<const status::Snapshot>(snapshot_));
     }
 
     void read() {
@@ -81,14 +81,14 @@ private:
         if (verb == "drop") {
             snapshot_.services.pop_back();
         } else if (verb == "generate" && words >> i) {
-            snapshot_ = state::generated_sample(static_cast<unsigned>(i), i == 0);
+            snapshot_ = status::generated_sample(static_cast<unsigned>(i), i == 0);
         } else if (verb == "server" && words >> i >> j >> word) {
             auto& to = snapshot_.services.at(i).servers.at(j);
-            to.state = word == "up" ? state::ServerState::up : state::ServerState::down;
+            to.state = word == "up" ? status::ServerState::up : status::ServerState::down;
             to.reason = "told so";
         } else if (verb == "router" && words >> word) {
             snapshot_.routers.at(0).instances.at(0).state =
-                word == "master" ? state::RouterState::master : state::RouterState::backup;
+                word == "master" ? status::RouterState::master : status::RouterState::backup;
         } else {
             return false;
         }
@@ -104,7 +104,7 @@ private:
     asio::io_context& loop_;
     asio::posix::stream_descriptor input_;
     asio::steady_timer poll_;
-    state::Snapshot snapshot_;
+    status::Snapshot snapshot_;
     std::string lines_;
     bool had_name_ = false;
 };
@@ -123,7 +123,7 @@ int main(int argc, char** argv) {
     CLI11_PARSE(app, argc, argv);
 
     asio::io_context loop(1);
-    Demo demo(loop, state::large_sample(services, servers));
+    Demo demo(loop, status::large_sample(services, servers));
     if (bus) demo.server.use_system_bus();
     if (!socket.empty()) {
         if (const auto listening = demo.server.listen(socket); !listening) {

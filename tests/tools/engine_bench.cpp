@@ -6,7 +6,7 @@
 #include <chrono>
 #include <cstdlib>
 
-#include "lvsd/engine/plan.hpp"
+#include "lvsd/balancing/engine/plan.hpp"
 
 namespace {
 

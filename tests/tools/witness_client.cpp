@@ -10,7 +10,7 @@
 #include <sstream>
 
 #include "lvsd/config/config.hpp"
-#include "lvsd/witness/io/client.hpp"
+#include "lvsd/failover/witness/io/client.hpp"
 
 namespace {
 

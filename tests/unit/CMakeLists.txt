@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # One folder per library, each with its own CMakeLists.txt.
-foreach(part base config import engine director peers witness cluster proxy vrrp checkers ipvs state metrics dbus ctl runtime runner
-        firewall timeline tls)
+foreach(part base base/io base/runner net config status cluster/heartbeat cluster/replication cluster/timeline host/firewall
+        balancing/engine certificates proxy failover/witness api/dbus api/metrics director tools/ctl tools/import vrrp checkers ipvs)
     add_subdirectory(${part})
 endforeach()

@@ -14,8 +14,8 @@
 #include <fstream>
 #include <string>
 
-#include "lvsd/runtime/fd.hpp"
-#include "lvsd/runtime/socket_options.hpp"
+#include "lvsd/base/io/fd.hpp"
+#include "lvsd/base/io/socket_options.hpp"
 
 #define LVS_NEEDS(condition) \
     if (!(condition)) GTEST_SKIP() << "needs root with all capabilities, IPv6, iproute2, nftables and iptables"

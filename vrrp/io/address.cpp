@@ -18,8 +18,8 @@
 #include <ranges>
 
 #include "lvsd/base/hash.hpp"
-#include "lvsd/runtime/clock.hpp"
-#include "lvsd/runtime/rtnetlink.hpp"
+#include "lvsd/base/io/clock.hpp"
+#include "lvsd/base/io/rtnetlink.hpp"
 
 namespace lvs::vrrp::io {
 

@@ -17,7 +17,7 @@
 #include <thread>
 #include <vector>
 
-#include "lvsd/runtime/netlink.hpp"
+#include "lvsd/base/io/netlink.hpp"
 #include "vrrp/io/device.hpp"
 #include "vrrp/io/io.hpp"
 #include "vrrp/io/link.hpp"

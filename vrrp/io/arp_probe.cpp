@@ -14,7 +14,7 @@
 #include <cerrno>
 #include <cstring>
 
-#include "lvsd/runtime/interface.hpp"
+#include "lvsd/base/io/interface.hpp"
 
 namespace lvs::vrrp {
 

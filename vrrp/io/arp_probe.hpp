@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "lvsd/runtime/fd.hpp"
+#include "lvsd/base/io/fd.hpp"
 #include "vrrp/vrrp.hpp"
 
 namespace lvs::vrrp {

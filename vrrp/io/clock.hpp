@@ -3,7 +3,7 @@
 // Private to lvs_vrrp_io: the only place where vrrp::Time comes from, and where it becomes lvs::Time.
 #pragma once
 
-#include "lvsd/runtime/clock.hpp"
+#include "lvsd/base/io/clock.hpp"
 #include "vrrp/vrrp.hpp"
 
 namespace lvs::vrrp::io {

@@ -16,8 +16,8 @@
 #include <cerrno>
 #include <cstdio>
 
-#include "lvsd/runtime/interface.hpp"
-#include "lvsd/runtime/rtnetlink.hpp"
+#include "lvsd/base/io/interface.hpp"
+#include "lvsd/base/io/rtnetlink.hpp"
 
 namespace lvs::vrrp::io {
 

@@ -20,7 +20,7 @@
 #include <string>
 #include <vector>
 
-#include "lvsd/runtime/netlink.hpp"
+#include "lvsd/base/io/netlink.hpp"
 #include "vrrp/io/io.hpp"
 #include "vrrp/io/queues.hpp"
 

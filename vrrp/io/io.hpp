@@ -62,9 +62,9 @@
 #include <string>
 #include <vector>
 
-#include "lvsd/model/heartbeat.hpp"
-#include "lvsd/model/model.hpp"
-#include "lvsd/runtime/shared_table.hpp"
+#include "lvsd/base/io/shared_table.hpp"
+#include "lvsd/config/model/heartbeat.hpp"
+#include "lvsd/config/model/model.hpp"
 #include "vrrp/event.hpp"
 #include "vrrp/grants.hpp"
 #include "vrrp/status.hpp"

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "lvsd/runtime/netlink.hpp"
+#include "lvsd/base/io/netlink.hpp"
 #include "vrrp/io/device.hpp"
 #include "vrrp/io/io.hpp"
 #include "vrrp/io/queues.hpp"

@@ -12,7 +12,7 @@
 #include <memory>
 #include <utility>
 
-#include "lvsd/runtime/fd.hpp"
+#include "lvsd/base/io/fd.hpp"
 
 namespace lvs::vrrp::io {
 

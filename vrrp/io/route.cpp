@@ -10,7 +10,7 @@
 #include <array>
 
 #include <netlink/route/rule.h>
-#include "lvsd/runtime/rtnetlink.hpp"
+#include "lvsd/base/io/rtnetlink.hpp"
 #include "vrrp/io/queues.hpp"
 
 namespace lvs::vrrp::io {

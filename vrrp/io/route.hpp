@@ -4,7 +4,7 @@
 // detects removals by other programs.
 #pragma once
 
-#include "lvsd/runtime/netlink.hpp"
+#include "lvsd/base/io/netlink.hpp"
 #include "vrrp/io/io.hpp"
 #include "vrrp/io/queues.hpp"
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "lvsd/model/model.hpp"
+#include "lvsd/config/model/model.hpp"
 #include "vrrp/vrrp.hpp"
 
 namespace lvs::vrrp::io {

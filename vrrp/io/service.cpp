@@ -11,8 +11,8 @@
 #include <set>
 #include <thread>
 
-#include "lvsd/model/identity.hpp"
-#include "lvsd/runtime/reserved_name.hpp"
+#include "lvsd/base/io/reserved_name.hpp"
+#include "lvsd/config/model/identity.hpp"
 #include "vrrp/io/thread.hpp"
 
 namespace lvs::vrrp {

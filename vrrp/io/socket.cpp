@@ -12,8 +12,8 @@
 #include <cerrno>
 #include <cstring>
 
-#include "lvsd/runtime/socket_address.hpp"
-#include "lvsd/runtime/socket_options.hpp"
+#include "lvsd/base/io/socket_address.hpp"
+#include "lvsd/base/io/socket_options.hpp"
 
 namespace lvs::vrrp::io {
 

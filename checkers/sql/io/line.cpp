@@ -8,8 +8,8 @@
 #include <cerrno>
 
 #include "checkers/reason.hpp"
-#include "lvsd/runtime/socket_address.hpp"
-#include "lvsd/runtime/socket_options.hpp"
+#include "lvsd/base/io/socket_address.hpp"
+#include "lvsd/base/io/socket_options.hpp"
 
 namespace lvs::checkers::sql {
 namespace {

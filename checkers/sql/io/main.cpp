@@ -10,7 +10,7 @@
 
 #include "checkers/io/worker.hpp"
 #include "checkers/sql/io/libraries.hpp"
-#include "lvsd/runtime/authorities.hpp"
+#include "lvsd/base/io/authorities.hpp"
 
 namespace {
 

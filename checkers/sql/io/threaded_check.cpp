@@ -13,8 +13,8 @@
 
 #include "checkers/io/worker.hpp"
 #include "checkers/sql/io/libraries.hpp"
-#include "lvsd/runtime/authorities.hpp"
-#include "lvsd/runtime/clock.hpp"
+#include "lvsd/base/io/authorities.hpp"
+#include "lvsd/base/io/clock.hpp"
 
 namespace lvs::checkers::sql {
 namespace {

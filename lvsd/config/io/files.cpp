@@ -11,9 +11,9 @@
 #include <filesystem>
 #include <system_error>
 
+#include "lvsd/base/io/resolved_path.hpp"
+#include "lvsd/base/io/runtime.hpp"
 #include "lvsd/config/value.hpp"
-#include "lvsd/runtime/resolved_path.hpp"
-#include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::config {
 

@@ -13,8 +13,8 @@
 #include <utility>
 #include <vector>
 
-#include "lvsd/model/model.hpp"
-#include "lvsd/state/events.hpp"
+#include "lvsd/config/model/model.hpp"
+#include "lvsd/status/events.hpp"
 #include "vrrp/vrrp.hpp"
 
 namespace lvs::director {

@@ -44,7 +44,7 @@ void AnnouncedRoutes::on_phase(Time now, Phase phase) {
 }
 
 void AnnouncedRoutes::run(Time now, const Call& call, const dbus::Leave& command) {
-    const bool serves = !lifecycle_.is_stop_requested() && announcer().membership() == peers::Membership::joined &&
+    const bool serves = !lifecycle_.is_stop_requested() && announcer().membership() == heartbeat::Membership::joined &&
                         announcer().announces_anything();
     if (serves && !command.force && !call.observed.has_other_member)
         return out_.refuse(call.id, ErrorName::guarded,

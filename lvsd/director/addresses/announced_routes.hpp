@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The routes that an active director announces (lvsd/announce), with `lvsctl leave` and `lvsctl join`.
+// The routes that an active director announces (lvsd/failover/announce), with `lvsctl leave` and `lvsctl join`.
 // Pure. Owner: the director.
 #pragma once
 
@@ -8,9 +8,9 @@
 #include <string>
 #include <utility>
 
-#include "lvsd/announce/announcer.hpp"
 #include "lvsd/director/health/self_check.hpp"
 #include "lvsd/director/lifecycle.hpp"
+#include "lvsd/failover/announce/announcer.hpp"
 
 namespace lvs::director {
 
@@ -48,7 +48,7 @@ private:
 
     Versioned<announce::Announcer> announcer_;
     Versioned<bool> can_balance_;
-    Versioned<std::pair<peers::Membership, std::string>> membership_;  // with its reason
+    Versioned<std::pair<heartbeat::Membership, std::string>> membership_;  // with its reason
     LastSeen derived_;
 };
 

@@ -77,7 +77,7 @@ void Claims::on_event(const vrrp::Event& event) {
 }
 
 // A director that comes back may have been master meanwhile, even if it is none now.
-void Claims::on_partners(const peers::Partners& partners) {
+void Claims::on_partners(const heartbeat::Partners& partners) {
     const auto before = std::exchange(absent_, {});
     for (const auto& partner : partners.list)
         if (partner.state == model::PeerState::gone) absent_.insert(partner.name);
@@ -142,7 +142,7 @@ Deadline Claims::deadline() const {
 
 void Claims::describe(Readings& readings) const {
     for (const auto& [router, claim] : claims_)
-        if (!claim.error.empty()) readings.problems.push_back({state::Cause::claim, claim.error, router});
+        if (!claim.error.empty()) readings.problems.push_back({status::Cause::claim, claim.error, router});
 }
 
 }  // namespace lvs::director

@@ -27,7 +27,7 @@ public:
     Claims(RunningConfig& config, Output& out) : engine_(config.engine()), out_(out) {}
 
     void on_event(const vrrp::Event& event);
-    void on_partners(const peers::Partners& partners);
+    void on_partners(const heartbeat::Partners& partners);
     void on_end(Time now, const ClaimEnded& ended);
     void derive(Time now);  // Desired::claims and Desired::claimed
 

@@ -12,8 +12,8 @@
 namespace lvs::director {
 namespace {
 
-using peers::Reach;
-using peers::Stance;
+using heartbeat::Reach;
+using heartbeat::Stance;
 using vrrp::Adverts;
 
 constexpr Duration kInFlight = std::chrono::milliseconds(100);      // a word that arrives sooner may be a last word
@@ -91,7 +91,7 @@ Motive motive_to_yield(const Stance& own, const Stance& other, bool preempts) {
 
 // ---- the step ---------------------------------------------------------------------------------------------
 
-void Mastership::on_partners(peers::Partners partners) {
+void Mastership::on_partners(heartbeat::Partners partners) {
     partners_.set(std::move(partners.list));
     if (next_decision_ && partners.last_seen != last_seen_) next_decision_ = kAtOnce;
     last_seen_ = std::move(partners.last_seen);
@@ -212,7 +212,7 @@ void Mastership::read_routers(Time now, Group& group) const {
     group.is_one_way = group.has_failed_over = own.is_master = false;
     group.adverts = Adverts::arrive;
     group.overdue = 0;
-    group.patience = peers::kSilence;
+    group.patience = heartbeat::kSilence;
     own.handicap = 0;
     for (std::size_t i = 0; i < group.config.elections.size(); ++i) {
         const auto& election = group.config.elections[i];
@@ -241,7 +241,7 @@ void Mastership::read_routers(Time now, Group& group) const {
     if (group.overdue != 0) group.adverts = Adverts::overdue;
     if (before != std::pair(own.is_master, group.adverts)) group.since = now;
     if (group.has_failed_over) own.priority = std::min<std::uint8_t>(own.priority, vrrp::kMaxPenalizedPriority + 1);
-    if (now >= group.yielded + peers::kSilence || (own.is_master && !before.first)) own.successor = 0;
+    if (now >= group.yielded + heartbeat::kSilence || (own.is_master && !before.first)) own.successor = 0;
     own.misses_adverts = group.overdue != 0;
     // A master that has served through a restart trusts its configuration until a member shows a newer one.
     group.has_been_backup |= group.is_read && !own.is_master;
@@ -314,7 +314,7 @@ Mastership::Plan Mastership::plan_for(Time now, const Group& group, const Other&
         const bool may_be_mute = std::ranges::all_of(group.config.elections, is_silent);
         if ((may_be_mute && own.cuts != 0) || group.pauses(now, out.successor)) return {};
         out.motive = Motive::preemption;
-        out.wait = may_be_mute ? 2 * peers::kSilence : Duration{};
+        out.wait = may_be_mute ? 2 * heartbeat::kSilence : Duration{};
     } else if (out.motive == Motive::no_server) {
         for (const auto& [pool, lag] : group.health.lags) {
             if (is_unserved(theirs.unserved, pool) || (!out.service.empty() && lag >= out.wait)) continue;
@@ -409,8 +409,8 @@ void Mastership::defer_to_master(Time now, Group& group, const Others& others) c
         group.defers_until = {};
         return;
     }
-    const auto former = std::ranges::find(partners_.value, group.defers_to, &peers::Partner::id);
-    if (former != partners_.value.end() && former->state == peers::PeerState::stopped && now < group.defers_until) {
+    const auto former = std::ranges::find(partners_.value, group.defers_to, &heartbeat::Partner::id);
+    if (former != partners_.value.end() && former->state == heartbeat::PeerState::stopped && now < group.defers_until) {
         const auto lease = former->is_restarting ? engine_.config().global.restart_lease : Duration{};
         group.defers_until = last_seen_.at(former->id) + lease;  // its warden has no cluster link
     }
@@ -498,12 +498,12 @@ std::optional<vrrp::Veto> Mastership::veto_of(Time now, Group& group, const Othe
 // ---- the status -------------------------------------------------------------------------------------------
 
 void Mastership::show(Time now) {
-    state::Problems problems;
+    status::Problems problems;
     std::vector<std::string> notes;
     for (const auto& partner : partners_.value)
         for (const auto& interface : partner.lost)
             problems.push_back(
-                {state::Cause::network_lost, partner.name + " runs, but does not answer there", interface});
+                {status::Cause::network_lost, partner.name + " runs, but does not answer there", interface});
     for (auto& group : groups_) {
         const auto& router = group.config.first().router;
         std::string missed;
@@ -520,7 +520,7 @@ void Mastership::show(Time now) {
         }
         group.missed_since = missed.empty() ? std::nullopt : std::optional(group.missed_since.value_or(now));
         if (group.missed_since && now >= *group.missed_since + group.patience)  // unicast copies may mend it sooner
-            problems.push_back({state::Cause::adverts_lost, missed});
+            problems.push_back({status::Cause::adverts_lost, missed});
         if (!outranks_master || !group.config.first().preempts || !notes.empty()) continue;
         if (group.is_worse)
             notes.push_back(router + " does not preempt, because only the master has servers for one of its services");

@@ -2,7 +2,7 @@
 //
 // One master, as long as the directors can talk on any network. It needs the cluster's key. Pure. Owner: the director.
 //
-// Each director sends a peers::Stance for each RouterGroup. VRRP still elects; this part adds vetoes and hand-overs.
+// Each director sends a heartbeat::Stance for each RouterGroup. VRRP still elects; this part adds vetoes and hand-overs.
 //
 //   - A backup whose adverts are overdue says so, and the master answers. Only a word that the master has sent after that
 //     causes a veto. So a dead master is replaced as fast as without this part.
@@ -37,7 +37,7 @@ enum class Motive : std::uint8_t {  // the most urgent one is last
 };
 // Why the director with `own` should leave the addresses to `other`. Except for `cut_off`, `other` is worse in nothing.
 // So two directors never have a motive towards each other.
-[[nodiscard]] Motive motive_to_yield(const peers::Stance& own, const peers::Stance& other, bool preempts);
+[[nodiscard]] Motive motive_to_yield(const heartbeat::Stance& own, const heartbeat::Stance& other, bool preempts);
 
 inline constexpr Duration kFirstHoldDown = std::chrono::seconds(10), kLongestHoldDown = std::chrono::minutes(15);
 
@@ -47,7 +47,7 @@ public:
 
     void on_routers(RoutersRead read) { routers_.set(std::move(read.routers)); }
     void on_reach(ReachRead read) { reach_.set(std::move(read)); }
-    void on_partners(peers::Partners partners);
+    void on_partners(heartbeat::Partners partners);
     void set_stale(bool is_stale) { is_stale_.set(is_stale); }      // as in ClusterAgent; then it does not preempt
     void set_behind(bool is_behind) { is_behind_.set(is_behind); }  // as in ClusterAgent
     void set_other_members(std::size_t count) { other_members_.set(count); }
@@ -68,8 +68,8 @@ public:
 
 private:
     struct Other {
-        const peers::Partner* partner = nullptr;
-        const peers::Stance* stance = nullptr;
+        const heartbeat::Partner* partner = nullptr;
+        const heartbeat::Stance* stance = nullptr;
         Time last_seen{};
     };
     using Others = std::vector<Other>;
@@ -88,11 +88,11 @@ private:
     struct Group {
         RouterGroup config;
         PoolHealth health;
-        peers::Stance own;
+        heartbeat::Stance own;
         bool is_read = false, is_one_way = false, has_failed_over = false;
         bool has_been_backup = false;  // since this lvsd has started
         vrrp::Adverts adverts = vrrp::Adverts::awaited;
-        std::uint64_t overdue = 0;  // bits as in peers::Stance::cuts
+        std::uint64_t overdue = 0;  // bits as in heartbeat::Stance::cuts
         Duration patience{};        // a veto lasts this long after the master's last word
         Time since{};               // the last change of `adverts` or of the role
 
@@ -140,7 +140,7 @@ private:
 
     Versioned<std::map<std::pair<std::string, Family>, RouterSituation>> routers_;
     Versioned<ReachRead> reach_;
-    Versioned<std::vector<peers::Partner>> partners_;
+    Versioned<std::vector<heartbeat::Partner>> partners_;
     std::map<cluster::DirectorId, Time> last_seen_;
     Versioned<bool> is_stale_, is_behind_;
     Versioned<std::size_t> other_members_;
@@ -152,7 +152,7 @@ private:
     Time next_judgement_{};
     Deadline next_decision_;  // absent: all is calm, and repeated stances need no step
     Versioned<std::set<std::string>> leaving_;
-    Versioned<state::Problems> problems_;
+    Versioned<status::Problems> problems_;
     Versioned<std::vector<std::string>> notes_;
 };
 

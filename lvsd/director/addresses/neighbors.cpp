@@ -96,12 +96,12 @@ std::optional<IpAddress> Neighbors::next_round() {
     return chosen->address;
 }
 
-peers::Reach Neighbors::reach(const std::set<IpAddress>& directors) const {
-    if (round_ < kSilentRounds) return peers::Reach::unknown;
+heartbeat::Reach Neighbors::reach(const std::set<IpAddress>& directors) const {
+    if (round_ < kSilentRounds) return heartbeat::Reach::unknown;
     bool has_answer = false, has_silence = false;
     for (const auto& each : list_) {
         const bool is_director = directors.contains(each.address);
-        if (answers(each) && each.is_gateway && !is_director) return peers::Reach::gateway;
+        if (answers(each) && each.is_gateway && !is_director) return heartbeat::Reach::gateway;
         has_answer = has_answer || answers(each);
         has_silence = has_silence || (!is_director && round_ >= each.added + kSilentRounds);
     }
@@ -109,9 +109,9 @@ peers::Reach Neighbors::reach(const std::set<IpAddress>& directors) const {
     const auto may_improve = [&](const Neighbor& each) {
         return is_undecided(each) && (each.is_gateway || !has_answer);
     };
-    if (std::ranges::any_of(list_, may_improve)) return peers::Reach::unknown;
-    if (has_answer) return peers::Reach::neighbors;
-    return has_silence ? peers::Reach::isolated : peers::Reach::alone;
+    if (std::ranges::any_of(list_, may_improve)) return heartbeat::Reach::unknown;
+    if (has_answer) return heartbeat::Reach::neighbors;
+    return has_silence ? heartbeat::Reach::isolated : heartbeat::Reach::alone;
 }
 
 std::vector<IpAddress> Neighbors::hints(const std::set<IpAddress>& directors) const {
@@ -122,7 +122,7 @@ std::vector<IpAddress> Neighbors::hints(const std::set<IpAddress>& directors) co
     for (const bool has_answered : {true, false})
         for (const auto& each : list_)
             if ((each.answered != 0) == has_answered && !directors.contains(each.address) &&
-                out.size() < peers::kMaxHints)
+                out.size() < heartbeat::kMaxHints)
                 out.push_back(each.address);
     return out;
 }

@@ -9,7 +9,7 @@
 #include <set>
 #include <vector>
 
-#include "lvsd/peers/stance.hpp"
+#include "lvsd/cluster/heartbeat/stance.hpp"
 
 namespace lvs::director {
 
@@ -29,8 +29,8 @@ public:
     [[nodiscard]] std::optional<IpAddress> next_round();
     // Call it at the end of a round. The silence of `directors` does not show which side is cut off.
     // It is unknown until the neighbors that are likely to improve it have had their probes.
-    [[nodiscard]] peers::Reach reach(const std::set<IpAddress>& directors) const;
-    // Returns a neighbor that answers, or else at most peers::kMaxHints others, first the ones that have ever
+    [[nodiscard]] heartbeat::Reach reach(const std::set<IpAddress>& directors) const;
+    // Returns a neighbor that answers, or else at most heartbeat::kMaxHints others, first the ones that have ever
     // answered. None is a director.
     [[nodiscard]] std::vector<IpAddress> hints(const std::set<IpAddress>& directors) const;
 

@@ -7,9 +7,9 @@
 #include <set>
 #include <utility>
 
+#include "lvsd/balancing/engine/convert.hpp"
 #include "lvsd/base/hash.hpp"
-#include "lvsd/engine/convert.hpp"
-#include "lvsd/peers/peers.hpp"
+#include "lvsd/cluster/heartbeat/heartbeat.hpp"
 #include "vrrp/vrrp.hpp"
 
 namespace lvs::director {
@@ -26,7 +26,7 @@ RouterGroup::Election election_in(const model::VirtualRouter& router, Family fam
     for (const auto& track : router.track)
         if (best != vrrp::kOwner && track.weight > 0) best = std::min<int>(best + track.weight, vrrp::kOwner - 1);
     const auto vrid = static_cast<std::uint8_t>(router.vrid.value());
-    return {vrid,          peers::router_id(vrid, lowest.value_or(IpAddress())),
+    return {vrid,          heartbeat::router_id(vrid, lowest.value_or(IpAddress())),
             router.name,   router.interface,
             family,        best,
             router.preempt};
@@ -148,7 +148,7 @@ PoolHealth pool_health_of(const RouterGroup& group, const engine::Engine& engine
         const auto [health, lag] = judge_pool(group.pools[i], engine);
         if (health == model::Health::unknown) return {};
         if (health == model::Health::up) continue;
-        const auto byte = i / 8 % peers::kMaxUnserved;
+        const auto byte = i / 8 % heartbeat::kMaxUnserved;
         if (out.unserved.size() <= byte) out.unserved.resize(byte + 1);
         out.unserved[byte] = static_cast<char>(out.unserved[byte] | 1 << i % 8);
         out.lags[i] = lag;
@@ -157,7 +157,7 @@ PoolHealth pool_health_of(const RouterGroup& group, const engine::Engine& engine
 }
 
 bool is_unserved(const std::string& unserved, std::size_t pool) {
-    const auto byte = pool / 8 % peers::kMaxUnserved;
+    const auto byte = pool / 8 % heartbeat::kMaxUnserved;
     return byte < unserved.size() && (unserved[byte] & 1 << pool % 8) != 0;
 }
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "lvsd/engine/engine.hpp"
+#include "lvsd/balancing/engine/engine.hpp"
 
 namespace lvs::director {
 
@@ -30,7 +30,7 @@ private:
 struct RouterGroup {
     struct Election {
         std::uint8_t vrid = 0;
-        std::uint64_t id = 0;  // peers::router_id()
+        std::uint64_t id = 0;  // heartbeat::router_id()
         std::string router, interface;
         Family family = Family::ipv4;
         int best_priority = 0;  // with all trackers up
@@ -49,7 +49,7 @@ struct RouterGroup {
 [[nodiscard]] std::vector<RouterGroup> router_groups_of(const model::Config& config);
 
 struct PoolHealth {
-    std::uint64_t pools = 0;  // as in peers::Stance
+    std::uint64_t pools = 0;  // as in heartbeat::Stance
     std::string unserved{};   // likewise
     // By position in RouterGroup::pools, for the unserved ones: how much later another director's checks may notice it.
     std::map<std::size_t, Duration> lags{};

@@ -241,7 +241,7 @@ void VirtualRouters::record_holds() {
 void VirtualRouters::describe(Readings& readings) const {
     for (const auto& router : handoff_->held)
         if (std::ranges::count(engine_.config().routers, router, &model::VirtualRouter::name) == 0)
-            readings.problems.push_back({.cause = state::Cause::absent_hold, .subject = router});
+            readings.problems.push_back({.cause = status::Cause::absent_hold, .subject = router});
 }
 
 }  // namespace lvs::director

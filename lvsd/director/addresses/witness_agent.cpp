@@ -31,7 +31,7 @@ void WitnessAgent::on_demand(Time now, model::Demand demand) {
     begun_ = now;
 }
 
-void WitnessAgent::on_partners(const peers::Partners& partners) {
+void WitnessAgent::on_partners(const heartbeat::Partners& partners) {
     const auto is_master = [](const auto& entry) { return entry.second.is_master; };
     const auto before = std::exchange(partners_, {});
     for (const auto& partner : partners.list)
@@ -40,7 +40,7 @@ void WitnessAgent::on_partners(const peers::Partners& partners) {
     if (partners_ != before) ++inputs_;
 }
 
-void WitnessAgent::on_ballot(Time now, const peers::Ballot& ballot) {
+void WitnessAgent::on_ballot(Time now, const heartbeat::Ballot& ballot) {
     if (!arbiter_) return;
     ++inputs_;
     last_ballots_[ballot.director] = now;
@@ -175,9 +175,9 @@ std::vector<IpAddress> WitnessAgent::unserved(Time now, Duration at_least) const
 
 // ---- the status -------------------------------------------------------------------------------------------
 
-state::Problems WitnessAgent::find_problems(Time now) const {
-    using state::Cause;
-    state::Problems out;
+status::Problems WitnessAgent::find_problems(Time now) const {
+    using status::Cause;
+    status::Problems out;
     const auto no_lease = why_no_lease(now);
     const auto addresses = unserved(now, kLongestFailover);
     if (!addresses.empty() && !no_lease.empty() && !handoff_->is_forced) {
@@ -203,9 +203,9 @@ state::Problems WitnessAgent::find_problems(Time now) const {
 }
 
 void WitnessAgent::show(Time now) {
-    auto problems = arbiter_ ? find_problems(now) : state::Problems();
+    auto problems = arbiter_ ? find_problems(now) : status::Problems();
     for (const auto& problem : problems) {
-        if (std::ranges::count(problems_.value, problem.cause, &state::Problem::cause) != 0) continue;
+        if (std::ranges::count(problems_.value, problem.cause, &status::Problem::cause) != 0) continue;
         const auto alert = alert_of(problem, {});
         out_.emit(now, events::daemon_event(ev::vrrp_problem, Level::warning, alert.summary + ": " + alert.detail));
     }

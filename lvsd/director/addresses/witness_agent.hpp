@@ -8,7 +8,7 @@
 #include <string>
 
 #include "lvsd/director/config/running_config.hpp"
-#include "lvsd/witness/witness.hpp"
+#include "lvsd/failover/witness/witness.hpp"
 
 namespace lvs::director {
 
@@ -18,8 +18,8 @@ public:
         : config_(config), replica_(replica), handoff_(handoff), out_(out) {}
 
     void on_demand(Time now, model::Demand demand);
-    void on_partners(const peers::Partners& partners);
-    void on_ballot(Time now, const peers::Ballot& ballot);
+    void on_partners(const heartbeat::Partners& partners);
+    void on_ballot(Time now, const heartbeat::Ballot& ballot);
     void on_answer(const witness::Answer& answer);
     void run(Time now, const Call& call, const dbus::Takeover& command);
     void update(Time now);
@@ -49,7 +49,7 @@ private:
     [[nodiscard]] std::vector<IpAddress> unserved(Time now, Duration at_least) const;
     void configure(Time now);
     void find_expiring(Time now);
-    [[nodiscard]] state::Problems find_problems(Time now) const;
+    [[nodiscard]] status::Problems find_problems(Time now) const;
     void show(Time now);
 
     RunningConfig& config_;
@@ -67,8 +67,8 @@ private:
     witness::Addresses expiring_;
     Time expired_{};  // when the last one was found
     Deadline next_expiry_;
-    Versioned<state::Problems> problems_;
-    Versioned<state::Witness> shown_;
+    Versioned<status::Problems> problems_;
+    Versioned<status::Witness> shown_;
 };
 
 }  // namespace lvs::director

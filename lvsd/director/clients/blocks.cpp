@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "lvsd/base/messages.hpp"
-#include "lvsd/model/late_binding.hpp"
+#include "lvsd/config/model/late_binding.hpp"
 #include "lvsd/proxy/http/forwarded.hpp"
 
 namespace lvs::director {

@@ -4,9 +4,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "lvsd/balancing/engine/convert.hpp"
 #include "lvsd/base/hash.hpp"
 #include "lvsd/director/addresses/router_groups.hpp"
-#include "lvsd/engine/convert.hpp"
 
 namespace lvs::director {
 namespace {
@@ -18,10 +18,10 @@ std::uint64_t link_id(const Endpoint& server) {
     return hash_of(to_string(server));
 }
 
-const peers::RemoteChoice* find_choice(const RemoteChoices& remote, std::uint64_t service) {
-    const auto found = std::ranges::lower_bound(remote.choices, service, {}, &peers::Choice::service);
+const heartbeat::RemoteChoice* find_choice(const RemoteChoices& remote, std::uint64_t service) {
+    const auto found = std::ranges::lower_bound(remote.choices, service, {}, &heartbeat::Choice::service);
     const bool counts =
-        found != remote.choices.end() && found->service == service && found->rank != peers::Rank::backup;
+        found != remote.choices.end() && found->service == service && found->rank != heartbeat::Rank::backup;
     return counts ? &*found : nullptr;
 }
 
@@ -62,13 +62,13 @@ void Choices::wake_at(Time now, Time time) {
     if (time > now) deadline_ = std::min(time, deadline_.value_or(time));
 }
 
-bool Choices::update_intruder(Time now, Service& service, bool holds, const peers::Choice* other) {
-    const auto other_rank = other != nullptr ? other->rank : peers::Rank::backup;
+bool Choices::update_intruder(Time now, Service& service, bool holds, const heartbeat::Choice* other) {
+    const auto other_rank = other != nullptr ? other->rank : heartbeat::Rank::backup;
     if (service.second_since && now >= *service.second_since + kSettleTime)
         service.intruder_until = now + kIntruderTime;
-    if (!holds || other_rank == peers::Rank::former_master) service.intruder_until = {};
+    if (!holds || other_rank == heartbeat::Rank::former_master) service.intruder_until = {};
     const bool is_second =
-        holds && !service.is_settled && !service.routers.empty() && other_rank == peers::Rank::master;
+        holds && !service.is_settled && !service.routers.empty() && other_rank == heartbeat::Rank::master;
     if (is_second) {
         if (!service.second_since) service.second_since = now;
         wake_at(now, *service.second_since + kSettleTime);
@@ -79,9 +79,9 @@ bool Choices::update_intruder(Time now, Service& service, bool holds, const peer
     return now < service.intruder_until;
 }
 
-peers::Rank Choices::update_rank(Time now, Service& service, const engine::ServiceStatus& status, bool holds,
-                                 const peers::Choice* other) {
-    using enum peers::Rank;
+heartbeat::Rank Choices::update_rank(Time now, Service& service, const engine::ServiceStatus& status, bool holds,
+                                     const heartbeat::Choice* other) {
+    using enum heartbeat::Rank;
     const auto* server = chosen_server(status);
     const auto choice = server != nullptr ? link_id(server->address) : 0;
     const bool works = server != nullptr && (server->state == engine::ServerState::up || server->is_last_resort) &&
@@ -106,9 +106,9 @@ peers::Rank Choices::update_rank(Time now, Service& service, const engine::Servi
     return holds ? new_master : backup;
 }
 
-bool Choices::should_follow(Time now, Service& service, peers::Rank rank, const peers::RemoteChoice* other) {
+bool Choices::should_follow(Time now, Service& service, heartbeat::Rank rank, const heartbeat::RemoteChoice* other) {
     const bool loses_tie = other != nullptr && other->rank == rank && other->wins_ties;
-    if (!loses_tie || rank != peers::Rank::master || service.routers.empty()) {
+    if (!loses_tie || rank != heartbeat::Rank::master || service.routers.empty()) {
         service.tied_since.reset();
         return loses_tie || (other != nullptr && other->rank > rank);
     }
@@ -138,7 +138,7 @@ void Choices::update(Time now, engine::Engine& engine, const RemoteChoices& remo
         engine.follow(now, service.name, followed, !holds, out);
         if (engine.generation() != generation) deadline_ = now;  // the rank may be another one now
         if (status.choice) own_.push_back({id, link_id(status.choice->server), rank});
-        const bool follows_master = followed && other != nullptr && other->rank == peers::Rank::master;
+        const bool follows_master = followed && other != nullptr && other->rank == heartbeat::Rank::master;
         if (holds || followed) authorities_.push_back({service.name, follows_master});
         has_all &= other != nullptr;
     }

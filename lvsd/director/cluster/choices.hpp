@@ -9,7 +9,7 @@
 //   master         holds the address of the service, and has served it for kSettleTime or with the choice of its predecessor
 //   former_master  was `master` less than kFormerTime ago, and its server is the same and still works
 //   new_master     holds the address, and is not `master` yet
-//   backup         everything else, and a director in doubt (lvsd/engine/choice.cpp); nobody follows it
+//   backup         everything else, and a director in doubt (lvsd/balancing/engine/choice.cpp); nobody follows it
 //
 // So a director that preempts, or that returns from a partition, takes the choice of the director that had the clients. In
 // a cluster without virtual routers, every director that serves holds the address.
@@ -25,8 +25,8 @@
 #include <string>
 #include <vector>
 
-#include "lvsd/engine/engine.hpp"
-#include "lvsd/peers/peers.hpp"
+#include "lvsd/balancing/engine/engine.hpp"
+#include "lvsd/cluster/heartbeat/heartbeat.hpp"
 
 namespace lvs::director {
 
@@ -34,9 +34,9 @@ inline constexpr Duration kSettleTime = std::chrono::seconds(2), kFormerTime = s
 inline constexpr Duration kIntruderTime = std::chrono::seconds(10);
 
 struct RemoteChoices {
-    bool is_on = false;                          // the cluster link
-    bool has_handshake = false;                  // a director has sent a message, but is not trusted yet
-    std::vector<peers::RemoteChoice> choices{};  // as peers::Channel::choices()
+    bool is_on = false;                              // the cluster link
+    bool has_handshake = false;                      // a director has sent a message, but is not trusted yet
+    std::vector<heartbeat::RemoteChoice> choices{};  // as heartbeat::Channel::choices()
 };
 
 struct Authority {  // clients get the choice of this service, here or on the director that this one follows
@@ -53,7 +53,7 @@ public:
 
     // False while a director that starts must still listen for the master's choices.
     [[nodiscard]] bool has_listened() const { return has_listened_; }
-    [[nodiscard]] const std::vector<peers::Choice>& own() const { return own_; }
+    [[nodiscard]] const std::vector<heartbeat::Choice>& own() const { return own_; }
     [[nodiscard]] const std::vector<Authority>& authorities() const { return authorities_; }
     [[nodiscard]] std::vector<engine::KnownChoice> known(const engine::Engine& engine) const;
     [[nodiscard]] const std::set<ipvs::ServiceKey>& keys() const { return keys_; }  // the keys of these services
@@ -70,15 +70,16 @@ private:
         Time former_until{};
         std::uint64_t served = 0;  // the id of its last choice as `master`
     };
-    [[nodiscard]] bool update_intruder(Time now, Service& service, bool holds, const peers::Choice* other);
-    [[nodiscard]] peers::Rank update_rank(Time now, Service& service, const engine::ServiceStatus& status, bool holds,
-                                          const peers::Choice* other);
-    [[nodiscard]] bool should_follow(Time now, Service& service, peers::Rank rank, const peers::RemoteChoice* other);
+    [[nodiscard]] bool update_intruder(Time now, Service& service, bool holds, const heartbeat::Choice* other);
+    [[nodiscard]] heartbeat::Rank update_rank(Time now, Service& service, const engine::ServiceStatus& status,
+                                              bool holds, const heartbeat::Choice* other);
+    [[nodiscard]] bool should_follow(Time now, Service& service, heartbeat::Rank rank,
+                                     const heartbeat::RemoteChoice* other);
     void wake_at(Time now, Time time);
 
     std::map<std::uint64_t, Service> services_;  // by their id on the cluster link
     std::set<ipvs::ServiceKey> keys_;
-    std::vector<peers::Choice> own_;
+    std::vector<heartbeat::Choice> own_;
     std::vector<Authority> authorities_;
     std::optional<Time> begun_, deadline_;
     bool has_listened_ = false;

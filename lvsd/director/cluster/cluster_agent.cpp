@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "lvsd/balancing/engine/convert.hpp"
 #include "lvsd/base/messages.hpp"
 #include "lvsd/director/output.hpp"
 #include "lvsd/director/status/cluster_status.hpp"
-#include "lvsd/engine/convert.hpp"
 
 namespace lvs::director {
 namespace {
@@ -353,25 +353,25 @@ void ClusterAgent::describe(Readings& readings) const {
         const auto& revision = entry.revision;
         cluster.history.push_back({revision.number, wall(entry.applied), revision.user, revision.director,
                                    revision.summary, revision.is_local, &entry == head,
-                                   entry.lapses() ? wall(*entry.lapses()) : state::WallTime{},
+                                   entry.lapses() ? wall(*entry.lapses()) : status::WallTime{},
                                    parent_number(history_, entry)});
     }
-    if (replica_.is_clone()) problems.push_back({state::Cause::clone});
+    if (replica_.is_clone()) problems.push_back({status::Cause::clone});
     for (const auto& fork : branches_.forks())
-        problems.push_back({state::Cause::config_fork, fork_text(fork), fork.member});
+        problems.push_back({status::Cause::config_fork, fork_text(fork), fork.member});
     if (is_stale_.value)
         readings.daemon.notes.emplace_back(
             "this director does not preempt, because a member may have a newer configuration");
-    add_error(problems, state::Cause::config_behind, key_failure());
+    add_error(problems, status::Cause::config_behind, key_failure());
     const bool has_lost_key = files_.cluster.channel && !files_.key && replica_.key().empty();
-    add_error(problems, state::Cause::config_behind, has_lost_key ? to_string(files_.key.error()) : behind_.value);
+    add_error(problems, status::Cause::config_behind, has_lost_key ? to_string(files_.key.error()) : behind_.value);
     if (settings_.value.is_applying) {  // the files follow in a moment
         readings.daemon.config.changed = {};
         readings.daemon.config.changed_error.clear();
     }
     // A disk that refuses the handoff, too, is one problem.
-    if (std::ranges::count(problems, state::Cause::state_not_stored, &state::Problem::cause) == 0)
-        add_error(problems, state::Cause::state_not_stored, store_failure());
+    if (std::ranges::count(problems, status::Cause::state_not_stored, &status::Problem::cause) == 0)
+        add_error(problems, status::Cause::state_not_stored, store_failure());
     std::ranges::move(unknown_directors(files_), std::back_inserter(readings.daemon.notes));
 }
 

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The director as a member of its cluster. It owns the replica and the history (lvsd/cluster), has them stored, and has the
+// The director as a member of its cluster. It owns the replica and the history (lvsd/cluster/replication), has them stored, and has the
 // head of the history and the cluster's key written to their files. Pure. Owner: the director.
 #pragma once
 
-#include "lvsd/cluster/branches.hpp"
-#include "lvsd/cluster/replica.hpp"
+#include "lvsd/cluster/replication/branches.hpp"
+#include "lvsd/cluster/replication/replica.hpp"
 #include "lvsd/director/part.hpp"
 #include "lvsd/director/status/snapshot.hpp"
 

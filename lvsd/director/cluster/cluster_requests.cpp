@@ -253,7 +253,7 @@ std::optional<dbus::Answer> ClusterRequests::answer_to(Time, const AwaitArrival&
     const auto has_stored = [&](cluster::DirectorId id) { return replica_.has_stored(id, what.topic, what.version); };
     if (!is_late && !(has_stored(replica_.id()) && std::ranges::all_of(replica_.connected(), has_stored)))
         return std::nullopt;
-    auto out = json::parse(state::to_utf8(what.answer)).as_object();
+    auto out = json::parse(status::to_utf8(what.answer)).as_object();
     json::array directors{{{"name", replica_.name()}, {"arrived", true}}};
     for (const auto& member : replica_.members())
         directors.push_back(

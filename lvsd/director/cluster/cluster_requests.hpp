@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The operator's commands to the cluster as a whole, and all replies that wait for other members (lvsd/dbus/api.md).
+// The operator's commands to the cluster as a whole, and all replies that wait for other members (lvsd/api/dbus/api.md).
 // Each request gets exactly one Reply, at once or from update(). Pure. Owner: the director.
 #pragma once
 

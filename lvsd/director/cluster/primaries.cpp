@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "lvsd/config/model/wanted_role.hpp"
 #include "lvsd/director/status/event_of.hpp"
-#include "lvsd/model/wanted_role.hpp"
 
 namespace lvs::director {
 namespace {

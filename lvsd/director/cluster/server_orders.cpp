@@ -5,11 +5,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "lvsd/balancing/engine/convert.hpp"
+#include "lvsd/config/model/pools.hpp"
 #include "lvsd/director/commands/replies.hpp"
 #include "lvsd/director/output.hpp"
 #include "lvsd/director/status/event_of.hpp"
-#include "lvsd/engine/convert.hpp"
-#include "lvsd/model/pools.hpp"
 
 namespace lvs::director {
 namespace {

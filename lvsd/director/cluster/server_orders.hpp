@@ -17,10 +17,10 @@
 #include <string>
 #include <vector>
 
-#include "lvsd/cluster/replica.hpp"
-#include "lvsd/dbus/command.hpp"
-#include "lvsd/engine/engine.hpp"
-#include "lvsd/state/events.hpp"
+#include "lvsd/api/dbus/command.hpp"
+#include "lvsd/balancing/engine/engine.hpp"
+#include "lvsd/cluster/replication/replica.hpp"
+#include "lvsd/status/events.hpp"
 
 namespace lvs::director {
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Carries the letters of the timeline (lvsd/timeline) between its driver and the replication link. Pure. Owner: the director.
+// Carries the letters of the timeline (lvsd/cluster/timeline) between its driver and the replication link. Pure. Owner: the director.
 #pragma once
 
 #include <map>

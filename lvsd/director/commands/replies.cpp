@@ -8,7 +8,7 @@
 #include <ranges>
 
 #include "lvsd/base/suggest.hpp"
-#include "lvsd/state/state.hpp"
+#include "lvsd/status/status.hpp"
 
 namespace lvs::director {
 namespace {
@@ -180,7 +180,7 @@ Answer plan_answer(const engine::Plan& plan, const std::vector<config::Diagnosti
 }
 
 Answer rollout_answer(const Answer& plan, const cluster::Rollout& rollout) {
-    auto out = json::parse(state::to_utf8(plan.text)).as_object();
+    auto out = json::parse(status::to_utf8(plan.text)).as_object();
     json::array directors;
     for (auto [id, name, epoch, result, vote] : rollout.directors()) {
         std::erase(vote.notes, std::string_view(out.at("notice").as_string()));  // this director has the same one
@@ -194,7 +194,7 @@ Answer rollout_answer(const Answer& plan, const cluster::Rollout& rollout) {
 }
 
 Answer dry_run_answer(const Answer& plan, const std::vector<Refusal>& refusals) {
-    auto out = json::parse(state::to_utf8(plan.text)).as_object();
+    auto out = json::parse(status::to_utf8(plan.text)).as_object();
     out["dry_run"] = true;
     auto& list = out["refusals"].emplace_array();
     for (const auto& [director, text] : refusals)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Builds the answers to D-Bus callers (lvsd/dbus/api.md), and parses the servers and overrides in their commands. Pure.
+// Builds the answers to D-Bus callers (lvsd/api/dbus/api.md), and parses the servers and overrides in their commands. Pure.
 #pragma once
 
 #include <expected>
@@ -8,11 +8,11 @@
 #include <string>
 #include <vector>
 
-#include "lvsd/cluster/rollout.hpp"
+#include "lvsd/api/dbus/command.hpp"
+#include "lvsd/balancing/engine/engine.hpp"
+#include "lvsd/balancing/engine/plan.hpp"
+#include "lvsd/cluster/replication/rollout.hpp"
 #include "lvsd/config/config.hpp"
-#include "lvsd/dbus/command.hpp"
-#include "lvsd/engine/engine.hpp"
-#include "lvsd/engine/plan.hpp"
 
 namespace lvs::director {
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The operator's commands to servers (lvsd/dbus/api.md). Pure. Owner: Commands.
+// The operator's commands to servers (lvsd/api/dbus/api.md). Pure. Owner: Commands.
 //
 //   rights ─► plan and guard ─► votes of the connected members ─► rights and guard again ─► orders and events
 //   ─► the checks of servers that return (check_waits.hpp)

@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <set>
 
+#include "lvsd/config/model/pools.hpp"
 #include "lvsd/director/commands/replies.hpp"
-#include "lvsd/model/pools.hpp"
 
 namespace lvs::director {
 namespace {

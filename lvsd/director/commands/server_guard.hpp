@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "lvsd/balancing/engine/plan.hpp"
 #include "lvsd/director/config/running_config.hpp"
-#include "lvsd/engine/plan.hpp"
 
 namespace lvs::director {
 

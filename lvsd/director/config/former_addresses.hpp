@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "lvsd/engine/engine.hpp"
-#include "lvsd/model/host_addresses.hpp"
+#include "lvsd/balancing/engine/engine.hpp"
+#include "lvsd/config/model/host_addresses.hpp"
 
 namespace lvs::director {
 

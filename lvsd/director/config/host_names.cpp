@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "lvsd/base/messages.hpp"
-#include "lvsd/runner/resolver.hpp"
+#include "lvsd/net/names/resolver.hpp"
 
 namespace lvs::director {
 namespace {
@@ -17,8 +17,8 @@ using std::chrono::seconds;
 constexpr Duration kShortestPause = seconds(2), kLongestPause = seconds(30), kAfterFailure = seconds(5);
 constexpr Duration kPausePerName = std::chrono::milliseconds(30);  // each lookup starts a process
 
-std::optional<runner::Answer> answer_in(const runner::CommandEnd& end, const model::HostKey& key) {
-    return end.is_success() ? runner::parse_answer(end.output, key) : std::nullopt;
+std::optional<resolver::Answer> answer_in(const runner::CommandEnd& end, const model::HostKey& key) {
+    return end.is_success() ? resolver::parse_answer(end.output, key) : std::nullopt;
 }
 
 std::string describe(const std::vector<model::HostRecord>& records) {
@@ -32,8 +32,8 @@ std::string describe(const std::vector<model::HostRecord>& records) {
 
 std::string describe_failed_lookup(const model::HostKey& key, const runner::CommandEnd& end,
                                    const std::string& result) {
-    using enum runner::LookupStatus;
-    const auto ended_with = [&end](runner::LookupStatus status) {
+    using enum resolver::LookupStatus;
+    const auto ended_with = [&end](resolver::LookupStatus status) {
         return end.how == runner::CommandEnd::How::exited && end.number == static_cast<int>(status);
     };
     if (ended_with(no_address)) return fmt::format("{} has no {} address; {}", key.name, to_string(key.family), result);
@@ -49,7 +49,7 @@ std::string describe_failed_lookup(const model::HostKey& key, const runner::Comm
 }  // namespace
 
 std::vector<model::HostRecord> records_in(const runner::CommandEnd& answer, const model::HostKey& key) {
-    return answer_in(answer, key).value_or(runner::Answer{}).records;
+    return answer_in(answer, key).value_or(resolver::Answer{}).records;
 }
 
 model::HostAddresses HostNames::known_for(const model::Config& config) const {
@@ -91,7 +91,7 @@ bool HostNames::is_waiting_for_address() const {
 
 void HostNames::on_answer(Time now, const model::HostKey& key, const runner::CommandEnd& end,
                           std::vector<events::Event>& out) {
-    using Transport = runner::Answer::Transport;
+    using Transport = resolver::Answer::Transport;
     const auto found = names_.find(key);
     if (found == names_.end() || !found->second.is_asked) return;
     auto& name = found->second;

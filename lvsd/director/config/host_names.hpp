@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The addresses of servers that the configuration names by host names (`resolve`) or by SRV records. lvsd-resolver does
-// each lookup (lvsd/runner/resolver.hpp), so lvsd never waits for a name service and never parses DNS.
+// each lookup (lvsd/net/names/resolver.hpp), so lvsd never waits for a name service and never parses DNS.
 //
 // A name keeps its last addresses until an answer has others. It is asked again after its TTL, but after 30 seconds at
 // the latest, because Docker gives ten minutes to addresses that can change at any time.
@@ -11,10 +11,10 @@
 #include <optional>
 #include <vector>
 
+#include "lvsd/base/runner/command.hpp"
+#include "lvsd/config/model/host_addresses.hpp"
 #include "lvsd/director/versioned.hpp"
-#include "lvsd/model/host_addresses.hpp"
-#include "lvsd/runner/command.hpp"
-#include "lvsd/state/events.hpp"
+#include "lvsd/status/events.hpp"
 
 namespace lvs::director {
 

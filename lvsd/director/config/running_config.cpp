@@ -218,9 +218,9 @@ void RunningConfig::describe(Readings& readings) const {
     daemon.config.generation = reloads();
     daemon.config.loaded = wall_time_in(readings, loaded_.value);
     for (const auto& failure : names_.failures())
-        readings.problems.push_back({state::Cause::lookup, failure});
+        readings.problems.push_back({status::Cause::lookup, failure});
     for (const auto& conflict : resolution().name_conflicts)
-        readings.problems.push_back({state::Cause::name_conflict, conflict});
+        readings.problems.push_back({status::Cause::name_conflict, conflict});
     std::ranges::copy(resolution().full_nat.notes, std::back_inserter(daemon.notes));
     std::ranges::copy(resolution().additions.notes, std::back_inserter(daemon.notes));
     readings.full_nat = &resolution().full_nat.shown;

@@ -103,13 +103,13 @@ void HealthMonitor::derive_trackers() {
 void HealthMonitor::describe(Readings& readings) const {
     readings.daemon.self_check_fault = self_check_.fault();
     readings.daemon.self_check_error = self_check_.why();
-    add_error(readings.problems, state::Cause::check_skipped, skipped_.failure());
+    add_error(readings.problems, status::Cause::check_skipped, skipped_.failure());
     side_.add_problems(readings.problems);
     tracked_.add_problems(readings.problems);
     readings.obstacles = &host_.facts().obstacles;
     for (const auto& [service, obstacle] : host_.facts().obstacles) {
         if (engine_.service(service) == nullptr) continue;
-        readings.problems.push_back({state::Cause::obstacle, obstacle.text, service});
+        readings.problems.push_back({status::Cause::obstacle, obstacle.text, service});
         break;  // the others have the alert service-down
     }
     for (const auto& [tracker, result] : desired_.trackers.value)

@@ -10,8 +10,8 @@
 
 #include "checkers/checkers.hpp"
 #include "checkers/wire.hpp"
-#include "lvsd/engine/engine.hpp"
-#include "lvsd/state/events.hpp"
+#include "lvsd/balancing/engine/engine.hpp"
+#include "lvsd/status/events.hpp"
 
 namespace lvs::director {
 

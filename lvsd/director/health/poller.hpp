@@ -42,7 +42,7 @@ private:
     Deadline next_poll_, next_count_;
     Outliers outliers_;
     FailedClients failed_clients_;
-    std::map<std::string, state::FullNatStatus> full_nat_;  // by service, as of `resolution_`
+    std::map<std::string, status::FullNatStatus> full_nat_;  // by service, as of `resolution_`
     LastSeen reload_, resolution_;
 };
 

@@ -65,7 +65,7 @@ bool SelfCheck::update(Time now, const Inputs& inputs) {
                                                  "net.ipv6.conf.all.forwarding is 0, but a service uses NAT",
                                                  inputs.proxy_error,
                                                  inputs.obstacle};
-    using Fault = state::SelfCheckFault;
+    using Fault = status::SelfCheckFault;
     constexpr std::array kKinds{Fault::ipvs,       Fault::checks, Fault::forwarding,
                                 Fault::forwarding, Fault::proxy,  Fault::forwarding};
     fault_ = Fault::none;

@@ -10,10 +10,10 @@
 #include <set>
 #include <string>
 
+#include "lvsd/balancing/engine/engine.hpp"
+#include "lvsd/config/model/model.hpp"
 #include "lvsd/director/versioned.hpp"
-#include "lvsd/engine/engine.hpp"
-#include "lvsd/model/model.hpp"
-#include "lvsd/state/state.hpp"
+#include "lvsd/status/status.hpp"
 
 namespace lvs::director {
 
@@ -45,7 +45,7 @@ public:
     // after a delay, because the kernel may refuse a single command and the checker may be restarting. A fault of the
     // proxy counts at once.
     [[nodiscard]] bool update(Time now, const Inputs& inputs);
-    [[nodiscard]] state::SelfCheckFault fault() const { return fault_; }
+    [[nodiscard]] status::SelfCheckFault fault() const { return fault_; }
     [[nodiscard]] const std::string& why() const { return why_; }  // empty: it can balance traffic
 
 private:
@@ -55,7 +55,7 @@ private:
     bool needs_ipvs_ = false, needs_checks_ = false, needs_forwarding4_ = false, needs_forwarding6_ = false;
     bool has_updated_ = false;
     std::array<std::optional<Time>, kFaults> since_;
-    state::SelfCheckFault fault_ = state::SelfCheckFault::none;
+    status::SelfCheckFault fault_ = status::SelfCheckFault::none;
     std::string why_;
 };
 

@@ -42,7 +42,7 @@ void SideChecks::add_logins(const engine::Engine& engine, const ipvs::SourceNat&
                 if (source.family() != check->target.address.family()) continue;
                 const auto detail =
                     fmt::format("{} has blocked {} (error 1129)", to_string(check->target), to_string(source));
-                out.try_emplace({check->target, model::ServerCondition::blocked, state::Cause::source_blocked, detail},
+                out.try_emplace({check->target, model::ServerCondition::blocked, status::Cause::source_blocked, detail},
                                 login_from(source, *check));
             }
         }
@@ -58,7 +58,7 @@ void SideChecks::add_sentinels(const engine::CheckWanted& of_server, Wanted& out
         auto alone = of_server;
         alone.check.params.insert_or_assign("sentinels", std::vector{sentinel});
         const auto detail = fmt::format("{} names no primary of {}", sentinel, name);
-        out.try_emplace({alone.target, model::ServerCondition::no_majority, state::Cause::sentinel, detail}, alone);
+        out.try_emplace({alone.target, model::ServerCondition::no_majority, status::Cause::sentinel, detail}, alone);
     }
 }
 
@@ -88,10 +88,10 @@ bool SideChecks::on_run(model::CheckId id, model::ServerCondition found) {
     return true;
 }
 
-void SideChecks::add_problems(state::Problems& out) const {
+void SideChecks::add_problems(status::Problems& out) const {
     for (const auto& [purpose, id] : ids_) {
         if (found_.value.at(id) != purpose.fault) continue;
-        const state::Problem problem{purpose.cause, purpose.detail};
+        const status::Problem problem{purpose.cause, purpose.detail};
         if (std::ranges::count(out, problem) == 0) out.push_back(problem);
     }
 }

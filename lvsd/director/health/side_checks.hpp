@@ -15,9 +15,9 @@
 #include <vector>
 
 #include "ipvs/source_nat.hpp"
+#include "lvsd/balancing/engine/engine.hpp"
 #include "lvsd/director/part.hpp"
-#include "lvsd/engine/engine.hpp"
-#include "lvsd/state/problems.hpp"
+#include "lvsd/status/problems.hpp"
 
 namespace lvs::director {
 
@@ -28,14 +28,14 @@ public:
                                                              const ipvs::SourceNat& stock);
     // False if the check is not one of these.
     bool on_run(model::CheckId id, model::ServerCondition found);
-    void add_problems(state::Problems& out) const;
+    void add_problems(status::Problems& out) const;
     [[nodiscard]] std::uint64_t generation() const { return found_.generation; }
 
 private:
     struct Purpose {
         Endpoint server;
         model::ServerCondition fault{};  // a run that finds it raises the problem
-        state::Cause cause{};
+        status::Cause cause{};
         std::string detail;
         friend auto operator<=>(const Purpose&, const Purpose&) = default;
     };

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "lvsd/model/wanted_role.hpp"
+#include "lvsd/config/model/wanted_role.hpp"
 
 namespace lvs::director {
 
@@ -65,10 +65,10 @@ std::optional<model::TrackerResult> TrackerChecks::result_of(const model::Tracke
     return found->second.result;
 }
 
-void TrackerChecks::add_problems(state::Problems& out) const {
+void TrackerChecks::add_problems(status::Problems& out) const {
     for (const auto& [check, tracked] : checks_)
         if (const auto reason = skipped_.value.find(tracked.id); reason != skipped_.value.end())
-            out.push_back({state::Cause::tracker_check, reason->second, tracked.tracker});
+            out.push_back({status::Cause::tracker_check, reason->second, tracked.tracker});
 }
 
 }  // namespace lvs::director

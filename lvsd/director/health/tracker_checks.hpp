@@ -26,7 +26,7 @@ public:
 
     // Absent: there is none yet, or the tracker is of another kind.
     [[nodiscard]] std::optional<model::TrackerResult> result_of(const model::Tracker& tracker) const;
-    void add_problems(state::Problems& out) const;
+    void add_problems(status::Problems& out) const;
     [[nodiscard]] std::uint64_t generation() const { return skipped_.generation; }
 
 private:

@@ -5,8 +5,8 @@
 
 #include <utility>
 
+#include "lvsd/base/io/route.hpp"
 #include "lvsd/director/status/event_of.hpp"
-#include "lvsd/runtime/route.hpp"
 
 namespace lvs::director {
 
@@ -121,8 +121,8 @@ void AddressIo::poll() {
     if (unassigned_.poll(is_local_address)) callbacks_.on_change();
 }
 
-void AddressIo::add_problems(state::Problems& out) const {
-    using state::Cause;
+void AddressIo::add_problems(status::Problems& out) const {
+    using status::Cause;
     if (!applied_) out.push_back({Cause::routers_not_running, to_string(applied_.error())});
     add_error(out, Cause::tracker_script, routers_.script_failure());
     for (const auto& [tracker, error] : routers_.route_failures())

@@ -21,7 +21,7 @@
 #include "lvsd/director/io/run.hpp"
 #include "lvsd/director/loop/drivers.hpp"
 #include "lvsd/director/status/snapshot.hpp"
-#include "lvsd/warden/io/handoff.hpp"
+#include "lvsd/failover/warden/io/handoff.hpp"
 
 namespace lvs::director {
 
@@ -61,7 +61,7 @@ public:
     [[nodiscard]] bool routers_run() const { return routers_.service() != nullptr; }
     [[nodiscard]] std::optional<vrrp::Snapshot> read_routers()
         const;  // waits for the VRRP thread; absent: there is none
-    void add_problems(state::Problems& out) const;
+    void add_problems(status::Problems& out) const;
     void add_readings(Readings& out) const;
 
 private:

@@ -11,13 +11,13 @@
 #include <cstring>
 #include <thread>
 
+#include "lvsd/base/io/clock.hpp"
+#include "lvsd/base/io/interface.hpp"
+#include "lvsd/base/io/neighbors.hpp"
+#include "lvsd/base/io/socket_address.hpp"
+#include "lvsd/base/io/socket_options.hpp"
 #include "lvsd/director/io/drivers/neighbor_prober.hpp"
-#include "lvsd/preflight/io/host_facts.hpp"
-#include "lvsd/runtime/clock.hpp"
-#include "lvsd/runtime/interface.hpp"
-#include "lvsd/runtime/neighbors.hpp"
-#include "lvsd/runtime/socket_address.hpp"
-#include "lvsd/runtime/socket_options.hpp"
+#include "lvsd/host/preflight/io/host_facts.hpp"
 #include "vrrp/io/arp_probe.hpp"
 #include "vrrp/io/socket.hpp"
 

@@ -6,7 +6,7 @@
 #include <functional>
 
 #include "lvsd/director/input.hpp"
-#include "lvsd/state/events.hpp"
+#include "lvsd/status/events.hpp"
 
 namespace lvs::director {
 

@@ -7,9 +7,9 @@
 #include <array>
 #include <string_view>
 
+#include "lvsd/base/io/capabilities.hpp"
 #include "lvsd/base/log.hpp"
 #include "lvsd/base/messages.hpp"
-#include "lvsd/runtime/capabilities.hpp"
 
 namespace lvs::director {
 namespace {

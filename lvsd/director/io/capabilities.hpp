@@ -3,7 +3,7 @@
 // The capabilities that lvsd needs. Its systemd unit has them all; a container has those that its operator lists.
 #pragma once
 
-#include "lvsd/model/model.hpp"
+#include "lvsd/config/model/model.hpp"
 
 namespace lvs::director {
 

@@ -9,9 +9,9 @@
 #include <functional>
 #include <utility>
 
-#include "lvsd/engine/engine.hpp"
-#include "lvsd/runtime/asio.hpp"
-#include "lvsd/state/events.hpp"
+#include "lvsd/balancing/engine/engine.hpp"
+#include "lvsd/base/io/asio.hpp"
+#include "lvsd/status/events.hpp"
 
 namespace lvs::director {
 

@@ -17,14 +17,14 @@ std::uint64_t resident_bytes(pid_t pid) {
 
 }  // namespace
 
-void CheckerStatus::on_start(state::WallTime now) {
-    status_.state = state::CheckerState::starting;
+void CheckerStatus::on_start(status::WallTime now) {
+    status_.state = status::CheckerState::starting;
     status_.since = now;
 }
 
-void CheckerStatus::on_worker(bool up, bool all_run, state::WallTime now) {
-    if (!up) status_.state = state::CheckerState::lost;
-    if (up && all_run) status_.state = state::CheckerState::running;
+void CheckerStatus::on_worker(bool up, bool all_run, status::WallTime now) {
+    if (!up) status_.state = status::CheckerState::lost;
+    if (up && all_run) status_.state = status::CheckerState::running;
     if (!up) ++status_.restarts;
     status_.since = now;
 }
@@ -45,7 +45,7 @@ void CheckerStatus::on_heartbeat(std::size_t worker, std::size_t workers, const 
     }
 }
 
-const state::Checker& CheckerStatus::measure(unsigned workers, unsigned ready, const std::vector<pid_t>& pids) {
+const status::Checker& CheckerStatus::measure(unsigned workers, unsigned ready, const std::vector<pid_t>& pids) {
     status_.configured = workers;
     status_.running = ready;
     status_.pid = pids.empty() ? 0 : static_cast<std::uint32_t>(pids.front());

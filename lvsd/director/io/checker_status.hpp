@@ -7,24 +7,24 @@
 #include <vector>
 
 #include "checkers/wire.hpp"
-#include "lvsd/metrics/metrics.hpp"
-#include "lvsd/state/state.hpp"
+#include "lvsd/api/metrics/metrics.hpp"
+#include "lvsd/status/status.hpp"
 
 namespace lvs::director {
 
 class CheckerStatus {
 public:
-    [[nodiscard]] bool is_started() const { return status_.state != state::CheckerState::off; }
-    void on_start(state::WallTime now);
+    [[nodiscard]] bool is_started() const { return status_.state != status::CheckerState::off; }
+    void on_start(status::WallTime now);
     // A worker has started (`up`) or was lost. `all_run`: all workers are running now.
-    void on_worker(bool up, bool all_run, state::WallTime now);
+    void on_worker(bool up, bool all_run, status::WallTime now);
     void on_heartbeat(std::size_t worker, std::size_t workers, const checkers::wire::Heartbeat& heartbeat,
                       metrics::Stats& stats);
     // `ready` of the configured `workers` run; reads how much memory the processes use.
-    [[nodiscard]] const state::Checker& measure(unsigned workers, unsigned ready, const std::vector<pid_t>& pids);
+    [[nodiscard]] const status::Checker& measure(unsigned workers, unsigned ready, const std::vector<pid_t>& pids);
 
 private:
-    state::Checker status_;
+    status::Checker status_;
     std::vector<checkers::wire::Heartbeat> heartbeats_;  // the last of each worker
 };
 

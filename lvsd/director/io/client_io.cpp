@@ -4,9 +4,9 @@
 #include <fstream>
 #include <utility>
 
+#include "lvsd/base/io/clock.hpp"
 #include "lvsd/director/status/event_of.hpp"
-#include "lvsd/firewall/io/nftables.hpp"
-#include "lvsd/runtime/clock.hpp"
+#include "lvsd/host/firewall/io/nftables.hpp"
 
 namespace lvs::director {
 namespace {

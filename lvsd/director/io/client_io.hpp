@@ -10,7 +10,7 @@
 #include "lvsd/director/io/callbacks.hpp"
 #include "lvsd/director/loop/drivers.hpp"
 #include "lvsd/proxy/io/manager.hpp"
-#include "lvsd/state/problems.hpp"
+#include "lvsd/status/problems.hpp"
 
 namespace lvs::director {
 
@@ -22,7 +22,7 @@ public:
     void remove_blocks() override { table_.remove(); }
     void carry_out(const CountClients& count) override;
     [[nodiscard]] bool is_writing_blocks() const { return !table_.is_settled() && table_.error().empty(); }
-    void add_problems(state::Problems& out) const { add_error(out, state::Cause::block, table_.error()); }
+    void add_problems(status::Problems& out) const { add_error(out, status::Cause::block, table_.error()); }
 
 private:
     void on_table(ipvs::NftTable::News news) const;

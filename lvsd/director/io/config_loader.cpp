@@ -8,14 +8,14 @@
 #include <filesystem>
 #include <span>
 
-#include "lvsd/cluster/io/bundle_files.hpp"
+#include "lvsd/base/io/runtime.hpp"
+#include "lvsd/cluster/replication/io/bundle_files.hpp"
 #include "lvsd/director/io/address_probe.hpp"
 #include "lvsd/director/io/drivers/certificates.hpp"
 #include "lvsd/director/io/path_faults.hpp"
 #include "lvsd/director/io/port_probe.hpp"
 #include "lvsd/director/io/run.hpp"
-#include "lvsd/preflight/io/host_facts.hpp"
-#include "lvsd/runtime/runtime.hpp"
+#include "lvsd/host/preflight/io/host_facts.hpp"
 
 namespace lvs::director {
 namespace {

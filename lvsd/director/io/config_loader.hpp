@@ -6,8 +6,8 @@
 
 #include <functional>
 
+#include "lvsd/base/io/blocking_worker.hpp"
 #include "lvsd/director/io/drivers/cluster_files.hpp"
-#include "lvsd/runtime/blocking_worker.hpp"
 
 namespace lvs::director {
 

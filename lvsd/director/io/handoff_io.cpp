@@ -3,8 +3,8 @@
 
 #include <utility>
 
+#include "lvsd/base/io/fd_link.hpp"
 #include "lvsd/base/messages.hpp"
-#include "lvsd/runtime/fd_link.hpp"
 
 namespace lvs::director {
 
@@ -30,7 +30,7 @@ void HandoffIo::give_handoff(const Handoff& handoff, const model::Config& config
     if (!text_) text_ = file_.print(handoff);
     auto descriptors = store_.make_handoff(config, proxy_.listeners(), *text_);
     if (!descriptors) {
-        failure_ = state::Problem{state::Cause::warden, "cannot " + to_string(descriptors.error())};
+        failure_ = status::Problem{status::Cause::warden, "cannot " + to_string(descriptors.error())};
         emit_(events::daemon_event(ev::start, Level::warning,
                                    failure_->detail + ", so a restart of lvsd will move the addresses"));
         return warden_.set_handoff({});
@@ -41,9 +41,9 @@ void HandoffIo::give_handoff(const Handoff& handoff, const model::Config& config
     warden_.set_handoff(*std::move(descriptors));
 }
 
-void HandoffIo::add_problems(state::Problems& out) const {
-    add_error(out, state::Cause::announce, warden_.claim_failure());
-    add_error(out, state::Cause::warden, warden_.failure());
+void HandoffIo::add_problems(status::Problems& out) const {
+    add_error(out, status::Cause::announce, warden_.claim_failure());
+    add_error(out, status::Cause::warden, warden_.failure());
     if (failure_) out.push_back(*failure_);
 }
 

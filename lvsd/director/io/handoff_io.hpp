@@ -14,9 +14,9 @@
 #include "lvsd/director/io/drivers/warden_client.hpp"
 #include "lvsd/director/io/run.hpp"
 #include "lvsd/director/loop/drivers.hpp"
+#include "lvsd/failover/warden/io/handoff.hpp"
 #include "lvsd/proxy/io/manager.hpp"
-#include "lvsd/state/problems.hpp"
-#include "lvsd/warden/io/handoff.hpp"
+#include "lvsd/status/problems.hpp"
 
 namespace lvs::director {
 
@@ -35,7 +35,7 @@ public:
     void take_over() override { store_.take_over(); }
     void end_lease() override { store_.end_lease(); }
 
-    void add_problems(state::Problems& out) const;
+    void add_problems(status::Problems& out) const;
     [[nodiscard]] warden::HandoffStore& store() { return store_; }
     [[nodiscard]] const Warden& own_warden() const { return warden_; }
 
@@ -45,8 +45,8 @@ private:
     warden::HandoffStore store_;
     StateFile file_;
     Warden warden_;
-    std::optional<std::string> text_;        // the latest handoff, if it has been printed
-    std::optional<state::Problem> failure_;  // why the warden has no handoff
+    std::optional<std::string> text_;         // the latest handoff, if it has been printed
+    std::optional<status::Problem> failure_;  // why the warden has no handoff
 };
 
 }  // namespace lvs::director

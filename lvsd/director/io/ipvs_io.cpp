@@ -30,8 +30,8 @@ void IpvsIo::reconcile_sync_daemons() {
 
 void IpvsIo::on_available() {
     conn_sync_.reconcile_daemons();
-    const auto compares_connections = [](const peers::Member& member) {
-        return member.state == peers::PeerState::present && member.last_report.conn_sync.is_on;
+    const auto compares_connections = [](const heartbeat::Member& member) {
+        return member.state == heartbeat::PeerState::present && member.last_report.conn_sync.is_on;
     };
     if (std::ranges::any_of(channel_.members(), compares_connections)) kernel_.reconciler().want_counters();
     if (conn_sync_.runs_a_daemon()) kernel_.set_sync_refresh_period();
@@ -55,8 +55,8 @@ bool IpvsIo::awaits_first_table() {
     return !kernel_.reconciler().is_settled() && kernel_.status().last_error.empty();
 }
 
-void IpvsIo::add_problems(state::Problems& out) const {
-    using state::Cause;
+void IpvsIo::add_problems(status::Problems& out) const {
+    using status::Cause;
     kernel_.add_problems(out);
     add_error(out, Cause::sync, conn_sync_.failure());
     add_error(out, Cause::sync_exposed, conn_sync_.exposure());

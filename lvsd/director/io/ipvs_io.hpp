@@ -36,7 +36,7 @@ public:
     void stop_table() override { kernel_.stop(); }
 
     [[nodiscard]] bool awaits_first_table();
-    void add_problems(state::Problems& out) const;
+    void add_problems(status::Problems& out) const;
     void add_readings(Readings& out) const;
     [[nodiscard]] KernelDriver& kernel() { return kernel_; }
     [[nodiscard]] ConnSync& conn_sync() { return conn_sync_; }

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <iterator>
 
-#include "lvsd/preflight/io/host_facts.hpp"
+#include "lvsd/host/preflight/io/host_facts.hpp"
 
 namespace lvs::director {
 
@@ -51,17 +51,17 @@ void LinkIo::report_soon() {
 }
 
 bool LinkIo::has_other_member() const {
-    const auto takes_traffic = [](const peers::Member& member) {
+    const auto takes_traffic = [](const heartbeat::Member& member) {
         const auto& announcing = member.last_report.announcing;
-        return member.state == peers::PeerState::present && announcing.membership == peers::Membership::joined &&
-               announcing.is_announcing;
+        return member.state == heartbeat::PeerState::present &&
+               announcing.membership == heartbeat::Membership::joined && announcing.is_announcing;
     };
     return !channel_.is_running() || std::ranges::any_of(channel_.members(), takes_traffic);
 }
 
-void LinkIo::add_problems(state::Problems& out) const {
+void LinkIo::add_problems(status::Problems& out) const {
     std::ranges::move(channel_.problems(), std::back_inserter(out));
-    add_error(out, state::Cause::replication, replication_.failure());
+    add_error(out, status::Cause::replication, replication_.failure());
 }
 
 }  // namespace lvs::director

@@ -9,12 +9,12 @@
 #include <utility>
 #include <vector>
 
-#include "lvsd/cluster/io/link_client.hpp"
+#include "lvsd/cluster/replication/io/link_client.hpp"
 #include "lvsd/director/io/callbacks.hpp"
 #include "lvsd/director/io/drivers/peer_channel.hpp"
 #include "lvsd/director/io/run.hpp"
 #include "lvsd/director/loop/drivers.hpp"
-#include "lvsd/witness/io/client.hpp"
+#include "lvsd/failover/witness/io/client.hpp"
 
 namespace lvs::director {
 
@@ -25,19 +25,19 @@ public:
 
     void configure_links(const Desired& desired) override;
     void reconcile_links(const ClusterSettings& settings) override;
-    void set_choices(const std::vector<peers::Choice>& choices) override { channel_.set_choices(choices); }
-    void set_stances(const std::vector<peers::Stance>& stances) override { channel_.set_stances(stances); }
+    void set_choices(const std::vector<heartbeat::Choice>& choices) override { channel_.set_choices(choices); }
+    void set_stances(const std::vector<heartbeat::Stance>& stances) override { channel_.set_stances(stances); }
     [[nodiscard]] const std::vector<model::AdvertMember>& advert_members() const override {
         return channel_.advert_members();
     }
     void carry_out(cluster::LinkCommand& command) override { replication_.carry_out(std::move(command)); }
-    void carry_out(const peers::Ballot& ballot) override { channel_.send_ballot(ballot); }
+    void carry_out(const heartbeat::Ballot& ballot) override { channel_.send_ballot(ballot); }
     void carry_out(witness::Request& request) override { witness_.send(std::move(request)); }
     void stop_links(bool is_final) override;
 
     void report_soon();                           // the OwnState may have changed; a burst of calls reads it once
     [[nodiscard]] bool has_other_member() const;  // as in Observed
-    void add_problems(state::Problems& out) const;
+    void add_problems(status::Problems& out) const;
     [[nodiscard]] PeerChannel& channel() { return channel_; }
 
 private:

@@ -12,13 +12,13 @@
 #include <memory>
 #include <utility>
 
+#include "lvsd/base/io/advice.hpp"
 #include "lvsd/base/log.hpp"
 #include "lvsd/base/messages.hpp"
-#include "lvsd/cluster/io/bundle_files.hpp"
-#include "lvsd/cluster/io/store_files.hpp"
+#include "lvsd/cluster/replication/io/bundle_files.hpp"
+#include "lvsd/cluster/replication/io/store_files.hpp"
 #include "lvsd/director/io/wall_time.hpp"
-#include "lvsd/preflight/io/host_facts.hpp"
-#include "lvsd/runtime/advice.hpp"
+#include "lvsd/host/preflight/io/host_facts.hpp"
 
 namespace lvs::director {
 namespace {
@@ -51,13 +51,13 @@ std::uint64_t machine_identity() {
                    read_file("/sys/class/dmi/id/product_uuid").value_or(""));
 }
 
-void adapt_advice(state::Snapshot& snapshot) {
+void adapt_advice(status::Snapshot& snapshot) {
     for (auto& alert : snapshot.daemon.alerts)
         alert.command = for_this_host(std::move(alert.command));
 }
 
 bool has_many_routes(const model::Config& config) {
-    constexpr std::size_t kFewRoutes = 100;  // lvsd/dbus/api.md names this number
+    constexpr std::size_t kFewRoutes = 100;  // lvsd/api/dbus/api.md names this number
     std::size_t routes = 0;
     for (const auto& service : config.services)
         routes += service.routes.size();
@@ -122,12 +122,12 @@ Result<void> MainLoop::open_bus(const model::Config& config) {
     if (cluster::has_unfinished_restore(options_.state_dir))
         return fail(std::errc::operation_in_progress, "`lvsctl restore` was interrupted; run it again with --force");
     if (auto listening = operators_.listen(options_.socket_path); !listening) return listening;
-    state::Snapshot first;  // a D-Bus connection keeps the set of properties that it started with
+    status::Snapshot first;  // a D-Bus connection keeps the set of properties that it started with
     first.server_traffic = readings_.server_traffic = config.metrics.server_traffic;
     first.daemon.hostname = readings_.daemon.hostname;
-    state::sum_up(first, {state::Problem{state::Cause::starting}});
+    status::sum_up(first, {status::Problem{status::Cause::starting}});
     adapt_advice(first);
-    operators_.show(std::make_shared<const state::Snapshot>(std::move(first)));
+    operators_.show(std::make_shared<const status::Snapshot>(std::move(first)));
     return {};
 }
 
@@ -297,8 +297,8 @@ void MainLoop::refresh(bool is_screen) {
 }
 
 // A driver remembers a failure until its job works again.
-state::Problems MainLoop::driver_problems() const {
-    state::Problems out;
+status::Problems MainLoop::driver_problems() const {
+    status::Problems out;
     links_.add_problems(out);
     ipvs_->add_problems(out);
     proxy_.add_problems(out);
@@ -309,7 +309,7 @@ state::Problems MainLoop::driver_problems() const {
     return out;
 }
 
-state::Snapshot MainLoop::read_status(Extent extent) {
+status::Snapshot MainLoop::read_status(Extent extent) {
     readings_.problems = driver_problems();
     readings_.wall_offset_ns = steady_offset(readings_.wall_offset_ns, wall_offset_ns());
     auto readings = readings_;
@@ -338,7 +338,7 @@ state::Snapshot MainLoop::read_status(Extent extent) {
 StatusPublisher::Snapshot MainLoop::publish(StatusPublisher::Cause cause) {
     const bool is_wanted = cause == StatusPublisher::Cause::request || operators_.is_watched();
     const auto extent = is_wanted || !has_many_routes(*desired().config) ? Extent::full : Extent::summary;
-    auto snapshot = std::make_shared<state::Snapshot>(read_status(extent));
+    auto snapshot = std::make_shared<status::Snapshot>(read_status(extent));
     if (desired().is_serving()) operators_.set_status_line(status_line(*snapshot));
     if (desired().is_serving() && extent == Extent::full) operators_.emit_alerts(snapshot->daemon.alerts);
     if (desired().is_serving() && extent == Extent::summary) operators_.find_alerts_later();

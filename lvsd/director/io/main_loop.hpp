@@ -7,7 +7,7 @@
 
 #include <optional>
 
-#include "lvsd/cluster/io/store_files.hpp"
+#include "lvsd/cluster/replication/io/store_files.hpp"
 #include "lvsd/director/director.hpp"
 #include "lvsd/director/io/address_io.hpp"
 #include "lvsd/director/io/client_io.hpp"
@@ -51,9 +51,9 @@ private:
     [[nodiscard]] std::optional<vrrp::Snapshot> read_routers() const;
     [[nodiscard]] OwnState read_own_state();
     void refresh(bool is_screen);  // a caller asks: publish the status now
-    [[nodiscard]] state::Problems driver_problems() const;
+    [[nodiscard]] status::Problems driver_problems() const;
     [[nodiscard]] StatusPublisher::Snapshot publish(StatusPublisher::Cause cause);
-    [[nodiscard]] state::Snapshot read_status(Extent extent);
+    [[nodiscard]] status::Snapshot read_status(Extent extent);
 
     [[nodiscard]] Places places() const { return {options_.config_path, options_.state_dir}; }
     [[nodiscard]] const Desired& desired() const { return director_->desired(); }

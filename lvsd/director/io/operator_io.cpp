@@ -6,7 +6,7 @@
 #include "lvsd/base/log.hpp"
 #include "lvsd/base/messages.hpp"
 #include "lvsd/director/io/wall_time.hpp"
-#include "lvsd/preflight/io/host_facts.hpp"
+#include "lvsd/host/preflight/io/host_facts.hpp"
 
 namespace lvs::director {
 
@@ -31,7 +31,7 @@ Result<void> OperatorIo::listen(const std::string& socket_path) {
     bus_->show_events(stream_);
     bus_->on_timeline([this](const events::Query& query, dbus::Reply reply) {
         const auto& shown = publisher_.shown();
-        timeline_.read(query, shown ? shown->cluster : state::Cluster(), std::move(reply));
+        timeline_.read(query, shown ? shown->cluster : status::Cluster(), std::move(reply));
     });
     bus_->on_command([this](const dbus::Command& command, const dbus::Caller& caller, dbus::Reply reply) {
         on_command(command, caller, std::move(reply));
@@ -62,9 +62,9 @@ void OperatorIo::configure_outputs(const model::Config& config) {
     timeline_.set_director(config.cluster.name.empty() ? host_name_ : config.cluster.name);
 }
 
-void OperatorIo::add_problems(state::Problems& out) const {
-    add_error(out, state::Cause::notify, notifier_.failure());
-    add_error(out, state::Cause::events_not_stored, timeline_.failure());
+void OperatorIo::add_problems(status::Problems& out) const {
+    add_error(out, status::Cause::notify, notifier_.failure());
+    add_error(out, status::Cause::events_not_stored, timeline_.failure());
     metrics_.add_problems(out);
 }
 
@@ -87,7 +87,7 @@ metrics::Exposition OperatorIo::scrape(metrics::Format format) {
     refresh_(false);
     ++stats_.scrapes;
     const auto& shown = publisher_.shown();
-    return metrics::Exposition(shown ? shown : std::make_shared<const state::Snapshot>(), stats_, format);
+    return metrics::Exposition(shown ? shown : std::make_shared<const status::Snapshot>(), stats_, format);
 }
 
 metrics::Client::Callbacks OperatorIo::metrics_callbacks() {
@@ -113,7 +113,7 @@ void OperatorIo::show(StatusPublisher::Snapshot snapshot) {
 // ---- events -----------------------------------------------------------------------------------------------
 
 void OperatorIo::emit(events::Event event, Time when) {
-    event.time = state::WallTime(Duration(wall_clock_ns_of(when)));
+    event.time = status::WallTime(Duration(wall_clock_ns_of(when)));
     server_names_.add_to(event);
     const auto& told = stream_.append(std::move(event));
     ++stats_.events[told.name()];
@@ -124,7 +124,7 @@ void OperatorIo::emit(events::Event event, Time when) {
     callbacks_.on_change();
 }
 
-void OperatorIo::emit_alerts(const std::vector<state::Alert>& alerts) {
+void OperatorIo::emit_alerts(const std::vector<status::Alert>& alerts) {
     const auto now = monotonic_now();
     for (auto& event : alerts_.update(now, alerts))
         emit(std::move(event), now);

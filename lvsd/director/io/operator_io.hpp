@@ -12,7 +12,9 @@
 #include <utility>
 #include <vector>
 
-#include "lvsd/dbus/io/dbus.hpp"
+#include "lvsd/api/dbus/io/dbus.hpp"
+#include "lvsd/api/metrics/io/client.hpp"
+#include "lvsd/base/io/runtime.hpp"
 #include "lvsd/director/io/callbacks.hpp"
 #include "lvsd/director/io/change_backlog.hpp"
 #include "lvsd/director/io/drivers/notifier.hpp"
@@ -22,11 +24,9 @@
 #include "lvsd/director/io/watchdog.hpp"
 #include "lvsd/director/loop/drivers.hpp"
 #include "lvsd/director/status/server_names.hpp"
-#include "lvsd/metrics/io/client.hpp"
-#include "lvsd/runtime/runtime.hpp"
-#include "lvsd/state/alert_events.hpp"
-#include "lvsd/state/problems.hpp"
-#include "lvsd/state/trends.hpp"
+#include "lvsd/status/alert_events.hpp"
+#include "lvsd/status/problems.hpp"
+#include "lvsd/status/trends.hpp"
 
 namespace lvs::director {
 
@@ -53,16 +53,16 @@ public:
     void flush_events() override { backlog_.emit_all(); }
     void await_notify_programs() override;
 
-    void emit(events::Event event, Time when);                  // every event passes through here
-    void emit_alerts(const std::vector<state::Alert>& alerts);  // if one has begun or ended
-    void find_alerts_later();                                   // the last snapshot was a summary, which lacks some
+    void emit(events::Event event, Time when);                   // every event passes through here
+    void emit_alerts(const std::vector<status::Alert>& alerts);  // if one has begun or ended
+    void find_alerts_later();                                    // the last snapshot was a summary, which lacks some
     void name_servers(const model::Config& config) { server_names_.configure(config); }  // in events
     void show(StatusPublisher::Snapshot snapshot);
     [[nodiscard]] bool is_watched() const { return bus_->is_watched(); }
     void set_status_line(std::string line);
     [[nodiscard]] bool has_callers() const { return !callers_.empty(); }
     [[nodiscard]] bool is_notifier_idle() const { return notifier_.is_idle(); }
-    void add_problems(state::Problems& out) const;
+    void add_problems(status::Problems& out) const;
 
 private:
     void find_alerts_at(Time time);
@@ -89,7 +89,7 @@ private:
     ServerNames server_names_;
     TimelineWriter timeline_;
     ChangeBacklog backlog_;
-    state::Trends trends_;
+    status::Trends trends_;
     std::optional<dbus::BusServer> bus_;
     Notifier notifier_;
     metrics::Client metrics_;

@@ -7,10 +7,10 @@
 #include <algorithm>
 #include <set>
 
+#include "lvsd/base/io/resolved_path.hpp"
+#include "lvsd/base/io/runtime.hpp"
 #include "lvsd/director/tls/certificates.hpp"
 #include "lvsd/proxy/io/files.hpp"
-#include "lvsd/runtime/resolved_path.hpp"
-#include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::director {
 namespace {

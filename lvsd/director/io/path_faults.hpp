@@ -7,11 +7,11 @@
 #include <vector>
 
 #include "lvsd/config/config.hpp"
-#include "lvsd/preflight/configured_paths.hpp"
+#include "lvsd/host/preflight/configured_paths.hpp"
 
 namespace lvs::director {
 
-// Returns the paths that lvsd/runtime/resolved_path.hpp refuses, and the access logs that would damage one of lvsd's files.
+// Returns the paths that lvsd/base/io/resolved_path.hpp refuses, and the access logs that would damage one of lvsd's files.
 // A path that is only missing is no fault here, because it may appear later. It blocks, and changes nothing.
 //
 // `loaded`: has a configuration.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/director/io/port_probe.hpp"
 
-#include "lvsd/preflight/io/ports.hpp"
+#include "lvsd/host/preflight/io/ports.hpp"
 #include "lvsd/proxy/io/manager.hpp"
 
 namespace lvs::director {

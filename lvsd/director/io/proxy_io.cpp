@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "ipvs/io/direct.hpp"
+#include "lvsd/base/io/runtime.hpp"
 #include "lvsd/base/messages.hpp"
 #include "lvsd/director/status/event_of.hpp"
-#include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::director {
 
@@ -67,15 +67,15 @@ void ProxyIo::poll() {
     manager_.renew(processes_.former());
 }
 
-void ProxyIo::add_problems(state::Problems& out) const {
-    if (const auto refusal = manager_.refusal()) out.push_back({state::Cause::listen, to_string(*refusal)});
-    add_error(out, state::Cause::proxy_resource, manager_.resource_error());
+void ProxyIo::add_problems(status::Problems& out) const {
+    if (const auto refusal = manager_.refusal()) out.push_back({status::Cause::listen, to_string(*refusal)});
+    add_error(out, status::Cause::proxy_resource, manager_.resource_error());
     for (const auto& service : manager_.descriptor_holders())
-        out.push_back({state::Cause::proxy_descriptors, "", service});
+        out.push_back({status::Cause::proxy_descriptors, "", service});
     for (const auto& service : manager_.overloaded_services())
-        out.push_back({state::Cause::overloaded, "", service});
+        out.push_back({status::Cause::overloaded, "", service});
     for (const auto& service : manager_.stalled_services())
-        out.push_back({state::Cause::max_connections, "", service});
+        out.push_back({status::Cause::max_connections, "", service});
 }
 
 }  // namespace lvs::director

@@ -15,7 +15,7 @@
 #include "lvsd/director/loop/drivers.hpp"
 #include "lvsd/director/tls/io/acme_client.hpp"
 #include "lvsd/proxy/io/manager.hpp"
-#include "lvsd/state/problems.hpp"
+#include "lvsd/status/problems.hpp"
 
 namespace lvs::director {
 
@@ -39,7 +39,7 @@ public:
     void kill_former_proxies() override;
 
     void poll();  // call it every second
-    void add_problems(state::Problems& out) const;
+    void add_problems(status::Problems& out) const;
     [[nodiscard]] const std::vector<Process>& read_processes() { return processes_.update(manager_.pids()); }
     [[nodiscard]] bool has_uncounted_former() const { return !manager_.counts_all_of(processes_.former()); }
     [[nodiscard]] const ProxyTotals& totals() const { return totals_; }

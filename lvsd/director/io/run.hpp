@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "lvsd/base/io/user_folders.hpp"
 #include "lvsd/config/config.hpp"
-#include "lvsd/runtime/user_folders.hpp"
 
 namespace lvs::director {
 
@@ -70,7 +70,7 @@ void report_failed_start(const Options& options);
 // a warden waits for the next lvsd, it leaves all this to the warden and returns 0.
 [[nodiscard]] int clean_up(const Options& options);
 
-// Runs `daemon` in a child, and again after a crash (lvsd/runtime/init.hpp). It leaves no virtual address behind.
+// Runs `daemon` in a child, and again after a crash (lvsd/base/io/init.hpp). It leaves no virtual address behind.
 // Returns the exit status, in the parent and in each child.
 [[nodiscard]] int supervise(const Options& options, const std::function<int()>& daemon);
 

@@ -3,8 +3,8 @@
 
 #include <fmt/core.h>
 
-#include "lvsd/runtime/clock.hpp"
-#include "lvsd/runtime/cpu_time.hpp"
+#include "lvsd/base/io/clock.hpp"
+#include "lvsd/base/io/cpu_time.hpp"
 
 namespace lvs::director {
 
@@ -60,12 +60,12 @@ bool StatusPublisher::is_fresh() const {
     return times_.is_fresh(monotonic_now());
 }
 
-std::string status_line(const state::Snapshot& snapshot) {
+std::string status_line(const status::Snapshot& snapshot) {
     std::size_t masters = 0, instances = 0, up = 0, total = 0;
     for (const auto& router : snapshot.routers)
         for (const auto& instance : router.instances) {
             ++instances;
-            masters += instance.state == state::RouterState::master ? 1 : 0;
+            masters += instance.state == status::RouterState::master ? 1 : 0;
         }
     for (const auto& service : snapshot.services) {
         up += service.servers_up;
@@ -82,7 +82,7 @@ std::string status_line(const state::Snapshot& snapshot) {
         text += "; a restart would fail: " + config.changed_error;
     else if (!config.last_ok)
         text += "; last reload refused: " + config.last_error;
-    else if (config.changed != state::WallTime{})
+    else if (config.changed != status::WallTime{})
         text += "; the configuration on disk is not loaded";
     return text;
 }

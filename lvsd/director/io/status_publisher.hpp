@@ -9,8 +9,8 @@
 #include <optional>
 #include <string>
 
-#include "lvsd/runtime/asio.hpp"
-#include "lvsd/state/state.hpp"
+#include "lvsd/base/io/asio.hpp"
+#include "lvsd/status/status.hpp"
 
 namespace lvs::director {
 
@@ -39,7 +39,7 @@ private:
 
 class StatusPublisher {
 public:
-    using Snapshot = std::shared_ptr<const state::Snapshot>;
+    using Snapshot = std::shared_ptr<const status::Snapshot>;
     enum class Cause : std::uint8_t { change, request };
     // Builds a snapshot and publishes it. After a change it may return null: nobody needs one yet.
     using Show = std::function<Snapshot(Cause)>;
@@ -63,6 +63,6 @@ private:
 };
 
 // The line in `systemctl status`.
-[[nodiscard]] std::string status_line(const state::Snapshot& snapshot);
+[[nodiscard]] std::string status_line(const status::Snapshot& snapshot);
 
 }  // namespace lvs::director

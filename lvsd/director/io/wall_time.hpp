@@ -3,13 +3,13 @@
 // The wall clock, for the times that the status and the events show.
 #pragma once
 
-#include "lvsd/runtime/runtime.hpp"
-#include "lvsd/state/state.hpp"
+#include "lvsd/base/io/runtime.hpp"
+#include "lvsd/status/status.hpp"
 
 namespace lvs::director {
 
-[[nodiscard]] inline state::WallTime wall_now() {
-    return state::WallTime(Duration(wall_clock_ns()));
+[[nodiscard]] inline status::WallTime wall_now() {
+    return status::WallTime(Duration(wall_clock_ns()));
 }
 
 }  // namespace lvs::director

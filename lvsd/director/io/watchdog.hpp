@@ -4,8 +4,8 @@
 #pragma once
 
 #include "lvsd/base/histogram.hpp"
-#include "lvsd/runtime/asio.hpp"
-#include "lvsd/runtime/runtime.hpp"
+#include "lvsd/base/io/asio.hpp"
+#include "lvsd/base/io/runtime.hpp"
 
 namespace lvs::director {
 

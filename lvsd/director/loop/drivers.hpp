@@ -99,11 +99,11 @@ public:
     virtual ~LinkDrivers() = default;
     virtual void configure_links(const Desired& desired) = 0;
     virtual void reconcile_links(const ClusterSettings& settings) = 0;
-    virtual void set_choices(const std::vector<peers::Choice>& choices) = 0;
-    virtual void set_stances(const std::vector<peers::Stance>& stances) = 0;
+    virtual void set_choices(const std::vector<heartbeat::Choice>& choices) = 0;
+    virtual void set_stances(const std::vector<heartbeat::Stance>& stances) = 0;
     [[nodiscard]] virtual const std::vector<model::AdvertMember>& advert_members() const = 0;
     virtual void carry_out(cluster::LinkCommand& command) = 0;
-    virtual void carry_out(const peers::Ballot& ballot) = 0;
+    virtual void carry_out(const heartbeat::Ballot& ballot) = 0;
     virtual void carry_out(witness::Request& request) = 0;
     virtual void stop_links(bool is_final) = 0;  // final: no lvsd follows, so the connections end
 };

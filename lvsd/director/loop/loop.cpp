@@ -204,7 +204,7 @@ void Loop::carry_out(Effect& effect) {
         [this](ReadConfig& read) { drivers_.files.carry_out(read, *desired_.files); },
         [this](WriteFiles& write) { drivers_.files.carry_out(write); },
         [this](cluster::LinkCommand& command) { drivers_.links.carry_out(command); },
-        [this](peers::Ballot& ballot) { drivers_.links.carry_out(ballot); },
+        [this](heartbeat::Ballot& ballot) { drivers_.links.carry_out(ballot); },
         [this](witness::Request& request) { drivers_.links.carry_out(request); },
         [this](LookUp& lookup) { drivers_.checks.carry_out(lookup); },
         [this](RunChecks& run) { drivers_.checks.carry_out(run); },

@@ -7,7 +7,7 @@
 #include <functional>
 #include <map>
 
-#include "lvsd/engine/engine.hpp"
+#include "lvsd/balancing/engine/engine.hpp"
 #include "lvsd/proxy/stats.hpp"
 
 namespace lvs::director {

@@ -262,14 +262,14 @@ bool Outliers::is_ejected(const std::string& service, std::uint64_t part) const 
 }
 
 // In a route, a request without a status is one that its client has given up.
-state::Responses Outliers::responses(const std::string& service, std::uint64_t part, const proxy::Counts& total,
-                                     bool is_route) const {
+status::Responses Outliers::responses(const std::string& service, std::uint64_t part, const proxy::Counts& total,
+                                      bool is_route) const {
     const auto errors_in = [is_route](const proxy::Counts& counts) {
         return counts.responses[5] + (is_route ? 0 : counts.responses[0]);
     };
     using Seconds = std::chrono::duration<double>;
     const auto time_of = [](double value) {
-        const auto wrapped = std::fmod(value, Seconds(state::Responses::kLongestTime).count());
+        const auto wrapped = std::fmod(value, Seconds(status::Responses::kLongestTime).count());
         return std::chrono::duration_cast<std::chrono::microseconds>(Seconds(wrapped > 0 ? wrapped : 0));
     };
     const auto latest = recent(service, part);

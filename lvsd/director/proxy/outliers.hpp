@@ -23,12 +23,12 @@
 #include <tuple>
 #include <vector>
 
+#include "lvsd/balancing/engine/engine.hpp"
 #include "lvsd/director/proxy/hung_servers.hpp"
 #include "lvsd/director/versioned.hpp"
-#include "lvsd/engine/engine.hpp"
 #include "lvsd/proxy/stats.hpp"
-#include "lvsd/state/events.hpp"
-#include "lvsd/state/state.hpp"
+#include "lvsd/status/events.hpp"
+#include "lvsd/status/status.hpp"
 
 namespace lvs::director {
 
@@ -59,8 +59,8 @@ public:
     [[nodiscard]] bool is_failing(const std::string& service, std::uint64_t part) const;
     [[nodiscard]] proxy::Counts recent(const std::string& service, std::uint64_t part) const;
     [[nodiscard]] bool is_ejected(const std::string& service, std::uint64_t part) const;
-    [[nodiscard]] state::Responses responses(const std::string& service, std::uint64_t part, const proxy::Counts& total,
-                                             bool is_route) const;
+    [[nodiscard]] status::Responses responses(const std::string& service, std::uint64_t part,
+                                              const proxy::Counts& total, bool is_route) const;
 
 private:
     struct Step;

@@ -6,14 +6,14 @@
 #include <algorithm>
 #include <map>
 
-#include "lvsd/model/late_binding.hpp"
-#include "lvsd/model/pools.hpp"
+#include "lvsd/config/model/late_binding.hpp"
+#include "lvsd/config/model/pools.hpp"
 
 namespace lvs::director {
 namespace {
 
 // Adds the proxy's counters. With late binding, `out` already has the kernel's counters.
-void add_traffic(state::Traffic& out, const proxy::StatsTable::Total& total) {
+void add_traffic(status::Traffic& out, const proxy::StatsTable::Total& total) {
     out.connections += total.flow.opened;
     out.in_bytes += total.flow.in_bytes;
     out.out_bytes += total.flow.out_bytes;
@@ -22,18 +22,18 @@ void add_traffic(state::Traffic& out, const proxy::StatsTable::Total& total) {
     out.out_byte_rate += total.rate.out_bytes;
 }
 
-state::NamedCounters by_status(const proxy::Counts& counts) {
-    state::NamedCounters out;
+status::NamedCounters by_status(const proxy::Counts& counts) {
+    status::NamedCounters out;
     for (std::size_t i = 1; i < counts.responses.size(); ++i)
         out.emplace_back(std::to_string(i) + "xx", counts.responses[i]);
     out.emplace_back("none", counts.responses[0]);
     return out;
 }
 
-state::HttpRoute shown_route(const model::VirtualService& config, const model::HttpRoute& route,
-                             const proxy::Counts& counts) {
+status::HttpRoute shown_route(const model::VirtualService& config, const model::HttpRoute& route,
+                              const proxy::Counts& counts) {
     const auto& action = route.action;
-    state::HttpRoute out;
+    status::HttpRoute out;
     out.name = name_of(route);
     out.host = host_patterns(route.match).front();
     out.path = route.match.paths.empty() ? "" : route.match.paths.front();
@@ -59,7 +59,7 @@ state::HttpRoute shown_route(const model::VirtualService& config, const model::H
     out.strips_prefix = route.path.strips_prefix;
     out.respond = fixed_status(action);
     out.monitor = monitored_servers(action);
-    out.access = state::access_of(route.rules);
+    out.access = status::access_of(route.rules);
     out.requests = by_status(counts);
     out.duration = counts.duration;
     return out;
@@ -239,14 +239,14 @@ bool awaits_first_server(const engine::ServiceStatus& status) {
     return !has(engine::ServerState::up) && has(engine::ServerState::starting);
 }
 
-void show_queue(const std::string& pool, bool has_limit, const proxy::StatsTable::Total& total, state::Service& out) {
+void show_queue(const std::string& pool, bool has_limit, const proxy::StatsTable::Total& total, status::Service& out) {
     if (!has_limit && total.flow.opened == 0) return;
     out.queues.push_back(
         {pool, total.active, total.flow.opened, total.responses[proxy::kRejected], total.responses[proxy::kAbandoned]});
 }
 
 // The servers' own counters tell their errors from those that lvsd-proxy has made.
-std::string failure_of(const state::Service& service, const state::HttpRoute& route, const Outliers& outliers) {
+std::string failure_of(const status::Service& service, const status::HttpRoute& route, const Outliers& outliers) {
     if (outliers.find(service.name, proxy::stats_key(route.name))->hangs)
         return "the servers take requests, and do not respond";
     const auto own = outliers.recent(service.name, proxy::stats_key(route.name)).responses;
@@ -265,7 +265,7 @@ std::string failure_of(const state::Service& service, const state::HttpRoute& ro
 
 // Returns the servers that get requests only from other pools.
 std::vector<Endpoint> show_pool(const engine::ServiceStatus& status, std::size_t pool, const ProxyTotals& total_of,
-                                const Outliers& outliers, state::Service& out) {
+                                const Outliers& outliers, status::Service& out) {
     const auto& config = *status.config;
     const auto& name = config.pools[pool].name;
     const auto key = proxy::pool_key(name);
@@ -288,7 +288,7 @@ std::vector<Endpoint> show_pool(const engine::ServiceStatus& status, std::size_t
         if (counts.duration.count() == 0 && !is_down) continue;
         const auto* outlier = outliers.find(config.name, part);
         auto& own = out.servers.at(position);
-        const auto& added = own.pools.emplace_back(state::ServerInPool{
+        const auto& added = own.pools.emplace_back(status::ServerInPool{
             name, outliers.responses(config.name, part, counts, false), is_down ? fault->second.reason : "",
             outlier != nullptr ? outlier->fault : "", is_ejected, by_status(counts), counts.duration});
         own.responses.add(added.responses);
@@ -353,7 +353,7 @@ std::optional<proxy::PoolChanges> update_pools(std::vector<proxy::Service>& serv
     return out;
 }
 
-void show_routes(const engine::ServiceStatus& status, const ProxyTotals& total_of, state::Service& out,
+void show_routes(const engine::ServiceStatus& status, const ProxyTotals& total_of, status::Service& out,
                  const Outliers& outliers) {
     const auto& config = *status.config;
     const auto whole = total_of(config.name, proxy::kWholeService);
@@ -413,13 +413,13 @@ engine::LateBindingSupport LateBinding::support(Family family) const {
     return all;
 }
 
-std::optional<state::LateBindingStatus> LateBinding::shown(const engine::ServiceStatus& status) const {
-    using Blocker = state::LateBindingBlocker;
+std::optional<status::LateBindingStatus> LateBinding::shown(const engine::ServiceStatus& status) const {
+    using Blocker = status::LateBindingBlocker;
     const auto unused = [](Blocker blocker, const std::string& why) {
-        return state::LateBindingStatus{false, blocker, "not used, " + why};
+        return status::LateBindingStatus{false, blocker, "not used, " + why};
     };
     const auto& config = *status.config;
-    if (status.late == engine::Late::open) return state::LateBindingStatus{.is_used = true, .summary = "used"};
+    if (status.late == engine::Late::open) return status::LateBindingStatus{.is_used = true, .summary = "used"};
     if (!model::decides_once(config)) return std::nullopt;
     if (const auto blocker = model::late_binding_blocker(config); !blocker.empty())
         return unused(Blocker::setting, "the service has " + blocker);

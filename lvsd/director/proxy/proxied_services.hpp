@@ -6,9 +6,9 @@
 #include <array>
 #include <vector>
 
+#include "lvsd/balancing/engine/engine.hpp"
 #include "lvsd/director/proxy/outliers.hpp"
 #include "lvsd/director/tls/certificates.hpp"
-#include "lvsd/engine/engine.hpp"
 #include "lvsd/proxy/service.hpp"
 
 namespace lvs::director {
@@ -24,7 +24,7 @@ namespace lvs::director {
                                                              const Outliers& outliers = {});
 
 // Fills in the routes and the traffic of such a service.
-void show_routes(const engine::ServiceStatus& status, const ProxyTotals& total_of, state::Service& out,
+void show_routes(const engine::ServiceStatus& status, const ProxyTotals& total_of, status::Service& out,
                  const Outliers& outliers = {});
 
 // Whether the kernel can bind connections late.
@@ -35,7 +35,7 @@ struct LateBinding {
     bool has_early_demux = false;         // net.ipv4.tcp_early_demux must be 0, and lvsd cannot set it
 
     [[nodiscard]] engine::LateBindingSupport support(Family family) const;
-    [[nodiscard]] std::optional<state::LateBindingStatus> shown(const engine::ServiceStatus& status) const;
+    [[nodiscard]] std::optional<status::LateBindingStatus> shown(const engine::ServiceStatus& status) const;
     friend bool operator==(const LateBinding&, const LateBinding&) = default;
 };
 

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <utility>
 
-#include "lvsd/engine/engine.hpp"
+#include "lvsd/balancing/engine/engine.hpp"
 
 namespace lvs::director {
 

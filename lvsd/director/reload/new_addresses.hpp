@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "lvsd/model/model.hpp"
+#include "lvsd/config/model/model.hpp"
 
 namespace lvs::director {
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/director/reload/new_ports.hpp"
 
-#include "lvsd/model/tcp_proxy.hpp"
+#include "lvsd/config/model/tcp_proxy.hpp"
 
 namespace lvs::director {
 namespace {

@@ -9,9 +9,9 @@
 #include <string>
 #include <vector>
 
+#include "lvsd/balancing/engine/plan.hpp"
 #include "lvsd/director/desired.hpp"
 #include "lvsd/director/reload/dry_run_policy.hpp"
-#include "lvsd/engine/plan.hpp"
 
 namespace lvs::director {
 

@@ -16,9 +16,9 @@
 #include <string>
 #include <vector>
 
+#include "lvsd/balancing/engine/plan.hpp"
 #include "lvsd/director/config/running_config.hpp"
 #include "lvsd/director/reload/new_trackers.hpp"
-#include "lvsd/engine/plan.hpp"
 
 namespace lvs::director {
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// This director as the coordinator of rollouts (lvsd/cluster/rollout.hpp), and as a voter in them. Pure. Owner: the Reloader.
+// This director as the coordinator of rollouts (lvsd/cluster/replication/rollout.hpp), and as a voter in them. Pure. Owner: the Reloader.
 #pragma once
 
 #include <deque>
 #include <string>
 #include <vector>
 
-#include "lvsd/cluster/rollout.hpp"
+#include "lvsd/cluster/replication/rollout.hpp"
 #include "lvsd/director/commands/replies.hpp"
 #include "lvsd/director/reload/reload.hpp"
 #include "lvsd/director/tls/tls_agent.hpp"

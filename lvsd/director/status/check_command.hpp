@@ -6,7 +6,7 @@
 
 #include <string>
 
-#include "lvsd/engine/engine.hpp"
+#include "lvsd/balancing/engine/engine.hpp"
 
 namespace lvs::director {
 

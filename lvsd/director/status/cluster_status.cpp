@@ -10,42 +10,42 @@
 #include "lvsd/base/hash.hpp"
 #include "lvsd/base/messages.hpp"
 #include "lvsd/config/config.hpp"
+#include "lvsd/config/model/keys.hpp"
 #include "lvsd/director/desired.hpp"
 #include "lvsd/director/health/self_check.hpp"
 #include "lvsd/director/status/snapshot.hpp"
-#include "lvsd/model/keys.hpp"
-#include "lvsd/preflight/preflight.hpp"
-#include "lvsd/state/alerts.hpp"
+#include "lvsd/host/preflight/preflight.hpp"
+#include "lvsd/status/alerts.hpp"
 
 namespace lvs::director {
 namespace {
 
-using peers::Notice;
-using state::Peer;
-using state::PeerState;
+using heartbeat::Notice;
+using status::Peer;
+using status::PeerState;
 
 // Uses the lowest address, so the id is the same on directors that list the addresses in another order.
-std::uint64_t id_of(const state::Router& router, const state::RouterInstance& instance) {
+std::uint64_t id_of(const status::Router& router, const status::RouterInstance& instance) {
     const auto lowest = std::ranges::min_element(instance.addresses, {}, &Prefix::address);
-    return peers::router_id(static_cast<std::uint8_t>(router.vrid),
-                            lowest != instance.addresses.end() ? lowest->address : IpAddress());
+    return heartbeat::router_id(static_cast<std::uint8_t>(router.vrid),
+                                lowest != instance.addresses.end() ? lowest->address : IpAddress());
 }
 
-peers::RouterRole role_of(const state::RouterInstance& instance) {
-    if (instance.state == state::RouterState::master) return peers::RouterRole::master;
-    return instance.state == state::RouterState::backup && !instance.held ? peers::RouterRole::backup
-                                                                          : peers::RouterRole::not_ready;
+heartbeat::RouterRole role_of(const status::RouterInstance& instance) {
+    if (instance.state == status::RouterState::master) return heartbeat::RouterRole::master;
+    return instance.state == status::RouterState::backup && !instance.held ? heartbeat::RouterRole::backup
+                                                                           : heartbeat::RouterRole::not_ready;
 }
 
-std::string not_ready_reason_of(const state::Router& router) {
+std::string not_ready_reason_of(const status::Router& router) {
     if (router.instances.empty()) return "it is starting";
     for (const auto& instance : router.instances) {
         if (instance.held) return fmt::format("an operator holds {}", router.name);
-        if (instance.state == state::RouterState::fault)
-            return instance.fault == state::RouterFault::tracker
+        if (instance.state == status::RouterState::fault)
+            return instance.fault == status::RouterFault::tracker
                        ? fmt::format("{} has a {}", router.name, instance.reason)
                        : fmt::format("{} waits for its {}", router.name, instance.reason);
-        if (instance.state != state::RouterState::master && instance.state != state::RouterState::backup)
+        if (instance.state != status::RouterState::master && instance.state != status::RouterState::backup)
             return "it is starting";
     }
     return {};
@@ -73,13 +73,14 @@ std::string age_of(Duration newer) {
     return newer <= -std::chrono::seconds(1) ? fmt::format(" ({} older)", roughly(-newer)) : "";
 }
 
-std::string words_of(const peers::Difference& difference, const std::string& own, const std::string& other) {
+std::string words_of(const heartbeat::Difference& difference, const std::string& own, const std::string& other) {
     const auto& [object, key] = difference.setting;
     constexpr std::string_view kService = "service ";
     if (!key.empty())
         return fmt::format("{} of {} differs", key,
                            object.starts_with(kService) ? object.substr(kService.size()) : object);
-    return fmt::format("{} is only at {}", object, difference.where == peers::Difference::Where::here ? own : other);
+    return fmt::format("{} is only at {}", object,
+                       difference.where == heartbeat::Difference::Where::here ? own : other);
 }
 
 std::string role_words(const Peer& peer) {
@@ -88,14 +89,14 @@ std::string role_words(const Peer& peer) {
                                         : fmt::format("master of {} of {} virtual routers", peer.masters, peer.routers);
 }
 
-std::string summary_of(const Peer& peer, const peers::Report& own) {
+std::string summary_of(const Peer& peer, const heartbeat::Report& own) {
     if (peer.state == PeerState::gone) return peer.name + " is gone";
     if (peer.state == PeerState::stopped) return fmt::format("lvsd on {} was stopped", peer.name);
     auto out = peer.name;
-    if (peer.routers != 0 || peer.membership == state::Membership::none)
+    if (peer.routers != 0 || peer.membership == status::Membership::none)
         out += fmt::format(" {}, {},", role_words(peer), peer.ready ? "ready" : "NOT READY: " + peer.not_ready_reason);
-    if (peer.membership != state::Membership::none)
-        out += fmt::format(" {},", state::membership_text(peer.membership, peer.announces));
+    if (peer.membership != status::Membership::none)
+        out += fmt::format(" {},", status::membership_text(peer.membership, peer.announces));
     out += fmt::format(" {} configuration", peer.same_config ? "same" : "another");
     if (peer.same_config && (peer.servers_up != own.servers_up || peer.servers_total != own.servers_total))
         out += fmt::format(", sees {} of {} servers up (here {})", peer.servers_up, peer.servers_total, own.servers_up);
@@ -111,10 +112,10 @@ std::string joined(const std::vector<T>& items, Text text) {
     return out;
 }
 
-Peer peer_of(const peers::Member& member, const ClusterView& view) {
+Peer peer_of(const heartbeat::Member& member, const ClusterView& view) {
     const auto wall = [&view](Time time) {
-        return time == Time{} ? state::WallTime{}
-                              : state::WallTime(time.time_since_epoch() + Duration(view.wall_offset_ns));
+        return time == Time{} ? status::WallTime{}
+                              : status::WallTime(time.time_since_epoch() + Duration(view.wall_offset_ns));
     };
     const auto& said = member.last_report;
     Peer out;
@@ -151,7 +152,7 @@ Peer peer_of(const peers::Member& member, const ClusterView& view) {
                 if (out.contested.empty() || out.contested.back() != router.name) out.contested.push_back(router.name);
     for (const auto& path : member.paths)
         out.paths.push_back({path.address, path.interface, wall(path.last_seen),
-                             path.answered != Time{} && view.now - path.answered <= peers::kSilence});
+                             path.answered != Time{} && view.now - path.answered <= heartbeat::kSilence});
     return out;
 }
 
@@ -182,14 +183,14 @@ std::string other_config(const Peer& peer) {
 }
 
 // A checksum of the Maglev tables. It does not depend on the order of the services.
-std::uint32_t tables_of(const state::Snapshot& snapshot) {
+std::uint32_t tables_of(const status::Snapshot& snapshot) {
     std::uint64_t sum = 0;
     for (const auto& service : snapshot.services)
         if (service.maglev && !service.announced.empty()) sum += mixed(hash_of(service.name) + *service.maglev);
     return sum == 0 ? 0 : std::max(static_cast<std::uint32_t>(sum), 1U);
 }
 
-std::vector<peers::OwnRouter> own_routers_of(const model::Config& config, const vrrp::Snapshot& vrrp) {
+std::vector<heartbeat::OwnRouter> own_routers_of(const model::Config& config, const vrrp::Snapshot& vrrp) {
     std::map<std::pair<std::string_view, Family>, IpAddress> lowest;  // as in id_of()
     for (const auto& router : config.routers)
         for (const auto* list : {&router.addresses, &router.excluded})
@@ -197,10 +198,10 @@ std::vector<peers::OwnRouter> own_routers_of(const model::Config& config, const 
                 auto& known = lowest.try_emplace({router.name, each.address.family()}, each.address).first->second;
                 known = std::min(known, each.address);
             }
-    std::vector<peers::OwnRouter> out;
+    std::vector<heartbeat::OwnRouter> out;
     for (const auto& router : vrrp.routers)
         if (router.source && router.multicast)
-            out.push_back({peers::router_id(router.vrid.value(), lowest[{router.name, router.family}]), router.name,
+            out.push_back({heartbeat::router_id(router.vrid.value(), lowest[{router.name, router.family}]), router.name,
                            router.interface, *router.source, *router.multicast, router.master,
                            router.situation.adverts == vrrp::Adverts::overdue});
     return out;
@@ -226,13 +227,13 @@ OwnState own_state_of(const Desired& desired, const vrrp::Snapshot& vrrp, bool h
     out.claimed = desired.claimed.value;
     if (!config.announcing.table) return out;
     const auto& exports = desired.exports.value;
-    out.membership = exports.table == 0 ? peers::Membership::starting : exports.membership;
+    out.membership = exports.table == 0 ? heartbeat::Membership::starting : exports.membership;
     out.announces = announce::summary_of(exports.levels);
     out.is_announcing = announce::has_announced(exports.levels);
     return out;
 }
 
-void fill_report(peers::Report& report, const OwnState& own) {
+void fill_report(heartbeat::Report& report, const OwnState& own) {
     report.routers = report.masters = 0;
     report.roles.clear();
     for (const auto& router : own.routers)
@@ -240,7 +241,7 @@ void fill_report(peers::Report& report, const OwnState& own) {
             const auto role = role_of(instance);
             report.roles.push_back({id_of(router, instance), role});
             ++report.routers;
-            report.masters += role == peers::RouterRole::master ? 1 : 0;
+            report.masters += role == heartbeat::RouterRole::master ? 1 : 0;
         }
     report.not_ready_reason = not_ready_reason_of(own);
     report.claims = own.claims;
@@ -250,13 +251,13 @@ void fill_report(peers::Report& report, const OwnState& own) {
     report.announcing.is_announcing = own.is_announcing;
 }
 
-void fill_report(peers::Report& report, const state::Snapshot& snapshot) {
+void fill_report(heartbeat::Report& report, const status::Snapshot& snapshot) {
     report.servers_up = static_cast<std::uint32_t>(snapshot.daemon.totals.servers_up);
     report.servers_total = static_cast<std::uint32_t>(snapshot.daemon.totals.servers);
     report.announcing.tables = tables_of(snapshot);
     report.connections = snapshot.daemon.totals.ipvs_connections();
     const auto& alerts = snapshot.daemon.alerts;
-    const auto local = std::ranges::find_if(alerts, state::is_local);
+    const auto local = std::ranges::find_if(alerts, status::is_local);
     report.alert = local == alerts.end() ? "" : local->summary;
 }
 
@@ -265,7 +266,7 @@ std::vector<IpAddress> advert_senders(const OwnState& own) {
     for (const auto& router : own.routers)
         for (const auto& instance : router.instances)
             for (const auto& peer : instance.peers)
-                if (out.size() < peers::kMaxTargets && std::ranges::find(out, peer.address) == out.end())
+                if (out.size() < heartbeat::kMaxTargets && std::ranges::find(out, peer.address) == out.end())
                     out.push_back(peer.address);
     std::erase_if(out, [](const IpAddress& address) { return address.is_link_local(); });  // needs an interface
     return out;
@@ -285,17 +286,17 @@ std::string unicast_note(const vrrp::Snapshot& vrrp) {
                        joined(interfaces, std::identity()));
 }
 
-std::vector<peers::Link> links_of(const model::Config& config) {
-    std::vector<peers::Link> out;
+std::vector<heartbeat::Link> links_of(const model::Config& config) {
+    std::vector<heartbeat::Link> out;
     for (const auto& router : config.routers)
         for (const auto* list : {&router.addresses, &router.excluded})
             for (const auto& address : *list) {
                 const auto& interface = address.device.empty() ? router.interface : address.device;
-                if (std::ranges::find(out, interface, &peers::Link::interface) == out.end())
+                if (std::ranges::find(out, interface, &heartbeat::Link::interface) == out.end())
                     out.push_back({interface, address.address.family()});
             }
     const auto& sync = config.sync.interface;
-    if (!sync.empty() && std::ranges::count(out, sync, &peers::Link::interface) == 0)
+    if (!sync.empty() && std::ranges::count(out, sync, &heartbeat::Link::interface) == 0)
         out.push_back({sync, out.empty() ? Family::ipv4 : out.front().family});
     return out;
 }
@@ -304,15 +305,15 @@ std::vector<std::uint64_t> cluster_ids_of(const model::Config& config) {
     std::vector<std::uint64_t> out;
     for (const auto& router : config.routers) {
         const auto vrid = static_cast<std::uint8_t>(router.vrid.value());
-        if (router.addresses.empty()) out.push_back(peers::router_id(vrid, IpAddress()));
+        if (router.addresses.empty()) out.push_back(heartbeat::router_id(vrid, IpAddress()));
         for (const auto* list : {&router.addresses, &router.excluded})
             for (const auto& address : *list)
-                out.push_back(peers::router_id(vrid, address.address));
+                out.push_back(heartbeat::router_id(vrid, address.address));
     }
     for (const auto& service : config.services)
         if (service.announce != model::Announce::never)
             for (const auto& [address, port] : addresses_of(service))
-                out.push_back(peers::announced_id(address));
+                out.push_back(heartbeat::announced_id(address));
     return out;
 }
 
@@ -335,11 +336,11 @@ std::optional<bool> faces_clients(const model::Config& config, const std::string
     return std::nullopt;
 }
 
-ipvs::RemoteDirectors remote_directors_of(const std::vector<peers::Member>& members, Time now, Duration lease) {
+ipvs::RemoteDirectors remote_directors_of(const std::vector<heartbeat::Member>& members, Time now, Duration lease) {
     ipvs::RemoteDirectors out{.channel = ipvs::RemoteDirectors::Channel::on, .is_complete = true};
     for (const auto& member : members) {
         const bool is_present = member.state == PeerState::present;
-        if (!is_present && now - member.last_seen > lease + peers::kSilence) continue;
+        if (!is_present && now - member.last_seen > lease + heartbeat::kSilence) continue;
         const auto& unicast = member.last_report.unicast;
         if (unicast) out.unicast.insert(*unicast);
         if (unicast && is_present) out.present.insert(*unicast);
@@ -349,7 +350,7 @@ ipvs::RemoteDirectors remote_directors_of(const std::vector<peers::Member>& memb
     return out;
 }
 
-std::vector<cluster::Neighbor> neighbors_of(const std::vector<peers::Member>& members) {
+std::vector<cluster::Neighbor> neighbors_of(const std::vector<heartbeat::Member>& members) {
     std::vector<cluster::Neighbor> out;
     for (const auto& member : members)
         for (const auto& path : member.paths)
@@ -360,7 +361,7 @@ std::vector<cluster::Neighbor> neighbors_of(const std::vector<peers::Member>& me
     return out;
 }
 
-std::vector<Peer> peers_of(const std::vector<peers::Member>& members, const ClusterView& view) {
+std::vector<Peer> peers_of(const std::vector<heartbeat::Member>& members, const ClusterView& view) {
     std::vector<Peer> out;
     for (const auto& member : members) {
         auto peer = peer_of(member, view);
@@ -375,18 +376,18 @@ std::vector<Peer> peers_of(const std::vector<peers::Member>& members, const Clus
     return out;
 }
 
-state::Problems problems_of(const std::vector<Peer>& peers, const ClusterView& view) {
-    state::Problems out;
+status::Problems problems_of(const std::vector<Peer>& peers, const ClusterView& view) {
+    status::Problems out;
     for (const auto& peer : peers) {
-        if (!peer.contested.empty()) out.push_back({state::Cause::two_masters, two_masters(peer, view), peer.name});
+        if (!peer.contested.empty()) out.push_back({status::Cause::two_masters, two_masters(peer, view), peer.name});
         if (peer.state != PeerState::present) continue;
-        if (!peer.same_config) out.push_back({state::Cause::other_config, other_config(peer), peer.name});
-        if (!peer.same_tables) out.push_back({.cause = state::Cause::other_tables, .subject = peer.name});
+        if (!peer.same_config) out.push_back({status::Cause::other_config, other_config(peer), peer.name});
+        if (!peer.same_tables) out.push_back({.cause = status::Cause::other_tables, .subject = peer.name});
     }
     return out;
 }
 
-void add_member(state::Cluster& shown, const cluster::MemberStatus& member) {
+void add_member(status::Cluster& shown, const cluster::MemberStatus& member) {
     auto director = std::ranges::find(shown.directors, member.id, &Peer::id);
     if (director == shown.directors.end()) {
         director = shown.directors.emplace(director);
@@ -394,13 +395,13 @@ void add_member(state::Cluster& shown, const cluster::MemberStatus& member) {
         director->name = member.name;
         director->state = PeerState::unknown;
     }
-    director->member = state::Member{member.name, member.address, member.is_connected, member.why};
+    director->member = status::Member{member.name, member.address, member.is_connected, member.why};
 }
 
-state::Problem problem_of(const cluster::MemberStatus& member, std::uint16_t port) {
-    auto cause = state::Cause::replication;
-    if (member.cause == cluster::CloseCause::wrong_secret) cause = state::Cause::replication_key;
-    if (member.cause == cluster::CloseCause::same_name) cause = state::Cause::replication_name;
+status::Problem problem_of(const cluster::MemberStatus& member, std::uint16_t port) {
+    auto cause = status::Cause::replication;
+    if (member.cause == cluster::CloseCause::wrong_secret) cause = status::Cause::replication_key;
+    if (member.cause == cluster::CloseCause::same_name) cause = status::Cause::replication_name;
     return {cause, fmt::format("{} ({}), TCP port {}: {}", member.name, to_string(member.address), port, member.why)};
 }
 
@@ -417,7 +418,7 @@ std::optional<events::Event> event_of(Notice::Kind kind, const Peer& peer, const
             out.id = &ev::peer_state;
             out.level = kind == Notice::Kind::gone ? Level::warning : Level::notice;
             out.message = kind == Notice::Kind::present ? peer.name + " is reachable" : peer.summary;
-            out.to = state::to_string(peer.state);
+            out.to = status::to_string(peer.state);
             break;
         case Notice::Kind::contested:
         case Notice::Kind::settled:
@@ -440,8 +441,8 @@ std::optional<events::Event> event_of(Notice::Kind kind, const Peer& peer, const
     return out;
 }
 
-std::shared_ptr<const peers::ConfigDigest> digest_of(const model::Config& config) {
-    auto out = std::make_shared<peers::ConfigDigest>();
+std::shared_ptr<const heartbeat::ConfigDigest> digest_of(const model::Config& config) {
+    auto out = std::make_shared<heartbeat::ConfigDigest>();
     config::each_shared_setting(config, checkers::kinds(),
                                 [&out](auto object, auto key, auto text) { out->add(object, key, text); });
     out->finish();

@@ -9,11 +9,11 @@
 #include <vector>
 
 #include "ipvs/sync.hpp"
-#include "lvsd/cluster/replica.hpp"
-#include "lvsd/model/model.hpp"
-#include "lvsd/peers/peers.hpp"
-#include "lvsd/state/events.hpp"
-#include "lvsd/state/problems.hpp"
+#include "lvsd/cluster/heartbeat/heartbeat.hpp"
+#include "lvsd/cluster/replication/replica.hpp"
+#include "lvsd/config/model/model.hpp"
+#include "lvsd/status/events.hpp"
+#include "lvsd/status/problems.hpp"
 #include "vrrp/status.hpp"
 
 namespace lvs::director {
@@ -23,56 +23,57 @@ struct Desired;
 // The facts of this director on which the directors act: they decide the bulk sync, a switchover, a leave and the unicast
 // adverts. They do not come from the status, and their size does not depend on the services.
 struct OwnState {
-    std::vector<state::Router> routers{};
-    std::vector<peers::OwnRouter> senders{};  // the routers that send adverts by multicast
-    std::optional<std::string> fault{};       // why it cannot balance traffic
-    peers::Membership membership = peers::Membership::none;
+    std::vector<status::Router> routers{};
+    std::vector<heartbeat::OwnRouter> senders{};  // the routers that send adverts by multicast
+    std::optional<std::string> fault{};           // why it cannot balance traffic
+    heartbeat::Membership membership = heartbeat::Membership::none;
     std::string announces{};
     bool is_announcing = false;
-    std::uint32_t claims = 0, claimed = 0;  // as in peers::Report
+    std::uint32_t claims = 0, claimed = 0;  // as in heartbeat::Report
 };
 // `vrrp` is empty until the routers run. `has_ipvs`: the kernel has the table; otherwise `ipvs_error` may say why not.
 [[nodiscard]] OwnState own_state_of(const Desired& desired, const vrrp::Snapshot& vrrp, bool has_ipvs,
                                     const std::string& ipvs_error);
 // Sets the roles, the membership, and why this director could not take over.
-void fill_report(peers::Report& report, const OwnState& own);
+void fill_report(heartbeat::Report& report, const OwnState& own);
 // Sets the fields that the other directors only show: servers, connections, Maglev tables and the first alert.
-void fill_report(peers::Report& report, const state::Snapshot& snapshot);
+void fill_report(heartbeat::Report& report, const status::Snapshot& snapshot);
 [[nodiscard]] std::vector<IpAddress> advert_senders(const OwnState& own);
 // "adverts of web go by unicast, because multicast does not arrive on eth0"; empty: none do.
 [[nodiscard]] std::string unicast_note(const vrrp::Snapshot& vrrp);
 // The interfaces of the routers, of their addresses and of [sync].
-[[nodiscard]] std::vector<peers::Link> links_of(const model::Config& config);
+[[nodiscard]] std::vector<heartbeat::Link> links_of(const model::Config& config);
 
 // The settings that all directors must share.
-[[nodiscard]] std::shared_ptr<const peers::ConfigDigest> digest_of(const model::Config& config);
-// For peers::Settings::ids.
+[[nodiscard]] std::shared_ptr<const heartbeat::ConfigDigest> digest_of(const model::Config& config);
+// For heartbeat::Settings::ids.
 [[nodiscard]] std::vector<std::uint64_t> cluster_ids_of(const model::Config& config);
 // Whether the clients of a service arrive on this interface. Absent: the configuration does not show it, because no
 // virtual router has the address of some service.
 [[nodiscard]] std::optional<bool> faces_clients(const model::Config& config, const std::string& interface);
 // The requests of the other directors. A silent one counts for `lease` longer, because its lvsd may be restarting.
-[[nodiscard]] ipvs::RemoteDirectors remote_directors_of(const std::vector<peers::Member>& members, Time now,
+[[nodiscard]] ipvs::RemoteDirectors remote_directors_of(const std::vector<heartbeat::Member>& members, Time now,
                                                         Duration lease);
 
 struct ClusterView {  // local facts for the sentences
     Time now{};
     std::int64_t wall_offset_ns = 0;
-    const peers::Report& own;
+    const heartbeat::Report& own;
     Time config_since{};  // when our files were changed
-    const std::vector<state::Router>& routers;
+    const std::vector<status::Router>& routers;
 };
-[[nodiscard]] std::vector<cluster::Neighbor> neighbors_of(const std::vector<peers::Member>& members);
-[[nodiscard]] std::vector<state::Peer> peers_of(const std::vector<peers::Member>& members, const ClusterView& view);
+[[nodiscard]] std::vector<cluster::Neighbor> neighbors_of(const std::vector<heartbeat::Member>& members);
+[[nodiscard]] std::vector<status::Peer> peers_of(const std::vector<heartbeat::Member>& members,
+                                                 const ClusterView& view);
 // Two masters, other configurations and other Maglev tables.
-[[nodiscard]] state::Problems problems_of(const std::vector<state::Peer>& peers, const ClusterView& view);
+[[nodiscard]] status::Problems problems_of(const std::vector<status::Peer>& peers, const ClusterView& view);
 // Joins the facts of the replication link with the report of the same director, if there is one.
-void add_member(state::Cluster& shown, const cluster::MemberStatus& member);
+void add_member(status::Cluster& shown, const cluster::MemberStatus& member);
 // For a member that is cut off. `port` is that of the replication link.
-[[nodiscard]] state::Problem problem_of(const cluster::MemberStatus& member, std::uint16_t port);
+[[nodiscard]] status::Problem problem_of(const cluster::MemberStatus& member, std::uint16_t port);
 
 // `peer` is the peer's current state. Returns nothing for Notice::Kind::changed.
-[[nodiscard]] std::optional<events::Event> event_of(peers::Notice::Kind kind, const state::Peer& peer,
+[[nodiscard]] std::optional<events::Event> event_of(heartbeat::Notice::Kind kind, const status::Peer& peer,
                                                     const ClusterView& view);
 
 }  // namespace lvs::director

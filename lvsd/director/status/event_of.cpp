@@ -53,7 +53,7 @@ Event router_state(const vrrp::Event& event) {
 Event router_waiting(const vrrp::Event& event, const model::VirtualRouter* router) {
     auto out = make(ev::vrrp_state, Level::notice, Subject::router, event.router,
                     fmt::format("{}: {}", event.router, describe(event, router)));
-    if (event.waiting != vrrp::Waiting::none) out.to = to_string(state::RouterState::fault);
+    if (event.waiting != vrrp::Waiting::none) out.to = to_string(status::RouterState::fault);
     return out;
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Makes events (lvsd/state/events.hpp) from the reports of the other parts. MainLoop::emit() adds the time to every
+// Makes events (lvsd/status/events.hpp) from the reports of the other parts. MainLoop::emit() adds the time to every
 // event. Pure.
 #pragma once
 
@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "ipvs/event.hpp"
-#include "lvsd/engine/engine.hpp"
-#include "lvsd/model/tracker_result.hpp"
-#include "lvsd/state/events.hpp"
+#include "lvsd/balancing/engine/engine.hpp"
+#include "lvsd/config/model/tracker_result.hpp"
+#include "lvsd/status/events.hpp"
 #include "vrrp/event.hpp"
 
 namespace lvs::director {

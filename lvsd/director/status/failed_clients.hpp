@@ -10,7 +10,7 @@
 
 #include "ipvs/ipvs.hpp"
 #include "lvsd/director/full_nat.hpp"
-#include "lvsd/preflight/ipsec_drops.hpp"
+#include "lvsd/host/preflight/ipsec_drops.hpp"
 
 namespace lvs::director {
 

@@ -39,7 +39,7 @@ void RepeatedDrift::on_drift(const ipvs::Drifted& drifted, Time now, Duration in
     repair_ = ipvs::to_string(drifted.repairs.front());
 }
 
-std::vector<events::Event> KernelStatus::on_event(const ipvs::ReconcileEvent& event, state::WallTime now,
+std::vector<events::Event> KernelStatus::on_event(const ipvs::ReconcileEvent& event, status::WallTime now,
                                                   const ViaLabel& via_of, metrics::Stats& stats) {
     measure(event, stats);
     if (const auto* read = std::get_if<ipvs::TableRead>(&event); read != nullptr && read->whole) {
@@ -80,7 +80,7 @@ std::vector<events::Event> KernelStatus::unreported(std::vector<events::Event> p
 
 bool KernelStatus::begin_counting(Time now) {
     constexpr int kShare = 20;  // spend at most 1/20 of the time on reading counters
-    if (has_failed() || now - counting_at_ < std::max(state::kRateStep, kShare * reading_takes_)) return false;
+    if (has_failed() || now - counting_at_ < std::max(status::kRateStep, kShare * reading_takes_)) return false;
     counting_at_ = now;
     return true;
 }
@@ -97,7 +97,7 @@ void KernelStatus::on_version(bool is_ours, std::uint32_t version) {
     status_.version = fmt::format("{}.{}.{}", version >> 16U, version >> 8U & 0xffU, version & 0xffU);
 }
 
-std::optional<events::Event> KernelStatus::on_limits(const ipvs::Limits& limits, Time now, state::WallTime wall) {
+std::optional<events::Event> KernelStatus::on_limits(const ipvs::Limits& limits, Time now, status::WallTime wall) {
     constexpr auto kPause = std::chrono::minutes(10);
     auto& limit = status_.limit;
     if (reported_refused_ && limits.refused != limit.refused && limits.refused != 0) limit.last_refused = wall;

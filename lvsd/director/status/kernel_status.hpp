@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "ipvs/event.hpp"
+#include "lvsd/api/metrics/metrics.hpp"
 #include "lvsd/director/status/event_of.hpp"
-#include "lvsd/metrics/metrics.hpp"
-#include "lvsd/state/events.hpp"
-#include "lvsd/state/state.hpp"
+#include "lvsd/status/events.hpp"
+#include "lvsd/status/status.hpp"
 
 namespace lvs::director {
 
@@ -38,18 +38,18 @@ private:
 
 class KernelStatus {
 public:
-    [[nodiscard]] std::vector<events::Event> on_event(const ipvs::ReconcileEvent& event, state::WallTime now,
+    [[nodiscard]] std::vector<events::Event> on_event(const ipvs::ReconcileEvent& event, status::WallTime now,
                                                       const ViaLabel& via_of, metrics::Stats& stats);
     // Whether to query the module's version after this event: it is not known yet, or IPVS has failed since.
     [[nodiscard]] bool wants_version(const ipvs::ReconcileEvent& event) const;
     void on_version(bool is_ours, std::uint32_t version);
     // An event if connections were refused since the last one, at most one in ten minutes.
-    [[nodiscard]] std::optional<events::Event> on_limits(const ipvs::Limits& limits, Time now, state::WallTime wall);
+    [[nodiscard]] std::optional<events::Event> on_limits(const ipvs::Limits& limits, Time now, status::WallTime wall);
     // Call this when lvsctl shows the counters. Returns true if it is time to read them again.
     [[nodiscard]] bool begin_counting(Time now);
     [[nodiscard]] bool lacks_ipvs() const { return has_failed() && lacks_ipvs_; }
     [[nodiscard]] bool has_failed() const { return !status_.last_error.empty(); }
-    [[nodiscard]] const state::IpvsStatus& status() const { return status_; }
+    [[nodiscard]] const status::IpvsStatus& status() const { return status_; }
 
 private:
     [[nodiscard]] std::vector<events::Event> unreported(std::vector<events::Event> problems);
@@ -57,7 +57,7 @@ private:
     std::set<std::string> reported_errors_;
     Time counting_at_{};
     Duration reading_takes_{};
-    state::IpvsStatus status_;
+    status::IpvsStatus status_;
     bool lacks_ipvs_ = false;
     std::optional<std::uint64_t> reported_refused_;  // limit.refused at the last event; absent: not read yet
     std::optional<Time> reported_at_;

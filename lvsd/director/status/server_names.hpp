@@ -7,8 +7,8 @@
 #include <string>
 #include <utility>
 
-#include "lvsd/model/model.hpp"
-#include "lvsd/state/events.hpp"
+#include "lvsd/config/model/model.hpp"
+#include "lvsd/status/events.hpp"
 
 namespace lvs::director {
 

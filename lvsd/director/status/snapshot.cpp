@@ -17,44 +17,44 @@ namespace {
 // Converts monotonic times to wall-clock times with a fixed offset.
 struct Wall {
     std::int64_t offset = 0;  // nanoseconds
-    state::WallTime operator()(Time time) const {
-        return time == Time{} ? state::WallTime{} : state::WallTime(time.time_since_epoch() + Duration(offset));
+    status::WallTime operator()(Time time) const {
+        return time == Time{} ? status::WallTime{} : status::WallTime(time.time_since_epoch() + Duration(offset));
     }
 };
 
-state::RouterState router_state(const vrrp::RouterStatus& status) {
-    if (status.waiting != vrrp::Waiting::none) return state::RouterState::fault;
+status::RouterState router_state(const vrrp::RouterStatus& status) {
+    if (status.waiting != vrrp::Waiting::none) return status::RouterState::fault;
     switch (status.state) {
         case vrrp::State::initialize:
-            return state::RouterState::initialize;
+            return status::RouterState::initialize;
         case vrrp::State::backup:
-            return state::RouterState::backup;
+            return status::RouterState::backup;
         case vrrp::State::master:
-            return state::RouterState::master;
+            return status::RouterState::master;
     }
-    return state::RouterState::initialize;
+    return status::RouterState::initialize;
 }
 
-state::RouterFault router_fault(vrrp::Waiting waiting) {
+status::RouterFault router_fault(vrrp::Waiting waiting) {
     switch (waiting) {
         case vrrp::Waiting::none:
-            return state::RouterFault::none;
+            return status::RouterFault::none;
         case vrrp::Waiting::interface:
-            return state::RouterFault::interface;
+            return status::RouterFault::interface;
         case vrrp::Waiting::link:
-            return state::RouterFault::link;
+            return status::RouterFault::link;
         case vrrp::Waiting::address:
-            return state::RouterFault::address;
+            return status::RouterFault::address;
         case vrrp::Waiting::virtual_address:
-            return state::RouterFault::virtual_address;
+            return status::RouterFault::virtual_address;
         case vrrp::Waiting::fault:
-            return state::RouterFault::tracker;
+            return status::RouterFault::tracker;
     }
-    return state::RouterFault::none;
+    return status::RouterFault::none;
 }
 
-state::NamedCounters discards(const std::array<std::uint64_t, vrrp::kDiscards>& discarded) {
-    state::NamedCounters out;
+status::NamedCounters discards(const std::array<std::uint64_t, vrrp::kDiscards>& discarded) {
+    status::NamedCounters out;
     for (std::size_t i = 0; i < vrrp::kDiscards; ++i)
         if (discarded.at(i) != 0) out.emplace_back(vrrp::to_string(static_cast<vrrp::Discard>(i)), discarded.at(i));
     std::sort(out.begin(), out.end());
@@ -103,7 +103,7 @@ std::vector<std::string> discards_of_lone_master(const vrrp::RouterStatus& statu
 
 // The same reason as a sentence.
 std::string explanation(const model::VirtualRouter& router, const vrrp::RouterStatus& status,
-                        const std::vector<state::RouterTracker>& trackers) {
+                        const std::vector<status::RouterTracker>& trackers) {
     for (const auto& [name, health, weight, why] : trackers)
         if (status.waiting == vrrp::Waiting::fault && weight == 0 && health != "up")
             return fmt::format("tracker {} is {}{}{}", name, health, why.empty() ? "" : ": ", why);
@@ -118,7 +118,7 @@ std::string explanation(const model::VirtualRouter& router, const vrrp::RouterSt
 
 using Faults = std::map<std::string, std::string>;
 
-void add_details(state::RouterInstance& out, const vrrp::RouterStatus& status, const Faults& faults, Wall wall) {
+void add_details(status::RouterInstance& out, const vrrp::RouterStatus& status, const Faults& faults, Wall wall) {
     out.held = status.held;
     out.preempt_suspended = status.preempt_suspended;
     for (const auto& track : status.tracks) {
@@ -136,17 +136,17 @@ void add_details(state::RouterInstance& out, const vrrp::RouterStatus& status, c
 }
 
 // A missing interface has an alert of its own.
-state::Problems with_failures_of(const vrrp::Snapshot& known, state::Problems problems) {
+status::Problems with_failures_of(const vrrp::Snapshot& known, status::Problems problems) {
     for (const auto& router : known.routers)
         for (const auto& failure : router.failures)
             if (failure.error != ENODEV)
                 problems.push_back(
-                    {state::Cause::router_refused, fmt::format("{}: {}", router.name, vrrp::describe(failure))});
+                    {status::Cause::router_refused, fmt::format("{}: {}", router.name, vrrp::describe(failure))});
     return problems;
 }
 
-state::VrrpStatus vrrp_status(const vrrp::Snapshot& known) {
-    state::VrrpStatus out;
+status::VrrpStatus vrrp_status(const vrrp::Snapshot& known) {
+    status::VrrpStatus out;
     out.realtime = known.realtime;
     out.memory_locked = known.memory_locked;
     out.wakeups = known.wakeups;
@@ -159,9 +159,9 @@ state::VrrpStatus vrrp_status(const vrrp::Snapshot& known) {
     return out;
 }
 
-state::RouterInstance instance(const model::VirtualRouter& router, const vrrp::RouterStatus& status,
-                               const Faults& faults, Wall wall) {
-    state::RouterInstance out;
+status::RouterInstance instance(const model::VirtualRouter& router, const vrrp::RouterStatus& status,
+                                const Faults& faults, Wall wall) {
+    status::RouterInstance out;
     out.family = status.family;
     out.state = router_state(status);
     out.fault = router_fault(status.waiting);
@@ -184,8 +184,8 @@ state::RouterInstance instance(const model::VirtualRouter& router, const vrrp::R
     return out;
 }
 
-std::vector<state::Router> routers(const model::Config& config, const vrrp::Snapshot& vrrp, const Faults& faults,
-                                   Wall wall) {
+std::vector<status::Router> routers(const model::Config& config, const vrrp::Snapshot& vrrp, const Faults& faults,
+                                    Wall wall) {
     std::map<std::string, std::vector<vrrp::RouterStatus>> known;
     for (const auto& status : vrrp.routers)
         known[status.name].push_back(status);
@@ -193,7 +193,7 @@ std::vector<state::Router> routers(const model::Config& config, const vrrp::Snap
     for (const auto& group : config.sync_groups)
         for (const auto& member : group.routers)
             groups[member] = group.name;
-    std::vector<state::Router> out;
+    std::vector<status::Router> out;
     for (const auto& router : config.routers) {
         auto& shown = out.emplace_back();
         shown.name = router.name;
@@ -219,25 +219,25 @@ void add(ipvs::Counters& sum, const ipvs::Counters& more) {
     sum.out_byte_rate += more.out_byte_rate;
 }
 
-state::Traffic traffic(const ipvs::Counters& c) {
+status::Traffic traffic(const ipvs::Counters& c) {
     return {c.connections,     c.in_packets,     c.out_packets,     c.in_bytes,     c.out_bytes,
             c.connection_rate, c.in_packet_rate, c.out_packet_rate, c.in_byte_rate, c.out_byte_rate};
 }
 
-state::CheckState check_state(model::Health value) {
+status::CheckState check_state(model::Health value) {
     switch (value) {
         case model::Health::unknown:
-            return state::CheckState::starting;
+            return status::CheckState::starting;
         case model::Health::up:
-            return state::CheckState::up;
+            return status::CheckState::up;
         case model::Health::down:
-            return state::CheckState::down;
+            return status::CheckState::down;
     }
-    return state::CheckState::starting;
+    return status::CheckState::starting;
 }
 
-state::Check check(const engine::CheckWanted& wanted, const checkers::CheckInfo* info, Wall wall) {
-    state::Check out;
+status::Check check(const engine::CheckWanted& wanted, const checkers::CheckInfo* info, Wall wall) {
+    status::Check out;
     out.kind = wanted.check.kind;
     out.target = to_string(wanted.target);
     if (wanted.via_mark)
@@ -260,13 +260,13 @@ state::Check check(const engine::CheckWanted& wanted, const checkers::CheckInfo*
     return out;
 }
 
-std::vector<state::Override> overrides(const engine::Overrides& given, Wall wall, bool has_members) {
-    std::vector<state::Override> out;
+std::vector<status::Override> overrides(const engine::Overrides& given, Wall wall, bool has_members) {
+    std::vector<status::Override> out;
     if (const auto& admin = given.admin)
-        out.push_back({state::OverrideKind::draining, 0, admin->reason, wall(admin->expires.value_or(Time{})),
+        out.push_back({status::OverrideKind::draining, 0, admin->reason, wall(admin->expires.value_or(Time{})),
                        wall(admin->deadline.value_or(Time{})), has_members && admin->order == 0});
     if (const auto& weight = given.weight)
-        out.push_back({state::OverrideKind::weight,
+        out.push_back({status::OverrideKind::weight,
                        static_cast<std::uint32_t>(weight->weight.value()),
                        weight->reason,
                        wall(weight->expires.value_or(Time{})),
@@ -283,10 +283,10 @@ std::vector<std::string> absent_overrides(const engine::Engine& engine) {
 }
 
 struct ModeOfPlane {
-    state::ServiceMode operator()(const model::IpvsPlane& /*plane*/) const { return state::ServiceMode::ipvs; }
-    state::ServiceMode operator()(const model::TcpPlane& /*plane*/) const { return state::ServiceMode::tcp; }
-    state::ServiceMode operator()(const model::TlsPlane& /*plane*/) const { return state::ServiceMode::tls; }
-    state::ServiceMode operator()(const model::HttpPlane& /*plane*/) const { return state::ServiceMode::http; }
+    status::ServiceMode operator()(const model::IpvsPlane& /*plane*/) const { return status::ServiceMode::ipvs; }
+    status::ServiceMode operator()(const model::TcpPlane& /*plane*/) const { return status::ServiceMode::tcp; }
+    status::ServiceMode operator()(const model::TlsPlane& /*plane*/) const { return status::ServiceMode::tls; }
+    status::ServiceMode operator()(const model::HttpPlane& /*plane*/) const { return status::ServiceMode::http; }
 };
 
 class ServiceBuilder {
@@ -294,9 +294,9 @@ public:
     ServiceBuilder(const engine::Engine& engine, const Readings& readings)
         : engine_(engine), readings_(readings), kernel_(readings.table), wall_{readings.wall_offset_ns} {}
 
-    state::Service operator()(const engine::ServiceStatus& status) const {
+    status::Service operator()(const engine::ServiceStatus& status) const {
         const auto& config = *status.config;
-        state::Service out;
+        status::Service out;
         out.name = config.name;
         if (std::holds_alternative<Endpoint>(config.match)) {
             out.addresses = addresses_of(config);
@@ -317,7 +317,7 @@ public:
         out.since = wall_(status.since);
         if (readings_.obstacles != nullptr && readings_.obstacles->contains(config.name)) {
             const auto& obstacle = readings_.obstacles->at(config.name);
-            out.state = state::ServiceState::down;
+            out.state = status::ServiceState::down;
             out.reason = obstacle.text;
             out.since = wall_(obstacle.since);
         }
@@ -356,14 +356,14 @@ private:
         return out;
     }
 
-    void add_server(state::Service& service, const engine::ServerStatus& status, const Entries& entries) const {
+    void add_server(status::Service& service, const engine::ServerStatus& status, const Entries& entries) const {
         auto& out = service.servers.emplace_back();
         out.address = status.address;
         out.is_sorry = status.is_sorry;
         out.state = status.state;
         out.reason = status.reason;
         out.since = wall_(status.since);
-        if (readings_.has_former_proxy && service.mode != state::ServiceMode::ipvs &&
+        if (readings_.has_former_proxy && service.mode != status::ServiceMode::ipvs &&
             status.state == engine::ServerState::draining)
             out.reason += "; a former lvsd-proxy still has connections, and they are not counted";
         out.weight = static_cast<std::uint32_t>(status.weight);
@@ -379,7 +379,7 @@ private:
             const auto* info = readings_.check_info ? readings_.check_info(id) : nullptr;
             auto& shown = out.checks.emplace_back(check(*engine_.check(id), info, wall_));
             const bool is_down =
-                shown.state == state::CheckState::down && info->last.advice != checkers::Advice::standby;
+                shown.state == status::CheckState::down && info->last.advice != checkers::Advice::standby;
             if (is_down || id == status.hindered_check)
                 shown.command = check_command(*engine_.check(id), {service.name, status.address}, out.checks.size(),
                                               readings_.daemon.config.path);
@@ -415,7 +415,7 @@ private:
 
 }  // namespace
 
-std::vector<state::Router> router_states(const model::Config& config, const vrrp::Snapshot& vrrp) {
+std::vector<status::Router> router_states(const model::Config& config, const vrrp::Snapshot& vrrp) {
     return routers(config, vrrp, {}, {});
 }
 
@@ -431,9 +431,9 @@ std::int64_t steady_offset(std::int64_t before_ns, std::int64_t measured_ns) {
     return std::abs(measured_ns - before_ns) < kSet ? before_ns : measured_ns;
 }
 
-state::Snapshot build_snapshot(const Readings& readings, const engine::Engine& engine, const LateBinding& late,
-                               const std::map<std::string, std::string>& announced) {
-    state::Snapshot out;
+status::Snapshot build_snapshot(const Readings& readings, const engine::Engine& engine, const LateBinding& late,
+                                const std::map<std::string, std::string>& announced) {
+    status::Snapshot out;
     out.taken = readings.taken;
     out.server_traffic = readings.server_traffic;
     out.daemon = readings.daemon;
@@ -447,8 +447,9 @@ state::Snapshot build_snapshot(const Readings& readings, const engine::Engine& e
     const auto& vrrp = readings.vrrp ? *readings.vrrp : none;
     if (readings.vrrp) out.daemon.vrrp = vrrp_status(vrrp);
     out.routers = routers(engine.config(), vrrp, readings.faults, {readings.wall_offset_ns});
-    if (const auto fault = interface_fault(vrrp); fault && out.daemon.self_check_fault == state::SelfCheckFault::none) {
-        out.daemon.self_check_fault = state::SelfCheckFault::interface;
+    if (const auto fault = interface_fault(vrrp);
+        fault && out.daemon.self_check_fault == status::SelfCheckFault::none) {
+        out.daemon.self_check_fault = status::SelfCheckFault::interface;
         out.daemon.self_check_error = *fault;
     }
     const Outliers no_outliers;
@@ -458,7 +459,7 @@ state::Snapshot build_snapshot(const Readings& readings, const engine::Engine& e
         auto& service = out.services.emplace_back(build(*status));
         const auto& config = *status->config;
         service.is_persistent = config.persistence.has_value();
-        service.access = state::access_of(config.proxy.rules);
+        service.access = status::access_of(config.proxy.rules);
         if (readings.extent == Extent::full && readings.proxy_totals && config.runs_on(model::Planes::proxy))
             show_routes(*status, readings.proxy_totals, service,
                         readings.outliers != nullptr ? *readings.outliers : no_outliers);
@@ -481,8 +482,8 @@ state::Snapshot build_snapshot(const Readings& readings, const engine::Engine& e
     out.certificates = readings.certificates;
     auto problems = with_failures_of(vrrp, readings.problems);
     mark_failing_services(readings, engine, out, problems);
-    state::sum_up(out, problems);
-    if (readings.extent == Extent::summary) std::erase_if(out.daemon.alerts, std::not_fn(state::is_local));
+    status::sum_up(out, problems);
+    if (readings.extent == Extent::summary) std::erase_if(out.daemon.alerts, std::not_fn(status::is_local));
     return out;
 }
 

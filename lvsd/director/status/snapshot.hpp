@@ -9,14 +9,14 @@
 #include <string>
 
 #include "checkers/wire.hpp"
+#include "lvsd/balancing/engine/engine.hpp"
 #include "lvsd/director/proxy/proxied_services.hpp"
 #include "lvsd/director/status/failed_clients.hpp"
 #include "lvsd/director/status/traffic.hpp"
-#include "lvsd/engine/engine.hpp"
-#include "lvsd/preflight/obstacles.hpp"
-#include "lvsd/preflight/preflight.hpp"
-#include "lvsd/state/alerts.hpp"
-#include "lvsd/state/state.hpp"
+#include "lvsd/host/preflight/obstacles.hpp"
+#include "lvsd/host/preflight/preflight.hpp"
+#include "lvsd/status/alerts.hpp"
+#include "lvsd/status/status.hpp"
 #include "vrrp/status.hpp"
 
 namespace lvs::director {
@@ -27,13 +27,13 @@ enum class Extent : std::uint8_t { full, summary };
 
 // The facts that only the drivers know. A part that is null or absent does not run.
 struct Readings {
-    state::WallTime taken{};
+    status::WallTime taken{};
     std::int64_t wall_offset_ns = 0;  // wall clock minus monotonic, see steady_offset()
-    bool server_traffic = true;       // as in state::Snapshot
-    state::Daemon daemon{};           // the process, the checker, IPVS, and the configuration on disk
-    state::Cluster cluster{};
-    state::Problems problems{};
-    std::vector<state::Certificate> certificates{};
+    bool server_traffic = true;       // as in status::Snapshot
+    status::Daemon daemon{};          // the process, the checker, IPVS, and the configuration on disk
+    status::Cluster cluster{};
+    status::Problems problems{};
+    std::vector<status::Certificate> certificates{};
     std::string export_failure{};                 // why the routes to announce could not be written
     std::map<std::string, std::string> faults{};  // by tracker: the reason of its last result
     std::optional<vrrp::Snapshot> vrrp{};
@@ -43,8 +43,8 @@ struct Readings {
     const FastShares* fast_shares = nullptr;
     const MaglevChecksums* maglev = nullptr;
     const FailedClients* failed_clients = nullptr;
-    const std::map<std::string, state::FullNatStatus>* full_nat = nullptr;  // FullNat::shown
-    const std::set<engine::ServerId>* added = nullptr;                      // at run time
+    const std::map<std::string, status::FullNatStatus>* full_nat = nullptr;  // FullNat::shown
+    const std::set<engine::ServerId>* added = nullptr;                       // at run time
     std::function<const checkers::CheckInfo*(model::CheckId)> check_info{};
     ProxyTotals proxy_totals{};
     const Outliers* outliers = nullptr;
@@ -61,13 +61,13 @@ struct Readings {
 [[nodiscard]] std::int64_t steady_offset(std::int64_t before_ns, std::int64_t measured_ns);
 
 // The routers alone, with monotonic times and without the reasons of their trackers.
-[[nodiscard]] std::vector<state::Router> router_states(const model::Config& config, const vrrp::Snapshot& vrrp);
+[[nodiscard]] std::vector<status::Router> router_states(const model::Config& config, const vrrp::Snapshot& vrrp);
 // Why the first such router cannot use one of its interfaces. Absent: all routers can.
 [[nodiscard]] std::optional<std::string> interface_fault(const vrrp::Snapshot& vrrp);
 
 // `announced`: by service, the state of its announcement.
-[[nodiscard]] state::Snapshot build_snapshot(const Readings& readings, const engine::Engine& engine,
-                                             const LateBinding& late = {},
-                                             const std::map<std::string, std::string>& announced = {});
+[[nodiscard]] status::Snapshot build_snapshot(const Readings& readings, const engine::Engine& engine,
+                                              const LateBinding& late = {},
+                                              const std::map<std::string, std::string>& announced = {});
 
 }  // namespace lvs::director

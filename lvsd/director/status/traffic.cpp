@@ -54,22 +54,22 @@ const char* fast_path_cause(ipvs::FastPath::Cause cause) {
 
 }  // namespace
 
-void RecentRates::fill(state::WallTime counted, state::WallTime now, std::vector<state::Service>& services) {
+void RecentRates::fill(status::WallTime counted, status::WallTime now, std::vector<status::Service>& services) {
     auto before = std::exchange(past_, {});
     for (auto& service : services) {
-        const bool counts_requests = service.mode == state::ServiceMode::http;
+        const bool counts_requests = service.mode == status::ServiceMode::http;
         const auto total = counts_requests ? service.responses.requests : service.traffic.connections;
         if (total == 0) continue;
-        const auto read = service.mode == state::ServiceMode::ipvs ? counted : now;
+        const auto read = service.mode == status::ServiceMode::ipvs ? counted : now;
         past_.insert(before.extract(service.name));
         auto& past = past_.try_emplace(service.name, Past{read, total, {}}).first->second;
         auto& rates = past.rates;
-        rates.resize(state::kRecentRates);
+        rates.resize(status::kRecentRates);
         past.read = std::min(past.read, read);  // the clock may have been set back
-        if (const std::int64_t steps = (read - past.read) / state::kRateStep; steps > 0) {
+        if (const std::int64_t steps = (read - past.read) / status::kRateStep; steps > 0) {
             const auto milliseconds = static_cast<std::uint64_t>((read - past.read) / std::chrono::milliseconds(1));
             const auto made = total - std::min(past.total, total);
-            const auto fresh = std::min<std::int64_t>(steps, state::kRecentRates);
+            const auto fresh = std::min<std::int64_t>(steps, status::kRecentRates);
             std::fill(std::shift_left(rates.begin(), rates.end(), fresh), rates.end(), 1000 * made / milliseconds);
             past.read = read;
             past.total = total;
@@ -103,8 +103,8 @@ void FastShares::on_judged(firewall::Judgements judgements, const ipvs::FastPath
         if (const auto found = paths.find(key); found != paths.end()) entry.path.blocker = found->second.blocker;
 }
 
-std::optional<state::FastPath> FastShares::of(const std::vector<ipvs::ServiceKey>& keys) const {
-    std::optional<state::FastPath> out;
+std::optional<status::FastPath> FastShares::of(const std::vector<ipvs::ServiceKey>& keys) const {
+    std::optional<status::FastPath> out;
     std::uint64_t all = 0, fast = 0;
     for (const auto& key : keys) {
         const auto found = entries_.find(key);

@@ -9,21 +9,21 @@
 #include <vector>
 
 #include "ipvs/ipvs.hpp"
-#include "lvsd/firewall/firewall.hpp"
-#include "lvsd/state/state.hpp"
+#include "lvsd/host/firewall/firewall.hpp"
+#include "lvsd/status/status.hpp"
 
 namespace lvs::director {
 
-// lvsd reads the counters every state::kRateStep while lvsctl shows them, and less often otherwise. The steps between
+// lvsd reads the counters every status::kRateStep while lvsctl shows them, and less often otherwise. The steps between
 // two readings get the mean rate.
 class RecentRates {
 public:
     // Sets `recent_rates` of the services, whose counters were read at `counted` from the kernel, and `now` from lvsd-proxy.
-    void fill(state::WallTime counted, state::WallTime now, std::vector<state::Service>& services);
+    void fill(status::WallTime counted, status::WallTime now, std::vector<status::Service>& services);
 
 private:
     struct Past {
-        state::WallTime read{};
+        status::WallTime read{};
         std::uint64_t total = 0;
         std::vector<std::uint64_t> rates;
     };
@@ -37,7 +37,7 @@ public:
     // `paths` was read after the module had got the permits of these judgements.
     void on_judged(firewall::Judgements judgements, const ipvs::FastPaths& paths);
     // The fast path of a service with these entries in the kernel. Absent: our module does not serve it.
-    [[nodiscard]] std::optional<state::FastPath> of(const std::vector<ipvs::ServiceKey>& keys) const;
+    [[nodiscard]] std::optional<status::FastPath> of(const std::vector<ipvs::ServiceKey>& keys) const;
 
 private:
     struct Entry {

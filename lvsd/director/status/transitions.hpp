@@ -15,10 +15,10 @@
 #include <string_view>
 #include <vector>
 
+#include "lvsd/balancing/engine/engine.hpp"
+#include "lvsd/config/model/identity.hpp"
 #include "lvsd/director/versioned.hpp"
-#include "lvsd/engine/engine.hpp"
-#include "lvsd/model/identity.hpp"
-#include "lvsd/state/events.hpp"
+#include "lvsd/status/events.hpp"
 #include "vrrp/event.hpp"
 
 namespace lvs::director {

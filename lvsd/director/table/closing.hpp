@@ -14,7 +14,7 @@
 #include <utility>
 
 #include "ipvs/resets.hpp"
-#include "lvsd/engine/engine.hpp"
+#include "lvsd/balancing/engine/engine.hpp"
 
 namespace lvs::director {
 

@@ -5,7 +5,7 @@
 #include <iterator>
 #include <utility>
 
-#include "lvsd/model/late_binding.hpp"
+#include "lvsd/config/model/late_binding.hpp"
 
 namespace lvs::director {
 namespace {

@@ -7,8 +7,8 @@
 
 #include "lvsd/base/hash.hpp"
 #include "lvsd/base/messages.hpp"
+#include "lvsd/config/model/acme.hpp"
 #include "lvsd/director/tls/certificates.hpp"
-#include "lvsd/model/acme.hpp"
 
 namespace lvs::director {
 namespace {
@@ -354,7 +354,7 @@ void AcmeOrders::describe(Time now) {
     shown_.clear();
     failure_.clear();
     for (const auto& [name, host] : hosts_) {
-        auto& shown = shown_.emplace_back(state::Certificate{.names = {name}});
+        auto& shown = shown_.emplace_back(status::Certificate{.names = {name}});
         shown.is_ordering = host.is_claimed || own_.contains(name);
         if (host.due > now) shown.next_order = wall_time_of(wall_ + std::chrono::ceil<seconds>(host.due - now).count());
         std::string fault;

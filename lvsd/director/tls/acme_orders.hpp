@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Decides when this director orders a certificate by ACME, and keeps the results. lvsd-acme carries out the order
-// (lvsd/acme/acme.hpp). Each host has a certificate of its own, so one that fails blocks no other.
+// (lvsd/certificates/acme/acme.hpp). Each host has a certificate of its own, so one that fails blocks no other.
 //
 //   due ─► claimed ─► running ─► a certificate, or a failed attempt
 //
@@ -17,13 +17,13 @@
 #include <map>
 #include <set>
 
-#include "lvsd/acme/acme.hpp"
-#include "lvsd/cluster/replicated_set.hpp"
+#include "lvsd/certificates/acme/acme.hpp"
+#include "lvsd/cluster/replication/replicated_set.hpp"
+#include "lvsd/config/model/model.hpp"
 #include "lvsd/director/tls/facts.hpp"
-#include "lvsd/model/model.hpp"
 #include "lvsd/proxy/service_config.hpp"
-#include "lvsd/state/events.hpp"
-#include "lvsd/state/state.hpp"
+#include "lvsd/status/events.hpp"
+#include "lvsd/status/status.hpp"
 
 namespace lvs::director {
 
@@ -95,7 +95,7 @@ public:
     [[nodiscard]] const proxy::Challenges& challenges() const { return challenges_; }
     [[nodiscard]] cluster::Blob text_of(const std::string& host) const;  // null: it has no certificate
     [[nodiscard]] bool has_valid(const std::string& host) const;
-    [[nodiscard]] const std::vector<state::Certificate>& shown() const { return shown_; }
+    [[nodiscard]] const std::vector<status::Certificate>& shown() const { return shown_; }
     [[nodiscard]] const std::string& failure() const { return failure_; }
 
 private:
@@ -151,7 +151,7 @@ private:
     std::optional<Time> reloaded_;
     Time deadline_ = Time::max();
     proxy::Challenges challenges_;
-    std::vector<state::Certificate> shown_;
+    std::vector<status::Certificate> shown_;
     std::string failure_;
 };
 

@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "lvsd/base/host.hpp"
-#include "lvsd/model/route_match.hpp"
+#include "lvsd/config/model/route_match.hpp"
 
 namespace lvs::director {
 namespace {
@@ -52,8 +52,8 @@ bool has_name(const proxy::CertificateInfo& info, const std::string& name) {
 }
 
 // WallTime ends in the year 2262, certificates in 9999.
-state::WallTime wall_time_of(std::int64_t seconds) {
-    return state::WallTime(std::chrono::seconds(std::clamp<std::int64_t>(seconds, 0, INT64_MAX / std::nano::den)));
+status::WallTime wall_time_of(std::int64_t seconds) {
+    return status::WallTime(std::chrono::seconds(std::clamp<std::int64_t>(seconds, 0, INT64_MAX / std::nano::den)));
 }
 
 CertificateFiles::CertificateFiles(const model::Config& config, std::map<std::string, File> files) {

@@ -11,11 +11,11 @@
 
 #include "lvsd/config/config.hpp"
 #include "lvsd/proxy/certificate_info.hpp"
-#include "lvsd/state/state.hpp"
+#include "lvsd/status/status.hpp"
 
 namespace lvs::director {
 
-[[nodiscard]] state::WallTime wall_time_of(std::int64_t seconds);  // since 1970
+[[nodiscard]] status::WallTime wall_time_of(std::int64_t seconds);  // since 1970
 
 // Where the private key is if the file of the certificate has none, in the order of the search.
 [[nodiscard]] std::vector<std::string> key_files_of(const std::string& path);

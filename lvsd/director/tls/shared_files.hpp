@@ -18,7 +18,7 @@
 
 #include <tuple>
 
-#include "lvsd/cluster/replicated_set.hpp"
+#include "lvsd/cluster/replication/replicated_set.hpp"
 #include "lvsd/director/tls/certificates.hpp"
 #include "lvsd/director/tls/facts.hpp"
 

@@ -9,7 +9,7 @@
 
 #include <map>
 
-#include "lvsd/cluster/replicated_set.hpp"
+#include "lvsd/cluster/replication/replicated_set.hpp"
 #include "lvsd/director/tls/facts.hpp"
 
 namespace lvs::director {

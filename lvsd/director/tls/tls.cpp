@@ -6,8 +6,8 @@
 
 #include "lvsd/base/host.hpp"
 #include "lvsd/base/messages.hpp"
-#include "lvsd/model/acme.hpp"
-#include "lvsd/model/tcp_proxy.hpp"
+#include "lvsd/config/model/acme.hpp"
+#include "lvsd/config/model/tcp_proxy.hpp"
 
 namespace lvs::director {
 namespace {
@@ -86,7 +86,7 @@ proxy::Service challenge_service(const model::Config& config) {
     return out;
 }
 
-events::Event renewal_event(const state::Certificate& certificate, bool is_first) {
+events::Event renewal_event(const status::Certificate& certificate, bool is_first) {
     const auto names = fmt::format("{}", fmt::join(certificate.names, " "));
     const auto origin = certificate.file.empty() ? "ACME" : certificate.file;
     const auto expires = std::chrono::floor<std::chrono::seconds>(certificate.expires.time_since_epoch()).count();
@@ -158,7 +158,7 @@ bool Tls::update(Time now, std::int64_t wall, cluster::ReplicatedSet& set, TlsFa
 }
 
 void Tls::describe(std::vector<events::Event>& events) {
-    std::vector<state::Certificate> shown;
+    std::vector<status::Certificate> shown;
     std::map<std::string, std::string> texts;
     for (const auto& [path, file] : files().files()) {
         shown.push_back(
@@ -187,17 +187,17 @@ void Tls::describe(std::vector<events::Event>& events) {
     shown_ = std::move(shown);
 }
 
-std::map<std::string, state::WallTime> Tls::expiries() const {
-    std::map<std::string, state::WallTime> out;
+std::map<std::string, status::WallTime> Tls::expiries() const {
+    std::map<std::string, status::WallTime> out;
     for (const auto& each : shown_)
-        if (!each.file.empty() || each.expires != state::WallTime{})
+        if (!each.file.empty() || each.expires != status::WallTime{})
             out.emplace(each.file.empty() ? "acme:" + each.names.front() : each.file, each.expires);
     return out;
 }
 
-void Tls::add_problems(state::Problems& out) const {
-    if (!faults_.value.empty()) out.push_back({state::Cause::certificate, *faults_.value.begin()});
-    add_error(out, state::Cause::acme, orders_.failure());
+void Tls::add_problems(status::Problems& out) const {
+    if (!faults_.value.empty()) out.push_back({status::Cause::certificate, *faults_.value.begin()});
+    add_error(out, status::Cause::acme, orders_.failure());
 }
 
 // A file that is about to expire gives way only to a valid certificate.

@@ -15,7 +15,7 @@
 #include "lvsd/director/tls/ticket_keys.hpp"
 #include "lvsd/director/versioned.hpp"
 #include "lvsd/proxy/service.hpp"
-#include "lvsd/state/alerts.hpp"
+#include "lvsd/status/alerts.hpp"
 
 namespace lvs::director {
 
@@ -50,9 +50,9 @@ public:
     [[nodiscard]] const std::vector<std::string>& ticket_secrets() const { return tickets_.secrets(); }
     [[nodiscard]] const std::vector<AcmeJob>& jobs() const { return orders_.jobs(); }
     [[nodiscard]] const TlsFacts& facts() const { return facts_; }
-    [[nodiscard]] const std::vector<state::Certificate>& shown() const { return shown_; }
-    [[nodiscard]] std::map<std::string, state::WallTime> expiries() const;  // by file, or by "acme:HOST"
-    void add_problems(state::Problems& out) const;
+    [[nodiscard]] const std::vector<status::Certificate>& shown() const { return shown_; }
+    [[nodiscard]] std::map<std::string, status::WallTime> expiries() const;  // by file, or by "acme:HOST"
+    void add_problems(status::Problems& out) const;
 
 private:
     [[nodiscard]] std::vector<std::string> hosts_served_by_acme(const model::Acme& acme,
@@ -70,7 +70,7 @@ private:
     Versioned<std::uint64_t> served_;                      // a hash of the names that the files serve, in their order
     Versioned<proxy::Challenges> challenges_;
     Versioned<std::set<std::string>> faults_;  // events have reported them
-    std::vector<state::Certificate> shown_;
+    std::vector<status::Certificate> shown_;
 };
 
 }  // namespace lvs::director

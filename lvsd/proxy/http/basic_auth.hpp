@@ -8,8 +8,8 @@
 #include <optional>
 #include <string>
 
-#include "lvsd/model/proxy_values.hpp"
-#include "lvsd/proxy/http/message.hpp"
+#include "lvsd/config/model/proxy_values.hpp"
+#include "lvsd/net/http/message.hpp"
 
 namespace lvs::proxy {
 

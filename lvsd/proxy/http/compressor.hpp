@@ -9,8 +9,8 @@
 #include <memory>
 #include <string>
 
-#include "lvsd/model/proxy.hpp"
-#include "lvsd/proxy/http/message.hpp"
+#include "lvsd/config/model/proxy.hpp"
+#include "lvsd/net/http/message.hpp"
 
 struct z_stream_s;
 

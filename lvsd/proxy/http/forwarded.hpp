@@ -5,8 +5,8 @@
 
 #include <optional>
 
-#include "lvsd/model/networks.hpp"
-#include "lvsd/proxy/http/message.hpp"
+#include "lvsd/config/model/networks.hpp"
+#include "lvsd/net/http/message.hpp"
 
 namespace lvs::proxy {
 

@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "lvsd/proxy/http/codec.hpp"
+#include "lvsd/net/http/codec.hpp"
 #include "lvsd/proxy/http/forwarded.hpp"
 #include "lvsd/proxy/variables.hpp"
 

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "lvsd/proxy/http/codec.hpp"
+#include "lvsd/net/http/codec.hpp"
 #include "lvsd/proxy/service_config.hpp"
 
 namespace lvs::proxy {

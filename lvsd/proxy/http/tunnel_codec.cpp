@@ -5,7 +5,7 @@
 
 #include "lvsd/proxy/client_hello.hpp"
 
-namespace lvs::proxy::http {
+namespace lvs::http {
 namespace {
 
 constexpr StreamId kOnlyStream = 1;
@@ -35,9 +35,9 @@ std::optional<Event> TunnelCodec::read_head(std::string_view& bytes, bool is_las
     head->has_body = true;
     if (peer_ == Peer::tls_client) {
         hello_.append(std::exchange(bytes, {}));
-        auto hello = read_hello({reinterpret_cast<const std::uint8_t*>(hello_.data()), hello_.size()});
-        if (hello.state == Hello::State::more || hello.state == Hello::State::refused) {
-            if (is_last || hello.state == Hello::State::refused) state_ = State::closed;
+        auto hello = proxy::read_hello({reinterpret_cast<const std::uint8_t*>(hello_.data()), hello_.size()});
+        if (hello.state == proxy::Hello::State::more || hello.state == proxy::Hello::State::refused) {
+            if (is_last || hello.state == proxy::Hello::State::refused) state_ = State::closed;
             return std::nullopt;
         }
         head->host = std::move(hello.name);
@@ -66,4 +66,4 @@ void TunnelCodec::send(StreamId /*stream*/, const Reset& reset) {
     state_ = is_refused ? State::closed : State::aborted;
 }
 
-}  // namespace lvs::proxy::http
+}  // namespace lvs::http

@@ -4,9 +4,9 @@
 // a Reset becomes a TCP reset. A client's stream begins with a Head, which has only the server name of TLS, or nothing.
 #pragma once
 
-#include "lvsd/proxy/http/codec.hpp"
+#include "lvsd/net/http/codec.hpp"
 
-namespace lvs::proxy::http {
+namespace lvs::http {
 
 class TunnelCodec final : public Codec {
 public:
@@ -33,4 +33,4 @@ private:
     bool owes_hello_ = false, has_input_ended_ = false;
 };
 
-}  // namespace lvs::proxy::http
+}  // namespace lvs::http

@@ -22,8 +22,8 @@
 #include <vector>
 
 #include "lvsd/base/base.hpp"
-#include "lvsd/base/pem.hpp"
-#include "lvsd/model/proxy.hpp"
+#include "lvsd/config/model/proxy.hpp"
+#include "lvsd/net/tls/pem.hpp"
 #include "lvsd/proxy/certificate_info.hpp"
 
 namespace lvs::proxy {

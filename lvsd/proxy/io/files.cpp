@@ -8,8 +8,8 @@
 
 #include <cerrno>
 
-#include "lvsd/runtime/resolved_path.hpp"
-#include "lvsd/runtime/runtime.hpp"
+#include "lvsd/base/io/resolved_path.hpp"
+#include "lvsd/base/io/runtime.hpp"
 
 namespace lvs::proxy {
 namespace {

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The files that lvsd opens for lvsd-proxy, by the rule of lvsd/runtime/resolved_path.hpp. These functions can block on the disk.
+// The files that lvsd opens for lvsd-proxy, by the rule of lvsd/base/io/resolved_path.hpp. These functions can block on the disk.
 #pragma once
 
+#include "lvsd/base/io/fd.hpp"
 #include "lvsd/proxy/wire.hpp"
-#include "lvsd/runtime/fd.hpp"
 
 namespace lvs::proxy {
 

@@ -8,7 +8,7 @@
 #include <climits>
 #include <utility>
 
-#include "lvsd/runtime/clock.hpp"
+#include "lvsd/base/io/clock.hpp"
 
 namespace lvs::proxy {
 namespace {

@@ -20,7 +20,7 @@
 #include <vector>
 
 #include "lvsd/base/base.hpp"
-#include "lvsd/runtime/fd.hpp"
+#include "lvsd/base/io/fd.hpp"
 
 namespace lvs::proxy {
 

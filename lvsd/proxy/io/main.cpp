@@ -13,8 +13,8 @@
 #include <cstdlib>
 #include <ctime>
 
+#include "lvsd/base/io/sandbox.hpp"
 #include "lvsd/proxy/io/worker.hpp"
-#include "lvsd/runtime/sandbox.hpp"
 
 namespace {
 

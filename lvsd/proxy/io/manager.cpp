@@ -9,12 +9,12 @@
 #include <cstddef>
 #include <set>
 
-#include "lvsd/model/tcp_proxy.hpp"
-#include "lvsd/runtime/clock.hpp"
-#include "lvsd/runtime/fd_link.hpp"
-#include "lvsd/runtime/processors.hpp"
-#include "lvsd/runtime/socket_address.hpp"
-#include "lvsd/runtime/socket_options.hpp"
+#include "lvsd/base/io/clock.hpp"
+#include "lvsd/base/io/fd_link.hpp"
+#include "lvsd/base/io/processors.hpp"
+#include "lvsd/base/io/socket_address.hpp"
+#include "lvsd/base/io/socket_options.hpp"
+#include "lvsd/config/model/tcp_proxy.hpp"
 
 namespace lvs::proxy {
 namespace {

@@ -16,7 +16,7 @@
 //   - lvsd keeps the listening sockets. If a process dies, its connections are lost; new ones wait for the next process.
 //   - If lvsd ends without stop(), the processes finish their connections. The next lvsd gets the listening sockets.
 //   - The sockets are bound before the host has the address (IP_FREEBIND), so a backup is ready when it becomes master.
-//   - The processes have no privileges and cannot open files (lvsd/runtime/sandbox.hpp). lvsd does that for them (files.hpp).
+//   - The processes have no privileges and cannot open files (lvsd/base/io/sandbox.hpp). lvsd does that for them (files.hpp).
 //
 // Owner: main. Thread: the loop's.
 #pragma once
@@ -27,15 +27,15 @@
 #include <string>
 #include <vector>
 
+#include "lvsd/base/io/blocking_worker.hpp"
+#include "lvsd/base/io/fd.hpp"
+#include "lvsd/base/io/supervisor.hpp"
 #include "lvsd/proxy/io/files.hpp"
 #include "lvsd/proxy/io/memory_files.hpp"
 #include "lvsd/proxy/io/move_sockets.hpp"
 #include "lvsd/proxy/service_updates.hpp"
 #include "lvsd/proxy/slot_table.hpp"
 #include "lvsd/proxy/wire.hpp"
-#include "lvsd/runtime/blocking_worker.hpp"
-#include "lvsd/runtime/fd.hpp"
-#include "lvsd/runtime/supervisor.hpp"
 
 namespace lvs::proxy {
 

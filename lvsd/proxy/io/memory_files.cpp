@@ -10,8 +10,8 @@
 #include <cerrno>
 #include <utility>
 
-#include "lvsd/runtime/fd_link.hpp"
-#include "lvsd/runtime/resolved_path.hpp"
+#include "lvsd/base/io/fd_link.hpp"
+#include "lvsd/base/io/resolved_path.hpp"
 
 namespace lvs::proxy {
 namespace {

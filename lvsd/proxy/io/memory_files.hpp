@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "lvsd/base/base.hpp"
+#include "lvsd/base/io/fd.hpp"
 #include "lvsd/proxy/io/mapping.hpp"
-#include "lvsd/runtime/fd.hpp"
 
 namespace lvs::proxy {
 

@@ -13,8 +13,8 @@
 #include <utility>
 #include <vector>
 
-#include "lvsd/runtime/netlink.hpp"
-#include "lvsd/runtime/socket_options.hpp"
+#include "lvsd/base/io/netlink.hpp"
+#include "lvsd/base/io/socket_options.hpp"
 
 namespace lvs::proxy {
 namespace {

@@ -6,8 +6,8 @@
 #include <cstdint>
 #include <functional>
 
+#include "lvsd/base/io/blocking_worker.hpp"
 #include "lvsd/proxy/move.hpp"
-#include "lvsd/runtime/blocking_worker.hpp"
 
 namespace lvs::proxy {
 

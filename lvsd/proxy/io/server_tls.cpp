@@ -7,7 +7,7 @@
 #include <fstream>
 #include <sstream>
 
-#include "lvsd/runtime/authorities.hpp"
+#include "lvsd/base/io/authorities.hpp"
 
 namespace lvs::proxy {
 namespace {

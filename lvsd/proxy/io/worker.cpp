@@ -5,8 +5,8 @@
 #include <cerrno>
 #include <utility>
 
+#include "lvsd/base/io/clock.hpp"
 #include "lvsd/proxy/io/worker_sources.hpp"
-#include "lvsd/runtime/clock.hpp"
 
 namespace lvs::proxy {
 namespace {

@@ -19,6 +19,7 @@
 #include <optional>
 #include <vector>
 
+#include "lvsd/base/io/fd.hpp"
 #include "lvsd/proxy/balancer.hpp"
 #include "lvsd/proxy/client_share.hpp"
 #include "lvsd/proxy/io/address_watch.hpp"
@@ -29,7 +30,6 @@
 #include "lvsd/proxy/io/tickets.hpp"
 #include "lvsd/proxy/late_binding.hpp"
 #include "lvsd/proxy/wire.hpp"
-#include "lvsd/runtime/fd.hpp"
 
 namespace lvs::proxy {
 

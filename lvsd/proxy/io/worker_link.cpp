@@ -6,10 +6,10 @@
 
 #include <algorithm>
 
+#include "lvsd/base/io/clock.hpp"
+#include "lvsd/base/io/fd_link.hpp"
 #include "lvsd/proxy/io/worker_sources.hpp"
 #include "lvsd/proxy/service_updates.hpp"
-#include "lvsd/runtime/clock.hpp"
-#include "lvsd/runtime/fd_link.hpp"
 
 namespace lvs::proxy {
 

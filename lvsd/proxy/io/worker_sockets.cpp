@@ -10,8 +10,8 @@
 #include <algorithm>
 #include <cstring>
 
+#include "lvsd/base/io/socket_options.hpp"
 #include "lvsd/proxy/io/worker_sources.hpp"
-#include "lvsd/runtime/socket_options.hpp"
 
 namespace lvs::proxy {
 namespace {

@@ -7,10 +7,10 @@
 
 #include <cerrno>
 
+#include "lvsd/base/io/socket_address.hpp"
 #include "lvsd/proxy/io/certificate.hpp"
 #include "lvsd/proxy/io/tls_writer.hpp"
 #include "lvsd/proxy/io/worker.hpp"
-#include "lvsd/runtime/socket_address.hpp"
 
 namespace lvs::proxy {
 

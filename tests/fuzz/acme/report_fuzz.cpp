@@ -3,7 +3,7 @@
 // Any bytes as a message of lvsd-acme, and as the output of uacme, which quotes the CA.
 #include <algorithm>
 
-#include "lvsd/acme/acme.hpp"
+#include "lvsd/certificates/acme/acme.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace lvs::acme;

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The parsers of lvsd/cluster. The input is in turn a message of a member, whose items a director then uses, a datagram of
+// The parsers of lvsd/cluster/replication. The input is in turn a message of a member, whose items a director then uses, a datagram of
 // lvsd-link, a journal, a bundle, and the index of the store.
-#include "lvsd/cluster/branches.hpp"
-#include "lvsd/cluster/io/link_wire.hpp"
-#include "lvsd/cluster/store.hpp"
+#include "lvsd/cluster/replication/branches.hpp"
+#include "lvsd/cluster/replication/io/link_wire.hpp"
+#include "lvsd/cluster/replication/store.hpp"
 #include "lvsd/director/cluster/server_orders.hpp"
 
 namespace {

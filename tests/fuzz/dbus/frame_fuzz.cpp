@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <span>
 
-#include "lvsd/dbus/frame_guard.hpp"
+#include "lvsd/api/dbus/frame_guard.hpp"
 
 namespace {
 

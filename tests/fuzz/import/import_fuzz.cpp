@@ -7,7 +7,7 @@
 
 #include "checkers/checkers.hpp"
 #include "lvsd/config/config.hpp"
-#include "lvsd/import/import.hpp"
+#include "lvsd/tools/import/import.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace lvs::import_from;

@@ -6,12 +6,12 @@
 #include <cstdint>
 #include <span>
 
-#include "lvsd/peers/message.hpp"
+#include "lvsd/cluster/heartbeat/message.hpp"
 
 namespace {
 
 using namespace lvs;
-using namespace lvs::peers;
+using namespace lvs::heartbeat;
 
 constexpr std::uint64_t kOurs = 1, kTheirs = 2;
 

@@ -2,11 +2,11 @@
 //
 // Any bytes as requests and as responses: the messages are the same however the bytes are cut.
 #include "lvsd/base/base.hpp"
-#include "lvsd/proxy/http/http1_parser.hpp"
+#include "lvsd/net/http/http1_parser.hpp"
 
 namespace {
 
-using namespace lvs::proxy::http;
+using namespace lvs::http;
 
 void add_fields(std::string& out, const Fields& fields) {
     for (const auto& field : fields.all()) {

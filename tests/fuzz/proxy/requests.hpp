@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #pragma once
 
-#include "lvsd/proxy/http/http1_parser.hpp"
+#include "lvsd/net/http/http1_parser.hpp"
 #include "tests/unit/proxy/rig.hpp"
 
 namespace lvs::proxy {

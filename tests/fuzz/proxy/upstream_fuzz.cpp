@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Any frames of a server. The client gets one valid response at most.
-#include "lvsd/proxy/http/http1_parser.hpp"
+#include "lvsd/net/http/http1_parser.hpp"
 #include "tests/unit/proxy/rig.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

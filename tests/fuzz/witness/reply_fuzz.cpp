@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Any bytes as a response of etcd, and as a message of lvsd-witness.
-#include "lvsd/witness/io/gateway.hpp"
-#include "lvsd/witness/io/wire.hpp"
+#include "lvsd/failover/witness/io/gateway.hpp"
+#include "lvsd/failover/witness/io/wire.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace lvs::witness;

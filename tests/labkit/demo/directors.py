@@ -168,7 +168,7 @@ class Lvsd(Director):
             return View()
 
     def parse(self, text: str) -> View:
-        """The state, as `lvsctl status --json` shows it. The members used are those of lvsd/dbus/api.md, "The JSON of Describe()"."""
+        """The state, as `lvsctl status --json` shows it. The members used are those of lvsd/api/dbus/api.md, "The JSON of Describe()"."""
         state = json.loads(text)
         roles = [instance["state"] for router in state["routers"] for instance in router["instances"]]
         servers = {

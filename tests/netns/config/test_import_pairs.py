@@ -16,7 +16,7 @@ from labkit.waiting import wait_for
 
 LAB = {"size": "full"}
 
-CASES = ROOT / "tests/unit/import/cases"
+CASES = ROOT / "tests/unit/tools/import/cases"
 SAMPLES = sorted(
     path.name.partition(".")[0] for path in CASES.glob("*.keepalived.conf") if "vrrp_instance" in path.read_text()
 )

@@ -177,7 +177,7 @@ def test_lvsctl_names_systemd_only_where_it_runs(node, folder, names_systemd, co
 
 
 def test_every_advice_has_words_for_a_host_without_systemd():
-    known = re.findall(r'\{"(\w+ctl [^"]*)",', (ROOT / "lvsd/runtime/advice.hpp").read_text())
-    for source in [*ROOT.glob("lvsd/state/*pp"), *ROOT.glob("lvsd/ctl/doctor/*pp")]:
+    known = re.findall(r'\{"(\w+ctl [^"]*)",', (ROOT / "lvsd/base/io/advice.hpp").read_text())
+    for source in [*ROOT.glob("lvsd/status/*pp"), *ROOT.glob("lvsd/tools/ctl/doctor/*pp")]:
         text = re.sub("|".join([*map(re.escape, known), "//.*"]), "<>", source.read_text())
         assert not re.findall(r"(?:system|journal|hostname|timedate)ctl.*|<> -.*", text), source

@@ -18,7 +18,7 @@ def test_every_list_of_schedulers_is_the_same():
     assert stubs == set(re.findall(r'"ip_vs_(\w+)"', read("ipvs/kmod/dkms.conf"))) - HELPERS
     assert stubs == set(re.findall(r"\bip_vs_(\w+)\.o", read("ipvs/kmod/Kbuild"))) - HELPERS
     assert stubs == set(re.search(r'^SCHEDULERS="(.*)"$', read("ipvs/lvsd-ipvs"), re.M)[1].split())
-    known = re.search(r"kSchedulers\{([^}]*)\}", read("lvsd/model/keys.cpp"))[1]
+    known = re.search(r"kSchedulers\{([^}]*)\}", read("lvsd/config/model/keys.cpp"))[1]
     assert stubs == set(re.findall(r'"(\w+)"', known))
     manual = re.search(r"^\.SS Schedulers\n([^.]*)\.", read("etc/man/lvsd-ipvs.7"), re.M)[1]
     assert stubs == set(manual.split())

@@ -26,7 +26,7 @@ DEFAULTS = "defaults\nmode http\n" + "".join(
     f"timeout {each} 30s\n" for each in ("connect", "client", "server", "check")
 )
 S1, S2, S3 = (f"server s{n} 192.0.2.1{n}:8080" for n in (1, 2, 3))
-TUNING = Path(__file__).resolve().parents[3] / "lvsd/import/haproxy/tuning.cpp"
+TUNING = Path(__file__).resolve().parents[3] / "lvsd/tools/import/haproxy/tuning.cpp"
 
 
 class Pair(Site):

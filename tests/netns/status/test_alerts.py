@@ -82,7 +82,7 @@ def test_what_a_director_says_about_the_other_one_is_an_alert(tmp_path):
 
 
 def test_every_urgent_kind_fires_a_rule(tmp_path):
-    kinds = re.findall(r'"([a-z-]+)",\s+Severity::urgent', (ROOT / "lvsd/state/alert_kinds.hpp").read_text())
+    kinds = re.findall(r'"([a-z-]+)",\s+Severity::urgent', (ROOT / "lvsd/status/alert_kinds.hpp").read_text())
     own = {
         "LvsdNoLease": ["no-lease"],
         "LvsdTwoPrimaries": ["two-primaries"],

@@ -108,14 +108,14 @@ def test_the_properties_have_everything_that_the_json_has(start_demo):
 def test_every_member_and_kind_of_alert_is_documented(start_demo):
     demo = start_demo()
     demo.tell("generate 0")
-    page = (ROOT / "lvsd/dbus/api.md").read_text()
+    page = (ROOT / "lvsd/api/dbus/api.md").read_text()
     documented = set(
         re.findall(r"`(\w+)(?:\[\])?`", page.partition("## The JSON of Describe()")[2].partition("\n## ")[0])
     )
     assert set(re.findall(r'"(\w+)":', demo.lvsctl("--system", "status", "--json").stdout)) - documented == {
         "ttl"
     }  # a counter
-    kinds = re.findall(r'AlertKind::\w+, "(.*?)"', (ROOT / "lvsd/state/alert_kinds.hpp").read_text())
+    kinds = re.findall(r'AlertKind::\w+, "(.*?)"', (ROOT / "lvsd/status/alert_kinds.hpp").read_text())
     assert kinds and [kind for kind in kinds if f"`{kind}`" not in page] == []
 
 

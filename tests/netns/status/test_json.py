@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""lvsctl --json: one document, `error` in every failure, and `changed` (lvsd/dbus/api.md, "The JSON of lvsctl")."""
+"""lvsctl --json: one document, `error` in every failure, and `changed` (lvsd/api/dbus/api.md, "The JSON of lvsctl")."""
 
 import json
 import re

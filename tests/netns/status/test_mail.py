@@ -17,7 +17,7 @@ from labkit.paths import ROOT
 from labkit.routers import STEADY
 from labkit.waiting import wait_for
 
-PROGRAM = ROOT / "lvsd/runner/mail-notify"
+PROGRAM = ROOT / "lvsd/base/runner/mail-notify"
 ALONE = topology.dr(directors=1, servers=0, clients=1)
 EVENT = {
     "EVENT": "server-state",

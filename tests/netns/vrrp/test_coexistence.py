@@ -221,7 +221,7 @@ def test_a_program_of_keepalived_gets_the_arguments_of_keepalived(cluster, tmp_p
     program, told = tmp_path / "notify.sh", tmp_path / "told"
     program.write_text(f'#!/bin/sh\necho "$(id -un) $*" >> {told}\n')
     program.chmod(0o755)
-    wrapper = shutil.copy(ROOT / "lvsd/runner/keepalived-notify", tmp_path)  # the tree may belong to another user
+    wrapper = shutil.copy(ROOT / "lvsd/base/runner/keepalived-notify", tmp_path)  # the tree may belong to another user
     notify = f'notify = ["{wrapper}", "{program}", "own argument"]'
     director = Director(d1, config(150, interval=STEADY, extra=notify, more='[notify]\nuser = "root"\n')).start()
     wait_for(lambda: told.exists() and "MASTER" in told.read_text(), 20, "master")

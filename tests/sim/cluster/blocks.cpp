@@ -5,7 +5,7 @@
 // its services.
 #include <algorithm>
 
-#include "lvsd/engine/convert.hpp"
+#include "lvsd/balancing/engine/convert.hpp"
 #include "tests/sim/cluster/world.hpp"
 
 namespace lvs::sim {

@@ -108,7 +108,7 @@ void Certificates::heal() {
     world_.wait(5s);
     world_.hosts.front().daemon->command(dbus::RenewCertificates{});
     const auto is_due = [this] {
-        return world_.hosts.front().daemon->desired().tls->shown().back().next_order == state::WallTime{};
+        return world_.hosts.front().daemon->desired().tls->shown().back().next_order == status::WallTime{};
     };
     for (int i = 0; i < 15 && (i == 0 || is_due()); ++i)  // without a master, a backup orders after a minute
         world_.wait(5s);

@@ -14,7 +14,7 @@ std::vector<std::string> working_servers(const Host& host, const std::string& na
     const auto status = host.daemon->status();
     for (const auto& service : status.services)
         for (const auto& server : service.servers)
-            if (service.name == name && server.state == state::ServerState::up && server.weight > 0)
+            if (service.name == name && server.state == status::ServerState::up && server.weight > 0)
                 out.push_back(name + "/" + to_string(server.address));
     return out;
 }

@@ -3,7 +3,7 @@
 // The rules for `select = "one"`, and for the sessions of servers that leave the table.
 #include <algorithm>
 
-#include "lvsd/engine/convert.hpp"
+#include "lvsd/balancing/engine/convert.hpp"
 #include "tests/sim/cluster/world.hpp"
 
 namespace lvs::sim {

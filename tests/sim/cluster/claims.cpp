@@ -16,7 +16,7 @@ bool may_claim(const Host& host) {
 }
 
 bool has_claim_alert(const Host& host) {
-    return std::ranges::count(host.daemon->status().daemon.alerts, state::AlertKind::claim, &state::Alert::kind) != 0;
+    return std::ranges::count(host.daemon->status().daemon.alerts, status::AlertKind::claim, &status::Alert::kind) != 0;
 }
 
 }  // namespace

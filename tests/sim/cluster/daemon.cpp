@@ -4,9 +4,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "lvsd/balancing/engine/convert.hpp"
 #include "lvsd/director/status/cluster_status.hpp"
-#include "lvsd/engine/convert.hpp"
-#include "lvsd/runner/resolver.hpp"
+#include "lvsd/net/names/resolver.hpp"
 #include "tests/sim/cluster/world.hpp"
 
 namespace lvs::sim {
@@ -224,10 +224,10 @@ void Daemon::carry_out(const LookUp& lookup) {
     after(delay, [this, key = lookup.key, number = ++lookups_[lookup.key]] {
         if (lookups_[key] != number) return;
         const auto found = world_.dns.find(key.name);
-        runner::CommandEnd end{.number = static_cast<int>(runner::LookupStatus::no_answer)};
+        runner::CommandEnd end{.number = static_cast<int>(resolver::LookupStatus::no_answer)};
         const bool asks_right_server = is_private_name(key.name) == (key.name_servers == kOwnNameServer);
         if (!world_.dns_fails && asks_right_server && found != world_.dns.end())
-            end = {.output = runner::print_answer({{{found->second}}, 30})};
+            end = {.output = resolver::print_answer({{{found->second}}, 30})};
         handle(Resolved{key, end});
     });
 }
@@ -473,7 +473,7 @@ void Daemon::perform(const ipvs::Effects& effects) {
     });
 }
 
-state::Snapshot Daemon::status() const {
+status::Snapshot Daemon::status() const {
     Readings readings;
     readings.table = &reconcile_->table();
     readings.proxy_totals = totals_;

@@ -121,17 +121,17 @@ void Database::check_tables() {
 }
 
 void Database::check_alerts() {
-    const auto count = [](const state::Snapshot& status, state::AlertKind kind) {
-        return std::ranges::count(status.daemon.alerts, kind, &state::Alert::kind);
+    const auto count = [](const status::Snapshot& status, status::AlertKind kind) {
+        return std::ranges::count(status.daemon.alerts, kind, &status::Alert::kind);
     };
     const auto deposed = has_manager_ ? 0 : std::ranges::count_if(servers_, &Server::is_deposed);
     const bool has_obstacle = is_obstacle(servers_[primary_].condition);
     for (const auto& host : world_.hosts) {
         const auto status = host.daemon->status();
-        if (count(status, state::AlertKind::deposed) != deposed ||
-            (count(status, state::AlertKind::two_primaries) != 0) != (deposed != 0) ||
-            (count(status, state::AlertKind::check_refused) != 0) != has_obstacle ||
-            count(status, state::AlertKind::server_down) + count(status, state::AlertKind::service_down) != 0)
+        if (count(status, status::AlertKind::deposed) != deposed ||
+            (count(status, status::AlertKind::two_primaries) != 0) != (deposed != 0) ||
+            (count(status, status::AlertKind::check_refused) != 0) != has_obstacle ||
+            count(status, status::AlertKind::server_down) + count(status, status::AlertKind::service_down) != 0)
             world_.fail(host, "the alerts do not fit the database");
     }
 }

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "checkers/checkers.hpp"
-#include "lvsd/model/keys.hpp"
+#include "lvsd/config/model/keys.hpp"
 #include "tests/sim/cluster/world.hpp"
 
 namespace lvs::sim {

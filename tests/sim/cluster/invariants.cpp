@@ -3,8 +3,8 @@
 // The rules that hold in every history. daemon.cpp checks the replies, the readiness, and that a restart keeps the addresses.
 #include <algorithm>
 
-#include "lvsd/engine/convert.hpp"
-#include "lvsd/model/weight_zero.hpp"
+#include "lvsd/balancing/engine/convert.hpp"
+#include "lvsd/config/model/weight_zero.hpp"
 #include "tests/sim/cluster/world.hpp"
 
 namespace lvs::sim {
@@ -49,12 +49,12 @@ void add_route(std::set<std::string>& out, const Host& host, const Endpoint& add
 
 // With a quorum of 1, a route sends new clients to its healthy servers of the lowest tier, whatever other routes have.
 // Only a route with a cookie has a server with sessions, and only while that server drains.
-bool has_right_servers(const model::VirtualService& service, const state::Service& shown, const proxy::PoolConfig& pool,
-                       bool is_sticky, const std::vector<model::PoolServer>& servers) {
+bool has_right_servers(const model::VirtualService& service, const status::Service& shown,
+                       const proxy::PoolConfig& pool, bool is_sticky, const std::vector<model::PoolServer>& servers) {
     std::map<std::uint8_t, std::set<Endpoint>> healthy;  // by tier
     for (const auto& use : servers) {
         const auto& address = use.endpoint();
-        const auto& server = *std::ranges::find(shown.servers, address, &state::Server::address);
+        const auto& server = *std::ranges::find(shown.servers, address, &status::Server::address);
         const auto member = std::ranges::find(pool.servers, address, &proxy::Member::address);
         const bool has_sessions = member != pool.servers.end() && member->has_sessions;
         if (has_sessions != (server.reason.contains("sticky sessions") && is_sticky)) return false;
@@ -272,7 +272,7 @@ void World::check_status(Host& host) {
             if (service.is_leaving && alert.summary.starts_with("service " + service.name + " "))
                 fail(host, "alert: " + alert.summary);
         for (const auto& server : service.servers)
-            if (server.state == state::ServerState::drained && !cuttable_.contains(server.address.address) &&
+            if (server.state == status::ServerState::drained && !cuttable_.contains(server.address.address) &&
                 service.protocol == "tcp" &&
                 host.requests.contains(
                     {ipvs::AddressKey{ipvs::Protocol::tcp, service.addresses.front()}, server.address}))
@@ -289,8 +289,10 @@ void World::check_status(Host& host) {
         each_server(desired.config->services[i], [&](const model::RealServer& server) {
             const auto given = host.overrides.find(name_of(desired.config->services[i], server));
             if (given == host.overrides.end()) return;
-            const auto& shown = *std::ranges::find(status.services[i].servers, server.address, &state::Server::address);
-            const bool is_out = !shown.overrides.empty() && shown.overrides.front().kind != state::OverrideKind::weight;
+            const auto& shown =
+                *std::ranges::find(status.services[i].servers, server.address, &status::Server::address);
+            const bool is_out =
+                !shown.overrides.empty() && shown.overrides.front().kind != status::OverrideKind::weight;
             if (is_out != given->second || (is_out && shown.effective_weight != 0))
                 fail(host, fmt::format("the last command for {} does not hold", given->first.second));
         });
@@ -424,14 +426,14 @@ void World::check_settled(Host& host) {
     check_routes(host);
     const auto stored = director::parse_handoff(host.handoff.value_or(""), {});
     if (stored.handoff.serial != desired.handoff->serial) fail(host, "the state directory has an old handoff");
-    const auto agrees = [](const peers::Member& each) {
-        return each.state == peers::PeerState::present && !each.difference;
+    const auto agrees = [](const heartbeat::Member& each) {
+        return each.state == heartbeat::PeerState::present && !each.difference;
     };
     if (config_.cluster.channel && std::ranges::count_if(host.daemon->members(), agrees) + 1 != std::ssize(hosts))
         fail(host, "another director is missing on the cluster link, or differs");
     // A healthy cluster has no alert. These two follow from overrides and from checks that cannot pass.
     for (const auto& alert : host.daemon->status().daemon.alerts)
-        if (alert.kind != state::AlertKind::server_down && alert.kind != state::AlertKind::service_down)
+        if (alert.kind != status::AlertKind::server_down && alert.kind != status::AlertKind::service_down)
             fail(host, "alert: " + alert.summary);
 }
 

@@ -14,7 +14,7 @@ void Daemon::configure_link() {
         after({}, [this] { tick(); });
     }
     const auto digest = director::digest_of(config);
-    std::vector<peers::Network> networks;
+    std::vector<heartbeat::Network> networks;
     if (!desired().cluster.value.key.empty())
         networks = {{"eth0", {address_on(host_, 0), 24}}, {"eth1", {address_on(host_, 1), 24}}};
     channel_->configure({.key = desired().cluster.value.key,
@@ -29,16 +29,16 @@ void Daemon::configure_link() {
     report_.config = desired().cluster.value.is_applying ? 0 : digest->hash();
 }
 
-void Daemon::set_choices(const std::vector<peers::Choice>& choices) {
+void Daemon::set_choices(const std::vector<heartbeat::Choice>& choices) {
     if (!channel_) return;
-    peers::Effects effects;
+    heartbeat::Effects effects;
     channel_->set_choices(world_.now, choices, effects);
     update_link(std::move(effects));
 }
 
-void Daemon::set_stances(const std::vector<peers::Stance>& stances) {
+void Daemon::set_stances(const std::vector<heartbeat::Stance>& stances) {
     if (!channel_) return;
-    peers::Effects effects;
+    heartbeat::Effects effects;
     channel_->set_stances(stances, effects);
     update_link(std::move(effects));
 }
@@ -56,7 +56,7 @@ void Daemon::carry_out(cluster::LinkCommand& link_command) {
 void Daemon::stop_links(bool is_final) {
     world_.cut_wires(host_, false);
     if (!channel_) return;
-    peers::Effects bye;
+    heartbeat::Effects bye;
     channel_->leave(world_.now, bye, is_final);
     update_link(std::move(bye));
     channel_.reset();
@@ -69,16 +69,16 @@ void Daemon::on_phase() {
 
 void Daemon::tick() {
     if (!channel_) return;
-    peers::Effects effects;
+    heartbeat::Effects effects;
     channel_->tick(world_.now, effects);
     handle(channel_->partners());
     update_link(std::move(effects));
     after(channel_->next() - world_.now, [this] { tick(); });
 }
 
-void Daemon::receive(const Host& from, std::size_t network, const peers::Datagram& datagram) {
+void Daemon::receive(const Host& from, std::size_t network, const heartbeat::Datagram& datagram) {
     if (!channel_) return;
-    peers::Effects effects;
+    heartbeat::Effects effects;
     channel_->receive(world_.now, {address_on(from, network), network == 0 ? "eth0" : "eth1", 255}, datagram.bytes,
                       effects);
     for (const auto& ballot : effects.ballots)
@@ -87,8 +87,8 @@ void Daemon::receive(const Host& from, std::size_t network, const peers::Datagra
     if (!effects.send.empty() || !effects.notices.empty()) update_link(std::move(effects));
 }
 
-std::vector<peers::Member> Daemon::members() const {
-    return channel_ ? channel_->members() : std::vector<peers::Member>();
+std::vector<heartbeat::Member> Daemon::members() const {
+    return channel_ ? channel_->members() : std::vector<heartbeat::Member>();
 }
 
 director::RemoteChoices Daemon::choices_of_peers() const {
@@ -96,7 +96,7 @@ director::RemoteChoices Daemon::choices_of_peers() const {
     return {true, channel_->has_pending_handshake(), channel_->choices()};
 }
 
-void Daemon::update_link(peers::Effects effects) {
+void Daemon::update_link(heartbeat::Effects effects) {
     const bool had_ended = bulk_sync_.has_ended();
     if (!channel_ && bulk_sync_.has_begun()) bulk_sync_.end();
     if (channel_ && desired().is_running()) {
@@ -104,8 +104,8 @@ void Daemon::update_link(peers::Effects effects) {
         report_.masters = has_routers() ? static_cast<std::uint32_t>(desired().masters.value.size()) : 0;
         bulk_sync_.set_handshake(channel_->has_pending_handshake());
         const auto job = bulk_sync_.update(world_.now, !sync_daemons_.empty(), report_.has_connections(), members());
-        if (job == peers::BulkSync::Job::send) after(world_.delay(2s), [this] { send_connections(); });
-        if (job == peers::BulkSync::Job::count)
+        if (job == heartbeat::BulkSync::Job::send) after(world_.delay(2s), [this] { send_connections(); });
+        if (job == heartbeat::BulkSync::Job::count)
             after(world_.delay(50ms), [this] {
                 bulk_sync_.on_done(static_cast<std::uint32_t>(host_.connections.size()));
                 wake();

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <boost/json.hpp>
 
-#include "lvsd/engine/convert.hpp"
+#include "lvsd/balancing/engine/convert.hpp"
 #include "tests/sim/cluster/world.hpp"
 
 namespace lvs::sim {
@@ -218,7 +218,7 @@ void World::check_same_overrides() {
     const auto& first = hosts.front();
     for (auto& host : hosts) {
         const auto members = host.daemon->status().cluster.members();
-        if (std::ranges::count(members, true, &state::Member::is_connected) + 1 != std::ssize(hosts))
+        if (std::ranges::count(members, true, &status::Member::is_connected) + 1 != std::ssize(hosts))
             fail(host, "a member is not connected");
         if (host.key != first.key) fail(host, "it has another key than d0");
         if (has_local_overrides_ || host.may_have_lost_state) continue;

@@ -16,7 +16,8 @@ bool holds_address(const Host& host) {
 }
 
 bool has_cluster_alert(const Host& host) {
-    return std::ranges::count(host.daemon->status().daemon.alerts, state::AlertKind::cluster, &state::Alert::kind) != 0;
+    return std::ranges::count(host.daemon->status().daemon.alerts, status::AlertKind::cluster, &status::Alert::kind) !=
+           0;
 }
 
 }  // namespace
@@ -51,7 +52,7 @@ void World::cut_network(Host& host, std::size_t network, Random& random) {
     }
 }
 
-void World::send_datagram(Host& from, const peers::Datagram& datagram) {
+void World::send_datagram(Host& from, const heartbeat::Datagram& datagram) {
     for (auto& other : hosts) {
         const std::size_t network = datagram.interface == "eth1" || datagram.to == address_on(other, 1) ? 1 : 0;
         const bool is_meant = datagram.to.is_multicast() || datagram.to == address_on(other, network);
@@ -94,7 +95,7 @@ void Daemon::reconcile_probes(const director::Probes& probes) {
 void Daemon::probe(std::uint64_t series) {
     if (series != probe_series_) return;
     director::ReachRead read;
-    read.interfaces["eth0"] = world_.has_neighbors(host_) ? peers::Reach::neighbors : peers::Reach::isolated;
+    read.interfaces["eth0"] = world_.has_neighbors(host_) ? heartbeat::Reach::neighbors : heartbeat::Reach::isolated;
     handle(std::move(read));
     after(200ms, [this, series] { probe(series); });
 }

@@ -19,9 +19,9 @@ void World::block_services(Host& host) {
         wait(2s);
         const auto status = host.daemon->status();
         for (const auto& service : status.services)
-            if (host.obstacles.contains(service.name) && service.state != state::ServiceState::down)
+            if (host.obstacles.contains(service.name) && service.state != status::ServiceState::down)
                 fail(host, "nobody is served, but the status does not call " + service.name + " down");
-        if ((std::ranges::count(status.daemon.alerts, state::AlertKind::no_answers, &state::Alert::kind) != 0) !=
+        if ((std::ranges::count(status.daemon.alerts, status::AlertKind::no_answers, &status::Alert::kind) != 0) !=
             (count != 0))
             fail(host, "the alerts do not fit the obstacles");
         if (status.daemon.self_check_error.empty() == (can_give_way && count == config.services.size()))

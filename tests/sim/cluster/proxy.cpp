@@ -10,7 +10,7 @@ namespace lvs::sim {
 namespace {
 
 // The servers that may get a new client of this route, according to the status. Null: the service has no routes.
-std::set<Endpoint> usable_servers(const state::Service& service, const state::HttpRoute* route) {
+std::set<Endpoint> usable_servers(const status::Service& service, const status::HttpRoute* route) {
     std::set<Endpoint> out;
     for (const auto& server : service.servers) {
         const bool is_in_pool =
@@ -21,16 +21,16 @@ std::set<Endpoint> usable_servers(const state::Service& service, const state::Ht
     if (!out.empty() || route == nullptr) return out;
     for (const auto& server : service.servers)  // it stands by for the service, also while it serves one pool
         if (server.is_sorry &&
-            (server.state == state::ServerState::sorry || server.state == state::ServerState::standby))
+            (server.state == status::ServerState::sorry || server.state == status::ServerState::standby))
             out.insert(server.address);
     return out;
 }
 
-bool awaits_first_check(const state::Service& service) {
-    const auto has = [&service](state::ServerState wanted) {
-        return std::ranges::count(service.servers, wanted, &state::Server::state) != 0;
+bool awaits_first_check(const status::Service& service) {
+    const auto has = [&service](status::ServerState wanted) {
+        return std::ranges::count(service.servers, wanted, &status::Server::state) != 0;
     };
-    return has(state::ServerState::starting) && !has(state::ServerState::up);
+    return has(status::ServerState::starting) && !has(status::ServerState::up);
 }
 
 }  // namespace
@@ -163,7 +163,7 @@ void World::check_listeners(Host& host) {
 }
 
 // At rest, a request reaches only a server that the status calls usable in its pool, and it reaches one if there is one.
-void World::check_request(Host& host, const state::Service& service, const state::HttpRoute* route) {
+void World::check_request(Host& host, const status::Service& service, const status::HttpRoute* route) {
     if (route != nullptr && (route->monitor != 0 || route->access.needs_password))
         return check_own_response(host, service, *route);
     const auto path = route == nullptr || route->path.empty() ? std::string("/") : route->path;
@@ -178,11 +178,11 @@ void World::check_request(Host& host, const state::Service& service, const state
     fail(host, fmt::format("a request for {} of {} is not served", path, service.name));
 }
 
-void World::check_requests(Host& host, const state::Snapshot& status) {
+void World::check_requests(Host& host, const status::Snapshot& status) {
     check_unserved(host, status);
     if (!host.daemon->is_at_rest()) return;
     for (const auto& service : status.services) {
-        if (service.mode == state::ServiceMode::ipvs || service.is_leaving || service.protocol != "tcp") continue;
+        if (service.mode == status::ServiceMode::ipvs || service.is_leaving || service.protocol != "tcp") continue;
         if (service.routes.empty()) check_request(host, service, nullptr);
         for (const auto& route : service.routes)
             check_request(host, service, &route);

@@ -18,9 +18,9 @@ void add_special_routes(model::VirtualService& service) {
 }
 
 // A monitor agrees with the status, and a request without a password reaches no server.
-void World::check_own_response(Host& host, const state::Service& service, const state::HttpRoute& route) {
-    const auto is_up = [&route](const state::Server& each) {
-        return each.state == state::ServerState::up && each.effective_weight != 0 &&
+void World::check_own_response(Host& host, const status::Service& service, const status::HttpRoute& route) {
+    const auto is_up = [&route](const status::Server& each) {
+        return each.state == status::ServerState::up && each.effective_weight != 0 &&
                std::ranges::count(route.servers, each.address) != 0 &&
                std::ranges::count(route.standby, each.address) == 0;
     };

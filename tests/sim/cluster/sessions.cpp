@@ -3,7 +3,7 @@
 // Connections with `forward = "proxy"`. The slots are real; a session ends when the deadline of its slot has passed.
 #include <algorithm>
 
-#include "lvsd/engine/convert.hpp"
+#include "lvsd/balancing/engine/convert.hpp"
 #include "tests/sim/cluster/world.hpp"
 
 namespace lvs::sim {
@@ -62,15 +62,15 @@ void World::check_sessions(Host& host) {
         if (!session.is_protected) continue;
         const auto* service = find_server(*host.daemon->desired().config, session.keys.front(), session.server).first;
         const auto& servers = status.services.at(static_cast<std::size_t>(service - services.data())).servers;
-        const auto& shown = *std::ranges::find(servers, session.server, &state::Server::address);
-        const bool is_out = !shown.overrides.empty() && shown.overrides.front().kind != state::OverrideKind::weight;
+        const auto& shown = *std::ranges::find(servers, session.server, &status::Server::address);
+        const bool is_out = !shown.overrides.empty() && shown.overrides.front().kind != status::OverrideKind::weight;
 
         // A server that returns is shown as down after one failed run. Its sessions end only with the verdict.
         const auto& overrides = host.daemon->desired().handoff->overrides;
         const auto own = overrides.find({service->name, session.server});
         const bool returns = own != overrides.end() && own->second.returned;
         const bool has_ended =
-            (shown.state == state::ServerState::down && !returns) || shown.state == state::ServerState::drained;
+            (shown.state == status::ServerState::down && !returns) || shown.state == status::ServerState::drained;
         if (has_ended && shown.effective_weight == 0 && (is_out || service->on_failure == model::OnFailure::remove))
             fail(host, fmt::format("a session outlives its server {}, which is {}: {}", to_string(session.server),
                                    to_string(shown.state), shown.reason));

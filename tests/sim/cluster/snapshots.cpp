@@ -30,9 +30,9 @@ void restore(Host& host, const Host::Image& image) {
 // A new installation that has not met a member applies only for itself, which needs the same cure.
 bool has_fork(const Host& host) {
     const auto status = host.daemon->status();
-    const auto current = std::ranges::find(status.cluster.history, true, &state::Revision::is_current);
+    const auto current = std::ranges::find(status.cluster.history, true, &status::Revision::is_current);
     if (host.installations != 0 && current->is_local && current->number > 1) return true;
-    return std::ranges::count(status.daemon.alerts, state::AlertKind::config_fork, &state::Alert::kind) != 0;
+    return std::ranges::count(status.daemon.alerts, status::AlertKind::config_fork, &status::Alert::kind) != 0;
 }
 
 }  // namespace
@@ -87,7 +87,8 @@ void World::resolve_forks() {
     // If all directors are installed anew, no history may be left. The operator then acts on "another configuration".
     const bool are_all_new = std::ranges::count(hosts, 0U, &Host::installations) == 0;
     const auto forked = std::ranges::find_if(hosts, [are_all_new](const Host& host) {
-        return has_fork(host) || (are_all_new && std::ranges::any_of(host.daemon->members(), &peers::Member::differs));
+        return has_fork(host) ||
+               (are_all_new && std::ranges::any_of(host.daemon->members(), &heartbeat::Member::differs));
     });
     if (forked == hosts.end()) return;
     if (has_fork(*forked) && !may_fork_)

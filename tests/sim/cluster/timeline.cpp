@@ -28,7 +28,7 @@ timeline::Timeline& Daemon::own_timeline() {
 }
 
 timeline::Clocks Daemon::clocks() const {
-    return {world_.now, state::WallTime(world_.now.time_since_epoch() + 1000h + host_.clock_error)};
+    return {world_.now, status::WallTime(world_.now.time_since_epoch() + 1000h + host_.clock_error)};
 }
 
 void Daemon::flush_timeline() {
@@ -93,14 +93,14 @@ void World::run_timeline() {
     check_timelines();
 }
 
-void World::check_unserved(Host& host, const state::Snapshot& status) const {
+void World::check_unserved(Host& host, const status::Snapshot& status) const {
     for (const auto& service : status.services) {
         const bool starts =
-            std::ranges::count(service.servers, state::ServerState::starting, &state::Server::state) != 0;
-        if (starts || service.is_leaving || !service.is_active || service.state >= state::ServiceState::failing)
+            std::ranges::count(service.servers, status::ServerState::starting, &status::Server::state) != 0;
+        if (starts || service.is_leaving || !service.is_active || service.state >= status::ServiceState::failing)
             continue;
         for (const auto& route : service.routes) {
-            const auto serves = [&route](const state::Server& server) {
+            const auto serves = [&route](const status::Server& server) {
                 return server.effective_weight != 0 && std::ranges::count(route.servers, server.address) != 0;
             };
             if (!route.servers.empty() && std::ranges::none_of(service.servers, serves))

@@ -38,9 +38,9 @@ void Daemon::read_demand() {
     handle(std::move(demand));
 }
 
-void Daemon::carry_out(const peers::Ballot& ballot) {
+void Daemon::carry_out(const heartbeat::Ballot& ballot) {
     if (!channel_) return;
-    peers::Effects effects;
+    heartbeat::Effects effects;
     channel_->send_ballot(ballot, effects);
     update_link(std::move(effects));
 }

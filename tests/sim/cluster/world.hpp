@@ -2,9 +2,9 @@
 //
 // A cluster in virtual time: two or three machines, each with lvsd and its warden.
 //
-// Real: Director and its Loop, the engine, the plan, ipvs::Reconcile, vrrp::Machine, warden::Lease, peers::Channel,
-// peers::BulkSync, proxy::Balancer with its commands and slots (proxy.cpp), the configuration parser, the handoff's text,
-// all of lvsd/cluster.
+// Real: Director and its Loop, the engine, the plan, ipvs::Reconcile, vrrp::Machine, warden::Lease, heartbeat::Channel,
+// heartbeat::BulkSync, proxy::Balancer with its commands and slots (proxy.cpp), the configuration parser, the handoff's text,
+// all of lvsd/cluster/replication.
 // Fake: the drivers (daemon.cpp, link.cpp), the kernel's table with its connections, the disk, the name service, the
 // network, servers and clients. One history in four has the cluster link, because it costs much time. Half of these
 // have a key, and so the replication link (replication.cpp).
@@ -24,12 +24,12 @@
 #include <vector>
 
 #include "ipvs/reconcile.hpp"
+#include "lvsd/cluster/heartbeat/bulk_sync.hpp"
+#include "lvsd/cluster/timeline/io/timeline.hpp"
+#include "lvsd/config/model/pools.hpp"
 #include "lvsd/director/director.hpp"
 #include "lvsd/director/loop/loop.hpp"
-#include "lvsd/model/pools.hpp"
-#include "lvsd/peers/bulk_sync.hpp"
 #include "lvsd/proxy/io/mapping.hpp"
-#include "lvsd/timeline/io/timeline.hpp"
 #include "tests/sim/cluster/certificates.hpp"
 #include "tests/sim/cluster/proxy.hpp"
 #include "tests/sim/random.hpp"
@@ -250,16 +250,16 @@ public:
     void command(dbus::Command command, OnReply on_reply = {}, dbus::Caller caller = {});
     void recheck(Duration after);  // a server's health has changed
     void turn();                   // one round of the main loop
-    void receive(const Host& from, std::size_t network, const peers::Datagram& datagram);
+    void receive(const Host& from, std::size_t network, const heartbeat::Datagram& datagram);
     void read_situations();
     void read_demand();
-    [[nodiscard]] std::vector<peers::Member> members() const;  // the other directors on the cluster link
+    [[nodiscard]] std::vector<heartbeat::Member> members() const;  // the other directors on the cluster link
     [[nodiscard]] bool has_warden() const { return warden_ && warden_->lease >= 5s && ipvs_error_.empty(); }
     void leave_warden();  // this process ends without a stop
     [[nodiscard]] const director::Desired& desired() const { return director_->desired(); }
     [[nodiscard]] bool has_routers() const { return routers_run_ && !desired().is_ending(); }
     [[nodiscard]] bool is_idle() const { return callers_.empty() && desired().is_ready(); }
-    [[nodiscard]] state::Snapshot status() const;
+    [[nodiscard]] status::Snapshot status() const;
     [[nodiscard]] std::vector<std::string> secrets() const;  // that its replication link accepts
     [[nodiscard]] Time started() const { return started_; }
     [[nodiscard]] bool is_at_rest() const { return !is_awake_; }
@@ -363,21 +363,21 @@ private:
     // witness.cpp
     void configure_addresses(const model::Config&) override { read_demand(); }
     void set_grants(const std::optional<model::Grants>& grants) override;
-    void carry_out(const peers::Ballot& ballot) override;
+    void carry_out(const heartbeat::Ballot& ballot) override;
     void carry_out(witness::Request& request) override;
 
     // link.cpp
-    void set_stances(const std::vector<peers::Stance>& stances) override;
+    void set_stances(const std::vector<heartbeat::Stance>& stances) override;
     void configure_links(const director::Desired&) override { configure_link(); }
     void reconcile_links(const director::ClusterSettings&) override { configure_link(); }
-    void set_choices(const std::vector<peers::Choice>& choices) override;
+    void set_choices(const std::vector<heartbeat::Choice>& choices) override;
     const std::vector<model::AdvertMember>& advert_members() const override;
     void carry_out(cluster::LinkCommand& link_command) override;
     void stop_links(bool is_final) override;
     void on_phase() override;
     void configure_link();
     void tick();
-    void update_link(peers::Effects effects = {});
+    void update_link(heartbeat::Effects effects = {});
     void send_connections();
     [[nodiscard]] director::RemoteChoices choices_of_peers() const;
 
@@ -395,9 +395,9 @@ private:
     std::map<director::RequestId, OnReply> callers_;
     std::map<model::HostKey, std::uint64_t> lookups_;
     std::optional<director::Signal> first_stop_;
-    std::optional<peers::Channel> channel_;
-    peers::BulkSync bulk_sync_;
-    peers::Report report_;
+    std::optional<heartbeat::Channel> channel_;
+    heartbeat::BulkSync bulk_sync_;
+    heartbeat::Report report_;
     std::uint64_t requests_ = 0, turns_ = 0, patches_ = 0, refusals_ = 0;  // the refusals since the last patch
     Time last_turn_{}, last_patch_{}, disk_free_{};
     std::optional<Time> timer_, reconcile_timer_;
@@ -481,9 +481,9 @@ public:
 
     // proxy.cpp
     void check_listeners(Host& host);
-    void check_requests(Host& host, const state::Snapshot& status);
-    void check_request(Host& host, const state::Service& service, const state::HttpRoute* route);
-    void check_own_response(Host& host, const state::Service& service, const state::HttpRoute& route);  // routes.cpp
+    void check_requests(Host& host, const status::Snapshot& status);
+    void check_request(Host& host, const status::Service& service, const status::HttpRoute* route);
+    void check_own_response(Host& host, const status::Service& service, const status::HttpRoute& route);  // routes.cpp
 
     // claims.cpp
     void run_claims();  // in place of run()
@@ -500,7 +500,7 @@ public:
     // timeline.cpp
     void run_timeline();  // in place of run()
     void check_timelines();
-    void check_unserved(Host& host, const state::Snapshot& status) const;
+    void check_unserved(Host& host, const status::Snapshot& status) const;
     std::string timelines;  // the folder with their files; empty: the directors have none
 
     // moves.cpp
@@ -515,7 +515,7 @@ public:
     [[nodiscard]] bool reaches(const Host& from, const Host& to, std::size_t network) const;
     [[nodiscard]] bool has_neighbors(const Host& host) const;
     void cut_network(Host& host, std::size_t network, Random& random);
-    void send_datagram(Host& from, const peers::Datagram& datagram);
+    void send_datagram(Host& from, const heartbeat::Datagram& datagram);
     void resume_backups(Host& host);
     void note_situation(Host& host, Router& router);
     std::set<Cut> network_cuts;

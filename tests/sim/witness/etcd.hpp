@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// etcd and lvsd-witness, as lvsd/witness/exchange.hpp describes them. A lease ends at the earliest time that etcd allows.
+// etcd and lvsd-witness, as lvsd/failover/witness/exchange.hpp describes them. A lease ends at the earliest time that etcd allows.
 #pragma once
 
 #include <algorithm>
 #include <map>
 
-#include "lvsd/witness/exchange.hpp"
+#include "lvsd/failover/witness/exchange.hpp"
 
 namespace lvs::sim {
 

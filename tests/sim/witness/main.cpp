@@ -13,7 +13,7 @@
 #include <functional>
 #include <utility>
 
-#include "lvsd/witness/witness.hpp"
+#include "lvsd/failover/witness/witness.hpp"
 #include "tests/sim/program.hpp"
 #include "tests/sim/random.hpp"
 #include "tests/sim/witness/etcd.hpp"
@@ -165,11 +165,11 @@ private:
         set_timer(node.main, node.arbiter->deadline() - clock(node), [this, &node] { step(node, {}); });
     }
     // The cluster link drops the messages of a session once it knows the next one.
-    void send(Node& from, const peers::Ballot& ballot) {
+    void send(Node& from, const heartbeat::Ballot& ballot) {
         for (auto& to : nodes_) {
             if (&to == &from || (ballot.director != 0 && ballot.director != to.id)) continue;
             const auto receive = [this, &from, &to, session = from.main.life,
-                                  arrived = peers::Ballot{from.id, ballot.vote}](witness::Effects& out) {
+                                  arrived = heartbeat::Ballot{from.id, ballot.vote}](witness::Effects& out) {
                 if (session < sessions_[from.number][to.number]) return;
                 sessions_[from.number][to.number] = session;
                 to.known.insert(arrived.director);
@@ -320,7 +320,7 @@ private:
         for (std::size_t router = 0; router < kRouters; ++router)
             steer(node, router, vrrp::Stop{});
         node.kernel.clear();
-        send(node, {0, {peers::Vote::Kind::release}});
+        send(node, {0, {heartbeat::Vote::Kind::release}});
         transmit(node.number, kEtcd, [this, lease = node.lease] { etcd_.revoke(lease); });
         end_lvsd(node, false);
     }

@@ -2,7 +2,7 @@
 //
 // The daemon's end with real worker processes and real servers: what happens when either dies.
 #include "checkers/io/client.hpp"
-#include "lvsd/runtime/clock.hpp"
+#include "lvsd/base/io/clock.hpp"
 
 #include <gtest/gtest.h>
 #include <sched.h>

@@ -8,8 +8,8 @@
 
 #include <string>
 
-#include "lvsd/runtime/clock.hpp"
-#include "lvsd/runtime/socket_address.hpp"
+#include "lvsd/base/io/clock.hpp"
+#include "lvsd/base/io/socket_address.hpp"
 #include "server.hpp"
 #include "tests/unit/patience.hpp"
 

@@ -2,7 +2,7 @@
 //
 // The driver against real sockets: honest servers, hostile ones, and a lack of file descriptors.
 #include "checkers/io/driver.hpp"
-#include "lvsd/runtime/clock.hpp"
+#include "lvsd/base/io/clock.hpp"
 
 #include <gtest/gtest.h>
 #include <netinet/in.h>

@@ -9,7 +9,7 @@
 #include <array>
 
 #include "checkers/io/driver.hpp"
-#include "lvsd/runtime/clock.hpp"
+#include "lvsd/base/io/clock.hpp"
 #include "server.hpp"
 #include "tests/unit/patience.hpp"
 

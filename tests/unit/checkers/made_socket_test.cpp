@@ -12,8 +12,8 @@
 
 #include "checkers/io/driver.hpp"
 #include "checkers/io/privileged_socket.hpp"
-#include "lvsd/runtime/clock.hpp"
-#include "lvsd/runtime/fd_link.hpp"
+#include "lvsd/base/io/clock.hpp"
+#include "lvsd/base/io/fd_link.hpp"
 #include "server.hpp"
 #include "tests/unit/patience.hpp"
 #include "tests/unit/rights.hpp"

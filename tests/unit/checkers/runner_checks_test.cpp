@@ -8,7 +8,7 @@
 #include <fstream>
 
 #include "checkers/io/client.hpp"
-#include "lvsd/runtime/clock.hpp"
+#include "lvsd/base/io/clock.hpp"
 #include "tests/unit/patience.hpp"
 
 namespace lvs::checkers {

@@ -10,7 +10,7 @@
 #include <functional>
 #include <thread>
 
-#include "lvsd/runtime/fd.hpp"
+#include "lvsd/base/io/fd.hpp"
 
 namespace lvs::checkers {
 

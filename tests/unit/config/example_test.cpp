@@ -7,8 +7,8 @@
 
 #include <fstream>
 
+#include "lvsd/config/model/keys.hpp"
 #include "lvsd/config/value.hpp"
-#include "lvsd/model/keys.hpp"
 #include "tests/unit/config/kinds.hpp"
 
 namespace lvs::config {

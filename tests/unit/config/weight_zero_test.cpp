@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Where weight 0 harms clients, and what the parser makes of it.
-#include "lvsd/model/weight_zero.hpp"
+#include "lvsd/config/model/weight_zero.hpp"
 
 #include <fmt/core.h>
 #include <gtest/gtest.h>

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Which addresses are announced. tests/sim/announce_sim.cpp tries thousands of histories.
-#include "lvsd/announce/announce.hpp"
+#include "lvsd/failover/announce/announce.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "lvsd/announce/announcer.hpp"
-#include "tests/unit/engine/builder.hpp"
+#include "lvsd/failover/announce/announcer.hpp"
+#include "tests/unit/balancing/engine/builder.hpp"
 
 namespace lvs::director {
 namespace {

@@ -10,7 +10,7 @@
 #include "lvsd/director/addresses/router_groups.hpp"
 #include "lvsd/director/cluster/primaries.hpp"
 #include "lvsd/director/table/closing.hpp"
-#include "tests/unit/engine/builder.hpp"
+#include "tests/unit/balancing/engine/builder.hpp"
 
 namespace lvs::director {
 namespace {

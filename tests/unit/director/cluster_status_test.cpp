@@ -9,7 +9,7 @@
 #include <gtest/gtest.h>
 
 #include "lvsd/base/messages.hpp"
-#include "lvsd/state/alerts.hpp"
+#include "lvsd/status/alerts.hpp"
 
 namespace lvs::director {
 namespace {
@@ -17,12 +17,12 @@ namespace {
 using namespace std::chrono_literals;
 using testing::ElementsAre;
 using testing::IsEmpty;
-using NoticeKind = peers::Notice::Kind;
+using NoticeKind = heartbeat::Notice::Kind;
 
 constexpr Time kNow{1h};
 
-state::RouterInstance instance_of(state::RouterState state) {
-    state::RouterInstance out;
+status::RouterInstance instance_of(status::RouterState state) {
+    status::RouterInstance out;
     out.state = state;
     out.addresses = {*parse_prefix("192.0.2.11/24"), *parse_prefix("192.0.2.10/24")};
     return out;
@@ -41,10 +41,10 @@ struct ClusterStatus : testing::Test {
         member.last_seen = kNow;
         member.paths = {{*IpAddress::parse("10.0.0.3"), "eth1", kNow, kNow},
                         {*IpAddress::parse("192.0.2.3"), "eth0", kNow, {}}};
-        routers = {{"web", "eth0", 51, {instance_of(state::RouterState::master)}}};
+        routers = {{"web", "eth0", 51, {instance_of(status::RouterState::master)}}};
     }
     [[nodiscard]] ClusterView view() const { return {kNow, 0, own, kNow - 20min, routers}; }
-    [[nodiscard]] state::Peer peer() const { return peers_of({member}, view()).at(0); }
+    [[nodiscard]] status::Peer peer() const { return peers_of({member}, view()).at(0); }
     [[nodiscard]] std::vector<std::string> warnings() const {
         std::vector<std::string> out;
         for (const auto& problem : problems_of({peer()}, view()))
@@ -52,9 +52,9 @@ struct ClusterStatus : testing::Test {
         return out;
     }
 
-    peers::Report own;
-    peers::Member member;
-    std::vector<state::Router> routers;
+    heartbeat::Report own;
+    heartbeat::Member member;
+    std::vector<status::Router> routers;
 };
 
 TEST_F(ClusterStatus, AHealthyPairNeedsOneLine) {
@@ -73,7 +73,7 @@ TEST_F(ClusterStatus, WhatIsDifferentIsSaid) {
     EXPECT_EQ(
         peer().summary,
         "lb-b backup, NOT READY: web waits for its link, same configuration, sees 1 of 4 servers up (here 4), lvsd 2");
-    member.state = peers::PeerState::gone;
+    member.state = heartbeat::PeerState::gone;
     EXPECT_EQ(peer().summary, "lb-b is gone");
     EXPECT_FALSE(peer().ready);
 }
@@ -84,17 +84,17 @@ TEST_F(ClusterStatus, AnotherConfigurationIsNamed) {
     member.differs = true;
     member.config_since = kNow - 8min;
     EXPECT_THAT(warnings(), ElementsAre("lb-b has another configuration (12 minutes newer)"));
-    member.difference = {{"service www", "weight"}, peers::Difference::Where::both};
+    member.difference = {{"service www", "weight"}, heartbeat::Difference::Where::both};
     EXPECT_THAT(warnings(), ElementsAre("lb-b has another configuration (12 minutes newer): weight of www differs"));
     member.config_since = kNow - 3h;
-    member.difference = {{"service www", ""}, peers::Difference::Where::there};
+    member.difference = {{"service www", ""}, heartbeat::Difference::Where::there};
     EXPECT_THAT(warnings(), ElementsAre("lb-b has another configuration (2 hours older): service www is only at lb-b"));
     EXPECT_EQ(peer().summary, "lb-b backup, ready, another configuration");
     EXPECT_EQ(event_of(NoticeKind::differs, peer(), view())->message, warnings().at(0));
 }
 
 TEST_F(ClusterStatus, TwoMastersAreExplainedByTheNetworks) {
-    member.contested = {peers::router_id(51, *IpAddress::parse("192.0.2.10"))};
+    member.contested = {heartbeat::router_id(51, *IpAddress::parse("192.0.2.10"))};
     EXPECT_THAT(peer().contested, ElementsAre("web"));
     EXPECT_THAT(warnings(), ElementsAre("TWO MASTERS: lb-a and lb-b reach each other on eth1 but not on eth0"));
     member.paths[1].answered = kNow;
@@ -123,7 +123,7 @@ TEST_F(ClusterStatus, TheReportSaysWhyThisDirectorCannotTakeOver) {
     Desired desired;
     desired.config = &config;
     bool has_ipvs = false;
-    peers::Report report;
+    heartbeat::Report report;
     const auto not_ready_reason = [&] {
         auto facts = own_state_of(desired, {}, has_ipvs, "");
         facts.routers = routers;
@@ -131,8 +131,8 @@ TEST_F(ClusterStatus, TheReportSaysWhyThisDirectorCannotTakeOver) {
         return report.not_ready_reason;
     };
     EXPECT_EQ(not_ready_reason(), "");
-    EXPECT_THAT(report.roles, ElementsAre(peers::Role{peers::router_id(51, *IpAddress::parse("192.0.2.10")),
-                                                      peers::RouterRole::master}));
+    EXPECT_THAT(report.roles, ElementsAre(heartbeat::Role{heartbeat::router_id(51, *IpAddress::parse("192.0.2.10")),
+                                                          heartbeat::RouterRole::master}));
     EXPECT_EQ(report.masters, 1U);
     config.services.emplace_back();
     EXPECT_EQ(not_ready_reason(), "");
@@ -143,10 +143,10 @@ TEST_F(ClusterStatus, TheReportSaysWhyThisDirectorCannotTakeOver) {
     desired.trackers.value[kBalancing] = {.good = false, .why = "forwarding is off"};
     EXPECT_EQ(not_ready_reason(), "forwarding is off");
     auto& instance = routers[0].instances[0];
-    instance.state = state::RouterState::fault;
+    instance.state = status::RouterState::fault;
     instance.reason = "link";
     EXPECT_EQ(not_ready_reason(), "web waits for its link");
-    instance.fault = state::RouterFault::tracker;
+    instance.fault = status::RouterFault::tracker;
     instance.reason = "fault: uplink";
     EXPECT_EQ(not_ready_reason(), "web has a fault: uplink");
     instance.held = true;
@@ -156,11 +156,11 @@ TEST_F(ClusterStatus, TheReportSaysWhyThisDirectorCannotTakeOver) {
 }
 
 TEST_F(ClusterStatus, TheStatusChangesNothingOnWhichDirectorsAct) {
-    peers::Report report;
-    fill_report(report, OwnState{.routers = routers, .fault = "a fault", .membership = peers::Membership::joined});
+    heartbeat::Report report;
+    fill_report(report, OwnState{.routers = routers, .fault = "a fault", .membership = heartbeat::Membership::joined});
     auto expected = report;
     expected.servers_up = 3;
-    state::Snapshot snapshot;
+    status::Snapshot snapshot;
     snapshot.daemon.totals.servers_up = 3;
     fill_report(report, snapshot);
     EXPECT_TRUE(report == expected);
@@ -173,18 +173,19 @@ TEST(ClusterLinks, AreTheInterfacesOfRoutersAndAddresses) {
     router.addresses = {*parse_prefix("192.0.2.10/24"), *parse_prefix("10.0.0.1/24"), *parse_prefix("2001:db8::1/64")};
     router.addresses[1].device = "eth1";
     router.addresses[2].device = "eth2";
-    EXPECT_THAT(links_of(config), ElementsAre(peers::Link{"eth0", Family::ipv4}, peers::Link{"eth1", Family::ipv4},
-                                              peers::Link{"eth2", Family::ipv6}));
+    EXPECT_THAT(links_of(config),
+                ElementsAre(heartbeat::Link{"eth0", Family::ipv4}, heartbeat::Link{"eth1", Family::ipv4},
+                            heartbeat::Link{"eth2", Family::ipv6}));
 }
 
 TEST(ClusterWishes, EndWithTheirDirector) {
     const Time last_seen{std::chrono::hours(1)};
     const Duration lease = std::chrono::seconds(10);
-    std::vector<peers::Member> members(2);
+    std::vector<heartbeat::Member> members(2);
     members[0].last_report.unicast = IpAddress::parse("192.0.2.3");
     for (auto& member : members) {
         member.last_report.conn_sync.is_on = true;
-        member.state = peers::PeerState::gone;
+        member.state = heartbeat::PeerState::gone;
         member.last_seen = last_seen;
     }
     const auto restarting = remote_directors_of(members, last_seen + lease, lease);

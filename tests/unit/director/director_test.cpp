@@ -61,7 +61,7 @@ TEST(Director, AnOverrideStaysWithItsServerWhenServicesSwapTheirAddresses) {
     (void)rig.command(
         dbus::OverrideServer{.target = "a/10.0.0.1:80", .action = dbus::ServerAction::drain, .force = true});
     (void)rig.apply(service("a", 81, "'10.0.0.1:80'") + service("b", 80, "'10.0.0.2:80'"));
-    EXPECT_EQ(rig.director.status({}).services.at(0).servers.at(0).state, state::ServerState::draining);
+    EXPECT_EQ(rig.director.status({}).services.at(0).servers.at(0).state, status::ServerState::draining);
 }
 
 TEST(Director, TheOverridesOfARemovedServerAreShownUntilTheyAreEnded) {
@@ -106,14 +106,14 @@ TEST(Director, ADrainedServerIsNoAlertUntilItsServiceHasNoOther) {
     };
     drain("web/10.0.0.1:80");
     auto status = rig.director.status({});
-    EXPECT_EQ(status.services.at(0).servers.at(0).state, state::ServerState::drained);
-    EXPECT_EQ(status.services.at(0).state, state::ServiceState::up);
+    EXPECT_EQ(status.services.at(0).servers.at(0).state, status::ServerState::drained);
+    EXPECT_EQ(status.services.at(0).state, status::ServiceState::up);
     EXPECT_THAT(status.daemon.alerts, testing::IsEmpty());
     drain("web/10.0.0.2:80");
     status = rig.director.status({});
-    EXPECT_EQ(status.services.at(0).state, state::ServiceState::down);
+    EXPECT_EQ(status.services.at(0).state, status::ServiceState::down);
     EXPECT_THAT(status.daemon.alerts,
-                testing::ElementsAre(testing::Field(&state::Alert::kind, state::AlertKind::service_down)));
+                testing::ElementsAre(testing::Field(&status::Alert::kind, status::AlertKind::service_down)));
 }
 
 TEST(Director, AStartingServerKeepsItsWeightUnderAnAddressThatItsServiceGains) {
@@ -135,7 +135,7 @@ TEST(Director, AKernelWithoutIpvsIsAnAlertOnlyWhileAServiceNeedsIt) {
     readings.daemon.ipvs.last_error = "there is no IPVS";
     readings.lacks_ipvs = true;
     Rig rig(service("web", 80, "'10.0.0.1:80'"));
-    EXPECT_EQ(rig.director.status(readings).daemon.alerts.at(0).kind, state::AlertKind::table);
+    EXPECT_EQ(rig.director.status(readings).daemon.alerts.at(0).kind, status::AlertKind::table);
     (void)rig.apply(router("r", 1));
     EXPECT_THAT(rig.director.status(readings).daemon.alerts, testing::IsEmpty());
 }

@@ -318,7 +318,7 @@ protected:
         rig_.director.handle(rig_.now, KernelRead{&table, std::nullopt});
         std::vector<std::string> out;
         for (const auto& alert :
-             rig_.director.status({.taken = state::WallTime(rig_.now.time_since_epoch()), .table = &table})
+             rig_.director.status({.taken = status::WallTime(rig_.now.time_since_epoch()), .table = &table})
                  .daemon.alerts)
             out.push_back(std::string(to_string(alert.kind)) + ": " + alert.command);
         return out;

@@ -4,7 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "lvsd/runner/resolver.hpp"
+#include "lvsd/net/names/resolver.hpp"
 
 namespace lvs::director {
 namespace {
@@ -102,8 +102,8 @@ struct FollowedName : testing::Test {
         return now - before;
     }
     static runner::CommandEnd with(std::vector<model::HostRecord> records, std::uint32_t ttl,
-                                   runner::Answer::Transport how = {}) {
-        return {.output = runner::print_answer({std::move(records), ttl, how})};
+                                   resolver::Answer::Transport how = {}) {
+        return {.output = resolver::print_answer({std::move(records), ttl, how})};
     }
     model::HostKey key{"web"};
     HostNames names{{}};
@@ -121,9 +121,9 @@ TEST_F(FollowedName, IsAskedAgainAfterItsTtlWithinLimits) {
 
 TEST_F(FollowedName, KeepsItsAddressesThroughAnErrorAndSaysSo) {
     const std::vector all{record("10.0.0.1"), record("10.0.0.2"), record("10.0.0.3")};
-    answer(with(all, 0, runner::Answer::Transport::tcp));
-    for (const auto& bad : {runner::CommandEnd{.number = static_cast<int>(runner::LookupStatus::no_name)},
-                            with({all[0], all[1]}, 0, runner::Answer::Transport::tcp_failed)}) {
+    answer(with(all, 0, resolver::Answer::Transport::tcp));
+    for (const auto& bad : {runner::CommandEnd{.number = static_cast<int>(resolver::LookupStatus::no_name)},
+                            with({all[0], all[1]}, 0, resolver::Answer::Transport::tcp_failed)}) {
         answer(bad);
         EXPECT_EQ(names.known().at(key), all);
         EXPECT_THAT(names.failures(), testing::ElementsAre(testing::HasSubstr("keeping 10.0.0.1, 10.0.0.2, 10.0.0.3")));

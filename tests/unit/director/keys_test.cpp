@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 
-#include "lvsd/model/keys.hpp"
+#include "lvsd/config/model/keys.hpp"
 #include "lvsd/proxy/wire.hpp"
 #include "tests/unit/director/rig.hpp"
 
@@ -374,7 +374,7 @@ TEST_P(KeysOnPlane, OnlyPublicTextsReachThePlanOrTheStatus) {
             ASSERT_EQ(rig.apply(marked).error_text, "");
             Readings readings{};
             readings.proxy_totals = [](const std::string&, std::uint64_t) { return proxy::StatsTable::Total{}; };
-            const auto output = state::to_json(rig.director.status(readings));
+            const auto output = status::to_json(rig.director.status(readings));
             EXPECT_EQ(output.contains("zqxj"), is_public) << table.name << '.' << key.key;
         }
 }

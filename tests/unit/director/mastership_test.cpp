@@ -10,10 +10,10 @@
 namespace lvs::director {
 namespace {
 
-using peers::Reach;
+using heartbeat::Reach;
 
 TEST(Mastership, NoChainOfYieldsLeadsBack) {
-    std::vector<peers::Stance> left;
+    std::vector<heartbeat::Stance> left;
     for (const auto reach : {Reach::unknown, Reach::isolated, Reach::alone, Reach::neighbors, Reach::gateway})
         for (const auto* unserved : {"", "\1", "\2", "\3"})
             for (const int handicap : {0, 20, 96})
@@ -23,7 +23,7 @@ TEST(Mastership, NoChainOfYieldsLeadsBack) {
                                 .reach = reach,
                                 .pools = 1,
                                 .unserved = unserved});
-    const auto stays = [&left](const peers::Stance& own) {
+    const auto stays = [&left](const heartbeat::Stance& own) {
         return std::ranges::all_of(
             left, [&own](const auto& other) { return motive_to_yield(own, other, true) == Motive::none; });
     };
@@ -35,7 +35,7 @@ TEST(Mastership, NoChainOfYieldsLeadsBack) {
 }
 
 TEST(Mastership, AMasterWithoutServersYieldsOnlyToOneThatIsNoWorse) {
-    const peers::Stance master{.is_master = true, .is_ready = true, .pools = 1, .unserved = "\1"};
+    const heartbeat::Stance master{.is_master = true, .is_ready = true, .pools = 1, .unserved = "\1"};
     EXPECT_EQ(motive_to_yield(master, {.is_ready = true, .pools = 1}, false), Motive::no_server);
     EXPECT_EQ(motive_to_yield(master, {.is_ready = false, .pools = 1}, false), Motive::none);
     EXPECT_EQ(motive_to_yield(master, {.is_ready = true, .is_behind = true, .pools = 1}, false), Motive::none);

@@ -10,8 +10,8 @@
 #include <filesystem>
 #include <fstream>
 
+#include "lvsd/base/io/runtime.hpp"
 #include "lvsd/base/messages.hpp"
-#include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::director {
 namespace {
@@ -41,7 +41,7 @@ model::Config sample() {
 Event event(const EventId& id, Subject subject, std::string object) {
     Event out;
     out.sequence = 5;
-    out.time = state::WallTime(1'700'000'000s);
+    out.time = status::WallTime(1'700'000'000s);
     out.id = &id;
     out.subject = subject;
     out.object = std::move(object);

@@ -52,8 +52,8 @@ struct RoutedSite : testing::Test {
             outliers.update(now += 1s, engine, total_of, events);
         }
     }
-    state::Service shown() {
-        state::Service out;
+    status::Service shown() {
+        status::Service out;
         out.name = "site";
         for (const auto& server : engine.service("site")->servers)
             out.servers.emplace_back().address = server.address;

@@ -118,14 +118,14 @@ TEST(SharedPool, ASummaryHasTheCountsAndTheLocalAlertsButNoRoute) {
     rig.director.handle(rig.now, CheckResult{rig.desired().checks.value.at(0).id, {false, "refused"}});
     rig.wait(2s);
     Readings readings;
-    readings.problems.push_back({state::Cause::metrics, "address in use"});
+    readings.problems.push_back({status::Cause::metrics, "address in use"});
     readings.proxy_totals = [](const std::string&, std::uint64_t) { return proxy::StatsTable::Total{}; };
     auto full = rig.director.status(readings);
     readings.extent = Extent::summary;
     const auto summary = rig.director.status(readings);
     EXPECT_EQ(full.services.at(0).routes.size(), 1U);
     EXPECT_TRUE(summary.services.at(0).routes.empty() && summary.services.at(0).servers.empty());
-    EXPECT_EQ(std::erase_if(full.daemon.alerts, std::not_fn(state::is_local)), 1U) << "the server is down";
+    EXPECT_EQ(std::erase_if(full.daemon.alerts, std::not_fn(status::is_local)), 1U) << "the server is down";
     EXPECT_EQ(summary.daemon.alerts.size(), 1U);
     EXPECT_TRUE(summary.daemon == full.daemon);
 }

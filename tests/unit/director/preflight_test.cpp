@@ -8,11 +8,11 @@
 #include <filesystem>
 #include <fstream>
 
-#include "lvsd/firewall/io/nftables.hpp"
-#include "lvsd/preflight/io/programs.hpp"
-#include "lvsd/preflight/obstacles.hpp"
-#include "lvsd/preflight/preflight.hpp"
-#include "tests/unit/engine/builder.hpp"
+#include "lvsd/host/firewall/io/nftables.hpp"
+#include "lvsd/host/preflight/io/programs.hpp"
+#include "lvsd/host/preflight/obstacles.hpp"
+#include "lvsd/host/preflight/preflight.hpp"
+#include "tests/unit/balancing/engine/builder.hpp"
 #include "tests/unit/rights.hpp"
 
 namespace lvs::director {

@@ -4,7 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "tests/unit/engine/builder.hpp"
+#include "tests/unit/balancing/engine/builder.hpp"
 
 namespace lvs::director {
 namespace {
@@ -122,7 +122,7 @@ TEST_F(ProxiedRoutes, only_the_route_that_needs_the_backup_uses_it) {
     EXPECT_EQ(members(0), (Members{{kSpare, 1}}));
     EXPECT_EQ(members(1), (Members{{kTwo, 1}}));
     EXPECT_EQ(state(2), engine::ServerState::up);
-    state::Service shown;
+    status::Service shown;
     show_routes(
         *engine_.service("site"), [](const std::string&, std::uint64_t) { return proxy::StatsTable::Total{}; }, shown);
     EXPECT_THAT(shown.routes.at(0).standby, testing::IsEmpty());

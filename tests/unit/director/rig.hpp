@@ -7,7 +7,7 @@
 
 #include "checkers/checkers.hpp"
 #include "lvsd/director/director.hpp"
-#include "lvsd/runner/resolver.hpp"
+#include "lvsd/net/names/resolver.hpp"
 
 namespace lvs::director {
 
@@ -104,7 +104,7 @@ private:
         if (const auto* lookup = std::get_if<LookUp>(&effect)) {
             const auto& name = lookup->key.name;
             const auto address = IpAddress::parse(hosts.contains(name) ? hosts.at(name) : looked_up);
-            director.handle(now, Resolved{lookup->key, {.output = runner::print_answer({{{*address}}, 30})}});
+            director.handle(now, Resolved{lookup->key, {.output = resolver::print_answer({{{*address}}, 30})}});
         }
         if (const auto* line = std::get_if<LogWarning>(&effect)) warnings.push_back(line->warning.message);
         if (const auto* reply = std::get_if<Reply>(&effect)) answer_ = reply->answer;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-#include "lvsd/runtime/route.hpp"
+#include "lvsd/base/io/route.hpp"
 
 #include <gmock/gmock.h>
 

@@ -4,7 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "tests/unit/engine/builder.hpp"
+#include "tests/unit/balancing/engine/builder.hpp"
 #include "vrrp/vrrp.hpp"
 
 namespace lvs::director {

@@ -19,7 +19,7 @@ TEST(SideChecks, ABlockOfTheClientsAddressIsAProblemUntilItEnds) {
     engine.configure(Time{}, config, changes);
     SideChecks sources;
     const auto details = [&sources] {
-        state::Problems problems;
+        status::Problems problems;
         sources.add_problems(problems);
         return problems.empty() ? "" : problems[0].detail;
     };

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "tests/unit/engine/builder.hpp"
+#include "tests/unit/balancing/engine/builder.hpp"
 
 namespace lvs::director {
 namespace {

@@ -9,11 +9,11 @@
 
 #include "checkers/io/client.hpp"
 #include "lvsd/base/codec.hpp"
-#include "lvsd/cluster/store.hpp"
+#include "lvsd/cluster/heartbeat/message.hpp"
+#include "lvsd/cluster/replication/store.hpp"
 #include "lvsd/director/clients/blocks.hpp"
 #include "lvsd/director/cluster/primaries.hpp"
 #include "lvsd/director/status/cluster_status.hpp"
-#include "lvsd/peers/message.hpp"
 #include "lvsd/proxy/shared_memory.hpp"
 #include "rig.hpp"
 #include "tests/unit/protobuf.hpp"
@@ -123,20 +123,20 @@ TEST(Stable, ItemsOfTheReplicatedSets) {
     expect_stable_item(AcmeCertificate{"directory", "host", "lb-a", info});
 }
 
-peers::Message some_message(peers::Kind kind) {
-    using enum peers::Kind;
-    peers::Message out{
+heartbeat::Message some_message(heartbeat::Kind kind) {
+    using enum heartbeat::Kind;
+    heartbeat::Message out{
         .kind = kind, .from = 1, .counter = 2, .to = 3, .nonce = 4, .report{}, .ids{}, .branch{}, .sums{}};
-    if (kind == hello) out.ids = {peers::router_id(51, kEnd.address), peers::announced_id(kSix)};
+    if (kind == hello) out.ids = {heartbeat::router_id(51, kEnd.address), heartbeat::announced_id(kSix)};
     if (kind == ask || kind == answer) out.branch = {0xab00000000000000, 2};
     if (kind == answer) out.sums.below[3] = {5, 6};
     if (kind == answer) out.sums.first = {"service web", "weight"};
-    if (kind == choices) out.choices = {{5, 6, peers::Rank::former_master}};
+    if (kind == choices) out.choices = {{5, 6, heartbeat::Rank::former_master}};
     if (kind == sources) out.sources = {{5, kSix, model::Multicast::dropped}};
-    if (kind == vote) out.vote = {peers::Vote::Kind::promise, 5s, peers::Standing::serving, {kSix}, {6}};
+    if (kind == vote) out.vote = {heartbeat::Vote::Kind::promise, 5s, heartbeat::Standing::serving, {kSix}, {6}};
     if (kind == stances) {
         out.stances = {
-            {5, 6, true, false, true, 7, 8, false, true, 9, peers::Reach{2}, 10, "x", 11s, true, 12, {kSix}}};
+            {5, 6, true, false, true, 7, 8, false, true, 9, heartbeat::Reach{2}, 10, "x", 11s, true, 12, {kSix}}};
         out.addresses = {kEnd.address};
     }
     out.is_final = kind == bye;
@@ -157,20 +157,20 @@ peers::Message some_message(peers::Kind kind) {
                       {true, 13, 14, 15},
                       kSix,
                       16,
-                      {{17, peers::RouterRole::master}},
-                      {peers::Membership::joined, "192.0.2.10", 18},
-                      peers::SpotCheck{19, {20}, 21, 22}};
+                      {{17, heartbeat::RouterRole::master}},
+                      {heartbeat::Membership::joined, "192.0.2.10", 18},
+                      heartbeat::SpotCheck{19, {20}, 21, 22}};
     return out;
 }
 
 TEST(Stable, MessagesOfTheClusterLink) {
     for (std::uint8_t kind = 1; kind <= 10; ++kind) {
         SCOPED_TRACE(int{kind});
-        const auto message = some_message(peers::Kind{kind});
-        const auto written = peers::write(message, "key");
+        const auto message = some_message(heartbeat::Kind{kind});
+        const auto written = heartbeat::write(message, "key");
         const std::string present(written.begin(), written.end());
         const auto former = recorded("datagram-" + std::to_string(kind), present);
-        EXPECT_TRUE(peers::read(cluster::bytes_of(former), "key") == message);
+        EXPECT_TRUE(heartbeat::read(cluster::bytes_of(former), "key") == message);
     }
 }
 

@@ -40,10 +40,10 @@ TEST(PublishTimes, WhoAsksSoonAgainGetsTheSame) {
 }
 
 TEST(StatusLine, CountsMastersAndServersAndNamesAFailure) {
-    state::Snapshot snapshot;
+    status::Snapshot snapshot;
     snapshot.daemon.config.last_ok = true;
     snapshot.routers.emplace_back().instances.resize(2);
-    snapshot.routers.front().instances.front().state = state::RouterState::master;
+    snapshot.routers.front().instances.front().state = status::RouterState::master;
     auto& service = snapshot.services.emplace_back();
     service.servers_up = 2;
     service.servers_total = 3;
@@ -55,7 +55,7 @@ TEST(StatusLine, CountsMastersAndServersAndNamesAFailure) {
               "Master of 1/2 virtual routers, 2/3 servers up in 1 services; IPVS: no module; "
               "last reload refused: line 3");
     snapshot.daemon.ipvs.last_error.clear();
-    snapshot.daemon.config.changed = state::WallTime(std::chrono::seconds(1));
+    snapshot.daemon.config.changed = status::WallTime(std::chrono::seconds(1));
     snapshot.daemon.config.changed_error = "line 4";
     EXPECT_TRUE(status_line(snapshot).ends_with("; a restart would fail: line 4"));
     snapshot.daemon.config.changed_error.clear();

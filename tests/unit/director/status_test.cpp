@@ -34,12 +34,12 @@ TEST(CheckerStatus, RunsWhenAllWorkersDo) {
     status.on_start({});
     EXPECT_TRUE(status.is_started());
     status.on_worker(true, false, {});
-    EXPECT_EQ(status.measure(2, 1, {}).state, state::CheckerState::starting);
+    EXPECT_EQ(status.measure(2, 1, {}).state, status::CheckerState::starting);
     status.on_worker(true, true, {});
-    EXPECT_EQ(status.measure(2, 2, {}).state, state::CheckerState::running);
+    EXPECT_EQ(status.measure(2, 2, {}).state, status::CheckerState::running);
     status.on_worker(false, false, {});
     const auto& lost = status.measure(2, 1, {::getpid()});
-    EXPECT_EQ(lost.state, state::CheckerState::lost);
+    EXPECT_EQ(lost.state, status::CheckerState::lost);
     EXPECT_EQ(lost.restarts, 1U);
     EXPECT_EQ(lost.pid, static_cast<std::uint32_t>(::getpid()));
     EXPECT_GT(lost.memory, 0U);
@@ -112,13 +112,13 @@ TEST(RepeatedDrift, BeginsWithTheSecondRepairAndEndsWhenTheTableIsLeftAlone) {
 TEST(KernelStatus, TellsOfRefusedConnectionsNowAndThen) {
     KernelStatus status;
     const auto at = [](int minutes) { return Time(std::chrono::minutes(minutes)); };
-    const auto wall = [](int minutes) { return state::WallTime(std::chrono::minutes(minutes)); };
+    const auto wall = [](int minutes) { return status::WallTime(std::chrono::minutes(minutes)); };
     const auto reported = [&](std::uint64_t refused, int minute) {
         const auto event = status.on_limits({.connections = 5, .max = 5, .refused = refused}, at(minute), wall(minute));
         return event ? event->details.at(0).second : "";
     };
     EXPECT_EQ(reported(7, 1), "") << "that was before";
-    EXPECT_EQ(status.status().limit.last_refused, state::WallTime{});
+    EXPECT_EQ(status.status().limit.last_refused, status::WallTime{});
     EXPECT_EQ(reported(9, 2), "2");
     EXPECT_EQ(reported(12, 3), "") << "too soon";
     EXPECT_EQ(status.status().limit.last_refused, wall(3));

@@ -7,11 +7,11 @@
 #include <random>
 #include <set>
 
+#include "lvsd/base/io/cpu_time.hpp"
 #include "lvsd/director/addresses/router_groups.hpp"
 #include "lvsd/director/reload/new_trackers.hpp"
 #include "lvsd/director/status/transitions.hpp"
-#include "lvsd/runtime/cpu_time.hpp"
-#include "tests/unit/engine/builder.hpp"
+#include "tests/unit/balancing/engine/builder.hpp"
 
 namespace lvs::director {
 namespace {

@@ -13,8 +13,8 @@
 #include <filesystem>
 #include <thread>
 
-#include "lvsd/runtime/clock.hpp"
-#include "lvsd/runtime/processes.hpp"
+#include "lvsd/base/io/clock.hpp"
+#include "lvsd/base/io/processes.hpp"
 #include "tests/unit/patience.hpp"
 
 namespace lvs::director {

@@ -10,14 +10,14 @@ namespace {
 TEST(RecentRates, GapsGetTheMeanAndAQuietMinuteIsEmpty) {
     RecentRates recent;
     const auto read = [&recent](int second, std::uint64_t connections, std::uint64_t rate) {
-        std::vector<state::Service> services(1);
+        std::vector<status::Service> services(1);
         services[0].traffic = {.connections = connections, .connection_rate = rate};
-        recent.fill(state::WallTime(std::chrono::seconds(1'000'000 + second)), {}, services);
+        recent.fill(status::WallTime(std::chrono::seconds(1'000'000 + second)), {}, services);
         return services[0].recent_rates;
     };
     EXPECT_EQ(read(0, 100, 5).back(), 5U);
     const auto rates = read(6, 160, 20);
-    ASSERT_EQ(rates.size(), state::kRecentRates);
+    ASSERT_EQ(rates.size(), status::kRecentRates);
     EXPECT_THAT(std::vector(rates.end() - 5, rates.end()), testing::ElementsAre(0, 5, 10, 10, 20));
     EXPECT_EQ(read(6, 160, 20), rates) << "another snapshot of the same reading";
     EXPECT_TRUE(read(100, 3, 0).empty()) << "somebody zeroed the counters";
@@ -25,12 +25,12 @@ TEST(RecentRates, GapsGetTheMeanAndAQuietMinuteIsEmpty) {
 
 TEST(RecentRates, CountRequestsOnOpenConnectionsWithoutTheKernel) {
     RecentRates recent;
-    std::vector<state::Service> services(1);
-    services[0].mode = state::ServiceMode::http;
+    std::vector<status::Service> services(1);
+    services[0].mode = status::ServiceMode::http;
     services[0].responses.requests = 1;
-    recent.fill({}, state::WallTime(std::chrono::seconds(1000)), services);
+    recent.fill({}, status::WallTime(std::chrono::seconds(1000)), services);
     services[0].responses.requests = 23;
-    recent.fill({}, state::WallTime(std::chrono::seconds(1002)), services);
+    recent.fill({}, status::WallTime(std::chrono::seconds(1002)), services);
     EXPECT_THAT(services[0].recent_rates, testing::Contains(11));
 }
 
@@ -48,7 +48,7 @@ TEST(FastShares, CountBetweenTwoReadings) {
     EXPECT_EQ(read(5'000'000'100, 80).percent, 90U) << "32 bits began again";
     EXPECT_EQ(read(5'000'000'200, 3).percent, 90U) << "a server was removed";
     EXPECT_EQ(read(5'000'000'300, 3, "nft_do_chain_inet in FORWARD: filter_forward"),
-              (state::FastPath{0, "nftables has a chain in FORWARD: filter_forward"}));
+              (status::FastPath{0, "nftables has a chain in FORWARD: filter_forward"}));
 }
 
 TEST(FastShares, NameTheCauseOfSlowPackets) {
@@ -57,7 +57,7 @@ TEST(FastShares, NameTheCauseOfSlowPackets) {
     shares.on_read({{key, {.blocker = "", .cause = ipvs::FastPath::Cause::rp_filter}}}, {{key, {}}});
     EXPECT_TRUE(shares.of({key}).value().cause.contains("rp_filter"));
     shares.on_read({{key, {.blocker = "", .cause = ipvs::FastPath::Cause{999}}}}, {{key, {}}});
-    EXPECT_EQ(shares.of({key}), state::FastPath{}) << "a newer module";
+    EXPECT_EQ(shares.of({key}), status::FastPath{}) << "a newer module";
 }
 
 TEST(FastShares, NameTheRuleWhileTheModuleIsBlocked) {
@@ -67,11 +67,11 @@ TEST(FastShares, NameTheRuleWhileTheModuleIsBlocked) {
     FastShares shares;
     shares.on_read(blocked, {{key, {}}});
     shares.on_judged({{key, {"a rule"}}}, blocked);
-    EXPECT_EQ(shares.of({key}), (state::FastPath{{}, "a rule"}));
+    EXPECT_EQ(shares.of({key}), (status::FastPath{{}, "a rule"}));
     shares.on_judged({{key, {"a rule"}}}, unblocked);
-    EXPECT_EQ(shares.of({key}), state::FastPath{}) << "the mode is `always`";
+    EXPECT_EQ(shares.of({key}), status::FastPath{}) << "the mode is `always`";
     shares.on_judged({{key, {.skips_counters = true}}}, unblocked);
-    EXPECT_EQ(shares.of({key}), (state::FastPath{{}, "", true}));
+    EXPECT_EQ(shares.of({key}), (status::FastPath{{}, "", true}));
 }
 
 }  // namespace

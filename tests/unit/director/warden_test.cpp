@@ -6,7 +6,7 @@
 #include <thread>
 
 #include "lvsd/config/config.hpp"
-#include "lvsd/warden/io/interim_vrrp.hpp"
+#include "lvsd/failover/warden/io/interim_vrrp.hpp"
 #include "tests/unit/rights.hpp"
 
 namespace lvs::warden {

@@ -10,7 +10,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "lvsd/runtime/runtime.hpp"
+#include "lvsd/base/io/runtime.hpp"
 
 namespace lvs::ipvs {
 namespace {

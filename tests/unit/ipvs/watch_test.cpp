@@ -10,7 +10,7 @@
 
 #include <utility>
 
-#include "lvsd/runtime/socket_options.hpp"
+#include "lvsd/base/io/socket_options.hpp"
 #include "tests/unit/patience.hpp"
 
 namespace lvs::ipvs {

@@ -4,7 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "lvsd/proxy/http/http2_codec.hpp"
+#include "lvsd/net/http/http2_codec.hpp"
 #include "tests/unit/proxy/rig.hpp"
 
 namespace lvs::proxy {

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Heads and bodies of HTTP/1.1, and the requests that other parsers read in two ways.
-#include "lvsd/proxy/http/http1_parser.hpp"
+#include "lvsd/net/http/http1_parser.hpp"
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace lvs::proxy::http {
+namespace lvs::http {
 namespace {
 
 constexpr std::size_t kMaxHead = 16384;
@@ -259,4 +259,4 @@ TEST(Body, ends_after_its_length) {
 }
 
 }  // namespace
-}  // namespace lvs::proxy::http
+}  // namespace lvs::http

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The fast path behind a firewall that lvsd has judged. No rule is skipped silently, and conntrack loses no flow.
-test_fast_path_same.py compares the packets behind these firewalls, and tests/unit/firewall tries many more rules."""
+test_fast_path_same.py compares the packets behind these firewalls, and tests/unit/host/firewall tries many more rules."""
 
 import errno
 import re

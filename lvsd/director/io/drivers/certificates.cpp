@@ -11,12 +11,12 @@
 #include <utility>
 
 #include "lvsd/base/hash.hpp"
-#include "lvsd/cluster/io/store_files.hpp"
+#include "lvsd/base/io/resolved_path.hpp"
+#include "lvsd/base/io/runtime.hpp"
+#include "lvsd/cluster/replication/io/store_files.hpp"
 #include "lvsd/proxy/io/certificate.hpp"
 #include "lvsd/proxy/wire.hpp"
-#include "lvsd/runtime/resolved_path.hpp"
-#include "lvsd/runtime/runtime.hpp"
-#include "lvsd/state/problems.hpp"
+#include "lvsd/status/problems.hpp"
 
 namespace lvs::director {
 namespace {
@@ -157,7 +157,7 @@ std::vector<config::Diagnostic> certificate_warnings(const model::Config& config
     if (const auto store = cluster::read_store(state_dir).store; shared.merge(store.taken, store.shared))
         files = SharedFiles().preview(shared, {.id = store.owner.director}, files, MissingFiles::remove);
     for (const auto& fault : files.faults())
-        out.push_back({path, 0, 0, fault, state::alert_of({state::Cause::certificate}, {}).command});
+        out.push_back({path, 0, 0, fault, status::alert_of({status::Cause::certificate}, {}).command});
     if (std::ranges::any_of(config.services, &model::VirtualService::acme) && ::access("/usr/bin/uacme", X_OK) != 0)
         out.push_back({path, 0, 0, "`acme` needs the program /usr/bin/uacme; install the package uacme"});
     if (const auto& file = config.acme.ca_file; !file.empty() && !read_path(file))

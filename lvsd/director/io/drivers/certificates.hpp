@@ -5,8 +5,8 @@
 
 #include <functional>
 
+#include "lvsd/base/io/blocking_worker.hpp"
 #include "lvsd/director/input.hpp"
-#include "lvsd/runtime/blocking_worker.hpp"
 
 namespace lvs::director {
 

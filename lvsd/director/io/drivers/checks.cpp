@@ -4,11 +4,11 @@
 #include <fmt/core.h>
 
 #include "lvsd/base/hash.hpp"
+#include "lvsd/base/io/runtime.hpp"
 #include "lvsd/director/config/host_names.hpp"
 #include "lvsd/director/io/wall_time.hpp"
 #include "lvsd/director/status/event_of.hpp"
-#include "lvsd/runner/resolver.hpp"
-#include "lvsd/runtime/runtime.hpp"
+#include "lvsd/net/names/resolver.hpp"
 
 namespace lvs::director {
 
@@ -90,7 +90,7 @@ void Checks::carry_out(const LookUp& lookup) {
     const auto task = fmt::format("{}/{}/{}/{:x}", is_srv ? "srv" : "host", version, name, hash_of(name_servers));
     // lvsd-resolver drops its privileges itself.
     runner::Command command{
-        .argv = {options_.resolver_path, name, version}, .timeout = kLookupTimeout, .max_output = runner::kMaxAnswer};
+        .argv = {options_.resolver_path, name, version}, .timeout = kLookupTimeout, .max_output = resolver::kMaxAnswer};
     if (is_srv) command.argv.emplace_back("srv");
     if (!name_servers.empty()) command.argv.push_back('@' + name_servers);
     runner_.cancel(task);
@@ -132,7 +132,7 @@ void Checks::on_worker(bool up, const std::string& reason) {
     callbacks_.on_change();
 }
 
-const state::Checker& Checks::measure() {
+const status::Checker& Checks::measure() {
     return status_.measure(workers_.workers(), workers_.ready(), workers_.pids());
 }
 

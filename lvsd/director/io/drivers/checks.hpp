@@ -11,13 +11,13 @@
 #include <vector>
 
 #include "checkers/io/client.hpp"
+#include "lvsd/base/runner/io/client.hpp"
 #include "lvsd/director/health/named_checks.hpp"
 #include "lvsd/director/io/callbacks.hpp"
 #include "lvsd/director/io/checker_status.hpp"
 #include "lvsd/director/io/drivers/checks_via_service.hpp"
 #include "lvsd/director/io/run.hpp"
 #include "lvsd/director/loop/drivers.hpp"
-#include "lvsd/runner/io/client.hpp"
 
 namespace lvs::director {
 
@@ -36,7 +36,7 @@ public:
     void stop_checks() override;
 
     [[nodiscard]] bool lacks_workers() const { return status_.is_started() && workers_.lacks_worker(); }
-    [[nodiscard]] const state::Checker& measure();
+    [[nodiscard]] const status::Checker& measure();
     [[nodiscard]] checkers::WorkerClient& workers() { return workers_; }
 
 private:

@@ -15,8 +15,8 @@
 #include <cerrno>
 
 #include "checkers/io/privileged_socket.hpp"
+#include "lvsd/base/io/route.hpp"
 #include "lvsd/base/messages.hpp"
-#include "lvsd/runtime/route.hpp"
 
 namespace lvs::director {
 namespace {

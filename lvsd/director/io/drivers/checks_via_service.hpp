@@ -11,8 +11,8 @@
 
 #include "checkers/checkers.hpp"
 #include "ipvs/ipvs.hpp"
-#include "lvsd/engine/engine.hpp"
-#include "lvsd/state/events.hpp"
+#include "lvsd/balancing/engine/engine.hpp"
+#include "lvsd/status/events.hpp"
 
 namespace lvs::director {
 

@@ -8,8 +8,8 @@
 #include <string>
 #include <utility>
 
+#include "lvsd/base/runner/io/client.hpp"
 #include "lvsd/director/desired.hpp"
-#include "lvsd/runner/io/client.hpp"
 
 namespace lvs::director {
 

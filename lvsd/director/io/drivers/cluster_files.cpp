@@ -4,10 +4,10 @@
 #include <fmt/core.h>
 #include <unistd.h>
 
-#include "lvsd/cluster/io/bundle_files.hpp"
-#include "lvsd/cluster/io/store_files.hpp"
-#include "lvsd/runtime/file_transaction.hpp"
-#include "lvsd/runtime/runtime.hpp"
+#include "lvsd/base/io/file_transaction.hpp"
+#include "lvsd/base/io/runtime.hpp"
+#include "lvsd/cluster/replication/io/bundle_files.hpp"
+#include "lvsd/cluster/replication/io/store_files.hpp"
 
 namespace lvs::director {
 namespace {

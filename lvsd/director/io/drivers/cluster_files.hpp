@@ -7,8 +7,8 @@
 #include <functional>
 #include <optional>
 
+#include "lvsd/base/io/blocking_worker.hpp"
 #include "lvsd/director/desired.hpp"
-#include "lvsd/runtime/blocking_worker.hpp"
 
 namespace lvs::director {
 

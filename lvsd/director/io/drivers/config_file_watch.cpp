@@ -10,8 +10,8 @@
 #include <filesystem>
 #include <utility>
 
+#include "lvsd/base/io/runtime.hpp"
 #include "lvsd/director/io/run.hpp"
-#include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::director {
 namespace {
@@ -43,7 +43,7 @@ Compared compare_disk(const std::string& path, const config::Sources& in_force) 
         file.text = {};
     }
     if (newest == 0 && ::stat(path.c_str(), &about) == 0) newest = time_of_change(about);
-    out.found.changed = state::WallTime(Duration(newest == 0 ? wall_clock_ns() : newest));
+    out.found.changed = status::WallTime(Duration(newest == 0 ? wall_clock_ns() : newest));
     out.sources = std::move(loaded.sources);
     return out;
 }

@@ -11,16 +11,16 @@
 #include <tuple>
 #include <vector>
 
+#include "lvsd/base/io/blocking_worker.hpp"
+#include "lvsd/base/io/fd.hpp"
 #include "lvsd/config/config.hpp"
-#include "lvsd/runtime/blocking_worker.hpp"
-#include "lvsd/runtime/fd.hpp"
-#include "lvsd/state/state.hpp"
+#include "lvsd/status/status.hpp"
 
 namespace lvs::director {
 
 struct OnDisk {
-    state::WallTime changed;  // zero: the files are the configuration in force
-    std::string error;        // why lvsd would not start with them
+    status::WallTime changed;  // zero: the files are the configuration in force
+    std::string error;         // why lvsd would not start with them
     friend bool operator==(const OnDisk&, const OnDisk&) = default;
 };
 

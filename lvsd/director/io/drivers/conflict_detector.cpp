@@ -3,7 +3,7 @@
 
 #include <unistd.h>
 
-#include "lvsd/runtime/runtime.hpp"
+#include "lvsd/base/io/runtime.hpp"
 
 namespace lvs::director {
 namespace {

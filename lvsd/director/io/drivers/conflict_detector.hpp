@@ -8,8 +8,8 @@
 #include <set>
 #include <string>
 
+#include "lvsd/base/io/asio.hpp"
 #include "lvsd/director/addresses/address_conflicts.hpp"
-#include "lvsd/runtime/asio.hpp"
 #include "vrrp/io/arp_probe.hpp"
 
 namespace lvs::director {

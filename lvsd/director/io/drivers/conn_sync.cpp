@@ -7,8 +7,8 @@
 #include "ipvs/sync_records.hpp"
 #include "lvsd/base/messages.hpp"
 #include "lvsd/director/status/event_of.hpp"
-#include "lvsd/preflight/io/host_facts.hpp"
-#include "lvsd/preflight/preflight.hpp"
+#include "lvsd/host/preflight/io/host_facts.hpp"
+#include "lvsd/host/preflight/preflight.hpp"
 
 namespace lvs::director {
 
@@ -181,7 +181,7 @@ void ConnSync::sample() {
         auto shared = shared_table();
         for (auto& [key, service] : shared)  // lvsd cannot send late-bound connections, but our module does
             if (is_unicast) service.settings.flags &= ~ipvs::kLate;
-        const ipvs::Sampling sampling{.max = peers::kMaxSamples,
+        const ipvs::Sampling sampling{.max = heartbeat::kMaxSamples,
                                       .with_udp = !is_unicast || !failure().empty(),
                                       .among = verification_->last.missing};
         blocking_worker_.run([table = std::move(shared),
@@ -211,8 +211,8 @@ void ConnSync::on_samples(const Result<std::vector<std::uint32_t>>& samples) {
 }
 
 void ConnSync::await_answers() {
-    using enum peers::SpotCheckResult::Kind;
-    const auto& result = verification_->last = peers::result_of(spot_check_, peer_channel_.members());
+    using enum heartbeat::SpotCheckResult::Kind;
+    const auto& result = verification_->last = heartbeat::result_of(spot_check_, peer_channel_.members());
     if (result.kind == complete) return end_verification({});
     if (result.kind == unsynchronised)
         return end_verification(fmt::format("connections are not synchronised with {}, so they would break",
@@ -235,7 +235,7 @@ void ConnSync::end_verification(const std::string& error) {
 
 void ConnSync::answer_spot_check() {
     const auto members = peer_channel_.members();
-    const auto* question = is_answering_ ? nullptr : peers::next_question(spot_check_, members);
+    const auto* question = is_answering_ ? nullptr : heartbeat::next_question(spot_check_, members);
     if (question == nullptr) return;
     is_answering_ = true;
     blocking_worker_.run([samples = question->samples] { return ipvs::missing_connections(samples); },
@@ -249,7 +249,7 @@ void ConnSync::answer_spot_check() {
 }
 
 void ConnSync::reconcile() {
-    using Job = peers::BulkSync::Job;
+    using Job = heartbeat::BulkSync::Job;
     if (!desired_.is_running()) return;
     const auto& daemons = daemon_reconciler_.running();
     reconcile_peers();
@@ -258,7 +258,7 @@ void ConnSync::reconcile() {
     const auto job = peer_channel_.update_bulk_sync(bulk_sync_, peer_reconciler_->is_ready());
     if (job == Job::none) return;
     if (job == Job::send && peer_reconciler_->reaches_all()) {
-        bulk_sync_.on_done(peers::BulkSync::kFailed);
+        bulk_sync_.on_done(heartbeat::BulkSync::kFailed);
         return reconcile();
     }
     if (peer_reconciler_->reaches_all()) {
@@ -271,7 +271,7 @@ void ConnSync::reconcile() {
                          [this, job](const Result<std::uint32_t>& count) {
                              if (!count) callbacks_.emit(sync_event("cannot " + to_string(count.error())));
                              // After a failure, the joiner must not assume that it has all connections.
-                             bulk_sync_.on_done(count.value_or(job == Job::send ? peers::BulkSync::kFailed : 0));
+                             bulk_sync_.on_done(count.value_or(job == Job::send ? heartbeat::BulkSync::kFailed : 0));
                              reconcile();
                          });
 }

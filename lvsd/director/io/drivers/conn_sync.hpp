@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Shares the connections with the other directors. It runs the kernel's synchronisation daemons, tells our module its
-// peers, and does the jobs of peers::BulkSync while a director joins. It watches the daemons' interface, and all
+// peers, and does the jobs of heartbeat::BulkSync while a director joins. It watches the daemons' interface, and all
 // connections are sent again after an interruption.
 //
 // Owner: the main loop. Thread: the loop; the table of connections is read in another thread.
@@ -13,12 +13,12 @@
 
 #include "ipvs/io/sync_daemons.hpp"
 #include "ipvs/io/sync_peers.hpp"
+#include "lvsd/base/io/blocking_worker.hpp"
 #include "lvsd/director/desired.hpp"
 #include "lvsd/director/io/drivers/peer_channel.hpp"
-#include "lvsd/preflight/io/host_facts.hpp"
-#include "lvsd/preflight/preflight.hpp"
-#include "lvsd/runtime/blocking_worker.hpp"
-#include "lvsd/state/events.hpp"
+#include "lvsd/host/preflight/io/host_facts.hpp"
+#include "lvsd/host/preflight/preflight.hpp"
+#include "lvsd/status/events.hpp"
 
 namespace lvs::director {
 
@@ -61,7 +61,7 @@ private:
     struct Verification {
         Verified done;
         unsigned rounds = 0;
-        peers::SpotCheckResult last{};
+        heartbeat::SpotCheckResult last{};
         Time deadline{};  // for the answers of this round
     };
 
@@ -91,12 +91,12 @@ private:
     std::uint32_t source_ = 0;  // the last IPv4 address of that interface
     bool faces_clients_ = false;
     bool has_gap_ = false;  // records may have been lost
-    peers::SpotCheck spot_check_;
+    heartbeat::SpotCheck spot_check_;
     bool is_answering_ = false, is_planned_ = false;
     std::optional<Verification> verification_;
     ipvs::SyncDaemonReconciler daemon_reconciler_;
     std::optional<ipvs::SyncPeerReconciler> peer_reconciler_;
-    peers::BulkSync bulk_sync_;
+    heartbeat::BulkSync bulk_sync_;
     asio::steady_timer bulk_sync_timer_{loop_}, soon_timer_{loop_}, link_timer_{loop_}, verification_timer_{loop_};
     BlockingWorker blocking_worker_{loop_};
 };

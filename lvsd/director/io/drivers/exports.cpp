@@ -3,8 +3,8 @@
 
 #include <utility>
 
-#include "lvsd/announce/io/export_routes.hpp"
 #include "lvsd/base/messages.hpp"
+#include "lvsd/failover/announce/io/export_routes.hpp"
 
 namespace lvs::director {
 

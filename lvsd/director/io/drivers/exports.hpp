@@ -6,8 +6,8 @@
 #include <functional>
 #include <string>
 
-#include "lvsd/announce/announcer.hpp"
-#include "lvsd/runtime/asio.hpp"
+#include "lvsd/base/io/asio.hpp"
+#include "lvsd/failover/announce/announcer.hpp"
 
 namespace lvs::director {
 

@@ -7,11 +7,11 @@
 #include <sstream>
 
 #include "ipvs/io/direct.hpp"
-#include "lvsd/model/late_binding.hpp"
-#include "lvsd/preflight/io/host_facts.hpp"
-#include "lvsd/preflight/io/ipsec.hpp"
-#include "lvsd/runtime/route.hpp"
-#include "lvsd/runtime/runtime.hpp"
+#include "lvsd/base/io/route.hpp"
+#include "lvsd/base/io/runtime.hpp"
+#include "lvsd/config/model/late_binding.hpp"
+#include "lvsd/host/preflight/io/host_facts.hpp"
+#include "lvsd/host/preflight/io/ipsec.hpp"
 
 namespace lvs::director {
 namespace {

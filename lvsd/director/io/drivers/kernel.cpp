@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "ipvs/io/direct.hpp"
+#include "lvsd/base/io/interface.hpp"
 #include "lvsd/director/io/wall_time.hpp"
-#include "lvsd/preflight/io/ipsec.hpp"
-#include "lvsd/runtime/interface.hpp"
+#include "lvsd/host/preflight/io/ipsec.hpp"
 
 namespace lvs::director {
 
@@ -79,8 +79,8 @@ void KernelDriver::count_for_screen() {
         reconciler_.reconcile_now();
 }
 
-void KernelDriver::add_problems(state::Problems& out) const {
-    using state::Cause;
+void KernelDriver::add_problems(status::Problems& out) const {
+    using status::Cause;
     add_error(out, Cause::sysctl, sysctl_failure());
     add_error(out, Cause::ftp_helper, helper_failure());
     if (const auto repair = repeated_drift(); !repair.empty())

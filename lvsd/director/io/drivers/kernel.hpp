@@ -18,8 +18,8 @@
 #include "lvsd/director/desired.hpp"
 #include "lvsd/director/status/kernel_status.hpp"
 #include "lvsd/director/status/snapshot.hpp"
-#include "lvsd/firewall/io/permits.hpp"
-#include "lvsd/state/alerts.hpp"
+#include "lvsd/host/firewall/io/permits.hpp"
+#include "lvsd/status/alerts.hpp"
 
 namespace lvs::director {
 
@@ -45,10 +45,10 @@ public:
     void count_for_screen();
 
     void add_readings(Readings& out) const;
-    void add_problems(state::Problems& out) const;
+    void add_problems(status::Problems& out) const;
     [[nodiscard]] bool is_stopped() const { return is_stopped_; }
     [[nodiscard]] std::string repeated_drift() const { return drift_.last_repair(monotonic_now()); }
-    [[nodiscard]] const state::IpvsStatus& status() const { return status_.status(); }
+    [[nodiscard]] const status::IpvsStatus& status() const { return status_.status(); }
     [[nodiscard]] bool is_settled() const {
         return reconciler_.is_settled() && source_nat_.is_settled() && client_filter_.is_settled();
     }

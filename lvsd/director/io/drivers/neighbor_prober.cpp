@@ -5,11 +5,11 @@
 
 #include <cstring>
 
-#include "lvsd/preflight/io/host_facts.hpp"
-#include "lvsd/runtime/neighbors.hpp"
-#include "lvsd/runtime/route.hpp"
-#include "lvsd/runtime/socket_address.hpp"
-#include "lvsd/runtime/socket_options.hpp"
+#include "lvsd/base/io/neighbors.hpp"
+#include "lvsd/base/io/route.hpp"
+#include "lvsd/base/io/socket_address.hpp"
+#include "lvsd/base/io/socket_options.hpp"
+#include "lvsd/host/preflight/io/host_facts.hpp"
 
 namespace lvs::director {
 namespace {
@@ -95,7 +95,7 @@ void NeighborProber::run_round() {
         std::erase_if(foreign_hints, [](const IpAddress& address) { return is_local_address(address); });
         neighbors.set_peer_hints(foreign_hints);
         const auto reach = read.interfaces[name] = neighbors.reach(probes_.directors);
-        if (reach < peers::Reach::neighbors)
+        if (reach < heartbeat::Reach::neighbors)
             for (const auto& address : read_neighbors(index, Neighbors::kMax / 2))
                 neighbors.add(address);
         read.hints[name] = neighbors.hints(probes_.directors);

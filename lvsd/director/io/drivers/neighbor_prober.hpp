@@ -8,9 +8,9 @@
 #include <map>
 #include <string>
 
+#include "lvsd/base/io/asio.hpp"
 #include "lvsd/director/addresses/neighbors.hpp"
 #include "lvsd/director/desired.hpp"
-#include "lvsd/runtime/asio.hpp"
 #include "vrrp/io/arp_probe.hpp"
 
 namespace lvs::director {

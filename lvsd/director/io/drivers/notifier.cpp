@@ -7,8 +7,8 @@
 #include <cctype>
 #include <cerrno>
 
+#include "lvsd/base/io/runtime.hpp"
 #include "lvsd/base/messages.hpp"
-#include "lvsd/runtime/runtime.hpp"
 
 namespace lvs::director {
 namespace {

@@ -18,11 +18,11 @@
 #include <string>
 #include <vector>
 
-#include "lvsd/metrics/metrics.hpp"
-#include "lvsd/model/model.hpp"
-#include "lvsd/runner/io/client.hpp"
-#include "lvsd/runtime/asio.hpp"
-#include "lvsd/state/events.hpp"
+#include "lvsd/api/metrics/metrics.hpp"
+#include "lvsd/base/io/asio.hpp"
+#include "lvsd/base/runner/io/client.hpp"
+#include "lvsd/config/model/model.hpp"
+#include "lvsd/status/events.hpp"
 
 namespace lvs::director {
 

@@ -4,10 +4,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "lvsd/firewall/io/nftables.hpp"
-#include "lvsd/preflight/io/network.hpp"
-#include "lvsd/runtime/cpu_time.hpp"
-#include "lvsd/runtime/runtime.hpp"
+#include "lvsd/base/io/cpu_time.hpp"
+#include "lvsd/base/io/runtime.hpp"
+#include "lvsd/host/firewall/io/nftables.hpp"
+#include "lvsd/host/preflight/io/network.hpp"
 
 namespace lvs::director {
 

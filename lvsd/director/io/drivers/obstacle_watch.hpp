@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Searches for obstacles (lvsd/preflight/obstacles.hpp) on a thread of its own: every two seconds, but with at most a
+// Searches for obstacles (lvsd/host/preflight/obstacles.hpp) on a thread of its own: every two seconds, but with at most a
 // hundredth of a processor. An obstacle counts from the second search in a row, because a firewall is loaded in steps.
 //
 // Owner: the main loop. Thread: the loop.
@@ -9,8 +9,8 @@
 #include <cstdint>
 #include <memory>
 
-#include "lvsd/preflight/obstacles.hpp"
-#include "lvsd/runtime/blocking_worker.hpp"
+#include "lvsd/base/io/blocking_worker.hpp"
+#include "lvsd/host/preflight/obstacles.hpp"
 
 namespace lvs::director {
 

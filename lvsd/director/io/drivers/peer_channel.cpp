@@ -5,9 +5,9 @@
 
 #include <algorithm>
 
-#include "lvsd/preflight/io/host_facts.hpp"
-#include "lvsd/runtime/route.hpp"
-#include "lvsd/runtime/runtime.hpp"
+#include "lvsd/base/io/route.hpp"
+#include "lvsd/base/io/runtime.hpp"
+#include "lvsd/host/preflight/io/host_facts.hpp"
 
 namespace lvs::director {
 namespace {
@@ -22,7 +22,7 @@ PeerChannel::PeerChannel(asio::io_context& loop, std::string place, std::string 
       hostname_(std::move(hostname)),
       callbacks_(std::move(callbacks)),
       driver_(
-          loop, [this](const peers::Notice& notice) { on_notice(notice); }, [this] { report_partners(); },
+          loop, [this](const heartbeat::Notice& notice) { on_notice(notice); }, [this] { report_partners(); },
           callbacks_.handle) {}
 
 void PeerChannel::configure(const model::Config& config, const Files& files, const ClusterSettings& cluster) {
@@ -49,8 +49,8 @@ void PeerChannel::configure(const model::Config& config, const Files& files, con
     report_.version = LVSD_VERSION;
     report_.id = id();
     digest_ = digest->hash();
-    if (config.announcing.table && report_.announcing.membership == peers::Membership::none)
-        report_.announcing.membership = peers::Membership::starting;
+    if (config.announcing.table && report_.announcing.membership == heartbeat::Membership::none)
+        report_.announcing.membership = heartbeat::Membership::starting;
     if (report_.roles.empty() && !report_.has_connections()) report_.not_ready_reason = "it is starting";
     driver_.set_digest(digest);
     advert_senders_.clear();
@@ -74,7 +74,8 @@ void PeerChannel::start(const ClusterSettings& cluster) {
     member_ids_ = cluster.member_ids;
     settings_.removed = cluster.removed;
     is_authenticated_ = !cluster.key.empty();
-    sync_key_ = is_authenticated_ ? peers::derive_key(cluster.key, "connections").substr(0, ipvs::kPeerKeySize) : "";
+    sync_key_ =
+        is_authenticated_ ? heartbeat::derive_key(cluster.key, "connections").substr(0, ipvs::kPeerKeySize) : "";
     report_.config = cluster.is_applying ? 0 : digest_;
     clients_ = cluster.link.clients;
     settings_.networks = read_networks();
@@ -83,13 +84,13 @@ void PeerChannel::start(const ClusterSettings& cluster) {
 }
 
 // One address of each interface, IPv4 if it has one.
-std::vector<peers::Network> PeerChannel::read_networks() {
+std::vector<heartbeat::Network> PeerChannel::read_networks() {
     networks_read_ = monotonic_now();
-    std::vector<peers::Network> out;
+    std::vector<heartbeat::Network> out;
     if (!is_authenticated_ || !clients_) return out;
     for (const auto& [own, interface] : cluster::link_addresses(preflight::read_addresses(), *clients_)) {
-        const bool is_first = std::ranges::count(out, interface, &peers::Network::interface) == 0;
-        if (is_first && interface != "lo" && !own.address.is_link_local() && out.size() < peers::kMaxNetworks)
+        const bool is_first = std::ranges::count(out, interface, &heartbeat::Network::interface) == 0;
+        if (is_first && interface != "lo" && !own.address.is_link_local() && out.size() < heartbeat::kMaxNetworks)
             out.push_back({interface, own});
     }
     return out;
@@ -97,7 +98,7 @@ std::vector<peers::Network> PeerChannel::read_networks() {
 
 // The driver calls it at every tick, so it also follows the addresses of this machine.
 void PeerChannel::report_partners() {
-    callbacks_.handle(driver_.is_running() ? driver_.channel().partners() : peers::Partners());
+    callbacks_.handle(driver_.is_running() ? driver_.channel().partners() : heartbeat::Partners());
     if (!driver_.is_running() || monotonic_now() < networks_read_ + kReadNetworks) return;
     const auto networks = read_networks();
     if (std::exchange(settings_.networks, networks) != networks) driver_.configure(settings_, config_.port);
@@ -115,7 +116,7 @@ void PeerChannel::set_own_state(OwnState own) {
     driver_.set_routers(std::move(own.senders));
 }
 
-void PeerChannel::show(const state::Snapshot& snapshot, std::int64_t wall_offset_ns) {
+void PeerChannel::show(const status::Snapshot& snapshot, std::int64_t wall_offset_ns) {
     if (!driver_.is_running()) return;
     fill_report(report_, snapshot);
     report_.config_time = config_since_.time_since_epoch() + Duration(wall_offset_ns);
@@ -127,10 +128,10 @@ void PeerChannel::send_report() {
     driver_.set_report(report_, advert_senders_);
 }
 
-peers::BulkSync::Job PeerChannel::update_bulk_sync(peers::BulkSync& bulk_sync, bool is_on) {
+heartbeat::BulkSync::Job PeerChannel::update_bulk_sync(heartbeat::BulkSync& bulk_sync, bool is_on) {
     if (!driver_.is_running()) {
         bulk_sync.end();
-        return peers::BulkSync::Job::none;
+        return heartbeat::BulkSync::Job::none;
     }
     bulk_sync.set_handshake(driver_.channel().has_pending_handshake());
     const auto job = bulk_sync.update(monotonic_now(), is_on, report_.has_connections(), driver_.channel().members());
@@ -152,14 +153,14 @@ ipvs::RemoteDirectors PeerChannel::others() const {
         directors.emplace(member, std::nullopt);
     for (const auto& member : members())
         if (const auto& report = member.last_report;
-            member.state == state::PeerState::present || directors.contains(report.id))
+            member.state == status::PeerState::present || directors.contains(report.id))
             directors[report.id] = report.unicast;
     out.shares = ipvs::port_shares(id(), std::move(directors));
     return out;
 }
 
-std::vector<peers::Member> PeerChannel::members() const {
-    return driver_.is_running() ? driver_.channel().members() : std::vector<peers::Member>{};
+std::vector<heartbeat::Member> PeerChannel::members() const {
+    return driver_.is_running() ? driver_.channel().members() : std::vector<heartbeat::Member>{};
 }
 
 RemoteChoices PeerChannel::choices() const {
@@ -167,7 +168,7 @@ RemoteChoices PeerChannel::choices() const {
     return {true, driver_.channel().has_pending_handshake(), driver_.channel().choices()};
 }
 
-void PeerChannel::set_spot_check(const peers::SpotCheck& spot_check) {
+void PeerChannel::set_spot_check(const heartbeat::SpotCheck& spot_check) {
     report_.spot_check = spot_check;
     if (driver_.is_running()) send_report();
 }
@@ -182,8 +183,8 @@ ClusterView PeerChannel::view(std::int64_t wall_offset_ns) const {
     return {monotonic_now(), wall_offset_ns, report_, config_since_, routers_};
 }
 
-state::Cluster PeerChannel::status(std::int64_t wall_offset_ns) const {
-    state::Cluster out;
+status::Cluster PeerChannel::status(std::int64_t wall_offset_ns) const {
+    status::Cluster out;
     out.name = report_.name;
     out.channel = driver_.is_running();
     if (!out.channel) return out;
@@ -194,21 +195,21 @@ state::Cluster PeerChannel::status(std::int64_t wall_offset_ns) const {
     if (const auto address = channel.wrong_key(about.now)) {
         // The director at this address may still run, so the status does not call it gone. The channel keeps it as a
         // member, because anybody can send a message with a wrong key.
-        std::erase_if(out.directors, [&address](const state::Peer& peer) {
-            return peer.state == state::PeerState::gone &&
-                   std::ranges::count(peer.paths, *address, &state::PeerPath::address) != 0;
+        std::erase_if(out.directors, [&address](const status::Peer& peer) {
+            return peer.state == status::PeerState::gone &&
+                   std::ranges::count(peer.paths, *address, &status::PeerPath::address) != 0;
         });
     }
-    for (std::size_t i = 0; i < peers::kIgnored; ++i)
+    for (std::size_t i = 0; i < heartbeat::kIgnored; ++i)
         if (const auto count = channel.ignored().at(i); count != 0)
-            out.ignored.emplace_back(peers::to_string(static_cast<peers::Ignored>(i)), count);
+            out.ignored.emplace_back(heartbeat::to_string(static_cast<heartbeat::Ignored>(i)), count);
     std::ranges::sort(out.ignored);
     return out;
 }
 
-state::Problems PeerChannel::problems() const {
-    using state::Cause;
-    if (!failure_.empty()) return {state::Problem{Cause::cluster_link, "the cluster link is off: " + failure_}};
+status::Problems PeerChannel::problems() const {
+    using status::Cause;
+    if (!failure_.empty()) return {status::Problem{Cause::cluster_link, "the cluster link is off: " + failure_}};
     if (!driver_.is_running()) return {};
     const auto& channel = driver_.channel();
     const auto about = view(0);
@@ -227,7 +228,7 @@ state::Problems PeerChannel::problems() const {
     return out;
 }
 
-void PeerChannel::on_notice(const peers::Notice& notice) {
+void PeerChannel::on_notice(const heartbeat::Notice& notice) {
     const auto about = view(0);
     const auto all = driver_.channel().members();
     const auto found =

@@ -7,10 +7,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "lvsd/base/io/route.hpp"
 #include "lvsd/director/health/self_check.hpp"
 #include "lvsd/director/io/drivers/notifier.hpp"
-#include "lvsd/preflight/io/host_facts.hpp"
-#include "lvsd/runtime/route.hpp"
+#include "lvsd/host/preflight/io/host_facts.hpp"
 
 namespace lvs::director {
 namespace {

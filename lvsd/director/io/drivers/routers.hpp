@@ -12,11 +12,11 @@
 #include <string>
 
 #include "ipvs/io/heartbeat.hpp"
+#include "lvsd/base/io/asio.hpp"
+#include "lvsd/base/runner/io/client.hpp"
 #include "lvsd/director/desired.hpp"
 #include "lvsd/director/io/drivers/stale_neighbors.hpp"
 #include "lvsd/director/io/drivers/trackers.hpp"
-#include "lvsd/runner/io/client.hpp"
-#include "lvsd/runtime/asio.hpp"
 #include "vrrp/io/io.hpp"
 
 namespace lvs::director {

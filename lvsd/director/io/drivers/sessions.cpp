@@ -7,12 +7,12 @@
 #include <cstring>
 #include <fstream>
 
+#include "lvsd/base/io/clock.hpp"
+#include "lvsd/base/io/fd.hpp"
+#include "lvsd/base/io/route.hpp"
+#include "lvsd/base/io/socket_address.hpp"
+#include "lvsd/base/io/socket_options.hpp"
 #include "lvsd/base/messages.hpp"
-#include "lvsd/runtime/clock.hpp"
-#include "lvsd/runtime/fd.hpp"
-#include "lvsd/runtime/route.hpp"
-#include "lvsd/runtime/socket_address.hpp"
-#include "lvsd/runtime/socket_options.hpp"
 
 namespace lvs::director {
 namespace {

@@ -11,9 +11,9 @@
 #include <memory>
 
 #include "ipvs/resets.hpp"
+#include "lvsd/base/io/blocking_worker.hpp"
 #include "lvsd/director/input.hpp"
-#include "lvsd/runtime/blocking_worker.hpp"
-#include "lvsd/state/events.hpp"
+#include "lvsd/status/events.hpp"
 
 namespace lvs::director {
 

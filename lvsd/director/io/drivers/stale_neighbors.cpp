@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "lvsd/runtime/route.hpp"
+#include "lvsd/base/io/route.hpp"
 
 namespace lvs::director {
 

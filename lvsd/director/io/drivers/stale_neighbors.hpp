@@ -14,8 +14,8 @@
 #include <string>
 #include <vector>
 
-#include "lvsd/model/router.hpp"
-#include "lvsd/runtime/blocking_worker.hpp"
+#include "lvsd/base/io/blocking_worker.hpp"
+#include "lvsd/config/model/router.hpp"
 #include "vrrp/event.hpp"
 
 namespace lvs::director {

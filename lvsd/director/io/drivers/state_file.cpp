@@ -7,7 +7,7 @@
 #include <filesystem>
 #include <utility>
 
-#include "lvsd/runtime/runtime.hpp"
+#include "lvsd/base/io/runtime.hpp"
 
 namespace lvs::director {
 namespace {

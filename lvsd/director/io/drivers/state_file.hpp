@@ -9,8 +9,8 @@
 #include <functional>
 #include <string>
 
+#include "lvsd/base/io/blocking_worker.hpp"
 #include "lvsd/director/input.hpp"
-#include "lvsd/runtime/blocking_worker.hpp"
 
 namespace lvs::director {
 

@@ -5,8 +5,8 @@
 
 #include <random>
 
+#include "lvsd/base/io/clock.hpp"
 #include "lvsd/director/io/wall_time.hpp"
-#include "lvsd/runtime/clock.hpp"
 
 namespace lvs::director {
 namespace {
@@ -20,7 +20,7 @@ timeline::Clocks both_clocks() {
     return {monotonic_now(), wall_now()};
 }
 
-std::vector<std::string> notes_on_absent(const state::Cluster& cluster) {
+std::vector<std::string> notes_on_absent(const status::Cluster& cluster) {
     std::vector<std::string> out;
     for (const auto& each : cluster.directors)
         if (!each.member)
@@ -101,7 +101,7 @@ void TimelineWriter::on_flushed(Flushed flushed) {
     plan_flush();
 }
 
-void TimelineWriter::read(const events::Query& query, const state::Cluster& cluster, dbus::Reply reply) {
+void TimelineWriter::read(const events::Query& query, const status::Cluster& cluster, dbus::Reply reply) {
     flush();
     auto notes = notes_on_absent(cluster);
     if (lost_ != 0) notes.push_back(fmt::format("{} events are missing, because the disk was too slow", lost_));

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Runs the timeline (lvsd/timeline) on a thread aside, one batch at a time. So a slow disk holds up nothing else.
+// Runs the timeline (lvsd/cluster/timeline) on a thread aside, one batch at a time. So a slow disk holds up nothing else.
 //
 // Owner: OperatorIo. Thread: the loop.
 #pragma once
@@ -11,9 +11,9 @@
 #include <utility>
 #include <vector>
 
+#include "lvsd/base/io/blocking_worker.hpp"
+#include "lvsd/cluster/timeline/io/timeline.hpp"
 #include "lvsd/director/io/callbacks.hpp"
-#include "lvsd/runtime/blocking_worker.hpp"
-#include "lvsd/timeline/io/timeline.hpp"
 
 namespace lvs::director {
 
@@ -26,7 +26,7 @@ public:
     void set_director(std::string name);  // nothing is written before the first call
     void add(const events::Event& event);
     void receive(timeline::Letter letter);
-    void read(const events::Query& query, const state::Cluster& cluster, dbus::Reply reply);
+    void read(const events::Query& query, const status::Cluster& cluster, dbus::Reply reply);
     void close();                                                          // waits at most a second for the disk
     [[nodiscard]] const std::string& failure() const { return failure_; }  // empty: none
 

@@ -13,10 +13,10 @@
 #include <set>
 #include <utility>
 
-#include "lvsd/runtime/processes.hpp"
-#include "lvsd/runtime/read_lease.hpp"
-#include "lvsd/runtime/resolved_path.hpp"
-#include "lvsd/runtime/runtime.hpp"
+#include "lvsd/base/io/processes.hpp"
+#include "lvsd/base/io/read_lease.hpp"
+#include "lvsd/base/io/resolved_path.hpp"
+#include "lvsd/base/io/runtime.hpp"
 
 namespace lvs::director {
 namespace {

@@ -19,11 +19,11 @@
 #include <utility>
 #include <vector>
 
-#include "lvsd/model/model.hpp"
-#include "lvsd/model/tracker_result.hpp"
-#include "lvsd/runtime/asio.hpp"
-#include "lvsd/runtime/blocking_worker.hpp"
-#include "lvsd/runtime/fd.hpp"
+#include "lvsd/base/io/asio.hpp"
+#include "lvsd/base/io/blocking_worker.hpp"
+#include "lvsd/base/io/fd.hpp"
+#include "lvsd/config/model/model.hpp"
+#include "lvsd/config/model/tracker_result.hpp"
 
 namespace lvs::director {
 

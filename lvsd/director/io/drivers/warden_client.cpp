@@ -3,10 +3,10 @@
 
 #include <fmt/core.h>
 
+#include "lvsd/base/io/reserved_name.hpp"
+#include "lvsd/base/io/runtime.hpp"
 #include "lvsd/base/messages.hpp"
-#include "lvsd/runtime/reserved_name.hpp"
-#include "lvsd/runtime/runtime.hpp"
-#include "lvsd/warden/io/process.hpp"
+#include "lvsd/failover/warden/io/process.hpp"
 
 namespace lvs::director {
 

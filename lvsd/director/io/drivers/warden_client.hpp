@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Starts the warden (lvsd/warden/warden.hpp), renews its lease, and gives it the handoff.
+// Starts the warden (lvsd/failover/warden/warden.hpp), renews its lease, and gives it the handoff.
 //
 // Owner: the main loop. Thread: the loop.
 #pragma once
@@ -11,11 +11,11 @@
 #include <optional>
 #include <string>
 
-#include "lvsd/model/model.hpp"
-#include "lvsd/runtime/supervisor.hpp"
-#include "lvsd/state/events.hpp"
-#include "lvsd/warden/io/handoff.hpp"
-#include "lvsd/warden/warden.hpp"
+#include "lvsd/base/io/supervisor.hpp"
+#include "lvsd/config/model/model.hpp"
+#include "lvsd/failover/warden/io/handoff.hpp"
+#include "lvsd/failover/warden/warden.hpp"
+#include "lvsd/status/events.hpp"
 
 namespace lvs::director {
 

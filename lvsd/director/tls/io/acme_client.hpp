@@ -7,8 +7,8 @@
 #include <map>
 #include <memory>
 
+#include "lvsd/base/io/supervisor.hpp"
 #include "lvsd/director/tls/acme_orders.hpp"
-#include "lvsd/runtime/supervisor.hpp"
 
 namespace lvs::director {
 

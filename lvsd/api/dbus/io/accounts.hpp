@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Finds out who sends a call. The kernel or the bus gives the numbers of the user and the groups. Their names come from
+// another thread, because a name service can hang. Root never waits for it. Private to lvs_dbus. Owner: Published.
+#pragma once
+
+#include <systemd/sd-bus.h>
+
+#include <functional>
+#include <list>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "lvsd/api/dbus/io/places.hpp"
+#include "lvsd/base/base.hpp"
+#include "lvsd/base/io/blocking_worker.hpp"
+
+namespace lvs::dbus {
+
+struct Account {
+    Credentials credentials{};
+    std::string name{};                // "uid 1000" if it is not known in time
+    std::vector<std::string> names{};  // as in Caller
+};
+
+class Accounts {
+public:
+    static constexpr std::size_t kWaitingMax = 48;  // calls: of one connection for the bus, of one user for names
+    static constexpr std::chrono::seconds kNameTimeout{3};
+    using Done = std::function<void(const Account&)>;
+    using OnSender = std::function<void(const std::optional<Credentials>&)>;  // absent: the bus does not say
+
+    explicit Accounts(asio::io_context& loop);
+
+    [[nodiscard]] std::optional<Credentials> credentials_of(int socket) const;
+    // These two call `done` once, at once or later.
+    void find_names(const Credentials& client, const Done& done);
+    void find_sender(sd_bus_message* call, const OnSender& done);  // on the bus
+    // These two drop the waiting calls without an answer.
+    void on_bus_lost() { questions_.clear(); }
+    void stop() { searches_.clear(); }
+
+private:
+    struct Question {
+        Accounts* owner = nullptr;
+        std::string sender{};
+        std::vector<OnSender> calls{};
+        std::unique_ptr<sd_bus_slot, Freer<sd_bus_slot_unref>> slot{};
+    };
+    struct Search {
+        asio::steady_timer timer;
+        Done done;  // null: it has timed out
+        Place place;
+    };
+    static int on_credentials(sd_bus_message* answer, void* userdata, sd_bus_error* error);
+    [[nodiscard]] bool has_our_group(const Credentials& client) const;
+
+    asio::io_context& loop_;
+    std::optional<gid_t> group_;                 // kGroup, as it was at the start
+    std::map<std::string, Question> questions_;  // by sender
+    Places search_places_{{.all = 4 * kWaitingMax, .reserved = kWaitingMax, .per_user = kWaitingMax}};
+    std::list<std::shared_ptr<Search>> searches_;  // handlers hold weak pointers
+    BlockingWorker worker_{loop_};
+};
+
+}  // namespace lvs::dbus

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The JSON that the page of etc/cockpit reads when it runs without Cockpit. No query changes anything. Pure.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "lvsd/status/status.hpp"
+#include "lvsd/status/trends.hpp"
+
+namespace lvs::metrics {
+
+inline constexpr std::uint32_t kPageServices = 50;  // in one answer
+
+enum class PageView : std::uint8_t {
+    overview,  // as Overview() of lvsd/api/dbus/api.md, without servers
+    service,   // the same for one service, with its servers
+    trend,     // as Trend()
+};
+
+struct PageQuery {
+    PageView view = PageView::overview;
+    std::string name{};  // the service; for the overview, a part of the names or addresses to show
+    status::SortOrder order = status::SortOrder::name;
+    std::uint32_t first = 0;  // the number of services that the overview skips
+
+    // Whether `name` is short and no pattern. Anybody may ask, and a pattern can be costly.
+    [[nodiscard]] bool is_valid() const;
+    friend bool operator==(const PageQuery&, const PageQuery&) = default;
+};
+
+// Returns the answer to a valid query. It has only what every local user may read.
+[[nodiscard]] std::string page_json(const PageQuery& query, const status::Snapshot& snapshot,
+                                    const status::Trends& trends);
+
+}  // namespace lvs::metrics

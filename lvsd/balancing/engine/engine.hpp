@@ -1,0 +1,501 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// lvs_engine: computes the desired IPVS table. A state machine without clock or I/O.
+//
+//   configuration ─┐
+//   verdicts      ─┤
+//   overrides     ─┼─► Engine ─► desired ipvs::Table, the checks that should run, what changed
+//   router roles  ─┤
+//   kernel table  ─┘
+//
+// The states of a server
+//   starting     no verdict yet. It gets no traffic, unless the kernel's table showed it in use when lvsd
+//                started (kernel_seen): a restart of lvsd never takes a working server out.
+//   up           its checks pass, all or any of them; without checks it is always up. After an outage
+//                it gets its weight in steps over `slow_start`, unless the whole service comes back.
+//   down         its checks fail (weight 0, or out of the table, as on_failure says).
+//   draining     takes no new connections; leaves the table when the old ones are gone or at the deadline.
+//                Servers drain when a reload removes them or their service, or when the operator drains them.
+//   drained      the operator has drained it, and its connections have ended.
+//                It counts neither for nor against its service.
+//   standby      healthy, but not chosen or of a tier that is not needed; or it fails its checks only because it has
+//                another role; or the sorry server while it is not needed.
+//   sorry        the sorry server, serving because there is no quorum.
+// Where weight 0 harms clients, a server without new connections leaves the table at once
+// (lvsd/config/model/weight_zero.hpp).
+// The first verdict of a check counts at once. For later verdicts the checker applies rise and fall.
+//
+// A server is ready if it is up, or was in use before its first verdict. The engine uses the ready servers of tier 0,
+// and adds further tiers until their weights reach the quorum. Without quorum the sorry server serves instead, if there
+// is one. With fewer healthy servers than panic_threshold all servers are used, even if their checks fail.
+// The quorum does not depend on the kernel's table, because a router can follow the quorum of a service that itself
+// follows a router.
+//
+// With `select = "one"` a service has a choice, and no other server is in the table. So a new choice ends the connections
+// of the former one at once. choice.cpp has the rules.
+//
+// Roles. A server that denies the role of the primary loses it without `fall`, if another one claims it. A server that
+// was alive all the time needs no `rise`: a standby, a donor, or one whose check had an obstacle. A deposed server is a
+// standby, whatever it says. Donors serve if no other server can. If an obstacle hides the stored choice from the first
+// run on, that server has its stored health.
+//
+// Sessions. With on_failure = remove, a server that is gone or has lost its role leaves the table at once. Any other
+// failed server is spared: it stays with weight 0 until another one is chosen, or has passed its checks since the failure.
+//
+// lvsd-proxy serves a service with routes. Such a service has health, weights and states like any other, but no entry
+// in desired(); service_list() gives its weights. With late binding it has an entry too. If a reload ends its late
+// binding, the entry stays for the existing connections. A service with `forward = "proxy"` has no entry either. Its
+// servers drain and lose their connections as they would in the table: see ServerStatus::may_have_connections.
+//
+// Each pool has its own quorum and tiers, and can have its own checks. A server is up if it passes the checks of one of
+// its pools, and serves if one of its pools needs it. The quorum of the service
+// still counts all servers, so one failed pool moves no address. A draining server of a route with `sticky_cookie`
+// has sessions until the deadline of the drain; without a deadline, until it has had no request for `drain_timeout`.
+//
+// A check with `via = "service"` has a via entry in desired(): an IPVS service for a firewall mark, with only the
+// checked server and the forwarding method of that server (via.hpp). Via entries also exist while the service is not
+// active, so a backup knows the health of the servers when it takes over.
+//
+// Ejection. Our kernel module reports servers that refuse connections or do not answer them (on_failure). The engine
+// returns the checks to run at once. In a service with `passive_check` and without routes, a server that refused a connection
+// or cannot be reached is ejected. It gets no new connections until all of its checks (with require = any: one) have
+// passed in runs that began later, or until they mark it down. Ejected servers count for the quorum, and are used if no other
+// server can serve. After a check has disproved a report, the server is not ejected again for kEjectionHoldOff.
+// A failed run with Run::is_refused ejects the server, too, with either module.
+//
+// Returns. A server returns when its drain ends, or when an override or its end raises its weight from 0. Its software may
+// have been replaced meanwhile, so its health is out of date. Its checks run at once. It gets no new connections, and counts
+// for no quorum and no guard, until each has passed or has marked it down in a run that began after the return. With
+// require = any, one such pass is enough. Meanwhile it is `starting`, or `down` after a failed run, and keeps its connections.
+// If its checks mark it down instead, panic mode uses it only while no other server passes them either.
+//
+// Equal checks of the same target run only once, and all servers that have this check share the result. A check keeps
+// its id across reloads as long as a server uses it. A server keeps its state and history across a reload as long as
+// its service still has its address. Overrides and roles follow a service, a host name or a router that gets another
+// name or address (lvsd/config/model/identity.hpp).
+//
+// All lookups use keys. A verdict updates only the servers that use the check. A reload compares every service and
+// rebuilds only the changed ones, in O(n log n) at most. preview() runs configure() on a copy, so a plan always matches
+// the reload.
+//
+// Files: engine.cpp (verdicts, roles, queries), reload.cpp (a new configuration), leaving.cpp (servers and services
+// that it no longer has), preview.cpp, plan.cpp and notice.cpp (the changes that a reload would make), via.cpp (via
+// entries), server_selector.cpp (chooses the servers of one service), drain_and_slow_start.cpp (drains, slow start,
+// timers), overrides.cpp and override_plan.cpp (overrides), ejection.cpp (failed connections), convert.cpp (IPVS keys and
+// settings), choice.cpp (`select = "one"`), pools.cpp (quorum and tiers of pools), findings.cpp (roles, sessions),
+// returns.cpp (servers that return).
+//
+// Owner: the director.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "ipvs/ipvs.hpp"
+#include "lvsd/base/base.hpp"
+#include "lvsd/config/model/finding.hpp"
+#include "lvsd/config/model/identity.hpp"
+#include "lvsd/config/model/model.hpp"
+#include "lvsd/config/model/states.hpp"
+
+namespace lvs::engine {
+
+using model::CheckId;
+using model::Health;
+
+// How a check with `via = "service"` reaches its server: `target` is the service's address, and packets with
+// this mark go to this server alone.
+struct ViaMark {
+    std::uint32_t mark = 0;
+    IpAddress server;
+    model::Forward forward = model::Forward::nat;
+    friend bool operator==(const ViaMark&, const ViaMark&) = default;
+};
+struct CheckWanted {
+    CheckId id{};
+    model::Check check;  // address and port are already in `target`
+    Endpoint target;
+    std::optional<ViaMark> via_mark = std::nullopt;
+};
+
+using model::ServerState;
+using model::ServiceState;
+using model::to_string;
+
+// ---- overrides set by operators ---------------------------------------------------------------------------
+
+using ServerId = std::pair<std::string, Endpoint>;  // service, server
+
+struct AdminOverride {  // a drain by an operator
+    std::string reason;
+    std::optional<Time> expires;   // the override ends at this time
+    std::optional<Time> deadline;  // connections left then are cut
+    std::uint64_t order = 0;       // the cluster's order that it follows; 0: only this director has it
+    bool is_limited = false;       // a user of `may_drain` has given it, so such a user may change it
+    friend bool operator==(const AdminOverride&, const AdminOverride&) = default;
+};
+struct WeightOverride {
+    Weight weight = Weight::of(1);
+    std::string reason;
+    std::optional<Time> expires;
+    std::uint64_t order = 0;  // as in AdminOverride
+    friend bool operator==(const WeightOverride&, const WeightOverride&) = default;
+};
+struct Overrides {
+    std::optional<AdminOverride> admin;
+    std::optional<WeightOverride> weight;
+    std::string host{};  // the server's host name: the overrides follow it to another address; empty: it has none
+    std::optional<Time> returned{};  // the server has returned at this time, and still waits for its checks
+    [[nodiscard]] bool empty() const { return !admin && !weight && !returned; }
+    friend bool operator==(const Overrides&, const Overrides&) = default;
+};
+using OverrideMap = std::map<ServerId, Overrides>;
+
+// ---- from one lvsd to the next ----------------------------------------------------------------------------
+
+using ServiceIdentity = model::Identity<ipvs::ServiceKey>;
+[[nodiscard]] std::vector<ServiceIdentity> identities_of(const std::vector<model::VirtualService>& services);
+
+struct KnownService {
+    ServiceIdentity identity;
+    Duration drain_timeout{};
+    bool is_leaving = false;  // a reload has removed it
+    friend bool operator==(const KnownService&, const KnownService&) = default;
+};
+
+struct Choice {  // the server of a service with `select = "one"`
+    Endpoint server;
+    std::string host{};  // its host name: the choice follows it to another address; empty: it has none
+    friend bool operator==(const Choice&, const Choice&) = default;
+};
+struct KnownChoice {
+    std::string service;
+    ipvs::ServiceKey key;  // one of the service's
+    Choice choice;
+    bool is_healthy = false;
+    std::optional<Choice> primary{};  // as in ServiceStatus
+    bool is_in_doubt = false;         // likewise
+    friend bool operator==(const KnownChoice&, const KnownChoice&) = default;
+};
+
+// A drain without an override, or a slow start.
+struct ServerTimer {
+    ipvs::ServiceKey service;
+    Endpoint server;
+    bool is_drain = false;
+    Time time{};  // when the drain ends at the latest, or when the slow start began
+    friend bool operator==(const ServerTimer&, const ServerTimer&) = default;
+};
+
+// ---- changes ----------------------------------------------------------------------------------------------
+
+// Changes for the log and D-Bus, in the order in which they happened.
+struct ServerChanged {
+    std::string service;
+    Endpoint server;
+    bool is_sorry = false;
+    ServerState from = ServerState::starting;
+    ServerState to = ServerState::starting;
+    std::string reason;
+    bool is_transition = false;  // the director sets it, for notify programs
+};
+struct ServiceChanged {
+    std::string service;
+    ServiceState from = ServiceState::down;
+    ServiceState to = ServiceState::down;
+    std::string reason;       // "2 of 3 servers up"
+    bool is_initial = false;  // the service is new, and gets the first verdicts of its servers
+};
+struct QuorumChanged {
+    std::string service;
+    bool held = false;
+    std::string reason;          // "weight 1, needs 2"
+    bool is_transition = false;  // as in ServerChanged
+};
+struct PanicChanged {  // the service starts or stops using servers that fail their checks
+    std::string service;
+    bool panics = false;
+    std::string reason;
+};
+struct OverrideEnded {
+    ServerId server;
+    std::string what;         // "weight" or "draining"
+    bool has_expired = true;  // false: its service is gone, and another service has taken the name
+};
+struct OverrideMoved {  // the service has another name, or the host name another address
+    ServerId server;
+    ServerId former;
+};
+struct ServerFailed {  // client connections failed; sent again only after a time without reports
+    std::string service;
+    Endpoint server;
+    std::string reason;  // "refused a connection"
+};
+using Change = std::variant<ServerChanged, ServiceChanged, QuorumChanged, PanicChanged, OverrideEnded, OverrideMoved,
+                            ServerFailed>;
+using Changes = std::vector<Change>;
+
+// ---- status -----------------------------------------------------------------------------------------------
+
+// The answer of a server to a check of its role.
+enum class Role : std::uint8_t {
+    unknown,
+    primary,  // the check passes, and no other server should pass it
+    other,    // the check fails only because of the role
+};
+
+// The word of the last run on whether a server is the primary.
+enum class Claim : std::uint8_t {
+    none,  // no check asks for that
+    denied,
+    remembered,  // the run got no answer
+    own,
+    named,  // by its cluster manager
+};
+
+struct DrainStatus {
+    Time since{};
+    std::optional<Time> deadline;
+    std::optional<std::uint32_t> connections;  // remaining connections, as last counted
+};
+struct PoolFault {
+    Health health = Health::down;  // or unknown
+    std::string reason;
+};
+struct ServerStatus {
+    Endpoint address;
+    bool is_sorry = false;
+    bool is_leaving = false;  // no longer in the configuration
+    std::uint8_t tier = 0;
+    ServerState state = ServerState::starting;
+    std::string reason;
+    Time since{};
+    std::int32_t weight = 1;            // configured
+    std::int32_t effective_weight = 0;  // desired in the kernel; 0 also when out of the table
+    model::Forward forward = model::Forward::nat;
+    bool follows_port = false;          // uses the port that the client connected to
+    bool may_have_connections = false;  // only with `forward = "proxy"`: IPVS would have it in the table
+    std::vector<CheckId> checks;
+    std::map<std::size_t, PoolFault> failed_pools;  // it is up, but the checks of these pools do not pass
+    std::optional<std::uint16_t> asked_percent;     // the percentage of its weight that its checks request
+    Role role = Role::unknown;
+    Claim claim = Claim::none;
+    // If the last run has found this: a time at which it was true.
+    std::optional<Time> seen_as_replica, named_by_manager;
+    std::optional<Endpoint> deposed_by;     // see Engine::set_deposed()
+    std::string obstacle;                   // the reason of a check that has one (model::is_obstacle()); empty: none
+    std::optional<CheckId> hindered_check;  // that check
+    bool is_healthy = false;                // by its checks, whatever its state
+    bool is_last_resort = false;            // a donor that counts as ready
+    bool is_displaced = false;  // its service selects one server, and this is another: it must have no connections
+    bool has_sessions = false;  // it drains, and still gets the requests that have its sticky cookie
+    std::optional<DrainStatus> drain;
+    Overrides overrides;
+};
+// The key of the server in the IPVS service `key`.
+[[nodiscard]] ipvs::DestKey dest_key(const ipvs::ServiceKey& key, const ServerStatus& server);
+enum class Late : std::uint8_t { no, open, closed };  // closed: lvsd-proxy gets all new connections
+// The kernel's support for late binding. With `existing_only` it keeps the bound connections, but binds no new ones.
+enum class LateBindingSupport : std::uint8_t { none, existing_only, all };
+struct PoolStatus {
+    bool has_quorum = false;
+    std::uint8_t last_tier = 0;  // it needs the tiers up to this one
+    friend bool operator==(const PoolStatus&, const PoolStatus&) = default;
+};
+struct ServiceStatus {
+    const model::VirtualService* config = nullptr;  // valid until the next configure()
+    std::vector<ipvs::ServiceKey> keys;             // one for each of its addresses
+    ipvs::ServiceKey key;                           // the first of them
+    ServiceState state = ServiceState::down;
+    std::string reason;
+    Time since{};
+    bool has_quorum = false;
+    bool panics = false;
+    bool is_active = true;     // false: it follows a router that is not master here
+    bool is_leaving = false;   // no longer in the configuration
+    bool is_in_doubt = false;  // `choice` may be a former primary, so no server serves; see choice.cpp
+    Late late = Late::no;
+    std::uint32_t servers_up = 0;       // with the standbys
+    std::optional<Choice> choice;       // it stays while no server can serve
+    std::optional<Choice> primary;      // see Engine::confirm_primary()
+    std::vector<ServerStatus> servers;  // in file order, then the sorry server, then removed servers that drain
+    std::vector<PoolStatus> pools;      // parallel to config->pools
+    std::vector<std::vector<std::size_t>> pool_servers;  // for each pool, the positions in `servers`
+    std::set<std::size_t> sticky_pools;                  // a route with `sticky_cookie` uses them
+    bool has_sorry_pools = false;                        // the sorry server takes the pools without a quorum
+    [[nodiscard]] bool uses_ipvs() const { return config->runs_on(model::Planes::ipvs) || late != Late::no; }
+    // Whether a pool uses this one of its servers, if the server has a weight.
+    [[nodiscard]] bool uses(std::size_t pool, const ServerStatus& server) const {
+        return panics || (server.tier <= pools[pool].last_tier && (pools[pool].has_quorum || !has_sorry_pools) &&
+                          !server.failed_pools.contains(pool));
+    }
+};
+
+struct ChangedPools {
+    const ServiceStatus* service = nullptr;
+    std::set<std::size_t> pools;  // positions; a service without routes is pool 0
+};
+
+// Whether connections may drain on an address that the service has lost. With `select = "one"` they would not follow the
+// next change of the server, and there would be two writers.
+[[nodiscard]] inline bool outlives_removal(const model::VirtualService& service) {
+    return service.select != model::Select::one;
+}
+
+struct Verdict {
+    bool up = false;
+    std::string_view reason;
+    std::optional<std::uint16_t> weight_percent = std::nullopt;  // the share of its weight that the server requests
+    bool is_assumed = false;  // from `start` in the configuration: the check has not run yet
+    Role role = Role::unknown;
+    model::Finding finding{};
+};
+
+struct Run {  // one run of a check
+    Time began{};
+    bool passed = false;
+    bool is_refused = false;  // with `watch`: the server has refused the idle connection
+    std::string failure{};    // why it has failed
+};
+
+// The changes a configuration would make, by service key; absent: the key is removed.
+using Patch = std::map<ipvs::ServiceKey, std::optional<ipvs::Service>>;
+struct Trial {  // one run of a check that only a new configuration has
+    CheckWanted check;
+    bool passed = false;
+    std::string reason;
+    std::optional<std::uint16_t> weight_percent{};
+};
+class Engine;
+struct Preview {
+    std::shared_ptr<const Engine> after;  // the engine after the reload and the trials; null: no service changes
+    model::Predecessors predecessors;     // one for each new service
+    Patch patch;
+    std::map<ipvs::ServiceKey, std::string> vias;  // the via entries in `patch`, with their names from via()
+    std::vector<ServerId> added, removed;          // without the servers of added or removed services
+    OverrideMap revived;                           // overrides of absent servers that the configuration brings back
+    std::size_t servers_before = 0;                // servers in the current configuration
+    std::size_t servers_removed = 0;               // including the servers of removed services
+};
+
+class Engine {
+public:
+    Engine();
+    ~Engine();
+    Engine(Engine&&) noexcept;
+    Engine& operator=(Engine&&) noexcept;
+
+    // Replaces the configuration. Servers and checks that stay keep their health.
+    void configure(Time now, model::Config config, Changes& out);
+    // The changes that configure() would make to the desired table.
+    [[nodiscard]] Preview preview(Time now, const model::Config& config, const std::vector<Trial>& trials = {}) const;
+    // A configured service as it would be if these servers had these overrides. It ignores other services.
+    [[nodiscard]] ServiceStatus preview_overrides(Time now, const std::string& name, const OverrideMap& wanted) const;
+    // The kernel's table before this process changed it. Call this before the first configure(), or never.
+    void kernel_seen(const ipvs::Table& table);
+    // The state of the former lvsd. Call this before the first configure(), or never. Entries of `owned` that the
+    // configuration lacks drain like removed services.
+    void restore(std::vector<KnownService> services, OverrideMap overrides, ipvs::Owned owned);
+    void restore_choices(std::vector<KnownChoice> choices);  // likewise
+    // Continues the drains and slow starts of the former lvsd. Call this after the first configure().
+    void resume(Time now, const std::vector<ServerTimer>& timers, Changes& out);
+    // Takes the connection counts of draining servers from the kernel's table. `fresh`: the services that were just
+    // read; absent: all. The counts of other services can be older than the drain.
+    void on_kernel(Time now, const ipvs::Table& table, Changes& out, const ipvs::Scope& fresh = std::nullopt);
+    // The same for services with routes. The counts may be a second old. Returns false if no server of such a service
+    // drains.
+    struct RequestCount {
+        std::uint32_t active = 0;
+        std::uint64_t total = 0;  // all that have ever begun
+    };
+    using Requests = std::function<RequestCount(const std::string& service, const Endpoint& server)>;
+    bool on_proxy(Time now, const Requests& requests, Changes& out);
+    // Unknown ids are ignored: a verdict can arrive after a reload has removed its check.
+    void on_verdict(Time now, CheckId id, const Verdict& verdict, Changes& out);
+    void on_verdict(Time now, CheckId id, bool up, std::string_view reason, Changes& out) {
+        on_verdict(now, id, Verdict{up, reason}, out);
+    }
+    // A check ran again and has another reason for the same state. Changes only the reasons in services().
+    void on_reason(CheckId id, bool up, std::string_view reason);
+    // Connections to a server failed. Returns the checks to run at once.
+    [[nodiscard]] std::vector<CheckId> on_failure(Time now, const ipvs::FailureReport& report, Changes& out);
+    // A check has run, whether that changed the health or not.
+    void on_run(Time now, CheckId id, const Run& run, Changes& out);
+    // A virtual router became master of a family, or ceased to be.
+    void on_role(Time now, std::string_view router, Family family, bool is_master, Changes& out);
+    void on_late_binding(Time now, Family family, LateBindingSupport support, Changes& out);
+    // Makes `server` the choice of this service, whatever its health. Absent, or no server of it: the engine chooses.
+    // `is_backup`: the clients are on another director, so a failure of `server` here does not make the service down.
+    void follow(Time now, std::string_view service, std::optional<Endpoint> server, bool is_backup, Changes& out);
+    // Remembers the present choice as ServiceStatus::primary, also through reloads.
+    void confirm_primary(std::string_view service);
+    // Sets all deposed servers of a service with `select = "one"`, each with its successor. They get no connections.
+    void set_deposed(Time now, std::string_view name, const std::map<Endpoint, Endpoint>& deposed, Changes& out);
+    // The checks that should run at once, because of the verdicts and returns since the last call.
+    [[nodiscard]] std::vector<CheckId> take_urgent_checks();
+    // With true, every service keeps its choice or stays without one, because the configuration still lacks servers.
+    void defer_choices(Time now, bool defers, Changes& out);
+    // An override for an unknown server takes effect when the server appears. An absent `value` removes the override.
+    void set_admin(Time now, const ServerId& server, std::optional<AdminOverride> value, Changes& out);
+    void set_weight(Time now, const ServerId& server, std::optional<WeightOverride> value, Changes& out);
+    // Makes the checks of a server urgent, but each at most once a second. An unknown server is ignored.
+    void hurry(Time now, const ServerId& server);
+    // Returns why the server is not fit for clients, judged only by runs that began at `since` or later. The text is empty
+    // if it is fit, has another role, or is not configured.
+    [[nodiscard]] std::string why_unfit(const ServerId& server, Time since) const;
+
+    void advance(Time now, Changes& out);
+    [[nodiscard]] std::optional<Time> deadline() const;
+
+    // Rises whenever the state or the weight of a server may have changed.
+    [[nodiscard]] std::uint64_t generation() const;
+    [[nodiscard]] const ipvs::Table& desired() const;
+    // The keys of desired() that changed since the last call.
+    [[nodiscard]] std::set<ipvs::ServiceKey> take_dirty();
+    // Each proxied service of service_list(), with the pools whose servers may have changed since the last call.
+    [[nodiscard]] std::vector<ChangedPools> take_changed_pools();
+    // The services with draining servers. The caller should read them from the kernel soon and call on_kernel().
+    [[nodiscard]] std::set<ipvs::ServiceKey> draining() const;
+    [[nodiscard]] bool has_drains() const;
+    [[nodiscard]] bool awaits_connections(const ServerId& server) const;  // it drains
+    [[nodiscard]] std::vector<CheckWanted> checks() const;                // by id
+    [[nodiscard]] const CheckWanted* check(CheckId id) const;
+    [[nodiscard]] bool has_verdict(CheckId id) const;
+    [[nodiscard]] bool has_check(const CheckWanted& wanted) const;  // with this id and these settings
+    // The name of an entry of desired() that only a check through a service uses: "the check of 10.0.0.11:80 through
+    // web". Null: the key is not such an entry.
+    [[nodiscard]] const std::string* via(const ipvs::ServiceKey& key) const;
+    [[nodiscard]] std::size_t vias() const;
+    [[nodiscard]] bool is_waiting_for_verdicts() const;
+    [[nodiscard]] bool binds_late() const;  // a service with routes has an entry in desired()
+    [[nodiscard]] const model::Config& config() const;
+    [[nodiscard]] bool is_master(std::string_view router, Family family) const;
+    [[nodiscard]] bool is_master(std::string_view router) const;              // in at least one family
+    [[nodiscard]] const ServiceStatus* service(std::string_view name) const;  // null: it is not configured
+    [[nodiscard]] bool has_server(const ServerId& server) const;              // in the configuration
+    [[nodiscard]] std::vector<KnownService> known_services() const;           // for restore()
+    [[nodiscard]] std::vector<ServerTimer> timers() const;                    // for resume()
+    [[nodiscard]] const OverrideMap& overrides() const;
+
+    [[nodiscard]] std::vector<ServiceStatus> services() const;  // in file order, then removed services that drain
+    [[nodiscard]] std::vector<const ServiceStatus*> service_list() const;  // valid until anything changes
+
+private:
+    struct Impl;
+    std::unique_ptr<Impl> impl_;
+};
+
+// Scales a weight of the server, such as its effective one, to a pool that gives it a `weight` of its own. The
+// operator's weight is not scaled, but 0 in a pool stays 0.
+[[nodiscard]] std::int32_t weight_in_pool(const model::PoolServer& use, const ServerStatus& server,
+                                          std::int32_t weight);
+
+}  // namespace lvs::engine

@@ -1,0 +1,266 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The consequences of the findings of checks (lvsd/config/model/finding.hpp). engine.hpp has the rules, under "Roles" and
+// "Sessions".
+#include <algorithm>
+#include <utility>
+
+#include "lvsd/balancing/engine/impl.hpp"
+#include "lvsd/config/model/wanted_role.hpp"
+
+namespace lvs::engine {
+namespace {
+
+using model::ReportedRole;
+using model::ServerCondition;
+
+Claim claim_of(const CheckSlot& slot) {
+    const auto& finding = slot.finding;
+    if (!slot.wants_primary) return Claim::none;
+    if (finding.role == ReportedRole::replica || finding.role == ReportedRole::not_primary) return Claim::denied;
+    if (finding.role != ReportedRole::primary || finding.condition != ServerCondition::fine) return Claim::remembered;
+    return finding.source == model::RoleSource::manager ? Claim::named : Claim::own;
+}
+
+// A denial counts more than the word of any other check.
+Claim combined(Claim a, Claim b) {
+    return a == Claim::denied || b == Claim::denied ? Claim::denied : std::max(a, b);
+}
+
+// An agent on another port can be gone while the server works.
+bool ends_sessions(const CheckSlot& slot, const Endpoint& server) {
+    const auto& target = slot.wanted.target;
+    const bool checks_server = slot.via || target == server || (server.port == 0 && target.address == server.address);
+    return slot.role == Role::other || slot.finding.condition == ServerCondition::outside_group ||
+           (slot.finding.condition == ServerCondition::gone && checks_server);
+}
+
+bool is_overruled(const Service& service, Claim claim) {
+    if (claim == Claim::denied) return service.standing.best_claim >= Claim::own;
+    return claim == Claim::remembered && service.standing.best_claim == Claim::named && selects_one(service);
+}
+
+void note_role(const CheckSlot& slot, ServerStatus& status) {
+    if (!slot.wants_primary || is_obstacle(slot.finding.condition)) return;
+    if (slot.finding.role == ReportedRole::replica) status.seen_as_replica = slot.found;
+    if (claim_of(slot) == Claim::named) status.named_by_manager = slot.found;
+}
+
+// Whether `other` has shown that it works, since the spared server has failed. Servers that failed together recover one
+// after the other, so one that has just recovered must work for `fall` intervals first.
+bool is_refuge(const Slots& slots, const Service& service, std::size_t other, Time failed) {
+    const auto& status = service.status.servers[other];
+    const auto& server = service.servers[other];
+    if (!server.serves || server.health != Health::up || status.effective_weight == 0) return false;
+    const auto has_passed = [&](CheckId id) {
+        const auto& slot = slots.at(id);
+        const auto& check = slot.wanted.check;
+        if (check.kind == "file") return slot.state == Health::up;  // it is watched, and has no runs
+        const auto from = status.since > failed ? status.since + check.interval * check.fall : failed;
+        return slot.last_run && slot.last_run->passed && slot.last_run->began >= from;
+    };
+    return std::ranges::all_of(status.checks, has_passed) ||
+           (server.needs_any && std::ranges::any_of(status.checks, has_passed));
+}
+
+bool has_just_failed(const CheckSlot& slot) {
+    return slot.last_run && !slot.last_run->passed && !slot.is_ahead && !slot.is_donor &&
+           !is_obstacle(slot.finding.condition);
+}
+
+}  // namespace
+
+// ---- one check, one server --------------------------------------------------------------------------------
+
+void take_verdict(Time now, CheckSlot& slot, const Verdict& verdict) {
+    const bool is_first = slot.state == Health::unknown || slot.is_assumed;
+    const auto before = std::exchange(slot.finding, verdict.finding);
+    const auto& finding = slot.finding;
+    const bool has_obstacle = is_obstacle(finding.condition);
+    if (!is_first && finding != before) slot.found = now;  // a first verdict may be one that the former lvsd has left
+    slot.wants_primary = verdict.role == Role::primary || model::asks_for_primary(slot.wanted.check);
+
+    const auto claim = claim_of(slot);
+    const bool is_alive = verdict.role == Role::other || has_obstacle;
+    const bool was_alive = is_alive || slot.is_ahead || is_obstacle(before.condition);
+    const bool stays_ahead = slot.is_ahead && is_alive && claim == Claim::remembered;
+    slot.is_ahead = !verdict.up && !verdict.is_assumed && (stays_ahead || (was_alive && claim >= Claim::own));
+    slot.is_donor = has_obstacle ? slot.is_donor : finding.condition == ServerCondition::donor;
+    // A server that refuses the check is back after a failure. But a `query` that has failed may still fail.
+    const bool may_hide_failure = !is_first && !slot.is_unanswered && slot.wanted.check.params.contains("query");
+    slot.is_unanswered = has_obstacle && !may_hide_failure && claim != Claim::denied;
+
+    const bool is_up = verdict.up || slot.is_ahead;
+    if (is_up != (slot.state == Health::up)) slot.last_run.reset();
+    slot.state = is_up ? Health::up : Health::down;
+    slot.is_assumed = verdict.is_assumed;
+    slot.reason = verdict.reason;
+    slot.percent = verdict.weight_percent;
+    slot.role = is_up && slot.wants_primary && finding.role == ReportedRole::primary ? Role::primary : verdict.role;
+}
+
+void apply_findings(const Slots& slots, Service& service, std::size_t index) {
+    auto& status = service.status.servers[index];
+    auto& server = service.servers[index];
+    auto& found = server.found = {};
+    status.obstacle.clear();
+    status.hindered_check.reset();
+    status.seen_as_replica.reset();
+    status.named_by_manager.reset();
+    std::size_t waiting = 0, failing = 0, unanswered = 0, donors = 0;
+    const CheckSlot* of_role = nullptr;
+    auto claim = Claim::none;
+    for (const auto id : status.checks) {
+        const auto known = slots.find(id);
+        if (known == slots.end() || known->second.state == Health::unknown || known->second.is_assumed) {
+            ++waiting;
+            continue;
+        }
+        const auto& slot = known->second;
+        claim = combined(claim, claim_of(slot));
+        if (claim == claim_of(slot)) of_role = &slot;
+        note_role(slot, status);
+        if (is_obstacle(slot.finding.condition)) {
+            status.obstacle = reason_of(slot);
+            status.hindered_check = id;
+        }
+        found.is_wavering |= !server.needs_any && has_just_failed(slot);
+        if (slot.state == Health::up) continue;
+        ++failing;
+        unanswered += slot.is_unanswered ? 1U : 0U;
+        donors += slot.is_donor ? 1U : 0U;
+        found.is_failing |= slot.finding.condition != ServerCondition::fine;
+        found.is_lost |= ends_sessions(slot, status.address);
+    }
+    const bool is_named = claim == Claim::named && waiting == 0;
+    if (failing != 0 || waiting == 0)
+        server.was_healthy = failing != 0 && failing == unanswered && (server.was_healthy || is_named);
+    if (failing != 0 && server.was_healthy) {
+        server.health = Health::up;
+        status.role = claim >= Claim::remembered ? Role::primary : Role::unknown;
+    }
+    if (server.health == Health::up && !status.is_sorry && is_overruled(service, claim)) {
+        server.health = Health::down;
+        server.reason = reason_of(*of_role) + "; another server is the primary";
+        status.role = Role::other;
+        found.is_lost = true;
+    }
+    found.is_donor = server.health == Health::down && failing != 0 && failing == donors && !status.is_sorry;
+    status.claim = claim;
+    status.is_healthy = server.health == Health::up || server.was_healthy;
+    status.is_last_resort = found.is_donor && service.standing.uses_donors;
+}
+
+// The routes of a service can lead to different clusters.
+Standing standing_of(const Service& service) {
+    const auto& sums = service.sums;
+    Standing out;
+    if (!service.status.config->runs_on(model::Planes::layer4)) return out;
+    if (sums.claims != 0) out.best_claim = sums.named != 0 ? Claim::named : Claim::own;
+    out.uses_donors = sums.donors != 0 && sums.usable == 0 && (sums.unknown == 0 || service.standing.uses_donors);
+    return out;
+}
+
+// ---- sessions ---------------------------------------------------------------------------------------------
+
+void update_spared(Time now, Service& service, std::size_t index) {
+    const auto& config = *service.status.config;
+    const auto& status = service.status.servers[index];
+    auto& server = service.servers[index];
+    const bool would_close = config.on_failure == model::OnFailure::remove && config.runs_on(model::Planes::layer4) &&
+                             server.eligibility == Eligibility::down && !server.serves && !status.is_sorry;
+    if (!would_close || server.found.is_lost || status.is_displaced || service.mode.sorry)
+        server.spared_since.reset();
+    else if (!server.spared_since && server.found.is_failing && (server.may_have_sessions || selects_one(service)))
+        server.spared_since = now;
+    if (server.spared_since && !selects_one(service))
+        service.spared.insert(index);
+    else
+        service.spared.erase(index);
+}
+
+void Engine::Impl::close_spared(Time now, Service& service, std::size_t refuge, Changes& out) {
+    if (!service.servers[refuge].serves) return;
+    const auto is_passing = [this](CheckId id) {
+        const auto& slot = slots.at(id);
+        return slot.state == Health::up || (slot.last_run && slot.last_run->passed);
+    };
+    const auto spared = service.spared;
+    for (const auto index : spared) {
+        auto& server = service.servers[index];
+        if (!server.spared_since || std::ranges::all_of(service.status.servers[index].checks, is_passing)) continue;
+        if (!is_refuge(slots, service, refuge, *server.spared_since)) continue;
+        server.spared_since.reset();
+        server.may_have_sessions = false;
+        ++generation;
+        ServerSelector(slots, desired, &dirty).update_server(now, service, index, out);
+    }
+}
+
+// ---- after a verdict or a run -----------------------------------------------------------------------------
+
+void Engine::Impl::hurry(Time now, const ServerStatus& server) {
+    for (const auto id : server.checks) {
+        auto& slot = slots.at(id);
+        if (slot.hurried && now - *slot.hurried < kUrgentPause) continue;
+        slot.hurried = now;
+        urgent_checks.push_back(id);
+    }
+}
+
+void Engine::Impl::after_verdict(Time now, Service& service, std::size_t index, Claim before, Changes& out) {
+    const auto& servers = service.status.servers;
+    const auto claim = servers[index].claim;
+    const bool has_new_role = before != Claim::none && claim != before && claim != Claim::remembered;
+    if (has_new_role && selects_one(service))
+        for (std::size_t i = 0; i < service.configured; ++i)
+            if (i != index) hurry(now, servers[i]);
+    close_spared(now, service, index, out);
+    if (!service.spared.contains(index)) return;
+    const auto other = std::ranges::find_if(servers, [](const auto& each) { return each.effective_weight != 0; });
+    if (other == servers.end()) return;
+    hurry(now, *other);
+    close_spared(now, service, static_cast<std::size_t>(other - servers.begin()), out);
+}
+
+void Engine::Impl::note_run(Time now, CheckId id, const Run& run, Changes& out) {
+    const auto known = slots.find(id);
+    if (known == slots.end()) return;
+    auto& slot = known->second;
+    const bool had_failed = has_just_failed(slot);
+    const auto before = slot.state;
+    if (slot.finding.condition == ServerCondition::donor) slot.state = run.passed ? Health::up : Health::down;
+    slot.last_run = run;
+    slot.found = std::max(slot.found, run.began);
+    for (const auto& [user, service] : slot.users) {
+        const auto& status = service->status.servers[user.second];
+        if (status.overrides.returned) update_return(now, {service->status.config->name, status.address}, out);
+        const bool may_return = status.deposed_by && (status.seen_as_replica || status.named_by_manager);
+        if (may_return || slot.state != before || (selects_one(*service) && had_failed != has_just_failed(slot))) {
+            ++generation;
+            ServerSelector(slots, desired, &dirty).update_server(now, *service, user.second, out);
+            time_ramps(now, *service);
+        }
+        close_spared(now, *service, user.second, out);
+    }
+}
+
+std::vector<CheckId> Engine::take_urgent_checks() {
+    return std::exchange(impl_->urgent_checks, {});
+}
+
+void Engine::set_deposed(Time now, std::string_view name, const std::map<Endpoint, Endpoint>& deposed, Changes& out) {
+    const auto named = impl_->by_name.find(name);
+    if (named == impl_->by_name.end()) return;
+    auto& service = *named->second;
+    bool has_changed = false;
+    for (std::size_t i = 0; i < service.configured; ++i) {
+        auto& status = service.status.servers[i];
+        const auto found = deposed.find(status.address);
+        const auto successor = found == deposed.end() ? std::nullopt : std::optional(found->second);
+        has_changed |= std::exchange(status.deposed_by, successor) != successor;
+    }
+    if (has_changed) impl_->reselect(now, service, out);
+}
+
+}  // namespace lvs::engine

@@ -1,0 +1,346 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Applies a new configuration. Unchanged services are not touched.
+#include <algorithm>
+#include <utility>
+
+#include "lvsd/balancing/engine/convert.hpp"
+#include "lvsd/balancing/engine/impl.hpp"
+#include "lvsd/config/model/late_binding.hpp"
+
+namespace lvs::engine {
+namespace {
+
+Endpoint check_target(const model::Check& check, const Endpoint& server) {
+    return {check.address.value_or(server.address), check.port.value_or(server.port)};
+}
+
+// As in HAProxy, a check of another address or port does not take the header of the service. With `via`, IPVS adds it.
+std::optional<model::ProxyProtocol> header_of(const model::VirtualService& service, const model::Check& check) {
+    const bool inherits = !check.address && !check.port && check.via == model::Via::server;
+    const auto version =
+        check.proxy_protocol.value_or(inherits ? service.proxy.proxy_protocol : model::ProxyProtocol::off);
+    return version == model::ProxyProtocol::off ? std::nullopt : std::optional(version);
+}
+
+const model::RealServer& server_at(const model::VirtualService& service, std::size_t index) {
+    return index < service.servers.size() ? service.servers[index] : *service.sorry_server;
+}
+
+// `check_mark` is a global setting, but changing it changes every service that has via checks.
+bool is_unchanged(const model::VirtualService& before, const model::VirtualService& after, bool same_marks) {
+    return before == after && (same_marks || !has_via(after));
+}
+
+}  // namespace
+
+std::vector<ServiceIdentity> identities_of(const std::vector<model::VirtualService>& services) {
+    std::vector<ServiceIdentity> out;
+    out.reserve(services.size());
+    for (const auto& service : services)
+        out.push_back({service.name, service_keys(service)});
+    return out;
+}
+
+// ---- roles and late binding -------------------------------------------------------------------------------
+
+// A router that keeps its interface and VRID keeps its role. Every other router starts as a backup.
+void Engine::Impl::move_roles(const std::vector<model::VirtualRouter>& before) {
+    if (is_first || before == config.routers) return;
+    std::set<model::Election> masters;
+    for (const auto& [name, elections] : model::identities_of(before))
+        for (const auto& election : elections)
+            if (roles[{name, election.family}]) masters.insert(election);
+    roles.clear();
+    for (const auto& [name, elections] : model::identities_of(config.routers))
+        for (const auto& election : elections)
+            roles[{name, election.family}] = masters.contains(election);
+}
+
+bool Engine::Impl::is_active(const model::VirtualService& of) const {
+    if (of.active == model::Active::always) return true;
+    const auto role = roles.find({of.router, of.family});
+    return role != roles.end() && role->second;
+}
+
+Late Engine::Impl::late_of(const model::VirtualService& of, Late before) const {
+    const auto support = late_support.find(of.family);
+    if (of.runs_on(model::Planes::layer4) || support == late_support.end() ||
+        support->second == LateBindingSupport::none)
+        return Late::no;
+    const auto lacks_source = [](const model::RealServer& server) {
+        return server.forward == model::Forward::fullnat && server.sources.empty();
+    };
+    const bool gets_answers = std::ranges::none_of(of.servers, lacks_source);
+    if (support->second == LateBindingSupport::all && model::may_bind_late(of) && gets_answers) return Late::open;
+    const auto left = seen.find(service_keys(of).front());  // the entry that the previous lvsd left
+    const bool was_late =
+        before != Late::no || (left != seen.end() && (left->second.settings.flags & ipvs::kLate) != 0);
+    return was_late ? Late::closed : Late::no;
+}
+
+bool Engine::Impl::was_in_use(const ServiceStatus& service, const ServerStatus& server) const {
+    const auto& table = is_first ? seen : desired;  // the address may come from another service
+    return std::ranges::any_of(service.keys, [&](const ipvs::ServiceKey& key) {
+        const auto entry = table.find(key);
+        if (entry == table.end()) return false;
+        const auto dest = entry->second.dests.find(dest_key(key, server));
+        return dest != entry->second.dests.end() && dest->second.settings.weight > 0;
+    });
+}
+
+// ---- building a service -----------------------------------------------------------------------------------
+
+void Engine::Impl::add_server(Time now, Service& service, const model::RealServer& of, bool is_sorry) const {
+    ServerStatus status;
+    status.address = of.address;
+    status.is_sorry = is_sorry;
+    status.tier = of.tier;
+    status.since = now;
+    status.weight = of.weight.value();
+    status.forward = of.forward;
+    status.follows_port = of.follows_port;
+    status.state = is_sorry ? ServerState::standby : of.checks.empty() ? ServerState::up : ServerState::starting;
+    Server server;
+    server.dest = dest_settings(*service.status.config, of, 0);
+    server.needs_any = of.require == model::Require::any;
+    server.is_first = is_first;
+    server.in_use = !is_sorry && was_in_use(service.status, status);
+    server.is_back = !is_sorry && is_in_table(is_first ? seen : desired, service.status, status);
+    // No table says whether lvsd-proxy has connections to it, so they stay until its checks have run.
+    server.is_back |= !is_sorry && service.status.config->runs_on(model::Planes::tcp);
+    const auto position = service.servers.size();
+    service.index.emplace(of.address, position);
+    service.servers.push_back(std::move(server));
+    service.status.servers.push_back(std::move(status));
+    if (is_sorry) service.sorry = position;
+    const auto given = overrides.find({service.status.config->name, of.address});
+    if (given != overrides.end())
+        take_overrides(now, service.status.servers.back(), service.servers.back(), given->second);
+    if (service.status.servers.back().overrides.returned)
+        service.servers.back().may_have_sessions = service.servers.back().is_back;
+}
+
+std::unique_ptr<Service> Engine::Impl::build(Time now, const model::VirtualService& of, const Service* before) const {
+    auto service = std::make_unique<Service>();
+    service->status.config = &of;
+    service->status.keys = service_keys(of);
+    service->status.key = service->status.keys.front();
+    service->status.since = now;
+    service->status.is_active = is_active(of);
+    service->status.late = late_of(of, before == nullptr ? Late::no : before->status.late);
+    service->configured = of.servers.size();
+    const auto all = of.servers.size() + (of.sorry_server ? 1 : 0);
+    service->servers.reserve(all);
+    service->status.servers.reserve(all);
+    for (const auto& server : of.servers)
+        add_server(now, *service, server, false);
+    if (of.sorry_server) add_server(now, *service, *of.sorry_server, true);
+    index_pools(*service, before);
+    if (before != nullptr) take_over(now, *service, *before);
+    drain_remains(now, *service, before);
+    inherit_choice(*service, before);
+    return service;
+}
+
+void Engine::Impl::take_over(Time now, Service& service, const Service& before) const {
+    const auto timeout = drain_time(before.status, service.status);
+    service.status.state = before.status.state;
+    service.status.since = before.status.since;
+    service.mode = before.mode;
+    service.standing = before.standing;
+    service.revived = before.revived;
+    const auto& keys = service.status.keys;
+    const bool shares_key = std::ranges::find_first_of(keys, before.status.keys) != keys.end();
+    for (std::size_t i = 0; i < before.servers.size(); ++i) {
+        const auto& old_status = before.status.servers[i];
+        const auto found = service.index.find(old_status.address);
+        const bool stays = found != service.index.end() && !old_status.is_leaving &&
+                           service.status.servers[found->second].is_sorry == old_status.is_sorry;
+        if (!stays) {
+            if (!shares_key || timeout <= Duration{} || !has_traffic(desired, before, i)) continue;
+            if (found == service.index.end())
+                add_leaving(now, service, old_status, before.servers[i], timeout);
+            else if (service.sorry == found->second)
+                drain_sorry(now, service, timeout);
+            continue;
+        }
+        auto& status = service.status.servers[found->second];
+        auto& server = service.servers[found->second];
+        auto fresh = std::exchange(server, before.servers[i]);
+        if (server.needs_any != fresh.needs_any) server.failures.ejection.reset();
+        server.dest = fresh.dest;
+        server.needs_any = fresh.needs_any;
+        if (server.health == Health::unknown) {  // it may have connections under an address that the service gains
+            server.in_use |= fresh.in_use;
+            server.is_back |= fresh.is_back && keys != before.status.keys;
+        }
+        status.state = old_status.state;
+        status.reason = old_status.reason;
+        status.since = old_status.since;
+        status.role = old_status.role;
+        if (selects_one(service)) status.deposed_by = old_status.deposed_by;
+        status.drain = old_status.drain;
+        take_overrides(now, status, server, std::exchange(status.overrides, old_status.overrides));
+        if (server.serves) ++service.sums.serving;
+    }
+}
+
+// ---- checks -----------------------------------------------------------------------------------------------
+
+// Moves address and port into `target`, so checks compare equal whether they set these or take them from the server.
+CheckSlot Engine::Impl::slot_for(const model::RealServer& server, const model::Check& check,
+                                 const std::optional<ViaEntry>& via) {
+    CheckSlot out;
+    out.wanted.check = check;
+    out.wanted.check.address.reset();
+    out.wanted.check.port.reset();
+    out.wanted.target = via ? via->target : check_target(check, server.address);
+    if (via) out.via = via->key;
+    return out;
+}
+
+CheckId Engine::Impl::intern(const model::VirtualService& of, const model::RealServer& server,
+                             const model::Check& check) {
+    const auto via = via_of(config.global.check_mark, of, server, check);
+    const auto via_mark = via ? std::optional(enter(*via)) : std::nullopt;
+    auto slot = slot_for(server, check, via);
+    slot.wanted.check.proxy_protocol = header_of(of, check);
+
+    // A connection with a PROXY header ends in order. The checker cannot know of a header that the service adds.
+    if (via && check.kind == "tcp" && of.proxy.proxy_protocol != model::ProxyProtocol::off)
+        slot.wanted.check.params.emplace("close", std::string("fin"));
+
+    const auto known = by_check.find(&slot);
+    const auto id = known != by_check.end() ? (*known)->wanted.id : CheckId{next_id};
+    if (known == by_check.end()) {
+        ++next_id;
+        slot.wanted.id = id;
+        ++unknown_checks;
+        if (via) vias.use(via->key);
+        by_check.insert(&slots.emplace(id, std::move(slot)).first->second);
+    }
+    slots.at(id).wanted.via_mark = via_mark;
+    return id;
+}
+
+// Adds the via entry to the desired table, or updates it to the server's current forwarding settings.
+ViaMark Engine::Impl::enter(const ViaEntry& via) {
+    const auto& known = vias.find_or_add(via, desired);
+    auto& entry = desired[known.mark];
+    if (!is_entry_of(via, entry)) {
+        entry = via.entry;
+        dirty.insert(known.mark);
+    }
+    return {known.mark.mark, via.key.server.address, via.forward};
+}
+
+void Engine::Impl::leave_via(const ViaKey& key, const Keys& live) {
+    const auto mark = vias.leave(key);
+    if (!mark || live.contains(*mark)) return;  // after a change of `check_mark`, a service can have this mark
+    desired.erase(*mark);
+    dirty.insert(*mark);
+}
+
+void Engine::Impl::intern_checks(Service& service) {
+    const auto& of = *service.status.config;
+    for (std::size_t i = 0; i < of.servers.size() + (of.sorry_server ? 1 : 0); ++i) {
+        const auto& server = server_at(of, i);
+        for (const auto& check : server.checks) {
+            const auto id = intern(of, server, check);
+            service.status.servers[i].checks.push_back(id);
+            slots.at(id).users.emplace(std::pair(service.serial, i), &service);
+        }
+    }
+}
+
+void Engine::Impl::drop_checks(Service& service) {
+    for (std::size_t i = 0; i < service.servers.size(); ++i)
+        for (const auto id : service.status.servers[i].checks)
+            slots.at(id).users.erase({service.serial, i});
+}
+
+// Removes the checks that no server uses. The others keep their id and state.
+void Engine::Impl::purge_checks(const Keys& live) {
+    std::erase_if(by_check, [](const auto* slot) { return slot->users.empty(); });
+    std::erase_if(slots, [this, &live](const auto& entry) {
+        const bool goes = entry.second.users.empty();
+        if (goes && entry.second.state == Health::unknown) --unknown_checks;
+        if (goes && entry.second.via) leave_via(*entry.second.via, live);
+        return goes;
+    });
+}
+
+// ---- the reload -------------------------------------------------------------------------------------------
+
+namespace {
+
+// An ejection outlasts a reload if a check has proved it, and the checks that can end it are still there.
+void end_stale_ejections(Service& service) {
+    const bool can_eject = service.status.config->runs_on(model::Planes::ipvs) && !selects_one(service);
+    for (std::size_t i = 0; i < service.servers.size(); ++i) {
+        auto& ejection = service.servers[i].failures.ejection;
+        if (!ejection) continue;
+        const auto& checks = service.status.servers[i].checks;
+        const auto is_gone = [&checks](CheckId id) { return std::ranges::find(checks, id) == checks.end(); };
+        if (!can_eject || !ejection->is_proved || std::ranges::any_of(ejection->open, is_gone)) ejection.reset();
+    }
+}
+
+}  // namespace
+
+void Engine::Impl::replace(Time now, std::unique_ptr<Service> service, const Service* before, Changes& out) {
+    service->serial = next_serial++;
+    intern_checks(*service);
+    end_stale_ejections(*service);
+    index_pool_checks(*service, before);
+    ServerSelector(slots, desired, &dirty).update_all(now, *service, out);
+    settle(now, *service);
+    services.push_back(std::move(service));
+}
+
+void Engine::Impl::configure(Time now, model::Config next, Changes& out) {
+    const auto before = std::exchange(config, std::move(next));  // kept until the end: old services point into it
+    const bool same_marks = before.global.check_mark == config.global.check_mark;
+    auto former = identities_of(before.services);
+    for (const auto& service : former_services)
+        if (!service.is_leaving) former.push_back(service.identity);
+    const auto present = identities_of(config.services);
+    const auto predecessors = model::predecessors(former, present);
+    Keys live;
+    for (const auto& service : present)
+        live.insert(service.keys.begin(), service.keys.end());
+    move_overrides(former, predecessors, out);
+    move_roles(before.routers);
+    shrink_leaving(live);
+    auto old = std::exchange(services, {});
+    services.reserve(config.services.size());
+    for (std::size_t i = 0; i < config.services.size(); ++i) {
+        const auto& of = config.services[i];
+        auto* predecessor = predecessors[i] && !is_first ? old[*predecessors[i]].get() : nullptr;
+        auto* status = predecessor == nullptr ? nullptr : &predecessor->status;
+        if (status != nullptr && is_unchanged(*status->config, of, same_marks) && is_active(of) == status->is_active &&
+            late_of(of, status->late) == status->late) {
+            status->config = &of;
+            services.push_back(std::move(old[*predecessors[i]]));
+        } else {
+            replace(now, build(now, of, predecessor), predecessor, out);
+        }
+    }
+    std::erase(old, nullptr);
+    leave_all(now, old, live, out);
+    leave_former(now, live, out);
+    by_name.clear();
+    for (auto& service : services)
+        by_name.emplace(service->status.config->name, service.get());
+    name_leaving();
+    update_returns(now, out);
+    is_first = false;
+    by_key.clear();
+    seen.clear();
+    former_services.clear();
+    former_owned.clear();
+    former_choices.clear();
+}
+
+}  // namespace lvs::engine

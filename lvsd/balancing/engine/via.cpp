@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/balancing/engine/via.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "lvsd/balancing/engine/convert.hpp"
+
+namespace lvs::engine {
+namespace {
+
+// Only NAT can bring packets to another port than they were sent to.
+Endpoint target_of(const Endpoint& service, const model::RealServer& server, const model::Check& check) {
+    const bool keeps_port = !is_nat(server.forward);
+    if (check.port && (keeps_port || service.port == 0)) return {service.address, *check.port};
+    return {service.address, service.port != 0 ? service.port : server.address.port};
+}
+
+// IPVS remembers the connection of a UDP check for minutes and would send a later check from the same port to the same
+// server, whatever its mark. If IPVS does not have to translate the answer, one-packet scheduling avoids that.
+std::uint32_t flags_of(const model::VirtualService& service, const model::RealServer& server) {
+    const bool forgets = service.protocol == model::Protocol::udp && !is_nat(server.forward);
+    return forgets ? ipvs::kOnePacket : 0;
+}
+
+}  // namespace
+
+std::optional<ViaEntry> via_of(std::uint32_t base, const model::VirtualService& service,
+                               const model::RealServer& server, const model::Check& check) {
+    const auto* address = std::get_if<Endpoint>(&service.match);
+    if (check.via != model::Via::service || address == nullptr) return std::nullopt;
+    ViaEntry out;
+    out.target = target_of(*address, server, check);
+    out.key.base = base;
+    out.key.service = service_keys(service).front();
+    out.key.server = {server.address.address, out.target.port};
+    if (is_nat(server.forward)) out.key.server.port = check.port.value_or(server.address.port);
+    out.forward = server.forward;
+    out.label = fmt::format("the check of {} through {}", to_string(server.address), service.name);
+    out.entry.settings.scheduler = "rr";
+    out.entry.settings.flags = flags_of(service, server);
+    out.entry.settings.netmask = service.family == Family::ipv4 ? 0xffffffff : 128;
+    auto settings = dest_settings(service, server, 1);
+    if (!settings.sources.empty() && check.source) settings.sources = {*check.source};  // a backup has it, too
+    settings.upper_threshold = settings.lower_threshold = 0;
+    out.entry.dests[{out.key.server}].settings = settings;
+    return out;
+}
+
+bool has_via(const model::VirtualService& service) {
+    const auto any = [](const model::RealServer& server) {
+        return std::ranges::any_of(server.checks,
+                                   [](const model::Check& check) { return check.via == model::Via::service; });
+    };
+    return std::ranges::any_of(service.servers, any) || (service.sorry_server && any(*service.sorry_server));
+}
+
+bool is_entry_of(const ViaEntry& via, const ipvs::Service& entry) {
+    return entry.settings == via.entry.settings &&
+           std::ranges::equal(entry.dests, via.entry.dests, [](const auto& left, const auto& right) {
+               return left.first == right.first && left.second.settings == right.second.settings;
+           });
+}
+
+// ---- marks ------------------------------------------------------------------------------------------------
+
+const ViaEntries::Known& ViaEntries::find_or_add(const ViaEntry& via, const ipvs::Table& taken) {
+    const auto [at, is_new] = known_.try_emplace(via.key);
+    auto& known = at->second;
+    known.label = via.label;
+    if (!is_new) return known;
+    if (base_ != via.key.base) base_ = lowest_ = via.key.base;
+    known.mark.family = std::get<ipvs::AddressKey>(via.key.service).address.address.family();
+    auto mark = lowest_;
+    const auto is_taken = [&](std::uint32_t value) {
+        return by_mark_.contains(value) || taken.contains(ipvs::FwmarkKey{known.mark.family, value});
+    };
+    while (is_taken(mark))
+        ++mark;
+    known.mark.mark = mark;
+    by_mark_.emplace(mark, via.key);
+    if (mark == lowest_) ++lowest_;
+    return known;
+}
+
+const ViaEntries::Known* ViaEntries::find(const ViaKey& key) const {
+    const auto found = known_.find(key);
+    return found == known_.end() ? nullptr : &found->second;
+}
+
+std::optional<ipvs::FwmarkKey> ViaEntries::leave(const ViaKey& key) {
+    const auto found = known_.find(key);
+    if (found == known_.end() || --found->second.users != 0) return std::nullopt;
+    const auto mark = found->second.mark;
+    by_mark_.erase(mark.mark);
+    if (mark.mark >= base_) lowest_ = std::min(lowest_, mark.mark);
+    known_.erase(found);
+    return mark;
+}
+
+const std::string* ViaEntries::label(const ipvs::ServiceKey& key) const {
+    const auto* mark = std::get_if<ipvs::FwmarkKey>(&key);
+    const auto found = mark == nullptr ? by_mark_.end() : by_mark_.find(mark->mark);
+    if (found == by_mark_.end()) return nullptr;
+    const auto& known = known_.at(found->second);
+    return known.mark == *mark ? &known.label : nullptr;
+}
+
+}  // namespace lvs::engine

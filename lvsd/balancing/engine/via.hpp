@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Checks with `via = "service"` reach their server through IPVS. For this, the server has a "via entry": an IPVS
+// service for one firewall mark, with this server alone. Private to lvs_engine.
+//
+// All checks of the same server, port and service share one via entry. The entry keeps its mark across reloads. A new
+// entry gets the lowest free mark. A reload frees the marks of removed entries only after it has added the new entries,
+// so it never gives the mark of one server to another.
+#pragma once
+
+#include <compare>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "ipvs/ipvs.hpp"
+#include "lvsd/config/model/model.hpp"
+
+namespace lvs::engine {
+
+struct ViaKey {
+    std::uint32_t base = 0;    // `check_mark`
+    ipvs::ServiceKey service;  // the first of its addresses
+    Endpoint server;           // with the port on which the packets reach the server
+    friend auto operator<=>(const ViaKey&, const ViaKey&) = default;
+};
+
+struct ViaEntry {
+    ViaKey key;
+    Endpoint target;      // the service's address, to which the check connects
+    ipvs::Service entry;  // for the kernel
+    model::Forward forward = model::Forward::nat;
+    std::string label;  // "the check of 10.0.0.11:80 through web"
+};
+
+// Absent: the check goes straight to the server.
+[[nodiscard]] std::optional<ViaEntry> via_of(std::uint32_t base, const model::VirtualService& service,
+                                             const model::RealServer& server, const model::Check& check);
+[[nodiscard]] bool is_entry_of(const ViaEntry& via, const ipvs::Service& entry);
+[[nodiscard]] bool has_via(const model::VirtualService& service);
+
+// The firewall mark of each via entry.
+class ViaEntries {
+public:
+    struct Known {
+        ipvs::FwmarkKey mark;
+        std::string label;
+        std::size_t users = 0;  // checks
+    };
+    // `taken`: a table whose firewall marks are not to be used.
+    const Known& find_or_add(const ViaEntry& via, const ipvs::Table& taken);
+    [[nodiscard]] const Known* find(const ViaKey& key) const;
+    void use(const ViaKey& key) { ++known_.at(key).users; }
+    // Removes one user. If that was the last user, forgets the via entry and returns its mark.
+    std::optional<ipvs::FwmarkKey> leave(const ViaKey& key);
+    // Null: this is no via entry.
+    [[nodiscard]] const std::string* label(const ipvs::ServiceKey& key) const;
+    [[nodiscard]] std::size_t size() const { return known_.size(); }
+
+private:
+    std::map<ViaKey, Known> known_;
+    std::map<std::uint32_t, ViaKey> by_mark_;
+    std::uint32_t lowest_ = 0;  // no mark from base_ up to this one is free
+    std::uint32_t base_ = 0;
+};
+
+}  // namespace lvs::engine

@@ -1,0 +1,7 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+lvs_library(lvs_base time.cpp error.cpp address.cpp host.cpp log.cpp path.cpp script.cpp)
+target_link_libraries(lvs_base PUBLIC fmt::fmt)
+
+pkg_check_modules(PCRE2 REQUIRED IMPORTED_TARGET libpcre2-8)
+lvs_library(lvs_regex regex.cpp)
+target_link_libraries(lvs_regex PUBLIC lvs_base PRIVATE PkgConfig::PCRE2)

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// lvs_runtime: access to the operating system for every part of lvsd: clocks, owned file descriptors, the service
+// manager, log sinks, whole-file reads and writes. It contains no policy and no protocol.
+//
+//   clock.hpp            monotonic_now(), the only place where lvs::Time comes from
+//   fd.hpp, fd_link.hpp  file descriptors with one owner, and messages that carry them
+//   socket_address.hpp,
+//   socket_options.hpp   addresses, options and control messages of sockets
+//   supervisor.hpp       keeps a helper process alive and talks to it
+//   init.hpp             the parent of lvsd in a container
+//   advice.hpp           commands for people where there is no systemd
+//   shared_table.hpp     records in memory that outlives the process
+//   resolved_path.hpp    how root reads, writes and runs the paths of the configuration
+//   file_transaction.hpp replaces a set of such files
+//   read_lease.hpp       whether a file is being written
+//   route.hpp            routes and forwarding of the kernel
+//   processes.hpp        running processes
+//   program.hpp          runs a program of the system
+//   warden_link.hpp      the socket of the warden, which outlives lvsd
+//   ServiceManager       sd_notify: ready, reloading, stopping, status line, watchdog. Silent without systemd.
+//   use_stderr_log(),
+//   use_journal_log()    log sinks; main picks one before any thread starts.
+//
+// Only lvsd/base/io/asio.hpp includes Boost.Asio.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "lvsd/base/base.hpp"
+#include "lvsd/base/io/clock.hpp"
+#include "lvsd/base/io/fd.hpp"
+
+namespace lvs {
+
+// Nanoseconds since 1970 UTC, for display. Never used for timing.
+[[nodiscard]] std::int64_t wall_clock_ns();
+// The wall clock minus the monotonic clock, as they are now.
+[[nodiscard]] std::int64_t wall_offset_ns();
+// Converts the monotonic time `then` to wall-clock time, with the current offset between the two clocks.
+[[nodiscard]] std::int64_t wall_clock_ns_of(Time then);
+
+class ServiceManager {
+public:
+    void ready(std::string_view status);
+    void reloading();
+    void stopping();
+    void status(std::string_view text);  // the line in `systemctl status`
+    void keep_alive();                   // watchdog
+    // How often to call keep_alive(): half of WatchdogSec=. Absent without a watchdog.
+    [[nodiscard]] static std::optional<Duration> watchdog_interval();
+};
+
+[[nodiscard]] bool journal_is_attached();  // stderr goes to the journal
+void use_stderr_log();
+void use_terminal_log();  // for a person: the time and a sentence, on standard error
+void use_journal_log();
+
+// Reads until the end of the file, or until it has `max_bytes`.
+[[nodiscard]] Result<std::string> read_up_to(const Fd& file, std::size_t max_bytes);
+[[nodiscard]] Result<void> write_all(const Fd& file, std::string_view content);
+
+// The functions below trust their path. They are for the files of the system, of the state directory and of the command
+// line. A path from the configuration needs resolved_path.hpp.
+
+// The whole file. It does not wait for a pipe or a device: that is empty, or an error.
+[[nodiscard]] Result<std::string> read_file(const std::string& path, std::size_t max_bytes = 64U << 20U);
+// Opens a file for reading. It never waits, whatever kind of file it is.
+[[nodiscard]] Fd open_without_waiting(const std::string& path);
+// At most `max` bytes, by one read. Empty after an error.
+[[nodiscard]] std::string beginning_of(const Fd& file, std::size_t max);
+// Makes the creation, renaming or removal of this file outlive a loss of power, if its file system can.
+void sync_directory_of(const std::string& path);
+// Writes a sibling file, syncs it, renames it over `path`, syncs the directory. A full disk leaves the old content.
+[[nodiscard]] Result<void> write_file_atomically(const std::string& path, std::string_view content,
+                                                 unsigned mode = 0644);
+
+}  // namespace lvs

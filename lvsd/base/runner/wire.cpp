@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/base/runner/wire.hpp"
+
+#include "lvsd/base/codec.hpp"
+
+namespace lvs::runner::wire {
+
+namespace {
+
+struct Rules {
+    using Count = std::uint8_t;
+    static bool validate(const std::vector<std::string>& words) {
+        return words.size() <= 64 && std::ranges::all_of(words, [](const auto& word) { return word.size() <= 32768; });
+    }
+    static bool validate(const Watch& watch) { return watch.path.size() <= kMaxPath; }
+    static bool validate(CommandEnd::How how) { return how <= CommandEnd::How::lost; }
+    static bool validate(const CommandEnd& end) { return end.errors.size() <= CommandEnd::kMaxTail; }
+    static bool validate(const WatchedFile& file) { return file.text.size() <= WatchedFile::kMaxFile; }
+};
+
+}  // namespace
+
+Bytes encode(const ToRunner& message) {
+    return Codec<Rules>::encode(message);
+}
+Bytes encode(const FromRunner& message) {
+    return Codec<Rules>::encode(message);
+}
+Result<ToRunner> decode_to_runner(std::span<const std::uint8_t> bytes) {
+    return Codec<Rules>::decode<ToRunner>(bytes, "malformed runner message");
+}
+Result<FromRunner> decode_from_runner(std::span<const std::uint8_t> bytes) {
+    return Codec<Rules>::decode<FromRunner>(bytes, "malformed runner message");
+}
+
+}  // namespace lvs::runner::wire

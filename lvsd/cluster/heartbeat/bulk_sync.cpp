@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/cluster/heartbeat/bulk_sync.hpp"
+
+namespace lvs::heartbeat {
+
+bool BulkSync::begin(Time now) {
+    if (begun_) return false;
+    begun_ = now;
+    return true;
+}
+
+void BulkSync::end() {
+    has_ended_ = true;
+    sync_state_.wants = 0;
+}
+
+BulkSync::Job BulkSync::update(Time now, bool is_on, bool is_master, const std::vector<Member>& others) {
+    sync_state_.is_on = is_on;
+    for (const auto& other : others)
+        if (has_ended_ && other.last_report.conn_sync.served == sync_state_.wants) sync_state_.wants = 0;
+    if (job_ != Job::none) return Job::none;
+    if (begun_ && !has_ended_) job_ = join(now, others);
+    if (has_ended_ && is_on && is_master) job_ = serve(others);
+    return job_;
+}
+
+BulkSync::Job BulkSync::join(Time now, const std::vector<Member>& others) {
+    for (const auto& other : others) {
+        const auto& theirs = other.last_report.conn_sync;
+        if (other.state != PeerState::present || !other.last_report.has_connections() || !theirs.is_on) continue;
+        if (!outcome_) outcome_ = {other.last_report.name, {}};
+        sync_state_.wants = sync_state_.is_on ? number_ + tries_ : 0;
+        if (theirs.served != number_ + tries_) return Job::none;
+        if (theirs.count != kFailed) outcome_->there = theirs.count;
+        return Job::count;
+    }
+    if (now - *begun_ >= listen_) end();
+    return Job::none;
+}
+
+// The master serves the next joiner only after the previous joiner has seen its answer.
+BulkSync::Job BulkSync::serve(const std::vector<Member>& others) {
+    serving_ = 0;
+    for (const auto& other : others) {
+        const auto wants = other.last_report.conn_sync.wants;
+        if (other.state != PeerState::present || wants == 0) continue;
+        if (wants == sync_state_.served) return Job::none;
+        serving_ = wants;
+    }
+    return serving_ == 0 ? Job::none : Job::send;
+}
+
+void BulkSync::on_done(std::uint32_t connections) {
+    if (std::exchange(job_, Job::none) == Job::send) {
+        sync_state_.served = serving_;
+        sync_state_.count = connections;
+        return;
+    }
+    outcome_->here = connections;
+    if (outcome_->is_whole() || ++tries_ == kTries) end();
+}
+
+void BulkSync::on_synced(std::uint32_t there, std::uint32_t here) {
+    job_ = Job::none;
+    outcome_->there = there;
+    outcome_->here = here;
+    end();
+}
+
+SpotCheckResult result_of(const SpotCheck& own, const std::vector<Member>& others) {
+    using enum SpotCheckResult::Kind;
+    SpotCheckResult out{unsynchronised};
+    for (const auto& other : others) {
+        const auto& said = other.last_report;
+        if (other.state != PeerState::present || said.routers == 0 || !said.not_ready_reason.empty()) continue;
+        if (!said.conn_sync.is_on) return {unsynchronised, said.name};
+        out.kind = complete;
+        if (said.spot_check.answers != own.asks) return {waiting, said.name};
+        for (std::size_t i = 0; i < own.samples.size(); ++i)
+            if ((said.spot_check.missing >> i & 1) != 0) out.missing.push_back(own.samples[i]);
+        if (!out.missing.empty()) return {missing, said.name, out.missing};
+    }
+    return out;
+}
+
+const SpotCheck* next_question(const SpotCheck& own, const std::vector<Member>& others) {
+    const SpotCheck* out = nullptr;
+    for (const auto& other : others) {
+        const auto& theirs = other.last_report.spot_check;
+        if (other.state != PeerState::present || theirs.asks == 0) continue;
+        if (theirs.asks == own.answers) return nullptr;
+        out = &theirs;
+    }
+    return out;
+}
+
+}  // namespace lvs::heartbeat

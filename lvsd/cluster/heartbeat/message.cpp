@@ -1,0 +1,259 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/cluster/heartbeat/message.hpp"
+
+#include <lvsd/cluster/heartbeat/heartbeat.pb.h>
+#include <openssl/crypto.h>
+#include <openssl/evp.h>
+#include <openssl/hmac.h>
+
+#include <algorithm>
+
+#include "lvsd/base/protobuf.hpp"
+#include "lvsd/base/wire_bytes.hpp"
+
+namespace lvs::heartbeat {
+
+struct Body {  // the members of a Message that follow its header, as far as its kind has them
+    std::vector<std::uint64_t> ids;
+    std::optional<bool> is_mutual;
+    std::optional<Report> report;
+    std::optional<Branch> branch;
+    std::optional<Sums> sums;
+    std::vector<Choice> choices;
+    std::vector<AdvertSource> sources;
+    std::optional<bool> is_final;
+    std::vector<Stance> stances;
+    std::vector<IpAddress> addresses;
+    std::optional<Vote> vote;
+};
+
+}  // namespace lvs::heartbeat
+
+namespace lvs::protobuf {
+
+LVS_PROTO_FIELDS(heartbeat::Role, router, role);
+LVS_PROTO_FIELDS(heartbeat::SyncState, is_on, wants, served, count);
+LVS_PROTO_FIELDS(heartbeat::SpotCheck, asks, samples, answers, missing);
+LVS_PROTO_FIELDS(heartbeat::Announcing, membership, addresses, tables, is_announcing);
+LVS_PROTO_FIELDS(heartbeat::Report, id, name, version, config, config_age, servers_up, servers_total, routers, masters,
+                 not_ready_reason, alert, config_time, conn_sync, unicast, roles, connections, announcing, spot_check,
+                 claims, claimed);
+LVS_PROTO_FIELDS(heartbeat::Branch, number, digits);
+LVS_PROTO_FIELDS(heartbeat::SettingName, object, key);
+LVS_PROTO_FIELDS(heartbeat::Sums::Sum, count, hash);
+LVS_PROTO_FIELDS(heartbeat::Sums, below, first);
+LVS_PROTO_FIELDS(heartbeat::Choice, service, server, rank);
+LVS_PROTO_FIELDS(heartbeat::AdvertSource, router, address, multicast);
+LVS_PROTO_FIELDS(heartbeat::Stance, group, vrid, is_master, is_ready, is_behind, priority, handicap, misses_adverts,
+                 is_missed, cuts, reach, pools, unserved, drain_time, wants_to_preempt, successor, hints);
+LVS_PROTO_FIELDS(heartbeat::Vote, kind, stamp, standing, addresses, directors);
+LVS_PROTO_FIELDS(heartbeat::Body, ids, is_mutual, report, branch, sums, choices, sources, is_final, stances, addresses,
+                 vote);
+
+}  // namespace lvs::protobuf
+
+namespace lvs::heartbeat {
+namespace {
+
+constexpr std::array<std::uint8_t, 4> kMagic{'L', 'V', 'S', 'p'};
+constexpr std::uint8_t kFormat = 2;
+constexpr std::size_t kTag = 40, kTagSize = 32;
+constexpr std::size_t kMaxName = 72, kMaxVersion = 32, kMaxReason = 186, kMaxAlert = 128;
+
+using Tag = std::array<std::uint8_t, kTagSize>;
+
+// The HMAC of the message, computed with the tag field set to zero.
+Tag tag_of(std::span<const std::uint8_t> bytes, std::string_view key) {
+    LVS_ASSERT(bytes.size() >= kTag + kTagSize);
+    std::vector<std::uint8_t> copy(bytes.begin(), bytes.end());
+    std::fill_n(copy.begin() + kTag, kTagSize, std::uint8_t{0});
+    Tag out{};
+    unsigned size = 0;
+    const auto* done =
+        HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()), copy.data(), copy.size(), out.data(), &size);
+    LVS_ASSERT(done != nullptr && size == kTagSize);
+    return out;
+}
+
+// ---- limits, for both directions --------------------------------------------------------------------------
+
+template <class List>
+void limit_size(List& list, std::size_t max) {
+    if (list.size() > max) list.resize(max);
+}
+
+// Replaces control characters, because the text is shown in terminals and logs.
+void limit_text(std::string& text, std::size_t max) {
+    limit_size(text, max);
+    for (auto& c : text)
+        if (static_cast<unsigned char>(c) < 0x20 || c == 0x7f) c = '?';
+}
+
+void limit(Report& report) {
+    limit_text(report.name, kMaxName);
+    limit_text(report.version, kMaxVersion);
+    limit_text(report.not_ready_reason, kMaxReason);
+    limit_text(report.alert, kMaxAlert);
+    limit_size(report.roles, kRolesPerMessage);
+    limit_size(report.spot_check.samples, kMaxSamples);
+    for (auto& each : report.roles)
+        if (each.role > RouterRole::master) each.role = RouterRole::not_ready;
+    if (!report.conn_sync.is_on) {
+        report.conn_sync = {};
+        report.connections = 0;
+    }
+    report.announcing.membership = std::min(report.announcing.membership, Membership::left);
+    // The addresses use space that the roles leave free. The condition is the same for all messages of one report.
+    const bool has_room = std::max<std::size_t>(report.routers, report.roles.size()) <= kRolesPerMessage / 2;
+    limit_text(report.announcing.addresses, has_room ? kMaxAnnounced : 0);
+}
+
+void limit(std::vector<Stance>& stances) {
+    std::size_t size = 0, count = 0;
+    for (auto& stance : stances) {
+        limit_size(stance.unserved, kMaxUnserved);
+        stance.reach = std::min(stance.reach, Reach::gateway);
+        stance.drain_time = std::min<Duration>(stance.drain_time, std::chrono::minutes(1));
+        limit_size(stance.hints, kMaxHints);
+        size += max_size_of(stance);
+        if (size <= kRoomForStances) ++count;
+    }
+    limit_size(stances, count);
+}
+
+void limit(Body& body) {
+    limit(body.stances);
+    limit_size(body.addresses, kMaxNetworks);
+    limit_size(body.ids, kIdsPerMessage);
+    limit_size(body.choices, kChoicesPerMessage);
+    limit_size(body.sources, kSourcesPerMessage);
+    for (auto& choice : body.choices)
+        choice.rank = std::min(choice.rank, Rank::master);
+    for (auto& source : body.sources)
+        source.multicast = std::min(source.multicast, model::Multicast::dropped);
+    if (body.report) limit(*body.report);
+    if (body.vote) {
+        limit_size(body.vote->addresses, kAddressesPerVote);
+        limit_size(body.vote->directors, 2 * kMaxMembers);
+    }
+    if (body.sums) {
+        limit_text(body.sums->first.object, kMaxName);
+        limit_text(body.sums->first.key, kMaxName);
+    }
+}
+
+// ---- the body ---------------------------------------------------------------------------------------------
+
+std::string write_body(const Message& message) {
+    LVS_ASSERT(message.report.roles.size() <= kRolesPerMessage);
+    Body body;
+    switch (message.kind) {
+        case Kind::hello:
+            body.ids = message.ids;
+            break;
+        case Kind::challenge:
+            break;
+        case Kind::report:
+            body.ids = message.ids;
+            body.is_mutual = message.is_mutual;
+            body.report = message.report;
+            break;
+        case Kind::ask:
+            body.branch = message.branch;
+            break;
+        case Kind::answer:
+            body.branch = message.branch;
+            body.sums = message.sums;
+            body.report.emplace().config = message.report.config;
+            break;
+        case Kind::bye:
+            body.is_final = message.is_final;
+            break;
+        case Kind::choices:
+            body.choices = message.choices;
+            break;
+        case Kind::sources:
+            body.sources = message.sources;
+            break;
+        case Kind::vote:
+            body.vote = message.vote;
+            break;
+        case Kind::stances:
+            body.stances = message.stances;
+            body.addresses = message.addresses;
+            break;
+    }
+    limit(body);
+    return protobuf::encode<pb::Body>(body);
+}
+
+// False: it is invalid.
+bool read_body(std::span<const std::uint8_t> bytes, Message& out) {
+    auto body = protobuf::decode<pb::Body, Body>({reinterpret_cast<const char*>(bytes.data()), bytes.size()});
+    if (!body) return false;
+    limit(*body);
+    out.ids = std::move(body->ids);
+    out.is_mutual = body->is_mutual.value_or(false);
+    if (body->report) out.report = std::move(*body->report);
+    if (body->sums) out.sums = std::move(*body->sums);
+    out.choices = std::move(body->choices);
+    out.sources = std::move(body->sources);
+    out.stances = std::move(body->stances);
+    out.addresses = std::move(body->addresses);
+    if (body->vote) out.vote = std::move(*body->vote);
+    out.is_final = body->is_final.value_or(false);
+    out.branch = body->branch.value_or(Branch{});
+    if (out.branch.digits > 16) return false;
+    const unsigned unused_bits = 64 - 4U * out.branch.digits;
+    out.branch.number = unused_bits == 64 ? 0 : out.branch.number >> unused_bits << unused_bits;
+    return true;
+}
+
+}  // namespace
+
+void seal(std::span<std::uint8_t> bytes, std::string_view key) {
+    if (!key.empty()) std::ranges::copy(tag_of(bytes, key), bytes.begin() + kTag);
+}
+
+// The hashed text starts with zeros and no message does, so a derived key is never the HMAC of a message.
+std::string derive_key(std::string_view key, std::string_view use) {
+    std::vector<std::uint8_t> text(kHeader + use.size());
+    std::ranges::copy(use, text.begin() + kHeader);
+    const auto tag = tag_of(text, key);
+    return {tag.begin(), tag.end()};
+}
+
+std::vector<std::uint8_t> write(const Message& message, std::string_view key) {
+    std::vector<std::uint8_t> out(kMagic.begin(), kMagic.end());
+    WireWriter header(out);
+    header.number(kFormat);
+    header.number(static_cast<std::uint8_t>(message.kind));
+    header.number<std::uint16_t>(0);
+    for (const auto number : {message.from, message.counter, message.to, message.nonce})
+        header.number(number);
+    const auto body = write_body(message);
+    out.resize(kHeader + body.size());
+    std::ranges::copy(body, out.begin() + kHeader);
+    LVS_ASSERT(out.size() <= kMaxMessage);
+    seal(out, key);
+    return out;
+}
+
+std::expected<Message, Ignored> read(std::span<const std::uint8_t> bytes, std::string_view key) {
+    if (bytes.size() < kHeader || bytes.size() > kMaxMessage || !std::ranges::equal(bytes.first(4), kMagic))
+        return std::unexpected(Ignored::malformed);
+    if (bytes[4] != kFormat) return std::unexpected(Ignored::format);
+    const auto expected = key.empty() ? Tag{} : tag_of(bytes, key);
+    if (CRYPTO_memcmp(expected.data(), bytes.data() + kTag, kTagSize) != 0)
+        return std::unexpected(Ignored::authentication);
+    Message out;
+    WireReader header(bytes.subspan(5, kTag - 5));
+    out.kind = static_cast<Kind>(header.number<std::uint8_t>());
+    (void)header.number<std::uint16_t>();
+    for (auto* number : {&out.from, &out.counter, &out.to, &out.nonce})
+        *number = header.number<std::uint64_t>();
+    if (!read_body(bytes.subspan(kHeader), out)) return std::unexpected(Ignored::malformed);
+    return out;
+}
+
+}  // namespace lvs::heartbeat

@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The wire format of the messages between directors. Part of lvs_heartbeat. Pure.
+//
+//   offset  size
+//        0     4  "LVSp"
+//        4     1  format: 2
+//        5     1  kind
+//        6     2  0
+//        8     8  session of the sender, a random number chosen at its start
+//       16     8  counter: greater in each message of a session
+//       24     8  session of the receiver; 0: not known
+//       32     8  the number of the receiver's last challenge; 0: none
+//       40    32  HMAC-SHA256 of the whole message, with zeros here; without a key all zeros
+//       72        the message Body of heartbeat.proto
+//
+// Numbers are little-endian. read() checks the size, the first five bytes and the HMAC before it looks at anything else.
+// It skips kinds and fields that it does not know, and cuts long texts and lists, so a later version can add more.
+// A field that is missing keeps its default.
+#pragma once
+
+#include <expected>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "lvsd/cluster/heartbeat/config_digest.hpp"
+#include "lvsd/cluster/heartbeat/heartbeat.hpp"
+
+namespace lvs::heartbeat {
+
+inline constexpr std::size_t kHeader = 72;
+inline constexpr std::size_t kMaxMessage = 1232;  // fits into one packet on every IPv6 link
+inline constexpr std::size_t kRolesPerMessage = 32;
+inline constexpr std::size_t kIdsPerMessage = 8;
+inline constexpr std::size_t kChoicesPerMessage = 52;
+inline constexpr std::size_t kAddressesPerVote = 48;
+inline constexpr std::size_t kSourcesPerMessage = 37;
+inline constexpr std::size_t kRoomForStances = kMaxMessage - kHeader - 18 * kMaxNetworks;
+[[nodiscard]] inline std::size_t max_size_of(const Stance& stance) {  // bytes in a message
+    return 84 + stance.unserved.size() + 19 * stance.hints.size();
+}
+
+enum class Kind : std::uint8_t {
+    hello = 1,      // announces the sender
+    challenge = 2,  // asks an unknown session to return a nonce, to rule out a replay
+    report = 3,     // the sender's state
+    ask = 4,        // requests the sums of `branch`
+    answer = 5,     // the sums of `branch`
+    bye = 6,        // the sender's lvsd stops
+    choices = 7,    // follows a report, which has no room for them
+    sources = 8,    // likewise
+    stances = 9,    // likewise, and at once after a change; only with a key
+    vote = 10,      // only with a key
+};
+
+struct Message {
+    Kind kind = Kind::hello;
+    std::uint64_t from = 0;
+    std::uint64_t counter = 0;
+    std::uint64_t to = 0;
+    std::uint64_t nonce = 0;
+    bool is_mutual = false;  // in a report: the sender hears the receiver on this path
+    Report report;           // in a report; holds at most kRolesPerMessage of the director's roles
+    // In a hello or a report: at most kIdsPerMessage of Settings::ids.
+    std::vector<std::uint64_t> ids;
+    Branch branch;
+    Sums sums;
+    std::vector<Choice> choices{};        // at most kChoicesPerMessage
+    std::vector<AdvertSource> sources{};  // at most kSourcesPerMessage
+    bool is_final = false;                // in a bye: this is no restart, so the sender's connections end
+    std::vector<Stance> stances{};        // they fit into kRoomForStances
+    std::vector<IpAddress> addresses{};   // with stances: the sender's Settings::networks
+    Vote vote{};                          // with at most kAddressesPerVote
+    friend bool operator==(const Message&, const Message&) = default;
+};
+
+[[nodiscard]] std::vector<std::uint8_t> write(const Message& message, std::string_view key);
+[[nodiscard]] std::expected<Message, Ignored> read(std::span<const std::uint8_t> bytes, std::string_view key);
+// Writes the HMAC into the header. Does nothing without a key.
+void seal(std::span<std::uint8_t> bytes, std::string_view key);
+
+}  // namespace lvs::heartbeat

@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The part of the channel that needs a key: stances, votes, and the networks that two directors share.
+#include <algorithm>
+#include <utility>
+
+#include "lvsd/cluster/heartbeat/member.hpp"
+
+namespace lvs::heartbeat {
+
+// ---- stances ----------------------------------------------------------------------------------------------
+
+void Channel::set_stances(std::vector<Stance> stances, Effects& out) {
+    if (stances.size() > kMaxRoles) stances.resize(kMaxRoles);
+    std::ranges::sort(stances, {}, &Stance::group);
+    std::vector<Stance> changed;
+    for (const auto& stance : stances) {
+        const auto before = std::ranges::lower_bound(stances_, stance.group, {}, &Stance::group);
+        if (before == stances_.end() || *before != stance) changed.push_back(stance);
+    }
+    stances_ = std::move(stances);
+    if (changed.empty()) return;
+    for (const auto& known : known_)
+        for (const auto& path : known.member.paths)
+            if (known.session != 0) send_stances(changed, known.session, path, out);
+}
+
+void Channel::send_stances(std::span<const Stance> stances, std::uint64_t session, const Path& path, Effects& out) {
+    if (settings_.key.empty() || (stances.empty() && settings_.networks.empty())) return;
+    Message message;
+    message.kind = Kind::stances;
+    message.to = session;
+    for (const auto& network : settings_.networks)
+        message.addresses.push_back(network.address.address);
+    std::size_t used = 0;
+    for (const auto& stance : stances) {
+        const auto size = max_size_of(stance);
+        if (used + size > kRoomForStances) {
+            send(message, path.address, path.interface, out);
+            message.stances.clear();
+            used = 0;
+        }
+        message.stances.push_back(stance);
+        used += size;
+    }
+    send(std::move(message), path.address, path.interface, out);
+}
+
+bool Channel::misses_adverts_of(const Known& known) const {
+    return std::ranges::any_of(stances_, [&known](const Stance& own) {
+        const auto theirs = known.stances.find(own.group);
+        return own.misses_adverts && theirs != known.stances.end() && theirs->second.stance.is_missed;
+    });
+}
+
+Partners Channel::partners() const {
+    Partners out;
+    if (settings_.key.empty()) return out;
+    for (const auto& known : known_) {
+        const auto& member = known.member;
+        auto& partner = out.list.emplace_back();
+        partner.id = member.last_report.id;
+        partner.name = member.last_report.name;
+        partner.state = member.state;
+        partner.is_restarting = member.state == PeerState::stopped && !member.is_final;
+        partner.addresses.insert(known.addresses.begin(), known.addresses.end());
+        out.last_seen[partner.id] = known.stances_seen;
+        if (member.state != PeerState::present) continue;
+        partner.lost = member.lost;
+        for (const auto& path : member.paths) {
+            partner.addresses.insert(path.address);
+            if (path.answered != Time{} && member.last_seen - path.answered <= kSilence)
+                partner.working.insert(path.interface);
+        }
+        for (const auto& [group, remote] : known.stances)
+            partner.stances.emplace(group, remote.stance);
+    }
+    return out;
+}
+
+// ---- votes ------------------------------------------------------------------------------------------------
+
+void Channel::send_ballot(const Ballot& ballot, Effects& out) {
+    if (settings_.key.empty()) return;
+    Message message;
+    message.kind = Kind::vote;
+    message.vote = ballot.vote;
+    for (std::span rest(ballot.vote.addresses); !rest.empty(); rest = rest.subspan(message.vote.addresses.size())) {
+        const auto part = rest.first(std::min(rest.size(), kAddressesPerVote));
+        message.vote.addresses.assign(part.begin(), part.end());
+        for (const auto& known : known_) {
+            if (known.session == 0 || (ballot.director != 0 && ballot.director != known.member.last_report.id))
+                continue;
+            message.to = known.session;
+            for (const auto& path : known.member.paths)
+                send(message, path.address, path.interface, out);
+        }
+    }
+}
+
+// ---- networks ---------------------------------------------------------------------------------------------
+
+// A member that hears nobody may have started during a cut. It knows no addresses then, and needs multicast.
+void Channel::find_networks(Effects& out) {
+    Message hello;
+    hello.ids = ids_for(0);
+    const auto is_present = [](const Known& known) { return known.member.state == PeerState::present; };
+    const bool is_alone = !settings_.members.empty() && std::ranges::none_of(known_, is_present);
+    for (const auto& [interface, own] : settings_.networks) {
+        if (is_alone && !has_link(interface)) send(hello, group_of(own.address.family()), interface, out);
+        for (const auto& known : known_) {
+            const auto& paths = known.member.paths;
+            for (const auto& address : known.addresses) {
+                const bool is_new = paths.size() < kMaxPaths && std::ranges::count(paths, address, &Path::address) == 0;
+                if (is_new && address != own.address && contains(own, address)) send(hello, address, interface, out);
+            }
+        }
+    }
+}
+
+// Silence counts only up to the director's last message, so the end of a director is not the loss of a network.
+void Channel::update_networks(Known& known, Effects& out) const {
+    auto& member = known.member;
+    std::set<std::string> lost;
+    for (const auto& path : member.paths) {
+        const auto works_for_it = [&](const Path& other) {
+            const bool is_same_address = other.address == path.address && !path.address.is_link_local();
+            const auto silence = member.last_seen - std::max({other.answered, other.since, member.since});
+            return (other.interface == path.interface || is_same_address) && silence <= kSilence;
+        };
+        if (std::ranges::none_of(member.paths, works_for_it)) lost.insert(path.interface);
+    }
+    if (settings_.key.empty() || member.state != PeerState::present) lost.clear();
+    if (std::exchange(member.lost, lost) != lost) out.notices.push_back({Notice::Kind::changed, member});
+}
+
+}  // namespace lvs::heartbeat

@@ -1,0 +1,286 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// lvsd-link: the TCP and TLS of the replication link, without privileges. lvsd learns of a connection only after its
+// other end has proved a secret. lvsd starts it, with the link to lvsd as file descriptor 3.
+//
+//   lvsd-link --parent PID --user NAME
+#include <netinet/tcp.h>
+#include <unistd.h>
+
+#include <csignal>
+#include <cstdio>
+#include <ctime>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "lvsd/base/io/asio.hpp"
+#include "lvsd/base/io/fd_link.hpp"
+#include "lvsd/base/io/sandbox.hpp"
+#include "lvsd/base/io/socket_address.hpp"
+#include "lvsd/base/io/socket_options.hpp"
+#include "lvsd/base/overloaded.hpp"
+#include "lvsd/cluster/replication/io/link_tls.hpp"
+#include "lvsd/cluster/replication/io/link_wire.hpp"
+
+namespace {
+
+using namespace lvs;
+using namespace lvs::cluster;
+using namespace std::chrono_literals;
+using Descriptor = asio::posix::stream_descriptor;
+
+constexpr int kLink = 3;
+constexpr std::size_t kMaxStrangers = 64;  // accepted connections in their handshake
+constexpr auto kConnectTimeout = 1s, kHandshakeTimeout = 10s, kHeartbeat = 1s;
+constexpr int kSilenceMs = 4000;  // then a connection without acknowledgments ends
+
+// A handler can run after its connection has ended, so it has only the connection's id.
+class LinkProcess {
+public:
+    void run() {  // until lvsd ends
+        send_heartbeat();
+        await_message();
+        loop_.run();
+    }
+
+private:
+    enum class Stage : std::uint8_t { connecting, handshake, open };
+    struct Connection {
+        explicit Connection(asio::io_context& loop) : socket(loop), timer(loop) {}
+        Descriptor socket;
+        asio::steady_timer timer;  // limits the stages before `open`
+        IpAddress address;
+        Stage stage = Stage::connecting;
+        std::string secret;
+        TlsConnection tls;
+        std::string output;
+        std::size_t sent = 0;  // bytes of `output`
+        std::set<Descriptor::wait_type> awaited;
+    };
+
+    // It waits for lvsd, which never waits for it.
+    void report(const wire::FromLink& message) {
+        const auto bytes = wire::LinkCodec::encode(message);
+        error_code ignored;
+        while (::send(kLink, bytes.data(), bytes.size(), MSG_NOSIGNAL) < 0 && (errno == EAGAIN || errno == EINTR))
+            link_.wait(Descriptor::wait_write, ignored);
+    }
+
+    void send_heartbeat() {
+        report(wire::Alive{});
+        heartbeat_.expires_after(kHeartbeat);
+        heartbeat_.async_wait([this](error_code) { send_heartbeat(); });
+    }
+
+    void await_message() {
+        link_.async_wait(Descriptor::wait_read, [this](error_code error) {
+            if (error || !receive()) return loop_.stop();
+            await_message();
+        });
+    }
+
+    // False: lvsd has ended.
+    bool receive() {
+        static std::array<std::uint8_t, wire::kMaxDatagram> buffer;
+        std::vector<Fd> fds;
+        const auto size = receive_message(kLink, buffer, fds);
+        if (size <= 0) return size < 0 && (errno == EAGAIN || errno == EINTR);
+        const auto message =
+            wire::LinkCodec::decode<wire::ToLink>({buffer.data(), static_cast<std::size_t>(size)}, "invalid message");
+        if (!message) return false;
+        std::visit(Overloaded{
+                       [this](const wire::Accept& wanted) {
+                           tls_.set_secrets(wanted.secrets);
+                           listeners_.clear();
+                       },
+                       [this, &fds](const wire::Listen&) {
+                           for (auto& fd : fds)
+                               await_client(listeners_.emplace_back(std::make_shared<Descriptor>(loop_, fd.release())));
+                       },
+                       [this](const wire::Connect& wanted) { connect(wanted); },
+                       [this](const Send& piece) { send(piece); },
+                       [this](const Close& close) { connections_.erase(close.connection); },
+                   },
+                   *message);
+        return true;
+    }
+
+    void send(const Send& piece) {
+        if (!connections_.contains(piece.connection)) return;
+        auto& output = connections_.at(piece.connection).output;
+        output += piece.bytes;
+        if (output.size() > 2 * kMaxMessage) return end(piece.connection, "it does not read");
+        serve(piece.connection);
+    }
+
+    void await_client(const std::shared_ptr<Descriptor>& listener) {
+        listener->async_wait(Descriptor::wait_read, [this, weak = std::weak_ptr(listener)](error_code error) {
+            const auto open = weak.lock();
+            if (error || !open) return;
+            accept(open->native_handle());
+            await_client(open);
+        });
+    }
+
+    void await_socket(ConnectionId id, Descriptor::wait_type event) {
+        auto& connection = connections_.at(id);
+        if (!connection.awaited.insert(event).second) return;
+        connection.socket.async_wait(event, [this, id, event](error_code error) {
+            if (!connections_.contains(id)) return;
+            if (error) return end(id, error.message());
+            connections_.at(id).awaited.erase(event);
+            serve(id);
+        });
+    }
+
+    void begin_stage(ConnectionId id, Stage stage, Duration timeout) {
+        auto& connection = connections_.at(id);
+        connection.stage = stage;
+        connection.timer.expires_after(timeout);
+        connection.timer.async_wait([this, id, stage](error_code error) {
+            if (!error && connections_.contains(id) && connections_.at(id).stage == stage) end(id, "no answer");
+        });
+    }
+
+    void add(ConnectionId id, Fd socket, const IpAddress& address, const std::string& secret) {
+        for (const auto option : {TCP_NODELAY, TCP_KEEPIDLE, TCP_KEEPINTVL})
+            set_option(socket.get(), IPPROTO_TCP, option, 1);
+        set_option(socket.get(), SOL_SOCKET, SO_KEEPALIVE, 1);
+        set_option(socket.get(), IPPROTO_TCP, TCP_USER_TIMEOUT, kSilenceMs);
+        auto& connection = connections_.try_emplace(id, loop_).first->second;
+        error_code error;
+        connection.socket.assign(socket.get(), error);
+        if (error) return end(id, error.message());
+        (void)socket.release();
+        connection.address = address;
+        connection.secret = secret;
+        begin_stage(id, Stage::connecting, kConnectTimeout);
+        await_socket(id, Descriptor::wait_write);
+    }
+
+    void connect(const wire::Connect& wanted) {
+        const auto address = socket_address(wanted.to, wanted.interface);
+        Fd socket(::socket(address.storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+        if (!socket || (::connect(socket.get(), address.get(), address.size) != 0 && errno != EINPROGRESS))
+            return report(Closed{wanted.connection, std::generic_category().message(errno)});
+        add(wanted.connection, std::move(socket), wanted.to.address, wanted.secret);
+    }
+
+    void accept(int listener) {
+        SocketAddress from{.size = sizeof(sockaddr_storage)};
+        Fd socket(
+            ::accept4(listener, reinterpret_cast<sockaddr*>(&from.storage), &from.size, SOCK_NONBLOCK | SOCK_CLOEXEC));
+        if (!socket) return;
+        make_room();
+        last_accepted_ += 2;
+        add(last_accepted_, std::move(socket), endpoint_of(from.storage).address, "");
+    }
+
+    // The address with the most handshakes loses its oldest one, so that one host cannot keep the members out.
+    void make_room() {
+        std::map<IpAddress, std::vector<ConnectionId>> strangers;
+        std::size_t count = 0;
+        for (const auto& [id, connection] : connections_)
+            if (id % 2 == 0 && connection.stage != Stage::open) {
+                strangers[connection.address].push_back(id);
+                ++count;
+            }
+        if (count < kMaxStrangers) return;
+        const auto is_less = [](const auto& a, const auto& b) {
+            return std::pair(a.second.size(), b.second.front()) < std::pair(b.second.size(), a.second.front());
+        };
+        connections_.erase(std::ranges::max_element(strangers, is_less)->second.front());
+    }
+
+    void end(ConnectionId id, std::string why, CloseCause cause = CloseCause::other) {
+        if (const auto ended = connections_.extract(id); id % 2 != 0 || ended.mapped().stage == Stage::open)
+            report(Closed{id, std::move(why), cause});
+    }
+
+    void serve(ConnectionId id) {
+        auto& connection = connections_.at(id);
+        if (connection.stage == Stage::connecting) {
+            const int fd = connection.socket.native_handle();
+            int error = 0;
+            socklen_t size = sizeof error;
+            (void)::getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size);
+            connection.tls = id % 2 == 0 ? tls_.accept(fd, connection.secret) : tls_.connect(fd, connection.secret);
+            if (error != 0 || !connection.tls)
+                return end(id, std::generic_category().message(error != 0 ? error : ENOMEM));
+            begin_stage(id, Stage::handshake, kHandshakeTimeout);
+        }
+        ERR_clear_error();
+        errno = 0;
+        const int error = SSL_get_error(connection.tls.get(), transfer(id, connection));
+        const int system_error = errno;
+        if (error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE) {
+            if (error == SSL_ERROR_WANT_WRITE || !connection.output.empty()) await_socket(id, Descriptor::wait_write);
+            return await_socket(id, Descriptor::wait_read);
+        }
+        if (error == SSL_ERROR_SYSCALL && system_error != 0)
+            return end(id, std::generic_category().message(system_error));
+        if (connection.stage == Stage::open) return end(id, "it has closed the connection");
+        end(id, "it has another key", CloseCause::wrong_secret);
+    }
+
+    // Goes on until a call of OpenSSL fails or would block, and returns its result.
+    int transfer(ConnectionId id, Connection& connection) {
+        auto* tls = connection.tls.get();
+        if (connection.stage == Stage::handshake) {
+            if (const int result = SSL_do_handshake(tls); result != 1) return result;
+            LVS_ASSERT(SSL_session_reused(tls) == 1);
+            connection.stage = Stage::open;
+            report(Opened{id, connection.address, connection.secret});
+        }
+        for (auto& output = connection.output; !output.empty();) {
+            const auto size = std::min(output.size() - connection.sent, wire::kMaxPiece);
+            const int result = SSL_write(tls, output.data() + connection.sent, static_cast<int>(size));
+            if (result <= 0 && SSL_get_error(tls, result) != SSL_ERROR_WANT_WRITE) return result;
+            if (result <= 0) break;  // both sides may have much to write, so it must read, too
+            connection.sent += static_cast<std::size_t>(result);
+            if (connection.sent == output.size()) output.erase(0, std::exchange(connection.sent, 0)).shrink_to_fit();
+        }
+        static std::array<char, wire::kMaxPiece> buffer;
+        for (;;) {
+            const int result = SSL_read(tls, buffer.data(), static_cast<int>(buffer.size()));
+            if (result <= 0) return result;
+            report(Received{id, {buffer.data(), static_cast<std::size_t>(result)}});
+        }
+    }
+
+    asio::io_context loop_{1};
+    Descriptor link_{loop_, kLink};
+    asio::steady_timer heartbeat_{loop_};
+    std::vector<std::shared_ptr<Descriptor>> listeners_;  // their handlers have weak pointers
+    LinkTls tls_;
+    std::map<ConnectionId, Connection> connections_;
+    ConnectionId last_accepted_ = 0;
+};
+
+Result<void> serve(const WorkerArguments& arguments) {
+    static_cast<void>(close_range(kLink + 1, ~0U, 0));
+    if (auto dropped = drop_privileges(arguments.identity, arguments.parent); !dropped) return dropped;
+    std::signal(SIGPIPE, SIG_IGN);  // OpenSSL writes to sockets without MSG_NOSIGNAL
+    // The C library would open the time zone's file when a stranger shows a certificate.
+    setenv("TZ", "UTC0", 1);
+    tzset();
+    static LinkProcess process;  // Asio makes its descriptors here; the sandbox would forbid that
+    if (auto installed = install_seccomp(Sandbox::link); !installed) return installed;
+    process.run();
+    return {};
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+    const auto arguments = parse_worker_arguments(argc, argv);
+    if (!arguments) {
+        std::fprintf(stderr, "lvsd-link is started by lvsd, see lvsd(8)\n");
+        return 2;
+    }
+    const auto served = serve(*arguments);
+    if (!served) std::fprintf(stderr, "lvsd-link: %s\n", lvs::to_string(served.error()).c_str());
+    std::fflush(stderr);
+    _exit(served ? 0 : 1);  // the destructors of static objects might make system calls that the sandbox forbids
+}

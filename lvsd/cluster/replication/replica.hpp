@@ -1,0 +1,247 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// lvs_cluster: what the directors of a cluster have in common, and how it gets from one to the other.
+//
+//   commands ──► ReplicatedSet ◄──► Replica ──LinkCommand──► lvsd-link ──TLS 1.3──► the other members
+//                 │                    ▲                    (no privileges)
+//                 ▼                    └───────LinkEvent────────┘
+//   overrides, added servers, configurations (history.hpp, rollout.hpp), certificates, members, the next key
+//
+// A member is a director that has once connected with the cluster's key, until it is removed. Each member connects to
+// every other, and sends the state of a set whenever it has changed, also by a merge. So a change needs no direct
+// connection, and no quorum. Without a key there is no link, and the sets belong to this director alone.
+//
+// A new director connects once with a token in place of the key, and gets the key. A new key is first stored by all
+// members, which then accept both; only after that does anybody use it. So a crash locks nobody out. A key that the
+// operator puts into the file counts at once, and ends the connections of the former one.
+//
+// Files: replica.cpp (connections and states), membership.cpp (members, tokens, keys), replicated_set.cpp, history.cpp,
+// lineage.cpp, branches.cpp, link_addresses.cpp, rollout.cpp, store.cpp (the state directory),
+// message.hpp, encoding.cpp and schema.cpp (the bytes).
+// All of it is pure: no clock, no socket, no thread. VRRP and traffic never wait for it, except that a
+// starting director waits a moment for the state of the others. Owner: the director.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "lvsd/cluster/replication/link.hpp"
+#include "lvsd/cluster/replication/message.hpp"
+
+namespace lvs::cluster {
+
+inline constexpr Duration kTokenLife = std::chrono::minutes(15);
+
+// The secret with which the link proves a key or a token. It reveals nothing about them.
+[[nodiscard]] std::string secret_of(std::string_view key);
+
+struct Member {  // written by the directors that it has connected to
+    static constexpr Kind kKind = Kind::member;
+    DirectorId id = 0;
+    std::string name;
+    IpAddress address;
+    UnknownFields unknown{};
+    friend bool operator==(const Member&, const Member&) = default;
+};
+struct RemovedMember {
+    static constexpr Kind kKind = Kind::removed_member;
+    DirectorId id = 0;
+    UnknownFields unknown{};
+};
+struct NextKey {
+    static constexpr Kind kKind = Kind::next_key;
+    std::string key;
+    std::string replaces;    // the secret of the former key
+    bool is_active = false;  // all members have stored it
+    UnknownFields unknown{};
+};
+
+struct Neighbor {  // a director that lvsd/cluster/heartbeat has heard with the same key
+    Member member;
+    std::string interface;
+    bool is_present = false;
+    bool is_stopped = false;  // not for a restart, so it has no connections
+    friend bool operator==(const Neighbor&, const Neighbor&) = default;
+};
+
+struct MemberStatus : Member {
+    bool is_connected = false;  // and its state has arrived
+    std::string why{};          // the last connection failed; empty: none has
+    bool is_stopped = false;    // as in Neighbor
+    bool is_cut_off =
+        false;  // several connections have failed, and lvsd/cluster/heartbeat does not know that it is away
+    CloseCause cause = CloseCause::other;
+    friend bool operator==(const MemberStatus&, const MemberStatus&) = default;
+};
+
+struct Envelope {
+    DirectorId peer = 0;  // the sender; in the outbox, the receiver
+    Message message;
+};
+
+class Replica {
+public:
+    struct Settings {
+        std::string name;
+        std::string key;         // as its file has it; empty: there is none
+        std::uint16_t port = 0;  // 0: the link is off
+        std::vector<IpAddress> peers{};
+    };
+    // `seed`: at least 32 random bytes. Keys and tokens are derived from it.
+    Replica(DirectorId id, std::string seed);
+    void restore(Topic topic, Time taken, const SetState& state);
+    void configure(Time now, Settings settings);
+    void set_neighbors(std::vector<Neighbor> neighbors);  // one for each address
+    void redial();                                        // the network may have changed
+    void on_event(Time now, const LinkEvent& event);
+    void on_stored(Topic topic, Version version);
+    // Call these two in every step, before and after the sets are used. Messages leave after the states of the sets.
+    void update(Time now);
+    [[nodiscard]] std::vector<LinkCommand> flush(Time now);
+    [[nodiscard]] std::optional<Time> deadline() const;
+    [[nodiscard]] LinkSettings link() const;
+
+    [[nodiscard]] ReplicatedSet& set(Topic topic) { return sets_.at(static_cast<std::size_t>(topic)); }
+    [[nodiscard]] const ReplicatedSet& set(Topic topic) const { return sets_.at(static_cast<std::size_t>(topic)); }
+    [[nodiscard]] ReplicatedSet& overrides() { return set(Topic::overrides); }
+    [[nodiscard]] ReplicatedSet& shared() { return set(Topic::shared); }
+    [[nodiscard]] const ReplicatedSet& shared() const { return set(Topic::shared); }
+
+    void send(DirectorId to, Message message);  // also to this director; it is lost without a connection
+    [[nodiscard]] std::vector<Envelope> take_messages() { return std::exchange(inbox_, {}); }
+    [[nodiscard]] bool has_messages() const { return !inbox_.empty(); }
+
+    [[nodiscard]] DirectorId id() const { return id_; }
+    [[nodiscard]] const std::string& name() const { return settings_.name; }
+    [[nodiscard]] std::uint64_t random();
+    [[nodiscard]] std::vector<MemberStatus> members() const;  // the others
+    [[nodiscard]] std::vector<DirectorId> connected() const;
+    // A number for the present connection to this director, or to itself; 0: there is none.
+    [[nodiscard]] std::uint64_t epoch(DirectorId director) const;
+    [[nodiscard]] bool has_seen(DirectorId member, Topic topic, const Version& version) const;
+    [[nodiscard]] bool has_stored(DirectorId member, Topic topic, const Version& version) const;
+    [[nodiscard]] bool is_stored_by_all(Topic topic, ItemId item) const;  // also by the members that are away
+    [[nodiscard]] bool is_shared_everywhere() const;                      // the connected members have the shared set
+    // A member that can be reached may be about to send its state.
+    [[nodiscard]] bool is_catching_up() const;
+    [[nodiscard]] bool is_settled() const { return is_settled_ && !awaits_state_; }  // after a start or a join
+
+    // membership.cpp
+    [[nodiscard]] const std::string& key() const { return new_key_.empty() ? settings_.key : new_key_; }
+    [[nodiscard]] bool is_key_written() const { return new_key_.empty(); }  // configure() has had it
+    [[nodiscard]] std::uint64_t key_generation() const { return key_generation_; }
+    // The key and the sets have come with the disk of another machine. The link is off until join() or invite().
+    void mark_as_clone() { is_clone_ = true; }
+    [[nodiscard]] bool is_clone() const { return is_clone_; }
+    [[nodiscard]] std::string channel_key() const;  // for lvsd/cluster/heartbeat; a clone has one of its own
+    [[nodiscard]] std::string invite(Time now);     // returns a token; makes a key if there is none, and on a clone
+    [[nodiscard]] std::vector<DirectorId> take_newcomers() { return std::exchange(newcomers_, {}); }
+    struct Joining {
+        Endpoint via;
+        ConnectionId connection = 0;
+        Holdings needs;
+        bool has_key = false;
+        std::string failure{}, refusal{};  // why the connection has ended, and as in Welcome
+        CloseCause cause = CloseCause::other;
+    };
+    void join(const Endpoint& via, const std::string& token, Holdings needs);
+    [[nodiscard]] const std::set<std::string>& addresses() const { return addresses_; }
+    // The addresses of the virtual routers and services in force.
+    void set_addresses(std::set<std::string> addresses) { addresses_ = std::move(addresses); }
+    void set_configurations(std::vector<std::uint64_t> hashes) { configurations_ = std::move(hashes); }  // the history
+    [[nodiscard]] const std::optional<Joining>& joining() const { return joining_; }
+    [[nodiscard]] std::string change_key(
+        Time now);  // returns the new one; key() has it once all members have stored it
+    void remove(Time now, DirectorId member);
+    [[nodiscard]] const std::set<DirectorId>& removed() const { return removed_; }
+
+private:
+    struct Connection {
+        IpAddress address;
+        std::string secret;
+        DirectorId peer = 0;  // 0: its Hello has not come
+    };
+    // Both directors may dial, so there can be several connections. The first one carries our messages, and the end of
+    // any one ends all.
+    struct Peer {
+        std::uint64_t session = 0;
+        ConnectionId connection = 0;
+        std::uint64_t epoch = 0;
+        Versions seen, stored;
+        std::array<std::optional<std::uint64_t>, kTopics.size()> sent{};  // generations of the sets
+        std::optional<Versions> sent_stored{};
+        bool has_state = false;
+    };
+    struct Target {
+        Time next{};
+        Duration pause{};
+        std::string why{};  // the last dial failed; empty: none has
+        CloseCause cause = CloseCause::other;
+    };
+
+    // replica.cpp
+    void on(Time now, const Opened& opened);
+    void on(Time now, const Received& received);
+    void on(Time now, const Closed& closed);
+    void on_hello(Time now, ConnectionId id, const Hello& hello);
+    [[nodiscard]] bool on_message(Time now, DirectorId from, Message message);
+    void close(ConnectionId id);
+    void drop(DirectorId peer);
+    void dial(Time now);
+    ConnectionId dial(const Endpoint& to, const std::string& interface, const std::string& secret);
+    [[nodiscard]] std::map<IpAddress, std::string> unreached() const;  // with their interfaces
+    [[nodiscard]] bool is_on() const { return settings_.port != 0 && !key().empty() && !is_clone_; }
+
+    // membership.cpp
+    void read_members();
+    void note_member(Time now, const Member& member);
+    void admit(Time now, ConnectionId id, const Hello& hello);
+    [[nodiscard]] std::string objection_to(const Hello& newcomer) const;
+    [[nodiscard]] std::vector<std::string> losses_of(const Holdings& needs) const;
+    void leave_original();
+    void on_welcome(const Welcome& welcome);
+    void update_key(Time now);
+    void use_key();
+    [[nodiscard]] std::string random_text(std::size_t bytes);    // in hexadecimal
+    [[nodiscard]] bool is_key(const std::string& secret) const;  // the key's, or that of the next key
+
+    const DirectorId id_;
+    const std::string seed_;
+    std::uint64_t draws_ = 0;
+    const std::uint64_t session_ = random();
+    std::array<ReplicatedSet, kTopics.size()> sets_{ReplicatedSet(session_), ReplicatedSet(session_)};
+    Versions stored_;
+    Settings settings_;
+    std::vector<Neighbor> neighbors_;
+
+    std::map<ConnectionId, Connection> connections_;
+    std::map<DirectorId, Peer> peers_;
+    std::map<IpAddress, Target> targets_;
+    std::map<IpAddress, DirectorId> owners_;  // the director that has answered there; it may be this one
+    ConnectionId last_dial_ = 1;
+    std::uint64_t epochs_ = 0;
+    std::optional<Time> started_, next_dial_;
+    bool is_discovering_ = true, is_settled_ = false;
+    std::vector<LinkCommand> commands_;
+    std::vector<Envelope> inbox_, outbox_;
+
+    std::uint64_t read_ = 0;  // the generation of the shared set at the last read_members()
+    std::map<DirectorId, Member> members_;
+    std::set<DirectorId> removed_;
+    std::vector<Item<NextKey>> next_keys_;
+    std::string new_key_, used_key_, secret_;  // secret_ belongs to used_key_
+    std::uint64_t key_generation_ = 0;
+    std::map<std::string, Time> tokens_;  // their secrets, and when they expire
+    std::vector<DirectorId> newcomers_;
+    std::set<std::string> addresses_;
+    std::vector<std::uint64_t> configurations_;
+    std::optional<Joining> joining_;
+    bool awaits_state_ = false;  // it has joined, and no member has sent its sets yet
+    bool is_clone_ = false;
+};
+
+}  // namespace lvs::cluster

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The servers that the configuration names by host names or by SRV records.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "lvsd/config/model/model.hpp"
+
+namespace lvs::model {
+
+struct HostKey {
+    std::string name;
+    Family family = Family::ipv4;
+    bool is_srv = false;
+    std::string name_servers{};  // "192.0.2.1:53,[::1]:8600"; empty: those of /etc/resolv.conf
+    friend auto operator<=>(const HostKey&, const HostKey&) = default;
+};
+
+[[nodiscard]] HostKey host_key_of(const RealServer& server);
+// An IP address, with port 53 unless it names another one.
+[[nodiscard]] std::optional<Endpoint> parse_name_server(std::string_view text);
+
+struct HostRecord {
+    IpAddress address;
+    std::uint16_t port = 0, priority = 0, weight = 0;  // these and the target come from an SRV record (RFC 2782)
+    std::string target{};
+    friend auto operator<=>(const HostRecord&, const HostRecord&) = default;
+};
+using HostAddresses = std::map<HostKey, std::vector<HostRecord>>;  // each list is sorted and not empty
+
+// The configuration with one server for each address of a name. A name without addresses gives none. If two entries
+// have the same address and port, the one without a name counts, or else the first. A sorry server takes the lowest
+// address. `conflicts` gets a sentence for each server that a route wants with another weight or tier.
+[[nodiscard]] Config with_addresses(Config config, const HostAddresses& known,
+                                    std::vector<std::string>* conflicts = nullptr);
+// The host names, each with the highest `resolve` setting among its servers.
+[[nodiscard]] std::map<HostKey, Resolve> host_names_in(const Config& config);
+
+}  // namespace lvs::model

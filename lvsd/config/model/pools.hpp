@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Service -> Route -> Pool -> Server. The file has the keys of a pool in a route or in a [server_group].
+#pragma once
+
+#include "lvsd/config/model/model.hpp"
+
+namespace lvs::model {
+
+// An item of `routes` in the file. The pool counts only if the route takes_servers().
+struct RouteEntry {
+    HttpRoute route{};
+    Pool pool{};
+};
+
+// An entry with the settings that it inherits from its service.
+[[nodiscard]] RouteEntry default_route(const VirtualService& service);
+[[nodiscard]] RouteEntry entry_of(const VirtualService& service, const HttpRoute& route);
+
+// Appends the route with a pool of its own. Call merge_pools() after the last one.
+void add_route(VirtualService& service, RouteEntry entry);
+// Makes one pool of the equal pools of a group, and names all pools: after the group if that is unambiguous in the
+// service, and otherwise after the first route.
+void merge_pools(VirtualService& service);
+
+// Null: the route takes no servers.
+[[nodiscard]] const Pool* pool_of(const VirtualService& service, const HttpRoute& route);
+[[nodiscard]] const std::vector<PoolServer>& route_servers(const VirtualService& service, const HttpRoute& route);
+
+// The pools of a service that have the same one share its persistent clients. No other route can change it.
+[[nodiscard]] std::string persistence_name(const Pool& pool);
+
+}  // namespace lvs::model

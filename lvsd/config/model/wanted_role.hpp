@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The role that a check demands of a server. The checks, the engine and the validation all ask here.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "lvsd/config/model/model.hpp"
+
+namespace lvs::model {
+
+enum class WantedRole : std::uint8_t { any, primary, replica };
+
+[[nodiscard]] WantedRole role_in(const Params& params);                // by the key `role` alone
+[[nodiscard]] WantedRole role_of_patroni_path(std::string_view path);  // it may have a query
+// By the key `role`, or else by a path of Patroni or a text of Redis.
+[[nodiscard]] WantedRole wanted_role(std::string_view kind, const Params& params);
+// Whether only one server of a cluster should pass. Galera has many writers.
+[[nodiscard]] bool asks_for_primary(const Check& check);
+
+}  // namespace lvs::model

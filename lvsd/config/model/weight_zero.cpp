@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/config/model/weight_zero.hpp"
+
+namespace lvs::model {
+
+bool has_fallback_flag(const VirtualService& service) {
+    return service.scheduler == "sh" || service.scheduler == "mh";
+}
+
+bool assigns_clients(const VirtualService& service) {
+    return has_fallback_flag(service) || service.scheduler == "dh";
+}
+
+bool refuses_at_zero(const VirtualService& service) {
+    return service.fallback && assigns_clients(service) && !has_fallback_flag(service);
+}
+
+bool has_flows(const VirtualService& service) {
+    const bool is_marked = std::holds_alternative<Fwmark>(service.match);
+    return (is_marked || service.protocol == Protocol::udp) && !service.one_packet;
+}
+
+ZeroHarm harm_of_weight0(const VirtualService& service, bool templates_expire) {
+    if (refuses_at_zero(service)) return ZeroHarm::refuses_clients;
+    if (has_flows(service)) return ZeroHarm::keeps_flows;
+    if (service.persistence && !templates_expire) return ZeroHarm::keeps_persistent_ones;
+    return ZeroHarm::none;
+}
+
+OnFailure usual_on_failure(const VirtualService& service, bool templates_expire) {
+    if (service.select == Select::one) return OnFailure::remove;
+    return harm_of_weight0(service, templates_expire) == ZeroHarm::none ? OnFailure::weight0 : OnFailure::remove;
+}
+
+}  // namespace lvs::model

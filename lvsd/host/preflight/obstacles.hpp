@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// A check goes from the director to a server. A client takes another way: through the firewall, the VRF of its interface,
+// and the routes of IPVS. This file follows that way, and finds the obstacles that no check would meet. `lvsd --check`
+// refuses them, and the running lvsd shows such a service as down. Pure; io/network.hpp reads the facts.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "lvsd/config/model/model.hpp"
+#include "lvsd/host/firewall/ruleset.hpp"
+
+namespace lvs::preflight {
+
+struct RouteQuery {  // a packet of this host; the defaults leave a selector out
+    IpAddress to;
+    std::optional<IpAddress> from{};
+    std::string interface {};
+    std::uint32_t mark = 0;
+    std::uint16_t tcp_port = 0;
+};
+struct FoundRoute {
+    enum class Kind : std::uint8_t { unknown, none, local, by_default, specific };
+    Kind kind = Kind::unknown;
+    std::set<std::pair<std::string, std::optional<IpAddress>>> hops{};  // interface and gateway
+};
+
+struct Network {
+    struct Interface {
+        std::uint32_t index = 0;
+        std::string vrf{};                 // empty: none
+        std::set<std::string> macvlans{};  // they receive for a virtual MAC address
+        bool has_address = false;
+        bool is_uplink = false;         // it has a default route
+        bool may_have_clients = false;  // it has an address, and is neither lo nor a bridge, as for containers
+    };
+    using Module = model::IpvsModule;
+    std::map<std::string, Interface> interfaces{};
+    std::map<IpAddress, std::string> addresses{};  // with their interfaces
+    Module module = Module::unknown;
+    bool conntrack = false;                            // net.ipv4.vs.conntrack
+    bool accepts_in_vrfs = false;                      // net.ipv4.tcp_l3mdev_accept
+    FoundRoute (*route)(const RouteQuery&) = nullptr;  // most servers need no lookup, so this is no table
+};
+
+// The part of a service that decides the way of its clients. It is a copy, so another thread can use it.
+struct Way {
+    struct Entrance {
+        Endpoint address;
+        std::string interface;  // empty: no virtual router has the address
+    };
+    struct Server {
+        Endpoint address;  // 0.0.0.0 or :: for a host name; port 0: the client's
+        model::Forward forward = model::Forward::nat;
+        std::vector<RouteQuery> checks{};
+    };
+    std::string service;
+    Family family = Family::ipv4;
+    model::Protocol protocol = model::Protocol::tcp;
+    model::DataPlane plane{};
+    std::vector<IpAddress> sources{};   // `source_addresses`
+    std::vector<Entrance> entrances{};  // empty: a firewall mark
+    std::vector<Server> servers{};
+};
+[[nodiscard]] std::vector<Way> ways_of(const model::Config& config);
+
+struct Obstacle {
+    enum class Kind : std::uint8_t { vrf, closed_port, port_forward, route, responses };
+    Kind kind = Kind::vrf;
+    std::string text{}, command{};  // a clause, and a shell command that helps
+    bool is_total = true;           // false: other addresses or servers work, or the clients may need no response
+    Time since{};                   // the running lvsd sets it
+
+    // Whether another director should take over. A closed port may be meant, and routes that lvsd does not expect may work.
+    [[nodiscard]] bool is_fault() const { return kind == Kind::port_forward || kind == Kind::responses; }
+    friend bool operator==(const Obstacle&, const Obstacle&) = default;
+};
+using Obstacles = std::map<std::string, Obstacle>;  // by service
+
+enum class Search : std::uint8_t { all, total };  // `total` stops at the first address and server that work
+[[nodiscard]] Obstacles find_obstacles(const std::vector<Way>& ways, const firewall::Ruleset& ruleset,
+                                       const Network& network, Search search);
+
+}  // namespace lvs::preflight

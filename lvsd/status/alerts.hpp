@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Finds in the state everything that needs an operator. lvsctl status, top and doctor, the Cockpit page, D-Bus and the
+// metrics all show this one list, so no screen is green while another one is red. Pure.
+//
+// The texts of an alert contain no age, so it compares equal as long as it lasts. lvsd/api/dbus/api.md lists the kinds.
+#pragma once
+
+#include "lvsd/status/problems.hpp"
+
+namespace lvs::status {
+
+// Sets the state `failing` and adds `why` to the reason, unless the state is that or worse already.
+void mark_as_failing(Service& service, std::string_view why);
+
+// Computes `alerts` of the daemon. A service whose clients fail by one of them becomes `failing`.
+void find_alerts(Snapshot& snapshot, const Problems& problems);
+
+// Calls find_alerts(), and computes `totals` of the daemon.
+void sum_up(Snapshot& snapshot, const Problems& problems = {});
+
+inline constexpr std::size_t kMaxAlertsPerKind = 8;  // further alerts of a kind are summed up in one
+
+// The urgent ones first.
+[[nodiscard]] std::vector<Alert> alerts_of(const Snapshot& snapshot, const Problems& problems);
+
+// Whether the other directors cannot see this alert themselves, so this director must tell them.
+[[nodiscard]] bool is_local(const Alert& alert);
+
+}  // namespace lvs::status

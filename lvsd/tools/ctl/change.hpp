@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Shared by the commands that change something. Private to lvsctl.
+#pragma once
+
+#include <boost/json.hpp>
+#include <string>
+
+#include "lvsd/tools/ctl/command.hpp"
+#include "lvsd/tools/ctl/outcome.hpp"
+
+namespace lvs::ctl {
+
+inline constexpr std::uint64_t kLong = 120'000'000;  // microseconds; lvsd needs long to plan a large file
+
+// As ask(), with a long deadline. On a terminal it says after two seconds what it waits for.
+[[nodiscard]] Result<std::string> ask_patiently(const Source& source, MethodCall question, std::string_view waits_for);
+
+[[nodiscard]] std::uint64_t microseconds(const std::string& span);  // the span is valid; empty: 0
+[[nodiscard]] CLI::Validator is_not_zero();                         // on D-Bus a span of 0 means "never"
+[[nodiscard]] std::string text_of(const boost::json::value& text);  // printable
+
+void declare_dry_run(CLI::App& app, bool& is_dry_run);
+// Prints the answer of a dry run. Returns kFailed if a director would refuse the command.
+[[nodiscard]] int report_dry_run(const Context& context, const std::string& answer);
+
+// The state from which --json derives `changed`. Nothing without --json, or if lvsd does not give it.
+[[nodiscard]] std::optional<status::Overview> state_for_json(const Context& context,
+                                                             const status::Selection& selection = {});
+
+// Warns if a command for all directors has reached only this one, because it is no member of a cluster.
+void warn_of_other_directors(const Context& context);
+
+// Where a command has arrived, as lines; empty without other members. It warns if lvsd could not store the command.
+[[nodiscard]] std::string arrival_text(const boost::json::value& answer);
+
+}  // namespace lvs::ctl

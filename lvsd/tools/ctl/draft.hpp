@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Reads a draft with the rights of the caller. Private to lvsctl. The context of an error is a sentence.
+#pragma once
+
+#include <string>
+
+#include "lvsd/base/base.hpp"
+#include "lvsd/config/model/draft_file.hpp"
+
+namespace lvs::ctl {
+
+// `path` may be "-" or a pipe. An empty text from those is an error, because the program that should write it has failed.
+[[nodiscard]] Result<model::DraftFiles> read_draft(const std::string& path);
+
+// From one lvsctl to the standard input of another one.
+[[nodiscard]] std::string encode_draft(const model::DraftFiles& draft);
+[[nodiscard]] Result<model::DraftFiles> receive_draft();
+
+}  // namespace lvs::ctl

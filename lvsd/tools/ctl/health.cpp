@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// lvsctl health: one line and an exit status, for the probes of a container.
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <array>
+
+#include "lvsd/tools/ctl/command.hpp"
+#include "lvsd/tools/ctl/outcome.hpp"
+
+namespace lvs::ctl {
+namespace {
+
+// Some engines replace an unhealthy container. So an urgent alert does not count if this director does its work, and
+// the fault is that of a server, of a certificate, of the other director, of a file that is not loaded, or of the past hour.
+bool is_own_failure(const status::Alert& alert) {
+    using Kind = status::AlertKind;
+    constexpr std::array kElsewhere{Kind::no_standby,    Kind::service_down,   Kind::two_primaries,
+                                    Kind::deposed,       Kind::check_refused,  Kind::no_answers,
+                                    Kind::route_failing, Kind::no_certificate, Kind::config_invalid,
+                                    Kind::config_fork,   Kind::full,           Kind::source_port_exhausted};
+    return alert.kind == Kind::starting || (alert.is_urgent && std::ranges::count(kElsewhere, alert.kind) == 0);
+}
+
+class HealthProbe : public Command {
+public:
+    void declare(CLI::App& app) override {
+        app.add_flag("--live", is_live_, "only check that lvsd answers");
+        app.footer(
+            "Exit status: 0 this director works, as master or as backup; 1 it does not, or lvsd does not answer.");
+    }
+    int run(const Context& context) override {
+        report_json(R"({"healthy":false})");
+        const auto overview = fetch_overview(context.source, {});
+        if (!overview) return report_error(overview.error());
+        const auto& alerts = overview->daemon.alerts;
+        if (const auto failure = std::ranges::find_if(alerts, is_own_failure); failure != alerts.end() && !is_live_)
+            return report_failure(fmt::format("unhealthy: {}{}{}", failure->summary,
+                                              failure->detail.empty() ? "" : ": ", failure->detail));
+        if (context.json) return report_json(R"({"healthy":true})");
+        const auto others = alerts.empty() ? "" : fmt::format("; alerts in lvsctl status: {}", alerts.size());
+        return print(fmt::format("{}{}\n", is_live_ ? "lvsd answers" : "this director works", others));
+    }
+
+private:
+    bool is_live_ = false;
+};
+
+constexpr std::array kHealthCommands{CommandRow{"health", "exit with 0 if this director works; for probes",
+                                                "lvsctl health --live", make_command<HealthProbe>}};
+
+}  // namespace
+
+std::span<const CommandRow> health_commands() {
+    return kHealthCommands;
+}
+
+}  // namespace lvs::ctl

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Commands that let the program lvsd do the work. So the program that will read a configuration also checks or writes
+// it, and no running lvsd is needed.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "lvsd/base/io/runtime.hpp"
+
+namespace lvs::ctl {
+
+// Returns the path of lvsd or lvsd-import: beside lvsctl or in ../sbin. Otherwise it returns `name`, for a search in PATH.
+[[nodiscard]] std::string find_program(const std::string& name);
+
+// Becomes `PROGRAM ARGUMENTS`. Returns only if the program cannot be started: kFailed, after a message.
+[[nodiscard]] int become(const std::string& program, std::vector<std::string> arguments);
+
+struct LvsdOutput {
+    int status = -1;       // its exit status; -1: it was killed, or not started
+    std::string out, err;  // standard output; standard error without the last line end
+};
+// Runs `lvsd ARGUMENTS`, and waits for its end.
+[[nodiscard]] LvsdOutput run_lvsd(std::vector<std::string> arguments);
+// The same for a program in the folder of lvsd's helpers.
+[[nodiscard]] LvsdOutput run_helper(const std::string& name, std::vector<std::string> arguments);
+// The same for any program, by its path or from PATH.
+[[nodiscard]] LvsdOutput run_tool(const std::string& name, std::vector<std::string> arguments);
+
+// A file without a name that child processes inherit. It is invalid after an error.
+[[nodiscard]] Fd memory_file(const std::string& text);
+
+}  // namespace lvs::ctl

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// lvsctl trace: which server a client gets, and why. Reads the lines of the kernel's /proc/net/ip_vs and
+// /proc/net/ip_vs_conn, which both IPVS modules write. Pure; trace_command.cpp reads the files. Private to lvs_ctl.
+//
+// The kernel decides in this order: an existing connection with the client's port, persistence, the scheduler.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "ipvs/proc.hpp"
+#include "lvsd/tools/ctl/ctl.hpp"
+
+namespace lvs::ctl {
+
+using ipvs::proc::ConnectionRow;
+using ipvs::proc::parse_connection;
+
+struct Entry {  // a service in the kernel's table
+    struct Server {
+        Endpoint address;
+        std::uint64_t weight = 0, active = 0, inactive = 0;
+    };
+    std::string scheduler;
+    std::optional<std::uint8_t> persistence;  // prefix length; clients in one such network share a server
+    std::vector<Server> servers;              // with equal load, the first server gets the connection
+};
+// Absent: the service is not in the table.
+[[nodiscard]] std::optional<Entry> parse_entry(std::string_view table, const status::Service& service);
+
+struct Tables {
+    std::optional<Entry> entry;
+    std::vector<ConnectionRow> connections;   // may include other clients and services
+    bool expires_quiescent_template = false;  // the sysctl: persistence ends at a server with weight 0
+};
+
+struct Client {
+    IpAddress address;
+    std::optional<std::uint16_t> port;
+};
+[[nodiscard]] std::optional<Client> parse_client(std::string_view text);  // "192.0.2.7", "192.0.2.7:40000"
+
+struct Traced {
+    std::vector<ConnectionRow> open{};  // connections of this client to the service
+    bool is_open = false;               // the client's port has a connection; the members below describe it
+    std::optional<Endpoint> server{};   // absent: none, or the kernel decides when the connection comes
+    std::string why{};
+    std::vector<std::pair<Endpoint, std::string>> others{};  // servers that were not chosen, and why
+};
+// Gives the texts of files with networks.
+using ReadText = std::function<std::optional<std::string>(const std::string& path)>;
+// `unread` gets the files whose networks are missing from the result.
+[[nodiscard]] model::Networks read_networks(const std::vector<std::string>& written, const ReadText& read,
+                                            std::vector<std::string>& unread);
+
+[[nodiscard]] Traced trace(const Client& client, const status::Service& service, const Tables& tables,
+                           const ReadText& read = {});
+
+[[nodiscard]] std::string trace_text(const Client& client, const status::Service& service, const Traced& traced);
+[[nodiscard]] std::string trace_json(const Traced& traced);
+[[nodiscard]] std::string why_not(const status::Server& server);  // it gets no new connections
+
+// ---- requests to services with routes
+
+struct Url {
+    std::string host, target;
+    std::uint16_t port = 0;
+    std::string authority{};
+    bool is_encrypted = false;
+    // The rest of the request:
+    std::string method = "GET";
+    std::vector<std::string> headers{};  // "Name: value"
+    std::optional<IpAddress> client{};
+};
+[[nodiscard]] std::optional<Url> parse_url(std::string_view text);  // "https://www.example.org/api/x?y"
+// `others` has all servers of the route, each with its share or with the reason why it has none.
+[[nodiscard]] Traced trace(const Url& url, const status::Service& service, const ReadText& read = {});
+[[nodiscard]] std::string trace_text(const Url& url, const status::Service& service, const Traced& traced);
+
+}  // namespace lvs::ctl

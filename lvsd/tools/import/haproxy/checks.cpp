@@ -1,0 +1,330 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The health checks of haproxy.cfg.
+#include <fmt/core.h>
+
+#include <utility>
+
+#include "lvsd/base/regex.hpp"
+#include "lvsd/tools/import/formats.hpp"
+#include "lvsd/tools/import/haproxy/haproxy.hpp"
+
+namespace lvs::import_from::haproxy {
+namespace {
+
+const std::map<std::string, std::string, std::less<>> kCheckKinds{
+    {"httpchk", "http"},      {"tcp-check", "tcp"},        {"ssl-hello-chk", "tls"},
+    {"mysql-check", "mysql"}, {"pgsql-check", "postgres"}, {"redis-check", "redis"},
+    {"smtpchk", "smtp"},      {"ldap-check", "ldap"},      {"external-check", "script"}};
+
+Params default_request() {
+    return {{"status", std::vector<StatusRange>{{200, 399}}},
+            {"method", std::string("OPTIONS")},
+            {"path", std::string("/")},
+            {"http", std::string("1.0")}};
+}
+
+std::string http_version(std::string_view written) {
+    return written.starts_with("HTTP/1.0") ? "1.0" : "1.1";
+}
+
+bool is_check_step(const Statement& line) {
+    return is_among(line.keyword(), "http-check tcp-check") && is_among(line.peek(), "connect send expect");
+}
+
+void add_check_header(const std::string& name, const std::string& value, Params& params) {
+    if (lower(name) == "host") return void(params["host"] = value);
+    if (is_among(lower(name), "connection content-length")) return;
+    std::get<Words>(params.try_emplace("headers", Words()).first->second).push_back(name + ": " + value);
+}
+
+// Old versions had headers in the version: "HTTP/1.1\r\nHost: example.org".
+void read_http_check(const Statement& line, model::Check& check) {
+    check = {.kind = "http", .params = default_request()};
+    if (line.size() > 3) check.params["method"] = line.take(2);
+    if (line.size() > 2) check.params["path"] = line.take(line.size() > 3 ? 3 : 2);
+    if (line.size() > 4) check.params["http"] = http_version(line.peek(4));
+    std::string rest;
+    for (std::size_t at = 4; at < line.size(); ++at)
+        rest += line.take(at) + ' ';
+    for (const auto header : lines_of(rest))
+        if (const auto colon = header.find(':'); colon != header.npos)
+            add_check_header(std::string(header.substr(0, colon)), std::string(trim(header.substr(colon + 1))),
+                             check.params);
+}
+
+// Empty: the text is invalid, or it leaves no status.
+std::vector<StatusRange> parse_statuses(bool is_regex, const std::string& text, bool is_negated) {
+    const auto regex = Regex::compile(text);
+    if (!regex) return {};
+    std::vector<std::pair<std::uint64_t, std::uint64_t>> listed;
+    for (const auto& item : is_regex ? Words() : split_flags(text)) {
+        const auto first = parse_number(item.substr(0, item.find('-'))),
+                   last = parse_number(item.substr(item.find('-') + 1));
+        if (!first || !last) return {};
+        listed.emplace_back(*first, *last);
+    }
+    std::vector<StatusRange> out;
+    for (std::uint16_t status = 200; status < 600; ++status) {
+        const auto has_it = [status](const auto& range) { return range.first <= status && status <= range.second; };
+        const bool matches =
+            is_regex ? regex->search(std::to_string(status)) == Regex::Found::yes : std::ranges::any_of(listed, has_it);
+        if (matches == is_negated) continue;
+        if (out.empty() || out.back().last + 1 != status) out.push_back({status, status});
+        out.back().last = status;
+    }
+    return out;
+}
+
+// Returns the key that it has set. Empty: lvsd has none.
+std::string read_expectation(const Statement& line, Params& params) {
+    const bool is_negated = line.peek(2).starts_with('!');
+    const std::size_t at = line.peek(2) == "!" ? 3 : 2;
+    const auto kind = line.peek(at).substr(is_negated && at == 2 ? 1 : 0);
+    const auto& text = line.peek(at + 1);
+    std::string key = "status";
+    if (is_among(kind, "string rstring")) {
+        key = kind == "string" && !is_negated ? "body" : "body_regex";
+        params[key] =
+            is_negated ? fmt::format("\\A(?!(?s:.*?)(?:{}))", kind == "string" ? regex_for(text) : text) : text;
+        params.try_emplace("status", std::vector<StatusRange>{{200, 599}});
+    } else {
+        const auto statuses = parse_statuses(kind == "rstatus", text, is_negated);
+        if (!is_among(kind, "status rstatus") || statuses.empty()) return {};
+        params[key] = statuses;
+    }
+    for (std::size_t word = 2; word <= at + 1; ++word)
+        line.take(word);
+    return key;
+}
+
+void read_check_request(const Statement& line, Params& params) {
+    for (std::size_t at = 2; at < line.size(); ++at) {
+        const auto& word = line.peek(at);
+        if (is_among(word, "meth uri body")) {
+            params[word == "meth" ? "method" : word == "uri" ? "path" : "send"] = line.take(at + 1);
+        } else if (word == "hdr" && !line.peek(at + 2).contains('%')) {
+            add_check_header(line.take(at + 1), line.take(at + 2), params);
+            line.take(at++);
+        } else if (word == "ver") {
+            params["http"] = http_version(line.peek(at + 1));
+        } else if (word != "comment") {
+            continue;
+        }
+        line.take(at);
+        line.take(++at);
+    }
+}
+
+CheckSteps read_connect(const Statement& line) {
+    CheckSteps out{.follows_server = false, .seen = {"connect"}};
+    for (std::size_t at = 2; at < line.size(); ++at) {
+        const auto &word = line.peek(at), &value = line.peek(at + 1);
+        out.follows_server |= line.take_if(at, "default");
+        out.uses_tls |= line.take_if(at, "ssl");
+        out.sends_proxy |= line.take_if(at, "send-proxy");
+        line.take_if(at, "linger");
+        if (word == "port" && parse_port(value))
+            out.port = parse_port(value);
+        else if (word == "addr" && IpAddress::parse(value))
+            out.address = IpAddress::parse(value);
+        else if (word == "sni")
+            out.sni = value;
+        else if (word == "alpn" || (word == "proto" && is_among(value, "h1 h2")))
+            out.speaks_http2 = value == "h2";
+        else if (word != "comment")
+            continue;
+        line.take(at);
+        line.take(++at);
+    }
+    return out;
+}
+
+// `step` names the kind of the line.
+void warn_if_repeated(const Statement& line, const std::string& step, Proxy& proxy, const Scope& scope) {
+    if (!proxy.steps.seen.insert(step).second)
+        scope.warn(line.place,
+                   fmt::format("a check of lvsd has only one `{}`, so this one replaces the earlier one; add "
+                               "another check for that",
+                               step));
+}
+
+// lvsd sends one text and expects one.
+void read_dialogue(Params& params, const std::vector<const Statement*>& steps, const Scope& scope) {
+    for (const auto* step : steps) {
+        const bool sends = step->peek() == "send" && !params.contains("expect") && step->size() == 3;
+        const bool expects = step->peek(2) == "string" && !params.contains("expect") && step->size() == 4;
+        if (sends)
+            params["send"] = (params.contains("send") ? std::get<std::string>(params["send"]) : "") + step->peek(2);
+        if (expects) params["expect"] = step->peek(3);
+        if (!sends && !expects)
+            scope.warn(step->place,
+                       "this step of `tcp-check` is left out: a check of lvsd sends one text and expects one");
+    }
+}
+
+void add_check_tls(const Server& server, const std::string& sni, model::Check& out, const Scope& scope) {
+    out.kind = out.kind == "tcp" ? "tls" : out.kind == "http" ? "https" : out.kind;
+    if (out.kind == "redis" || out.kind == "ldap") out.params["tls"] = true;
+    if (!is_among(out.kind, "tls https redis ldap"))
+        return scope.warn(server.source->place, "the check of this server uses no TLS");
+    const auto& tls = server.tls;
+    const auto name = !sni.empty() ? sni : !server.check_name.empty() ? server.check_name : tls.name;
+    if (!name.empty()) out.params["server_name"] = name;
+    if (tls.verify == model::Verify::none || name.empty())
+        out.params["verify"] = false;
+    else if (!tls.ca.path.empty())
+        out.params["ca"] = tls.ca;
+    if (!tls.certificate.path.empty()) out.params["certificate"] = out.params["key"] = tls.certificate;
+}
+
+// The program gets the arguments and the fixed variables that HAProxy gave it.
+Params external_check(const Server& server, const Proxy& backend, const File& file) {
+    Words command{"/usr/bin/env", "HAPROXY_PROXY_NAME=" + backend.name, "HAPROXY_SERVER_NAME=" + server.source->peek()};
+    if (!backend.check_path.empty()) command.push_back("PATH=" + backend.check_path);
+    const bool listens = !backend.binds.empty() && !backend.binds.front().addresses.empty();
+    const auto own = listens ? backend.binds.front().addresses.front() : Endpoint{};
+    const std::string script =
+        "export HAPROXY_PROXY_ADDR=$1 HAPROXY_PROXY_PORT=$2 HAPROXY_SERVER_ADDR=$LVSD_CHECK_ADDRESS "
+        "HAPROXY_SERVER_PORT=$LVSD_CHECK_PORT; exec \"$0\" $1 $2 $LVSD_CHECK_ADDRESS $LVSD_CHECK_PORT";
+    command.insert(command.end(),
+                   {"/bin/sh", "-c", script, backend.check_command, listens ? to_string(own.address) : "NOT_USED",
+                    listens ? std::to_string(own.port) : "NOT_USED"});
+    return {{"command", command}, {"user", file.user}};
+}
+
+// HAProxy sends the header Host only if the file has it.
+void settle_request(Params& params, bool speaks_http2) {
+    auto& path = std::get<std::string>(params["path"]);
+    if (path.starts_with("http://") || path.starts_with("https://")) {
+        const auto begin = path.find("//") + 2;
+        const auto slash = std::min(path.find('/', begin), path.size());
+        params["host"] = path.substr(begin, slash - begin);
+        path = slash == path.size() ? "/" : path.substr(slash);
+    }
+    if (speaks_http2) params["http"] = std::string("2");
+    if (std::get<std::string>(params["http"]) == "1.1") params.try_emplace("host", std::string());
+}
+
+model::Check check_of(const Server& server, const Proxy& backend, const CheckSteps& steps, bool is_first,
+                      const Scope& scope) {
+    auto out = server.check;
+    const bool is_last = &steps == &backend.steps;
+    out.kind = backend.check_option == "tcp-check" && !is_last ? "tcp" : backend.check.kind;
+    if (out.kind == "http") {
+        out.params = steps.params;
+        out.params.merge(is_first ? Params(backend.check.params) : default_request());
+        settle_request(out.params, steps.speaks_http2 ||
+                                       (steps.follows_server && server.checks_http2.value_or(server.forces_http2)));
+    } else if (is_last) {
+        out.params = backend.check.params;
+    }
+    if (out.kind == "tcp") read_dialogue(out.params, steps.dialogue, scope);
+    const auto timeout = backend.timeouts.find("check");
+    const bool has_timeout = timeout != backend.timeouts.end() && timeout->second != Duration{};
+    out.timeout = std::clamp<Duration>(has_timeout ? timeout->second : out.interval, std::chrono::milliseconds(1),
+                                       std::chrono::hours(1));
+    out.fast_interval = std::min(out.fast_interval, out.interval);
+    if (out.kind == "script") return out;
+    const bool is_like_traffic = !out.port && !out.address;
+    if (steps.port) out.port = steps.port;
+    if (steps.address) out.address = steps.address;
+    if (steps.uses_tls || (steps.follows_server && server.checks_tls.value_or(server.tls.is_on && is_like_traffic)))
+        add_check_tls(server, steps.sni, out, scope);
+    using enum model::ProxyProtocol;
+    auto header = steps.follows_server && is_like_traffic ? server.proxy_protocol : off;
+    if (steps.sends_proxy || (steps.follows_server && server.checks_proxy))
+        header = std::max(server.proxy_protocol, v1);
+    const auto inherited = out.port || out.address ? off : server.proxy_protocol;
+    if (header != inherited) out.proxy_protocol = header;
+    return out;
+}
+
+}  // namespace
+
+// Since version 2.2 a section has either the steps of `defaults` or its own. `option httpchk` is a step, too.
+void begin_checks(std::span<const Statement> section, Proxy& proxy, const Scope& scope) {
+    bool has_option = false, has_request = false;
+    for (const auto& line : section) {
+        has_request |= line.keyword() == "http-check" && line.peek() == "send";
+        if (line.keyword() == "no" && line.peek(2) == proxy.check_option) proxy.check_option.clear();
+        if (line.keyword() != "option" || !kCheckKinds.contains(line.peek())) continue;
+        proxy.check_option = line.peek();
+        has_option = true;
+    }
+    if (!has_option && !proxy.check_option.empty() && std::ranges::none_of(section, is_check_step)) return;
+    if (!proxy.steps.seen.empty())
+        scope.note(section.front().place,
+                   "as since HAProxy 2.2, a section with its own check has no steps from `defaults`");
+    proxy.steps = {};
+    proxy.earlier_steps.clear();
+    if (has_request && proxy.check.kind == "http") proxy.check.params = default_request();
+}
+
+bool read_check(const Statement& line, Proxy& proxy, File& file) {
+    const auto &word = line.keyword(), &name = line.peek();
+    if (word == "option" && name == "httpchk") {
+        read_http_check(line, proxy.check);
+    } else if (word == "option" && kCheckKinds.contains(name)) {
+        proxy.check = {.kind = kCheckKinds.at(name)};
+        if (name == "ssl-hello-chk") proxy.check.params["verify"] = false;
+        if (line.take_if(2, "user")) proxy.check.params["user"] = line.take(3);
+        if (name == "smtpchk" && line.size() == 4) proxy.check.params["helo"] = line.peek(3);
+        if (name == "smtpchk" || name == "mysql-check") take_from(line, 2);
+    } else if (word == "no" && name == "option" && kCheckKinds.contains(line.peek(2))) {
+        proxy.check = {.kind = "tcp"};
+        line.take(2);
+    } else if (word == "external-check" && name == "path") {
+        proxy.check_path = line.take(2);
+    } else if (word == "external-check" && name == "command") {
+        proxy.check_command = line.take(2);
+        if (file.options.program_state && file.options.program_state(proxy.check_command) == ProgramState::missing)
+            file.scope.warn(line.place,
+                            "this program is missing, so its servers are down; install it, or write its path outside "
+                            "of the chroot");
+        file.scope.note(line.place,
+                        "the program gets the names, addresses and ports from HAProxy's variables, but no others; "
+                        "if it needs more rights, see `script_sandbox`");
+    } else if (is_check_step(line) && proxy.check_option != (word == "http-check" ? "httpchk" : "tcp-check")) {
+        file.scope.drop(line, false, fmt::format("HAProxy ignores `{}` without its option", word));
+    } else if (is_check_step(line) && name == "connect") {
+        if (!proxy.steps.seen.empty()) proxy.earlier_steps.push_back(proxy.steps);
+        proxy.steps = read_connect(line);
+    } else if (word == "http-check" && name == "expect") {
+        const auto key = read_expectation(line, proxy.steps.params);
+        if (key.empty()) return false;
+        warn_if_repeated(line, key, proxy, file.scope);
+    } else if (word == "http-check" && name == "send") {
+        read_check_request(line, proxy.steps.params);
+        warn_if_repeated(line, name, proxy, file.scope);
+    } else if (is_check_step(line)) {
+        proxy.steps.seen.insert(name);
+        proxy.steps.dialogue.push_back(&line);
+        take_from(line, 2);
+    } else if (word.ends_with("p-check") && is_among(name, "comment send-state")) {
+        file.scope.drop(line, false, "a check of lvsd has no comment, and sends no state");
+    } else {
+        return false;
+    }
+    line.take(0);
+    line.take(1);
+    return true;
+}
+
+std::vector<model::Check> checks_of(const Server& server, const Proxy& backend, const File& file, const Scope& scope) {
+    std::vector<model::Check> out;
+    if (server.is_checked) {
+        const auto add = [&](const CheckSteps& steps) {
+            auto check = check_of(server, backend, steps, out.empty(), scope);
+            if (std::ranges::count(out, check) == 0) out.push_back(std::move(check));
+        };
+        std::ranges::for_each(backend.earlier_steps, add);
+        add(backend.steps);
+        if (backend.check.kind == "script") out.back().params = external_check(server, backend, file);
+    }
+    if (server.has_agent)
+        out.push_back({.kind = "agent", .interval = server.agent_interval, .port = server.agent_port});
+    return out;
+}
+
+}  // namespace lvs::import_from::haproxy

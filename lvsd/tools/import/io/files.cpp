@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Reads the file to import, and the files that it includes. Finds the programs, users and addresses that they name.
+#include <crypt.h>
+#include <glob.h>
+#include <ifaddrs.h>
+#include <netinet/in.h>
+#include <pwd.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <filesystem>
+#include <fstream>
+#include <memory>
+
+#include "lvsd/base/io/read_script.hpp"
+#include "lvsd/base/io/resolved_path.hpp"
+#include "lvsd/config/model/model.hpp"
+#include "lvsd/proxy/io/certificate.hpp"
+#include "lvsd/proxy/io/server_tls.hpp"
+#include "lvsd/tools/import/import.hpp"
+
+namespace lvs::import_from {
+namespace {
+
+constexpr std::size_t kMaxSize = 16U << 20U;
+
+Result<std::string> read(const std::string& path) {
+    errno = 0;
+    std::ifstream file(path, std::ios::binary);
+    std::string out;
+    std::string part(65536, '\0');
+    while (file.read(part.data(), static_cast<std::streamsize>(part.size())), file.gcount() > 0) {
+        out.append(part, 0, static_cast<std::size_t>(file.gcount()));
+        if (out.size() > kMaxSize) return fail(std::errc::file_too_large, "read " + path);
+    }
+    if (!file.eof()) return fail_errno(errno != 0 ? errno : EIO, "read " + path);
+    return out;
+}
+
+// Returns nothing if one of the files cannot be read, so that the caller reports it.
+std::vector<SourceFile> read_matching(const std::string& pattern) {
+    std::vector<SourceFile> out;
+    glob_t found{};
+    bool is_whole = ::glob(pattern.c_str(), GLOB_BRACE | GLOB_MARK, nullptr, &found) == 0;
+    for (std::size_t i = 0; is_whole && i < found.gl_pathc; ++i) {
+        const std::string path = found.gl_pathv[i];
+        if (path.ends_with('/')) continue;
+        auto text = read(path);
+        is_whole = text.has_value();
+        if (text) out.push_back({path, std::move(*text)});
+    }
+    ::globfree(&found);
+    if (!is_whole) out.clear();
+    return out;
+}
+
+ProgramState program_state(const std::string& program) {
+    const bool is_name = program.find('/') == std::string::npos;
+    for (const char* folder : {"/usr/local/sbin/", "/usr/local/bin/", "/usr/sbin/", "/usr/bin/", "/sbin/", "/bin/"}) {
+        const auto path = is_name ? folder + program : program;
+        struct stat info {};
+        if (path.starts_with('/') && ::stat(path.c_str(), &info) == 0 && S_ISREG(info.st_mode) &&
+            (info.st_mode & 0111U) != 0)
+            return check_root_may_run({path}) ? ProgramState::usable : ProgramState::writable;
+    }
+    return ProgramState::missing;
+}
+
+bool has_user(const std::string& name) {
+    return ::getpwnam(name.c_str()) != nullptr;
+}
+
+std::vector<std::string> interfaces_with(const IpAddress& address) {
+    ifaddrs* list = nullptr;
+    if (::getifaddrs(&list) != 0) return {};
+    const auto family = address.is_v4() ? AF_INET : AF_INET6;
+    const auto at = address.is_v4() ? offsetof(sockaddr_in, sin_addr) : offsetof(sockaddr_in6, sin6_addr);
+    std::vector<std::string> out;
+    for (const auto* each = list; each != nullptr; each = each->ifa_next) {
+        if (each->ifa_addr == nullptr || each->ifa_addr->sa_family != family) continue;
+        const auto* bytes = reinterpret_cast<const std::uint8_t*>(each->ifa_addr) + at;
+        const std::string label = each->ifa_name;
+        if (std::equal(address.bytes().begin(), address.bytes().end(), bytes))
+            out.push_back(label.substr(0, label.find(':')));
+    }
+    ::freeifaddrs(list);
+    return out;
+}
+
+bool has_address(const IpAddress& address) {
+    return !interfaces_with(address).empty();
+}
+
+std::string hash_password(const std::string& password) {
+    const char* salt = ::crypt_gensalt("$6$", 0, nullptr, 0);
+    const char* hash = salt != nullptr ? ::crypt(password.c_str(), salt) : nullptr;
+    return hash != nullptr ? hash : "";
+}
+
+// The faults that lvsd finds only after it has parsed the file. The parser reports a missing authority or key.
+std::vector<std::string> tls_faults(const model::VirtualService& service) {
+    std::vector<std::string> out;
+    for (const auto& pattern : service.certificates) {
+        const auto found = read_matching(pattern);
+        if (found.empty() || !found.front().text.contains("BEGIN CERTIFICATE"))
+            out.push_back("no certificate can be read from " + pattern + "; put one there");
+    }
+    if (const auto text = read(service.tls.client_ca.path))
+        if (const auto added = proxy::add_authorities(proxy::TrustStore(X509_STORE_new()).get(), *text); !added)
+            out.push_back("lvsd refuses the file of `client_ca`: " + added.error().context);
+    std::vector<model::ServerTls> all{service.route_settings.tls};
+    for (const auto& route : service.routes)
+        if (std::ranges::count(all, route.settings.tls) == 0) all.push_back(route.settings.tls);
+    for (auto& tls : all) {
+        for (auto* file : {&tls.ca, &tls.certificate})
+            if (const auto text = read(file->path)) file->text = std::make_shared<const std::string>(*text);
+        if (!tls.ca.text && !tls.certificate.text) continue;
+        if (const auto fault = proxy::tls_fault(tls); !fault.empty()) out.push_back("lvsd refuses a file: " + fault);
+    }
+    return out;
+}
+
+}  // namespace
+
+Result<Imported> import_files(const std::vector<std::string>& paths, std::span<const KindSpec> kinds,
+                              std::string host) {
+    std::vector<std::pair<Format, SourceFile>> files;
+    std::error_code ignored;
+    Options options{std::move(host), read_matching, program_state,
+                    has_user,        has_address,   std::filesystem::current_path(ignored)};
+    options.interfaces_with = interfaces_with;
+    options.read_script = read_script;
+    options.has_cipher = [](const std::string& list) { return proxy::cipher_fault(list).empty(); };
+    options.tls_faults = tls_faults;
+    options.hash_password = hash_password;
+    for (const auto& path : paths) {
+        const auto text = read(path);
+        if (!text) return std::unexpected(text.error());
+        const auto format = recognise(*text);
+        if (std::ranges::any_of(files, [format](const auto& each) { return each.first == format; }))
+            return fail(std::errc::invalid_argument,
+                        "import " + path + ": an earlier file has the same format; join the two with cat");
+        files.push_back({format, {path, *text}});
+    }
+    std::ranges::sort(files, {}, [](const auto& each) { return each.first; });
+    auto out = import_texts(files, kinds, options);
+    if (!out.is_recognised)
+        return fail(std::errc::invalid_argument,
+                    "import " + files.front().second.path +
+                        ": expected a keepalived.conf, a haproxy.cfg, an ldirectord.cf or the output of ipvsadm -S");
+    return out;
+}
+
+}  // namespace lvs::import_from

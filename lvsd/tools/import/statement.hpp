@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Private to lvs_import: the words of the input, and the account of their use. All formats become Statements.
+//
+// A word leaves the account in two ways only. A translation takes it, or a Scope drops its statement, which always adds
+// a remark. report_untaken() turns every other word into a LOOK. So a translation that does not know an argument, or
+// cannot parse it, only has to leave it alone. Statements cannot be copied: a copy would have an account of its own.
+// The LOOK for a lost word makes the result unsafe if Draft::may_protect says so.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "lvsd/tools/import/draft.hpp"
+
+namespace lvs::import_from {
+
+// A line: its words, and the statements between the braces that follow. Word 0 is the keyword. A word that does not
+// exist is empty.
+class Statement {
+public:
+    Statement(Words words, Place where) : place(where), words_(std::move(words)), is_taken_(words_.size()) {}
+    Statement(Statement&&) = default;
+    Statement& operator=(Statement&&) = default;
+
+    [[nodiscard]] std::size_t size() const { return words_.size(); }
+    [[nodiscard]] const std::string& peek(std::size_t at = 1) const;  // leaves the word in the account
+    [[nodiscard]] const std::string& keyword() const { return peek(0); }
+    // Call these only for a word that reaches the result.
+    const std::string& take(std::size_t at = 1) const;
+    bool take_if(std::size_t at, std::string_view word) const;
+
+    [[nodiscard]] bool is_taken(std::size_t at) const { return at >= size() || is_taken_[at]; }
+    [[nodiscard]] std::string text() const;  // for remarks: the line in backquotes, without a password
+
+    Place place;
+    std::vector<Statement> block;
+    bool has_block = false;
+
+private:
+    friend class Scope;
+    void take_all() const;
+
+    Words words_;
+    mutable std::vector<bool> is_taken_;
+};
+
+// The part of the result that remarks are about.
+class Scope {
+public:
+    explicit Scope(Draft& draft, Target target = {}) : draft_(&draft), target_(std::move(target)) {}
+    [[nodiscard]] Scope at(std::string key) const { return Scope(*draft_, {target_.table, std::move(key)}); }
+
+    // As in Draft. These take no word.
+    void note(Place place, std::string text) const { draft_->note(place, target_, std::move(text)); }
+    void warn(Place place, std::string text) const { draft_->warn(place, target_, std::move(text)); }
+    void unsafe(Place place, const std::string& text) const { draft_->unsafe(place, target_, text); }
+    void report_loss(const Statement& statement, const std::string& text) const;  // warn() or unsafe()
+
+    // These take all words of the statement and of its block.
+    void drop(const Statement& statement, bool matters, std::string text) const;
+    void ignore(const Statement& statement, std::string_view why) const;     // keepalived ignores it, too
+    void leave_out(const Statement& statement, std::string_view why) const;  // a LOOK
+
+    // Returns the nearest value within lvsd's limits, with a LOOK if that is another value.
+    [[nodiscard]] Duration fit(Duration value, Duration least, Duration max, const Statement& source) const;
+    [[nodiscard]] std::int64_t fit(std::int64_t value, std::int64_t least, std::int64_t max,
+                                   const Statement& source) const;
+
+private:
+    Draft* draft_;
+    Target target_;
+};
+
+// Adds a LOOK for each statement with words that nothing has taken.
+void report_untaken(const std::vector<Statement>& statements, Draft& draft);
+
+}  // namespace lvs::import_from
