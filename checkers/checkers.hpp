@@ -101,6 +101,7 @@ struct Verdict {
     // A run that fails with an obstacle got no answer. A run that passes with one got its answer in another way.
     Finding finding{};
     std::optional<Endpoint> named_primary = std::nullopt;  // the answer of a Voter
+    bool passes_at_first = false;                          // only if unchecked: a check without a state becomes up
 
     [[nodiscard]] static Verdict good(std::string why);
     [[nodiscard]] static Verdict bad(std::string why, ServerCondition condition = ServerCondition::unfit);
@@ -146,7 +147,7 @@ public:
     virtual Verdict on_error(int error_number, const Progress& progress);
     virtual Verdict on_deadline(const Progress& progress);
     virtual Verdict on_command(const runner::CommandEnd& end);  // Transport::command
-    virtual Verdict on_file(const runner::WatchedFile& file);   // Transport::file; ignores rise and fall
+    virtual Verdict on_file(const runner::WatchedFile& file);   // Transport::local; ignores rise and fall
 
     // Returns the goodbye that the protocol allows at this point. It is the last call into a connected probe, and comes
     // however the run ends: with any verdict, or without one.
@@ -156,9 +157,23 @@ public:
 // The transport of a run. With icmp, the probe exchanges whole ICMP messages with the target, starting at the type
 // byte. It fills in the identifier, the sequence number and, for IPv4, the checksum (for IPv6 the kernel does). It
 // receives all echo replies from the target, including replies to other programs. ICMP errors arrive by on_error().
-// command and file have no socket: the daemon's runner (client.hpp) runs the plan's command or watches its file, and
+// command and local have no socket: the daemon (client.hpp) runs the plan's command or watches its fact, and
 // the probe gets the outcome.
-enum class Transport : std::uint8_t { tcp, udp, icmp, command, file };
+enum class Transport : std::uint8_t { tcp, udp, icmp, command, local };
+
+// The facts of this host that a check of Transport::local can ask for. The probe gets each as a runner::WatchedFile, whose
+// error is 0 if the thing exists and ENOENT if it does not. The text of an error may say more.
+struct LocalFile {
+    std::string path;
+};
+struct LocalProcess {
+    std::string name;
+};
+struct LocalRoute {
+    Prefix to;
+    std::uint32_t table = 0;
+};
+using LocalFact = std::variant<LocalFile, LocalProcess, LocalRoute>;
 
 class Plan;
 using PlanPtr = std::shared_ptr<const Plan>;
@@ -178,9 +193,9 @@ public:
     [[nodiscard]] virtual Transport transport() const { return Transport::tcp; }
     // True if a TCP connection ends with a reset, and not in order. `has_header`: it begins with a PROXY header.
     [[nodiscard]] virtual bool closes_by_reset(bool /*has_header*/) const { return false; }
-    // For Transport::command and Transport::file.
+    // For Transport::command and Transport::local.
     [[nodiscard]] virtual runner::Command command(const Endpoint& target) const;  // the caller sets the timeout
-    [[nodiscard]] virtual std::string file() const { return ""; }
+    [[nodiscard]] virtual LocalFact fact() const { return {}; }
     // The plan outlives the probe. `seed` is for probes that need a number that an attacker cannot guess.
     [[nodiscard]] virtual std::unique_ptr<Probe> start(const Endpoint& target, std::uint64_t seed) const = 0;
 

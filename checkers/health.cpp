@@ -54,7 +54,7 @@ Advice settled_advice(const Verdict& verdict, const HealthCounter& health, Healt
 }
 
 Assessment::Assessment(const CheckSpec& spec, Transport transport)
-    : health_(transport == Transport::file ? 1 : spec.rise, transport == Transport::file ? 1 : spec.fall, spec.start),
+    : health_(transport == Transport::local ? 1 : spec.rise, transport == Transport::local ? 1 : spec.fall, spec.start),
       standby_(spec.fall, spec.fall, spec.initial_advice == Advice::standby ? Health::up : Health::down),
       present_(1, spec.fall, spec.start == Health::unknown ? Health::unknown : Health::up),
       answer_(spec.initial_finding) {
@@ -70,6 +70,7 @@ bool Assessment::on_verdict(Verdict verdict) {
     };
     const auto before = result();
     if (verdict.outcome == Outcome::unchecked) {
+        if (verdict.passes_at_first && health_.state() == Health::unknown) health_.reset(Health::up);
         verdict.weight_percent = last_.weight_percent;
         verdict.advice = last_.advice;
         verdict.finding = last_.finding;

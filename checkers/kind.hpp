@@ -11,41 +11,60 @@
 
 namespace lvs::checkers {
 
+// How a kind uses TLS.
+struct TlsUse {
+    std::string default_name{};       // expected in the certificate without `server_name`; empty: the address
+    std::vector<std::string> alpn{};  // the protocols offered
+    bool alpn_required = false;       // the server must choose one of them
+};
+
+// The two halves of a check with STARTTLS. `before` passes when the server has agreed to begin the handshake.
+struct StartTls {
+    PlanPtr before;
+    PlanPtr inside;
+};
+
+// The layers below a kind. kinds.cpp adds their keys to every kind that speaks TCP, and wraps its plans in them.
+// The lowest layer is the PROXY header, which the driver sends.
+struct Layers {
+    enum class Tls : std::uint8_t {
+        optional,    // with `tls = true`
+        always,      // there is no such key
+        in_library,  // the vendor's library speaks it, and the kind has its own keys
+    };
+    Tls tls = Tls::optional;
+    TlsUse (*tls_use)(const Params& params) = nullptr;     // null: no name and no ALPN
+    StartTls (*starttls)(const Params& params) = nullptr;  // null: the protocol has none
+};
+
 struct Kind {
-    KindSpec spec;
+    KindSpec spec;  // kinds.cpp sets `validate`
     Result<PlanPtr> (*make_plan)(const Params& params);
+    Layers layers{};
 };
 
 extern const Kind kTcp;
+extern const Kind kTls;
 extern const Kind kHttp;
+extern const Kind kHttps;
+extern const Kind kGrpc;
 extern const Kind kUdp;
 extern const Kind kDns;
 extern const Kind kIcmp;
+extern const Kind kSmtp;
 extern const Kind kAgent;
 extern const Kind kScript;
 extern const Kind kFile;
-[[nodiscard]] const Kind& tls_kind();
-[[nodiscard]] const Kind& https_kind();
-[[nodiscard]] const Kind& grpc_kind();
-[[nodiscard]] const Kind& smtp_kind();
+extern const Kind kProcess;
+extern const Kind kRoute;
 [[nodiscard]] const Kind& mysql_kind();
 [[nodiscard]] const Kind& postgres_kind();
 [[nodiscard]] const Kind& redis_kind();
 [[nodiscard]] std::span<const Kind> dialog_kinds();  // dialog_kinds.cpp
 
-[[nodiscard]] std::span<const KeySpec> http_keys();
-[[nodiscard]] Result<PlanPtr> make_http_plan(const Params& params, bool inside_tls);
-
 // For KindSpec::speaks.
 [[nodiscard]] inline std::string_view speaks_tcp(const Params& /*params*/) {
     return "tcp";
-}
-
-// For KindSpec::validate: keys are valid if a plan can be made of them.
-template <Result<PlanPtr> (*MakePlan)(const Params&)>
-[[nodiscard]] Result<void> validate_by(const Params& params) {
-    if (const auto plan = MakePlan(params); !plan) return std::unexpected(plan.error());
-    return {};
 }
 
 // Fails if one of `keys` is set; `why` follows its name. For this purpose KindSpec::validate also gets the general keys
@@ -59,6 +78,14 @@ template <class T>
     const auto* found = param<T>(params, key);
     return found ? *found : std::move(fallback);
 }
+
+// Returns whether the probe of a kind runs inside TLS from its first byte.
+[[nodiscard]] inline bool uses_tls(const Params& params) {
+    return value_or<bool>(params, "tls", false);
+}
+
+// Returns the name that a certificate needs for this value of Host. It has no port, and is empty for an address.
+[[nodiscard]] std::string name_of_host(const std::string& host);
 
 [[nodiscard]] inline std::span<const std::uint8_t> as_bytes(std::string_view text) {
     return {reinterpret_cast<const std::uint8_t*>(text.data()), text.size()};

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
+#include <list>
 #include <vector>
 
 #include "checkers/kind.hpp"
 #include "checkers/reason.hpp"
+#include "checkers/tls/tls.hpp"
 #include "checkers/wire.hpp"
 
 namespace lvs::checkers {
@@ -12,8 +14,8 @@ namespace {
 // All kinds of checks, in the order of the manual.
 std::span<const Kind* const> all() {
     static const std::vector<const Kind*> all = [] {
-        std::vector<const Kind*> out{&kTcp,  &kHttp, &https_kind(), &tls_kind(),   &grpc_kind(),     &kUdp,
-                                     &kIcmp, &kDns,  &smtp_kind(),  &mysql_kind(), &postgres_kind(), &redis_kind()};
+        std::vector<const Kind*> out{&kTcp,  &kHttp, &kHttps, &kTls,         &kGrpc,           &kUdp,
+                                     &kIcmp, &kDns,  &kSmtp,  &mysql_kind(), &postgres_kind(), &redis_kind()};
         for (const auto& kind : dialog_kinds())
             out.push_back(&kind);
         out.insert(out.end(), {&kAgent, &kScript, &kFile});
@@ -25,7 +27,45 @@ std::span<const Kind* const> all() {
 const Kind* find_kind(std::string_view name) {
     for (const auto* kind : all())
         if (kind->spec.kind == name) return kind;
+    for (const auto* only_for_trackers : {&kProcess, &kRoute})
+        if (only_for_trackers->spec.kind == name) return only_for_trackers;
     return nullptr;
+}
+
+// The kind udp can check through a service, too, so `speaks` alone does not tell.
+bool has_layers(const Kind& kind) {
+    return kind.spec.speaks != nullptr && &kind != &kUdp && kind.layers.tls != Layers::Tls::in_library;
+}
+
+std::vector<KeySpec> keys_of(const Kind& kind) {
+    std::vector<KeySpec> keys(kind.spec.keys.begin(), kind.spec.keys.end());
+    if (!has_layers(kind)) return keys;
+
+    if (kind.layers.tls == Layers::Tls::optional) keys.push_back(kTlsKey);
+    if (kind.layers.starttls != nullptr) keys.push_back(kStartTlsKey);
+    keys.insert(keys.end(), tls_keys().begin(), tls_keys().end());
+    return keys;
+}
+
+Result<PlanPtr> make_layered_plan(const Kind& kind, Params params) {
+    if (kind.layers.tls == Layers::Tls::always) params["tls"] = true;
+    auto plan = kind.make_plan(params);
+    if (!plan) return plan;
+
+    const auto use = kind.layers.tls_use != nullptr ? kind.layers.tls_use(params) : TlsUse{};
+    if (value_or<bool>(params, "starttls", false) && kind.layers.starttls != nullptr)
+        return with_starttls(kind.layers.starttls(params), params, use);
+    if (uses_tls(params)) return with_tls(*std::move(plan), params, use);
+
+    const auto unused =
+        refuse_tls_keys(params, kind.layers.starttls != nullptr ? "starttls = true or tls = true" : "tls = true");
+    if (!unused) return std::unexpected(unused.error());
+    return plan;
+}
+
+Result<void> validate_params(std::string_view kind, const Params& params) {
+    if (const auto plan = make_plan(kind, params); !plan) return std::unexpected(plan.error());
+    return {};
 }
 
 Result<void> validate_times(const CheckSpec& spec) {
@@ -43,9 +83,13 @@ Result<void> validate_times(const CheckSpec& spec) {
 
 std::span<const KindSpec> kinds() {
     static const std::vector<KindSpec> specs = [] {
+        static std::list<std::vector<KeySpec>> keys;  // the specs point into it
         std::vector<KindSpec> out;
-        for (const auto* kind : all())
-            out.push_back(kind->spec);
+        for (const auto* kind : all()) {
+            auto& spec = out.emplace_back(kind->spec);
+            spec.keys = keys.emplace_back(keys_of(*kind));
+            spec.validate = validate_params;
+        }
         return out;
     }();
     return specs;
@@ -54,7 +98,7 @@ std::span<const KindSpec> kinds() {
 Result<PlanPtr> make_plan(std::string_view kind, const Params& params) {
     const auto* found = find_kind(kind);
     if (!found) return fail(std::errc::invalid_argument, "no check kind " + excerpt(kind));
-    return found->make_plan(params);
+    return has_layers(*found) ? make_layered_plan(*found, params) : found->make_plan(params);
 }
 
 Result<void> refuse_keys(const Params& params, std::initializer_list<std::string_view> keys, std::string_view why) {
@@ -68,7 +112,7 @@ bool is_sql(std::string_view kind) {
 }
 
 bool needs_privileged_socket(const CheckSpec& spec, Transport transport) {
-    if (transport == Transport::command || transport == Transport::file) return false;
+    if (transport == Transport::command || transport == Transport::local) return false;
     return spec.fwmark || !spec.interface.empty() || spec.via_server || transport == Transport::icmp;
 }
 
@@ -82,9 +126,7 @@ Result<void> validate_settings(const CheckSpec& spec) {
 
 Result<void> validate(const CheckSpec& spec) {
     if (auto settings = validate_settings(spec); !settings) return settings;
-    const auto plan = make_plan(spec.kind, spec.params);
-    if (!plan) return std::unexpected(plan.error());
-    return {};
+    return validate_params(spec.kind, spec.params);
 }
 
 }  // namespace lvs::checkers

@@ -38,7 +38,7 @@ public:
     }
 
 private:
-    using Known = std::map<wire::Bytes, Transition>;
+    using Known = std::map<Datagram, Transition>;
 
     static CheckSpec without_question(const CheckSpec& spec) {
         CheckSpec out{{.kind = spec.kind, .fwmark = spec.fwmark}};
@@ -46,8 +46,8 @@ private:
         out.via_server = spec.via_server;
         return out;
     }
-    static wire::Bytes target_of(const CheckSpec& spec) { return wire::encode_spec(without_question(spec)); }
-    static wire::Bytes question_of(const CheckSpec& spec) {
+    static Datagram target_of(const CheckSpec& spec) { return wire::encode_spec(without_question(spec)); }
+    static Datagram question_of(const CheckSpec& spec) {
         auto out = without_question(spec);
         out.source = spec.source;
         out.interface = spec.interface;
@@ -55,7 +55,7 @@ private:
         out.params = spec.params;
         return wire::encode_spec(out);
     }
-    static void note(Known& known, wire::Bytes key, const Transition& last) {
+    static void note(Known& known, Datagram key, const Transition& last) {
         const auto [at, is_new] = known.try_emplace(std::move(key), last);
         if (!is_new && !is_same_result(at->second, last)) at->second = {};
     }

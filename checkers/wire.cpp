@@ -9,14 +9,17 @@ namespace lvs::checkers::wire {
 
 namespace {
 
-constexpr std::uint8_t kFirstToWorker = 1, kFirstFromWorker = 16;  // type bytes
-
 // Accepts only printable reasons: they reach logs and the bus, and an attacker may control the worker.
 bool is_valid_reason(const std::string& text) {
     return text.size() <= kMaxReason && std::ranges::all_of(text, [](char c) { return c >= ' ' && c <= '~'; });
 }
 
+}  // namespace
+
 struct Rules : CommonRules {
+    using Count = std::uint32_t;
+    static constexpr std::uint64_t kMeaning = 10;
+
     using CommonRules::validate;
     static bool validate(Outcome outcome) { return outcome <= Outcome::unchecked; }
     static bool validate(const Transition& transition) { return is_valid_reason(transition.reason); }
@@ -43,70 +46,38 @@ struct Rules : CommonRules {
     static void read(WireReader& in, Transition& transition) {
         for_each_sent(transition, [&in](auto& member) { Codec<Rules>::read(in, member); });
     }
-
-    // Lists have no count, so that Batch can append to them. They end with the message, and are never empty.
-    template <class Entry>
-    static void write(WireWriter& out, const std::vector<Entry>& list) {
-        for (const auto& entry : list)
-            Codec<Rules>::write(out, entry);
-    }
-    template <class Entry>
-    static void read(WireReader& in, std::vector<Entry>& list) {
-        do {
-            Codec<Rules>::read(in, list.emplace_back());
-        } while (in.ok() && !in.is_at_end());
-    }
 };
 
-// The message that lists entries of this type.
-template <class Entry>
-using ListOf =
-    std::conditional_t<std::same_as<Entry, CheckSpec>, Put,
-                       std::conditional_t<std::same_as<Entry, CheckId>, Drop,
-                                          std::conditional_t<std::same_as<Entry, Transition>, Changes, Statuses>>>;
+bool Put::add(const CheckSpec& check) {
+    if (checks.size() == kMaxEntries) return false;
 
-}  // namespace
+    std::vector<FileText> new_files;
+    for (const auto& [key, value] : check.params) {
+        const auto* file = std::get_if<FileText>(&value);
+        if (file == nullptr) continue;
 
-Bytes encode(const ToWorker& message) {
-    return Codec<Rules>::encode(message, kFirstToWorker);
-}
-Bytes encode(const FromWorker& message) {
-    return Codec<Rules>::encode(message, kFirstFromWorker);
-}
-Result<ToWorker> decode_to_worker(std::span<const std::uint8_t> bytes) {
-    return Codec<Rules>::decode<ToWorker>(bytes, "malformed checker message", kFirstToWorker);
-}
-Result<FromWorker> decode_from_worker(std::span<const std::uint8_t> bytes) {
-    return Codec<Rules>::decode<FromWorker>(bytes, "malformed checker message", kFirstFromWorker);
-}
-
-template <class Entry>
-Batch<Entry>::Batch() : bytes_(encode(ListOf<Entry>{})) {}
-
-template <class Entry>
-bool Batch<Entry>::add(const Entry& entry) {
-    const auto before = bytes_.size();
-    WireWriter out(bytes_);
-    Codec<Rules>::write(out, entry);
-    if (bytes_.size() > kMaxMessage) {
-        bytes_.resize(before);
-        return false;
+        const auto known = std::ranges::find(files, file->path, &FileText::path);
+        if (known == files.end())
+            new_files.push_back(*file);
+        else if (*known != *file)
+            return false;
     }
-    ++count_;
+
+    files.insert(files.end(), new_files.begin(), new_files.end());
+    checks.push_back(check);
     return true;
 }
 
-template <class Entry>
-Bytes Batch<Entry>::take() {
-    Bytes out{bytes_.front()};
-    out.swap(bytes_);
-    count_ = 0;
-    return out;
+void Put::link_files() {
+    for (auto& check : checks)
+        for (auto& [key, value] : check.params)
+            if (auto* file = std::get_if<FileText>(&value)) {
+                const auto sent = std::ranges::find(files, file->path, &FileText::path);
+                if (sent != files.end()) *file = *sent;
+            }
 }
 
-template class Batch<CheckSpec>;
-template class Batch<CheckId>;
-template class Batch<Transition>;
-template class Batch<Status>;
-
 }  // namespace lvs::checkers::wire
+
+template struct lvs::WorkerProtocol<lvs::checkers::wire::ToWorker, lvs::checkers::wire::FromWorker,
+                                    lvs::checkers::wire::Rules>;

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The protocol between the daemon and its checker workers. Each message is one datagram on a SOCK_SEQPACKET pair.
+// The protocol between the daemon and its checker workers (lvsd/base/protocol.hpp).
 //
 //   daemon -> worker   Put (checks to add or change), Drop (checks to forget), Sockets, CommandDone,
 //                      FileHolds (answers to Ask), RunNow (checks whose next run begins at once)
-//   worker -> daemon   Hello (first message), Changes (transitions), Statuses (last results), Heartbeat (once
+//   worker -> daemon   Changes (transitions), Statuses (last results), Heartbeat (once
 //                      a second), Ask (checks that are about to run and need something of the daemon)
 //
 // A worker asks for sockets by the id of a check, and the daemon makes them from its own copy of the check. So an
@@ -12,12 +12,7 @@
 // for many checks in one message. The answer carries the sockets (SCM_RIGHTS), one for each entry without an error, in
 // the order of the entries. If a check has changed before its answer comes, the worker closes the socket.
 //
-// A message is a type byte and its body, encoded with codec.hpp. No worker outlives its daemon, and both ends
-// come from one build, so there is no negotiation: Hello's version must be equal. The receiver refuses any message that
-// encode() could not have made. The daemon kills a worker that sends one.
-//
-// Lists are cut into messages of at most kMaxMessage bytes by Batch. Ids are dense small numbers chosen by
-// the daemon; the worker uses them as indices, bounded by kMaxChecks.
+// Ids are dense small numbers that the daemon chooses. The worker uses them as indices, bounded by kMaxChecks.
 #pragma once
 
 #include <cstdint>
@@ -28,6 +23,7 @@
 
 #include "checkers/checkers.hpp"
 #include "checkers/lag.hpp"
+#include "lvsd/base/protocol.hpp"
 
 namespace lvs::checkers {
 
@@ -76,16 +72,22 @@ struct CheckInfo {
 
 namespace lvs::checkers::wire {
 
-inline constexpr std::size_t kMaxMessage = std::size_t{96} * 1024;
 inline constexpr std::uint32_t kMaxChecks = 1'000'000;
-inline constexpr std::uint32_t kVersion = 9;
+// So many checks, changes or statuses fit into one report, and a worker takes them without holding up its runs.
+inline constexpr std::size_t kMaxEntries = 250;
 inline constexpr std::size_t kMaxAsks = 1024;    // in one message
 inline constexpr std::size_t kMaxSockets = 250;  // in one message; the kernel takes 253
 
-using Bytes = std::vector<std::uint8_t>;
-
+// Thousands of checks can name the same large file. So the message has each text once, and the checks have only its path.
 struct Put {
-    std::vector<CheckSpec> checks;
+    std::vector<CheckSpec> checks{};
+    std::vector<FileText> files{};
+
+    // Returns false, and adds nothing, if the message is full or has another text for one of the check's paths.
+    [[nodiscard]] bool add(const CheckSpec& check);
+    // Gives the checks of a decoded message the texts of their files.
+    void link_files();
+
     friend bool operator==(const Put&, const Put&) = default;
 };
 struct Drop {
@@ -121,11 +123,6 @@ struct RunNow {
 };
 using ToWorker = std::variant<Put, Drop, Sockets, CommandDone, FileHolds, RunNow>;
 
-struct Hello {
-    std::uint32_t version = kVersion;
-    std::uint32_t max_files = 0;  // how many runs can be under way at once
-    friend bool operator==(const Hello&, const Hello&) = default;
-};
 struct Changes {
     std::vector<Transition> transitions;
     friend bool operator==(const Changes&, const Changes&) = default;
@@ -151,32 +148,18 @@ struct Ask {
     std::vector<CheckId> ids;
     friend bool operator==(const Ask&, const Ask&) = default;
 };
-using FromWorker = std::variant<Hello, Changes, Statuses, Heartbeat, Ask>;
+using FromWorker = std::variant<Changes, Statuses, Heartbeat, Ask>;
 
-[[nodiscard]] Bytes encode(const ToWorker& message);
-[[nodiscard]] Bytes encode(const FromWorker& message);
-[[nodiscard]] Result<ToWorker> decode_to_worker(std::span<const std::uint8_t> bytes);
-[[nodiscard]] Result<FromWorker> decode_from_worker(std::span<const std::uint8_t> bytes);
+struct Rules;
+using Protocol = WorkerProtocol<ToWorker, FromWorker, Rules>;
 
 // True if every text and list is short enough for a message. The encoders require this.
 [[nodiscard]] bool is_encodable(const CheckSpec& spec);
-// Encodes a spec without its initial weight and advice. The bytes are the same in every process.
-[[nodiscard]] Bytes encode_spec(const CheckSpec& spec);
-
-// Collects entries of one list message until it is full. Entry: CheckSpec, CheckId, Transition or Status.
-template <class Entry>
-class Batch {
-public:
-    Batch();
-    // False, and nothing added, when the message would grow beyond kMaxMessage.
-    [[nodiscard]] bool add(const Entry& entry);
-    [[nodiscard]] bool is_empty() const { return count_ == 0; }
-    // Returns the message and empties the batch.
-    [[nodiscard]] Bytes take();
-
-private:
-    Bytes bytes_;
-    std::uint32_t count_ = 0;
-};
+// Encodes a spec without its initial weight and advice, and without the texts of its files. The bytes are the same in every
+// process.
+[[nodiscard]] Datagram encode_spec(const CheckSpec& spec);
 
 }  // namespace lvs::checkers::wire
+
+extern template struct lvs::WorkerProtocol<lvs::checkers::wire::ToWorker, lvs::checkers::wire::FromWorker,
+                                           lvs::checkers::wire::Rules>;

@@ -15,7 +15,7 @@ constexpr std::size_t kMaxKind = 32;
 constexpr std::size_t kMaxInterface = 15;  // IFNAMSIZ - 1
 constexpr std::size_t kMaxText = 32768;
 constexpr std::size_t kMaxList = 64;
-constexpr std::size_t kMaxSpec = kMaxMessage / 2;
+constexpr std::size_t kMaxSpec = std::size_t{48} * 1024;
 
 // These bytes must stay the same across upgrades: see settings_of(). So a new alternative of ParamValue goes last.
 struct SpecRules : CommonRules {
@@ -31,14 +31,10 @@ struct SpecRules : CommonRules {
     static void write(WireWriter& out, const std::optional<Fwmark>& mark) { out.number(mark ? mark->value() : 0U); }
     static void read(WireReader& in, std::optional<Fwmark>& mark) { mark = Fwmark::make(in.number<std::uint32_t>()); }
 
-    static void write(WireWriter& out, const FileText& file) {
-        out.text(file.path);
-        out.text(file.text ? std::string_view(*file.text) : std::string_view());
-    }
+    static void write(WireWriter& out, const FileText& file) { out.text(file.path); }
     static void read(WireReader& in, FileText& file) {
         file.path = in.text();
-        file.text = std::make_shared<const std::string>(in.text());
-        if (!validate(file.path) || !validate(*file.text)) in.refuse();
+        if (!validate(file.path)) in.refuse();
     }
 };
 
@@ -48,11 +44,7 @@ struct ValueSize {
         if (value.size() > kMaxText) return std::nullopt;
         return value.size() + 2;
     }
-    std::optional<std::size_t> operator()(const FileText& value) const {
-        const auto size = value.text ? value.text->size() : 0;
-        if (value.path.size() > kMaxText || size > kMaxText) return std::nullopt;
-        return value.path.size() + size + 4;
-    }
+    std::optional<std::size_t> operator()(const FileText& value) const { return (*this)(value.path); }
     template <class T>
     std::optional<std::size_t> operator()(const std::vector<T>& list) const {
         if (list.size() > kMaxList) return std::nullopt;
@@ -123,8 +115,8 @@ void read_spec(WireReader& in, CheckSpec& spec) {
     if (spec.kind.size() > kMaxKind || spec.interface.size() > kMaxInterface) in.refuse();
 }
 
-Bytes encode_spec(const CheckSpec& spec) {
-    Bytes bytes;
+Datagram encode_spec(const CheckSpec& spec) {
+    Datagram bytes;
     WireWriter out(bytes);
     write_all(out, std::tuple_cat(std::tie(spec.id, spec.start), settings_of(spec)));
     if (spec.proxy_protocol) write_all(out, std::tie(spec.proxy_protocol));

@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "checkers/http/grpc_message.hpp"
-#include "checkers/http/http2.hpp"
+#include "checkers/http/http_exchange.hpp"
 #include "checkers/http/http_request.hpp"
+#include "checkers/kind.hpp"
 #include "checkers/reason.hpp"
-#include "checkers/tls/tls.hpp"
 
 namespace lvs::checkers {
 
@@ -30,18 +30,12 @@ constexpr std::array kGrpcKeys{
             .doc = "The authority of the call (the Host of HTTP/2).",
             .example = "\"grpc.example.org\"",
             .otherwise = "the address of the server"},
-    KeySpec{.key = "tls",
-            .type = ValueType::boolean,
-            .fallback = "false",
-            .doc = "Whether to use TLS. ALPN then negotiates HTTP/2.",
-            .example = "true"},
 };
 
 struct GrpcPlan final : Plan {
     HttpRequest request;
     std::string service;
     std::string host;
-    bool inside_tls = false;
     [[nodiscard]] std::unique_ptr<Probe> start(const Endpoint& target, std::uint64_t seed) const override;
 };
 
@@ -49,8 +43,8 @@ class GrpcProbe final : public Probe {
 public:
     GrpcProbe(const GrpcPlan& plan, const Endpoint& target)
         : plan_(plan),
-          exchange_(plan.request, plan.host.empty() ? host_of(target, plan.inside_tls ? 443 : 80) : plan.host,
-                    plan.inside_tls ? "https" : "http", true) {}
+          exchange_(plan.request, plan.host.empty() ? host_of(target, plan.request.is_encrypted ? 443 : 80) : plan.host,
+                    true) {}
 
     Step on_connected() override { return Step::send(output_ = exchange_.take_output()); }
 
@@ -78,7 +72,7 @@ private:
     }
 
     [[nodiscard]] Verdict evaluate() const {
-        if (const auto& status = exchange_.grpc_status(); status != "0") return evaluate_status(status);
+        if (const std::string status(exchange_.field("grpc-status")); status != "0") return evaluate_status(status);
         const auto serving = grpc::parse_health(as_bytes(exchange_.body()));
         if (!serving) return Verdict::bad("not a valid health response: " + serving.error().context);
         const auto word = grpc::serving_name(*serving);
@@ -93,12 +87,12 @@ private:
         if (name == "UNIMPLEMENTED")
             return Verdict::bad("the server does not offer the health protocol (UNIMPLEMENTED)");
         auto text = "the call failed: " + name;
-        if (!exchange_.grpc_message().empty()) text += " " + excerpt(exchange_.grpc_message());
+        if (const auto message = exchange_.field("grpc-message"); !message.empty()) text += " " + excerpt(message);
         return Verdict::bad(text);
     }
 
     const GrpcPlan& plan_;
-    Http2Exchange exchange_;
+    HttpExchange exchange_;
     std::string output_;
     std::uint64_t received_ = 0;
 };
@@ -107,52 +101,36 @@ std::unique_ptr<Probe> GrpcPlan::start(const Endpoint& target, std::uint64_t /*s
     return std::make_unique<GrpcProbe>(*this, target);
 }
 
-std::span<const KeySpec> grpc_keys() {
-    static const std::vector<KeySpec> keys = [] {
-        std::vector<KeySpec> out(kGrpcKeys.begin(), kGrpcKeys.end());
-        out.insert(out.end(), tls_keys().begin(), tls_keys().end());
-        out.push_back(kResumeKey);
-        return out;
-    }();
-    return keys;
-}
-
 Result<PlanPtr> make_grpc(const Params& params) {
     auto plan = std::make_shared<GrpcPlan>();
     plan->service = value_or<std::string>(params, "service", "");
     plan->host = value_or<std::string>(params, "host", "");
-    plan->inside_tls = value_or<bool>(params, "tls", false);
     if (plan->service.size() > 255) return fail(std::errc::invalid_argument, "service has at most 255 bytes");
     if (plan->host.size() > 255 || !is_plain(plan->host, false))
         return fail(std::errc::invalid_argument, "host must have no spaces or line breaks");
-    plan->request = {.method = "POST",
+
+    plan->request = {.version = HttpVersion::v2,
+                     .is_encrypted = uses_tls(params),
+                     .method = "POST",
                      .path = "/grpc.health.v1.Health/Check",
-                     .fields = {{"content-type", "application/grpc"}, {"te", "trailers"}},
+                     .fields = {{"content-type", "application/grpc"}},
                      .body = grpc::encode_health_request(plan->service)};
-    if (!plan->inside_tls) {
-        if (auto unused = refuse_tls_keys(params, "tls = true"); !unused) return std::unexpected(unused.error());
-        return plan;
-    }
-    const auto name = name_of_host(plan->host);
-    return wrap_in_tls(std::move(plan), params,
-                       {.default_name = name,
-                        .alpn = {"h2"},
-                        .alpn_required = true,
-                        .resume = value_or<bool>(params, "resume", true)});
+    return plan;
+}
+
+TlsUse tls_for_grpc(const Params& params) {
+    return {
+        .default_name = name_of_host(value_or<std::string>(params, "host", "")), .alpn = {"h2"}, .alpn_required = true};
 }
 
 }  // namespace
 
-const Kind& grpc_kind() {
-    static const Kind kind{
-        {.kind = "grpc",
-         .doc = "Calls the standard gRPC health protocol, grpc.health.v1.Health/Check. The server must answer SERVING. "
-                "The TLS keys need `tls = true`.",
-         .keys = grpc_keys(),
-         .validate = validate_by<make_grpc>,
-         .speaks = speaks_tcp},
-        make_grpc};
-    return kind;
-}
+const Kind kGrpc{
+    {.kind = "grpc",
+     .doc = "Calls the standard gRPC health protocol, grpc.health.v1.Health/Check. The server must answer SERVING.",
+     .keys = kGrpcKeys,
+     .speaks = speaks_tcp},
+    make_grpc,
+    {.tls_use = tls_for_grpc}};
 
 }  // namespace lvs::checkers

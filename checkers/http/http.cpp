@@ -13,6 +13,7 @@
 #include "checkers/reason.hpp"
 #include "checkers/watch.hpp"
 #include "lvsd/base/regex.hpp"
+#include "lvsd/config/model/proxied_check.hpp"
 
 namespace lvs::checkers {
 
@@ -29,8 +30,10 @@ constexpr std::array kHttpKeys{
             .choices = kVersions,
             .doc = "The HTTP version. For HTTP/2, the kind http sends it from the first byte, and the kind https "
                    "negotiates it by ALPN. The check fails if the server does not offer it. A request of 1.0 has only "
-                   "the headers of `host` and `headers`, as in HAProxy.",
-            .example = "\"2\""},
+                   "the headers of `host` and `headers`, as in HAProxy. Behind lvsd-proxy the default follows "
+                   "`server_protocol`.",
+            .example = "\"2\"",
+            .is_left_unset = true},
     KeySpec{.key = "method",
             .type = ValueType::choice,
             .choices = kMethods,
@@ -95,9 +98,7 @@ struct HttpPlan final : Plan {
     std::optional<Regex> body_regex;
     Role role = Role::any;
     std::optional<bool> asks_manager;  // absent: the answer decides
-    bool version_2 = false;
-    bool names_target = true;  // the header Host has the address of the server
-    bool inside_tls = false;
+    bool names_target = true;          // the header Host has the address of the server
     [[nodiscard]] bool wants_body() const { return !body.empty() || body_regex; }
     [[nodiscard]] bool reads_body() const { return wants_body() || (role != Role::any && request.method == "GET"); }
     [[nodiscard]] std::unique_ptr<Probe> start(const Endpoint& target, std::uint64_t seed) const override;
@@ -105,29 +106,27 @@ struct HttpPlan final : Plan {
 
 class HttpProbe final : public Probe {
 public:
-    HttpProbe(const HttpPlan& plan, const Endpoint& target) : plan_(plan) {
-        const auto host = plan.names_target ? host_of(target, plan.inside_tls ? 443 : 80) : plan.host;
-        exchange_ = plan.version_2
-                        ? start_http2(plan.request, host, plan.inside_tls ? "https" : "http", plan.reads_body())
-                        : start_http1(plan.request, host, plan.reads_body());
-    }
+    HttpProbe(const HttpPlan& plan, const Endpoint& target)
+        : plan_(plan),
+          exchange_(plan.request, plan.names_target ? host_of(target, plan.request.is_encrypted ? 443 : 80) : plan.host,
+                    plan.reads_body()) {}
 
-    Step on_connected() override { return Step::send(output_ = exchange_->take_output()); }
+    Step on_connected() override { return Step::send(output_ = exchange_.take_output()); }
 
     Step on_data(std::span<const std::uint8_t> bytes) override {
         received_ += bytes.size();
         // evaluate() comes first: errors after the part of the answer that decides do not matter.
-        const bool valid = exchange_->feed(bytes);
+        const bool valid = exchange_.feed(bytes);
         if (!valid && has_role_status()) finished_ = true;
         if (auto verdict = evaluate()) return Step::done(*std::move(verdict));
-        if (!valid) return Step::done(Verdict::bad(not_http() + exchange_->error()));
+        if (!valid) return Step::done(Verdict::bad(not_http() + exchange_.error()));
         if (received_ > kMaxReceived) return Step::done(endless());
-        return Step::send(output_ = exchange_->take_output());
+        return Step::send(output_ = exchange_.take_output());
     }
 
     Verdict on_eof(const Progress& progress) override {
         if (progress.received == 0) return Probe::on_eof(progress);
-        if (!exchange_->finish() && !has_role_status())
+        if (!exchange_.finish() && !has_role_status())
             return Verdict::bad(fmt::format("connection closed after {} bytes, response incomplete", received_));
         finished_ = true;
         return evaluate().value_or(Verdict::bad("connection closed, response incomplete"));
@@ -140,29 +139,30 @@ public:
         return has_role_status() ? on_eof(progress) : Probe::on_deadline(progress);
     }
 
-    Goodbye goodbye() override { return exchange_->goodbye(); }
+    Goodbye goodbye() override { return exchange_.goodbye(); }
 
 private:
     // The status is enough for a verdict on the role, if the rest of the body does not come.
     [[nodiscard]] bool has_role_status() const {
-        return plan_.role != Role::any && !plan_.wants_body() && exchange_->has_header();
+        return plan_.role != Role::any && !plan_.wants_body() && exchange_.has_header();
     }
 
     [[nodiscard]] std::string not_http() const {
-        return plan_.version_2 ? "not a valid HTTP/2 response: " : "not a valid HTTP response: ";
+        return plan_.request.version == HttpVersion::v2 ? "not a valid HTTP/2 response: "
+                                                        : "not a valid HTTP response: ";
     }
 
     [[nodiscard]] std::optional<Verdict> evaluate() {
         auto verdict = evaluate_response();
-        const bool names_role = verdict && (verdict->outcome == Outcome::ok || exchange_->status() == 503);
+        const bool names_role = verdict && (verdict->outcome == Outcome::ok || exchange_.status() == 503);
         if (!names_role || plan_.role == Role::any) return verdict;
-        const bool may_be_json = exchange_->body().empty() || exchange_->body().starts_with('{');
-        if (plan_.reads_body() && may_be_json && !finished_ && !exchange_->is_complete()) return std::nullopt;
+        const bool may_be_json = exchange_.body().empty() || exchange_.body().starts_with('{');
+        if (plan_.reads_body() && may_be_json && !finished_ && !exchange_.is_complete()) return std::nullopt;
         return evaluate_role(with_role(*std::move(verdict), plan_.role));
     }
 
     [[nodiscard]] Verdict evaluate_role(Verdict verdict) const {
-        const auto answer = read_patroni(exchange_->body());
+        const auto answer = read_patroni(exchange_.body());
         const auto patroni = answer.value_or(PatroniStatus{});
         const bool passes = verdict.outcome == Outcome::ok;
         auto& finding = verdict.finding;
@@ -180,12 +180,12 @@ private:
     }
 
     [[nodiscard]] std::optional<Verdict> evaluate_response() {
-        if (!exchange_->has_header() || exchange_->status() < 200) return std::nullopt;
+        if (!exchange_.has_header()) return std::nullopt;
         if (!is_accepted())
-            return Verdict::bad(fmt::format("expected {}, got {}", plan_.accepted_text, exchange_->status()));
-        if (!plan_.wants_body()) return Verdict::good(fmt::format("got {}", exchange_->status()));
+            return Verdict::bad(fmt::format("expected {}, got {}", plan_.accepted_text, exchange_.status()));
+        if (!plan_.wants_body()) return Verdict::good(fmt::format("got {}", exchange_.status()));
         if (!text_found_) text_found_ = is_text_found();
-        const bool is_end = finished_ || exchange_->is_complete();
+        const bool is_end = finished_ || exchange_.is_complete();
         if (!is_end && (!text_found_ || plan_.body_regex)) return std::nullopt;
         return evaluate_body();
     }
@@ -193,10 +193,10 @@ private:
     // Evaluates the body. No more of it will come.
     [[nodiscard]] Verdict evaluate_body() const {
         if (!text_found_) return Verdict::bad("expected the text of `body`, got " + shown_body());
-        if (!plan_.body_regex) return Verdict::good(fmt::format("got {} with the expected text", exchange_->status()));
-        switch (plan_.body_regex->search(exchange_->body())) {
+        if (!plan_.body_regex) return Verdict::good(fmt::format("got {} with the expected text", exchange_.status()));
+        switch (plan_.body_regex->search(exchange_.body())) {
             case Regex::Found::yes:
-                return Verdict::good(fmt::format("got {} with a matching body", exchange_->status()));
+                return Verdict::good(fmt::format("got {} with a matching body", exchange_.status()));
             case Regex::Found::no:
                 return Verdict::bad("expected a body that matches body_regex, got " + shown_body());
             case Regex::Found::too_costly:
@@ -206,12 +206,12 @@ private:
     }
 
     [[nodiscard]] Verdict endless() const {
-        if (exchange_->has_header() && plan_.wants_body()) return evaluate_body();
+        if (exchange_.has_header() && plan_.wants_body()) return evaluate_body();
         return Verdict::bad("more than 512 KiB without an end");
     }
 
     [[nodiscard]] bool is_accepted() const {
-        const auto status = exchange_->status();
+        const auto status = exchange_.status();
         return std::any_of(plan_.accepted.begin(), plan_.accepted.end(), [status](const StatusRange& range) {
             return range.first <= status && status <= range.last;
         });
@@ -219,7 +219,7 @@ private:
 
     // Searches the new bytes, and the end of the old ones, where a match may begin.
     bool is_text_found() {
-        const auto& body = exchange_->body();
+        const auto& body = exchange_.body();
         const auto found = body.find(plan_.body, searched_) != std::string::npos;
         searched_ = body.size() < plan_.body.size() ? 0 : body.size() - plan_.body.size() + 1;
         return found;
@@ -229,11 +229,11 @@ private:
         auto sent = plan_.request.path + ' ' + plan_.request.body;
         for (const auto& [name, value] : plan_.request.fields)
             sent += ' ' + value;
-        return excerpt(without_echo(exchange_->body(), sent));
+        return excerpt(without_echo(exchange_.body(), sent));
     }
 
     const HttpPlan& plan_;
-    std::unique_ptr<HttpExchange> exchange_;
+    HttpExchange exchange_;
     std::string output_;
     std::uint64_t received_ = 0;
     std::size_t searched_ = 0;
@@ -255,17 +255,27 @@ std::string ranges_text(const std::vector<StatusRange>& ranges) {
     return out;
 }
 
+HttpVersion version_in(const Params& params) {
+    const auto word = value_or<std::string>(params, "http", "1.1");
+    if (word == "2") return HttpVersion::v2;
+    return word == "1.0" ? HttpVersion::v1_0 : HttpVersion::v1_1;
+}
+
 Result<void> read_request(const Params& params, HttpPlan& plan) {
     constexpr std::size_t kMaxRequest = 8192;
     auto& request = plan.request;
-    plan.version_2 = value_or<std::string>(params, "http", "1.1") == "2";
+    request.version = version_in(params);
+    request.is_encrypted = uses_tls(params);
+    if (params.contains(model::kIsProxied)) request.tolerance = http::Tolerance::proxy;
     request.path = value_or<std::string>(params, "path", "/");
     request.body = value_or<std::string>(params, "send", "");
     request.method = value_or<std::string>(params, "method", request.body.empty() ? "GET" : "POST");
     plan.host = value_or<std::string>(params, "host", "");
-    request.is_version_1_0 = value_or<std::string>(params, "http", "1.1") == "1.0";
-    const bool omits_host = !plan.version_2 && (request.is_version_1_0 || params.contains("host"));
+
+    const bool omits_host =
+        request.version == HttpVersion::v1_0 || (request.version == HttpVersion::v1_1 && params.contains("host"));
     plan.names_target = plan.host.empty() && !omits_host;
+
     const bool asks_whole_server = request.method == "OPTIONS" && request.path == "*";
     if (std::find(kMethods.begin(), kMethods.end(), request.method) == kMethods.end())
         return fail(std::errc::invalid_argument, "method must be GET, HEAD, POST, PUT or OPTIONS");
@@ -275,9 +285,11 @@ Result<void> read_request(const Params& params, HttpPlan& plan) {
         return fail(std::errc::invalid_argument, "host must have no spaces or line breaks");
     if (!request.body.empty() && (request.method == "GET" || request.method == "HEAD"))
         return fail(std::errc::invalid_argument, "a " + request.method + " request has no body: remove send");
-    auto fields = read_header_fields(value_or<std::vector<std::string>>(params, "headers", {}), plan.version_2);
+
+    auto fields = read_header_fields(value_or<std::vector<std::string>>(params, "headers", {}));
     if (!fields) return std::unexpected(fields.error());
     request.fields = *std::move(fields);
+
     std::size_t size = request.path.size() + plan.host.size();
     for (const auto& [name, value] : request.fields)
         size += name.size() + value.size() + 4;
@@ -311,25 +323,20 @@ Result<void> read_expectations(const Params& params, HttpPlan& plan) {
     return {};
 }
 
-}  // namespace
-
-std::span<const KeySpec> http_keys() {
-    return kHttpKeys;
-}
-
-Result<PlanPtr> make_http_plan(const Params& params, bool inside_tls) {
+Result<PlanPtr> make_http(const Params& params) {
     if (auto watch = validate_watch(params); !watch) return std::unexpected(watch.error());
+
     auto plan = std::make_shared<HttpPlan>();
-    plan->inside_tls = inside_tls;
     if (auto request = read_request(params, *plan); !request) return std::unexpected(request.error());
     if (auto expected = read_expectations(params, *plan); !expected) return std::unexpected(expected.error());
     return plan;
 }
 
-namespace {
-
-Result<PlanPtr> make_http(const Params& params) {
-    return make_http_plan(params, false);
+TlsUse tls_for_http(const Params& params) {
+    const bool is_http2 = version_in(params) == HttpVersion::v2;
+    return {.default_name = name_of_host(value_or<std::string>(params, "host", "")),
+            .alpn = {is_http2 ? "h2" : "http/1.1"},
+            .alpn_required = is_http2};
 }
 
 }  // namespace
@@ -337,12 +344,20 @@ Result<PlanPtr> make_http(const Params& params) {
 const Kind kHttp{
     {.kind = "http",
      .doc = "Sends a request by HTTP/1.1 or HTTP/2. The server must answer with an accepted status and, with `body` or "
-            "`body_regex`, with the expected text. The check does not follow redirects. It reads at most 16 KiB of "
+            "`body_regex`, with the expected text. The check does not follow redirects. It reads at most 64 KiB of "
             "header and 64 KiB of body. Once it has its result, it discards up to 1 MiB of the rest, and closes the "
             "connection in order. For a larger page, set `method = \"HEAD\"`.",
      .keys = kHttpKeys,
-     .validate = validate_by<make_http>,
      .speaks = speaks_tcp},
-    make_http};
+    make_http,
+    {.tls_use = tls_for_http}};
+
+const Kind kHttps{{.kind = "https",
+                   .doc = "As http, inside TLS 1.2 or later with a valid certificate. The days until it expires are "
+                          "reported.",
+                   .keys = kHttpKeys,
+                   .speaks = speaks_tcp},
+                  make_http,
+                  {.tls = Layers::Tls::always, .tls_use = tls_for_http}};
 
 }  // namespace lvs::checkers

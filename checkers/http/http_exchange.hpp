@@ -1,73 +1,88 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// One HTTP request and its answer, independent of the HTTP version. The result is a status and the beginning of the body.
-// http1.hpp and http2.hpp implement the versions; http.cpp and grpc.cpp evaluate the answer.
+// One HTTP request on a new connection, and the beginning of its response. http.cpp and grpc.cpp judge the result.
 //
-// Both versions accept a header of at most 16 KiB, keep the first 64 KiB of the body, and skip interim (1xx) answers.
+// The response passes through the same parser as those that lvsd-proxy forwards (lvsd/net/http). So a check fails on exactly
+// the responses that the proxy would refuse, or, with Tolerance::end_user, on fewer.
 #pragma once
 
-#include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "checkers/checkers.hpp"
+#include "lvsd/net/http/http1_parser.hpp"
+#include "lvsd/net/http/http2_codec.hpp"
 
 namespace lvs::checkers {
 
 using HeaderFields = std::vector<std::pair<std::string, std::string>>;
 
+enum class HttpVersion : std::uint8_t { v1_0, v1_1, v2 };
+
 struct HttpRequest {
+    HttpVersion version = HttpVersion::v1_1;
+    bool is_encrypted = false;
     std::string method = "GET";
     std::string path = "/";
-    HeaderFields fields;  // extra header fields, sent with the standard ones
-    std::string body;
-    bool is_version_1_0 = false;
+    HeaderFields fields{};  // they are sent after the standard ones
+    std::string body{};
+    http::Tolerance tolerance = http::Tolerance::end_user;
 };
 
 class HttpExchange {
 public:
-    static constexpr std::size_t kMaxHeader = std::size_t{16} * 1024;
-    static constexpr std::size_t kMaxBody = std::size_t{64} * 1024;
+    static constexpr std::size_t kMaxBody = std::size_t{64} * 1024;  // bytes; the rest is not kept
 
-    HttpExchange() = default;
-    HttpExchange(const HttpExchange&) = delete;
-    HttpExchange& operator=(const HttpExchange&) = delete;
-    virtual ~HttpExchange() = default;
+    // `host` is the value of Host or :authority. HTTP/1 sends no such field if it is empty.
+    HttpExchange(const HttpRequest& request, std::string_view host, bool stores_body);
 
     // Returns the bytes to send now. The first call returns the request.
-    [[nodiscard]] virtual std::string take_output() = 0;
-    // Returns false if the answer is malformed; error() then says why. Do not call it again after that.
-    virtual bool feed(std::span<const std::uint8_t> bytes) = 0;
-    // Call it when the server has closed the connection. Returns false if the answer is incomplete.
-    virtual bool finish() = 0;
-    // Ends the exchange, for Probe::goodbye().
-    [[nodiscard]] virtual Goodbye goodbye() = 0;
+    [[nodiscard]] std::string take_output();
 
-    [[nodiscard]] virtual bool has_header() const = 0;
-    [[nodiscard]] virtual bool is_complete() const = 0;  // also true when the body has reached kMaxBody
-    [[nodiscard]] virtual unsigned status() const = 0;   // the final status, valid after has_header()
-    [[nodiscard]] virtual const std::string& body() const = 0;
+    // Takes bytes from the server. Returns false if the response is invalid; error() then says why.
+    bool feed(std::span<const std::uint8_t> bytes);
+
+    // Call it when the server has closed the connection. Returns false if the response is incomplete.
+    bool finish();
+
+    // Ends the exchange, for Probe::goodbye().
+    [[nodiscard]] Goodbye goodbye();
+
+    // Returns whether the head of the final response has come. Interim responses are skipped.
+    [[nodiscard]] bool has_header() const { return status_ != 0; }
+
+    // Returns true if no more of the response is needed: it has ended, or its stored part is whole.
+    [[nodiscard]] bool is_complete() const;
+
+    [[nodiscard]] int status() const { return status_; }
+    [[nodiscard]] const std::string& body() const { return body_; }
     [[nodiscard]] const std::string& error() const { return error_; }
 
-protected:
-    bool refuse(std::string why) {
-        error_ = std::move(why);
-        return false;
-    }
+    // Returns the last value of this field in the trailers or the head. It is empty if there is none.
+    [[nodiscard]] std::string_view field(std::string_view name) const;
 
 private:
+    void send_http2(const HttpRequest& request, std::string_view host);
+    void feed_http1(std::string_view bytes);
+    void feed_http2(std::string_view bytes);
+    void on_message(http::Message& message);
+
+    std::optional<http::Http1Parser> http1_;  // exactly one of these two is set
+    std::unique_ptr<http::Http2Codec> http2_;
+    std::string request_;    // HTTP/1: the bytes that are still to be sent
+    std::string beginning_;  // HTTP/1: the first letters of the response
+    bool stores_body_;
+
+    int status_ = 0;
+    http::Fields fields_;
+    http::Fields trailers_;
+    std::string body_;
+    bool has_ended_ = false;
     std::string error_;
 };
-
-// `stores_body`: store the body for body().
-[[nodiscard]] std::unique_ptr<HttpExchange> start_http1(const HttpRequest& request, std::string_view host,
-                                                        bool stores_body);
-// Field names are in lower case; `scheme` is "http" or "https".
-[[nodiscard]] std::unique_ptr<HttpExchange> start_http2(const HttpRequest& request, std::string_view authority,
-                                                        std::string_view scheme, bool stores_body);
 
 }  // namespace lvs::checkers

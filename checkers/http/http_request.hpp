@@ -16,10 +16,9 @@ namespace lvs::checkers {
 [[nodiscard]] bool is_plain(std::string_view text, bool spaces);
 // For the Host header; without the port when that is the default one.
 [[nodiscard]] std::string host_of(const Endpoint& target, std::uint16_t default_port);
-// Lines "Name: value". `lower`: names in lower case, as HTTP/2 has them. Fields that the exchange sets itself
-// are refused.
-[[nodiscard]] Result<HeaderFields> read_header_fields(const std::vector<std::string>& lines, bool lower);
-// `name` is in lower case; the names in `fields` may be in any case.
+// Lines "Name: value". Fields that the exchange sets itself are refused.
+[[nodiscard]] Result<HeaderFields> read_header_fields(const std::vector<std::string>& lines);
+// The case of the names does not matter.
 [[nodiscard]] bool has_field(const HeaderFields& fields, std::string_view name);
 
 }  // namespace lvs::checkers

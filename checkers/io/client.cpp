@@ -9,6 +9,7 @@
 #include "checkers/io/privileged_socket.hpp"
 #include "checkers/known_results.hpp"
 #include "lvsd/base/io/clock.hpp"
+#include "lvsd/config/model/tracker_check.hpp"
 
 namespace lvs::checkers {
 
@@ -19,7 +20,8 @@ struct WorkerClient::Slot {
     PlanPtr plan;  // made at its first use
     std::optional<runner::Runner::WatchId> watch;
     std::optional<runner::WatchedFile> file;  // the file's last content
-    bool has_command = false;                 // its command runs, or waits in the runner
+    std::shared_ptr<HostFact> host_fact;
+    bool has_command = false;  // its command runs, or waits in the runner
     SavedResult* memory = nullptr;
     Time since{};  // earlier results belong to another check that had this slot
 
@@ -54,15 +56,6 @@ Supervisor::Program sql_program_of(const WorkerClient::Options& options) {
     return program;
 }
 
-Result<void> check_hello(std::span<const std::uint8_t> bytes) {
-    const auto message = wire::decode_from_worker(bytes);
-    if (!message) return std::unexpected(message.error());
-    const auto* hello = std::get_if<wire::Hello>(&*message);
-    if (!hello || hello->version != wire::kVersion)
-        return fail(std::errc::protocol_not_supported, "lvsd-checker has another version than lvsd");
-    return {};
-}
-
 }  // namespace
 
 WorkerClient::WorkerClient(asio::io_context& io, Options options, Callbacks callbacks)
@@ -77,16 +70,15 @@ void WorkerClient::make_workers() {
     LVS_ASSERT(options_.workers >= 1 && options_.workers <= 16);
     for (std::size_t worker = 0; worker <= options_.workers; ++worker) {
         const auto program = worker < options_.workers ? program_of(options_) : sql_program_of(options_);
-        Supervisor::Callbacks from_worker{
-            .on_hello = check_hello,
+        Worker<wire::Protocol>::Callbacks from_worker{
             .on_ready = [this, worker] { on_ready(worker); },
-            .on_message = [this, worker](std::span<const std::uint8_t> bytes) -> Result<void> {
-                const auto message = wire::decode_from_worker(bytes);
-                if (!message) return std::unexpected(message.error());
-                return on_message(worker, *message);
-            },
+            .on_report =
+                [this, worker](const wire::FromWorker& report) {
+                    on_message(worker, report);
+                    return Result<void>();
+                },
             .on_lost = [this](const std::string& reason) { callbacks_.on_worker(false, reason); }};
-        workers_.push_back(std::make_unique<Supervisor>(io_, program, std::move(from_worker)));
+        workers_.push_back(std::make_unique<Worker<wire::Protocol>>(io_, program, std::move(from_worker)));
     }
 }
 
@@ -213,7 +205,8 @@ WorkerClient::Slots WorkerClient::add_slots(const std::vector<const CheckSpec*>&
     Slots fresh;
     for (const auto* spec : missing) {
         const auto twin = slot_of_.find(spec);
-        if (twin == slot_of_.end()) fresh.push_back(take_slot(*spec, known.find(*spec)));
+        const bool inherits = !spec->params.contains(model::kIsTracker);
+        if (twin == slot_of_.end()) fresh.push_back(take_slot(*spec, inherits ? known.find(*spec) : Transition{}));
         wanted.emplace(spec->id, twin == slot_of_.end() ? fresh.back() : twin->second);
     }
     return fresh;
@@ -298,27 +291,27 @@ CheckSpec WorkerClient::wire_spec(std::uint32_t number) const {
 }
 
 void WorkerClient::send_puts(const Slots& numbers) {
-    std::vector<wire::Batch<CheckSpec>> batches(workers_.size());
+    std::vector<wire::Put> messages(workers_.size());
     for (const auto number : numbers) {
         const auto worker = place_of(number).worker;
         const auto spec = wire_spec(number);
-        if (batches[worker].add(spec)) continue;
-        workers_[worker]->send(batches[worker].take());
-        LVS_ASSERT(batches[worker].add(spec));
+        if (messages[worker].add(spec)) continue;
+
+        workers_[worker]->send(std::exchange(messages[worker], {}));
+        LVS_ASSERT(messages[worker].add(spec));
     }
+
     for (std::size_t worker = 0; worker < workers_.size(); ++worker)
-        if (!batches[worker].is_empty()) workers_[worker]->send(batches[worker].take());
+        if (!messages[worker].checks.empty()) workers_[worker]->send(std::move(messages[worker]));
 }
 
 void WorkerClient::send_drops(const std::vector<Place>& places) {
-    std::vector<wire::Batch<CheckId>> batches(workers_.size());
-    for (const auto& [worker, id] : places) {
-        if (batches[worker].add(id)) continue;
-        workers_[worker]->send(batches[worker].take());
-        LVS_ASSERT(batches[worker].add(id));
-    }
+    std::vector<wire::Drop> messages(workers_.size());
+    for (const auto& [worker, id] : places)
+        messages[worker].ids.push_back(id);
+
     for (std::size_t worker = 0; worker < workers_.size(); ++worker)
-        if (!batches[worker].is_empty()) workers_[worker]->send(batches[worker].take());
+        if (!messages[worker].ids.empty()) workers_[worker]->send(std::move(messages[worker]));
 }
 
 void WorkerClient::run_now(const std::vector<CheckId>& ids) {
@@ -330,7 +323,7 @@ void WorkerClient::run_now(const std::vector<CheckId>& ids) {
         messages[place.worker].ids.push_back(place.id);
     }
     for (std::size_t worker = 0; worker < workers_.size(); ++worker)
-        if (!messages[worker].ids.empty()) workers_[worker]->send(wire::encode(messages[worker]));
+        if (!messages[worker].ids.empty()) workers_[worker]->send(messages[worker]);
 }
 
 // ---- messages from the workers ----------------------------------------------------------------------------
@@ -343,7 +336,7 @@ void WorkerClient::on_ready(std::size_t worker) {
     callbacks_.on_worker(true, "the worker runs as process " + std::to_string(workers_[worker]->pid().value_or(0)));
 }
 
-Result<void> WorkerClient::on_message(std::size_t worker, const wire::FromWorker& message) {
+void WorkerClient::on_message(std::size_t worker, const wire::FromWorker& message) {
     if (const auto* changes = std::get_if<wire::Changes>(&message)) {
         for (const auto& change : changes->transitions)
             on_change(worker, change);
@@ -352,12 +345,9 @@ Result<void> WorkerClient::on_message(std::size_t worker, const wire::FromWorker
             on_status(worker, status);
     } else if (const auto* heartbeat = std::get_if<wire::Heartbeat>(&message)) {
         if (callbacks_.on_heartbeat) callbacks_.on_heartbeat(worker, *heartbeat);
-    } else if (const auto* ask = std::get_if<wire::Ask>(&message)) {
-        on_ask(worker, *ask);
     } else {
-        return fail(std::errc::bad_message, "the worker sent its hello twice");
+        on_ask(worker, std::get<wire::Ask>(message));
     }
-    return {};
 }
 
 // Ignores the request if many earlier answers still wait to be sent to the worker.
@@ -371,7 +361,7 @@ void WorkerClient::on_ask(std::size_t worker, const wire::Ask& ask) {
         if (!slot) continue;
         const auto transport = slot->transport();
         if (transport == Transport::command) run_command(*number, *slot);
-        if (transport == Transport::file) send_file(*number, *slot);
+        if (transport == Transport::local) send_fact(*number, *slot);
         if (!needs_privileged_socket(slot->spec, transport)) continue;
         if (const int error = callbacks_.refuse_socket ? callbacks_.refuse_socket(slot->spec) : 0; error != 0) {
             answer.answers.push_back({id, static_cast<std::uint16_t>(error)});
@@ -381,17 +371,17 @@ void WorkerClient::on_ask(std::size_t worker, const wire::Ask& ask) {
         answer.answers.push_back({id, made ? std::uint16_t{0} : errno_of(made.error())});
         if (made) sockets.push_back(*std::move(made));
         if (answer.answers.size() < wire::kMaxSockets) continue;
-        workers_[worker]->send(wire::encode(std::exchange(answer, {})), std::exchange(sockets, {}));
+        workers_[worker]->send(std::exchange(answer, {}), std::exchange(sockets, {}));
     }
-    if (!answer.answers.empty()) workers_[worker]->send(wire::encode(answer), std::move(sockets));
+    if (!answer.answers.empty()) workers_[worker]->send(answer, std::move(sockets));
 }
 
 namespace {
 
 // Clients share the runner, and one must not cancel the same check of another.
-std::string key_of(const void* client, const CheckSpec& spec) {
-    return "check " + std::to_string(identity(spec)) + " of " +
-           std::to_string(reinterpret_cast<std::uintptr_t>(client));
+runner::Key key_of(const void* client, const CheckSpec& spec) {
+    const auto purpose = spec.params.contains(model::kIsTracker) ? runner::Purpose::tracker : runner::Purpose::check;
+    return {purpose, fmt::format("{} of {}", identity(spec), client)};
 }
 
 }  // namespace
@@ -399,10 +389,14 @@ std::string key_of(const void* client, const CheckSpec& spec) {
 // Runs the command of a check. A worker that is new, or has waited too long, asks again while the earlier command still
 // waits or runs. It then gets the result of that command, so that commands do not pile up in the runner.
 void WorkerClient::run_command(std::uint32_t number, Slot& slot) {
-    if (!runner_ || std::exchange(slot.has_command, true)) return;
+    if (!runner_ || slot.has_command) return;
+    slot.has_command = true;
+
     auto command = slot.plan->command(slot.spec.target);
     command.timeout = slot.spec.timeout;
-    command.is_sandboxed = has_script_sandbox_;
+    const auto* own_choice = param<bool>(slot.spec.params, model::kIsSandboxed);
+    command.is_sandboxed = own_choice != nullptr ? *own_choice : has_script_sandbox_;
+
     auto done = [self = std::weak_ptr(self_), this, number, since = slot.since](const runner::CommandEnd& end) {
         if (self.expired() || number >= slots_.size()) return;
         auto* known = slots_[number].get();
@@ -410,24 +404,32 @@ void WorkerClient::run_command(std::uint32_t number, Slot& slot) {
         known->has_command = false;
         known->info.output = end.output + end.errors;
         const auto place = place_of(number);
-        workers_[place.worker]->send(wire::encode(wire::CommandDone{place.id, end}));
+        workers_[place.worker]->send(wire::CommandDone{place.id, end});
     };
     runner_->run(key_of(this, slot.spec), std::move(command), std::move(done));
 }
 
-void WorkerClient::send_file(std::uint32_t number, Slot& slot) {
-    if (!runner_) return;
-    const auto place = place_of(number);
-    if (slot.watch) {
-        if (slot.file) workers_[place.worker]->send(wire::encode(wire::FileHolds{place.id, *slot.file}));
-        return;
+void WorkerClient::send_fact(std::uint32_t number, Slot& slot) {
+    const auto answer = [self = std::weak_ptr(self_), this, number](const runner::WatchedFile& fact) {
+        if (!self.expired()) on_fact(number, fact);
+    };
+
+    const auto fact = slot.plan->fact();
+    const auto* file = std::get_if<LocalFile>(&fact);
+    if (file == nullptr) {
+        if (!slot.host_fact) slot.host_fact = std::make_shared<HostFact>(io_, host_threads_, fact, answer);
+        slot.host_fact->ask();
+    } else if (slot.file) {
+        on_fact(number, *slot.file);
+    } else if (runner_ && !slot.watch) {
+        slot.watch = runner_->watch(file->path, answer);
     }
-    slot.watch =
-        runner_->watch(slot.plan->file(), [self = std::weak_ptr(self_), this, number](const runner::WatchedFile& file) {
-            if (self.expired()) return;
-            slots_[number]->file = file;
-            send_file(number, *slots_[number]);
-        });
+}
+
+void WorkerClient::on_fact(std::uint32_t number, const runner::WatchedFile& fact) {
+    slots_[number]->file = fact;
+    const auto place = place_of(number);
+    workers_[place.worker]->send(wire::FileHolds{place.id, fact});
 }
 
 // Ends the command and the file watch of a slot that will be removed.

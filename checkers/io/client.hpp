@@ -3,7 +3,7 @@
 // lvs_checkers_client: the daemon's side of health checking. It gets the list of all checks, has worker processes run
 // them, and reports changes.
 //
-//   configure(specs)  --same checks merged-->  slots  --Put/Drop-->  workers (Supervisor, one each)
+//   configure(specs)  --same checks merged-->  slots  --Put/Drop-->  workers (one Worker each)
 //   callbacks         <--fanned out to ids---  slots  <--Changes, Statuses, Heartbeat--
 //
 // Identical checks (same_check) run once, whatever their ids, and serve all of them. A check that is the same
@@ -30,9 +30,10 @@
 #include <vector>
 
 #include "checkers/checkers.hpp"
+#include "checkers/io/host_facts.hpp"
 #include "checkers/wire.hpp"
 #include "lvsd/base/io/shared_table.hpp"
-#include "lvsd/base/io/supervisor.hpp"
+#include "lvsd/base/io/worker.hpp"
 #include "lvsd/base/runner/io/client.hpp"
 
 namespace lvs::checkers {
@@ -128,10 +129,11 @@ private:
     void make_workers();
     void replace_workers();
     void on_ready(std::size_t worker);
-    [[nodiscard]] Result<void> on_message(std::size_t worker, const wire::FromWorker& message);
+    void on_message(std::size_t worker, const wire::FromWorker& message);
     void on_ask(std::size_t worker, const wire::Ask& ask);
     void run_command(std::uint32_t number, Slot& slot);
-    void send_file(std::uint32_t number, Slot& slot);
+    void send_fact(std::uint32_t number, Slot& slot);
+    void on_fact(std::uint32_t number, const runner::WatchedFile& fact);
     void release_runner(Slot& slot) const;
     void on_change(std::size_t worker, Transition change);
     void take_change(Slot& slot, Transition change);
@@ -153,11 +155,12 @@ private:
     bool is_started_ = false;
     bool needs_sql_ = false;
     runner::Runner* runner_ = nullptr;
+    HostThreads host_threads_{io_};
     bool has_script_sandbox_ = true;
     Results* memory_ = nullptr;
-    std::unordered_map<std::uint64_t, SavedResult> former_;  // by identity
-    std::shared_ptr<WorkerClient*> self_;                    // the runner's callbacks hold it weakly
-    std::vector<std::unique_ptr<Supervisor>> workers_;       // the last one is lvsd-dbchecker
+    std::unordered_map<std::uint64_t, SavedResult> former_;         // by identity
+    std::shared_ptr<WorkerClient*> self_;                           // the runner's callbacks hold it weakly
+    std::vector<std::unique_ptr<Worker<wire::Protocol>>> workers_;  // the last one is lvsd-dbchecker
     std::vector<std::unique_ptr<Slot>> slots_;
     std::vector<std::uint32_t> free_slots_;
     SlotIndex slot_of_;                                      // keys point into the slots

@@ -71,7 +71,7 @@ bool add_to_epoll(const Fd& epoll, const Run& run, CheckId id, std::uint32_t run
 constexpr Duration kRunnerMargin = std::chrono::seconds(2);
 
 bool has_no_socket(Transport transport) {
-    return transport == Transport::command || transport == Transport::file;
+    return transport == Transport::command || transport == Transport::local;
 }
 
 std::string no_socket(int error_number) {
@@ -175,15 +175,12 @@ Driver::Check* Driver::find(CheckId id) const {
 // Checks with equal keys share one plan: 50,000 servers usually have a handful of different ones.
 // Making a plan may be expensive, because it may parse certificates.
 Result<PlanPtr> Driver::plan_of(const CheckSpec& spec) {
-    CheckSpec key;
-    key.kind = spec.kind;
-    key.params = spec.params;
-    auto bytes = wire::encode_spec(key);
-    if (const auto known = plans_.find(bytes); known != plans_.end())
+    std::pair key(spec.kind, spec.params);
+    if (const auto known = plans_.find(key); known != plans_.end())
         if (auto shared = known->second.lock()) return shared;
     auto plan = make_plan(spec.kind, spec.params);
     if (!plan) return plan;
-    plans_[std::move(bytes)] = *plan;
+    plans_[std::move(key)] = *plan;
     if (plans_.size() > sweep_plans_at_) {
         std::erase_if(plans_, [](const auto& entry) { return entry.second.expired(); });
         sweep_plans_at_ = 2 * plans_.size() + 64;
@@ -277,7 +274,7 @@ void Driver::deliver(CheckId id, const runner::CommandEnd& end, Time now) {
 
 void Driver::deliver(CheckId id, const runner::WatchedFile& file, Time now) {
     auto* check = find(id);
-    if (!check || check->plan->transport() != Transport::file) return;
+    if (!check || check->plan->transport() != Transport::local) return;
     if (!check->run) begin(*check, now);
     auto verdict = check->plan->start(check->target, 0)->on_file(file);
     finish(*check, std::move(verdict), now);

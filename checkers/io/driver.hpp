@@ -6,7 +6,7 @@
 //             epoll rather than Asio: a run that only connects costs socket, setsockopt, connect, epoll_ctl and
 //             close, and nothing else.
 //   Closer    (closer.hpp) ends the connections in order
-//   Worker    (worker.hpp) the driver's link with the daemon
+//   Checker    (worker.hpp) the driver's link with the daemon
 //
 // A run has one absolute deadline, set when it starts. The deadline moves only if this process could not poll its
 // sockets, because it got no processor time or was overloaded: a late check is better than a wrong one. If a run takes
@@ -110,7 +110,7 @@ private:
     std::shared_ptr<Closer> closer_ = std::make_shared<Closer>();
     std::vector<std::unique_ptr<Check>> checks_;  // by id
     TimerQueue<Time> timers_;                     // by id
-    std::map<wire::Bytes, std::weak_ptr<const Plan>> plans_;
+    std::map<std::pair<std::string, Params>, std::weak_ptr<const Plan>> plans_;
     std::size_t sweep_plans_at_ = 64;
     Time next_first_{};
     Time polled_{};           // when the sockets were last polled

@@ -12,7 +12,6 @@
 #include <cstdio>
 
 #include "lvsd/base/io/clock.hpp"
-#include "lvsd/base/io/fd_link.hpp"
 
 namespace lvs::checkers {
 
@@ -24,43 +23,21 @@ constexpr std::size_t kMemoryAtHand = std::size_t{2} << 20;
 constexpr Duration kAskTogether = std::chrono::milliseconds(10);
 constexpr std::uint32_t kStatusesPerHeartbeat = 10'000;  // slots; 50,000 checks report every 5 s
 
-bool is_link(int fd) {
-    int type = 0;
-    socklen_t size = sizeof type;
-    return getsockopt(fd, SOL_SOCKET, SO_TYPE, &type, &size) == 0 && type == SOCK_SEQPACKET;
-}
-
 }  // namespace
 
-void run_worker(const char* name, int argc, char** argv, Result<void> (*serve)(const WorkerArguments&)) {
-    const auto arguments = parse_worker_arguments(argc, argv);
-    if (!arguments || !is_link(kWorkerLink)) {
-        std::fprintf(stderr, "%s is started by lvsd, see lvsd(8)\n", name);
-        _exit(2);
-    }
-    static_cast<void>(close_range(kWorkerLink + 1, ~0U, 0));
-    const auto served = serve(*arguments);
-    if (!served) std::fprintf(stderr, "%s: %s\n", name, lvs::to_string(served.error()).c_str());
-    std::fflush(stderr);
-    // Skips the destructors of static objects: they might make system calls that the sandbox forbids.
-    _exit(served ? 0 : 1);
-}
-
-Worker::Worker(Fd link, MakeRunSource make_source)
-    : link_(std::move(link)),
-      driver_([this](CheckId id) { changes_[id] = driver_.transition(id); }, [this](CheckId id) { ask(id); },
+Checker::Checker(MakeRunSource make_source)
+    : driver_([this](CheckId id) { changes_[id] = driver_.transition(id); }, [this](CheckId id) { ask(id); },
               std::move(make_source)) {}
 
-Result<void> Worker::open(std::uint32_t max_files) {
+Result<void> Checker::open() {
     if (auto opened = driver_.open(); !opened) return opened;
-    if (auto watched = driver_.watch(link_.get(), EPOLLIN, [this](std::uint32_t events) { on_link(events); }); !watched)
+    if (auto watched = driver_.watch(kLinkFd, EPOLLIN, [this](std::uint32_t events) { on_link(events); }); !watched)
         return watched;
-    if (!send(wire::encode(wire::Hello{.max_files = max_files})))
-        return fail(std::errc::not_connected, "worker: the daemon does not listen");
+    if (!link_.send_hello()) return fail(std::errc::not_connected, "worker: the daemon does not listen");
     return {};
 }
 
-Result<void> Worker::run() {
+Result<void> Checker::run() {
     while (!stopped_) {
         driver_.poll(asks_.empty() || link_full_ ? next_heartbeat_ : std::min(next_heartbeat_, asks_due_));
         std::ranges::copy(driver_.take_urgent(), std::back_inserter(urgent_));
@@ -72,35 +49,28 @@ Result<void> Worker::run() {
     return {};
 }
 
-void Worker::give_up(Error why) {
+void Checker::give_up(Error why) {
     error_ = std::move(why);
     stopped_ = true;
 }
 
-void Worker::on_link(std::uint32_t events) {
+void Checker::on_link(std::uint32_t events) {
     if ((events & EPOLLOUT) != 0) link_full_ = false;
     if ((events & (EPOLLIN | EPOLLHUP | EPOLLERR)) != 0) receive();
-    if (!stopped_ && !link_full_) driver_.change_watch(link_.get(), EPOLLIN);
+    if (!stopped_ && !link_full_) driver_.change_watch(kLinkFd, EPOLLIN);
 }
 
 // One message per wakeup, so that a big configuration does not hold up runs under way.
-void Worker::receive() {
-    static std::array<std::uint8_t, wire::kMaxMessage + 1> buffer;
-    std::vector<Fd> sockets;
-    const auto size = receive_message(link_.get(), buffer, sockets);
-    if (size < 0 && (errno == EAGAIN || errno == EINTR)) return;
-    if (size <= 0) {
-        stopped_ = true;
-        return;
-    }
-    const auto message = wire::decode_to_worker({buffer.data(), static_cast<std::size_t>(size)});
-    if (!message) return give_up(message.error());
-    handle(*message, sockets);
+void Checker::receive() {
+    auto received = link_.receive();
+    if (received) handle(received->command, received->fds);
+    if (link_.is_closed()) stopped_ = true;
 }
 
-void Worker::handle(const wire::ToWorker& message, std::vector<Fd>& sockets) {
+void Checker::handle(wire::ToWorker& message, std::vector<Fd>& sockets) {
     const auto now = monotonic_now();
-    if (const auto* put = std::get_if<wire::Put>(&message)) {
+    if (auto* put = std::get_if<wire::Put>(&message)) {
+        put->link_files();
         for (const auto& spec : put->checks) {
             changes_.erase(spec.id);
             if (auto added = driver_.put(spec, now); !added) return give_up(added.error());
@@ -122,7 +92,7 @@ void Worker::handle(const wire::ToWorker& message, std::vector<Fd>& sockets) {
     }
 }
 
-void Worker::deliver_sockets(const wire::Sockets& message, std::vector<Fd>& sockets) {
+void Checker::deliver_sockets(const wire::Sockets& message, std::vector<Fd>& sockets) {
     const auto now = monotonic_now();
     auto next = sockets.begin();
     for (const auto& answer : message.answers) {
@@ -136,20 +106,20 @@ void Worker::deliver_sockets(const wire::Sockets& message, std::vector<Fd>& sock
     }
 }
 
-void Worker::ask(CheckId id) {
+void Checker::ask(CheckId id) {
     if (asks_.empty()) asks_due_ = monotonic_now() + kAskTogether;
     asks_.push_back(id);
 }
 
-bool Worker::send_asks(Time now) {
+bool Checker::send_asks(Time now) {
     if (asks_.empty() || now < asks_due_) return true;
     const auto end = asks_.begin() + static_cast<std::ptrdiff_t>(std::min(asks_.size(), wire::kMaxAsks));
-    if (!send(wire::encode(wire::Ask{{asks_.begin(), end}}))) return false;
+    if (!send(wire::Ask{{asks_.begin(), end}})) return false;
     asks_.erase(asks_.begin(), end);
     return true;
 }
 
-void Worker::send_heartbeat(Time now) {
+void Checker::send_heartbeat(Time now) {
     next_heartbeat_ = now + kHeartbeatInterval;
     if (link_full_) return;  // the queued messages show the daemon that the worker is alive
     const auto counters = driver_.take_counters();
@@ -162,69 +132,71 @@ void Worker::send_heartbeat(Time now) {
                                     .configured = driver_.configured(),
                                     .running = driver_.running(),
                                     .lag_counts = counters.lag.counts()};
-    static_cast<void>(send(wire::encode(heartbeat)));
+    static_cast<void>(send(heartbeat));
     trim_memory(now);
     statuses_due_ = std::min(kStatusesPerHeartbeat, driver_.slots());
 }
 
 // Many slow connections at once need much memory. free() returns only the top of the heap to the kernel, so
 // malloc_trim() returns the rest.
-void Worker::trim_memory(Time now) {
+void Checker::trim_memory(Time now) {
     if (now < next_trim_) return;
     next_trim_ = now + kLookAtMemory;
     if (mallinfo2().fordblks > kMemoryAtHand) malloc_trim(kMemoryAtHand / 2);
 }
 
-void Worker::send_pending() {
+void Checker::send_pending() {
     if (link_full_ || stopped_) return;
-    if (!changes_.empty() && !send_changes()) return;
+    while (!changes_.empty())
+        if (!send_changes()) return;
     if (!send_asks(monotonic_now()) || !send_urgent()) return;
-    if (statuses_due_ > 0) static_cast<void>(send_statuses());
+    while (statuses_due_ > 0)
+        if (!send_statuses()) return;
 }
 
-bool Worker::send_changes() {
-    wire::Batch<Transition> batch;
+bool Checker::send_changes() {
+    wire::Changes report;
     auto end = changes_.begin();
-    while (end != changes_.end() && batch.add(end->second))
-        ++end;
-    if (!send(batch.take())) return false;
+    for (; end != changes_.end() && report.transitions.size() < wire::kMaxEntries; ++end)
+        report.transitions.push_back(end->second);
+
+    if (!send(std::move(report))) return false;
     changes_.erase(changes_.begin(), end);
     return true;
 }
 
 // If a status cannot be sent, the check's next status follows a later heartbeat.
-bool Worker::send_urgent() {
-    wire::Batch<Status> batch;
-    for (const auto id : std::exchange(urgent_, {}))
-        if (const auto status = driver_.take_status(id); status && !batch.add(*status)) {
-            if (!send(batch.take())) return false;
-            LVS_ASSERT(batch.add(*status));
-        }
-    return batch.is_empty() || send(batch.take());
+bool Checker::send_urgent() {
+    wire::Statuses report;
+    for (const auto id : std::exchange(urgent_, {})) {
+        if (auto status = driver_.take_status(id)) report.statuses.push_back(*std::move(status));
+        if (report.statuses.size() < wire::kMaxEntries) continue;
+
+        if (!send(report)) return false;
+        report.statuses.clear();
+    }
+    return report.statuses.empty() || send(std::move(report));
 }
 
-bool Worker::send_statuses() {
-    wire::Batch<Status> batch;
-    std::optional<Status> left_over;
-    while (statuses_due_ > 0 && !left_over) {
+// If a status cannot be sent, the check's next status replaces it.
+bool Checker::send_statuses() {
+    wire::Statuses report;
+    for (; statuses_due_ > 0 && report.statuses.size() < wire::kMaxEntries; --statuses_due_) {
         if (next_status_ >= driver_.slots()) next_status_ = 0;
-        --statuses_due_;
-        if (auto status = driver_.take_status(CheckId{next_status_++}); status && !batch.add(*status))
-            left_over = std::move(status);
+        if (auto status = driver_.take_status(CheckId{next_status_++})) report.statuses.push_back(*std::move(status));
     }
-    // If a status cannot be sent, the check's next status replaces it.
-    if (!batch.is_empty() && !send(batch.take())) return false;
-    return !left_over || (batch.add(*left_over) && send(batch.take()));
+    return report.statuses.empty() || send(std::move(report));
 }
 
-bool Worker::send(const wire::Bytes& message) {
-    if (send_message(link_.get(), message) >= 0) return true;
-    if (errno == EAGAIN || errno == ENOBUFS) {
+bool Checker::send(const wire::FromWorker& report) {
+    if (link_.send(report)) return true;
+
+    if (link_.is_closed()) {
+        stopped_ = true;
+    } else {
         link_full_ = true;
-        driver_.change_watch(link_.get(), EPOLLIN | EPOLLOUT);
-        return false;
+        driver_.change_watch(kLinkFd, EPOLLIN | EPOLLOUT);
     }
-    stopped_ = true;
     return false;
 }
 

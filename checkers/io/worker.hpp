@@ -8,28 +8,25 @@
 #include <map>
 
 #include "checkers/io/driver.hpp"
+#include "lvsd/base/io/daemon_link.hpp"
 #include "lvsd/base/io/sandbox.hpp"
 
 namespace lvs::checkers {
 
-inline constexpr int kWorkerLink = 3;  // the descriptor
 inline constexpr std::uint32_t kWorkerFiles = 262'144;
 
-// The body of a worker's main(). `serve` runs if lvsd has started the process.
-[[noreturn]] void run_worker(const char* name, int argc, char** argv, Result<void> (*serve)(const WorkerArguments&));
-
-class Worker {
+class Checker {
 public:
-    explicit Worker(Fd link, MakeRunSource make_source = {});
-    // Opens the driver and sends Hello. Call it before the sandbox closes.
-    [[nodiscard]] Result<void> open(std::uint32_t max_files);
+    explicit Checker(MakeRunSource make_source = {});
+    // Opens the driver and says hello. Call it before the sandbox closes.
+    [[nodiscard]] Result<void> open();
     // Runs until the daemon closes the link, which is not an error.
     [[nodiscard]] Result<void> run();
 
 private:
     void on_link(std::uint32_t events);
     void receive();
-    void handle(const wire::ToWorker& message, std::vector<Fd>& sockets);
+    void handle(wire::ToWorker& message, std::vector<Fd>& sockets);
     void deliver_sockets(const wire::Sockets& message, std::vector<Fd>& sockets);
     void ask(CheckId id);
     [[nodiscard]] bool send_asks(Time now);
@@ -39,10 +36,10 @@ private:
     [[nodiscard]] bool send_changes();
     [[nodiscard]] bool send_urgent();
     [[nodiscard]] bool send_statuses();
-    [[nodiscard]] bool send(const wire::Bytes& message);
+    [[nodiscard]] bool send(const wire::FromWorker& report);
     void give_up(Error why);
 
-    Fd link_;
+    DaemonLink<wire::Protocol> link_;
     Driver driver_;
     std::map<CheckId, Transition> changes_;  // not yet sent
     std::vector<CheckId> asks_;              // not yet sent

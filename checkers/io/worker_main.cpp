@@ -12,38 +12,21 @@
 #include <ctime>
 
 #include "checkers/io/worker.hpp"
-#include "checkers/tls/tls.hpp"
-#include "lvsd/base/io/authorities.hpp"
 #include "lvsd/base/io/sandbox.hpp"
+#include "lvsd/net/tls/io/connector.hpp"
 
 namespace {
 
 using namespace lvs;
 using namespace lvs::checkers;
 
-// Opens the system's CA bundle from the package ca-certificates, because the sandbox forbids open(2) later. The
-// first check that needs the bundle reads it.
-void find_authorities() {
-    const int file = open(authorities_file().path, O_RDONLY | O_CLOEXEC);
-    if (file < 0) return;
-    use_system_authorities([file] {
-        std::string text;
-        std::array<char, 65536> buffer;
-        for (ssize_t size = 0; (size = read(file, buffer.data(), buffer.size())) > 0;)
-            text.append(buffer.data(), static_cast<std::size_t>(size));
-        return text;
-    });
-}
-
 Result<void> serve(const WorkerArguments& arguments) {
-    find_authorities();
-    const auto max_files = raise_file_limit(kWorkerFiles);
+    tls::read_system_authorities();
+    static_cast<void>(raise_file_limit(kWorkerFiles));
     if (auto dropped = drop_privileges(arguments.identity, arguments.parent); !dropped) return dropped;
-    Worker worker{Fd(kWorkerLink)};
-    if (auto opened = worker.open(max_files); !opened) return opened;
-    // Set the time zone now. Otherwise the C library opens its file inside the sandbox, for the dates of a certificate.
-    setenv("TZ", "UTC0", 1);
-    tzset();
+
+    Checker worker;
+    if (auto opened = worker.open(); !opened) return opened;
     if (auto installed = install_seccomp(); !installed) return installed;
     return worker.run();
 }
@@ -51,5 +34,5 @@ Result<void> serve(const WorkerArguments& arguments) {
 }  // namespace
 
 int main(int argc, char** argv) {
-    run_worker("lvsd-checker", argc, argv, serve);
+    worker_main("lvsd-checker", argc, argv, serve);
 }

@@ -60,7 +60,6 @@ const Kind kAgent{
             "drain (no new connections); maint (maintenance); or a percentage of the configured weight, as in \"75%\". "
             "It can combine several words.",
      .keys = kAgentKeys,
-     .validate = validate_by<make_agent>,
      .speaks = speaks_tcp},
     make_agent};
 

@@ -90,8 +90,4 @@ struct Dialog {
 // `dialog` must outlive the plan.
 [[nodiscard]] PlanPtr make_dialog_plan(const Dialog& dialog);
 
-// The keys of a kind that can use TLS from the first byte, and its plan.
-[[nodiscard]] std::span<const KeySpec> keys_with_tls();
-[[nodiscard]] Result<PlanPtr> with_optional_tls(PlanPtr plan, const Params& params);
-
 }  // namespace lvs::checkers

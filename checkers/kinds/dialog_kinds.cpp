@@ -7,7 +7,6 @@
 
 #include "checkers/kind.hpp"
 #include "checkers/kinds/dialog.hpp"
-#include "checkers/tls/tls.hpp"
 
 namespace lvs::checkers {
 
@@ -61,23 +60,34 @@ constexpr std::array kFtpRules{Rule{0, "220 ", is_healthy}, Rule{0, "220", go_on
                                Rule{1, "", wait}};
 constexpr Dialog kFtp{.rules = kFtpRules, .healthy = "greeted", .goodbye = "QUIT\r\n"};
 
-// ---- their keys -------------------------------------------------------------------------------------------
+// ---- their STARTTLS: one dialog asks for it, and the next shows that the server answers inside it ---------
 
-constexpr KeySpec kTls{.key = "tls",
-                       .type = ValueType::boolean,
-                       .fallback = "false",
-                       .doc = "Whether to use TLS from the first byte.",
-                       .example = "true"};
+// RFC 2595 3.1
+constexpr std::array kImapAskRules{Rule{0, "* OK", go_on, "t STARTTLS\r\n"}, Rule{1, "t OK", is_healthy},
+                                   Rule{1, "* ", wait}};
+constexpr Dialog kImapAsks{.rules = kImapAskRules, .healthy = "accepted STARTTLS", .goodbye = kImap.goodbye};
+constexpr std::array kImapInsideRules{Rule{0, "n OK", is_healthy}, Rule{0, "* ", wait}};
+constexpr Dialog kImapInside{
+    .opening = "n NOOP\r\n", .rules = kImapInsideRules, .healthy = "answered inside TLS", .goodbye = kImap.goodbye};
 
-template <const Dialog& Of>
-Result<PlanPtr> make_plain(const Params& /*params*/) {
-    return make_dialog_plan(Of);
-}
+// RFC 2595 4
+constexpr std::array kPop3AskRules{Rule{0, "+OK", go_on, "STLS\r\n"}, Rule{1, "+OK", is_healthy}};
+constexpr Dialog kPop3Asks{.rules = kPop3AskRules, .healthy = "accepted STLS", .goodbye = kPop3.goodbye};
+constexpr Dialog kPop3Inside{
+    .opening = "CAPA\r\n", .rules = kPop3Rules, .healthy = "answered inside TLS", .goodbye = kPop3.goodbye};
 
-template <const Dialog& Of>
-Result<PlanPtr> make_with_tls(const Params& params) {
-    return with_optional_tls(make_dialog_plan(Of), params);
-}
+// RFC 4217 4 and 9
+constexpr std::array kFtpAskRules{Rule{0, "220 ", go_on, "AUTH TLS\r\n"}, Rule{0, "", wait},
+                                  Rule{1, "234", is_healthy}};
+constexpr Dialog kFtpAsks{.rules = kFtpAskRules, .healthy = "accepted AUTH TLS", .goodbye = kFtp.goodbye};
+constexpr std::array kFtpInsideRules{Rule{0, "200", is_healthy}};
+constexpr Dialog kFtpInside{
+    .opening = "PBSZ 0\r\n", .rules = kFtpInsideRules, .healthy = "answered inside TLS", .goodbye = kFtp.goodbye};
+
+template <const Dialog& Asks, const Dialog& Inside>
+constexpr Layers kWithStartTls{.starttls = [](const Params& /*params*/) {
+    return StartTls{make_dialog_plan(Asks), make_dialog_plan(Inside)};
+}};
 
 // ---- their servers ----------------------------------------------------------------------------------------
 
@@ -96,15 +106,14 @@ constexpr std::array kImapServers{
     ServerNote{"Dovecot", "1 line in the log", "A check of kind imap or pop3 says goodbye."}};
 constexpr std::array kFtpServers{ServerNote{"vsftpd", "1 line in the log", ""}, ServerNote{"ProFTPD", "nothing", ""}};
 
-template <Result<PlanPtr> (*MakePlan)(const Params&)>
-Kind kind_of(KindSpec spec) {
-    spec.validate = validate_by<MakePlan>;
+template <const Dialog& Of>
+Kind kind_of(KindSpec spec, Layers layers = {}) {
     spec.speaks = speaks_tcp;
-    return {spec, MakePlan};
+    return {spec, [](const Params& /*params*/) -> Result<PlanPtr> { return make_dialog_plan(Of); }, layers};
 }
 
 Kind ssh_kind() {
-    return kind_of<make_plain<kSsh>>(
+    return kind_of<kSsh>(
         {.kind = "ssh",
          .doc = "Exchanges versions with an SSH server. OpenSSH 10 refuses clients that connect often without a login, "
                 "see "
@@ -119,49 +128,33 @@ Kind ssh_kind() {
 
 }  // namespace
 
-std::span<const KeySpec> keys_with_tls() {
-    static const std::vector<KeySpec> keys = [] {
-        std::vector<KeySpec> out{kTls};
-        out.insert(out.end(), tls_keys().begin(), tls_keys().end());
-        return out;
-    }();
-    return keys;
-}
-
-Result<PlanPtr> with_optional_tls(PlanPtr plan, const Params& params) {
-    if (value_or<bool>(params, "tls", false)) return wrap_in_tls(std::move(plan), params, {});
-    if (auto unused = refuse_tls_keys(params, "tls = true"); !unused) return std::unexpected(unused.error());
-    return plan;
-}
-
 std::span<const Kind> dialog_kinds() {
     static const std::array kKinds{
         ssh_kind(),
-        kind_of<make_with_tls<kMemcached>>({.kind = "memcached",
-                                            .doc = "Asks memcached for its version.",
-                                            .keys = keys_with_tls(),
-                                            .servers = kMemcachedServers}),
-        kind_of<make_with_tls<kLdap>>({.kind = "ldap",
-                                       .doc =
-                                           "Sends an anonymous bind to an LDAP server. The server must accept it, or "
-                                           "refuse it because it wants a login.",
-                                       .keys = keys_with_tls(),
-                                       .servers = kLdapServers}),
-        kind_of<make_with_tls<kMqtt>>({.kind = "mqtt",
-                                       .doc = "Connects to an MQTT 3.1.1 server as a client without a name. The server "
-                                              "must accept it, or ask for a login.",
-                                       .keys = keys_with_tls(),
-                                       .servers = kMqttServers}),
-        kind_of<make_with_tls<kImap>>({.kind = "imap",
-                                       .doc = "Waits for the greeting of an IMAP server and logs out.",
-                                       .keys = keys_with_tls(),
-                                       .servers = kImapServers}),
-        kind_of<make_with_tls<kPop3>>(
-            {.kind = "pop3", .doc = "Waits for the greeting of a POP3 server and quits.", .keys = keys_with_tls()}),
-        kind_of<make_plain<kFtp>>({.kind = "ftp",
-                                   .doc = "Waits for the greeting of an FTP server and quits.",
-                                   .keys = {},
-                                   .servers = kFtpServers})};
+        kind_of<kMemcached>(
+            {.kind = "memcached", .doc = "Asks memcached for its version.", .keys = {}, .servers = kMemcachedServers}),
+        kind_of<kLdap>({.kind = "ldap",
+                        .doc = "Sends an anonymous bind to an LDAP server. The server must accept it, or "
+                               "refuse it because it wants a login.",
+                        .keys = {},
+                        .servers = kLdapServers}),
+        kind_of<kMqtt>({.kind = "mqtt",
+                        .doc = "Connects to an MQTT 3.1.1 server as a client without a name. The server "
+                               "must accept it, or ask for a login.",
+                        .keys = {},
+                        .servers = kMqttServers}),
+        kind_of<kImap>({.kind = "imap",
+                        .doc = "Waits for the greeting of an IMAP server and logs out.",
+                        .keys = {},
+                        .servers = kImapServers},
+                       kWithStartTls<kImapAsks, kImapInside>),
+        kind_of<kPop3>({.kind = "pop3", .doc = "Waits for the greeting of a POP3 server and quits.", .keys = {}},
+                       kWithStartTls<kPop3Asks, kPop3Inside>),
+        kind_of<kFtp>({.kind = "ftp",
+                       .doc = "Waits for the greeting of an FTP server and quits.",
+                       .keys = {},
+                       .servers = kFtpServers},
+                      kWithStartTls<kFtpAsks, kFtpInside>)};
     return kKinds;
 }
 

@@ -155,6 +155,7 @@ Result<PlanPtr> make_dns(const Params& params) {
     plan->type = *type;
     plan->rcode = *rcode;
     plan->over_tcp = value_or<std::string>(params, "protocol", "udp") == "tcp";
+    if (uses_tls(params) && !plan->over_tcp) return fail(std::errc::invalid_argument, "tls needs protocol = \"tcp\"");
     plan->answer = usual_form(value_or<std::string>(params, "answer", ""), *type);
     if (plan->name.empty() || !dns::encode_query(0, plan->name, plan->type))
         return fail(std::errc::invalid_argument, "name must be a domain name, got " + excerpt(plan->name));
@@ -168,7 +169,6 @@ const Kind kDns{{.kind = "dns",
                  .doc = "Sends a DNS query. The server must answer with the expected response code and, with `answer`, "
                         "the expected record. The check ignores responses to other questions or with another id.",
                  .keys = kDnsKeys,
-                 .validate = validate_by<make_dns>,
                  .speaks = [](const Params& params) -> std::string_view {
                      const auto* protocol = param<std::string>(params, "protocol");
                      return protocol != nullptr && *protocol == "tcp" ? "tcp" : "udp";

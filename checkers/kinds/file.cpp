@@ -7,6 +7,7 @@
 #include "checkers/kind.hpp"
 #include "checkers/kinds/agent_reply.hpp"
 #include "checkers/reason.hpp"
+#include "lvsd/base/text.hpp"
 
 namespace lvs::checkers {
 
@@ -33,10 +34,30 @@ constexpr std::array kFileKeys{
 struct FilePlan final : Plan {
     std::string path;
     std::string missing;
-    [[nodiscard]] Transport transport() const override { return Transport::file; }
-    [[nodiscard]] std::string file() const override { return path; }
+    [[nodiscard]] Transport transport() const override { return Transport::local; }
+    [[nodiscard]] LocalFact fact() const override { return LocalFile{path}; }
     [[nodiscard]] std::unique_ptr<Probe> start(const Endpoint& target, std::uint64_t seed) const override;
 };
+
+// The file exists, but nobody knows what it means. That must not keep a server or a director from its first clients.
+Verdict unclear(const std::string& why) {
+    auto verdict = Verdict::skipped("not checked: " + why);
+    verdict.passes_at_first = true;
+    return verdict;
+}
+
+// Every user sees the reason, and the file may be private. So the reason repeats only words that have a meaning.
+Verdict evaluate_line(std::string_view line) {
+    const auto text = trimmed(line.substr(0, line.find('#')));
+    if (text.empty()) return Verdict::good("the file exists");
+
+    if (const auto words = known_words(text); !words.empty()) return evaluate_agent_reply(words, "the file");
+
+    if (const auto number = parse_number(text.substr(0, text.find_first_of(" \t"))))
+        return *number == 0 ? Verdict::bad("the file says 0") : Verdict::good("the file has a number above 0");
+
+    return unclear("expected up, down, drain, maint, a number or a percentage in the first line");
+}
 
 class FileProbe final : public Probe {
 public:
@@ -46,15 +67,13 @@ public:
 
     Verdict on_file(const runner::WatchedFile& file) override {
         if (file.error == ENOENT) return when_missing();
-        if (file.error == EINVAL) return Verdict::skipped("not checked: the path is not a regular file");
+        if (file.error == EINVAL) return unclear("the path is not a regular file");
+        if (file.error == EFBIG) return unclear("the file has more than 4 KiB");
         if (file.error != 0)
             return Verdict::skipped("not checked: cannot read the file: " +
                                     std::generic_category().message(file.error));
 
-        // Every user sees the reason, and the file may be private.
-        const auto words = known_words(std::string_view(file.text).substr(0, file.text.find_first_of("\r\n")));
-        if (words.empty()) return Verdict::bad("expected up, down, drain, maint or a percentage in the first line");
-        return evaluate_agent_reply(words, "the file");
+        return evaluate_line(std::string_view(file.text).substr(0, file.text.find_first_of("\r\n")));
     }
 
 private:
@@ -83,13 +102,15 @@ Result<PlanPtr> make_file(const Params& params) {
 
 const Kind kFile{
     {.kind = "file",
-     .doc = "Reads the state of the server from the first line of a file: up or ready; down, failed or stopped; drain "
-            "(no new connections); maint (maintenance); or a percentage of the configured weight, as in \"75%\". Text "
-            "after # is ignored. lvsd reads the file again when it changes, and applies the new state at once: `rise` "
-            "and `fall` do not count.",
+     .doc =
+         "Reads the state of the server from the first line of a file: up, ready, a number above 0, or nothing; down, "
+         "failed, stopped or 0; drain (no new connections); maint (maintenance); or a percentage of the configured "
+         "weight, as in \"75%\". Text after # is ignored. Any other line raises an alert and leaves the state as it "
+         "is; "
+         "without a state, it counts as up. lvsd reads the file again when it changes, and applies the new state at "
+         "once: `rise` and `fall` do not count.",
      .keys = kFileKeys,
      .needs_port = false,
-     .validate = validate_by<make_file>,
      .has_socket = false},
     make_file};
 

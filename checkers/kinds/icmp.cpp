@@ -81,12 +81,13 @@ Result<PlanPtr> make_icmp(const Params& params) {
 }  // namespace
 
 const Kind kIcmp{
-    {.kind = "icmp",
-     .doc = "Sends an ICMP echo request (ping), which the server must answer. This does not check that the "
-            "service works.",
-     .keys = kIcmpKeys,
-     .needs_port = false,
-     .validate = validate_by<make_icmp>},
+    {
+        .kind = "icmp",
+        .doc = "Sends an ICMP echo request (ping), which the server must answer. This does not check that the "
+               "service works.",
+        .keys = kIcmpKeys,
+        .needs_port = false,
+    },
     make_icmp};
 
 }  // namespace lvs::checkers

@@ -110,9 +110,7 @@ Result<PlanPtr> make_redis(const Params& params) {
     plan->account = *std::move(account);
     plan->replica = *replica;
     plan->min_replicas = static_cast<std::uint64_t>(value_or<std::int64_t>(params, "min_replicas", 0));
-    auto server = with_optional_tls(std::move(plan), params);
-    if (!server) return server;
-    return with_sentinels(*std::move(server), params);
+    return with_sentinels(std::move(plan), params);
 }
 
 std::span<const KeySpec> redis_keys() {
@@ -136,7 +134,6 @@ std::span<const KeySpec> redis_keys() {
              .doc = "With `role = \"primary\"`: a primary with fewer connected replicas is down.",
              .example = "1"}};
         out.insert(out.end(), sentinel_keys().begin(), sentinel_keys().end());
-        out.insert(out.end(), keys_with_tls().begin(), keys_with_tls().end());
         return out;
     }();
     return keys;
@@ -193,7 +190,6 @@ const Kind& redis_kind() {
                                    "while the server loads its data. The lag of a replica is the time since its "
                                    "primary last sent anything, so `max_lag` must be above repl-ping-replica-period.",
                             .keys = redis_keys(),
-                            .validate = validate_by<make_redis>,
                             .speaks = speaks_tcp,
                             .servers = kRedisServers},
                            make_redis};

@@ -9,6 +9,7 @@
 #include "checkers/kind.hpp"
 #include "checkers/kinds/agent_reply.hpp"
 #include "checkers/reason.hpp"
+#include "lvsd/config/model/tracker_check.hpp"
 
 namespace lvs::checkers {
 
@@ -48,6 +49,7 @@ enum class Source : std::uint8_t { none, exit, output };
 struct ScriptPlan final : Plan {
     runner::Command what;
     Source weight = Source::none;
+    bool is_tracker = false;
     [[nodiscard]] Transport transport() const override { return Transport::command; }
     [[nodiscard]] runner::Command command(const Endpoint& target) const override {
         auto out = what;
@@ -76,8 +78,14 @@ public:
 
     Verdict on_command(const runner::CommandEnd& end) override {
         using How = runner::CommandEnd::How;
-        if (end.how == How::not_started || end.is_own_fault())  // this says nothing about the server
+
+        // A script that cannot be started says nothing about a server. A tracker is about this host, and so it fails.
+        if (end.is_own_fault() || (end.how == How::not_started && !plan_.is_tracker))
             return Verdict::skipped("not checked: the script " + to_string(end));
+        if (plan_.is_tracker)
+            return end.is_success() ? Verdict::good("the script succeeded")
+                                    : Verdict::bad("the script " + to_string(end));
+
         if (end.how != How::exited) return Verdict::bad("the script " + to_string(end) + said(end));
         if (plan_.weight == Source::exit && end.number >= 2 && end.number <= 102) {
             auto verdict = Verdict::good(fmt::format("the script asks for {} % of the weight", end.number - 2));
@@ -113,7 +121,10 @@ Result<PlanPtr> make_script(const Params& params) {
     plan->what.argv = value_or<std::vector<std::string>>(params, "command", {});
     plan->what.user = value_or<std::string>(params, "user", "nobody");
     const auto weight = value_or<std::string>(params, "weight", "none");
-    plan->weight = weight == "exit" ? Source::exit : weight == "output" ? Source::output : Source::none;
+    if (weight == "exit") plan->weight = Source::exit;
+    if (weight == "output") plan->weight = Source::output;
+    plan->is_tracker = params.contains(model::kIsTracker);
+
     if (const auto valid = validate(plan->what); !valid) return std::unexpected(valid.error());
     return plan;
 }
@@ -127,7 +138,6 @@ const Kind kScript{
             "If the program cannot be started, the health of the server does not change.",
      .keys = kScriptKeys,
      .needs_port = false,
-     .validate = validate_by<make_script>,
      .has_socket = false},
     make_script};
 

@@ -8,6 +8,7 @@
 
 #include "checkers/kinds/redis.hpp"
 #include "checkers/reason.hpp"
+#include "checkers/tls/tls.hpp"
 
 namespace lvs::checkers {
 namespace {
@@ -148,7 +149,7 @@ Result<PlanPtr> with_sentinels(PlanPtr server, const Params& params) {
     plain->name = value_or<std::string>(params, "master_name", "");
     if (plain->name.empty())
         return fail(std::errc::invalid_argument, "sentinels needs master_name, as in `sentinel monitor`");
-    auto question = with_optional_tls(std::move(plain), params);
+    auto question = uses_tls(params) ? with_tls(std::move(plain), params, {}) : Result<PlanPtr>(std::move(plain));
     if (!question) return question;
     auto sentinels = sentinels_in(params, *question);
     if (!sentinels) return std::unexpected(sentinels.error());

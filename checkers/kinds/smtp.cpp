@@ -8,8 +8,8 @@
 #include <array>
 #include <vector>
 
+#include "checkers/kind.hpp"
 #include "checkers/kinds/smtp.hpp"
-#include "checkers/tls/tls.hpp"
 
 namespace lvs::checkers {
 
@@ -53,53 +53,34 @@ constexpr std::array kSmtpKeys{
             .fallback = "lvsd",
             .doc = "The host name to send with EHLO.",
             .example = "\"director.example.org\""},
-    KeySpec{.key = "starttls",
-            .type = ValueType::boolean,
-            .fallback = "false",
-            .doc = "Whether to switch to TLS with STARTTLS. The server must offer it.",
-            .example = "true"},
 };
 
 struct SmtpPlan final : Plan {
     std::string name;
-    PlanPtr upgraded;      // the plan for the part inside TLS; null without STARTTLS
-    bool greeted = false;  // true inside TLS: the greeting came before, so the probe begins with EHLO
+    bool asks_for_tls = false;  // the probe passes when the server has accepted STARTTLS
+    bool greeted = false;       // true inside TLS: the greeting came before, so the probe begins with EHLO
     [[nodiscard]] std::unique_ptr<Probe> start(const Endpoint& target, std::uint64_t seed) const override;
 };
 
 class SmtpProbe final : public Probe {
 public:
-    SmtpProbe(const SmtpPlan& plan, const Endpoint& target, std::uint64_t seed)
-        : plan_(plan), target_(target), seed_(seed) {}
+    explicit SmtpProbe(const SmtpPlan& plan) : plan_(plan) {}
 
     Step on_connected() override { return plan_.greeted ? greet("EHLO", State::said_ehlo) : Step::wait(); }
 
     Step on_data(std::span<const std::uint8_t> bytes) override {
-        if (tls_) return tls_->on_data(bytes);
         auto result = replies_.add(as_text(bytes));
         Step step;
-        while (result == SmtpReplies::Result::complete && !step.verdict && !tls_) {
+        while (result == SmtpReplies::Result::complete && !step.verdict) {
             step = on_reply();
-            if (!tls_) result = replies_.add({});
+            result = replies_.add({});
         }
         if (result == SmtpReplies::Result::broken && !step.verdict) return Step::done(Verdict::bad(replies_.error()));
         return step;
     }
 
-    Verdict on_eof(const Progress& progress) override {
-        return tls_ ? tls_->on_eof(progress) : Probe::on_eof(progress);
-    }
-    Verdict on_error(int error_number, const Progress& progress) override {
-        return tls_ ? tls_->on_error(error_number, progress) : Probe::on_error(error_number, progress);
-    }
-    Verdict on_deadline(const Progress& progress) override {
-        return tls_ ? tls_->on_deadline(progress) : Probe::on_deadline(progress);
-    }
-
     // A client must not speak before the greeting, nor in plain text after a STARTTLS that the server may accept.
     Goodbye goodbye() override {
-        if (tls_) return tls_->goodbye();
-
         const bool is_greeted = plan_.greeted || !replies_.last().empty();
         const bool may_begin_tls = state_ == State::said_starttls && replies_.last().starts_with('2');
         if (!is_greeted || may_begin_tls) return {};
@@ -133,9 +114,9 @@ private:
 
     Step on_greeted(std::string_view word) {
         if (auto wrong = expect("250", fmt::format("to {}", word))) return *std::move(wrong);
-        if (plan_.upgraded && !replies_.offers_tls())
+        if (plan_.asks_for_tls && !replies_.offers_tls())
             return Step::done(Verdict::bad("the server does not offer STARTTLS"));
-        if (plan_.upgraded) {
+        if (plan_.asks_for_tls) {
             state_ = State::said_starttls;
             return Step::send("STARTTLS\r\n");
         }
@@ -147,8 +128,7 @@ private:
     Step begin_tls() {
         if (replies_.has_more())
             return Step::done(Verdict::bad("unexpected data between STARTTLS and the TLS handshake"));
-        tls_ = plan_.upgraded->start(target_, seed_);
-        return tls_->on_connected();
+        return Step::done(Verdict::good("accepted STARTTLS"));
     }
 
     [[nodiscard]] std::optional<Step> expect(std::string_view code, std::string_view where) const {
@@ -157,44 +137,36 @@ private:
     }
 
     const SmtpPlan& plan_;
-    Endpoint target_;
-    std::uint64_t seed_;
     State state_ = State::connected;
     SmtpReplies replies_;
     std::string output_;
-    std::unique_ptr<Probe> tls_;  // after STARTTLS, handles all events
 };
 
-std::unique_ptr<Probe> SmtpPlan::start(const Endpoint& target, std::uint64_t seed) const {
-    return std::make_unique<SmtpProbe>(*this, target, seed);
+std::unique_ptr<Probe> SmtpPlan::start(const Endpoint& /*target*/, std::uint64_t /*seed*/) const {
+    return std::make_unique<SmtpProbe>(*this);
 }
 
-std::span<const KeySpec> smtp_keys() {
-    static const std::vector<KeySpec> keys = [] {
-        std::vector<KeySpec> out(kSmtpKeys.begin(), kSmtpKeys.end());
-        out.insert(out.end(), tls_keys().begin(), tls_keys().end());
-        return out;
-    }();
-    return keys;
+std::shared_ptr<SmtpPlan> smtp_plan(const Params& params) {
+    auto plan = std::make_shared<SmtpPlan>();
+    plan->name = value_or<std::string>(params, "helo", "lvsd");
+    return plan;
 }
 
 Result<PlanPtr> make_smtp(const Params& params) {
-    auto plan = std::make_shared<SmtpPlan>();
-    const auto helo = value_or<std::string>(params, "helo", "lvsd");
-    if (helo.empty() || helo.size() > 255 || as_reason(helo) != helo || helo.find(' ') != std::string::npos)
+    auto plan = smtp_plan(params);
+    const auto& helo = plan->name;
+    if (helo.empty() || helo.size() > 255 || as_reason(helo) != helo || helo.contains(' '))
         return fail(std::errc::invalid_argument, "helo must be a host name");
-    plan->name = helo;
-    if (!value_or<bool>(params, "starttls", false)) {
-        if (auto unused = refuse_tls_keys(params, "starttls = true"); !unused) return std::unexpected(unused.error());
-        return plan;
-    }
-    auto inside = std::make_shared<SmtpPlan>();
-    inside->name = plan->name;
-    inside->greeted = true;
-    auto upgraded = wrap_in_tls(std::move(inside), params, {});
-    if (!upgraded) return upgraded;
-    plan->upgraded = *std::move(upgraded);
     return plan;
+}
+
+StartTls smtp_starttls(const Params& params) {
+    auto before = smtp_plan(params);
+    before->asks_for_tls = true;
+
+    auto inside = smtp_plan(params);
+    inside->greeted = true;
+    return {std::move(before), std::move(inside)};
 }
 
 constexpr std::array kSmtpServers{
@@ -203,17 +175,14 @@ constexpr std::array kSmtpServers{
 
 }  // namespace
 
-const Kind& smtp_kind() {
-    static const Kind kind{
-        {.kind = "smtp",
-         .doc = "The server must send a greeting (220) and answer EHLO or HELO (250). With `starttls`, it must answer "
-                "inside TLS, too. The check sends no mail and quits. The TLS keys need `starttls = true`.",
-         .keys = smtp_keys(),
-         .validate = validate_by<make_smtp>,
-         .speaks = speaks_tcp,
-         .servers = kSmtpServers},
-        make_smtp};
-    return kind;
-}
+const Kind kSmtp{
+    {.kind = "smtp",
+     .doc = "The server must send a greeting (220) and answer EHLO or HELO (250). With `starttls`, it must answer "
+            "inside TLS, too. The check sends no mail and quits.",
+     .keys = kSmtpKeys,
+     .speaks = speaks_tcp,
+     .servers = kSmtpServers},
+    make_smtp,
+    {.starttls = smtp_starttls}};
 
 }  // namespace lvs::checkers

@@ -123,7 +123,6 @@ const Kind kTcp{
             "connects ends with a reset, unless `close` is \"fin\". Some servers log "
             "such connections, or block clients that make many of them, see CHECKS AND SERVERS.",
      .keys = kTcpKeys,
-     .validate = validate_by<make_tcp>,
      .speaks = speaks_tcp,
      .servers = kTcpServers},
     make_tcp};

@@ -84,7 +84,6 @@ const Kind kUdp{
             "fails only if an ICMP error refuses the datagram. Routers and hosts limit the rate of ICMP "
             "errors, so set `timeout` to at least one second.",
      .keys = kUdpKeys,
-     .validate = validate_by<make_udp>,
      .speaks = [](const Params& /*params*/) -> std::string_view { return "udp"; }},
     make_udp};
 

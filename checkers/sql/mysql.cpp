@@ -225,12 +225,12 @@ const Kind& mysql_kind() {
                 "is a replica. A verified certificate must be issued for the address of the server. The check cannot "
                 "have `interface`, `fwmark` or `via`.",
          .keys = keys,
-         .validate = validate_by<make_mysql>,
          .speaks = speaks_tcp,
          .servers = kMysqlServers,
          .port = 3306,
          .not_tcp = "MariaDB and MySQL block a client after 100 connections without a login; use the kind \"mysql\""},
-        make_mysql};
+        make_mysql,
+        {.tls = Layers::Tls::in_library}};
     return kind;
 }
 

@@ -85,10 +85,10 @@ const Kind& postgres_kind() {
                 "but Kerberos and OAuth. The check fails while the server starts or stops. With `role` it asks "
                 "pg_is_in_recovery(). It cannot have `source`, `interface`, `fwmark` or `via`.",
          .keys = keys,
-         .validate = validate_by<make_postgres>,
          .speaks = speaks_tcp,
          .servers = kPostgresServers},
-        make_postgres};
+        make_postgres,
+        {.tls = Layers::Tls::in_library}};
     return kind;
 }
 

@@ -7,7 +7,6 @@
 
 #include "checkers/reason.hpp"
 #include "checkers/tls/tls.hpp"
-#include "checkers/tls/tls_context.hpp"
 
 namespace lvs::checkers::sql {
 namespace {
@@ -37,8 +36,11 @@ constexpr std::array kCommonKeys{
             .otherwise = "true"},
     KeySpec{.key = "reveal_password",
             .type = ValueType::boolean,
-            .doc = "Whether a server that asks for the password itself gets it. PAM and LDAP need that, and MySQL does "
-                   "after each start. Without verified TLS, any host that answers can then read the password.",
+            .doc =
+                "Whether a server that asks for the password itself gets it. Without verified TLS, any host that "
+                "answers can then read the password. With `false`, the check logs in only where its library promises "
+                "to send a mere proof: to PostgreSQL from libpq 16 on, and to MariaDB and MySQL by every method but "
+                "caching_sha2_password, sha256_password, PAM and LDAP.",
             .example = "true",
             .otherwise = "true only with verified TLS"},
     KeySpec{.key = "tls",
@@ -52,6 +54,11 @@ constexpr std::array kCommonKeys{
             .example = "false",
             .otherwise = "true"}};
 
+std::string text_in(const Params& params, std::string_view key) {
+    const auto file = file_in(params, key);
+    return file.text ? *file.text : "";
+}
+
 Result<void> read_tls(const Params& params, Login& login) {
     if (!value_or<bool>(params, "tls", false)) {
         login.tls = params.contains("tls") ? TlsMode::off : TlsMode::if_offered;
@@ -59,14 +66,14 @@ Result<void> read_tls(const Params& params, Login& login) {
             return fail(std::errc::invalid_argument, "verify needs tls = true");
         return refuse_tls_keys(params, "tls = true");
     }
-    if (const auto valid = wrap_in_tls(nullptr, params, {}); !valid) return std::unexpected(valid.error());
+    if (const auto valid = with_tls(nullptr, params, {}); !valid) return std::unexpected(valid.error());
     login.tls = value_or<bool>(params, "verify", true) ? TlsMode::verified : TlsMode::required;
     login.server_name = value_or<std::string>(params, "server_name", "");
     if (login.server_name.find_first_of(",/@ ") != std::string::npos)
         return fail(std::errc::invalid_argument, "server_name must be a host name");
-    login.ca = file_text(params, "ca");
-    login.certificate = file_text(params, "certificate");
-    login.key = file_text(params, "key");
+    login.ca = text_in(params, "ca");
+    login.certificate = text_in(params, "certificate");
+    login.key = params.contains("key") ? text_in(params, "key") : login.certificate;
     if (login.tls == TlsMode::verified) return {};
     return refuse_keys(params, {"ca"}, "has no effect with verify = false; remove one of them");
 }

@@ -11,6 +11,8 @@
 
 #include "checkers/reason.hpp"
 #include "checkers/tls/tls_sessions.hpp"
+#include "lvsd/config/model/proxied_check.hpp"
+#include "lvsd/net/tls/client.hpp"
 
 namespace lvs::checkers {
 
@@ -21,7 +23,8 @@ constexpr std::array kTlsKeys{
             .type = ValueType::boolean,
             .fallback = "true",
             .doc = "Whether the server's certificate must be valid, trusted and issued for the right name.",
-            .example = "false"},
+            .example = "false",
+            .is_left_unset = true},
     KeySpec{.key = "server_name",
             .shown_to = Audience::everybody,
             .doc = "The name to send (SNI) and to expect in the certificate. Default for https: `host`. Without a "
@@ -29,12 +32,12 @@ constexpr std::array kTlsKeys{
             .example = "\"www.example.org\""},
     KeySpec{.key = "ca",
             .type = ValueType::file,
-            .doc = "A PEM file with the certificate authorities to trust in place of the system's; at most 32 KiB. "
+            .doc = "A PEM file with the certificate authorities to trust in place of the system's; at most 1 MiB. "
                    "lvsd reads it with the configuration, so reload lvsd after you change it.",
             .example = "\"/etc/lvsd/ca.pem\""},
     KeySpec{.key = "certificate",
             .type = ValueType::file,
-            .doc = "A PEM file with the client certificate and its chain.",
+            .doc = "A PEM file with the client certificate and its chain, and perhaps its key.",
             .example = "\"/etc/lvsd/client.pem\""},
     KeySpec{.key = "key",
             .type = ValueType::file,
@@ -46,13 +49,25 @@ constexpr std::array kTlsKeys{
             .min = 0,
             .max = 3650,
             .doc = "The check fails if the server's certificate expires in fewer days than this.",
-            .example = "7"},
+            .example = "7",
+            .is_left_unset = true},
+    KeySpec{.key = "resume",
+            .type = ValueType::boolean,
+            .fallback = "true",
+            .doc =
+                "Whether to resume earlier TLS sessions, which makes handshakes much cheaper. For that the check uses "
+                "TLS 1.2 if the server allows it. Every few minutes it does a full handshake with the latest version "
+                "and judges the certificate.",
+            .example = "false",
+            .is_left_unset = true},
 };
 
 struct TlsPlan final : Plan {
     PlanPtr inner;
     TlsContext context;
     bool verify = true;
+    bool verifies_name = true;
+    bool is_proxied = false;
     bool system_store = false;
     bool alpn_required = false;
     bool resume = false;
@@ -60,7 +75,16 @@ struct TlsPlan final : Plan {
     std::string alpn;  // the offered protocols, for reasons
     std::int64_t min_days = 0;
     mutable TlsSessions sessions;  // kept between runs; has no influence on verdicts
+
     [[nodiscard]] std::unique_ptr<Probe> start(const Endpoint& target, std::uint64_t seed) const override;
+    [[nodiscard]] bool closes_by_reset(bool /*has_header*/) const override {
+        return inner && inner->closes_by_reset(true);
+    }
+    [[nodiscard]] std::span<const Voter> voters() const override { return inner ? inner->voters() : Plan::voters(); }
+    [[nodiscard]] std::optional<Verdict> count_votes(const Endpoint& target, const Verdict& own,
+                                                     std::span<const Verdict> votes) const override {
+        return inner->count_votes(target, own, votes);
+    }
 };
 
 // The system clock, which OpenSSL uses for certificates, too.
@@ -172,12 +196,12 @@ public:
 
 private:
     void set_name() {
-        if (plan_.name.empty()) {
-            X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(connection_.get()), to_string(target_.address).c_str());
-        } else {
-            SSL_set_tlsext_host_name(connection_.get(), plan_.name.c_str());
-            SSL_set1_host(connection_.get(), plan_.name.c_str());
-        }
+        const auto name = plan_.name.empty() ? to_string(target_.address) : plan_.name;
+        static_cast<void>(
+            tls::set_server_name(connection_.get(), name, plan_.verifies_name));  // with_tls() has tried it
+
+        // With IPVS the clients judge the certificate, and some accept a name such as "w*.example.org".
+        if (!plan_.is_proxied) SSL_set_hostflags(connection_.get(), 0);
     }
 
     std::optional<Verdict> handshake() {
@@ -317,8 +341,47 @@ private:
 };
 
 std::unique_ptr<Probe> TlsPlan::start(const Endpoint& target, std::uint64_t seed) const {
-    if (system_store) SSL_CTX_set1_cert_store(context.get(), system_authorities());
+    if (system_store) tls::trust_system(context.get());
     return std::make_unique<TlsProbe>(*this, target, seed);
+}
+
+// Processors have instructions for SHA-256, and that saves a tenth of the cost of a resumed handshake. The other default
+// ciphers follow. OpenSSL ignores the word DEFAULT unless it is the first in the list.
+void prefer_cheap_ciphers(SSL_CTX* context) {
+    LVS_ASSERT(SSL_CTX_set_cipher_list(context, "ECDHE+AES128+AESGCM:ALL:!COMPLEMENTOFDEFAULT:!eNULL") == 1);
+    LVS_ASSERT(SSL_CTX_set_ciphersuites(
+                   context, "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256") == 1);
+}
+
+Result<void> offer_protocols(SSL_CTX* context, const std::vector<std::string>& alpn) {
+    std::string list;
+    for (const auto& protocol : alpn) {
+        if (protocol.empty() || protocol.size() > 255)
+            return fail(std::errc::invalid_argument, "alpn: a protocol has 1 to 255 bytes");
+        list += static_cast<char>(protocol.size());
+        list += protocol;
+    }
+
+    const auto bytes = as_bytes(list);
+    if (!list.empty() && SSL_CTX_set_alpn_protos(context, bytes.data(), static_cast<unsigned>(bytes.size())) != 0)
+        return fail(std::errc::invalid_argument, "alpn: too many protocols");
+    return {};
+}
+
+Result<TlsContext> make_context(const Params& params, const TlsUse& use) {
+    const tls::ClientFiles files{file_in(params, "ca"), file_in(params, "certificate"), file_in(params, "key")};
+    if (files.key.text && !files.certificate.text) return fail(std::errc::invalid_argument, "key needs certificate");
+
+    auto context = tls::client_context(files);
+    if (!context) return context;
+    prefer_cheap_ciphers(context->get());
+    if (auto offered = offer_protocols(context->get(), use.alpn); !offered) return std::unexpected(offered.error());
+
+    // With IPVS no client would notice a revocation list that has expired, so it must not take all servers down.
+    if (!params.contains(model::kIsProxied))
+        X509_VERIFY_PARAM_clear_flags(X509_STORE_get0_param(SSL_CTX_get_cert_store(context->get())),
+                                      X509_V_FLAG_CRL_CHECK);
+    return context;
 }
 
 std::string in_a_list(const std::vector<std::string>& names) {
@@ -330,16 +393,13 @@ std::string in_a_list(const std::vector<std::string>& names) {
 
 }  // namespace
 
-const KeySpec kResumeKey{
-    .key = "resume",
+const KeySpec kTlsKey{
+    .key = "tls",
     .type = ValueType::boolean,
-    .fallback = "true",
-    .doc =
-        "Whether to resume earlier TLS sessions, which makes handshakes much cheaper. For that the check uses TLS 1.2 "
-        "if "
-        "the server allows it. Every few minutes it does a full handshake with the latest version and judges the "
-        "certificate.",
-    .example = "false"};
+    .fallback = "false",
+    .doc = "Whether to use TLS from the first byte. Behind lvsd-proxy the default follows `server_tls`.",
+    .example = "true",
+    .is_left_unset = true};
 
 std::span<const KeySpec> tls_keys() {
     return kTlsKeys;
@@ -356,20 +416,29 @@ std::string name_of_host(const std::string& host) {
     return host.substr(0, host.find(':'));
 }
 
-Result<PlanPtr> wrap_in_tls(PlanPtr inner, const Params& params, const TlsUse& use) {
-    auto context = make_tls_context(params, use.alpn);
+FileText file_in(const Params& params, std::string_view key) {
+    if (const auto* text = param<std::string>(params, key)) return {"", std::make_shared<const std::string>(*text)};
+    return value_or<FileText>(params, key, {});
+}
+
+Result<PlanPtr> with_tls(PlanPtr inner, const Params& params, const TlsUse& use) {
+    auto context = make_context(params, use);
     if (!context) return std::unexpected(context.error());
+
     auto plan = std::make_shared<TlsPlan>();
     plan->inner = std::move(inner);
     plan->context = *std::move(context);
     plan->verify = value_or<bool>(params, "verify", true);
+    plan->verifies_name = !params.contains(model::kAnyName);
+    plan->is_proxied = params.contains(model::kIsProxied);
     plan->name = value_or<std::string>(params, "server_name", use.default_name);
     plan->min_days = value_or<std::int64_t>(params, "min_days", 0);
     if (!plan->verify && plan->min_days == 0) plan->min_days = std::numeric_limits<std::int32_t>::min();
     plan->system_store = plan->verify && !params.contains("ca");
     plan->alpn_required = use.alpn_required;
     plan->alpn = in_a_list(use.alpn);
-    plan->resume = use.resume;
+    plan->resume = value_or<bool>(params, "resume", true);
+
     if (plan->name.size() > 255 || as_reason(plan->name) != plan->name)
         return fail(std::errc::invalid_argument, "server_name must be a host name");
     if (plan->resume) {

@@ -14,9 +14,11 @@
 #include <optional>
 #include <string>
 
-#include "checkers/tls/tls_context.hpp"
+#include "lvsd/net/tls/pem.hpp"
 
 namespace lvs::checkers {
+
+using TlsSession = std::unique_ptr<SSL_SESSION, Freer<SSL_SESSION_free>>;
 
 class TlsSessions {
 public:

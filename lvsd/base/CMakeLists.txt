@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-lvs_library(lvs_base time.cpp error.cpp address.cpp host.cpp log.cpp path.cpp script.cpp)
+lvs_library(lvs_base time.cpp error.cpp address.cpp host.cpp log.cpp path.cpp protocol.cpp script.cpp)
 target_link_libraries(lvs_base PUBLIC fmt::fmt)
 
 pkg_check_modules(PCRE2 REQUIRED IMPORTED_TARGET libpcre2-8)

@@ -12,7 +12,7 @@
 //   Bounded<...>        small integers that cannot leave their range (Vrid, Priority, Weight, Fwmark).
 //
 // All types are plain values, without locks or global state. Nothing here does I/O.
-// Log events are in log.hpp, configuration key tables in schema.hpp, certificates and keys in pem.hpp.
+// Log events are in log.hpp, configuration key tables in schema.hpp.
 #pragma once
 
 #include <endian.h>

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Encodes the messages between lvsd and its workers. Boost.PFR finds the members of a struct, so a new member needs no
-// code here or in a protocol's wire.cpp. It does change the bytes, and layout() with them. A protocol whose version is
-// not made from layout() must raise its kVersion.
+// code here or in a protocol's wire.cpp. It does change the bytes, and the version of the protocol with them.
 //
 //   number, enum      little-endian, in the size of its type      struct, pair, array   the members in their order
 //   bool              0 or 1                                      optional              a bool, then the value
@@ -17,6 +16,7 @@
 //   Count             the unsigned type of a count
 //   validate(value)   false: the decoder refuses the message. Every enum needs one; other types may have one.
 //   write(), read()   optional; they replace the encoding of a type
+//   kMeaning          optional; raise it when such an encoding changes, or when the same bytes get another meaning
 #pragma once
 
 #include <bit>
@@ -27,6 +27,8 @@
 #include <variant>
 
 #include "lvsd/base/hash.hpp"
+#include "lvsd/base/protocol.hpp"
+#include "lvsd/base/schema.hpp"
 #include "lvsd/base/wire_bytes.hpp"
 
 namespace lvs {
@@ -39,23 +41,21 @@ inline constexpr bool kIsInstanceOf<Template<Arguments...>, Template> = true;
 template <class Rules>
 class Codec {
 public:
-    // A message is a variant. Its first byte is `first_type` plus the index of the alternative.
     template <class Message>
-    [[nodiscard]] static std::vector<std::uint8_t> encode(const Message& message, std::uint8_t first_type = 0) {
-        std::vector<std::uint8_t> bytes;
+    [[nodiscard]] static Datagram encode(const Message& message) {
+        Datagram bytes;
         WireWriter out(bytes);
-        write_variant(out, message, first_type);
+        write(out, message);
         return bytes;
     }
 
-    // Fails with the text `error` unless the bytes are exactly one valid message.
+    // Fails unless the bytes are exactly one valid message.
     template <class Message>
-    [[nodiscard]] static Result<Message> decode(std::span<const std::uint8_t> bytes, const char* error,
-                                                std::uint8_t first_type = 0) {
+    [[nodiscard]] static Result<Message> decode(std::span<const std::uint8_t> bytes) {
         WireReader in(bytes);
         Result<Message> message;
-        read_variant(in, *message, std::size_t{in.number<std::uint8_t>()} - first_type);
-        if (!in.ok() || !in.is_at_end()) message = fail(std::errc::bad_message, error);
+        read(in, *message);
+        if (!in.ok() || !in.is_at_end()) message = fail(std::errc::bad_message, "decode the message");
         return message;
     }
 
@@ -77,11 +77,15 @@ public:
             out.text(value);
         } else if constexpr (std::same_as<T, IpAddress>) {
             out.address(value);
+        } else if constexpr (std::same_as<T, FileText>) {
+            out.text(value.path);
+            if (!value.path.empty()) out.long_text(*value.text);
         } else if constexpr (kIsInstanceOf<T, std::optional>) {
             out.boolean(value.has_value());
             if (value) write(out, *value);
         } else if constexpr (kIsInstanceOf<T, std::variant>) {
-            write_variant(out, value, 0);
+            out.number(static_cast<std::uint8_t>(value.index()));
+            std::visit([&out](const auto& alternative) { write(out, alternative); }, value);
         } else {
             if constexpr (kHasCount<T>) {
                 LVS_ASSERT(std::in_range<typename Rules::Count>(value.size()));
@@ -108,6 +112,9 @@ public:
             value = in.text();
         } else if constexpr (std::same_as<T, IpAddress>) {
             value = in.address();
+        } else if constexpr (std::same_as<T, FileText>) {
+            value.path = in.text();
+            if (!value.path.empty()) value.text = std::make_shared<const std::string>(in.long_text());
         } else if constexpr (kIsInstanceOf<T, std::optional>) {
             value.reset();
             if (in.boolean()) read(in, value.emplace());
@@ -136,6 +143,8 @@ public:
             return hash_of("text");
         } else if constexpr (std::same_as<T, IpAddress>) {
             return hash_of("address");
+        } else if constexpr (std::same_as<T, FileText>) {
+            return hash_of("file");
         } else if constexpr (kIsInstanceOf<T, std::optional> || kHasCount<T>) {
             return layout_of<typename T::value_type>(hash_of(kHasCount<T> ? "list" : "optional"));
         } else if constexpr (std::ranges::range<T>) {
@@ -202,12 +211,6 @@ private:
         map.emplace_hint(map.end(), std::move(entry));
     }
 
-    template <class Variant>
-    static void write_variant(WireWriter& out, const Variant& value, std::uint8_t first_type) {
-        out.number(static_cast<std::uint8_t>(first_type + value.index()));
-        std::visit([&out](const auto& alternative) { write(out, alternative); }, value);
-    }
-
     template <std::size_t I = 0, class Variant>
     static void read_variant(WireReader& in, Variant& value, std::size_t index) {
         if constexpr (I == std::variant_size_v<Variant>)
@@ -218,5 +221,32 @@ private:
             read_variant<I + 1>(in, value, index);
     }
 };
+
+template <class Command, class Report, class Rules>
+std::uint64_t WorkerProtocol<Command, Report, Rules>::version() {
+    const auto layout = Codec<Rules>::template layout<std::pair<Command, Report>>();
+    if constexpr (requires { Rules::kMeaning; }) return layout + Rules::kMeaning;
+    return layout;
+}
+
+template <class Command, class Report, class Rules>
+Datagram WorkerProtocol<Command, Report, Rules>::encode(const Command& command) {
+    return Codec<Rules>::encode(command);
+}
+
+template <class Command, class Report, class Rules>
+Datagram WorkerProtocol<Command, Report, Rules>::encode(const Report& report) {
+    return Codec<Rules>::encode(report);
+}
+
+template <class Command, class Report, class Rules>
+Result<Command> WorkerProtocol<Command, Report, Rules>::decode_command(std::span<const std::uint8_t> bytes) {
+    return Codec<Rules>::template decode<Command>(bytes);
+}
+
+template <class Command, class Report, class Rules>
+Result<Report> WorkerProtocol<Command, Report, Rules>::decode_report(std::span<const std::uint8_t> bytes) {
+    return Codec<Rules>::template decode<Report>(bytes);
+}
 
 }  // namespace lvs

@@ -7,10 +7,13 @@
 //   member                 field (proto2)
 //   bool, integer, enum    a number. One that does not fit makes the message invalid; an enum may get an unknown value
 //   Duration               int64: nanoseconds, from 0 to kLongestSpan
+//   Time                   sint64: nanoseconds of the monotonic clock, within half of kLongestSpan
+//   Bounded                a number in its range
 //   string, IpAddress      string or bytes; an address has 4 or 16 bytes
 //   struct                 a message
 //   optional, shared_ptr   a field that may be absent
-//   vector, array          repeated; an array needs exactly its size
+//   pair                   a message with the fields `first` and `second`
+//   vector, set, array     repeated; an array needs exactly its size
 //   map                    a repeated message with the fields `key` and `value`; no key comes twice
 //
 // A member keeps its default if its field is absent. A struct with the member `UnknownFields unknown` also keeps the
@@ -27,6 +30,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -170,6 +174,31 @@ struct Mapping<Duration> {
 };
 
 template <>
+struct Mapping<Time> {
+    static constexpr Duration kFarthest = kLongestSpan / 2;
+
+    static void write(Time value, std::int64_t& field) {
+        field = std::clamp(value.time_since_epoch(), -kFarthest, kFarthest).count();
+    }
+    static bool take(std::int64_t field, Time& value) {
+        value = Time(Duration(field));
+        return field >= -kFarthest.count() && field <= kFarthest.count();
+    }
+};
+
+template <class Tag, class Number, std::int64_t Min, std::int64_t Max>
+struct Mapping<Bounded<Tag, Number, Min, Max>> {
+    using Value = Bounded<Tag, Number, Min, Max>;
+
+    static void write(Value value, auto& field) { field = value.value(); }
+    static bool take(std::int64_t field, Value& value) {
+        const auto made = Value::make(field);
+        if (made) value = *made;
+        return made.has_value();
+    }
+};
+
+template <>
 struct Mapping<IpAddress> {
     static void write(const IpAddress& value, std::string& field) {
         field.assign(reinterpret_cast<const char*>(value.bytes().data()), value.bytes().size());
@@ -200,6 +229,35 @@ struct Mapping<std::vector<T>> {
     }
 };
 
+template <class T>
+struct Mapping<std::set<T>> {
+    static void write(const std::set<T>& set, auto& field) {
+        for (const auto& each : set)
+            protobuf::write(each, *field.Add());
+    }
+    static bool take(auto& field, std::set<T>& set) {
+        for (auto& each : field) {
+            T value{};
+            if (!protobuf::take(each, value)) return false;
+            set.insert(std::move(value));
+        }
+        return true;
+    }
+};
+
+template <class First, class Second>
+struct Mapping<std::pair<First, Second>> {
+    static void write(const std::pair<First, Second>& pair, auto& field) {
+        LVS_PROTO_WRITE(field, first, pair.first)
+        LVS_PROTO_WRITE(field, second, pair.second)
+    }
+    static bool take(auto& field, std::pair<First, Second>& pair) {
+        LVS_PROTO_TAKE(field, first, pair.first)
+        LVS_PROTO_TAKE(field, second, pair.second)
+        return true;
+    }
+};
+
 template <class T, std::size_t Size>
 struct Mapping<std::array<T, Size>> {
     static void write(const std::array<T, Size>& list, auto& field) {
@@ -214,16 +272,16 @@ struct Mapping<std::array<T, Size>> {
     }
 };
 
-template <class Key, class T>
-struct Mapping<std::map<Key, T>> {
-    static void write(const std::map<Key, T>& map, auto& field) {
+template <class Key, class T, class Less>
+struct Mapping<std::map<Key, T, Less>> {
+    static void write(const std::map<Key, T, Less>& map, auto& field) {
         for (const auto& pair : map) {
             auto& entry = *field.Add();
             LVS_PROTO_WRITE(entry, key, pair.first)
             LVS_PROTO_WRITE(entry, value, pair.second)
         }
     }
-    static bool take(auto& field, std::map<Key, T>& map) {
+    static bool take(auto& field, std::map<Key, T, Less>& map) {
         for (auto& entry : field) {
             std::pair<Key, T> pair{};
             LVS_PROTO_TAKE(entry, key, pair.first)
@@ -233,5 +291,7 @@ struct Mapping<std::map<Key, T>> {
         return true;
     }
 };
+
+LVS_PROTO_FIELDS(Endpoint, address, port);
 
 }  // namespace lvs::protobuf

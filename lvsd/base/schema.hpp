@@ -66,6 +66,8 @@ struct KeySpec {
     std::string_view otherwise = {};
     // For keys of checks: the default is the value of the service's key with the same name, if it is in `choices`.
     bool follows_service = false;
+    // For keys of checks: Params has the key only if the file has it, so that a pool can give it a value.
+    bool is_left_unset = false;
     bool may_be_single = false;  // strings: one string can stand for a list with only this item
 
     // Free text is secret unless the row says otherwise. Numbers, addresses, choices and names of files are public.
@@ -122,7 +124,7 @@ struct KindSpec {
     std::span<const KeySpec> keys;
     bool needs_port = true;  // false: a server without a port can be checked too (ping)
     // Checks rules that the key table cannot express ("a path begins with a slash"); null: there are none.
-    Result<void> (*validate)(const Params& params) = nullptr;
+    Result<void> (*validate)(std::string_view kind, const Params& params) = nullptr;
     bool has_socket = true;  // false: it sends no packets, so keys about packets have no effect (script)
     // The protocol of its packets, "tcp" or "udp"; null: this kind cannot check through a virtual service.
     std::string_view (*speaks)(const Params& params) = nullptr;

@@ -96,7 +96,7 @@ private:
         out.check.params = std::exchange(fields.values, {});
         follow_service(spec.keys, out.check.params);
         if (complete && spec.validate)
-            if (const auto valid = spec.validate(with_socket_keys(out.check)); !valid)
+            if (const auto valid = spec.validate(spec.kind, with_socket_keys(out.check)); !valid)
                 report_.add_once(place_of_fault(fields, valid.error().context), {name, ": " + valid.error().context});
         return out;
     }
@@ -119,6 +119,7 @@ private:
 
     // The error from KindSpec::validate begins with the name of the key.
     static Place place_of_fault(const Fields& fields, std::string_view complaint) {
+        if (complaint.starts_with('`')) complaint.remove_prefix(1);
         const auto word = complaint.substr(0, complaint.find_first_not_of("abcdefghijklmnopqrstuvwxyz_"));
         return fields.given(word) ? fields.place_of(word) : fields.place;
     }

@@ -11,7 +11,6 @@
 namespace lvs::config {
 namespace {
 
-constexpr std::size_t kMaxPemFile = 1U << 20U;  // bytes
 constexpr std::array kOwnErrors{400, 401, 403, 404, 408, 413, 414, 429, 431, 501, 502, 503, 504, 505};
 
 // With `exact_host`, a port stays.

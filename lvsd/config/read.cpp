@@ -380,7 +380,7 @@ bool Fields::is_wrong(std::string_view key) const {
 Params defaults_of(std::span<const KeySpec> keys) {
     Params out;
     for (const auto& key : keys)
-        if (!key.fallback.empty()) out.emplace(key.key, fallback_of(key));
+        if (!key.fallback.empty() && !key.is_left_unset) out.emplace(key.key, fallback_of(key));
     return out;
 }
 

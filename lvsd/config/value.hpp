@@ -391,7 +391,8 @@ void validate_services(const Draft& draft, std::span<const KindSpec> kinds, Repo
 
 // ---- files that the file names (files.cpp) ----------------------------------------------------------------
 
-inline constexpr std::size_t kMaxNamedFile = 32768;  // the text must fit into one message to a checker
+inline constexpr std::size_t kMaxNamedFile = 32768;    // bytes
+inline constexpr std::size_t kMaxPemFile = 1U << 20U;  // bytes; the authorities of a system have about 200 KiB
 
 // Fills in the texts of FileText values, each file read once.
 class NamedFiles {

@@ -95,7 +95,9 @@ void build_witness(const Value& value, const ReadFile& read_file, Draft& out, Re
     const auto& fields = out.witness;
     NamedFiles files(read_file);
     const auto read = [&](std::string_view key, FileText& file) {
-        if (!file.path.empty()) file.text = files.read(key, file.path, fields.place_of(key), report);
+        if (!file.path.empty())
+            file.text = files.read(key, file.path, fields.place_of(key), report,
+                                   key == "password_file" ? kMaxNamedFile : kMaxPemFile);
     };
     read("ca", witness.ca);
     read("certificate", witness.certificate);

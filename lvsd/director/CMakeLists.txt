@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json)
-lvs_apart(items.cpp)  # the other files must not see the templates of lvsd/cluster/replication/schema.hpp
+lvs_apart(handoff.cpp items.cpp)  # the other files must not see the templates of lvsd/cluster/replication/schema.hpp
 lvs_library(lvs_director director.cpp full_nat.cpp handoff.cpp handoff_writer.cpp items.cpp lifecycle.cpp output.cpp
     addresses/address_conflicts.cpp addresses/announced_routes.cpp addresses/virtual_routers.cpp
     addresses/claims.cpp addresses/moves.cpp addresses/witness_agent.cpp
@@ -33,6 +33,6 @@ lvs_library(lvs_director_io io/change_backlog.cpp io/checker_status.cpp io/confi
     io/drivers/kernel.cpp io/drivers/notifier.cpp io/drivers/peer_channel.cpp io/drivers/routers.cpp
     io/drivers/claim_runner.cpp io/drivers/neighbor_prober.cpp io/drivers/obstacle_watch.cpp io/drivers/timeline_writer.cpp
     io/drivers/sessions.cpp io/drivers/stale_neighbors.cpp io/run_check.cpp io/client_io.cpp
-    io/drivers/cluster_files.cpp io/drivers/state_file.cpp io/drivers/trackers.cpp io/drivers/warden_client.cpp)
+    io/drivers/cluster_files.cpp io/drivers/state_file.cpp io/drivers/warden_client.cpp)
 target_link_libraries(lvs_director_io PUBLIC lvs_director lvs_metrics_io lvs_timeline lvs_dbus lvs_runtime lvs_heartbeat_io
     lvs_checkers_client lvs_proxy_client lvs_proxy_tls lvs_vrrp_io lvs_ipvs_io lvs_firewall_io lvs_cluster_io lvs_witness_client)

@@ -61,10 +61,8 @@ struct DesiredRouters {
     std::set<std::string> held;  // routers that start as held
 };
 
-struct TrackerTrials {  // trackers of a new configuration that are no checks; each is answered with a TrialRun
-    std::map<model::CheckId, model::Tracker> trackers{};
-    model::Global global{};  // the new one
-};
+// The trackers of interfaces in a new configuration. Each is answered with a TrialRun.
+using InterfaceTrials = std::map<model::CheckId, model::Tracker>;
 
 using ClaimRuns = std::map<ClaimId, runner::Command>;  // each runs once, and is killed if it leaves the map
 
@@ -109,7 +107,7 @@ struct Desired {
     bool needs_module = false;                // for late binding, although the table is empty
 
     Versioned<std::vector<engine::CheckWanted>> checks, trials;
-    Versioned<TrackerTrials> tracker_trials;
+    Versioned<InterfaceTrials> interface_trials;
     Versioned<std::vector<proxy::Service>> proxy;  // Outbox::pools has its changes within a generation
     Versioned<std::vector<std::string>> ticket_secrets;
     Versioned<proxy::Moves> moves;
@@ -124,7 +122,8 @@ struct Desired {
     Versioned<ClaimRuns> claims;
     Versioned<std::uint32_t> claimed;                // as in heartbeat::Report
     Versioned<std::optional<model::Grants>> grants;  // absent: there is no witness
-    Versioned<bool> can_get_grants{true};            // or it needs none
+    Versioned<witness::HostAddresses> witness_hosts;
+    Versioned<bool> can_get_grants{true};  // or it needs none
     Versioned<std::optional<warden::WardenConfig>> warden;
     const Handoff* handoff = nullptr;  // for the state directory, and from `taking_over` on for the warden
 

@@ -72,6 +72,7 @@ void Director::route(Time now, Input& input) {
         [&](FilesWritten& written) { reloader_.on_written(now, written); },
         [&](Resolved& resolved) {
             reloader_.on_resolved(resolved);
+            witness_.on_resolved(now, resolved);
             if (!desired().is_ending()) config_.on_resolved(now, resolved.key, resolved.answer);
         },
         [&](TableFound& found) {

@@ -2,13 +2,13 @@
 //
 // The durable state of a director: all that the next lvsd cannot derive from the configuration and the kernel.
 //
-// The director writes it to the file `handoff` of the state directory, and gives the same text to its warden. While
+// The director writes it to the file `handoff` of the state directory, and gives the same bytes to its warden. While
 // the state directory refuses it, the runtime directory has a spare copy. The next lvsd takes the newest copy.
 // Roles and check results travel beside it in shared memory, because they must survive a crash
 // without a system call (lvsd/failover/warden/io/handoff.hpp).
 //
-// The text has one JSON object on each line, so damage costs only the lines that it hits. A reader skips members and lines
-// that it does not know. The first and the last line have the version, the serial number and the boot.
+// The file is one line with its format, and then records of Protocol Buffers (handoff.proto), each with its length and a
+// checksum. So damage costs only the records that it hits, and a cut only those behind it. A reader skips unknown fields.
 #pragma once
 
 #include <map>
@@ -56,10 +56,11 @@ struct Handoff {
     std::vector<Process> proxies;  // lvsd-proxy processes; those of a former lvsd finish their connections
     std::map<std::string, std::string> notified;  // Transitions::notified()
 
-    bool is_forced = false;        // by lvsctl takeover --force
-    bool filters_clients = false;  // nftables may have the table for `allow` and `deny`
-    model::HostAddresses hosts;    // the addresses of host names; they count only in the warden's copy
-    std::set<Endpoint> proxied;    // FullNat::proxied; it counts only in the warden's copy, so a stop ends it
+    bool is_forced = false;              // by lvsctl takeover --force
+    bool filters_clients = false;        // nftables may have the table for `allow` and `deny`
+    model::HostAddresses hosts;          // the addresses of host names; they count only in the warden's copy
+    std::set<Endpoint> proxied;          // FullNat::proxied; it counts only in the warden's copy, so a stop ends it
+    model::HostAddresses witness_hosts;  // the addresses of the host names of etcd; they count in every copy
 
     // Undoes all of the operator's commands. The record of the changes to this machine stays.
     void forget_commands();
@@ -68,7 +69,7 @@ struct Handoff {
 
 struct Machine {
     std::string boot_id;              // differs after every boot
-    std::int64_t wall_offset_ns = 0;  // wall clock minus monotonic clock; the text has wall-clock times
+    std::int64_t wall_offset_ns = 0;  // wall clock minus monotonic clock
 };
 [[nodiscard]] std::string print_handoff(const Handoff& handoff, const Machine& machine);
 
@@ -77,8 +78,8 @@ struct Recovered {
     std::string damage;      // the first fault of the state directory's copy; empty: none
     bool is_stored = false;  // the state directory has exactly `handoff`
 };
-// Reads every line that it can.
-[[nodiscard]] Recovered parse_handoff(std::string_view text, const Machine& machine);
+// Reads every record that it can.
+[[nodiscard]] Recovered parse_handoff(std::string_view file, const Machine& machine);
 
 // The copies that a new lvsd finds. Absent: there is none.
 struct Copies {

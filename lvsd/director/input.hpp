@@ -104,6 +104,8 @@ struct ConnectionsFailed {
 struct CheckResult {  // the health has changed
     model::CheckId id{};
     engine::Verdict verdict;
+    std::string_view output{};  // the ends of a script's stdout and stderr
+    Duration took{};
 };
 struct CheckRun {
     model::CheckId id{};
@@ -116,7 +118,7 @@ struct CheckSkipped {  // this machine could not run it, so the run says nothing
     std::string reason;
 };
 
-struct TrialRun {  // answers Desired::trials and Desired::tracker_trials
+struct TrialRun {  // answers Desired::trials and Desired::interface_trials
     model::CheckId id{};
     engine::Verdict verdict;
 };

@@ -13,14 +13,13 @@
 
 namespace lvs::protobuf {
 
-LVS_PROTO_FIELDS(Endpoint, address, port);
 LVS_PROTO_FIELDS(director::ServerRef, service, address, server, host);
 LVS_PROTO_FIELDS(director::ServerOrder, id, target, action, reason, weight, timeout, expires, director, replaces,
                  former, user, is_limited);
 LVS_PROTO_FIELDS(director::AddedServer, target, weight, route);
 LVS_PROTO_FIELDS(director::DeposedServer, target, successor);
 LVS_PROTO_FIELDS(director::BlockedClient, network, expires, reason, user, director, is_forced);
-LVS_PROTO_FIELDS(proxy::CertificateInfo, names, issuer, begins, expires);
+LVS_PROTO_FIELDS(tls::CertificateInfo, names, issuer, begins, expires);
 LVS_PROTO_FIELDS(director::SharedFile, path, owner, owner_name, rank, info, is_removed, is_self_signed, overwritten_on);
 LVS_PROTO_FIELDS(director::TicketKey, secret, rank, revokes);
 LVS_PROTO_FIELDS(director::AcmeAccount, directory, key);

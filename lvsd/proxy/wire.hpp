@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The protocol between lvsd and lvsd-proxy: datagrams on a SOCK_SEQPACKET pair, encoded with codec.hpp.
+// The protocol between lvsd and lvsd-proxy (lvsd/base/protocol.hpp).
 //
-//   lvsd -> proxy   Commands, split into pieces. Put sets a virtual service with its routes, servers and weights; Drop
-//                   removes it. The pieces of the first Put of a service carry its listening sockets.
+//   lvsd -> proxy   Put sets a virtual service with its routes, servers and weights; Drop
+//                   removes it. The first Put of a service carries its listening sockets.
 //                   Share, Logs, Sockets, Files and BindSocket carry resources that the unprivileged worker cannot open.
-//   proxy -> lvsd   Hello (first message), Alive (once a second, with its counts), Shortage, WantSockets and WantFiles. These
+//   proxy -> lvsd   Alive (once a second, with its counts), Shortage, WantSockets and WantFiles. These
 //                   messages contain no data from a client.
 //
 // A later Put replaces routes and pools. A change of health or weight is a SetServers with only the changed servers.
@@ -19,26 +19,19 @@
 #include <variant>
 #include <vector>
 
-#include "lvsd/base/base.hpp"
-#include "lvsd/proxy/certificate_info.hpp"
+#include "lvsd/base/protocol.hpp"
+#include "lvsd/net/tls/certificate_info.hpp"
 #include "lvsd/proxy/proxy_protocol.hpp"
 #include "lvsd/proxy/service_config.hpp"
 #include "lvsd/proxy/stats.hpp"
 
 namespace lvs::proxy::wire {
 
-// Changes by itself with the members of the messages.
-[[nodiscard]] std::uint32_t protocol_version();
-
 inline constexpr std::size_t kMaxCertificate = 60'000;
-inline constexpr std::size_t kPiece = std::size_t{32} * 1024;
-inline constexpr std::size_t kMaxCommand = std::size_t{1} << 30U;
-
-using Bytes = std::vector<std::uint8_t>;
 
 struct Tls {
     model::TlsSettings settings{};
-    std::vector<CertificateText> certificates{};  // if there are any, the proxy terminates TLS
+    std::vector<tls::CertificateText> certificates{};  // if there are any, the proxy terminates TLS
     friend bool operator==(const Tls&, const Tls&) = default;
 };
 struct Put {
@@ -93,10 +86,6 @@ struct TicketSecrets {  // for TLS session tickets; the first one encrypts
 };
 using Command = std::variant<Put, Drop, Share, Logs, Sockets, Files, BindSocket, TicketSecrets, Renew, SetServers>;
 
-struct Hello {
-    std::uint32_t version = protocol_version();
-    friend bool operator==(const Hello&, const Hello&) = default;
-};
 struct Counted {  // since the last report of this part
     std::uint32_t service = 0;
     std::uint64_t part = 0;
@@ -122,26 +111,12 @@ struct Shortage {                             // once a second while it lasts
     std::vector<std::uint32_t> stalled{};     // overloaded services that have no place within `max_connections`
     friend bool operator==(const Shortage&, const Shortage&) = default;
 };
-using Report = std::variant<Hello, Alive, WantSockets, WantFiles, Shortage>;
+using Report = std::variant<Alive, WantSockets, WantFiles, Shortage>;
 
-[[nodiscard]] Bytes encode(const Command& command);
-[[nodiscard]] Result<Command> decode_command(std::span<const std::uint8_t> bytes);
-[[nodiscard]] Bytes encode(const Report& report);
-[[nodiscard]] Result<Report> decode_report(std::span<const std::uint8_t> bytes);
-
-// The datagrams of an encoded command, each at most kPiece + 1 bytes.
-[[nodiscard]] std::vector<Bytes> pieces(std::span<const std::uint8_t> command);
-// A piece without data. It precedes a command and carries descriptors that do not fit into the command's first piece.
-[[nodiscard]] inline Bytes empty_piece() {
-    return {0};
-}
-class Reassembler {
-public:
-    // The command, once its last piece has come.
-    [[nodiscard]] Result<std::optional<Command>> add(std::span<const std::uint8_t> piece);
-
-private:
-    Bytes bytes_;
-};
+struct Rules;
+using Protocol = WorkerProtocol<Command, Report, Rules>;
 
 }  // namespace lvs::proxy::wire
+
+extern template struct lvs::WorkerProtocol<lvs::proxy::wire::Command, lvs::proxy::wire::Report,
+                                           lvs::proxy::wire::Rules>;

@@ -40,8 +40,7 @@ enum class Cause : std::uint8_t {
     sentinel,
     router_refused,
     address_conflict,
-    claim,  // subject: the router
-    tracker_script,
+    claim,          // subject: the router
     tracker_check,  // subject: the tracker
     announce,
     module_load,

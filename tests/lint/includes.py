@@ -33,8 +33,8 @@ MAY_INCLUDE = {
     "host/preflight": {"config", "host/firewall", "ipvs", "vrrp"},
     "balancing/engine": {"config", "ipvs"},
     "proxy": {"net"},
-    "certificates/acme": {"net", "proxy"},
-    "failover/witness": {"base/runner", "cluster/heartbeat", "net", "proxy"},
+    "certificates/acme": {"net"},
+    "failover/witness": {"base/runner", "cluster/heartbeat", "net"},
     "failover/announce": {"balancing/engine", "cluster/heartbeat", "ipvs", "proxy", "status"},
     "failover/warden": {"base/runner", "checkers", "config", "failover/announce", "ipvs", "vrrp"},
     "api/metrics": {"status"},
@@ -62,10 +62,9 @@ IMPURE = re.compile(
 
 # (files, includes) that are allowed all the same.
 EXCEPTIONS = [
-    ("checkers/http/*", re.compile(r"boost/beast/(http|core)\b|boost/asio/buffer\.hpp")),  # a parser of bytes in memory
     ("lvsd/proxy/http/response.cpp", re.compile(r"boost/beast/http/status\.hpp")),  # the table of reason phrases
     ("lvsd/proxy/http/basic_auth.cpp", re.compile(r"boost/beast/core/detail/base64\.hpp")),  # decodes text in memory
-    ("lvsd/net/tls/pem.hpp", re.compile(r"openssl/")),  # parses text in memory
+    ("lvsd/net/tls/*", re.compile(r"openssl/")),  # parses text in memory
     ("lvsd/cluster/heartbeat/message.cpp", re.compile(r"openssl/")),  # HMAC over bytes in memory
     ("checkers/tls/*", re.compile(r"openssl/|ctime$")),  # TLS over memory buffers; its certificates have dates
 ]
@@ -141,7 +140,7 @@ GOOD_TREE = {
     "vrrp/machine.cpp": '#include "vrrp/vrrp.hpp"\n',
     "vrrp/io/link.cpp": '#include <sys/socket.h>\n#include "lvsd/base/io/runtime.hpp"\n#include "vrrp/vrrp.hpp"\n',
     "vrrp/io/io.hpp": "#include <mutex>\n",
-    "checkers/http/http.cpp": "#include <boost/beast/http/parser.hpp>\n",
+    "checkers/http/http.cpp": "",
     "checkers/tls/tls.cpp": "#include <openssl/bio.h>\n",
     "ipvs/ipvs.hpp": '#include "ipvs/kmod/uapi/lvsd_ipvs.h"\n',
     "ipvs/kmod/uapi/lvsd_ipvs.h": "",

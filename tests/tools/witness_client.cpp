@@ -9,8 +9,10 @@
 #include <iostream>
 #include <sstream>
 
+#include "lvsd/base/io/runtime.hpp"
 #include "lvsd/config/config.hpp"
 #include "lvsd/failover/witness/io/client.hpp"
+#include "lvsd/net/names/resolver.hpp"
 
 namespace {
 
@@ -40,6 +42,16 @@ boost::json::object to_json(const witness::View& view) {
             {"records", records}};
 }
 
+// In lvsd the director looks the names up.
+witness::HostAddresses hosts_of(const model::Witness& settings) {
+    witness::HostAddresses hosts;
+    for (const auto& url : settings.etcd) {
+        const auto name = model::parse_etcd_url(url).value().host;
+        if (!IpAddress::parse(name)) hosts[name] = resolver::addresses_in_hosts(read_file("/etc/hosts").value(), name);
+    }
+    return hosts;
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -54,7 +66,8 @@ int main(int argc, char** argv) {
     std::uint64_t serial = 0;
     for (std::string line; std::getline(std::cin, line);) {
         const auto settings = config::load(argv[2], {}).config.value();
-        client.configure(settings);
+        client.configure(settings.cluster.witness);
+        client.set_hosts(hosts_of(settings.cluster.witness.value()));
         auto request = parse_request(line);
         request.serial = ++serial;
         request.ttl = settings.cluster.witness.value().ttl;

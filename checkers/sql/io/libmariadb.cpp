@@ -7,7 +7,6 @@
 
 #include <utility>
 
-#include "checkers/sql/io/caching_sha2.hpp"
 #include "checkers/sql/io/libraries.hpp"
 
 namespace lvs::checkers::sql {
@@ -15,8 +14,8 @@ namespace {
 
 constexpr int kAuthenticationPlugin = 2;  // from mysql/client_plugin.h, which needs a header that Debian 12 lacks
 
-// These login methods send only a proof of the password; but see caching_sha2.hpp.
-constexpr const char* kHashingMethods = "mysql_native_password,client_ed25519,parsec,caching_sha2_password";
+// These login methods send only a proof of the password. caching_sha2_password sends the password itself on request.
+constexpr const char* kHashingMethods = "mysql_native_password,client_ed25519,parsec";
 
 using MyHandle = std::unique_ptr<MYSQL, Freer<mysql_close>>;
 
@@ -41,7 +40,6 @@ public:
         guard_.hold(socket());
         if (const auto connected = line_.connect(socket()); !connected) break_off(connected.error());
         finish(status, [&](int ready) { return mysql_real_connect_cont(&done, handle_.get(), ready); });
-        if (done == nullptr && was_asked_) return failure(Failure::Kind::declined, kPasswordIsWithheld);
         if (done == nullptr || broken_) return last_error(true);
         if (login.tls >= TlsMode::required && mysql_get_ssl_cipher(handle_.get()) == nullptr)
             return failure(Failure::Kind::lost, "the server does not offer TLS");
@@ -88,9 +86,12 @@ private:
         const auto set_text = [this](mysql_option option, const std::string& text) {
             return text.empty() || mysql_options(handle_.get(), option, text.c_str()) == 0;
         };
-        if (login.hides_password &&
-            !(set_text(MARIADB_OPT_RESTRICTED_AUTH, kHashingMethods) && withhold_password(*handle_, was_asked_)))
+
+        // The library would begin with the server's default method, which need not be that of the account.
+        if (login.hides_password && !(set_text(MARIADB_OPT_RESTRICTED_AUTH, kHashingMethods) &&
+                                      set_text(MYSQL_DEFAULT_AUTH, "mysql_native_password")))
             return false;
+
         constexpr std::size_t kStack = std::size_t{256} * 1024;
         const auto& source = line_.binding.source;
         return set(MYSQL_OPT_NONBLOCK, kStack) && set(MYSQL_OPT_LOCAL_INFILE, 0U) &&
@@ -165,7 +166,6 @@ private:
     MyHandle handle_{mysql_init(nullptr)};
     std::optional<Failure> broken_;
     bool has_limit_ = false;
-    bool was_asked_ = false;  // for the password itself, which it did not get
 };
 
 }  // namespace
@@ -175,10 +175,10 @@ Result<void> load_mysql_plugins() {
     if (!handle) return fail(std::errc::not_enough_memory, "start MariaDB Connector/C");
     const std::size_t largest_packet = Run::kMaxReceived;
     mysql_options(nullptr, MYSQL_OPT_MAX_ALLOWED_PACKET, &largest_packet);
-    auto* caching_sha2 = mysql_client_find_plugin(handle.get(), "caching_sha2_password", kAuthenticationPlugin);
-    if (caching_sha2 != nullptr) wrap_caching_sha2(*caching_sha2);
+
     // Not every version has all of them. A login that needs a missing one says so.
-    for (const auto* name : {"sha256_password", "client_ed25519", "parsec", "dialog", "mysql_clear_password"})
+    for (const auto* name :
+         {"caching_sha2_password", "sha256_password", "client_ed25519", "parsec", "dialog", "mysql_clear_password"})
         mysql_client_find_plugin(handle.get(), name, kAuthenticationPlugin);
     return {};
 }

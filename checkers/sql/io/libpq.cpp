@@ -6,12 +6,14 @@
 #include <map>
 
 #include "checkers/sql/io/libraries.hpp"
-#include "checkers/sql/io/read_hook.hpp"
-#include "checkers/sql/login_filter.hpp"
 #include "lvsd/base/text.hpp"
 
 namespace lvs::checkers::sql {
 namespace {
+
+constexpr const char* kLibpqIsTooOld =
+    "asks for a password, and this libpq could be made to reveal it; verify the server with `tls = true`, or set "
+    "`reveal_password = true`";
 
 using PgHandle = std::unique_ptr<PGconn, Freer<PQfinish>>;
 using PgResult = std::unique_ptr<PGresult, Freer<PQclear>>;
@@ -106,21 +108,42 @@ private:
     Line& line_;
 };
 
+// Before version 16, libpq sends the password itself to any server that asks for it.
+bool can_hide_password() {
+    return PQlibVersion() >= 160000;
+}
+
+Failure login_failure(const PGconn* handle, const Login& login) {
+    const bool lacks_password = PQconnectionNeedsPassword(handle) != 0;
+    if (lacks_password && login.hides_password) return {Failure::Kind::declined, kLibpqIsTooOld};
+    if (lacks_password) return {Failure::Kind::no_password};
+
+    // libpq has only words for this.
+    auto last = last_failure(handle);
+    if (last.text.contains("requested a cleartext password")) return {Failure::Kind::declined, kPasswordIsWithheld};
+    return last;
+}
+
 PgHandle start_login(const Login& login, const TlsPaths& paths, const Endpoint& target) {
     constexpr std::array kModes{"disable", "prefer", "require", "verify-full"};  // by TlsMode
     const auto address = to_string(target.address);
-    const std::map<std::string, std::string> settings{{"hostaddr", address},
-                                                      {"host", login.server_name.empty() ? address : login.server_name},
-                                                      {"port", std::to_string(target.port)},
-                                                      {"user", login.account.user},
-                                                      {"password", login.account.password},
-                                                      {"dbname", login.database},
-                                                      {"application_name", "lvsd"},
-                                                      {"gssencmode", "disable"},
-                                                      {"sslmode", kModes.at(static_cast<std::size_t>(login.tls))},
-                                                      {"sslrootcert", paths.ca},
-                                                      {"sslcert", paths.certificate},
-                                                      {"sslkey", paths.key}};
+    std::map<std::string, std::string> settings{{"hostaddr", address},
+                                                {"host", login.server_name.empty() ? address : login.server_name},
+                                                {"port", std::to_string(target.port)},
+                                                {"user", login.account.user},
+                                                {"password", login.account.password},
+                                                {"dbname", login.database},
+                                                {"application_name", "lvsd"},
+                                                {"gssencmode", "disable"},
+                                                {"sslmode", kModes.at(static_cast<std::size_t>(login.tls))},
+                                                {"sslrootcert", paths.ca},
+                                                {"sslcert", paths.certificate},
+                                                {"sslkey", paths.key}};
+    if (login.hides_password && can_hide_password())
+        settings["require_auth"] = "!password";
+    else if (login.hides_password)
+        settings["password"] = "";
+
     std::vector<const char*> keys, values;
     for (const auto& [key, value] : settings) {
         keys.push_back(key.c_str());
@@ -141,18 +164,9 @@ Answer<ConnectionPtr> log_in_postgres(const Login& login, const TlsPaths& paths,
     PQsetErrorVerbosity(handle.get(), PQERRORS_VERBOSE);
     PQsetNoticeProcessor(
         handle.get(), [](void*, const char*) {}, nullptr);
-    LoginFilter plain(login.hides_password), decrypted(login.hides_password);
-    std::optional<Failure> declined;
-    const ReadHook hook([&](std::string_view bytes, bool is_decrypted) {
-        if (!declined) declined = (is_decrypted ? decrypted : plain).feed(bytes);
-        return !declined;
-    });
+
     for (auto state = PGRES_POLLING_WRITING; state != PGRES_POLLING_OK; state = PQconnectPoll(handle.get())) {
-        if (declined) return std::unexpected(*declined);
-        if (state == PGRES_POLLING_FAILED) {
-            if (PQconnectionNeedsPassword(handle.get()) != 0) return failure(Failure::Kind::no_password, "");
-            return std::unexpected(last_failure(handle.get()));
-        }
+        if (state == PGRES_POLLING_FAILED) return std::unexpected(login_failure(handle.get(), login));
         if (PQstatus(handle.get()) == CONNECTION_STARTED) {
             guard.hold(PQsocket(handle.get()));
             if (const auto connected = line.connect(PQsocket(handle.get())); !connected)

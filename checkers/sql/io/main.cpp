@@ -27,14 +27,13 @@ lvs::Result<void> serve(const lvs::WorkerArguments& arguments) {
     using namespace lvs;
     using namespace lvs::checkers;
     reset_environment();
-    std::signal(SIGPIPE, SIG_IGN);
-    const auto max_files = raise_file_limit(kWorkerFiles);
+    static_cast<void>(raise_file_limit(kWorkerFiles));
     if (auto dropped = drop_privileges(arguments.identity, arguments.parent); !dropped) return dropped;
     OPENSSL_init_ssl(OPENSSL_INIT_NO_LOAD_CONFIG, nullptr);
     if (auto loaded = sql::load_mysql_plugins(); !loaded) return loaded;
     if (auto hidden = hide_files_except(authorities_file().folder); !hidden) return hidden;
-    Worker worker(Fd(kWorkerLink), sql::make_threaded_check);
-    if (auto opened = worker.open(max_files); !opened) return opened;
+    Checker worker(sql::make_threaded_check);
+    if (auto opened = worker.open(); !opened) return opened;
     if (auto installed = install_seccomp(Sandbox::dbchecker); !installed) return installed;
     return worker.run();
 }
@@ -42,5 +41,5 @@ lvs::Result<void> serve(const lvs::WorkerArguments& arguments) {
 }  // namespace
 
 int main(int argc, char** argv) {
-    lvs::checkers::run_worker("lvsd-dbchecker", argc, argv, serve);
+    lvs::worker_main("lvsd-dbchecker", argc, argv, serve);
 }

@@ -18,19 +18,13 @@
 
 namespace lvs::metrics::wire {
 
-inline constexpr std::uint32_t kVersion = 1;
-inline constexpr std::size_t kMaxPiece = 60'000;     // bytes of text
-inline constexpr std::size_t kMaxDatagram = 65'536;  // bytes
+inline constexpr std::size_t kMaxPiece = 60'000;  // bytes of text
 
-// The first message of the worker, and then its heartbeat.
-struct Alive {
-    std::uint32_t version = kVersion;
-};
 // Asks for the first piece of the metrics in this format, or of the page's JSON.
 using Query = std::variant<Format, PageQuery>;
 // Asks for the next piece.
 struct More {};
-using FromWorker = std::variant<Alive, Query, More>;
+using FromWorker = std::variant<Query, More>;
 
 // The keys of [metrics] that the worker needs. The first such message carries the listening socket.
 struct Settings {
@@ -46,12 +40,11 @@ using ToWorker = std::variant<Settings, Piece>;
 
 struct Rules {
     using Count = std::uint16_t;
-    static bool validate(const Alive& alive) { return alive.version == kVersion; }
     static bool validate(Format format) { return format <= Format::open_metrics; }
     static bool validate(PageView view) { return view <= PageView::trend; }
     static bool validate(status::SortOrder order) { return order <= status::SortOrder::name; }
     static bool validate(const PageQuery& query) { return query.is_valid(); }
 };
-using MetricsCodec = Codec<Rules>;
+using Protocol = WorkerProtocol<ToWorker, FromWorker, Rules>;
 
 }  // namespace lvs::metrics::wire

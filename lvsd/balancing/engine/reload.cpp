@@ -7,6 +7,7 @@
 #include "lvsd/balancing/engine/convert.hpp"
 #include "lvsd/balancing/engine/impl.hpp"
 #include "lvsd/config/model/late_binding.hpp"
+#include "lvsd/config/model/proxied_check.hpp"
 
 namespace lvs::engine {
 namespace {
@@ -244,10 +245,11 @@ void Engine::Impl::leave_via(const ViaKey& key, const Keys& live) {
 
 void Engine::Impl::intern_checks(Service& service) {
     const auto& of = *service.status.config;
+    const model::ProxiedConnections proxied(of);
     for (std::size_t i = 0; i < of.servers.size() + (of.sorry_server ? 1 : 0); ++i) {
         const auto& server = server_at(of, i);
         for (const auto& check : server.checks) {
-            const auto id = intern(of, server, check);
+            const auto id = intern(of, server, proxied.adapt(check, server));
             service.status.servers[i].checks.push_back(id);
             slots.at(id).users.emplace(std::pair(service.serial, i), &service);
         }

@@ -18,6 +18,14 @@
 namespace lvs {
 
 inline constexpr std::size_t kMaxFdsPerMessage = 253;  // SCM_MAX_FD
+inline constexpr int kLinkFd = 3;                      // in a child of lvsd, its end of the link
+
+// Returns whether this process has such a link, as it has when lvsd has started it.
+[[nodiscard]] inline bool has_daemon_link() {
+    int type = 0;
+    socklen_t size = sizeof type;
+    return getsockopt(kLinkFd, SOL_SOCKET, SO_TYPE, &type, &size) == 0 && type == SOCK_SEQPACKET;
+}
 
 [[nodiscard]] inline Fd copy_of(const Fd& fd) {
     return Fd(::fcntl(fd.get(), F_DUPFD_CLOEXEC, 0));

@@ -21,9 +21,12 @@
 #include <array>
 #include <cerrno>
 #include <csignal>
+#include <cstdio>
+#include <ctime>
 #include <memory>
 
 #include "lvsd/base/io/fd.hpp"
+#include "lvsd/base/io/fd_link.hpp"
 
 namespace lvs {
 
@@ -36,6 +39,28 @@ std::optional<WorkerArguments> parse_worker_arguments(int argc, char** argv) {
     return WorkerArguments{static_cast<pid_t>(parent), entry != nullptr && entry->pw_uid != 0
                                                            ? Identity{entry->pw_uid, entry->pw_gid}
                                                            : Identity{}};
+}
+
+void worker_main(const char* name, int argc, char** argv, Result<void> (*serve)(const WorkerArguments&)) {
+    const auto arguments = parse_worker_arguments(argc, argv);
+    if (!arguments || !has_daemon_link()) {
+        std::fprintf(stderr, "%s is started by lvsd, see lvsd(8)\n", name);
+        _exit(2);
+    }
+
+    static_cast<void>(close_range(kLinkFd + 1, ~0U, 0));
+    std::signal(SIGPIPE, SIG_IGN);  // OpenSSL writes to sockets without MSG_NOSIGNAL
+
+    // Otherwise the C library would open the file of the time zone inside the sandbox, for the dates of a certificate.
+    setenv("TZ", "UTC0", 1);
+    tzset();
+
+    const auto served = serve(*arguments);
+    if (!served) std::fprintf(stderr, "%s: %s\n", name, to_string(served.error()).c_str());
+    std::fflush(stderr);
+
+    // The destructors of static objects might make system calls that the sandbox forbids, and threads may still run.
+    _exit(served ? 0 : 1);
 }
 
 std::uint32_t raise_file_limit(std::uint32_t wanted) {

@@ -31,6 +31,10 @@ struct WorkerArguments {
 // `PROGRAM --parent PID [--user NAME]`. The worker looks the name up, so that lvsd never waits for a name service.
 [[nodiscard]] std::optional<WorkerArguments> parse_worker_arguments(int argc, char** argv);
 
+// The body of a worker's main(). If lvsd has started the process, it closes all files but the link and calls `serve`.
+// It exits with 0; with 1 after an error of `serve`, which it prints; and with 2 if somebody else has started it.
+[[noreturn]] void worker_main(const char* name, int argc, char** argv, Result<void> (*serve)(const WorkerArguments&));
+
 // An unprivileged process does only the steps that need no privileges.
 [[nodiscard]] Result<void> drop_privileges(const Identity& identity, pid_t parent);
 

@@ -20,12 +20,12 @@
 #include "lvsd/base/io/cpu_time.hpp"
 #include "lvsd/base/io/exec_words.hpp"
 #include "lvsd/base/io/fd_link.hpp"
+#include "lvsd/base/protocol.hpp"
 
 namespace lvs {
 
 namespace {
 
-constexpr int kLinkInChild = 3;
 constexpr Duration kOldAge = std::chrono::seconds(10);     // after this lifetime the restart delay is reset
 constexpr Duration kUsualDeath = std::chrono::seconds(1);  // how long stop() waits for a killed process
 constexpr Duration kMaxTimeout = std::chrono::minutes(1);
@@ -33,7 +33,6 @@ constexpr unsigned kFailingDeaths = 3;
 constexpr int kLooksPerSilence = 4;
 constexpr std::size_t kMaxDying = 4;
 constexpr int kMessagesPerTurn = 64;
-constexpr std::size_t kMaxHelperMessage = std::size_t{96} * 1024;
 
 // Owns the file actions and the attributes of posix_spawn.
 struct SpawnPlan {
@@ -51,8 +50,8 @@ struct SpawnPlan {
     int give_files(int link) {
         int failed = posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0);
         failed |= posix_spawn_file_actions_addopen(&actions, 1, "/dev/null", O_WRONLY, 0);
-        failed |= posix_spawn_file_actions_adddup2(&actions, link, kLinkInChild);
-        failed |= posix_spawn_file_actions_addclosefrom_np(&actions, kLinkInChild + 1);
+        failed |= posix_spawn_file_actions_adddup2(&actions, link, kLinkFd);
+        failed |= posix_spawn_file_actions_addclosefrom_np(&actions, kLinkFd + 1);
         return failed;
     }
     // Default signals, a process group of its own (a Ctrl-C is for the daemon), no real-time priority.
@@ -88,7 +87,7 @@ std::vector<std::string> environment_of_child() {
 Result<pid_t> spawn_program(const Supervisor::Program& program, int link) {
     SpawnPlan plan;
     if (plan.give_files(link) != 0 || plan.set_attributes() != 0)
-        return fail(std::errc::not_enough_memory, "checkers: prepare the worker");
+        return fail(std::errc::not_enough_memory, "prepare the worker");
     std::vector<std::string> words{program.path, "--parent", std::to_string(getpid())};
     words.insert(words.end(), program.arguments.begin(), program.arguments.end());
     const auto environment = environment_of_child();
@@ -96,7 +95,7 @@ Result<pid_t> spawn_program(const Supervisor::Program& program, int link) {
     if (const int error = posix_spawn(&pid, program.path.c_str(), &plan.actions, &plan.attributes,
                                       exec_words(words).data(), exec_words(environment).data());
         error != 0)
-        return fail_errno(error, "checkers: start " + program.path);
+        return fail_errno(error, "start " + program.path);
     return pid;
 }
 
@@ -122,54 +121,36 @@ Work work_of(pid_t pid) {
     return {is_whole ? stat[name_end + 2] : '?', std::chrono::nanoseconds(nanoseconds)};
 }
 
-void await_end(asio::posix::stream_descriptor& pidfd, Duration timeout) {
-    if (!pidfd.is_open()) return;
-    pollfd ended{.fd = pidfd.native_handle(), .events = POLLIN, .revents = 0};
+void await_end(int pidfd, Duration timeout) {
+    if (pidfd < 0) return;
+    pollfd ended{.fd = pidfd, .events = POLLIN, .revents = 0};
     static_cast<void>(TEMP_FAILURE_RETRY(::poll(&ended, 1, static_cast<int>(timeout / std::chrono::milliseconds(1)))));
 }
 
 // A helper that finishes its work without a link. Its Asio handlers own it, so it ends with the process or the loop.
 struct DismissedProcess {
-    DismissedProcess(pid_t id, asio::posix::stream_descriptor descriptor, Duration grace)
-        : pid(id), pidfd(std::move(descriptor)), timer(pidfd.get_executor()), end_of_grace(monotonic_now() + grace) {}
+    DismissedProcess(asio::io_context& loop, pid_t id, Fd descriptor, Duration grace)
+        : pid(id), pidfd(loop, descriptor.release()), timer(loop), end_of_grace(monotonic_now() + grace) {}
 
     ~DismissedProcess() {
-        await_end(pidfd, std::max(end_of_grace - monotonic_now(), Duration::zero()));
-        if (::kill(pid, SIGKILL) == 0) await_end(pidfd, kUsualDeath);
+        await_end(pidfd.native_handle(), std::max(end_of_grace - monotonic_now(), Duration::zero()));
+        if (::kill(pid, SIGKILL) == 0) await_end(pidfd.native_handle(), kUsualDeath);
         waitpid(pid, nullptr, WNOHANG);
     }
 
     pid_t pid;
     asio::posix::stream_descriptor pidfd;
-    asio::steady_timer timer;
+    Timer timer;
     Time end_of_grace;
 };
 
 }  // namespace
 
 Supervisor::Supervisor(asio::io_context& io, Program program, Callbacks callbacks)
-    : program_(std::move(program)),
-      callbacks_(std::move(callbacks)),
-      anchor_(std::make_shared<Anchor>(this)),
-      link_(io),
-      process_(io),
-      watchdog_(io),
-      restart_(io),
-      throttle_(io),
-      timeout_(program_.silence) {}
+    : program_(std::move(program)), callbacks_(std::move(callbacks)), loop_(io), timeout_(program_.silence) {}
 
 Supervisor::~Supervisor() {
     stop();
-    anchor_->owner = nullptr;
-}
-
-// Asio may call a handler with success although its object was closed meanwhile. The guard drops such calls.
-template <class Handler>
-auto Supervisor::guarded(Handler handler) {
-    return [anchor = anchor_, generation = generation_, handler](error_code ec) {
-        auto* owner = anchor->owner;
-        if (!ec && owner && owner->generation_ == generation) handler(*owner);
-    };
 }
 
 std::optional<pid_t> Supervisor::pid() const {
@@ -188,7 +169,7 @@ void Supervisor::start() {
         return;
     }
     wait_for_input();
-    wait_for_end();
+    process_.await_readable([this] { on_end(); });
     last_seen_ = monotonic_now();
     worked_before_ = {};
     has_new_message_ = false;
@@ -198,11 +179,9 @@ void Supervisor::start() {
 Result<void> Supervisor::spawn() {
     spawned_ = monotonic_now();
     if (dying_.size() >= kMaxDying)
-        return fail(std::errc::device_or_resource_busy,
-                    "checkers: start " + program_.path + ": those before cannot be killed");
+        return fail(std::errc::device_or_resource_busy, "start " + program_.path + ": those before cannot be killed");
     std::array<int, 2> ends{};
-    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends.data()) != 0)
-        return fail_errno(errno, "checkers: socketpair");
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends.data()) != 0) return fail_errno(errno, "socketpair");
     Fd ours(ends[0]);
     const Fd theirs(ends[1]);
     const auto pid = spawn_program(program_, theirs.get());
@@ -212,18 +191,13 @@ Result<void> Supervisor::spawn() {
     if (!process) {
         const int error = errno;
         kill_and_reap({});
-        return fail_errno(error, "checkers: pidfd_open");
+        return fail_errno(error, "pidfd_open");
     }
-    error_code ec;
-    link_.assign(ours.get(), ec);
-    if (!ec) static_cast<void>(ours.release());
-    if (!ec) process_.assign(process.get(), ec);
-    if (!ec) static_cast<void>(process.release());
-    if (ec) {
-        kill_and_reap({});
-        return fail(std::errc::io_error, "checkers: watch the worker: " + ec.message());
-    }
-    return {};
+
+    auto watched = link_.open(std::move(ours));
+    if (watched) watched = process_.open(std::move(process));
+    if (!watched) kill_and_reap({});
+    return watched;
 }
 
 void Supervisor::stop() {
@@ -244,39 +218,34 @@ void Supervisor::detach() {
 // A helper cleans up and exits when its link closes. That is quick unless the helper hangs.
 void Supervisor::wait_for_grace() {
     if (pid_ == 0 || program_.grace == Duration::zero()) return;
-    error_code ignored;
-    link_.close(ignored);
-    await_end(process_, program_.grace);
+    link_.close();
+    await_end(process_.fd(), program_.grace);
 }
 
 // A process that has never been ready has no work to finish.
 void Supervisor::dismiss() {
     if (pid_ == 0 || !ready_) return;
-    const auto dismissed =
-        std::make_shared<DismissedProcess>(std::exchange(pid_, 0), std::move(process_), program_.grace);
+    Fd pidfd(::fcntl(process_.fd(), F_DUPFD_CLOEXEC, 0));
+    if (!pidfd) return;
 
-    dismissed->timer.expires_after(program_.linger);
-    dismissed->timer.async_wait([dismissed](error_code error) {
-        if (!error) ::kill(dismissed->pid, SIGKILL);
-    });
-    dismissed->pidfd.async_wait(asio::posix::descriptor_base::wait_read,
-                                [dismissed](error_code) { dismissed->timer.cancel(); });
+    const auto pid = std::exchange(pid_, 0);
+    const auto dismissed = std::make_shared<DismissedProcess>(loop_, pid, std::move(pidfd), program_.grace);
+    dismissed->timer.start(program_.linger, [pid] { ::kill(pid, SIGKILL); });
+    dismissed->pidfd.async_wait(asio::posix::descriptor_base::wait_read, [dismissed](error_code) {});
 }
 
 // The process has no state that must be saved, so it is killed without a request to stop.
 void Supervisor::kill_and_reap(Duration timeout) {
     ready_ = false;
-    waiting_for_room_ = false;
     link_ended_ = false;
     unsent_.clear();
     const bool is_killed = pid_ != 0 && ::kill(pid_, SIGKILL) == 0;  // first: a warden acts when its link closes
-    error_code ignored;
-    link_.close(ignored);
+    link_.close();
     if (pid_ != 0) {
-        if (is_killed) await_end(process_, timeout);
+        if (is_killed) await_end(process_.fd(), timeout);
         dying_.push_back(std::exchange(pid_, 0));
     }
-    process_.close(ignored);
+    process_.close();
     watchdog_.cancel();
     throttle_.cancel();
     reap();
@@ -298,34 +267,27 @@ Duration Supervisor::next_delay() {
 void Supervisor::lose(std::string reason) {
     ++generation_;
     kill_and_reap({});
-    restart_.expires_after(next_delay());
-    restart_.async_wait(guarded([](Supervisor& self) { self.start(); }));
+    restart_.start(next_delay(), [this] { start(); });
     callbacks_.on_lost(reason);
 }
 
 void Supervisor::wait_for_input() {
-    if (const auto pause = throttled_until_ - monotonic_now(); pause > Duration::zero()) {
-        throttle_.expires_after(pause);
-        throttle_.async_wait(guarded([](Supervisor& self) { self.receive(); }));
-        return;
-    }
-    link_.async_wait(asio::posix::descriptor_base::wait_read, guarded([](Supervisor& self) { self.receive(); }));
+    const auto pause = throttled_until_ - monotonic_now();
+    if (pause > Duration::zero())
+        throttle_.start(pause, [this] { receive(); });
+    else
+        link_.await_readable([this] { receive(); });
 }
 
-void Supervisor::wait_for_end() {
-    process_.async_wait(asio::posix::descriptor_base::wait_read, guarded([](Supervisor& self) {
-                            siginfo_t info{};
-                            if (waitid(P_PIDFD, static_cast<id_t>(self.process_.native_handle()), &info,
-                                       WEXITED | WNOWAIT | WNOHANG) != 0)
-                                info.si_code = 0;
-                            self.lose("the " + self.program_.name + " " + describe_end(info));
-                        }));
+void Supervisor::on_end() {
+    siginfo_t info{};
+    if (waitid(P_PIDFD, static_cast<id_t>(process_.fd()), &info, WEXITED | WNOWAIT | WNOHANG) != 0) info.si_code = 0;
+    lose("the " + program_.name + " " + describe_end(info));
 }
 
 void Supervisor::arm_watchdog() {
     const auto pause = program_.silence / kLooksPerSilence;
-    watchdog_.expires_after(pause);
-    watchdog_.async_wait(guarded([due = monotonic_now() + pause](Supervisor& self) { self.on_watchdog(due); }));
+    watchdog_.start(pause, [this, due = monotonic_now() + pause] { on_watchdog(due); });
 }
 
 // If this timer is late, the whole machine or this process was paused. Then the worker's timeout starts again.
@@ -333,11 +295,18 @@ void Supervisor::on_watchdog(Time due) {
     const auto generation = generation_;
     drain();
     if (generation != generation_) return;
+
     const auto now = monotonic_now();
     if (now - due > std::chrono::seconds(1)) last_seen_ = now;
-    if (std::exchange(has_new_message_, false)) worked_before_ = work_of(pid_).time;
+    if (has_new_message_) worked_before_ = work_of(pid_).time;
+    has_new_message_ = false;
+
     const auto silence = now - last_seen_;
-    if (silence < timeout_ || (silence < kMaxTimeout && is_starved(silence))) return arm_watchdog();
+    if (silence < timeout_ || (silence < kMaxTimeout && is_starved(silence))) {
+        arm_watchdog();
+        return;
+    }
+
     const auto reason = fmt::format("the {} has been silent for {}", program_.name, lvs::to_string(timeout_));
     const bool worked_long = now - spawned_ > 100 * timeout_;
     timeout_ = worked_long ? program_.silence : std::max(timeout_, std::min(2 * timeout_, kMaxTimeout));
@@ -395,11 +364,11 @@ void Supervisor::receive_within_share() {
 
 // Returns false if there is nothing more to read now, or if the message caused the loss of the worker.
 bool Supervisor::receive_one() {
-    static std::array<std::uint8_t, kMaxHelperMessage + 1> buffer;
-    const auto size = recv(link_.native_handle(), buffer.data(), buffer.size(), MSG_DONTWAIT);
+    static std::array<std::uint8_t, framing::kMaxReport + 1> buffer;
+    const auto size = recv(link_.fd(), buffer.data(), buffer.size(), MSG_DONTWAIT);
     if (size < 0 && (errno == EAGAIN || errno == EINTR)) return false;
     if (size <= 0) {
-        // The link has closed. wait_for_end() reports the loss, because it knows the exit status.
+        // The link has closed. on_end() reports the loss, because it knows the exit status.
         link_ended_ = true;
         ::kill(pid_, SIGKILL);
         return false;
@@ -416,7 +385,11 @@ bool Supervisor::take(std::span<const std::uint8_t> message) {
                          lvs::to_string(understood.error())));
         return false;
     }
-    if (!std::exchange(ready_, true)) callbacks_.on_ready();
+
+    if (!ready_) {
+        ready_ = true;
+        callbacks_.on_ready();
+    }
     return true;
 }
 
@@ -431,26 +404,18 @@ void Supervisor::send_early(std::vector<std::uint8_t> message, std::vector<Fd> f
 }
 
 void Supervisor::flush() {
-    while (!unsent_.empty() && !waiting_for_room_) {
+    while (!unsent_.empty() && !link_.is_awaiting_writable()) {
         const auto& message = unsent_.front();
-        if (send_message(link_.native_handle(), message.bytes, message.fds) >= 0) {
+        if (send_message(link_.fd(), message.bytes, message.fds) >= 0) {
             unsent_.pop_front();
         } else if (errno == EAGAIN || errno == ENOBUFS) {
-            wait_for_room();
+            link_.await_writable([this] { flush(); });
         } else if (errno == ETOOMANYREFS || errno == EMFILE || errno == ENOMEM) {
             unsent_.pop_front();  // too many descriptors in flight: the message is dropped
         } else {
             return;  // the worker is gone; its pidfd will say so
         }
     }
-}
-
-void Supervisor::wait_for_room() {
-    waiting_for_room_ = true;
-    link_.async_wait(asio::posix::descriptor_base::wait_write, guarded([](Supervisor& self) {
-                         self.waiting_for_room_ = false;
-                         self.flush();
-                     }));
 }
 
 }  // namespace lvs

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Keeps one helper process running: a checker worker or the script runner. It replaces the process when it ends
+// Keeps one child process running. It replaces the process when it ends
 // (pidfd) or is silent for too long. The first replacement starts at once. If a process ends soon after its start, the
 // next one starts after a delay: 100 ms at first, doubled each time up to 5 s.
 //
 // A process that is silent because it gets too little CPU time is kept for up to a minute. Each replacement of a silent
 // process gets twice the timeout, also up to a minute.
 //
-// The daemon and the helper exchange datagrams over a SOCK_SEQPACKET pair, file descriptor 3 of the helper. The owner
-// defines the messages.
+// The daemon and the helper exchange datagrams over a SOCK_SEQPACKET pair, file descriptor 3 of the helper. Worker
+// (worker.hpp) gives them types. Only the warden has bytes of its own, because two versions of lvsd exchange them.
 //
-// Owner: WorkerClient or Runner. Thread: the loop's. stop() and the destructor close all descriptors, end the process
+// Thread: the loop's. stop() and the destructor close all descriptors, end the process
 // and reap it. If a process does not end when it is killed, its replacement starts meanwhile, unless there are too
 // many such processes.
 #pragma once
@@ -26,8 +26,8 @@
 #include <vector>
 
 #include "lvsd/base/base.hpp"
-#include "lvsd/base/io/asio.hpp"
 #include "lvsd/base/io/fd.hpp"
+#include "lvsd/base/io/timer.hpp"
 
 namespace lvs {
 
@@ -79,17 +79,10 @@ private:
         std::vector<std::uint8_t> bytes;
         std::vector<Fd> fds;
     };
-    // Shared by the supervisor and its pending Asio handlers, which can outlive it. `owner` is then null.
-    struct Anchor {
-        Supervisor* owner;
-    };
-    template <class Handler>
-    auto guarded(Handler handler);
 
     [[nodiscard]] Result<void> spawn();
     void wait_for_input();
-    void wait_for_end();
-    void wait_for_room();
+    void on_end();
     void arm_watchdog();
     void on_watchdog(Time due);
     [[nodiscard]] bool is_starved(Duration over) const;
@@ -108,13 +101,13 @@ private:
 
     Program program_;
     Callbacks callbacks_;
-    std::shared_ptr<Anchor> anchor_;
-    std::uint64_t generation_ = 0;  // counts processes; handlers of an earlier one do nothing
-    asio::posix::stream_descriptor link_;
-    asio::posix::stream_descriptor process_;  // pidfd
-    asio::steady_timer watchdog_;
-    asio::steady_timer restart_;
-    asio::steady_timer throttle_;
+    asio::io_context& loop_;
+    std::uint64_t generation_ = 0;  // counts processes, because a callback may end the current one
+    FdWatch link_{loop_};
+    FdWatch process_{loop_};  // pidfd
+    Timer watchdog_{loop_};
+    Timer restart_{loop_};
+    Timer throttle_{loop_};
     Time throttled_until_{};  // until then the process has used up `max_loop_percent`
     std::deque<Message> unsent_;
     pid_t pid_ = 0;
@@ -126,7 +119,6 @@ private:
     bool has_new_message_ = false;  // a message has arrived since the last watchdog tick
     unsigned early_deaths_ = 0;
     bool ready_ = false;
-    bool waiting_for_room_ = false;
     bool link_ended_ = false;
 };
 

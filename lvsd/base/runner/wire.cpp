@@ -5,8 +5,6 @@
 
 namespace lvs::runner::wire {
 
-namespace {
-
 struct Rules {
     using Count = std::uint8_t;
     static bool validate(const std::vector<std::string>& words) {
@@ -18,19 +16,7 @@ struct Rules {
     static bool validate(const WatchedFile& file) { return file.text.size() <= WatchedFile::kMaxFile; }
 };
 
-}  // namespace
-
-Bytes encode(const ToRunner& message) {
-    return Codec<Rules>::encode(message);
-}
-Bytes encode(const FromRunner& message) {
-    return Codec<Rules>::encode(message);
-}
-Result<ToRunner> decode_to_runner(std::span<const std::uint8_t> bytes) {
-    return Codec<Rules>::decode<ToRunner>(bytes, "malformed runner message");
-}
-Result<FromRunner> decode_from_runner(std::span<const std::uint8_t> bytes) {
-    return Codec<Rules>::decode<FromRunner>(bytes, "malformed runner message");
-}
-
 }  // namespace lvs::runner::wire
+
+template struct lvs::WorkerProtocol<lvs::runner::wire::ToRunner, lvs::runner::wire::FromRunner,
+                                    lvs::runner::wire::Rules>;

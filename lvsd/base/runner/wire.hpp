@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The messages between the daemon and its runner: datagrams on a SOCK_SEQPACKET pair, encoded with codec.hpp.
+// The messages between the daemon and its runner (lvsd/base/protocol.hpp).
 //
 //   daemon -> runner   Start (a program), Kill (it), Watch (a file), Unwatch (it)
-//   runner -> daemon   Hello (first message), Ended (of a program), FileRead (what a watched file holds now),
-//                      Alive (once a second)
+//   runner -> daemon   Ended (of a program), FileRead (what a watched file holds now)
 #pragma once
 
 #include <cstdint>
@@ -12,11 +11,11 @@
 #include <variant>
 #include <vector>
 
+#include "lvsd/base/protocol.hpp"
 #include "lvsd/base/runner/command.hpp"
 
 namespace lvs::runner::wire {
 
-inline constexpr std::uint32_t kVersion = 3;
 inline constexpr std::size_t kMaxPath = 4096;
 
 struct Start {
@@ -39,10 +38,6 @@ struct Unwatch {
 };
 using ToRunner = std::variant<Start, Kill, Watch, Unwatch>;
 
-struct Hello {
-    std::uint32_t version = kVersion;
-    friend bool operator==(const Hello&, const Hello&) = default;
-};
 struct Ended {
     std::uint32_t job = 0;
     CommandEnd end;
@@ -53,15 +48,12 @@ struct FileRead {
     WatchedFile file;
     friend bool operator==(const FileRead&, const FileRead&) = default;
 };
-struct Alive {
-    friend bool operator==(const Alive&, const Alive&) = default;
-};
-using FromRunner = std::variant<Hello, Ended, FileRead, Alive>;
+using FromRunner = std::variant<Ended, FileRead>;
 
-using Bytes = std::vector<std::uint8_t>;
-[[nodiscard]] Bytes encode(const ToRunner& message);
-[[nodiscard]] Bytes encode(const FromRunner& message);
-[[nodiscard]] Result<ToRunner> decode_to_runner(std::span<const std::uint8_t> bytes);
-[[nodiscard]] Result<FromRunner> decode_from_runner(std::span<const std::uint8_t> bytes);
+struct Rules;
+using Protocol = WorkerProtocol<ToRunner, FromRunner, Rules>;
 
 }  // namespace lvs::runner::wire
+
+extern template struct lvs::WorkerProtocol<lvs::runner::wire::ToRunner, lvs::runner::wire::FromRunner,
+                                           lvs::runner::wire::Rules>;

@@ -13,25 +13,6 @@ namespace {
 constexpr std::size_t kMaxToken = 256;
 constexpr std::int64_t kLatestExpiry = 9'000'000'000;  // in the year 2255, so that nanoseconds fit into 63 bits
 
-struct Rules {
-    using Count = std::uint8_t;
-    static bool validate(const Account& account) {
-        return !account.key.empty() && account.key.size() <= kMaxAccountKey;
-    }
-    static bool validate(const Challenge& challenge) {
-        return is_token(challenge.token) && is_token(challenge.authorization);
-    }
-    static bool validate(const Failed& failed) {
-        return !failed.reason.empty() && failed.reason == plain_text(failed.reason) &&
-               failed.retry_after <= kLongestRetryAfter;
-    }
-    static bool validate(const proxy::CertificateInfo& info) {
-        const auto is_name = [](const std::string& name) { return normalise_pattern(name) == name; };
-        return info.begins >= 0 && info.begins < info.expires && info.expires <= kLatestExpiry &&
-               info.issuer == plain_text(info.issuer) && std::ranges::all_of(info.names, is_name);
-    }
-};
-
 // The rest of the line after `mark`; empty without it.
 std::string_view line_after(std::string_view text, std::string_view mark) {
     const auto found = text.find(mark);
@@ -58,19 +39,25 @@ std::string reason_in(std::string_view output) {
 
 }  // namespace
 
-std::vector<std::uint8_t> encode(const Command& command) {
-    return Codec<Rules>::encode(command);
-}
-std::vector<std::uint8_t> encode(const Report& report) {
-    return Codec<Rules>::encode(report);
-}
-Result<Command> decode_command(std::span<const std::uint8_t> bytes) {
-    return Codec<Rules>::decode<Command>(bytes, "malformed message for lvsd-acme");
-}
-Result<Report> decode_report(std::span<const std::uint8_t> bytes) {
-    if (bytes.size() > kMaxMessage) return fail(std::errc::message_size, "message of lvsd-acme");
-    return Codec<Rules>::decode<Report>(bytes, "malformed message of lvsd-acme");
-}
+struct Rules {
+    using Count = std::uint8_t;
+    static bool validate(const Account& account) {
+        return !account.key.empty() && account.key.size() <= kMaxAccountKey;
+    }
+    static bool validate(const Challenge& challenge) {
+        return is_token(challenge.token) && is_token(challenge.authorization);
+    }
+    static bool validate(const Issued& issued) { return issued.text.size() <= kMaxMessage; }
+    static bool validate(const Failed& failed) {
+        return !failed.reason.empty() && failed.reason == plain_text(failed.reason) &&
+               failed.retry_after <= kLongestRetryAfter;
+    }
+    static bool validate(const tls::CertificateInfo& info) {
+        const auto is_name = [](const std::string& name) { return normalise_pattern(name) == name; };
+        return info.begins >= 0 && info.begins < info.expires && info.expires <= kLatestExpiry &&
+               info.issuer == plain_text(info.issuer) && std::ranges::all_of(info.names, is_name);
+    }
+};
 
 bool is_token(std::string_view text) {
     constexpr std::string_view kChars = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_.";
@@ -123,3 +110,5 @@ std::optional<Advice> advice_in(std::string_view output) {
 }
 
 }  // namespace lvs::acme
+
+template struct lvs::WorkerProtocol<lvs::acme::Command, lvs::acme::Report, lvs::acme::Rules>;

@@ -4,7 +4,6 @@
 // lvsd/director/tls/acme_orders.hpp decides when.
 //
 //   lvsd               lvsd-acme, without privileges
-//             ◄──      Alive, at first and then every second
 //   Order     ──►      runs uacme, whose hook is lvsd-acme again
 //             ◄──      Account, if it has made one
 //             ◄──      Challenge, for http-01
@@ -20,8 +19,8 @@
 #include <variant>
 #include <vector>
 
-#include "lvsd/base/base.hpp"
-#include "lvsd/proxy/certificate_info.hpp"
+#include "lvsd/base/protocol.hpp"
+#include "lvsd/net/tls/certificate_info.hpp"
 
 namespace lvs::acme {
 
@@ -40,7 +39,6 @@ struct Order {
 struct Proceed {};  // every director answers the challenge now
 using Command = std::variant<Order, Proceed>;
 
-struct Alive {};
 struct Account {
     std::string key;
 };
@@ -49,7 +47,7 @@ struct Challenge {
 };
 struct Issued {
     std::string text;  // the chain and the private key, as PEM
-    proxy::CertificateInfo info;
+    tls::CertificateInfo info;
 };
 struct Failed {
     std::string reason;
@@ -60,17 +58,15 @@ struct Failed {
 struct Advice {
     std::int64_t renew_from = 0;  // seconds since 1970
 };
-using Report = std::variant<Alive, Account, Challenge, Issued, Failed, Advice>;
+using Report = std::variant<Account, Challenge, Issued, Failed, Advice>;
 
 struct Response {                  // the last one that uacme has got
     std::int64_t status = 0;       // the HTTP status; 0: none has come
     std::int64_t retry_after = 0;  // seconds
 };
 
-[[nodiscard]] std::vector<std::uint8_t> encode(const Command& command);
-[[nodiscard]] std::vector<std::uint8_t> encode(const Report& report);
-[[nodiscard]] Result<Command> decode_command(std::span<const std::uint8_t> bytes);
-[[nodiscard]] Result<Report> decode_report(std::span<const std::uint8_t> bytes);
+struct Rules;
+using Protocol = WorkerProtocol<Command, Report, Rules>;
 
 // Whether the text has only the characters of base64url and dots, as a token and a key authorization do.
 [[nodiscard]] bool is_token(std::string_view text);
@@ -84,3 +80,5 @@ struct Response {                  // the last one that uacme has got
 [[nodiscard]] std::optional<Advice> advice_in(std::string_view output);
 
 }  // namespace lvs::acme
+
+extern template struct lvs::WorkerProtocol<lvs::acme::Command, lvs::acme::Report, lvs::acme::Rules>;

@@ -308,7 +308,7 @@ constexpr std::array kWitness{
     with_impact(Impact::none,
                 brief(member<&Witness::ca>(
                     {.key = "ca",
-                     .doc = "A PEM file with the certificate authorities that lvsd trusts for etcd; at most 32 KiB.",
+                     .doc = "A PEM file with the certificate authorities that lvsd trusts for etcd; at most 1 MiB.",
                      .example = R"("/etc/lvsd/etcd-ca.pem")",
                      .otherwise = "the authorities of the system"}))),
     with_impact(

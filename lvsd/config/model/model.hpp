@@ -292,7 +292,7 @@ struct Config {
 
 // Whether any server or tracker has a health check.
 [[nodiscard]] inline bool has_checks(const Config& config) {
-    if (std::ranges::count(config.trackers, TrackerKind::check, &Tracker::kind) != 0) return true;
+    if (std::ranges::any_of(config.trackers, &Tracker::is_check)) return true;
     const auto checked = [](const RealServer& server) { return !server.checks.empty(); };
     return std::ranges::any_of(config.services, [&checked](const VirtualService& service) {
         return std::ranges::any_of(service.servers, checked) ||

@@ -133,6 +133,11 @@ struct Tracker {
     Check check{};
     Prefix route{};             // `target` as a prefix
     std::uint32_t table = 254;  // route
+
+    // Returns false if lvsd knows the fact without a check (tracker_check.hpp).
+    [[nodiscard]] bool is_check() const {
+        return kind != Kind::interface && kind != Kind::service && kind != Kind::router;
+    }
     friend bool operator==(const Tracker&, const Tracker&) = default;
 };
 

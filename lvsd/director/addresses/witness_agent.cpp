@@ -14,6 +14,19 @@ namespace {
 constexpr Duration kSessionClosing = std::chrono::milliseconds(200);
 constexpr Duration kLongestFailover = std::chrono::seconds(3);  // from the end of the election to the grant
 
+HostNames::Wanted host_names_of(const std::optional<model::Witness>& settings) {
+    HostNames::Wanted names;
+    if (!settings) return names;
+
+    for (const auto& url : settings->etcd) {
+        const auto host = model::parse_etcd_url(url).value_or(model::EtcdUrl{}).host;
+        if (host.empty() || IpAddress::parse(host)) continue;
+        for (const auto family : {Family::ipv4, Family::ipv6})
+            names.emplace(model::HostKey{host, family}, model::Resolve::follow);
+    }
+    return names;
+}
+
 std::string first_of(const std::vector<IpAddress>& addresses) {
     const auto first = to_string(addresses.front());
     return addresses.size() == 1 ? first : fmt::format("{} and {} more", first, addresses.size() - 1);
@@ -76,12 +89,42 @@ void WitnessAgent::run(Time now, const Call& call, const dbus::Takeover& command
 // ---- the step ---------------------------------------------------------------------------------------------
 
 Deadline WitnessAgent::deadline() const {
-    if (!arbiter_) return std::nullopt;
-    return updated_.is_behind(inputs_ + config_.reloads()) ? kAtOnce : earliest({arbiter_->deadline(), next_expiry_});
+    if (!arbiter_) return names_.deadline();
+    return updated_.is_behind(inputs_ + config_.reloads())
+               ? kAtOnce
+               : earliest({arbiter_->deadline(), next_expiry_, names_.deadline()});
+}
+
+// A name often lacks one family, and that is no fault. lvsd-witness reports a name that has no address at all.
+void WitnessAgent::on_resolved(Time now, const Resolved& resolved) {
+    std::vector<events::Event> unreported;
+    names_.on_answer(now, resolved.key, resolved.answer, unreported);
+}
+
+void WitnessAgent::update_names(Time now) {
+    if (named_.catch_up(config_.reloads())) {
+        const auto wanted = host_names_of(settings());
+        names_.configure(wanted);
+        for (const auto& [key, resolve] : wanted)
+            out_.add(LookUp{key});
+    }
+    for (auto& key : names_.take_due(now))
+        out_.add(LookUp{key});
+
+    constexpr std::size_t kMaxAddresses = 16;  // for each family
+    witness::HostAddresses hosts;
+    for (const auto& [key, records] : names_.known())
+        for (const auto& record : records | std::views::take(kMaxAddresses))
+            hosts[key.name].insert(record.address);
+    out_.desired().witness_hosts.set(std::move(hosts));
+    handoff_.set(&Handoff::witness_hosts, names_.known());
 }
 
 void WitnessAgent::update(Time now) {
-    if (config_.reloads() == 0 || (arbiter_ && !has_come(deadline(), now))) return;
+    if (config_.reloads() == 0) return;
+    update_names(now);
+
+    if (arbiter_ && !has_come(deadline(), now)) return;
     updated_.catch_up(inputs_ + config_.reloads());
     configure(now);
     if (arbiter_) arbiter_->update(now, effects_);

@@ -21,6 +21,7 @@ public:
     void on_partners(const heartbeat::Partners& partners);
     void on_ballot(Time now, const heartbeat::Ballot& ballot);
     void on_answer(const witness::Answer& answer);
+    void on_resolved(Time now, const Resolved& resolved);
     void run(Time now, const Call& call, const dbus::Takeover& command);
     void update(Time now);
 
@@ -48,6 +49,7 @@ private:
     [[nodiscard]] std::string why_no_lease(Time now) const;    // empty: etcd answers
     [[nodiscard]] std::vector<IpAddress> unserved(Time now, Duration at_least) const;
     void configure(Time now);
+    void update_names(Time now);
     void find_expiring(Time now);
     [[nodiscard]] status::Problems find_problems(Time now) const;
     void show(Time now);
@@ -57,6 +59,8 @@ private:
     HandoffWriter& handoff_;
     Output& out_;
 
+    HostNames names_{handoff_->witness_hosts};
+    LastSeen named_;  // the reloads
     std::optional<witness::Arbiter> arbiter_;
     Time begun_{};
     witness::Effects effects_;

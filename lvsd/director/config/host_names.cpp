@@ -52,8 +52,7 @@ std::vector<model::HostRecord> records_in(const runner::CommandEnd& answer, cons
     return answer_in(answer, key).value_or(resolver::Answer{}).records;
 }
 
-model::HostAddresses HostNames::known_for(const model::Config& config) const {
-    const auto wanted = host_names_in(config);
+model::HostAddresses HostNames::known_for(const Wanted& wanted) const {
     model::HostAddresses out;
     for (const auto& [key, records] : known()) {
         if (wanted.contains(key)) {
@@ -67,11 +66,10 @@ model::HostAddresses HostNames::known_for(const model::Config& config) const {
     return out;
 }
 
-void HostNames::configure(const model::Config& config) {
-    const auto wanted = host_names_in(config);
+void HostNames::configure(const Wanted& wanted) {
     const auto is_unwanted = [&wanted](const auto& entry) { return !wanted.contains(entry.first); };
     std::erase_if(names_, is_unwanted);
-    if (auto next = known_for(config); next != known()) known_.edit() = std::move(next);
+    if (auto next = known_for(wanted); next != known()) known_.edit() = std::move(next);
     waiting_ = 0;
     for (const auto& [key, resolve] : wanted) {
         auto& name = names_[key];

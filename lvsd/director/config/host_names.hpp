@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The addresses of servers that the configuration names by host names (`resolve`) or by SRV records. lvsd-resolver does
+// The addresses of host names and SRV records: those of servers (`resolve`), and those of the witness. lvsd-resolver does
 // each lookup (lvsd/net/names/resolver.hpp), so lvsd never waits for a name service and never parses DNS.
 //
 // A name keeps its last addresses until an answer has others. It is asked again after its TTL, but after 30 seconds at
@@ -25,12 +25,14 @@ inline constexpr Duration kLookupTimeout = std::chrono::seconds(10);
 
 class HostNames {
 public:
+    using Wanted = std::map<model::HostKey, model::Resolve>;
+
     explicit HostNames(model::HostAddresses known) : known_{std::move(known)} {}
 
-    // Takes the names of `config`. The caller has begun a lookup for each of them.
-    void configure(const model::Config& config);
-    // The known addresses of the names of `config`. A name that moves to other name servers has its former ones.
-    [[nodiscard]] model::HostAddresses known_for(const model::Config& config) const;
+    // Replaces the names. The caller has begun a lookup for each of them.
+    void configure(const Wanted& wanted);
+    // The known addresses of these names. A name that moves to other name servers has its former ones.
+    [[nodiscard]] model::HostAddresses known_for(const Wanted& wanted) const;
     // Ignores an answer that only a plan has asked for.
     void on_answer(Time now, const model::HostKey& key, const runner::CommandEnd& answer,
                    std::vector<events::Event>& out);

@@ -20,7 +20,7 @@ RunningConfig::RunningConfig(Time now, const Start& start, engine::Engine& engin
     desired.written = desired.config = &engine_.config();
     desired.files = &files_;
     desired.warden.set(warden::warden_config_of(*start.config.loaded.config));
-    names_.configure(*start.config.loaded.config);
+    names_.configure(host_names_in(*start.config.loaded.config));
     auto overrides = handoff_->overrides;
     orders_.restore(overrides, handoff_->passed_over);
     read_added_servers();
@@ -38,7 +38,7 @@ void RunningConfig::commit(Time now, ConfigLoaded& candidate, const LookupAnswer
     const auto& config = candidate.is_same ? written() : *candidate.loaded.config;
     files_ = std::move(candidate.files);
     cluster_.configure(now);
-    if (!is_first) names_.configure(config);  // the first lookups have begun already
+    if (!is_first) names_.configure(host_names_in(config));  // the first lookups have begun already
     for (const auto& [key, answer] : answers)
         if (answer) on_resolved(now, key, *answer);
     if (candidate.is_same) {

@@ -40,7 +40,7 @@ void HealthMonitor::on_failures(Time now, const ConnectionsFailed& failed) {
 void HealthMonitor::derive(Time now, const Observed& observed) {
     if (resolution_.catch_up(config_.resolutions())) {
         auto checks = side_.configure(engine_, config_.resolution().full_nat.source_nat);
-        tracked_.configure(engine_.config().trackers, checks);
+        tracked_.configure(engine_.config(), checks);
         desired_.checks.replace(std::move(checks));
         self_check_.configure(engine_.config(), host_.facts().full_nat.is_stock());
         skipped_.forget_removed(engine_);
@@ -84,7 +84,7 @@ void HealthMonitor::derive_trackers() {
     std::map<std::string, model::TrackerResult> results;
     results[kBalancing] = {.good = self_check_.why().empty(), .why = self_check_.why()};
     for (const auto& tracker : engine_.config().trackers) {
-        if (const auto result = tracked_.result_of(tracker)) results[tracker.name] = *result;
+        if (const auto result = tracked_.result_of(tracker.name)) results[tracker.name] = *result;
         const auto* service = tracker.kind == model::Tracker::Kind::service ? engine_.service(tracker.target) : nullptr;
         if (service == nullptr) continue;
         const auto is_starting = [](const auto& server) { return server.state == engine::ServerState::starting; };

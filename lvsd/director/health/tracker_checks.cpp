@@ -4,33 +4,45 @@
 #include <algorithm>
 #include <utility>
 
+#include "lvsd/config/model/tracker_check.hpp"
 #include "lvsd/config/model/wanted_role.hpp"
 
 namespace lvs::director {
 
-engine::CheckWanted TrackerChecks::check_of(const model::Tracker& tracker, model::CheckId id) {
-    auto check = tracker.check;
+engine::CheckWanted TrackerChecks::check_of(const model::Tracker& tracker, const model::Global& global,
+                                            model::CheckId id) {
+    auto check = model::check_of(tracker, global).value();
     const Endpoint target{check.address.value_or(IpAddress::from_v4(0x7f000001)), check.port.value_or(0)};
     check.address.reset();
     check.port.reset();
     return {id, std::move(check), target};
 }
 
-void TrackerChecks::configure(const std::vector<model::Tracker>& trackers, std::vector<engine::CheckWanted>& checks) {
+void TrackerChecks::configure(const model::Config& config, std::vector<engine::CheckWanted>& checks) {
     auto before = std::exchange(checks_, {});
-    for (const auto& tracker : trackers) {
-        if (tracker.kind != model::TrackerKind::check || checks_.contains(tracker.check)) continue;
-        checks_.insert(before.extract(tracker.check));
-        auto& tracked = checks_[tracker.check];
+    by_tracker_.clear();
+
+    for (const auto& tracker : config.trackers) {
+        const auto check = model::check_of(tracker, config.global);
+        if (!check) continue;
+
+        const bool is_shared = checks_.contains(*check);
+        checks_.insert(before.extract(*check));
+        auto& tracked = checks_[*check];
+        by_tracker_[tracker.name] = &tracked;
+        if (is_shared) continue;
+
         if (tracked.id == model::CheckId{}) tracked.id = model::CheckId{next_id_++};
         tracked.tracker = tracker.name;
-        checks.push_back(check_of(tracker, tracked.id));
+        checks.push_back(check_of(tracker, config.global, tracked.id));
     }
+
     for (const auto& [check, removed] : before)
         skipped_.edit().erase(removed.id);
 }
 
 TrackerChecks::Checks::iterator TrackerChecks::find(model::CheckId id) {
+    if (id < model::CheckId{kFirstId}) return checks_.end();
     return std::ranges::find(checks_, id, [](const auto& entry) { return entry.second.id; });
 }
 
@@ -43,6 +55,10 @@ bool TrackerChecks::on_result(const CheckResult& result) {
                             verdict.finding.role != model::ReportedRole::primary;
     const bool good = verdict.up && !lacks_role;
     found->second.result = model::TrackerResult{.good = good, .why = std::string(good ? "" : verdict.reason)};
+    if (found->first.kind == "script") {
+        found->second.result->output = result.output;
+        found->second.result->took = result.took;
+    }
     return true;
 }
 
@@ -54,15 +70,17 @@ bool TrackerChecks::on_run(model::CheckId id) {
 bool TrackerChecks::on_skipped(const CheckSkipped& skipped) {
     const auto found = find(skipped.id);
     if (found == checks_.end()) return false;
-    const bool is_wanted = found->first.kind == "file" && found->second.result;  // `missing = "unchecked"`
+
+    const auto* if_missing = param<std::string>(found->first.params, "missing");
+    const bool is_wanted = if_missing != nullptr && *if_missing == "unchecked" && found->second.result;
     if (!is_wanted && !skipped_.value.contains(skipped.id)) skipped_.edit().emplace(skipped.id, skipped.reason);
     return true;
 }
 
-std::optional<model::TrackerResult> TrackerChecks::result_of(const model::Tracker& tracker) const {
-    const auto found = checks_.find(tracker.check);
-    if (found == checks_.end()) return std::nullopt;
-    return found->second.result;
+std::optional<model::TrackerResult> TrackerChecks::result_of(const std::string& tracker) const {
+    const auto found = by_tracker_.find(tracker);
+    if (found == by_tracker_.end()) return std::nullopt;
+    return found->second->result;
 }
 
 void TrackerChecks::add_problems(status::Problems& out) const {

@@ -10,21 +10,20 @@
 
 namespace lvs::director {
 
-AddressIo::AddressIo(asio::io_context& loop, const Options& options, warden::HandoffStore& store,
+AddressIo::AddressIo(asio::io_context& loop, runner::Runner& runner, warden::HandoffStore& store,
                      const LoopCallbacks& callbacks)
     : store_(store),
       callbacks_(callbacks),
-      routers_(loop, options.runner_path,
-               {.on_event = callbacks.handle,
-                .on_events_lost = [this](std::uint64_t count) { on_events_lost(count); },
-                .on_tracker = [this](const auto& tracker,
-                                     const auto& result) { callbacks_.emit(event_of(tracker, result)); },
-                .on_change = [this] { on_routers_changed(); },
-                .on_trial = callbacks.handle}),
+      routers_(loop, {.on_event = callbacks.handle,
+                      .on_events_lost = [this](std::uint64_t count) { on_events_lost(count); },
+                      .on_tracker = [this](const auto& tracker,
+                                           const auto& result) { callbacks_.emit(event_of(tracker, result)); },
+                      .on_change = [this] { on_routers_changed(); },
+                      .on_trial = callbacks.handle}),
       conflicts_(loop, callbacks.emit, [this](const std::string& router) { routers_.send_garp(router); }),
       exports_(loop, callbacks.emit),
       prober_(loop, callbacks.handle),
-      claims_(loop, options.runner_path, callbacks.handle) {}
+      claims_(runner, callbacks.handle) {}
 
 Result<void> AddressIo::start(const model::Config& config) {
     if (store_.is_pending()) return {};
@@ -124,9 +123,6 @@ void AddressIo::poll() {
 void AddressIo::add_problems(status::Problems& out) const {
     using status::Cause;
     if (!applied_) out.push_back({Cause::routers_not_running, to_string(applied_.error())});
-    add_error(out, Cause::tracker_script, routers_.script_failure());
-    for (const auto& [tracker, error] : routers_.route_failures())
-        out.push_back({Cause::tracker_check, error, tracker});
     add_error(out, Cause::address_conflict, conflicts_.failure());
     add_error(out, Cause::announce, exports_.failure());
 }
@@ -134,8 +130,6 @@ void AddressIo::add_problems(status::Problems& out) const {
 void AddressIo::add_readings(Readings& out) const {
     out.export_failure = exports_.failure();
     out.unassigned_address = &unassigned_;
-    for (const auto& [tracker, result] : routers_.results())
-        out.faults.emplace(tracker, result.why);
 }
 
 }  // namespace lvs::director

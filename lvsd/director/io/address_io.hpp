@@ -28,7 +28,7 @@ namespace lvs::director {
 class AddressIo final : public AddressDrivers {
 public:
     // `store` has the roles, and outlives this object.
-    AddressIo(asio::io_context& loop, const Options& options, warden::HandoffStore& store,
+    AddressIo(asio::io_context& loop, runner::Runner& runner, warden::HandoffStore& store,
               const LoopCallbacks& callbacks);
     // Starts the VRRP thread without routers, unless the former warden still runs them.
     [[nodiscard]] Result<void> start(const model::Config& config);
@@ -38,7 +38,7 @@ public:
     void set_tracker_results(const DesiredRouters& desired, const TrackerResults& results) override {
         routers_.set_results(desired, results);
     }
-    void reconcile_tracker_trials(const TrackerTrials& trials) override { routers_.reconcile_trials(trials); }
+    void reconcile_interface_trials(const InterfaceTrials& trials) override { routers_.reconcile_trials(trials); }
     void set_masters(const std::set<std::string>& masters) override { conflicts_.set_masters(masters); }
     void set_advert_members(const std::vector<model::AdvertMember>& members) override;
     void set_vetoes(const std::map<std::string, vrrp::Veto>& vetoes) override;

@@ -22,7 +22,7 @@ LinkIo::LinkIo(asio::io_context& loop, const Options& options, const LoopCallbac
 
 void LinkIo::configure_links(const Desired& desired) {
     channel_.configure(*desired.written, *desired.files, desired.cluster.value);
-    witness_.configure(*desired.written);
+    witness_.configure(desired.written->cluster.witness);
 }
 
 void LinkIo::reconcile_links(const ClusterSettings& settings) {

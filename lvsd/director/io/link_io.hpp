@@ -26,6 +26,7 @@ public:
     void configure_links(const Desired& desired) override;
     void reconcile_links(const ClusterSettings& settings) override;
     void set_choices(const std::vector<heartbeat::Choice>& choices) override { channel_.set_choices(choices); }
+    void set_witness_hosts(const witness::HostAddresses& hosts) override { witness_.set_hosts(hosts); }
     void set_stances(const std::vector<heartbeat::Stance>& stances) override { channel_.set_stances(stances); }
     [[nodiscard]] const std::vector<model::AdvertMember>& advert_members() const override {
         return channel_.advert_members();

@@ -72,12 +72,15 @@ MainLoop::MainLoop(asio::io_context& io, const Options& options)
       timer_(io),
       signals_(io),
       publisher_(io, [this](StatusPublisher::Cause cause) { return publish(cause); }),
+      runner_(io, {.program = options.runner_path},
+              [this](bool up, const std::string& reason) { callbacks().emit(runner_event(up, reason)); }),
       files_(io, places(), callbacks()),
       proxy_(io, options, host_.late, callbacks()),
       handoff_(io, options, proxy_.manager(), callbacks(), [this] { addresses_.repair_exports(); }),
-      addresses_(io, options, handoff_.store(), callbacks()),
+      addresses_(io, runner_, handoff_.store(), callbacks()),
       links_(io, options, callbacks(), [this] { return read_own_state(); }),
-      operators_(io, options, stats_, publisher_, callbacks(), [this](bool is_screen) { refresh(is_screen); }) {
+      operators_(io, options, runner_, stats_, publisher_, callbacks(),
+                 [this](bool is_screen) { refresh(is_screen); }) {
     readings_.daemon.hostname = host_name();
     readings_.daemon.state_dir = options.state_dir;
     readings_.daemon.pid = static_cast<std::uint32_t>(::getpid());
@@ -158,7 +161,7 @@ Start MainLoop::recover_start(config::Loaded loaded) {
 void MainLoop::make_loop() {
     const auto on_module = [this] { addresses_.detect_module(desired().config->global.restart_lease); };
     ipvs_.emplace(io_, desired(), links_.channel(), stats_, callbacks(), on_module);
-    checks_.emplace(io_, options_, ipvs_->kernel().reconciler().table(), stats_, callbacks());
+    checks_.emplace(io_, options_, runner_, ipvs_->kernel().reconciler().table(), stats_, callbacks());
     checks_->workers().use_memory(handoff_.store().results());
     proxy_.adopt(handoff_.store().take_listeners(), desired().handoff->proxies);
     LoopOwner& owner = *this;

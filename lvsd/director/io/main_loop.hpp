@@ -76,6 +76,7 @@ private:
     FailingSince failing_since_;
     StatusPublisher publisher_;
 
+    runner::Runner runner_;  // its processes start when they are needed
     FileIo files_;
     ProxyIo proxy_;
     ClientIo clients_{io_, proxy_.manager(), callbacks()};

@@ -10,7 +10,7 @@
 
 namespace lvs::director {
 
-OperatorIo::OperatorIo(asio::io_context& loop, const Options& options, metrics::Stats& stats,
+OperatorIo::OperatorIo(asio::io_context& loop, const Options& options, runner::Runner& runner, metrics::Stats& stats,
                        StatusPublisher& publisher, const LoopCallbacks& callbacks, Refresh refresh)
     : loop_(loop),
       stats_(stats),
@@ -21,7 +21,7 @@ OperatorIo::OperatorIo(asio::io_context& loop, const Options& options, metrics::
       host_name_(options.name),
       timeline_(loop, options.state_dir, callbacks, [this](const auto& alerts) { inherit_alerts(alerts); }),
       backlog_(loop, [this](events::Event event, Time when) { emit(std::move(event), when); }),
-      notifier_(loop, options.runner_path, stats.notify, callbacks.emit),
+      notifier_(loop, runner, stats.notify, callbacks.emit),
       metrics_(loop, options.metrics_path, metrics_callbacks()) {}
 
 Result<void> OperatorIo::listen(const std::string& socket_path) {

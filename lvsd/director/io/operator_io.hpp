@@ -34,8 +34,8 @@ class OperatorIo final : public OperatorDrivers {
 public:
     // A caller is about to read the status. `is_screen`: as in dbus::BusServer::on_call().
     using Refresh = std::function<void(bool is_screen)>;
-    OperatorIo(asio::io_context& loop, const Options& options, metrics::Stats& stats, StatusPublisher& publisher,
-               const LoopCallbacks& callbacks, Refresh refresh);
+    OperatorIo(asio::io_context& loop, const Options& options, runner::Runner& runner, metrics::Stats& stats,
+               StatusPublisher& publisher, const LoopCallbacks& callbacks, Refresh refresh);
     [[nodiscard]] Result<void> listen(const std::string& socket_path);  // fails if another lvsd does
     void start();
     void use_system_bus();

@@ -30,8 +30,8 @@
 #include "lvsd/host/preflight/io/ports.hpp"
 #include "lvsd/host/preflight/io/programs.hpp"
 #include "lvsd/host/preflight/preflight.hpp"
+#include "lvsd/net/tls/io/connector.hpp"
 #include "lvsd/proxy/io/certificate.hpp"
-#include "lvsd/proxy/io/server_tls.hpp"
 
 namespace lvs::director {
 namespace {
@@ -48,7 +48,7 @@ void validate_checks(const model::Config& config, const std::string& path, std::
                      *IpAddress::parse(key.family == Family::ipv4 ? "192.0.2.1" : "2001:db8::1"), 1, 0, 0, key.name}});
     engine.configure(Time{}, with_addresses(config, some), changes);
     auto checks = engine.checks();
-    TrackerChecks().configure(config.trackers, checks);
+    TrackerChecks().configure(config, checks);
     for (const auto& wanted : checks)
         if (const auto valid = checkers::validate_settings(check_spec(wanted)); !valid)
             out.push_back(
@@ -95,14 +95,14 @@ void validate_needs(config::Loaded& loaded, const std::string& path) {
         };
         const auto check = [&](const model::ServerTls& tls) {
             if (!tls.is_on || !seen.insert({tls.ca.path, tls.certificate.path, tls.key.path}).second) return;
-            if (const auto fault = proxy::tls_fault(tls); !fault.empty()) refuse("has a wrong file: " + fault);
+            if (const auto valid = tls::validate(tls); !valid) refuse("has a wrong file: " + valid.error().context);
         };
         if (service.tls.ciphers != model::TlsSettings{}.ciphers)
             if (const auto fault = proxy::cipher_fault(service.tls.ciphers); !fault.empty())
                 refuse(fmt::format("has a wrong value of `ciphers`: {}; `openssl ciphers -s -tls1_2` lists the names",
                                    fault));
         if (const auto& [file, text] = service.tls.client_ca; text)
-            if (const auto read = proxy::add_authorities(proxy::TrustStore(X509_STORE_new()).get(), *text); !read)
+            if (const auto read = tls::validate_authorities(*text); !read)
                 refuse(fmt::format("has a wrong file: `client_ca` is \"{}\", but {}", file, read.error().context));
         if (service.runs_on(model::Planes::ipvs) && !is_ipvs_optional(service.plane) &&
             service.proxy.rules.filters_clients() && ::access("/usr/sbin/nft", X_OK) != 0)
@@ -112,8 +112,9 @@ void validate_needs(config::Loaded& loaded, const std::string& path) {
             check(route.settings.tls);
     }
     if (const auto& settings = loaded.config->cluster.witness)
-        if (const auto fault = witness::credential_fault(*settings); !fault.empty())
-            errors.push_back(config::public_error(path, "[cluster.witness] has a wrong file: " + fault));
+        if (const auto valid = tls::client_context({settings->ca, settings->certificate, settings->key}); !valid)
+            errors.push_back(
+                config::public_error(path, "[cluster.witness] has a wrong file: " + valid.error().context));
     locate(errors, loaded.sources);
     loaded.diagnostics.insert(loaded.diagnostics.end(), errors.begin(), errors.end());
 }

@@ -55,7 +55,8 @@ int run_check(const Options& options, model::Config config, const CheckToRun& wh
         if (const auto found = records_in(resolved->answer, resolved->key); !found.empty())
             addresses[resolved->key] = found;
     };
-    Checks checks(loop, options, table, stats, {[](const events::Event&) {}, handle, [] {}, [] {}});
+    runner::Runner runner(loop, {.program = options.runner_path});
+    Checks checks(loop, options, runner, table, stats, {[](const events::Event&) {}, handle, [] {}, [] {}});
     const auto run_until = [&loop](const auto& is_done, Duration patience) {
         const auto end = std::chrono::steady_clock::now() + patience + kLookupTimeout;
         while (!is_done() && loop.run_one_until(end) != 0) {

@@ -76,7 +76,7 @@ public:
     virtual void configure_addresses(const model::Config& config) = 0;
     virtual void reconcile_routers(const DesiredRouters& routers, const TrackerResults& results) = 0;
     virtual void set_tracker_results(const DesiredRouters& routers, const TrackerResults& results) = 0;
-    virtual void reconcile_tracker_trials(const TrackerTrials& trials) = 0;
+    virtual void reconcile_interface_trials(const InterfaceTrials& trials) = 0;
     virtual void set_masters(const std::set<std::string>& routers) = 0;
     virtual void set_advert_members(const std::vector<model::AdvertMember>& members) = 0;
     virtual void set_vetoes(const std::map<std::string, vrrp::Veto>& vetoes) = 0;
@@ -100,6 +100,7 @@ public:
     virtual void configure_links(const Desired& desired) = 0;
     virtual void reconcile_links(const ClusterSettings& settings) = 0;
     virtual void set_choices(const std::vector<heartbeat::Choice>& choices) = 0;
+    virtual void set_witness_hosts(const witness::HostAddresses& hosts) = 0;
     virtual void set_stances(const std::vector<heartbeat::Stance>& stances) = 0;
     [[nodiscard]] virtual const std::vector<model::AdvertMember>& advert_members() const = 0;
     virtual void carry_out(cluster::LinkCommand& command) = 0;

@@ -54,7 +54,7 @@ Loop::Generations Loop::generations_of(const Desired& desired) {
     out.kernel = desired.kernel.generation;
     out.blocked = desired.blocked.generation;
     out.checks = desired.checks.generation;
-    out.trials = desired.trials.generation + desired.tracker_trials.generation;
+    out.trials = desired.trials.generation + desired.interface_trials.generation;
     out.proxy = desired.proxy.generation;
     out.moves = desired.moves.generation;
     out.ticket_secrets = desired.ticket_secrets.generation;
@@ -108,7 +108,7 @@ void Loop::reconcile_running(const Generations& next) {
     if (next.blocked != applied_.blocked) drivers_.clients.reconcile_blocks(desired_.blocked.value);
     if (next.trials != applied_.trials) {
         drivers_.checks.reconcile_trials(desired_.trials.value, global);
-        drivers_.addresses.reconcile_tracker_trials(desired_.tracker_trials.value);
+        drivers_.addresses.reconcile_interface_trials(desired_.interface_trials.value);
     }
     if (next.checks != applied_.checks) drivers_.checks.reconcile_checks(desired_.checks.value, global);
     if (next.ticket_secrets != applied_.ticket_secrets)
@@ -119,6 +119,7 @@ void Loop::reconcile_running(const Generations& next) {
     if (next.masters != applied_.masters) drivers_.addresses.set_masters(desired_.masters.value);
     if (next.choices != applied_.choices) drivers_.links.set_choices(desired_.choices.value);
     if (next.stances != applied_.stances) drivers_.links.set_stances(desired_.stances.value);
+    drivers_.links.set_witness_hosts(desired_.witness_hosts.value);
     if (next.phase != applied_.phase) drivers_.ipvs.on_phase();
 }
 

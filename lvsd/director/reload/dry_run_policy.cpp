@@ -31,34 +31,20 @@ model::Check without_timing(model::Check check) {
     return check;
 }
 
-const std::string& script_user(const model::Tracker& tracker, const model::Global& global) {
-    return tracker.user.empty() ? global.checker_user : tracker.user;
-}
-
 }  // namespace
 
-DryRunPolicy::DryRunPolicy(const engine::Engine& running) : running_(running.config()) {
+DryRunPolicy::DryRunPolicy(const engine::Engine& running) {
     auto checks = running.checks();
-    for (const auto& tracker : running_.trackers)
-        if (tracker.kind == model::TrackerKind::check) checks.push_back(TrackerChecks::check_of(tracker, {}));
+    for (const auto& tracker : running.config().trackers)
+        if (tracker.is_check()) checks.push_back(TrackerChecks::check_of(tracker, running.config().global, {}));
 
     for (const auto& wanted : checks)
         if (is_privileged(wanted.check)) privileged_checks_.emplace(wanted.target, without_timing(wanted.check));
 }
 
-// The sandbox needs no comparison here, because the trial of a check uses that of the running configuration.
+// A tracker's check names its sandbox, and the trial of any other check uses that of the running configuration.
 bool DryRunPolicy::allows(const engine::CheckWanted& wanted) const {
     return !is_privileged(wanted.check) || privileged_checks_.contains({wanted.target, without_timing(wanted.check)});
-}
-
-bool DryRunPolicy::allows(const model::Tracker& tracker, const model::Global& global) const {
-    if (tracker.kind == model::TrackerKind::check) return allows(TrackerChecks::check_of(tracker, {}));
-    if (tracker.kind != model::TrackerKind::script) return true;
-    if (global.script_sandbox != running_.global.script_sandbox) return false;
-
-    return std::ranges::any_of(running_.trackers, [&](const model::Tracker& known) {
-        return known.script == tracker.script && script_user(known, running_.global) == script_user(tracker, global);
-    });
 }
 
 }  // namespace lvs::director

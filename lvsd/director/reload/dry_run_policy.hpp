@@ -25,12 +25,7 @@ public:
     // too: that is the environment of the program, and the receiver of the credentials.
     [[nodiscard]] bool allows(const engine::CheckWanted& wanted) const;
 
-    // A script needs a running tracker with the same arguments, user and sandbox. `global` is that of the tracker's own
-    // configuration.
-    [[nodiscard]] bool allows(const model::Tracker& tracker, const model::Global& global) const;
-
 private:
-    const model::Config& running_;
     std::set<std::pair<Endpoint, model::Check>> privileged_checks_;  // the running ones, without their timing
 };
 

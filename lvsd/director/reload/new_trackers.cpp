@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "lvsd/config/model/tracker_check.hpp"
 #include "lvsd/director/health/tracker_checks.hpp"
 
 namespace lvs::director {
@@ -34,10 +35,8 @@ std::map<std::string, std::set<std::string>> dependent_groups(const model::Confi
 }
 
 bool runs_as_before(const model::Tracker& tracker, const model::Config& before, const model::Config& next) {
-    if (tracker.kind == model::TrackerKind::script && (before.global.checker_user != next.global.checker_user ||
-                                                       before.global.script_sandbox != next.global.script_sandbox))
-        return false;
-    return std::ranges::count(before.trackers, tracker) != 0;
+    return std::ranges::count(before.trackers, tracker) != 0 &&
+           model::check_of(tracker, before.global) == model::check_of(tracker, next.global);
 }
 
 // The interface and the sources of a router, as trackers without a name. The unspecified address means any source.
@@ -55,7 +54,7 @@ std::vector<model::Tracker> needs_of(const model::VirtualRouter& router) {
 
 }  // namespace
 
-NewTrackers::NewTrackers(const engine::Engine& engine, const model::Config& next) : others_{.global = next.global} {
+NewTrackers::NewTrackers(const engine::Engine& engine, const model::Config& next) : global_(next.global) {
     const auto groups = groups_of(engine, next);
     try_trackers(groups, engine, next);
     for (const auto& [name, group] : groups)
@@ -141,10 +140,10 @@ void NewTrackers::begin(Tried tried, const engine::Engine& engine) {
     } else if (tracker.kind == model::TrackerKind::router) {
         if (std::ranges::count(engine.config().routers, tracker.target, &model::VirtualRouter::name) == 0) return;
         tried.result = {engine.is_master(tracker.target), "this director is not master of " + tracker.target};
-    } else if (tracker.kind == model::TrackerKind::check) {
-        checks_.push_back(TrackerChecks::check_of(tracker, id));
+    } else if (tracker.is_check()) {
+        checks_.push_back(TrackerChecks::check_of(tracker, global_, id));
     } else {
-        others_.trackers.emplace(id, tracker);
+        interfaces_.emplace(id, tracker);
     }
     tried_.emplace(id, std::move(tried));
 }
@@ -152,15 +151,13 @@ void NewTrackers::begin(Tried tried, const engine::Engine& engine) {
 void NewTrackers::restrict_to(const DryRunPolicy& policy) {
     std::set<model::CheckId> forbidden;
     for (const auto& [id, tried] : tried_) {
-        if (policy.allows(tried.tracker, others_.global)) continue;
+        if (!tried.tracker.is_check() || policy.allows(TrackerChecks::check_of(tried.tracker, global_, id))) continue;
         forbidden.insert(id);
         untried_.push_back(tried.tracker.name);
     }
 
-    for (const auto id : forbidden) {
+    for (const auto id : forbidden)
         tried_.erase(id);
-        others_.trackers.erase(id);
-    }
     std::erase_if(checks_, [&](const engine::CheckWanted& check) { return forbidden.contains(check.id); });
 }
 

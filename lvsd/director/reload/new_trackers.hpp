@@ -23,7 +23,7 @@ public:
     void restrict_to(const DryRunPolicy& policy);
 
     [[nodiscard]] const std::vector<engine::CheckWanted>& checks() const { return checks_; }  // for Desired::trials
-    [[nodiscard]] const TrackerTrials& others() const { return others_; }
+    [[nodiscard]] const InterfaceTrials& interfaces() const { return interfaces_; }
     void on_trial(const TrialRun& run);  // the first result counts
     [[nodiscard]] bool has_all_results() const;
     // A tracker without a result counts as down. Only a master needs force: if it stays, the addresses have a director.
@@ -52,7 +52,8 @@ private:
 
     std::map<model::CheckId, Tried> tried_;
     std::vector<engine::CheckWanted> checks_;
-    TrackerTrials others_;
+    InterfaceTrials interfaces_;
+    model::Global global_;              // the new one
     std::vector<std::string> untried_;  // the names of the trackers that restrict_to() has left out
 };
 

@@ -170,7 +170,7 @@ void Planner::make_plan(Time now, Reload& reload, const Observed& observed, std:
                             .faults = reload.trackers.faults()};
     if (reload.reader == Audience::admins) add_path_faults(facts.faults, *reload.candidate, engine_.config());
     if (!reload.knows_certificates()) facts.uncertified.clear();
-    auto addresses = config_.names().known_for(reload.next(config_));
+    auto addresses = config_.names().known_for(host_names_in(reload.next(config_)));
     for (const auto& [key, answer] : reload.answers) {
         if (auto records = records_in(answer.value_or(runner::CommandEnd{}), key); !records.empty())
             addresses.insert_or_assign(key, std::move(records));

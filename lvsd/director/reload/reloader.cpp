@@ -333,7 +333,7 @@ void Reloader::derive() {
     if (std::exchange(is_trying_, tries) == tries) return;
     desired_.trials.replace(tries ? reloads_.front().plan.new_checks : std::vector<engine::CheckWanted>());
     if (tries) std::ranges::copy(reloads_.front().trackers.checks(), std::back_inserter(desired_.trials.edit()));
-    desired_.tracker_trials.replace(tries ? reloads_.front().trackers.others() : TrackerTrials());
+    desired_.interface_trials.replace(tries ? reloads_.front().trackers.interfaces() : InterfaceTrials());
 }
 
 bool Reloader::has_rollout() const {

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include "lvsd/base/text.hpp"
+#include "lvsd/config/model/proxied_check.hpp"
 
 namespace lvs::director {
 namespace {
@@ -30,8 +31,8 @@ std::string check_command(const engine::CheckWanted& wanted, const engine::Serve
     if (check.kind == "tcp" && has_only(wanted, {"close"}))
         return fmt::format("nc -vz -w {} {} {}", seconds, to_string(wanted.target.address), wanted.target.port);
     // `path` is secret, and every user can read the alerts.
-    if (check.kind == "http" && has_only(wanted, {"http", "path", "host", "status", "role"}) && text("http") != "2" &&
-        text("path") == "/")
+    if (check.kind == "http" && has_only(wanted, {"http", "path", "host", "status", "role", model::kIsProxied}) &&
+        text("http") != "2" && text("path") == "/")
         return fmt::format("curl -sv -m {} {}{}", seconds,
                            text("host").empty() ? "" : "-H " + shell_word("Host: " + text("host")) + " ",
                            shell_word("http://" + to_string(wanted.target) + text("path")));

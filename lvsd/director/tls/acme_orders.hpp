@@ -52,7 +52,7 @@ struct AcmeChallenge {
 struct AcmeCertificate {  // its blob has the text
     static constexpr cluster::Kind kKind = cluster::Kind::acme_certificate;
     std::string directory, host, director_name;
-    proxy::CertificateInfo info;
+    tls::CertificateInfo info;
     bool is_due = false;  // whatever its age
     cluster::UnknownFields unknown{};
 };

@@ -47,7 +47,7 @@ std::vector<std::string> without_key_files(const std::vector<std::string>& paths
     return out;
 }
 
-bool has_name(const proxy::CertificateInfo& info, const std::string& name) {
+bool has_name(const tls::CertificateInfo& info, const std::string& name) {
     return std::ranges::count(info.names, name) + std::ranges::count(info.names, wildcard_of(name)) != 0;
 }
 
@@ -84,7 +84,7 @@ void CertificateFiles::configure(const model::Config& config) {
     }
 }
 
-std::size_t CertificateFiles::count_hosts(const proxy::CertificateInfo& info) const {
+std::size_t CertificateFiles::count_hosts(const tls::CertificateInfo& info) const {
     const std::set<std::string> own(info.names.begin(), info.names.end());
     std::size_t out = 0;
     for (const auto& name : own) {
@@ -94,7 +94,7 @@ std::size_t CertificateFiles::count_hosts(const proxy::CertificateInfo& info) co
     return out;
 }
 
-Grade CertificateFiles::grade_of(const proxy::CertificateInfo& info, bool is_self_signed) const {
+Grade CertificateFiles::grade_of(const tls::CertificateInfo& info, bool is_self_signed) const {
     if (!is_valid_at(info, now_)) return Grade::invalid;
     if (!is_self_signed) return Grade::issued;
     return hosts_.empty() || count_hosts(info) != 0 ? Grade::self_signed : Grade::placeholder;
@@ -144,7 +144,7 @@ std::vector<std::string> CertificateFiles::usable_paths(const model::VirtualServ
     return out;
 }
 
-std::vector<proxy::CertificateText> CertificateFiles::texts(const model::VirtualService& service) const {
+std::vector<tls::CertificateText> CertificateFiles::texts(const model::VirtualService& service) const {
     std::vector<const File*> all;
     std::map<std::string, std::vector<const File*>> by_name;
     for (const auto& path : usable_paths(service))
@@ -157,7 +157,7 @@ std::vector<proxy::CertificateText> CertificateFiles::texts(const model::Virtual
     };
     const auto first = std::ranges::find_if(all, [&](const File* file) { return !yields(file, all); });
     if (first != all.end()) std::rotate(all.begin(), first, first + 1);
-    std::vector<proxy::CertificateText> out;
+    std::vector<tls::CertificateText> out;
     for (const auto* file : all) {
         auto served = file->info.names;
         std::erase_if(served, [&](const std::string& name) {
@@ -182,8 +182,8 @@ std::set<std::string> CertificateFiles::shadowed(const model::Config& config) co
             std::string why = "it has no host name, and is not the first file";
             bool is_used = file.info.expires < now_;  // it has a fault of its own then
             for (const auto& name : names) {
-                if (++counts[name] > proxy::kCertificatesPerName) {
-                    why = fmt::format("{} files with the same names come first", proxy::kCertificatesPerName);
+                if (++counts[name] > tls::kCertificatesPerName) {
+                    why = fmt::format("{} files with the same names come first", tls::kCertificatesPerName);
                 } else if (file.info.expires >= now_) {
                     const auto [first, is_new] = firsts.try_emplace({name, file.key_type}, path);
                     is_used |= is_new;

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "lvsd/config/config.hpp"
-#include "lvsd/proxy/certificate_info.hpp"
+#include "lvsd/net/tls/certificate_info.hpp"
 #include "lvsd/status/status.hpp"
 
 namespace lvs::director {
@@ -31,23 +31,23 @@ enum class Grade : std::uint8_t {
 };
 
 // Whether the certificate has this name, or its wildcard.
-[[nodiscard]] bool has_name(const proxy::CertificateInfo& info, const std::string& name);
+[[nodiscard]] bool has_name(const tls::CertificateInfo& info, const std::string& name);
 
-[[nodiscard]] inline bool is_valid_at(const proxy::CertificateInfo& info, std::int64_t wall) {  // seconds since 1970
+[[nodiscard]] inline bool is_valid_at(const tls::CertificateInfo& info, std::int64_t wall) {  // seconds since 1970
     return info.begins <= wall && wall <= info.expires;
 }
 
 class CertificateFiles {
 public:
     struct File {
-        std::uint64_t stamp = 0;        // a hash of the ctimes of the file and its key files, at the last read
-        std::string text{};             // the last usable content, with the key
-        proxy::CertificateInfo info{};  // describes `text`
-        std::string fault{};            // why the file is not usable now
-        bool is_lost = false;           // it has been unusable since the first read
-        std::string director{};         // the director that has read `text`; only SharedFiles sets it
-        bool is_missing = false;        // the file was removed
-        int key_type = 0;               // OpenSSL's number for RSA, ECDSA and so on; only CertificateReader sets it
+        std::uint64_t stamp = 0;      // a hash of the ctimes of the file and its key files, at the last read
+        std::string text{};           // the last usable content, with the key
+        tls::CertificateInfo info{};  // describes `text`
+        std::string fault{};          // why the file is not usable now
+        bool is_lost = false;         // it has been unusable since the first read
+        std::string director{};       // the director that has read `text`; only SharedFiles sets it
+        bool is_missing = false;      // the file was removed
+        int key_type = 0;             // OpenSSL's number for RSA, ECDSA and so on; only CertificateReader sets it
         bool is_self_signed = false;
         std::set<std::uint64_t> holders{};  // the directors with a file that has `text`; only SharedFiles sets them
     };
@@ -60,7 +60,7 @@ public:
     [[nodiscard]] bool is_empty() const { return patterns_.empty(); }
     // The usable texts of a service, in the order of its patterns and then by name. No file takes a name, or the first
     // place, from one of a higher grade whose director lacks it.
-    [[nodiscard]] std::vector<proxy::CertificateText> texts(const model::VirtualService& service) const;
+    [[nodiscard]] std::vector<tls::CertificateText> texts(const model::VirtualService& service) const;
     // The host names in the valid ones. A lasting one also has a week left, or a tenth of its life.
     enum class Validity : std::uint8_t { present, lasting };
     [[nodiscard]] std::set<std::string> names(const model::VirtualService& service, Validity validity) const;
@@ -87,8 +87,8 @@ private:
     friend class SharedFiles;
     [[nodiscard]] std::vector<std::string> patterns_of(const std::string& path) const;
     [[nodiscard]] std::vector<std::string> usable_paths(const model::VirtualService& service) const;  // as texts()
-    [[nodiscard]] std::size_t count_hosts(const proxy::CertificateInfo& info) const;  // the routes' hosts it covers
-    [[nodiscard]] Grade grade_of(const proxy::CertificateInfo& info, bool is_self_signed) const;
+    [[nodiscard]] std::size_t count_hosts(const tls::CertificateInfo& info) const;  // the routes' hosts it covers
+    [[nodiscard]] Grade grade_of(const tls::CertificateInfo& info, bool is_self_signed) const;
     [[nodiscard]] Grade grade_of(const File& file) const { return grade_of(file.info, file.is_self_signed); }
     void update_faults();
     [[nodiscard]] bool is_removed(const std::string& path) const;  // but it is still in files()

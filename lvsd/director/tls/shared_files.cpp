@@ -20,7 +20,7 @@ SharedFile as_orphan(SharedFile file) {
     return file;
 }
 
-bool share_a_name(const proxy::CertificateInfo& a, const proxy::CertificateInfo& b) {
+bool share_a_name(const tls::CertificateInfo& a, const tls::CertificateInfo& b) {
     return a.names == b.names || std::ranges::any_of(a.names, [&b](const auto& name) { return has_name(b, name); }) ||
            std::ranges::any_of(b.names, [&a](const auto& name) { return has_name(a, name); });
 }

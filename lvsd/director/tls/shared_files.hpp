@@ -31,7 +31,7 @@ struct SharedFile {  // its blob has the text
     std::uint64_t owner = 0;
     std::string owner_name;
     std::uint64_t rank = 0;
-    proxy::CertificateInfo info;
+    tls::CertificateInfo info;
     bool is_removed = false;  // its owner has only the text
     bool is_self_signed = false;
     std::uint64_t overwritten_on = 0;  // the director where a worse file has replaced this orphan; 0: none

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <expected>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -16,6 +17,7 @@
 namespace lvs::witness {
 
 using Addresses = std::set<IpAddress>;
+using HostAddresses = std::map<std::string, Addresses>;  // by host name
 using DirectorId = std::uint64_t;
 using LeaseId = std::int64_t;  // chosen by etcd; 0: none
 

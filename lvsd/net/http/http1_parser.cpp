@@ -186,7 +186,7 @@ std::optional<Reset> Http1Parser::read_chunk_size(std::string_view line) {
 // RFC 9112 6.3
 Message Http1Parser::end_head() {
     HopByHop hop;
-    if (const auto reset = is_strict_ ? finish_request(*head_, hop) : finish_response(*head_, hop))
+    if (const auto reset = is_strict_ ? finish_request(*head_, hop) : finish_response(*head_, hop, tolerance_))
         return fail(reset->status, reset->reason);
     if (is_strict_ && (is_http10_ ? hop.is_chunked : !hop.has_host))
         return fail(400, "the version needs other headers");

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// An HTTP/1.1 parser (RFC 9112) for a proxy. It turns the bytes of one direction into messages, however they are cut.
+// An HTTP/1.1 parser (RFC 9112). It turns the bytes of one direction into messages, however they are cut.
 //
 // For requests it is stricter than most servers, to prevent request smuggling. It refuses white space before a colon,
 // folded lines, a bare CR or LF, and chunk sizes with signs, spaces or more than 16 digits; message.hpp checks the rest.
@@ -19,7 +19,8 @@ namespace lvs::http {
 class Http1Parser {
 public:
     enum class Reads : std::uint8_t { requests, responses };
-    Http1Parser(Reads reads, HeadLimits limits) : limits_(limits), is_strict_(reads == Reads::requests) {}
+    Http1Parser(Reads reads, HeadLimits limits, Tolerance tolerance = Tolerance::proxy)
+        : limits_(limits), tolerance_(tolerance), is_strict_(reads == Reads::requests) {}
 
     // Consumes `bytes` up to the end of the next message. Without a result it has consumed all. After a Reset the parser
     // consumes everything and returns nothing.
@@ -64,6 +65,7 @@ private:
     std::size_t size_ = 0, lines_ = 0;  // read so far in the head, the trailers or the line of a chunk
     At at_ = At::start_line;
     Framing framing_ = Framing::length;
+    Tolerance tolerance_;
     bool is_strict_;
     bool answers_head_ = false, is_http10_ = false, omits_body_ = false, is_doubtful_ = false;
 };

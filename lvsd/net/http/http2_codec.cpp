@@ -83,6 +83,10 @@ bool is_grpc(const Fields& fields) {
 
 }  // namespace
 
+std::string_view name_of(ErrorCode code) {
+    return nghttp2_http2_strerror(std::to_underlying(code));
+}
+
 struct Http2Codec::Block {
     std::unique_ptr<Head> head = std::make_unique<Head>();
     std::string scheme, status;
@@ -125,6 +129,10 @@ struct Http2Codec::Callbacks {
             codec.stream_limit_ = std::min(limit, kMaxServerStreams);
             codec.is_draining_ |= limit == 0 && !codec.is_server_;
         }
+        if (frame->hd.type == NGHTTP2_GOAWAY && frame->goaway.error_code != NGHTTP2_NO_ERROR)
+            codec.on_connection_error(fmt::format("the {} sent GOAWAY, {}", codec.is_server_ ? "client" : "server",
+                                                  name_of(ErrorCode{frame->goaway.error_code})));
+
         auto* state = codec.find(stream);
         if (state == nullptr) return 0;
         if (frame->hd.type == NGHTTP2_RST_STREAM) {
@@ -141,6 +149,12 @@ struct Http2Codec::Callbacks {
         if (!state->has_head) return malformed(codec, stream);
         state->has_input_ended = true;
         codec.events_.emplace_back(stream, End{});
+        return 0;
+    }
+
+    static int on_error(nghttp2_session* /*session*/, int code, const char* /*text*/, std::size_t /*size*/,
+                        void* self) {
+        if (code == NGHTTP2_ERR_SETTINGS_EXPECTED) of(self).on_connection_error("it does not begin with SETTINGS");
         return 0;
     }
 
@@ -228,6 +242,7 @@ Http2Codec::Http2Codec(Role role, HeadLimits limits, std::uint32_t streams, bool
     nghttp2_session_callbacks_set_on_frame_send_callback(callbacks, Callbacks::on_sent);
     nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, Callbacks::on_close);
     nghttp2_session_callbacks_set_send_data_callback(callbacks, Callbacks::write_data);
+    nghttp2_session_callbacks_set_error_callback2(callbacks, Callbacks::on_error);
     nghttp2_option_set_no_auto_window_update(options, 1);
     nghttp2_option_set_no_closed_streams(options, 1);
     nghttp2_option_set_no_http_messaging(options, 1);
@@ -261,11 +276,20 @@ std::optional<Event> Http2Codec::decode(std::string_view& bytes, bool is_last) {
         const auto input = std::exchange(bytes, {});
         if (input.empty() || state_ != State::open) break;
         events_.reserve(4);
-        if (nghttp2_session_mem_recv(session_, reinterpret_cast<const std::uint8_t*>(input.data()), input.size()) < 0)
+        const auto result =
+            nghttp2_session_mem_recv(session_, reinterpret_cast<const std::uint8_t*>(input.data()), input.size());
+        if (result < 0) {
+            on_connection_error(nghttp2_strerror(static_cast<int>(result)));
             state_ = State::closed;
+        }
     }
     if (is_last) state_ = State::closed;
     return std::nullopt;
+}
+
+// Later errors are mostly the consequences of the first.
+void Http2Codec::on_connection_error(std::string_view text) {
+    if (connection_error_.empty()) connection_error_ = text;
 }
 
 bool Http2Codec::wants_input() const {

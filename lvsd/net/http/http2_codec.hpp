@@ -24,6 +24,9 @@ struct nghttp2_session;
 
 namespace lvs::http {
 
+// Returns the name of the code in RFC 9113 7, such as "CANCEL".
+[[nodiscard]] std::string_view name_of(ErrorCode code);
+
 class Http2Codec final : public Codec {
 public:
     static constexpr std::uint32_t kDefaultStreams = 100, kMaxUnanswered = 1000;
@@ -55,6 +58,9 @@ public:
     [[nodiscard]] Capacity capacity() const override;
     [[nodiscard]] std::uint32_t stream_limit() const override { return stream_limit_; }
 
+    // Returns the first error of the whole connection. It is empty if there was none.
+    [[nodiscard]] std::string_view connection_error() const { return connection_error_; }
+
 private:
     struct StreamState {
         [[nodiscard]] std::string_view unframed() const { return borrowed.empty() ? content.rest() : borrowed; }
@@ -79,6 +85,7 @@ private:
     void add_pseudo_field(std::string_view name, std::string_view value);
     [[nodiscard]] std::optional<Message> end_block(StreamState& state, bool ends_stream);
     void on_reset(StreamId stream, const Reset& reset);
+    void on_connection_error(std::string_view text);
     void forget(StreamId stream);
     void submit_reset(StreamId stream, ErrorCode code);
 
@@ -88,6 +95,7 @@ private:
     std::vector<Event> events_;
     std::size_t next_event_ = 0;
     std::vector<StreamId> late_resets_;
+    std::string connection_error_;
     HeadLimits limits_;
     std::uint64_t progress_ = 0;
     std::size_t grown_ = 0;  // the sum by which the windows have grown

@@ -292,26 +292,39 @@ std::optional<Reset> finish_request(Head& head, HopByHop& hop) {
     return std::nullopt;
 }
 
-std::optional<Reset> finish_response(Head& head, HopByHop& hop) {
+std::optional<Reset> finish_response(Head& head, HopByHop& hop, Tolerance tolerance) {
     if (head.status < 100 || head.status > 999) return invalid(502, "the status of the response is invalid");
-    bool has_bad_length = false, has_bad_coding = false;
+
+    bool has_bad_length = false;
+    bool has_bad_coding = false;
     const auto take_length = [&](std::string_view word) {
         const auto length = read_length(word);
         has_bad_length |= !length || (head.length && head.length != length);
-        hop.is_doubtful |= std::exchange(head.length, length).has_value();
+        hop.is_doubtful |= head.length.has_value();
+        head.length = length;
     };
     const auto take_coding = [&](std::string_view word) {
         if (is_same(word, "identity")) return;
-        has_bad_coding |= !is_same(word, "chunked");
-        hop.is_doubtful |= std::exchange(hop.is_chunked, true);
+        hop.is_doubtful |= hop.is_chunked;
+        hop.is_chunked = is_same(word, "chunked");
+        has_bad_coding |= !hop.is_chunked;
     };
     head.fields.each_known([&](const Field& field) {
         if (field.known == Known::content_length) each_word(field.value, take_length);
         if (field.known == Known::transfer_encoding) each_word(field.value, take_coding);
     });
-    if (has_bad_coding) return invalid(502, "the response has another transfer coding than chunked");
-    if (hop.is_chunked) hop.is_doubtful |= std::exchange(head.length, std::nullopt).has_value();  // RFC 9112 6.3 (3)
-    if (has_bad_length && !hop.is_chunked) return invalid(502, "Content-Length of the response is invalid");
+
+    if (tolerance == Tolerance::proxy) {
+        if (has_bad_coding) return invalid(502, "the response has another transfer coding than chunked");
+        if (has_bad_length && !hop.is_chunked) return invalid(502, "Content-Length of the response is invalid");
+    }
+
+    // A transfer coding overrides the length: RFC 9112 6.3 (3).
+    if (hop.is_chunked || has_bad_coding || has_bad_length) {
+        hop.is_doubtful |= head.length.has_value();
+        head.length.reset();
+    }
+
     take_connection_fields(head, hop);
     if (head.status != 101 && head.status != 426) head.upgrade.clear();
     return std::nullopt;

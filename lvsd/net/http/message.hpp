@@ -164,10 +164,16 @@ struct HopByHop {
     bool is_doubtful = false;  // a response whose end the server may see elsewhere
 };
 
+// How much a reader tolerates in the framing of a response.
+enum class Tolerance : std::uint8_t {
+    proxy,     // it must frame the body anew, so the length must be clear, and the only coding is chunked
+    end_user,  // it reads until the connection closes if the framing is not clear (RFC 9112 6.3)
+};
+
 // Both functions validate a head that has its first line and all its fields. They move the fields that the proxy writes
 // itself into the members of `head` and `hop`. The codec sets `has_body`. A result says why the head is invalid.
 [[nodiscard]] std::optional<Reset> finish_request(Head& head, HopByHop& hop);
-[[nodiscard]] std::optional<Reset> finish_response(Head& head, HopByHop& hop);
+[[nodiscard]] std::optional<Reset> finish_response(Head& head, HopByHop& hop, Tolerance tolerance = Tolerance::proxy);
 // Removes the fields that must not come after the body (RFC 9110 6.5.1).
 void finish_trailers(Fields& fields);
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Reads certificates and private keys from PEM text in memory. Only a header, so that lvs_base does not link OpenSSL.
+// Reads certificates and private keys from PEM text in memory.
 #pragma once
 
 #include <openssl/err.h>
@@ -51,12 +51,6 @@ struct Chain {
     TlsKey key(PEM_read_bio_PrivateKey(memory(text).get(), nullptr, no_passphrase, nullptr));
     ERR_clear_error();
     return key;
-}
-
-// `context` has the certificate already. False: the key does not belong to it. SSL_CTX_use_PrivateKey() alone compares
-// the key only with a certificate of the same algorithm.
-[[nodiscard]] inline bool use_key(SSL_CTX* context, const TlsCertificate& certificate, const TlsKey& key) {
-    return X509_check_private_key(certificate.get(), key.get()) == 1 && SSL_CTX_use_PrivateKey(context, key.get()) == 1;
 }
 
 }  // namespace pem

@@ -18,8 +18,6 @@
 namespace lvs::proxy {
 namespace {
 
-using NamesPtr = std::unique_ptr<GENERAL_NAMES, Freer<GENERAL_NAMES_free>>;
-
 std::unexpected<Error> wrong(std::string why) {
     ERR_clear_error();
     return fail(std::errc::invalid_argument, std::move(why));
@@ -40,11 +38,7 @@ int acknowledge_name(SSL* /*connection*/, int* /*alert*/, void* /*data*/) {
 }
 
 TlsContext new_context() {
-    // Do not load OpenSSL's configuration file: a process in the sandbox cannot open files.
-    static const bool is_ready = OPENSSL_init_ssl(OPENSSL_INIT_NO_LOAD_CONFIG, nullptr) == 1;
-    TlsContext context(is_ready ? SSL_CTX_new(TLS_server_method()) : nullptr);
-    LVS_ASSERT(context);
-    SSL_CTX_set_min_proto_version(context.get(), TLS1_2_VERSION);
+    auto context = tls::new_context(TLS_server_method());
     SSL_CTX_set_mode(context.get(),
                      SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
     // The chain is that of the file. OpenSSL must not search for one in each handshake, or take it from `client_ca`.
@@ -61,73 +55,6 @@ TlsContext new_context() {
     static constexpr unsigned char kSession[] = "lvsd";
     SSL_CTX_set_session_id_context(context.get(), kSession, sizeof kSession);
     return context;
-}
-
-std::string text_of(const X509_NAME* name, int part) {
-    std::array<char, kMaxHost + 1> text{};
-    return X509_NAME_get_text_by_NID(name, part, text.data(), text.size()) > 0 ? text.data() : "";
-}
-
-// The DNS names, or the common name if there is none (RFC 6125 6.4.4).
-std::vector<std::string> names_of(X509* certificate) {
-    std::vector<std::string> out;
-    const NamesPtr names(
-        static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)));
-    for (int i = 0; names && i < sk_GENERAL_NAME_num(names.get()); ++i) {
-        const auto* name = sk_GENERAL_NAME_value(names.get(), i);
-        if (name->type != GEN_DNS) continue;
-        const auto* text = reinterpret_cast<const char*>(ASN1_STRING_get0_data(name->d.dNSName));
-        if (auto plain = normalise_pattern({text, static_cast<std::size_t>(ASN1_STRING_length(name->d.dNSName))}))
-            out.push_back(*std::move(plain));
-    }
-    if (!out.empty()) return out;
-    auto common = normalise_pattern(text_of(X509_get_subject_name(certificate), NID_commonName));
-    if (common && !common->empty()) out.push_back(*std::move(common));
-    return out;
-}
-
-// The organisation and the common name: "Let's Encrypt R11".
-std::string issuer_of(X509* certificate) {
-    std::string out;
-    for (const int part : {NID_organizationName, NID_commonName})
-        if (const auto text = text_of(X509_get_issuer_name(certificate), part); !text.empty())
-            out.append(out.empty() ? "" : " ").append(text, 0, 64);
-    return out;
-}
-
-std::int64_t seconds_of(const ASN1_TIME* time) {
-    int days = 0, seconds = 0;
-    const std::unique_ptr<ASN1_TIME, Freer<ASN1_TIME_free>> start(ASN1_TIME_set(nullptr, 0));
-    if (ASN1_TIME_diff(&days, &seconds, start.get(), time) != 1) return 0;
-    return std::int64_t{days} * 86400 + seconds;
-}
-
-// OpenSSL 3.0 needs fifteen times as long to set up a decoder as to decode a key, so each thread keeps one.
-TlsKey key_for(const X509* certificate, std::string_view text) {
-    thread_local EVP_PKEY* decoded = nullptr;
-    thread_local const std::unique_ptr<OSSL_DECODER_CTX, Freer<OSSL_DECODER_CTX_free>> decoder(
-        OSSL_DECODER_CTX_new_for_pkey(&decoded, "DER", nullptr, nullptr, EVP_PKEY_KEYPAIR, nullptr, nullptr));
-    unsigned char* der = nullptr;
-    long size = 0;
-    if (decoder && PEM_bytes_read_bio(&der, &size, nullptr, PEM_STRING_EVP_PKEY, pem::memory(text).get(),
-                                      pem::no_passphrase, nullptr) == 1) {
-        const unsigned char* next = der;
-        auto left = static_cast<std::size_t>(size);
-        OSSL_DECODER_from_data(decoder.get(), &next, &left);
-        OPENSSL_clear_free(der, static_cast<std::size_t>(size));
-    }
-    TlsKey out(std::exchange(decoded, nullptr));
-    // This decoder does not see the PEM label, so it may have guessed the wrong type.
-    return out && X509_check_private_key(certificate, out.get()) == 1 ? std::move(out) : pem::read_key(text);
-}
-
-// Returns what OpenSSL refuses, or null.
-const char* use(SSL* connection, const Certificate& certificate) {
-    if (SSL_use_certificate(connection, certificate.first.get()) != 1) return "the certificate cannot be used";
-    SSL_clear_chain_certs(connection);  // a handshake can have two ClientHellos
-    for (const auto& each : certificate.chain)
-        if (SSL_add1_chain_cert(connection, each.get()) != 1) return "the chain cannot be used";
-    return SSL_use_PrivateKey(connection, certificate.key.get()) == 1 ? nullptr : "the private key cannot be used";
 }
 
 bool is_rsa(const Certificate& certificate) {
@@ -155,28 +82,6 @@ bool client_can_use(SSL* connection, const Certificate& certificate) {
 }
 
 }  // namespace
-
-Result<Certificate> read_certificate(std::string_view text) {
-    static SSL_CTX* const context = new_context().release();  // never freed: a thread may use it while lvsd exits
-    auto [chain, is_damaged] = pem::read_chain(text);
-    if (chain.empty()) return wrong("no certificate in PEM format is in the file");
-    if (is_damaged) return wrong("a certificate of the chain is damaged");
-    auto* first = chain.front().get();
-    Certificate out{std::move(chain.front()),
-                    {},
-                    key_for(first, text),
-                    {names_of(first), issuer_of(first), seconds_of(X509_get0_notBefore(first)),
-                     seconds_of(X509_get0_notAfter(first))}};
-    chain.erase(chain.begin());
-    out.chain = std::move(chain);
-    if (!out.key) return wrong("no private key in PEM format is in the file, or it has a passphrase");
-    if (X509_check_private_key(first, out.key.get()) != 1)
-        return wrong("the private key does not belong to the first certificate");
-    const TlsConnection trial(SSL_new(context));
-    if (const auto* fault = trial ? use(trial.get(), out) : "there is no memory") return wrong(fault);
-    ERR_clear_error();
-    return out;
-}
 
 // OpenSSL ignores a word that it does not know, so each word is tried alone, too.
 std::string cipher_fault(const std::string& ciphers) {
@@ -215,26 +120,7 @@ Result<std::optional<std::string>> client_subject(const SSL* connection) {
     return size == 0 ? std::string() : std::string(text, size);
 }
 
-// An intermediate authority is enough; its root need not be in the text.
-Result<void> add_authorities(X509_STORE* store, std::string_view text) {
-    const auto [certificates, is_damaged] = pem::read_chain(text);
-    if (certificates.empty()) return wrong("no certificate in PEM format is in the file");
-    for (const auto& each : certificates)
-        X509_STORE_add_cert(store, each.get());
-    X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
-    const auto lists = pem::memory(text);
-    while (auto* list = PEM_read_bio_X509_CRL(lists.get(), nullptr, pem::no_passphrase, nullptr)) {
-        X509_STORE_add_crl(store, list);
-        X509_CRL_free(list);
-        X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK);
-    }
-    if (is_damaged || ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE)
-        return wrong("a certificate or a revocation list in the file is damaged");
-    ERR_clear_error();
-    return {};
-}
-
-Certificates::Certificates(const model::TlsSettings& settings, std::vector<CertificateText> texts,
+Certificates::Certificates(const model::TlsSettings& settings, std::vector<tls::CertificateText> texts,
                            const Certificates* former)
     : context_(new_context()) {
     if (settings.min_version == model::TlsVersion::v1_3) SSL_CTX_set_min_proto_version(context_.get(), TLS1_3_VERSION);
@@ -245,7 +131,7 @@ Certificates::Certificates(const model::TlsSettings& settings, std::vector<Certi
         SSL_CTX_set_verify(context_.get(), SSL_VERIFY_PEER | (is_required ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0),
                            nullptr);
         // Without a valid file no client is trusted.
-        static_cast<void>(add_authorities(SSL_CTX_get_cert_store(context_.get()), *authorities));
+        static_cast<void>(tls::add_authorities(SSL_CTX_get_cert_store(context_.get()), *authorities));
         for (const auto& each : pem::read_chain(*authorities).certificates)
             SSL_CTX_add_client_CA(context_.get(), each.get());
         policy_ = hash_of(*authorities) + (is_required ? 1 : 0);
@@ -261,7 +147,7 @@ Certificates::Certificates(const model::TlsSettings& settings, std::vector<Certi
         if (const auto found = decoded.find(entry.text.pem); found != decoded.end())
             entry.decoded = found->second->decoded;
         const auto join = [&entry](Group& group) {
-            if (group.size() < kCertificatesPerName) group.push_back(&entry);
+            if (group.size() < tls::kCertificatesPerName) group.push_back(&entry);
         };
         for (const auto& name : entry.text.names)
             join(by_name_[name]);
@@ -289,7 +175,7 @@ std::vector<const Certificate*> Certificates::candidates(const char* server_name
         const auto begin = std::ssize(out);
         for (const auto* entry : *group) {
             if (!entry->decoded)
-                if (auto read = read_certificate(entry->text.pem))
+                if (auto read = tls::read_certificate(entry->text.pem))
                     entry->decoded = std::make_shared<const Certificate>(*std::move(read));
             if (entry->decoded) out.push_back(entry->decoded.get());
         }
@@ -305,9 +191,9 @@ int Certificates::on_client_hello(SSL* connection, void* self) {
         static_cast<const Certificates*>(self)->candidates(SSL_get_servername(connection, TLSEXT_NAMETYPE_host_name));
     if (all.empty()) return 0;
     const auto is_usable = [connection](const Certificate* each) { return client_can_use(connection, *each); };
-    const auto* fault = use(connection, **std::find_if(all.begin(), all.end() - 1, is_usable));
+    const auto* best = *std::find_if(all.begin(), all.end() - 1, is_usable);
     ERR_clear_error();
-    return fault == nullptr ? 1 : 0;
+    return tls::use_certificate(connection, *best) ? 1 : 0;
 }
 
 TlsConnection Certificates::accept(int socket, Alpn highest) const {

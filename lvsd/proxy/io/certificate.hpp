@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Certificates with their private keys, and TLS termination for clients. Uses OpenSSL.
+// TLS termination for clients. Uses OpenSSL.
 //
 // lvsd reads and checks the files on a thread of its own. lvsd-proxy gets each text with its names, and decodes a text
 // in the first handshake that needs it. That costs less than the handshake, so no number of certificates stops the loop.
@@ -10,7 +10,7 @@
 // certificate has the name, the groups are the certificates with the same names as the first one, and those with its
 // first name.
 //
-// Owner: the worker; lvsd uses it to validate a file. Only OpenSSL has global state.
+// Owner: the worker. Only OpenSSL has global state.
 #pragma once
 
 #include <openssl/ssl.h>
@@ -23,32 +23,20 @@
 
 #include "lvsd/base/base.hpp"
 #include "lvsd/config/model/proxy.hpp"
-#include "lvsd/net/tls/pem.hpp"
-#include "lvsd/proxy/certificate_info.hpp"
+#include "lvsd/net/tls/credentials.hpp"
 
 namespace lvs::proxy {
 
-struct Certificate {
-    TlsCertificate first;
-    std::vector<TlsCertificate> chain;  // the other certificates
-    TlsKey key;
-    CertificateInfo info;
-    [[nodiscard]] int key_type() const { return EVP_PKEY_get_base_id(key.get()); }
-};
-// An error says what is wrong with the text.
-[[nodiscard]] Result<Certificate> read_certificate(std::string_view text);
+using tls::Certificate;
 
 // The error in this value of `ciphers`; empty: it is valid.
 [[nodiscard]] std::string cipher_fault(const std::string& ciphers);
 
-using TrustStore = std::unique_ptr<X509_STORE, Freer<X509_STORE_free>>;
-// Trusts the certificates in a PEM text, and obeys its revocation lists. An error says what is wrong with the text.
-[[nodiscard]] Result<void> add_authorities(X509_STORE* store, std::string_view text);
-
 class Certificates {
 public:
     // `texts` must not be empty. The texts that `former` has decoded are not decoded again.
-    Certificates(const model::TlsSettings& settings, std::vector<CertificateText> texts, const Certificates* former);
+    Certificates(const model::TlsSettings& settings, std::vector<tls::CertificateText> texts,
+                 const Certificates* former);
     Certificates(const Certificates&) = delete;
     Certificates& operator=(const Certificates&) = delete;
     // The caller still owns the socket. This object must live until the handshake is done. With
@@ -60,7 +48,7 @@ public:
 
 private:
     struct Entry {
-        CertificateText text;
+        tls::CertificateText text;
         mutable std::shared_ptr<const Certificate> decoded{};
     };
     using Group = std::vector<const Entry*>;

@@ -20,26 +20,21 @@ namespace {
 
 using namespace lvs;
 
-constexpr int kLink = 3;
 constexpr std::uint32_t kWantedFiles = 262'144;
 constexpr Duration kLastLines = std::chrono::seconds(10);  // how long the exit waits for the access log
 
 Result<void> serve(const WorkerArguments& arguments) {
-    static_cast<void>(close_range(kLink + 1, ~0U, 0));
     const auto max_files = raise_file_limit(kWantedFiles);
     if (auto dropped = drop_privileges(arguments.identity, arguments.parent); !dropped) return dropped;
     static_cast<void>(prctl(PR_SET_PDEATHSIG, 0));  // the connections outlive lvsd
-    std::signal(SIGPIPE, SIG_IGN);                  // OpenSSL writes to sockets without MSG_NOSIGNAL
+
     // Buffers come and go with each read. The allocator must not give their memory to the kernel in between.
     mallopt(M_MMAP_THRESHOLD, 4 << 20);
     mallopt(M_TRIM_THRESHOLD, 16 << 20);
     mallopt(M_ARENA_MAX, 1);  // the C library opens a file when it shrinks the heap of another thread
     static proxy::LogWriter log_writer;
-    static proxy::Worker worker{Fd(kLink), log_writer};
+    static proxy::Proxy worker{log_writer};
     if (auto opened = worker.open(max_files); !opened) return opened;
-    // The C library would open the time zone's file when the first certificate's dates are read.
-    setenv("TZ", "UTC0", 1);
-    tzset();
     if (auto installed = install_seccomp(lvs::Sandbox::proxy); !installed) return installed;
     auto result = worker.run();
     log_writer.flush(kLastLines);
@@ -49,14 +44,5 @@ Result<void> serve(const WorkerArguments& arguments) {
 }  // namespace
 
 int main(int argc, char** argv) {
-    const auto arguments = parse_worker_arguments(argc, argv);
-    if (!arguments) {
-        std::fprintf(stderr, "lvsd-proxy is started by lvsd, see lvsd(8)\n");
-        return 2;
-    }
-    const auto served = serve(*arguments);
-    if (!served) std::fprintf(stderr, "lvsd-proxy: %s\n", lvs::to_string(served.error()).c_str());
-    std::fflush(stderr);
-    // Skips the destructors of static objects: they might make system calls that the sandbox forbids.
-    _exit(served ? 0 : 1);
+    worker_main("lvsd-proxy", argc, argv, serve);
 }

@@ -31,14 +31,6 @@ Supervisor::Program program_of(const ProxyManager::Options& options) {
             .silence = std::chrono::seconds(5)};
 }
 
-Result<void> check_hello(std::span<const std::uint8_t> bytes) {
-    const auto report = wire::decode_report(bytes);
-    if (!report) return std::unexpected(report.error());
-    const auto* hello = std::get_if<wire::Hello>(&*report);
-    if (hello && hello->version == wire::protocol_version()) return {};
-    return fail(std::errc::protocol_not_supported, "lvsd-proxy has another version than lvsd");
-}
-
 Result<Fd> bind_to(const Endpoint& endpoint, bool shares_port = false) {
     const bool is_v4 = endpoint.address.is_v4();
     Fd fd(::socket(is_v4 ? AF_INET : AF_INET6, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
@@ -61,16 +53,6 @@ Result<Fd> listen_on(const Endpoint& endpoint, bool shares_port = false) {
 void use_log_dir(model::ProxySettings& settings, const std::string& folder) {
     if (folder.empty() || settings.access_log == AccessLog::off || !settings.access_log_file.empty()) return;
     settings.access_log_file = folder + (settings.access_log == AccessLog::json ? "/access-json.log" : "/access.log");
-}
-
-void send_command(Supervisor& worker, const wire::Bytes& command, std::vector<Fd> fds = {}) {
-    std::vector<Fd> some;
-    for (auto& fd : fds) {
-        if (some.size() == kMaxFdsPerMessage) worker.send(wire::empty_piece(), std::exchange(some, {}));
-        some.push_back(std::move(fd));
-    }
-    for (auto& piece : wire::pieces(command))
-        worker.send(std::move(piece), std::exchange(some, {}));
 }
 
 }  // namespace
@@ -116,20 +98,19 @@ void ProxyManager::start() {
     if (!memory_) return;
     const auto program = program_of(options_);
     for (unsigned i = 0; i < worker_count_; ++i) {
-        Supervisor::Callbacks callbacks{
-            .on_hello = check_hello,
+        ProxyWorker::Callbacks callbacks{
             .on_ready =
                 [this, i] {
                     callbacks_.on_worker(true, "");
                     send_all(i);
                 },
-            .on_message = [this, i](std::span<const std::uint8_t> bytes) { return on_report(i, bytes); },
+            .on_report = [this, i](const wire::Report& report) { return on_report(i, report); },
             .on_lost =
                 [this, i](const std::string& reason) {
                     on_lost(i);
                     callbacks_.on_worker(false, reason);
                 }};
-        workers_.push_back(std::make_unique<Supervisor>(io_, program, std::move(callbacks)));
+        workers_.push_back(std::make_unique<ProxyWorker>(io_, program, std::move(callbacks)));
         workers_.back()->start();
     }
 }
@@ -257,7 +238,7 @@ void ProxyManager::update_pools(const std::vector<Service>& services, const Pool
 void ProxyManager::set_ticket_secrets(std::vector<std::string> secrets) {
     tickets_.secrets = std::move(secrets);
     for (const auto& worker : workers_)
-        send_command(*worker, wire::encode(tickets_));
+        worker->send(tickets_);
 }
 
 void ProxyManager::set_moves(Moves moves) {
@@ -299,20 +280,20 @@ std::optional<Error> ProxyManager::refusal() const {
 std::string ProxyManager::error() const {
     for (const auto& [address, error] : refused_)
         if (!optional_.contains(address)) return "lvsd-proxy cannot " + to_string(error);
-    const bool is_failing = !sent_.by_name().empty() && std::ranges::all_of(workers_, &Supervisor::is_failing);
+    const bool is_failing = !sent_.by_name().empty() && std::ranges::all_of(workers_, &ProxyWorker::is_failing);
     return is_failing ? "lvsd-proxy cannot start, or ends again and again" : "";
 }
 
 void ProxyManager::send(const SentServices::Messages& messages,
-                        std::span<const std::unique_ptr<Supervisor>> workers) const {
+                        std::span<const std::unique_ptr<ProxyWorker>> workers) const {
     for (const auto& [command, sockets] : messages) {
-        const auto bytes = wire::encode(command);
+        const auto bytes = wire::Protocol::encode(command);
         for (const auto& worker : workers) {
             if (!worker->is_ready()) continue;  // send_all() runs when it becomes ready
             std::vector<Fd> copies;
             for (const auto& address : sockets)
                 copies.push_back(copy_of(listeners_.at(address)));
-            send_command(*worker, bytes, std::move(copies));
+            worker->send_encoded(bytes, std::move(copies));
         }
     }
 }
@@ -320,19 +301,18 @@ void ProxyManager::send(const SentServices::Messages& messages,
 void ProxyManager::send_all(unsigned number) {
     auto& worker = *workers_[number];
     const auto row = slots_->take_row(static_cast<std::uint32_t>(worker.pid().value_or(0)));
-    send_command(worker, wire::encode(wire::Share{row}), memory_files_->for_worker());
+    worker.send(wire::Share{row}, memory_files_->for_worker());
     send_logs(worker);
-    if (!tickets_.secrets.empty()) send_command(worker, wire::encode(tickets_));
+    if (!tickets_.secrets.empty()) worker.send(tickets_);
     send(sent_.for_new_worker(), std::span(workers_).subspan(number, 1));
     send_bind_socket(worker);
 }
 
 // Only the worker keeps the socket, so the kernel stops asking when the worker ends.
-void ProxyManager::send_bind_socket(Supervisor& worker) const {
+void ProxyManager::send_bind_socket(ProxyWorker& worker) const {
     if (!worker.is_ready() || !callbacks_.join_late_binding) return;
     std::vector<Fd> socket;
-    if (socket.emplace_back(callbacks_.join_late_binding()))
-        send_command(worker, wire::encode(wire::BindSocket{}), std::move(socket));
+    if (socket.emplace_back(callbacks_.join_late_binding())) worker.send(wire::BindSocket{}, std::move(socket));
 }
 
 void ProxyManager::join_late_binding() const {
@@ -342,10 +322,8 @@ void ProxyManager::join_late_binding() const {
 
 // ---- reports of the workers ---------------------------------------------------------------------------------
 
-Result<void> ProxyManager::on_report(unsigned worker, std::span<const std::uint8_t> bytes) {
-    const auto report = wire::decode_report(bytes);
-    if (!report) return std::unexpected(report.error());
-    if (const auto* alive = std::get_if<wire::Alive>(&*report)) {
+Result<void> ProxyManager::on_report(unsigned worker, const wire::Report& report) {
+    if (const auto* alive = std::get_if<wire::Alive>(&report)) {
         dropped_lines_ += alive->dropped_lines;
         if (alive->dropped_lines != 0) last_drop_ = monotonic_now();
         for (const auto& [service, part, counts] : alive->counted) {
@@ -353,13 +331,13 @@ Result<void> ProxyManager::on_report(unsigned worker, std::span<const std::uint8
             (found == stats_.end() ? dropped_ : found->second).add(monotonic_now(), worker, part, counts);
         }
     }
-    if (const auto* shortage = std::get_if<wire::Shortage>(&*report)) {
+    if (const auto* shortage = std::get_if<wire::Shortage>(&report)) {
         note(shortage->holders, holders_);
         note(shortage->overloaded, overloaded_);
         note(shortage->stalled, stalled_);
     }
-    if (const auto* wish = std::get_if<wire::WantSockets>(&*report)) give_sockets(*workers_[worker], wish->is_v6);
-    if (std::holds_alternative<wire::WantFiles>(*report)) give_files(worker);
+    if (const auto* wish = std::get_if<wire::WantSockets>(&report)) give_sockets(*workers_[worker], wish->is_v6);
+    if (std::holds_alternative<wire::WantFiles>(report)) give_files(worker);
     return {};
 }
 
@@ -449,7 +427,7 @@ std::string ProxyManager::resource_error() const {
     return lacks_slots_ ? "cannot count or end the connections of more than 65535 servers" : "";
 }
 
-void ProxyManager::give_sockets(Supervisor& worker, bool is_v6) {
+void ProxyManager::give_sockets(ProxyWorker& worker, bool is_v6) {
     constexpr std::size_t kAtOnce = 64;
     if (!is_transparent_ || worker.unsent() != 0) return;  // the worker will ask again
     std::vector<Fd> sockets;
@@ -462,7 +440,7 @@ void ProxyManager::give_sockets(Supervisor& worker, bool is_v6) {
         else
             socket_error_ = to_string(fail_errno(errno, "make a socket for `transparent`").error());
     }
-    send_command(worker, wire::encode(wire::Sockets{is_v6}), std::move(sockets));
+    worker.send(wire::Sockets{is_v6}, std::move(sockets));
 }
 
 void ProxyManager::give_files(unsigned worker) {
@@ -476,7 +454,7 @@ void ProxyManager::give_files(unsigned worker) {
     blocking_worker_.run(read, [this, worker](auto result) {
         reading_.erase(worker);
         folder_error_ = result.second;
-        if (worker < workers_.size()) send_command(*workers_[worker], wire::encode(std::move(result.first)));
+        if (worker < workers_.size()) workers_[worker]->send(std::move(result.first));
     });
 }
 
@@ -501,7 +479,7 @@ void ProxyManager::reopen_logs() {
     });
 }
 
-void ProxyManager::send_logs(Supervisor& worker) const {
+void ProxyManager::send_logs(ProxyWorker& worker) const {
     wire::Logs command;
     command.has_journal = options_.has_journal;
     std::vector<Fd> files;
@@ -509,7 +487,7 @@ void ProxyManager::send_logs(Supervisor& worker) const {
         command.paths.push_back(path);
         files.push_back(copy_of(file.fd));
     }
-    send_command(worker, wire::encode(command), std::move(files));
+    worker.send(command, std::move(files));
 }
 
 }  // namespace lvs::proxy

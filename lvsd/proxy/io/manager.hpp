@@ -29,7 +29,7 @@
 
 #include "lvsd/base/io/blocking_worker.hpp"
 #include "lvsd/base/io/fd.hpp"
-#include "lvsd/base/io/supervisor.hpp"
+#include "lvsd/base/io/worker.hpp"
 #include "lvsd/proxy/io/files.hpp"
 #include "lvsd/proxy/io/memory_files.hpp"
 #include "lvsd/proxy/io/move_sockets.hpp"
@@ -42,6 +42,8 @@ namespace lvs::proxy {
 // Binds a socket as for a service, and closes it again. It fails if a program, perhaps this one, listens on the TCP address,
 // or if the port needs a privilege. Any thread may call it.
 [[nodiscard]] Result<void> try_bind(const Endpoint& endpoint);
+
+using ProxyWorker = Worker<wire::Protocol>;
 
 class ProxyManager {
 public:
@@ -120,21 +122,21 @@ private:
     void start();
     void set_listener_options() const;
     void listen(const Service& service, std::set<Endpoint>& out);
-    void send(const SentServices::Messages& messages, std::span<const std::unique_ptr<Supervisor>> workers) const;
+    void send(const SentServices::Messages& messages, std::span<const std::unique_ptr<ProxyWorker>> workers) const;
     void send_all(unsigned number);
-    void send_bind_socket(Supervisor& worker) const;
-    void send_logs(Supervisor& worker) const;
+    void send_bind_socket(ProxyWorker& worker) const;
+    void send_logs(ProxyWorker& worker) const;
     void note_needs(const std::vector<Service>& services);
-    [[nodiscard]] Result<void> on_report(unsigned worker, std::span<const std::uint8_t> bytes);
+    [[nodiscard]] Result<void> on_report(unsigned worker, const wire::Report& report);
     void on_lost(unsigned worker);
-    void give_sockets(Supervisor& worker, bool is_v6);
+    void give_sockets(ProxyWorker& worker, bool is_v6);
     void give_files(unsigned worker);
 
     asio::io_context& io_;
     Options options_;
     Callbacks callbacks_;
     unsigned worker_count_ = 1;
-    std::vector<std::unique_ptr<Supervisor>> workers_;
+    std::vector<std::unique_ptr<ProxyWorker>> workers_;
     SentServices sent_;
     std::map<Endpoint, Fd> listeners_;
     std::map<Endpoint, Error> refused_;  // addresses that lvsd cannot listen on, each with its error

@@ -17,32 +17,32 @@ constexpr std::int64_t kDeadlinePollMs = 100;  // nothing wakes a worker when lv
 
 }  // namespace
 
-Worker::Worker(Fd link, LogWriter& log) : link_(std::move(link)), log_(log) {}
-Worker::~Worker() = default;
+Proxy::Proxy(LogWriter& log) : log_(log) {}
+Proxy::~Proxy() = default;
 
-Result<void> Worker::open(std::uint32_t max_files) {
+Result<void> Proxy::open(std::uint32_t max_files) {
     // Most clients are idle and need no server connection, so clients may use two thirds of the descriptors.
     max_clients_ = max_files > 400 ? (max_files - 300) / 3 * 2 : 50;
     epoll_ = Fd(epoll_create1(EPOLL_CLOEXEC));
     if (!epoll_) return fail_errno(errno, "proxy: epoll_create1");
     epoll_event event{.events = EPOLLIN, .data = {.ptr = nullptr}};
-    if (epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, link_.get(), &event) != 0) return fail_errno(errno, "proxy: epoll_ctl");
-    server_tls_.read_system_authorities();
-    send_report(wire::Hello{});
+    if (epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, kLinkFd, &event) != 0) return fail_errno(errno, "proxy: epoll_ctl");
+    tls::read_system_authorities();
+    link_.send_hello();
     return {};
 }
 
-Result<void> Worker::watch(Source& source, std::uint32_t events) {
+Result<void> Proxy::watch(Source& source, std::uint32_t events) {
     epoll_event event{.events = events, .data = {.ptr = &source}};
     if (epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, source.fd.get(), &event) == 0) return {};
     return fail_errno(errno, "proxy: epoll_ctl");
 }
 
-void Worker::unwatch(Source& source) {
+void Proxy::unwatch(Source& source) {
     static_cast<void>(epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, source.fd.get(), nullptr));
 }
 
-Result<void> Worker::run() {
+Result<void> Proxy::run() {
     for (epoll_event event{}; !balancer_ && !is_over_ && !is_draining_;)
         if (epoll_wait(epoll_.get(), &event, 1, -1) == 1) on_link();
     next_second_ = (now_ = monotonic_now()) + seconds(1);
@@ -54,7 +54,7 @@ Result<void> Worker::run() {
     return {};
 }
 
-void Worker::poll() {
+void Proxy::poll() {
     auto& balancer = *balancer_;
     std::array<epoll_event, 1024> events;
     const auto wait = std::chrono::ceil<std::chrono::milliseconds>(next_second_ - now_).count();
@@ -94,19 +94,19 @@ void Worker::poll() {
     if (balancer.has_logins()) check_passwords();
     balancer.apply_moves();
     balancer.serve_queue();
-    if (balancer.wants_files() && send_report(wire::WantFiles{})) balancer.on_files_requested();
+    if (balancer.wants_files() && link_.send(wire::WantFiles{})) balancer.on_files_requested();
     if (now_ >= next_second_) balancer.on_second();
     log_records();
     if (now_ >= next_second_) on_second(now_);
     publish_load();
 }
 
-void Worker::check_passwords() {
+void Proxy::check_passwords() {
     if (const auto result = passwords_.take_result()) balancer_->on_password(*result);
     if (const auto* check = balancer_->next_password()) passwords_.start(*check);
 }
 
-void Worker::on_second(Time now) {
+void Proxy::on_second(Time now) {
     next_second_ = now + seconds(1);
     pipes_ -= std::exchange(spare_pipes_, {}).size();
     lacks_pipes_ = false;
@@ -124,7 +124,7 @@ void Worker::on_second(Time now) {
     report_shortage();
 }
 
-void Worker::release(Source& source) {
+void Proxy::release(Source& source) {
     auto& owner = sources_[static_cast<std::size_t>(source.fd.get())];
     source.fd.reset();
     released_.push_back(std::move(owner));

@@ -19,28 +19,29 @@
 #include <optional>
 #include <vector>
 
+#include "lvsd/base/io/daemon_link.hpp"
 #include "lvsd/base/io/fd.hpp"
+#include "lvsd/net/tls/io/connector.hpp"
 #include "lvsd/proxy/balancer.hpp"
 #include "lvsd/proxy/client_share.hpp"
 #include "lvsd/proxy/io/address_watch.hpp"
 #include "lvsd/proxy/io/log_writer.hpp"
 #include "lvsd/proxy/io/mapping.hpp"
 #include "lvsd/proxy/io/password_thread.hpp"
-#include "lvsd/proxy/io/server_tls.hpp"
 #include "lvsd/proxy/io/tickets.hpp"
 #include "lvsd/proxy/late_binding.hpp"
 #include "lvsd/proxy/wire.hpp"
 
 namespace lvs::proxy {
 
-class Worker {
+class Proxy {
 public:
     static constexpr Duration kDrainTimeout = std::chrono::hours(1);
 
-    Worker(Fd link, LogWriter& log);
-    ~Worker();
-    Worker(const Worker&) = delete;
-    Worker& operator=(const Worker&) = delete;
+    explicit Proxy(LogWriter& log);
+    ~Proxy();
+    Proxy(const Proxy&) = delete;
+    Proxy& operator=(const Proxy&) = delete;
     // Call it before install_seccomp(). `max_files`: how many descriptors this process may have.
     [[nodiscard]] Result<void> open(std::uint32_t max_files);
     // Runs until lvsd and the last client are gone, and then returns success.
@@ -83,7 +84,6 @@ private:
     void handle_bind_requests();
     void close_bind_socket();
     void stop_listening(Service& service);
-    bool send_report(const wire::Report& report);  // false: the link has no room
     void report_shortage();
     void report();
     void log_records();
@@ -117,7 +117,7 @@ private:
     void start_keepalives();
     void find_lost_addresses();
 
-    Fd link_;
+    DaemonLink<wire::Protocol> link_;
     LogWriter& log_;
     Timestamps timestamps_;
     Fd epoll_;
@@ -127,10 +127,9 @@ private:
     bool is_over_ = false;
     bool is_draining_ = false;  // lvsd has gone
     std::optional<Error> error_;
-    wire::Reassembler reassembler_;
     PasswordThread passwords_;
     Tickets tickets_;
-    ServerTlsContexts server_tls_;
+    tls::Connector server_tls_;
     std::vector<Fd> sockets_;                                     // descriptors received with the current command
     std::map<std::uint32_t, std::shared_ptr<Service>> services_;  // owners: this map and the connections
     std::vector<std::unique_ptr<Source>> sources_;                // by descriptor

@@ -1,19 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// A Worker's commands from lvsd, bind requests from the kernel, reports to lvsd, and access logs.
+// A Proxy's commands from lvsd, bind requests from the kernel, reports to lvsd, and access logs.
 #include <fmt/core.h>
 #include <sys/random.h>
 
 #include <algorithm>
 
 #include "lvsd/base/io/clock.hpp"
-#include "lvsd/base/io/fd_link.hpp"
 #include "lvsd/proxy/io/worker_sources.hpp"
 #include "lvsd/proxy/service_updates.hpp"
 
 namespace lvs::proxy {
 
-void Worker::Service::take(wire::Tls& tls) {
+void Proxy::Service::take(wire::Tls& tls) {
     certificates = tls.certificates.empty() ? nullptr
                                             : std::make_shared<const Certificates>(
                                                   tls.settings, std::move(tls.certificates), certificates.get());
@@ -22,31 +21,27 @@ void Worker::Service::take(wire::Tls& tls) {
 
 // ---- commands -----------------------------------------------------------------------------------------------
 
-void Worker::on_link() {
-    static std::array<std::uint8_t, wire::kPiece + 2> piece;
-    const auto size = receive_message(link_.get(), piece, sockets_);
-    if (size < 0 && would_block()) return;
-    if (size <= 0) return begin_drain();
-    auto command = reassembler_.add({piece.data(), static_cast<std::size_t>(size)});
-    if (!command) {
-        error_ = command.error();
-        is_over_ = true;
-    } else if (*command) {
-        std::visit([this](auto& body) { handle(body); }, **command);
+void Proxy::on_link() {
+    auto received = link_.receive();
+    if (received) {
+        sockets_ = std::move(received->fds);
+        std::visit([this](auto& command) { handle(command); }, received->command);
         sockets_.clear();
+    } else if (link_.is_closed()) {
+        begin_drain();
     }
 }
 
-void Worker::begin_drain() {
+void Proxy::begin_drain() {
     is_draining_ = true;
     if (balancer_) balancer_->drain(now_ + kDrainTimeout);
-    link_.reset();
+    link_.close();
     close_bind_socket();
     for (auto& [id, service] : services_)
         stop_listening(*service);
 }
 
-void Worker::stop_listening(Service& service) {
+void Proxy::stop_listening(Service& service) {
     for (auto* listener : std::exchange(service.listeners, {})) {
         std::erase(paused_, listener);
         std::erase(yielding_, listener);
@@ -56,7 +51,7 @@ void Worker::stop_listening(Service& service) {
     }
 }
 
-void Worker::handle(wire::Put& command) {
+void Proxy::handle(wire::Put& command) {
     auto& service = services_[command.service];
     if (!service) service = std::make_shared<Service>();
     balancer_->set_service_count(services_.size());
@@ -79,17 +74,17 @@ void Worker::handle(wire::Put& command) {
     std::ranges::sort(service->addresses);
 }
 
-void Worker::handle(wire::Renew& command) {
+void Proxy::handle(wire::Renew& command) {
     const auto found = services_.find(command.service);
     if (found != services_.end()) found->second->take(command.tls);
 }
 
-void Worker::handle(wire::SetServers& command) {
+void Proxy::handle(wire::SetServers& command) {
     update_service(*services_.at(command.service), command);
 }
 
 // report() removes the service after its last connection.
-void Worker::handle(wire::Drop& command) {
+void Proxy::handle(wire::Drop& command) {
     const auto found = services_.find(command.service);
     if (found == services_.end()) return;
     auto& service = *found->second;
@@ -99,7 +94,7 @@ void Worker::handle(wire::Drop& command) {
     std::erase_if(late_, [&service](const auto& entry) { return entry.second == &service; });
 }
 
-void Worker::handle(wire::Share& command) {
+void Proxy::handle(wire::Share& command) {
     memory_ = map_memory(sockets_.at(0).get(), sockets_.at(1).get(), PROT_READ);
     LVS_ASSERT(memory_);
     row_ = command.row;
@@ -109,7 +104,7 @@ void Worker::handle(wire::Share& command) {
     balancer_.emplace(*memory_, row_, max_clients_, random);
 }
 
-void Worker::handle(wire::Logs& command) {
+void Proxy::handle(wire::Logs& command) {
     if (command.has_journal) log_.use_journal();
     if (sockets_.size() != command.paths.size()) return;  // this process had no descriptors left
     for (auto& [path, file] : std::exchange(logs_, {}))
@@ -118,31 +113,31 @@ void Worker::handle(wire::Logs& command) {
         logs_.emplace(command.paths[i], std::make_shared<const Fd>(std::move(sockets_[i])));
 }
 
-void Worker::handle(wire::Sockets& command) {
+void Proxy::handle(wire::Sockets& command) {
     auto& pool = socket_pools_[command.is_v6 ? 1 : 0];
     pool.is_requested = sockets_.empty();
     std::ranges::move(sockets_, std::back_inserter(pool.sockets));
 }
 
-void Worker::handle(wire::Files& command) {
+void Proxy::handle(wire::Files& command) {
     balancer_->on_files({command.texts.begin(), command.texts.end()});
 }
 
 // ---- late binding -------------------------------------------------------------------------------------------
 
-void Worker::handle(wire::BindSocket& /*order*/) {
+void Proxy::handle(wire::BindSocket& /*order*/) {
     close_bind_socket();
     if (sockets_.empty()) return;  // this process had no descriptors left
     bind_socket_ = &add_source(std::make_unique<Source>(Source::Kind::bind_socket, std::move(sockets_.front())));
     if (!watch(*bind_socket_, EPOLLIN)) close_bind_socket();
 }
 
-void Worker::close_bind_socket() {
+void Proxy::close_bind_socket() {
     if (bind_socket_ != nullptr) release(*std::exchange(bind_socket_, nullptr));
 }
 
 // The kernel asks again if a bind request or a verdict is lost.
-void Worker::handle_bind_requests() {
+void Proxy::handle_bind_requests() {
     constexpr int kBindRequestsPerTurn = 64;
     for (int i = 0; i < kBindRequestsPerTurn; ++i) {
         const auto size = ::recv(bind_socket_->fd.get(), buffer_.data(), buffer_.size(), MSG_DONTWAIT);
@@ -166,12 +161,8 @@ void Worker::handle_bind_requests() {
 
 // ---- reports ------------------------------------------------------------------------------------------------
 
-bool Worker::send_report(const wire::Report& report) {
-    return send_message(link_.get(), wire::encode(report)) >= 0;  // on_link() sees the end of the link
-}
-
 // If the link is full, the remaining counts wait for the next report and are sent before newer counts.
-void Worker::report() {
+void Proxy::report() {
     if (unreported_.empty())
         for (const auto& [id, service] : services_)
             for (const auto& [part, counts] : std::exchange(service->counts, {}))
@@ -183,13 +174,13 @@ void Worker::report() {
     do {
         const auto some = std::span(unreported_).last(std::min(unreported_.size(), wire::kMaxCounted));
         const auto drops = log_.dropped() - reported_drops_;
-        if (!send_report(wire::Alive{{some.begin(), some.end()}, drops})) return;
+        if (!link_.send(wire::Alive{{some.begin(), some.end()}, drops})) return;
         reported_drops_ += drops;
         unreported_.resize(unreported_.size() - some.size());
     } while (!unreported_.empty());
 }
 
-void Worker::report_shortage() {
+void Proxy::report_shortage() {
     constexpr std::size_t kMaxHolders = 4;
     const auto is_recent = [this](std::optional<Time> time) { return time && now_ - *time < std::chrono::seconds(2); };
     wire::Shortage out;
@@ -208,13 +199,13 @@ void Worker::report_shortage() {
         for (const auto& [count, id] : held)
             if (out.holders.size() < kMaxHolders && 4 * count >= held.front().first) out.holders.push_back(id);
     }
-    if (out != wire::Shortage{}) static_cast<void>(send_report(out));
+    if (out != wire::Shortage{}) static_cast<void>(link_.send(out));
 }
 
 // ---- the log ------------------------------------------------------------------------------------------------
 
 // Without an access log, the errors of the proxy still get a line, but clients cannot flood the journal with them.
-void Worker::log_records() {
+void Proxy::log_records() {
     constexpr std::size_t kErrorsPerSecond = 100;
     for (const auto& [service, config, client, access] : balancer_->take_records())
         if (config->settings.access_log != AccessLog::off)
@@ -227,8 +218,8 @@ void Worker::log_records() {
                                       all - kErrorsPerSecond));
 }
 
-void Worker::log(const ServiceState& service, const ServiceConfig& config, std::string_view client,
-                 const Access& access) {
+void Proxy::log(const ServiceState& service, const ServiceConfig& config, std::string_view client,
+                const Access& access) {
     const auto file = logs_.find(config.settings.access_log_file);
     auto line = access_line(config.settings.access_log, service.name, client, access, now_);
     if (file == logs_.end()) return log_.add(nullptr, line);

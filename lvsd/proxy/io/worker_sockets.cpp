@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The system calls of a Worker for clients and servers.
+// The system calls of a Proxy for clients and servers.
 #include <fcntl.h>
 #include <linux/sockios.h>
 #include <netinet/tcp.h>
@@ -61,7 +61,7 @@ std::string_view text_of(int error) {
 
 // The kernel wakes the first idle worker in a listener's queue. So a worker that has been woken goes to its end, and
 // takes only a few clients of a burst. It takes one even beyond its share, because no other worker was woken for that.
-void Worker::accept(Listener& listener) {
+void Proxy::accept(Listener& listener) {
     auto& service = *listener.service;
     if (!balancer_->has_room_for_client(service)) return pause(listener);
     const bool is_shared = memory_->row_count() > 1;
@@ -90,7 +90,7 @@ void Worker::accept(Listener& listener) {
     }
 }
 
-void Worker::add_client(Listener& listener, Fd fd, const Endpoint& from) {
+void Proxy::add_client(Listener& listener, Fd fd, const Endpoint& from) {
     const auto& service = *listener.service;
     set_option(fd.get(), IPPROTO_TCP, TCP_NODELAY, 1);
     const bool is_wildcard = listener.address.address.is_unspecified();
@@ -117,11 +117,11 @@ void Worker::add_client(Listener& listener, Fd fd, const Endpoint& from) {
         balancer_->on_open(client, false);
 }
 
-void Worker::publish_load() {
+void Proxy::publish_load() {
     share_.publish(balancer_->clients(), !is_draining_ && paused_.empty());
 }
 
-void Worker::resume_yielding() {
+void Proxy::resume_yielding() {
     for (auto* listener : std::exchange(yielding_, {})) {
         const auto waiting = waiting_clients(listener->fd.get());
         if (waiting != 0 && share_.should_yield(waiting))
@@ -131,7 +131,7 @@ void Worker::resume_yielding() {
     }
 }
 
-void Worker::wait_for_place(Listener& listener) {
+void Proxy::wait_for_place(Listener& listener) {
     unwatch(listener);
     limited_.push_back(&listener);
     listener.last_place = now_;
@@ -139,7 +139,7 @@ void Worker::wait_for_place(Listener& listener) {
 }
 
 // Other workers do not signal that a client has left, so this runs every millisecond while clients wait.
-void Worker::resume_limited() {
+void Proxy::resume_limited() {
     for (auto* listener : std::exchange(limited_, {})) {
         auto& service = *listener->service;
         const bool is_wanted = waiting_clients(listener->fd.get()) != 0;
@@ -156,22 +156,22 @@ void Worker::resume_limited() {
 }
 
 // New clients wait in the accept queue. on_second() resumes the listener.
-void Worker::pause(Listener& listener) {
+void Proxy::pause(Listener& listener) {
     unwatch(listener);
     paused_.push_back(&listener);
     balancer_->make_room(*listener.service);
 }
 
-Fd Worker::take_transparent_socket(bool is_v6) {
+Fd Proxy::take_transparent_socket(bool is_v6) {
     auto& [sockets, is_requested] = socket_pools_[is_v6 ? 1 : 0];
-    if (sockets.size() < kFewSockets && !is_requested) is_requested = send_report(wire::WantSockets{is_v6});
+    if (sockets.size() < kFewSockets && !is_requested) is_requested = link_.send(wire::WantSockets{is_v6});
     if (sockets.empty()) return {};
     auto out = std::move(sockets.back());
     sockets.pop_back();
     return out;
 }
 
-void Worker::dial(ServerConnection& server) {
+void Proxy::dial(ServerConnection& server) {
     const auto fail = [&](int error) { balancer_->on_failed(server, text_of(error), false); };
     if (server.from && server.from->is_unspecified())
         return fail(EADDRNOTAVAIL);  // bind() would choose our own address
@@ -195,7 +195,7 @@ void Worker::dial(ServerConnection& server) {
     if (!watch(add_source(std::make_unique<Socket>(std::move(fd), server)), kStream)) fail(ENOMEM);
 }
 
-void Worker::finish_connect(Socket& socket) {
+void Proxy::finish_connect(Socket& socket) {
     int error = 0;
     socklen_t size = sizeof error;
     if (socket.has_failed && getsockopt(socket.fd.get(), SOL_SOCKET, SO_ERROR, &error, &size) != 0) error = errno;
@@ -206,7 +206,7 @@ void Worker::finish_connect(Socket& socket) {
 }
 
 // One step of the TLS handshake with a server.
-void Worker::shake_hands(Socket& socket) {
+void Proxy::shake_hands(Socket& socket) {
     auto& server = static_cast<ServerConnection&>(socket.connection);
     const auto fail = [&](std::string_view reason) { balancer_->on_failed(server, reason, false); };
     const auto& [settings, key, name, header] = *server.tls;
@@ -222,7 +222,7 @@ void Worker::shake_hands(Socket& socket) {
     const int result = SSL_do_handshake(socket.tls.get());
     if (result != 1) {
         const int error = SSL_get_error(socket.tls.get(), result);
-        if (error != SSL_ERROR_WANT_READ && error != SSL_ERROR_WANT_WRITE) fail(handshake_fault(socket.tls.get()));
+        if (error != SSL_ERROR_WANT_READ && error != SSL_ERROR_WANT_WRITE) fail(tls::handshake_fault(socket.tls.get()));
         return;
     }
     ERR_clear_error();
@@ -232,7 +232,7 @@ void Worker::shake_hands(Socket& socket) {
 }
 
 // For Balancer::on_input_end(). Encrypted bytes only tell whether all, some or none of the request is missing.
-std::size_t Worker::unacknowledged(const Socket& socket) const {
+std::size_t Proxy::unacknowledged(const Socket& socket) const {
     const auto size = queued_bytes(socket.fd.get(), SIOCOUTQ);
     if (!socket.tls || size == 0) return size;
     return size >= socket.tls_writer.total_sent() - socket.written_before ? SIZE_MAX : 1;
@@ -240,7 +240,7 @@ std::size_t Worker::unacknowledged(const Socket& socket) const {
 
 // ---- one step of a connection -------------------------------------------------------------------------------
 
-void Worker::serve(Connection& connection) {
+void Proxy::serve(Connection& connection) {
     auto& balancer = *balancer_;
     if (connection.socket < 0) {
         std::erase(undialled_, &connection);
@@ -267,7 +267,7 @@ void Worker::serve(Connection& connection) {
     end(socket);
 }
 
-void Worker::read(Socket& socket) {
+void Proxy::read(Socket& socket) {
     auto& connection = socket.connection;
     if (socket.owes_header) return read_proxy_header(socket);
     if (splice_in(socket)) return;
@@ -292,7 +292,7 @@ void Worker::read(Socket& socket) {
 }
 
 // Consumes only the PROXY protocol header, because OpenSSL reads the rest from the socket itself.
-void Worker::read_proxy_header(Socket& socket) {
+void Proxy::read_proxy_header(Socket& socket) {
     auto& client = static_cast<ClientConnection&>(socket.connection);
     const auto size = std::max<ssize_t>(::recv(socket.fd.get(), buffer_.data(), kMaxProxyHeader, MSG_PEEK), 0);
     const auto header = proxy::read_proxy_header({buffer_.data(), static_cast<std::size_t>(size)});
@@ -310,7 +310,7 @@ void Worker::read_proxy_header(Socket& socket) {
 }
 
 // As recv(2).
-ssize_t Worker::receive_tls(Socket& socket) {
+ssize_t Proxy::receive_tls(Socket& socket) {
     constexpr std::int64_t kShort = 4096;  // OpenSSL asks the socket for 16 KiB
     auto* tls = socket.tls.get();
     const auto before = BIO_number_read(SSL_get_rbio(tls));
@@ -331,7 +331,7 @@ ssize_t Worker::receive_tls(Socket& socket) {
 
 // Moves the received bytes into a pipe for the other side. False: the caller must read from the socket. It also learns
 // of the end and of errors that way.
-bool Worker::splice_in(Socket& from) {
+bool Proxy::splice_in(Socket& from) {
     std::uint64_t left = 0;
     if (from.splices == 0 || from.has_urgent || from.has_failed) return false;
     auto* target = Balancer::splice_target(from.connection, left);
@@ -356,7 +356,7 @@ bool Worker::splice_in(Socket& from) {
     return !from.can_read;
 }
 
-Worker::Pipe Worker::take_pipe() {
+Proxy::Pipe Proxy::take_pipe() {
     Pipe out;
     if (!spare_pipes_.empty()) {
         out = std::move(spare_pipes_.back());
@@ -372,7 +372,7 @@ Worker::Pipe Worker::take_pipe() {
     return out;
 }
 
-void Worker::write(Socket& socket) {
+void Proxy::write(Socket& socket) {
     if (!socket.connection.is_open || socket.connection.output().is_empty()) return;
     const auto size = send(socket);
     if (size > 0) return balancer_->on_sent(socket.connection, static_cast<std::size_t>(size));
@@ -380,7 +380,7 @@ void Worker::write(Socket& socket) {
 }
 
 // As send(2), for the output of the connection. After a short write, epoll tells when the socket has room.
-ssize_t Worker::send(Socket& socket) {
+ssize_t Proxy::send(Socket& socket) {
     const auto& output = socket.connection.output();
     const auto bytes = output.rest();
     ssize_t sent = 0;
@@ -404,7 +404,7 @@ ssize_t Worker::send(Socket& socket) {
 }
 
 // Sends the records that no output has taken along: those of the handshake, tickets and alerts.
-void Worker::flush_tls(Socket& socket) {
+void Proxy::flush_tls(Socket& socket) {
     if (!socket.can_write) return;
     socket.can_write = socket.tls_writer.flush();
     if (socket.can_write || would_block()) return;
@@ -412,7 +412,7 @@ void Worker::flush_tls(Socket& socket) {
     balancer_->wake(socket.connection);
 }
 
-void Worker::end(Socket& socket) {
+void Proxy::end(Socket& socket) {
     if (socket.tls) flush_tls(socket);
     auto& connection = socket.connection;
     const auto ending = Balancer::ending(connection);
@@ -440,7 +440,7 @@ void Worker::end(Socket& socket) {
     balancer_->remove(connection);
 }
 
-void Worker::find_unacknowledged() {
+void Proxy::find_unacknowledged() {
     for (std::size_t i = 0; i < balancer_->connections().size(); ++i) {  // a repeated request can add one
         auto& connection = *balancer_->connections()[i];
         if (connection.is_client || !connection.is_open) continue;
@@ -454,7 +454,7 @@ void Worker::find_unacknowledged() {
     }
 }
 
-void Worker::find_lost_addresses() {
+void Proxy::find_lost_addresses() {
     std::set<IpAddress> used;
     for (const auto& connection : balancer_->connections())
         if (connection->is_client) used.insert(static_cast<const ClientConnection&>(*connection).local.address);
@@ -463,7 +463,7 @@ void Worker::find_lost_addresses() {
 }
 
 // A peer of a TCP connection that has vanished is noticed after two minutes. Most connections end before they need that.
-void Worker::start_keepalives() {
+void Proxy::start_keepalives() {
     for (const auto& connection : balancer_->connections()) {
         if (!connection->is_client) continue;
         const auto& client = static_cast<const ClientConnection&>(*connection);

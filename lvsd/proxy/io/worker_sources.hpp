@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The sockets of a Worker. Private to worker.cpp, worker_sockets.cpp and worker_link.cpp.
+// The sockets of a Proxy. Private to worker.cpp, worker_sockets.cpp and worker_link.cpp.
 #pragma once
 
 #include <sys/epoll.h>
@@ -29,13 +29,13 @@ inline Endpoint local_end_of(int socket) {
     return endpoint_of(address);
 }
 
-struct Worker::Service : ServiceState {
+struct Proxy::Service : ServiceState {
     void take(wire::Tls& tls);
     std::shared_ptr<const Certificates> certificates;  // owners: this service and handshakes; null: no TLS ends here
     std::vector<Listener*> listeners;
 };
 
-struct Worker::Source {
+struct Proxy::Source {
     enum class Kind : std::uint8_t { listener, socket, bind_socket };
     Source(Kind which, Fd socket) : kind(which), fd(std::move(socket)) {}
     virtual ~Source() = default;
@@ -43,7 +43,7 @@ struct Worker::Source {
     Fd fd;
 };
 
-struct Worker::Listener : Source {
+struct Proxy::Listener : Source {
     Listener(Fd socket, std::shared_ptr<Service> of)
         : Source(Kind::listener, std::move(socket)), service(std::move(of)), address(local_end_of(fd.get())) {}
     std::shared_ptr<Service> service;
@@ -52,7 +52,7 @@ struct Worker::Listener : Source {
     Time last_place{};               // since then, it has left no place for them
 };
 
-struct Worker::Socket : Source {
+struct Proxy::Socket : Source {
     Socket(Fd socket, Connection& of) : Source(Kind::socket, std::move(socket)), connection(of) {
         of.socket = fd.get();
     }
@@ -97,12 +97,12 @@ struct Worker::Socket : Source {
     std::uint8_t splices = 0;  // it uses splice(2) for so many more reads
 };
 
-inline Worker::Socket& Worker::socket_of(const Connection& connection) const {
+inline Proxy::Socket& Proxy::socket_of(const Connection& connection) const {
     return static_cast<Socket&>(*sources_[static_cast<std::size_t>(connection.socket)]);
 }
 
 template <class T>
-T& Worker::add_source(std::unique_ptr<T> source) {
+T& Proxy::add_source(std::unique_ptr<T> source) {
     const auto at = static_cast<std::size_t>(source->fd.get());
     if (at >= sources_.size()) sources_.resize(at + 1);
     return static_cast<T&>(*(sources_[at] = std::move(source)));

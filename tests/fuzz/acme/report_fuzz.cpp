@@ -8,8 +8,10 @@
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace lvs::acme;
     const std::span bytes(data, size);
-    if (const auto report = decode_report(bytes)) LVS_ASSERT(std::ranges::equal(encode(*report), bytes));
-    LVS_ASSERT(decode_report(encode(Report(failure_in({reinterpret_cast<const char*>(data), size})))));
+    if (const auto report = Protocol::decode_report(bytes))
+        LVS_ASSERT(std::ranges::equal(Protocol::encode(*report), bytes));
+    LVS_ASSERT(
+        Protocol::decode_report(Protocol::encode(Report(failure_in({reinterpret_cast<const char*>(data), size})))));
     static_cast<void>(advice_in({reinterpret_cast<const char*>(data), size}));
     return 0;
 }

@@ -6,9 +6,9 @@
 #include "checkers/wire.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-    const auto message = lvs::checkers::wire::decode_to_worker({data, size});
+    const auto message = lvs::checkers::wire::Protocol::decode_command({data, size});
     if (!message) return 0;
-    const auto again = lvs::checkers::wire::encode(*message);
+    const auto again = lvs::checkers::wire::Protocol::encode(*message);
     LVS_ASSERT(std::equal(again.begin(), again.end(), data, data + size));
     return 0;
 }

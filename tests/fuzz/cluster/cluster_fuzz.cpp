@@ -45,7 +45,7 @@ void receive(const std::string& bytes) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     const std::string bytes(reinterpret_cast<const char*>(data), size);
     receive(bytes);
-    (void)wire::LinkCodec::decode<wire::FromLink>({data, size}, "");
+    (void)wire::Protocol::decode_report({data, size});
     (void)decode<Journal>(bytes);
     (void)decode<Bundle>(bytes);
     (void)parse_store(

@@ -8,9 +8,9 @@
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace lvs::proxy::wire;
     const std::span bytes(data, size);
-    if (const auto command = decode_command(bytes)) LVS_ASSERT(std::ranges::equal(encode(*command), bytes));
-    if (const auto report = decode_report(bytes)) LVS_ASSERT(std::ranges::equal(encode(*report), bytes));
-    Reassembler joiner;
-    static_cast<void>(joiner.add(bytes));
+    if (const auto command = Protocol::decode_command(bytes))
+        LVS_ASSERT(std::ranges::equal(Protocol::encode(*command), bytes));
+    if (const auto report = Protocol::decode_report(bytes))
+        LVS_ASSERT(std::ranges::equal(Protocol::encode(*report), bytes));
     return 0;
 }

@@ -9,6 +9,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const std::string_view body(reinterpret_cast<const char*>(data), size);
     if (const auto reply = parse_reply(body, "/lvsd/")) LVS_ASSERT(wire::Rules::validate(reply->view));
     LVS_ASSERT(wire::Rules::validate(wire::Failed{0, parse_refusal(body).message}));
-    static_cast<void>(wire::WitnessCodec::decode<wire::Report>({data, size}, ""));
+    static_cast<void>(wire::Protocol::decode_report({data, size}));
     return 0;
 }

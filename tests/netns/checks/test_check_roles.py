@@ -108,7 +108,7 @@ def test_postgres_and_a_promotion(folder, cluster):
     assert all(shown)
     node.run([*lvsctl, "apply", "--force"])  # the account for md5 still has the old password
     wait_states(director, one="up: up standby")
-    shown += [json.dumps(director.status()), director.log(), (director.state / "handoff").read_text()]
+    shown += [json.dumps(director.status()), director.log(), (director.state / "handoff").read_text("latin-1")]
     assert not [each for each in shown if SECRET in each or NEXT_SECRET in each]
 
     _databases.psql(s2, "select pg_promote()")

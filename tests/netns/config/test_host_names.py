@@ -214,7 +214,9 @@ def test_a_silent_name_server_is_passed_over_by_a_process_without_privileges(nod
 @pytest.mark.full  # lvsd waits for only 3 s
 def test_an_lvsd_that_waits_for_its_first_lookups_is_not_called_well(node):
     director = Director(node, service("s", "web.example.org")).start(hosts="192.0.2.7 web.example.org\n")
-    wait_for(lambda: "owned" in (director.state / "handoff").read_text(), 20, "the next lvsd has a server to lose")
+    wait_for(
+        lambda: "TCP " in (director.state / "handoff").read_text("latin-1"), 20, "the next lvsd has a server to lose"
+    )
     director.die()
     with udp_socket(node, "127.0.0.1"):
         director.start(hosts="", resolv_conf="nameserver 127.0.0.1\n")

@@ -199,11 +199,12 @@ def test_a_cut_state_file_keeps_its_lines_and_raises_an_alert(director):
     ctl(director, "drain", "--now", "--force", f"web/{SERVER}")
     director.stop()
     file = director.state / "handoff"
-    os.truncate(file, file.stat().st_size - 3)
+    whole = file.stat().st_size
+    os.truncate(file, whole - 3)
     director.start().wait_servers("web", {SERVER: "drained"})
     assert "state-file" in alerts(director)
     wait_for(
-        lambda: all(map(json.loads, file.read_text().splitlines())) if file.read_text().endswith("\n") else False,
+        lambda: file.stat().st_size >= whole,
         20,
         "the file is whole again",
     )
@@ -218,7 +219,7 @@ def test_an_unwritable_state_is_written_when_it_can_be(director):
     wait_for(lambda: "state-file" in alerts(director), 20, "the alert")
     director.restart().wait_servers("web", {SERVER: "drained"})
     obstacle.rmdir()
-    wait_for(lambda: "draining" in (director.state / "handoff").read_text(), 20, "it is stored")
+    wait_for(lambda: "drain" in (director.state / "handoff").read_text("latin-1"), 20, "it is stored")
     wait_for(lambda: "state-file" not in alerts(director), 20, "the alert has ended")
 
 
@@ -240,10 +241,10 @@ def test_an_unwritable_state_outlives_a_restart_without_a_lease(director, end):
 def test_a_spare_state_counts_only_where_no_other_user_can_write(director):
     ctl(director, "drain", "--now", "--force", f"web/{SERVER}")
     director.stop()
-    text = (director.state / "handoff").read_text()
+    stored = (director.state / "handoff").read_bytes()
     for mode, state in ((0o1777, "up"), (0o755, "drained")):
         shutil.rmtree(director.state)
-        Path(f"{director.socket}.handoff").write_text(text)
+        Path(f"{director.socket}.handoff").write_bytes(stored)
         director.socket.parent.chmod(mode)
         director.start().wait_servers("web", {SERVER: state})
         director.stop()
@@ -271,7 +272,7 @@ def test_a_removed_state_directory_is_written_again_at_a_stop(director):
 def test_a_state_that_another_program_destroys_is_written_again(director, damage):
     ctl(director, "drain", "--now", "--force", f"web/{SERVER}")
     damage(director.state)
-    wait_for(lambda: "draining" in (director.state / "handoff").read_text(), 20, "it is stored again")
+    wait_for(lambda: "drain" in (director.state / "handoff").read_text("latin-1"), 20, "it is stored again")
 
 
 def test_the_hold_of_a_removed_router_is_shown_until_it_is_released(director):

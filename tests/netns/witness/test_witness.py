@@ -120,6 +120,20 @@ def test_check_reads_the_credentials(tmp_path):
     assert "lvsd.toml:3:6: `ca`" in check().stderr
 
 
+def test_a_lone_master_finds_etcd_after_a_crash_while_names_do_not_resolve(rig):
+    rig.etcd.start()
+    address = rig.etcd.node.address()
+    config = rig.config().replace(f"//{address}:", "//etcd.example.org:")
+    director = Member(rig.cluster["d1"], config).start(hosts=f"{address} etcd.example.org\n")
+    rig.wait_holder("d1")
+    rig.since = time.monotonic()
+
+    director.kill()
+    director.start(hosts="")
+
+    rig.assert_unmoved()
+
+
 def test_a_master_that_is_cut_from_all_gives_up(rig):
     first, _ = rig.start(rig.config(web(VIP, VIP6)))
     rig.cluster.isolate("d1")

@@ -57,10 +57,8 @@ Result<PlanPtr> make_banner(const Params& params) {
 
 }  // namespace
 
-const Kind kBanner{{.kind = "banner",
-                    .doc = "The server speaks first, and its first line begins as expected.",
-                    .keys = kKeys,
-                    .validate = validate_by<make_banner>},
-                   make_banner};
+const Kind kBanner{
+    {.kind = "banner", .doc = "The server speaks first, and its first line begins as expected.", .keys = kKeys},
+    make_banner};
 
 }  // namespace lvs::checkers

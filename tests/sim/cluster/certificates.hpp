@@ -55,7 +55,7 @@ private:
     World& world_;
     const bool is_on_;
     enum class Authority : std::uint8_t { works, busy, sends_early, sends_expired } authority_ = Authority::works;
-    std::map<std::string, proxy::CertificateInfo> made_;  // by text
+    std::map<std::string, tls::CertificateInfo> made_;  // by text
     std::map<std::pair<std::size_t, std::uint64_t>, Process> processes_;
 };
 

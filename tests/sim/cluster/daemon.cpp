@@ -170,14 +170,10 @@ proxy::StatsTable::Total Daemon::count_requests(const std::string& service, std:
 // ---- checks -----------------------------------------------------------------------------------------------
 
 // In the simulated world only the drafts of dry runs have scripts, and routers track only services and checks.
-void Daemon::reconcile_tracker_trials(const director::TrackerTrials& trials) {
-    for (const auto& [id, tracker] : trials.trackers)
-        if (!tracker.script.empty()) world_.fail(host_, "a dry run has started the new program of a tracker");
-}
-
 void Daemon::reconcile_trials(const std::vector<engine::CheckWanted>& trials, const model::Global&) {
     for (const auto& wanted : trials)
-        if (wanted.check.kind == "script") world_.fail(host_, "a dry run has started the new program of a check");
+        if (wanted.check.kind == "script")
+            world_.fail(host_, "a dry run has started the new program of a check or a tracker");
 
     for (const auto& check : trials)
         after(world_.delay(300ms), [this, check, generation = desired().trials.generation] {

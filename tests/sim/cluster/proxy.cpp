@@ -90,7 +90,7 @@ std::uint64_t Proxy::count(const std::string& service, std::uint64_t server) con
 void Proxy::deliver(const proxy::SentServices::Messages& messages) {
     namespace wire = proxy::wire;
     for (const auto& message : messages) {
-        auto command = wire::decode_command(wire::encode(message.command));
+        auto command = wire::Protocol::decode_command(wire::Protocol::encode(message.command));
         if (!command) world_.fail(host_, "the worker refuses a command: " + to_string(command.error()));
         if (auto* put = std::get_if<wire::Put>(&*command)) {
             auto& service = services_[put->service];

@@ -295,7 +295,7 @@ private:
     void run_checks(const std::vector<model::CheckId>& ids);
 
     void reconcile_routers(const director::DesiredRouters& routers, const TrackerResults& results) override;
-    void reconcile_tracker_trials(const director::TrackerTrials& trials) override;
+    void reconcile_interface_trials(const director::InterfaceTrials&) override {}
     void set_tracker_results(const director::DesiredRouters& routers, const TrackerResults& results) override;
     void read_roles() override;
     void reconcile_exports(const announce::Exports& exports, Duration) override { host_.exports = exports; }
@@ -367,6 +367,7 @@ private:
     void carry_out(witness::Request& request) override;
 
     // link.cpp
+    void set_witness_hosts(const witness::HostAddresses&) override {}
     void set_stances(const std::vector<heartbeat::Stance>& stances) override;
     void configure_links(const director::Desired&) override { configure_link(); }
     void reconcile_links(const director::ClusterSettings&) override { configure_link(); }

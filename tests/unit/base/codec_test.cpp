@@ -36,7 +36,7 @@ struct Rules {
 using Message = std::variant<Inner, Outer>;
 
 Result<Message> decode(const Bytes& bytes) {
-    return Codec<Rules>::decode<Message>(bytes, "malformed", 8);
+    return Codec<Rules>::decode<Message>(bytes);
 }
 
 const Message kMessage = Outer{.flag = true,
@@ -49,7 +49,7 @@ const Message kMessage = Outer{.flag = true,
                                .time = Time(Duration(7)),
                                .prefix = *parse_prefix("192.0.2.1/32")};
 
-const Bytes kBytes{9,                                            // 0: type
+const Bytes kBytes{1,                                            // 0: type
                    1,                                            // 1: flag
                    2, 0,   'a', 'b',                             // 2: text
                    1, 2,   1,   0,                               // 6: some, none
@@ -61,7 +61,7 @@ const Bytes kBytes{9,                                            // 0: type
                    4, 192, 0,   2,   1,    32};                  // 44: prefix
 
 TEST(Codec, WritesAndReadsTheDocumentedBytes) {
-    EXPECT_EQ(Codec<Rules>::encode(kMessage, 8), kBytes);
+    EXPECT_EQ(Codec<Rules>::encode(kMessage), kBytes);
     EXPECT_EQ(decode(kBytes), kMessage);
 }
 
@@ -71,7 +71,7 @@ TEST(Codec, RefusesTruncatedMessagesAndTrailingBytes) {
     auto longer = kBytes;
     longer.push_back(0);
     ASSERT_FALSE(decode(longer));
-    EXPECT_EQ(decode(longer).error().context, "malformed");
+    EXPECT_EQ(decode(longer).error().code, std::errc::bad_message);
 }
 
 TEST(Codec, RefusesEveryValueOutOfRange) {
@@ -81,10 +81,10 @@ TEST(Codec, RefusesEveryValueOutOfRange) {
         const char* what;
     };
     for (const auto& [offset, byte, what] :
-         {Case{0, 7, "type too low"}, Case{0, 10, "type too high"}, Case{1, 2, "bool"}, Case{3, 1, "length"},
-          Case{9, 2, "optional"}, Case{16, 2, "enum"}, Case{24, 2, "variant"}, Case{26, 5, "repeated key"},
-          Case{26, 4, "descending key"}, Case{43, 0x80, "negative time"}, Case{43, 0x20, "large time"},
-          Case{44, 5, "family"}, Case{49, 33, "prefix length"}}) {
+         {Case{0, 2, "type"}, Case{1, 2, "bool"}, Case{3, 1, "length"}, Case{9, 2, "optional"}, Case{16, 2, "enum"},
+          Case{24, 2, "variant"}, Case{26, 5, "repeated key"}, Case{26, 4, "descending key"},
+          Case{43, 0x80, "negative time"}, Case{43, 0x20, "large time"}, Case{44, 5, "family"},
+          Case{49, 33, "prefix length"}}) {
         auto bytes = kBytes;
         bytes.at(offset) = byte;
         EXPECT_FALSE(decode(bytes)) << what;
@@ -92,11 +92,11 @@ TEST(Codec, RefusesEveryValueOutOfRange) {
 }
 
 TEST(Codec, ValidatesNestedStructs) {
-    EXPECT_TRUE(decode({8, 12, 0, 0}));
-    EXPECT_FALSE(decode({8, 13, 0, 0}));
+    EXPECT_TRUE(decode({0, 12, 0, 0}));
+    EXPECT_FALSE(decode({0, 13, 0, 0}));
     auto message = kMessage;
     std::get<Outer>(message).list.push_back({13, Colour::red});
-    EXPECT_FALSE(decode(Codec<Rules>::encode(message, 8)));
+    EXPECT_FALSE(decode(Codec<Rules>::encode(message)));
 }
 
 TEST(Codec, AcceptsOneEncodingForEachValue) {
@@ -105,7 +105,7 @@ TEST(Codec, AcceptsOneEncodingForEachValue) {
             auto bytes = kBytes;
             bytes[offset] = static_cast<std::uint8_t>(byte);
             const auto message = decode(bytes);
-            ASSERT_TRUE(!message || Codec<Rules>::encode(*message, 8) == bytes) << offset << " " << byte;
+            ASSERT_TRUE(!message || Codec<Rules>::encode(*message) == bytes) << offset << " " << byte;
         }
 }
 

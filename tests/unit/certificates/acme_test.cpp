@@ -44,11 +44,11 @@ TEST(RenewalWindow, HasAnyFormOfRfc3339) {
 }
 
 TEST(ReportOfTheClient, IsRefusedUnlessItIsPlain) {
-    EXPECT_TRUE(decode_report(encode(Report(Challenge{"a-b_", "a-b_.c"}))));
+    EXPECT_TRUE(Protocol::decode_report(Protocol::encode(Report(Challenge{"a-b_", "a-b_.c"}))));
     for (const auto& report :
          std::vector<Report>{Challenge{"../a", "b"}, Challenge{"a", "b\r\n"}, Failed{"a\nb"}, Account{},
                              Issued{"", {{"a.example.org"}, "", 5, INT64_MAX}}, Issued{"", {{"a b"}, "", 1, 2}}})
-        EXPECT_FALSE(decode_report(encode(report))) << report.index();
+        EXPECT_FALSE(Protocol::decode_report(Protocol::encode(report))) << report.index();
 }
 
 std::string complaints(const std::string& account, const std::string& host, const std::string& more = "") {

@@ -231,7 +231,7 @@ TEST_F(Pair, ABadFileAtAnotherPathGetsNoClientOfAGoodOne) {
     for (const auto& bad : {file("expired", "a.example.org", -99), self_signed("a.example.org")}) {
         b_.disk = {{"/tls/a.pem", bad}};
         settle();
-        using Text = proxy::CertificateText;
+        using Text = tls::CertificateText;
         EXPECT_THAT(a_.tls.files().texts(a_.config.services.front()),
                     ElementsAre(Text{"good", {"*.example.org"}}, Text{bad.text}));
     }

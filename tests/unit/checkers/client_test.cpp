@@ -211,7 +211,7 @@ TEST_F(ClientTest, AWorkerThatWaitsForTheProcessorIsNotEnded) {
 TEST_F(ClientTest, AMissingProgramIsReportedAndTriedAgain) {
     make({.program = "/nonexistent/lvsd-checker"});
     ASSERT_TRUE(eventually([this] { return lost_ >= 3; }));
-    EXPECT_EQ(worker_reason_, "checkers: start /nonexistent/lvsd-checker: No such file or directory");
+    EXPECT_EQ(worker_reason_, "start /nonexistent/lvsd-checker: No such file or directory");
     EXPECT_TRUE(client_->pids().empty());
 }
 

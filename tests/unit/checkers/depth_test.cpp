@@ -101,6 +101,40 @@ protected:
     static Params params() { return {{"starttls", true}, {"ca", good().certificate}}; }
 };
 
+TEST_F(StartTls, IsALayerBelowEachProtocolThatHasIt) {
+    struct Protocol {
+        const char* kind;
+        const char* greeting;
+        const char* request;
+        const char* consent;
+        const char* answer_inside;
+    };
+    const std::vector<Protocol> protocols{
+        {"imap", "* OK ready\r\n", "t STARTTLS\r\n", "t OK begin\r\n", "n OK done\r\n"},
+        {"pop3", "+OK ready\r\n", "STLS\r\n", "+OK begin\r\n", "+OK\r\n"},
+        {"ftp", "220-welcome\r\n220 ready\r\n", "AUTH TLS\r\n", "234 begin\r\n", "200 done\r\n"}};
+
+    for (const auto& protocol : protocols) {
+        ProbeRun run(protocol.kind, params());
+        run.connect().say(protocol.greeting);
+        EXPECT_EQ(run.sent(), protocol.request);
+
+        // An answer in plain text behind the consent must not count.
+        auto sent = run.sent().size();
+        run.say(std::string(protocol.consent) + protocol.answer_inside);
+        EXPECT_FALSE(run.verdict());
+
+        TlsServer server(good(), "");
+        server.respond([&protocol](std::string_view) -> std::string { return protocol.answer_inside; });
+        for (int turn = 0; turn < 10 && !run.verdict(); ++turn) {
+            const auto fresh = run.sent().substr(sent);
+            sent += fresh.size();
+            run.say(server.exchange(fresh));
+        }
+        EXPECT_EQ(run.result(), "ok: answered inside TLS") << protocol.kind;
+    }
+}
+
 TEST_F(StartTls, GoesOnInside) {
     for (const std::size_t piece : {std::string::npos, std::size_t{1}}) {
         ProbeRun run("smtp", params());

@@ -142,7 +142,7 @@ TEST_F(DriverTest, ADrippingServerCannotProlongTheDeadline) {
 TEST_F(DriverTest, EndlessHeadersAreCutOff) {
     const Server server(floods("HTTP/1.1 200 OK\r\n", "X-More: and more\r\n"));
     const auto status = result_of(spec(server.endpoint()));
-    EXPECT_EQ(status.reason, "not a valid HTTP response: a header larger than 16 KiB");
+    EXPECT_EQ(status.reason, "not a valid HTTP response: the headers are too large");
 }
 
 TEST_F(DriverTest, AHugeBodyIsCutOff) {

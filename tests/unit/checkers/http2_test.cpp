@@ -77,7 +77,7 @@ TEST(Http2, AsksForThePath) {
     Http2Server server({});
     talk(run, server, std::string::npos);
     EXPECT_EQ(server.request(),
-              ":method: POST\n:scheme: http\n:authority: www.example.org\n:path: /health?x=1\n"
+              ":method: POST\n:scheme: http\n:path: /health?x=1\n:authority: www.example.org\nte: trailers\n"
               "user-agent: lvsd\nx-check: lvsd\ncontent-length: 4\nping");
     EXPECT_EQ(run.result(), "ok: got 200");
 }
@@ -86,7 +86,8 @@ TEST(Http2, AFieldOfTheUserReplacesTheDefault) {
     ProbeRun run("http", version_2({{"headers", std::vector{"User-Agent: x"s}}}));
     Http2Server server({});
     talk(run, server, std::string::npos);
-    EXPECT_EQ(server.request(), ":method: GET\n:scheme: http\n:authority: 192.0.2.10\n:path: /\nuser-agent: x\n");
+    EXPECT_EQ(server.request(),
+              ":method: GET\n:scheme: http\n:path: /\n:authority: 192.0.2.10\nte: trailers\nuser-agent: x\n");
 }
 
 TEST(Http2, TheStatusDecides) {
@@ -134,12 +135,14 @@ TEST(Http2, EndlessHeadersEnd) {
     // Literal fields without indexing, 100 bytes of value each, in CONTINUATION frames that never end.
     const std::string field = "\0\1x\x64"s + std::string(100, 'y');
     std::string many;
-    for (int i = 0; i < 40; ++i)
+    for (int i = 0; i < 150; ++i)
         many += field;
     auto bytes = kSettings + frame(1, 0, 1, kOkHeader + many);
     for (int i = 0; i < 5; ++i)
         bytes += frame(9, 0, 1, many);
-    EXPECT_EQ(evaluate_bytes(bytes), "failed: not a valid HTTP/2 response: a header larger than 16 KiB");
+    EXPECT_EQ(ProbeRun("http", version_2()).connect().say(bytes + frame(9, 4, 1, "")).result(),
+              "failed: not a valid HTTP/2 response: the headers are too large");
+
     bytes = kSettings + frame(1, 0, 1, kOkHeader);
     for (int i = 0; i < 1000; ++i)
         bytes += frame(9, 0, 1, field);
@@ -153,9 +156,10 @@ TEST(Http2, InterimAnswersArePassedOverButNotForEver) {
     const auto interim = frame(1, 4, 1, "\x08\x03"s + "103");
     EXPECT_EQ(evaluate_bytes(kSettings + interim + frame(1, 5, 1, kOkHeader)), "ok: got 200");
     std::string many;
-    for (int i = 0; i < 9; ++i)
+    while (many.size() <= 512 * 1024)
         many += interim;
-    EXPECT_EQ(evaluate_bytes(kSettings + many), "failed: not a valid HTTP/2 response: more than 8 interim responses");
+    EXPECT_EQ(ProbeRun("http", version_2()).connect().say(kSettings + many).result(),
+              "failed: more than 512 KiB without an end");
 }
 
 // A server cannot make the check send more bytes than the server has sent.
@@ -192,9 +196,9 @@ TEST(Grpc, AsksForTheService) {
     Http2Server server(health_answer(1));
     talk(run, server, std::string::npos);
     EXPECT_EQ(server.request(),
-              ":method: POST\n:scheme: http\n:authority: 192.0.2.10\n"
-              ":path: /grpc.health.v1.Health/Check\nuser-agent: lvsd\ncontent-type: application/grpc\n"
-              "te: trailers\ncontent-length: 22\n"s +
+              ":method: POST\n:scheme: http\n:path: /grpc.health.v1.Health/Check\n"
+              ":authority: 192.0.2.10\nte: trailers\nuser-agent: lvsd\ncontent-type: application/grpc\n"
+              "content-length: 22\n"s +
                   "\0\0\0\0\x11\x0a\x0f"s + "example.Greeter");
     EXPECT_EQ(run.result(), "ok: got SERVING");
 }

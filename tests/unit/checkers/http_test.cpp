@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include <cerrno>
 
-#include "checkers/http/http1.hpp"
+#include "checkers/http/http_exchange.hpp"
+#include "lvsd/config/model/proxied_check.hpp"
 #include "probe_helper.hpp"
 
 namespace lvs::checkers {
@@ -113,9 +114,17 @@ TEST(Http, JudgesTheServerAndNotItsGrammar) {
 TEST(Http, PassesOverInterimAnswers) {
     EXPECT_EQ(evaluate({}, "HTTP/1.1 103 Early Hints\r\nLink: </x>\r\n\r\n" + answer("200 OK")), "ok: got 200");
     std::string many;
-    for (int i = 0; i < 9; ++i)
+    while (many.size() <= 512 * 1024)
         many += "HTTP/1.1 100 Continue\r\n\r\n";
-    EXPECT_EQ(evaluate({}, many), "failed: not a valid HTTP response: more than 8 interim responses");
+    EXPECT_EQ(ProbeRun("http", {}).connect().say(many).result(), "failed: more than 512 KiB without an end");
+}
+
+TEST(Http, OnlyTheCheckOfAProxiedServerMindsTheFraming) {
+    for (const std::string fields : {"Transfer-Encoding: gzip, chunked", "Content-Length: two"}) {
+        const auto response = "HTTP/1.1 200 OK\r\n" + fields + "\r\n\r\n";
+        EXPECT_EQ(evaluate({}, response), "ok: got 200");
+        EXPECT_TRUE(evaluate({{std::string(model::kIsProxied), true}}, response).starts_with("failed: not a valid"));
+    }
 }
 
 TEST(Http, AHeadRequestHasNoBody) {
@@ -131,15 +140,15 @@ TEST(Http, RefusesWhatIsNotHttp) {
 
 TEST(Http, EndlessHeadersEnd) {
     std::string header = "HTTP/1.1 200 OK\r\n";
-    while (header.size() <= 16384)
+    while (header.size() <= 65536)
         header += "X-More: and more\r\n";
-    EXPECT_EQ(evaluate({}, header), "failed: not a valid HTTP response: a header larger than 16 KiB");
-    EXPECT_EQ(evaluate({}, "HTTP/1.1 200 OK\r\nX: " + std::string(20000, 'y')),
-              "failed: not a valid HTTP response: a header larger than 16 KiB");
+    EXPECT_EQ(evaluate({}, header), "failed: not a valid HTTP response: the headers are too large");
+    EXPECT_EQ(evaluate({}, "HTTP/1.1 200 OK\r\nX: " + std::string(70000, 'y')),
+              "failed: not a valid HTTP response: the headers are too large");
 }
 
 TEST(Http, AHugeBodyIsNotReadToItsEnd) {
-    const auto body = std::string(Http1Exchange::kMaxBody - 8, 'x') + "all well";
+    const auto body = std::string(HttpExchange::kMaxBody - 8, 'x') + "all well";
     EXPECT_EQ(evaluate(kWithBody, "HTTP/1.1 200 OK\r\n\r\n" + body), "ok: got 200 with the expected text");
     EXPECT_TRUE(evaluate(kWithBody, "HTTP/1.1 200 OK\r\n\r\nx" + body)
                     .starts_with("failed: expected the text of `body`, got 'xxx"));

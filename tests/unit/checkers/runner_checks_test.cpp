@@ -142,7 +142,7 @@ TEST_F(RunnerChecksTest, AHungScriptFailsAtItsDeadline) {
     EXPECT_EQ(status.state, Health::down);
     EXPECT_THAT(status.reason, HasSubstr("the script was killed after "));
     ASSERT_TRUE(eventually([this] { return this->status(1).runs >= 3; }));
-    EXPECT_LE(runner_.running(), 1U);
+    EXPECT_LE(runner_.running(runner::Purpose::check), 1U);
 }
 
 TEST_F(RunnerChecksTest, AScriptThatCannotRunSaysNothingOfTheServer) {
@@ -178,7 +178,7 @@ TEST_F(RunnerChecksTest, AWorkerThatAsksAgainQueuesNoSecondScript) {
     ASSERT_EQ(kill(client_.pids().at(0), SIGKILL), 0);
     const auto at = monotonic_now();
     ASSERT_TRUE(eventually([&] { return status(2).at > at; }));  // the new worker has asked for both
-    EXPECT_EQ(runner_.waiting(), 0U);
+    EXPECT_EQ(runner_.waiting(runner::Purpose::check), 0U);
 }
 
 TEST_F(RunnerChecksTest, AFilesWordCountsAtOnce) {
@@ -195,8 +195,10 @@ TEST_F(RunnerChecksTest, AFilesWordCountsAtOnce) {
     const auto out = says(1, "maint");
     EXPECT_EQ(out.advice, Advice::maint);
     EXPECT_EQ(out.state, Health::up);
-    write("nonsense");
-    EXPECT_EQ(says(1, "expected up, down").state, Health::down);
+    write("0\n");
+    EXPECT_EQ(says(1, "says 0").state, Health::down);
+    write("1\n");
+    EXPECT_EQ(says(1, "a number").state, Health::up);
     fs::remove(path());
     EXPECT_EQ(says(2, "no such file").state, Health::up);
 }
@@ -211,7 +213,7 @@ TEST_F(RunnerChecksTest, AReloadLeavesAFileAloneAndARemovedOneIsForgotten) {
     client_.configure({});
     const auto changes = changes_.size();
     write("up");
-    ASSERT_TRUE(eventually([this] { return runner_.running() == 0; }));
+    ASSERT_TRUE(eventually([this] { return runner_.running(runner::Purpose::check) == 0; }));
     EXPECT_EQ(changes_.size(), changes);
 }
 

@@ -7,8 +7,6 @@
 
 #include <map>
 
-#include "checkers/sql/login_filter.hpp"
-
 namespace lvs::checkers::sql {
 namespace {
 
@@ -74,24 +72,6 @@ TEST(Sql, LoginsThatTheServerCountsBecomeRare) {
     for (auto time = 0s; time < 1h; ++time)
         ASSERT_EQ(server.at(time).condition, ServerCondition::unfit);
     EXPECT_EQ(server.logins, 12);
-}
-
-TEST(Sql, TheLoginFilterFindsARequestHoweverItIsSplit) {
-    const auto request = [](char code, const std::string& data) {
-        return std::string{'R', 0, 0, 0, static_cast<char>(8 + data.size()), 0, 0, 0, code} + data;
-    };
-    const std::map<std::string, bool> is_declined{{request(3, ""), true},
-                                                  {request(5, "salt") + request(0, ""), false},
-                                                  {request(11, "r=a,s=b,i=100000") + request(12, "v=c"), false},
-                                                  {request(11, "r=a,s=b,i=100001"), true},
-                                                  {request(11, "r=a,s=b,i=many"), true}};
-    for (const auto& [requests, expected] : is_declined)
-        for (std::size_t cut = 0; cut < requests.size(); ++cut) {
-            LoginFilter filter(true);
-            EXPECT_FALSE(filter.feed("N" + requests.substr(0, cut)));
-            EXPECT_EQ(filter.feed(requests.substr(cut)).has_value(), expected) << cut;
-        }
-    EXPECT_FALSE(LoginFilter(false).feed(request(3, "")));
 }
 
 TEST(Sql, AMemberOfAGroupIsOnlineInAMajority) {

@@ -3,8 +3,8 @@
 
 #include <cerrno>
 
-#include "checkers/tls/tls_context.hpp"
 #include "http2_server.hpp"
+#include "lvsd/net/tls/pem.hpp"
 #include "probe_helper.hpp"
 #include "tls_server.hpp"
 
@@ -151,7 +151,7 @@ TEST_F(Tls, Http2IsSpokenInside) {
         talk(run, server, 1);
         EXPECT_EQ(run.result(), std::string(kind) == "https" ? "ok: got 200" : "ok: got SERVING");
         EXPECT_EQ(run.verdict()->certificate_days, 30);
-        EXPECT_NE(http.request().find(":scheme: https\n:authority: www.example.org\n"), std::string::npos);
+        EXPECT_NE(http.request().find(":scheme: https\n:path: /\n:authority: www.example.org\n"), std::string::npos);
     }
 }
 

@@ -7,7 +7,6 @@ namespace lvs::checkers {
 namespace {
 
 using namespace std::chrono_literals;
-using wire::Bytes;
 
 CheckSpec full_spec() {
     return {{.kind = "http",
@@ -66,8 +65,7 @@ Status some_status() {
 }
 
 std::vector<wire::FromWorker> from_worker_messages() {
-    return {wire::Hello{.max_files = 1024}, wire::Changes{{some_transition(), some_transition()}},
-            wire::Statuses{{some_status()}},
+    return {wire::Changes{{some_transition(), some_transition()}}, wire::Statuses{{some_status()}},
             wire::Heartbeat{.at = Time(9s),
                             .lag_p50 = 1us,
                             .lag_p99 = 2us,
@@ -80,8 +78,15 @@ std::vector<wire::FromWorker> from_worker_messages() {
             wire::Ask{{CheckId{1}, CheckId{9}}}};
 }
 
+wire::Put put_of(const std::vector<CheckSpec>& checks) {
+    wire::Put put;
+    for (const auto& check : checks)
+        EXPECT_TRUE(put.add(check));
+    return put;
+}
+
 std::vector<wire::ToWorker> to_worker_messages() {
-    return {wire::Put{{full_spec(), CheckSpec{{.kind = "tcp"}}}},
+    return {put_of({full_spec(), CheckSpec{{.kind = "tcp"}}}),
             wire::Drop{{CheckId{1}, CheckId{2}}},
             wire::RunNow{{CheckId{3}}},
             wire::Sockets{{{CheckId{1}, 0}, {CheckId{2}, EMFILE}}},
@@ -91,52 +96,54 @@ std::vector<wire::ToWorker> to_worker_messages() {
 
 TEST(Wire, EveryMessageArrivesAsItWasSent) {
     for (const auto& message : to_worker_messages()) {
-        const auto read = wire::decode_to_worker(wire::encode(message));
+        auto read = wire::Protocol::decode_command(wire::Protocol::encode(message));
         ASSERT_TRUE(read);
+        if (auto* put = std::get_if<wire::Put>(&*read)) put->link_files();
         EXPECT_EQ(*read, message);
     }
     for (const auto& message : from_worker_messages()) {
-        const auto read = wire::decode_from_worker(wire::encode(message));
+        const auto read = wire::Protocol::decode_report(wire::Protocol::encode(message));
         ASSERT_TRUE(read);
         EXPECT_EQ(*read, message);
     }
 }
 
-TEST(Wire, RefusesEveryCutMessageUnlessItEndsBetweenEntries) {
+TEST(Wire, RefusesEveryCutMessage) {
     for (const auto& message : to_worker_messages()) {
-        const auto bytes = wire::encode(message);
+        const auto bytes = wire::Protocol::encode(message);
         for (std::size_t size = 0; size < bytes.size(); ++size) {
-            const auto read = wire::decode_to_worker({bytes.data(), size});
-            EXPECT_TRUE(!read || wire::encode(*read).size() == size);
+            const auto read = wire::Protocol::decode_command({bytes.data(), size});
+            EXPECT_FALSE(read);
         }
     }
     for (const auto& message : from_worker_messages()) {
-        const auto bytes = wire::encode(message);
+        const auto bytes = wire::Protocol::encode(message);
         for (std::size_t size = 0; size < bytes.size(); ++size) {
-            const auto read = wire::decode_from_worker({bytes.data(), size});
-            EXPECT_TRUE(!read || wire::encode(*read).size() == size);
+            const auto read = wire::Protocol::decode_report({bytes.data(), size});
+            EXPECT_FALSE(read);
         }
     }
 }
 
 TEST(Wire, RefusesTrailingBytesAndUnknownTypes) {
     for (const auto& message : from_worker_messages()) {
-        auto bytes = wire::encode(message);
+        auto bytes = wire::Protocol::encode(message);
         bytes.push_back(0);
-        EXPECT_FALSE(wire::decode_from_worker(bytes));
+        EXPECT_FALSE(wire::Protocol::decode_report(bytes));
     }
-    EXPECT_FALSE(wire::decode_from_worker({}));
-    EXPECT_FALSE(wire::decode_to_worker({}));
-    EXPECT_FALSE(wire::decode_from_worker(Bytes{99}));
-    EXPECT_FALSE(wire::decode_from_worker(wire::encode(to_worker_messages()[0])));
-    EXPECT_FALSE(wire::decode_to_worker(wire::encode(from_worker_messages()[0])));
+    EXPECT_FALSE(wire::Protocol::decode_report({}));
+    EXPECT_FALSE(wire::Protocol::decode_command({}));
+    EXPECT_FALSE(wire::Protocol::decode_report(Datagram{99}));
+    EXPECT_FALSE(wire::Protocol::decode_report(wire::Protocol::encode(to_worker_messages()[0])));
+    EXPECT_FALSE(wire::Protocol::decode_command(wire::Protocol::encode(from_worker_messages()[0])));
 }
 
 TEST(Wire, RefusesWhatAWorkerMayNotSay) {
     const auto refused = [](auto change) {
         auto transition = some_transition();
         change(transition);
-        return !wire::decode_from_worker(wire::encode(wire::FromWorker{wire::Changes{{transition}}})).has_value();
+        return !wire::Protocol::decode_report(wire::Protocol::encode(wire::FromWorker{wire::Changes{{transition}}}))
+                    .has_value();
     };
     EXPECT_FALSE(refused([](Transition&) {}));
     EXPECT_TRUE(refused([](Transition& t) { t.reason = "two\nlines"; }));
@@ -154,36 +161,43 @@ TEST(Wire, RefusesAKindOrAnInterfaceThatIsTooLong) {
         auto spec = full_spec();
         spec.kind.assign(kind, 'x');
         spec.interface.assign(interface, 'x');
-        return wire::decode_to_worker(wire::encode(wire::ToWorker{wire::Put{{spec}}})).has_value();
+        return wire::Protocol::decode_command(wire::Protocol::encode(wire::ToWorker{wire::Put{{spec}}})).has_value();
     };
     EXPECT_TRUE(arrives(32, 15));
     EXPECT_FALSE(arrives(33, 15));
     EXPECT_FALSE(arrives(32, 16));
 }
 
-TEST(Wire, AFullBatchTakesNoMoreAndEveryMessageStaysBelowTheLimit) {
-    wire::Batch<CheckSpec> batch;
-    EXPECT_TRUE(batch.is_empty());
-    std::size_t count = 0;
-    while (batch.add(full_spec()))
-        ++count;
-    const auto bytes = batch.take();
-    EXPECT_LE(bytes.size(), wire::kMaxMessage);
-    EXPECT_GT(bytes.size(), wire::kMaxMessage - 1024);
-    const auto read = wire::decode_to_worker(bytes);
-    ASSERT_TRUE(read);
-    EXPECT_EQ(std::get<wire::Put>(*read).checks.size(), count);
-    EXPECT_TRUE(batch.is_empty());
-    EXPECT_TRUE(batch.add(full_spec()));
-    EXPECT_EQ(wire::decode_to_worker(batch.take()), wire::ToWorker{wire::Put{{full_spec()}}});
+TEST(Wire, TheLargestReportsFit) {
+    auto status = some_status();
+    status.weight_percent = 1;
+    status.reason.assign(kMaxReason, 'x');
+    auto transition = some_transition();
+    transition.reason = status.reason;
+
+    EXPECT_LE(wire::Protocol::encode(wire::Statuses{std::vector(wire::kMaxEntries, status)}).size(),
+              framing::kMaxReport);
+    EXPECT_LE(wire::Protocol::encode(wire::Changes{std::vector(wire::kMaxEntries, transition)}).size(),
+              framing::kMaxReport);
 }
 
-TEST(Wire, ASpecThatPassesValidationFitsABatch) {
+TEST(Wire, ChecksShareTheTextOfAFile) {
+    const auto with_ca = [](char letter) {
+        CheckSpec spec{{.kind = "tls"}};
+        spec.params["ca"] = FileText{"/etc/ca.pem", std::make_shared<const std::string>(200'000, letter)};
+        return spec;
+    };
+
+    auto put = put_of({with_ca('a'), with_ca('a')});
+    EXPECT_LT(wire::Protocol::encode(put).size(), 201'000U);
+    EXPECT_FALSE(put.add(with_ca('b')));
+    EXPECT_EQ(put.checks.size(), 2U);
+}
+
+TEST(Wire, ASpecHasALimitedSize) {
     CheckSpec spec{{.kind = "tcp"}};
     spec.params["a"] = std::string(32768, 'x');
     EXPECT_TRUE(wire::is_encodable(spec));
-    wire::Batch<CheckSpec> batch;
-    EXPECT_TRUE(batch.add(spec));
     spec.params["b"] = std::string(32768, 'x');
     EXPECT_FALSE(wire::is_encodable(spec));
     spec.params["b"] = std::vector<std::string>(65);

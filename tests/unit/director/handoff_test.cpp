@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/director/handoff.hpp"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 namespace lvs::director {
@@ -51,53 +52,50 @@ TEST(Handoff, OnlyTheOperatorsCommandsOutliveABoot) {
 
 TEST(Handoff, EveryCutIsNoticed) {
     const auto text = print_handoff(full_handoff(), kMachine);
-    for (std::size_t size = 0; size + 1 < text.size(); ++size)
+    for (std::size_t size = 0; size < text.size(); ++size)
         EXPECT_NE(parse_handoff(text.substr(0, size), kMachine).damage, "") << size;
     EXPECT_TRUE(parse_handoff(text.substr(0, text.size() - 3), kMachine).handoff == full_handoff());
 }
 
-TEST(Handoff, ADamagedLineCostsOnlyItself) {
-    auto text = print_handoff(full_handoff(), kMachine);
-    text[text.find("inside") - 1] = '?';
+TEST(Handoff, ADamagedRecordCostsOnlyItself) {
+    auto file = print_handoff(full_handoff(), kMachine);
+    file[file.find("inside")] = '?';
     auto rest = full_handoff();
     rest.held.erase("inside");
-    const auto read = parse_handoff(text, kMachine);
-    EXPECT_EQ(read.damage, "line 3 is damaged");
+
+    const auto read = parse_handoff(file, kMachine);
+    EXPECT_THAT(read.damage, testing::MatchesRegex("record [0-9]+ is damaged"));
     EXPECT_TRUE(read.handoff == rest);
 }
 
-TEST(Handoff, DamageThatIsValidJsonIsNoticed) {
-    auto text = print_handoff(full_handoff(), kMachine);
-    text[text.find("hold")] = 'f';
-    const auto read = parse_handoff(text, kMachine);
-    EXPECT_EQ(read.damage, "it was changed after lvsd wrote it");
-    EXPECT_TRUE(read.handoff.overrides == full_handoff().overrides);
-}
-
-TEST(Handoff, RecordsOfALaterVersionAreSkipped) {
-    const auto read = parse_handoff(print_handoff({}, kMachine) + R"({"new":1})"
-                                                                  "\n"
-                                                                  R"({"hold":"a","why":"b"})",
-                                    kMachine);
-    EXPECT_EQ(read.damage, "");
-    EXPECT_EQ(read.handoff.held, std::set<std::string>{"a"});
+TEST(Handoff, EveryChangedByteIsNoticed) {
+    const auto file = print_handoff(full_handoff(), kMachine);
+    for (std::size_t at = 0; at < file.size(); ++at) {
+        auto changed = file;
+        changed[at] ^= 1;
+        EXPECT_NE(parse_handoff(changed, kMachine).damage, "") << at;
+    }
 }
 
 TEST(Handoff, InvalidValuesAreDamage) {
-    for (const auto* line :
-         {R"({"sysctl":"../ip_forward","was":"0"})", R"({"host_name":"a","address":"::ffff:192.0.2.9"})",
-          R"({"owned":"nonsense"})", R"({"hold":1})", "[]"}) {
-        const auto read = parse_handoff(print_handoff({}, kMachine) + line, kMachine);
-        EXPECT_NE(read.damage, "") << line;
-        EXPECT_TRUE(read.handoff == Handoff{}) << line;
+    std::vector<Handoff> invalid(3);
+    invalid[0].sysctls["../ip_forward"] = "0";
+    invalid[1].hosts[{"a", Family::ipv6}] = {{*IpAddress::parse("::ffff:192.0.2.9")}};
+    invalid[2].services = {{{"web", {}}, std::chrono::years(2)}};
+
+    for (const auto& handoff : invalid) {
+        const auto read = parse_handoff(print_handoff(handoff, kMachine), kMachine);
+        EXPECT_NE(read.damage, "");
+        EXPECT_TRUE(read.handoff == Handoff{});
     }
 }
 
 TEST(Handoff, OrdersOfAnotherFormatAreReportedAndTheOverridesStay) {
     auto handoff = full_handoff();
     handoff.orders = std::string(8, '\0');
+
     const auto read = parse_handoff(print_handoff(handoff, kMachine), kMachine);
-    EXPECT_EQ(read.damage, "line 7 is damaged");
+    EXPECT_THAT(read.damage, testing::MatchesRegex("record [0-9]+ is damaged"));
     EXPECT_TRUE(read.handoff == full_handoff());
 }
 

@@ -92,7 +92,7 @@ struct FollowedName : testing::Test {
     FollowedName() {
         model::Config config;
         config.services.emplace_back().servers = {server("0.0.0.0:80", "web", model::Resolve::follow)};
-        names.configure(config);
+        names.configure(host_names_in(config));
     }
     // Answers the open lookup, and goes on to the next one. Returns the pause between them.
     Duration answer(const runner::CommandEnd& end) {

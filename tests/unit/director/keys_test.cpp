@@ -131,14 +131,14 @@ std::string with_key(std::string text, std::string_view key, std::string_view va
 auto derived(const Desired& desired) {
     std::vector<std::vector<std::uint8_t>> proxied;
     for (const auto& each : desired.proxy.value)
-        proxied.push_back(proxy::wire::encode(proxy::wire::Put{.service = each.is_encrypted,
-                                                               .name = each.name,
-                                                               .mode = each.mode,
-                                                               .settings = each.settings,
-                                                               .tls = each.tls,
-                                                               .routes = each.routes,
-                                                               .pools = each.pools,
-                                                               .late = each.addresses}));
+        proxied.push_back(proxy::wire::Protocol::encode(proxy::wire::Put{.service = each.is_encrypted,
+                                                                         .name = each.name,
+                                                                         .mode = each.mode,
+                                                                         .settings = each.settings,
+                                                                         .tls = each.tls,
+                                                                         .routes = each.routes,
+                                                                         .pools = each.pools,
+                                                                         .late = each.addresses}));
     std::vector<std::tuple<ipvs::ServiceKey, ipvs::ServiceSettings, ipvs::DestKey, ipvs::DestSettings>> table;
     for (const auto& [key, service] : *desired.table)
         for (const auto& [at, dest] : service.dests)

@@ -150,8 +150,8 @@ protected:
     asio::io_context io_{1};
     metrics::Stats::Notify stats_;
     std::vector<Event> reported_;
-    Notifier notifier_{io_, LVSD_RUNNER, stats_, [this](Event what) { reported_.push_back(std::move(what)); },
-                       kMaxWaiting};
+    runner::Runner runner_{io_, {.program = LVSD_RUNNER, .max_waiting_notify = kMaxWaiting}};
+    Notifier notifier_{io_, runner_, stats_, [this](Event what) { reported_.push_back(std::move(what)); }};
 };
 
 TEST_F(NotifierTest, ProgramsOfOneObjectRunInOrder) {

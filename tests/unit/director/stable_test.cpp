@@ -102,7 +102,7 @@ TEST(Stable, MessagesOfTheReplicationLink) {
 
 TEST(Stable, ItemsOfTheReplicatedSets) {
     const ServerRef server{"web", "TCP 192.0.2.10:80", kEnd, "host"};
-    const proxy::CertificateInfo info{{"example.org"}, "issuer", 1, 2};
+    const tls::CertificateInfo info{{"example.org"}, "issuer", 1, 2};
     expect_stable_item(ServerOrder{1, server, "drain", "reason", 2, 3s, 4s, "lb-a", {5}, {"old", "", kEnd, ""}});
     expect_stable_item(AddedServer{server, 1, "route"});
     expect_stable_item(DeposedServer{server, kEnd});

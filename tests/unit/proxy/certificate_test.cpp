@@ -9,7 +9,7 @@ namespace lvs::proxy {
 namespace {
 
 std::string refusal_of(const std::string& pem) {
-    const auto read = read_certificate(pem);
+    const auto read = tls::read_certificate(pem);
     return read ? "" : to_string(read.error());
 }
 
@@ -34,7 +34,7 @@ TEST(CertificateFile, IsRefusedIfALineOfItsChainIsMissing) {
 
 TEST(CertificateFile, HasItsCommonNameOnlyIfItHasNoDnsName) {
     const auto names_of = [](const checkers::Pem& pem) {
-        return read_certificate(pem.certificate + pem.key)->info.names;
+        return tls::read_certificate(pem.certificate + pem.key)->info.names;
     };
     EXPECT_THAT(names_of(checkers::make_certificate(-1, 30)), testing::ElementsAre("www.example.org"));
     EXPECT_THAT(names_of(checkers::make_authority("A.example.org", 30)), testing::ElementsAre("a.example.org"));

@@ -19,9 +19,9 @@ namespace {
 // The server writes through a socket that has room for less than a record.
 class TlsWriting : public testing::Test {
 protected:
-    static std::vector<CertificateText> texts() {
+    static std::vector<tls::CertificateText> texts() {
         const auto made = checkers::make_certificate(-1, 30);
-        std::vector<CertificateText> out(1);
+        std::vector<tls::CertificateText> out(1);
         out[0].pem = made.certificate + made.key;
         return out;
     }

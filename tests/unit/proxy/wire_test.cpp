@@ -35,31 +35,13 @@ const wire::Put kPut{.service = 7,
 TEST(ProxyWire, ReadsWhatItWrites) {
     const wire::SetServers verdict{7, {{0, {{1, kPut.pools[0].servers[0]}}}}};
     for (const wire::Command& command : {wire::Command(verdict), wire::Command(kPut), wire::Command(wire::Drop{9})}) {
-        const auto bytes = wire::encode(command);
-        EXPECT_EQ(*wire::decode_command(bytes), command);
+        const auto bytes = wire::Protocol::encode(command);
+        EXPECT_EQ(*wire::Protocol::decode_command(bytes), command);
         for (std::size_t size = 0; size < bytes.size(); ++size)
-            EXPECT_FALSE(wire::decode_command(std::span(bytes).first(size))) << size;
+            EXPECT_FALSE(wire::Protocol::decode_command(std::span(bytes).first(size))) << size;
     }
     const wire::Report alive = wire::Alive{{{1, 2, {{3, 4, 5, 6}, {7, 8}, {{9}, 0.5}}}}};
-    EXPECT_EQ(*wire::decode_report(wire::encode(alive)), alive);
-}
-
-TEST(ProxyWire, ReassemblesLargeCommands) {
-    auto large = kPut;
-    for (std::uint16_t port = 1; port < 20'000; ++port)
-        large.pools[0].servers.push_back({{IpAddress(), port}, 1});
-    const auto pieces = wire::pieces(wire::encode(large));
-    ASSERT_GT(pieces.size(), 2U);
-    wire::Reassembler joiner;
-    for (const auto& piece : pieces) {
-        const auto joined = joiner.add(piece);
-        ASSERT_TRUE(joined);
-        ASSERT_EQ(joined->has_value(), &piece == &pieces.back());
-        if (*joined) {
-            EXPECT_EQ(**joined, wire::Command(large));
-        }
-    }
-    EXPECT_FALSE(joiner.add({})) << "an empty piece";
+    EXPECT_EQ(*wire::Protocol::decode_report(wire::Protocol::encode(alive)), alive);
 }
 
 TEST(AccessLine, IsForPeopleOrPrograms) {

@@ -346,7 +346,7 @@ def test_the_warden_names_the_services_that_the_file_lacks(lvsd, tiny_disk, trou
     lvsd.stop(signal.SIGUSR2)
     if trouble == "damaged":
         os.truncate(tiny_disk / "handoff", 100)
-    assert "192.0.2.4:80" in table() and "192.0.2.4:80" not in (tiny_disk / "handoff").read_text()
+    assert "192.0.2.4:80" in table() and "192.0.2.4:80" not in (tiny_disk / "handoff").read_text("latin-1")
     lvsd.start(checked, lease)
     wait_for(lambda: "192.0.2.4:80" not in table(), 30, "the next lvsd removes the service")
     lvsd.stop()

@@ -23,10 +23,10 @@ Client::Client(asio::io_context& loop, std::string program, Callbacks callbacks)
                .arguments = {"--user", "lvsd-metrics"},
                .name = "metrics process",
                .max_loop_percent = kLoopPercent},
-              {.on_hello = std::bind_front(&Client::on_message, this),
-               .on_ready = std::bind_front(&Client::on_ready, this),
-               .on_message = std::bind_front(&Client::on_message, this),
-               .on_lost = std::bind_front(&Client::on_lost, this)}) {}
+              {.on_ready = std::bind_front(&Client::on_ready, this),
+               .on_report = std::bind_front(&Client::on_request, this),
+               .on_lost = std::bind_front(&Client::on_lost, this),
+               .on_heartbeat = std::bind_front(&Client::on_heartbeat, this)}) {}
 
 void Client::configure(const model::Metrics& settings) {
     // The worker has a copy of the socket, and the new address may need its port.
@@ -84,26 +84,18 @@ void Client::on_lost(const std::string& reason) {
     if (losses_ <= kLossesForAlert) callbacks_.on_failure(reason);  // the alert stands for the further ones
 }
 
-void Client::on_alive() {
+void Client::on_heartbeat() {
     const bool is_steady = worker_.is_ready() && monotonic_now() - ready_since_ >= kSteadyAfter;
     if (losses_ == 0 || !is_steady) return;
     losses_ = 0;
     callbacks_.on_recovery();
 }
 
-Result<void> Client::on_message(std::span<const std::uint8_t> bytes) {
-    const auto message =
-        wire::MetricsCodec::decode<wire::FromWorker>(bytes, "malformed, or of another version; restart lvsd");
-    if (!message) return std::unexpected(message.error());
-    if (std::holds_alternative<wire::Alive>(*message)) {
-        on_alive();
-        return {};
-    }
-
+Result<void> Client::on_request(const wire::FromWorker& request) {
     // Pieces must not pile up in front of a worker that asks without reading.
     if (worker_.unsent() > 0) return fail(std::errc::bad_message, "a request before the last answer was read");
 
-    if (const auto* query = std::get_if<wire::Query>(&*message)) document_ = open_document(*query);
+    if (const auto* query = std::get_if<wire::Query>(&request)) document_ = open_document(*query);
     if (!document_) return fail(std::errc::bad_message, "a request for more without a document");
     send_piece();
     return {};
@@ -129,12 +121,11 @@ void Client::send_piece() {
     piece.is_last = !rest && sent == text.size();
 
     if (piece.is_last) document_.reset();
-    worker_.send(wire::MetricsCodec::encode(wire::ToWorker(std::move(piece))));
+    worker_.send(std::move(piece));
 }
 
 void Client::send_settings(std::vector<Fd> fds) {
-    const wire::ToWorker message = wire::Settings{.has_page = settings_.has_page, .hosts = settings_.hosts};
-    worker_.send(wire::MetricsCodec::encode(message), std::move(fds));
+    worker_.send(wire::Settings{.has_page = settings_.has_page, .hosts = settings_.hosts}, std::move(fds));
 }
 
 }  // namespace lvs::metrics

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "lvsd/api/metrics/wire.hpp"
-#include "lvsd/base/io/supervisor.hpp"
+#include "lvsd/base/io/worker.hpp"
 #include "lvsd/config/model/model.hpp"
 #include "lvsd/status/problems.hpp"
 
@@ -53,14 +53,14 @@ private:
     void start();
     void on_ready();
     void on_lost(const std::string& reason);
-    void on_alive();
-    [[nodiscard]] Result<void> on_message(std::span<const std::uint8_t> bytes);
+    void on_heartbeat();
+    [[nodiscard]] Result<void> on_request(const wire::FromWorker& request);
     [[nodiscard]] Document open_document(const wire::Query& query) const;
     void send_piece();
     void send_settings(std::vector<Fd> fds = {});
 
     Callbacks callbacks_;
-    Supervisor worker_;
+    Worker<wire::Protocol> worker_;
     model::Metrics settings_;
     Fd listener_;
     std::string listen_error_;

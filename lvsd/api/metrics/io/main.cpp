@@ -22,20 +22,18 @@
 
 #include "lvsd/api/metrics/connection_table.hpp"
 #include "lvsd/api/metrics/http.hpp"
-#include "lvsd/base/io/asio.hpp"
 #include "lvsd/base/io/clock.hpp"
-#include "lvsd/base/io/fd_link.hpp"
+#include "lvsd/base/io/daemon_link.hpp"
 #include "lvsd/base/io/sandbox.hpp"
 #include "lvsd/base/io/socket_address.hpp"
 #include "lvsd/base/io/socket_options.hpp"
+#include "lvsd/base/io/timer.hpp"
 
 namespace lvs::metrics {
 namespace {
 
 namespace http = boost::beast::http;
-using Descriptor = asio::posix::stream_descriptor;
 
-constexpr int kLink = 3;
 constexpr std::size_t kMaxRequest = 8192;  // bytes
 constexpr int kMaxUnsent = 16'384;         // bytes; the kernel would queue megabytes for a client that does not read
 constexpr Duration kHeartbeat = std::chrono::seconds(1);
@@ -54,61 +52,41 @@ struct Connection {
 };
 using ConnectionPtr = std::shared_ptr<Connection>;
 
-class Worker {
+class Server {
 public:
-    explicit Worker(std::vector<std::string> names) : own_names_(std::move(names)) {}
+    explicit Server(std::vector<std::string> names) : own_names_(std::move(names)) {}
 
     // Serves until lvsd ends.
     void run() {
+        LVS_ASSERT(link_watch_.borrow(kLinkFd));
+        link_.send_hello();
         on_heartbeat();
-        await_message();
+        on_link();
         loop_.run();
     }
 
 private:
     // ---- lvsd ----
 
-    // The worker waits for lvsd, which never waits for the worker.
-    void send(const wire::FromWorker& message) {
-        const auto bytes = wire::MetricsCodec::encode(message);
-        error_code ignored;
-        while (send_message(kLink, bytes) < 0 && errno == EAGAIN)
-            link_.wait(Descriptor::wait_write, ignored);
-    }
-
     void on_heartbeat() {
-        send(wire::Alive{});
+        link_.send_heartbeat();
         for (const auto id : table_.expired(monotonic_now()))
             close(id);
-
-        heartbeat_.expires_after(kHeartbeat);
-        heartbeat_.async_wait([this](error_code) { on_heartbeat(); });
+        heartbeat_.start(kHeartbeat, [this] { on_heartbeat(); });
     }
 
-    void await_message() {
-        link_.async_wait(Descriptor::wait_read, [this](error_code error) {
-            if (!error && receive())
-                await_message();
+    void on_link() {
+        if (auto received = link_.receive()) {
+            if (const auto* piece = std::get_if<wire::Piece>(&received->command))
+                on_piece(*piece);
             else
-                loop_.stop();
-        });
-    }
+                on_settings(std::get<wire::Settings>(received->command), std::move(received->fds));
+        }
 
-    // Returns false if lvsd has ended.
-    bool receive() {
-        static std::array<std::uint8_t, wire::kMaxDatagram> buffer;
-        std::vector<Fd> fds;
-        const auto size = receive_message(kLink, buffer, fds);
-        if (size <= 0) return size < 0 && errno == EAGAIN;
-
-        const auto message =
-            wire::MetricsCodec::decode<wire::ToWorker>({buffer.data(), static_cast<std::size_t>(size)}, "");
-        LVS_ASSERT(message.has_value());
-        if (const auto* piece = std::get_if<wire::Piece>(&*message))
-            on_piece(*piece);
+        if (link_.is_closed())
+            loop_.stop();
         else
-            on_settings(std::get<wire::Settings>(*message), std::move(fds));
-        return true;
+            link_watch_.await_readable([this] { on_link(); });
     }
 
     void on_settings(const wire::Settings& settings, std::vector<Fd> fds) {
@@ -116,7 +94,7 @@ private:
         settings_.hosts.insert(settings_.hosts.end(), own_names_.begin(), own_names_.end());
 
         if (fds.empty()) return;
-        listener_.assign(fds.front().release());
+        LVS_ASSERT(listener_.open(std::move(fds.front())));
         await_client();
     }
 
@@ -127,13 +105,13 @@ private:
 
         query_ = *next;
         is_fetching_ = true;
-        send(query_);
+        link_.send_waiting(query_);
     }
 
     void on_piece(const wire::Piece& piece) {
         document_ += piece.text;
         if (!piece.is_last) {
-            send(wire::More{});
+            link_.send_waiting(wire::More{});
             return;
         }
 
@@ -151,13 +129,11 @@ private:
     // ---- clients ----
 
     void await_client() {
-        listener_.async_wait(Descriptor::wait_read, [this](error_code) {
-            if (make_room() && accept()) {
+        listener_.await_readable([this] {
+            if (make_room() && accept())
                 await_client();
-                return;
-            }
-            accept_pause_.expires_after(kAcceptPause);
-            accept_pause_.async_wait([this](error_code) { await_client(); });
+            else
+                accept_pause_.start(kAcceptPause, [this] { await_client(); });
         });
     }
 
@@ -172,7 +148,7 @@ private:
     bool accept() {
         sockaddr_storage peer{};
         socklen_t size = sizeof peer;
-        Fd fd(::accept4(listener_.native_handle(), reinterpret_cast<sockaddr*>(&peer), &size, SOCK_NONBLOCK));
+        Fd fd(::accept4(listener_.fd(), reinterpret_cast<sockaddr*>(&peer), &size, SOCK_NONBLOCK));
         if (!fd) return errno == EAGAIN || errno == ECONNABORTED;
 
         const bool is_tcp = peer.ss_family != AF_UNIX;
@@ -266,10 +242,11 @@ private:
     }
 
     asio::io_context loop_{1};
-    Descriptor link_{loop_, kLink};
-    Descriptor listener_{loop_};
-    asio::steady_timer heartbeat_{loop_};
-    asio::steady_timer accept_pause_{loop_};
+    DaemonLink<wire::Protocol> link_;
+    FdWatch link_watch_{loop_};
+    FdWatch listener_{loop_};
+    Timer heartbeat_{loop_};
+    Timer accept_pause_{loop_};
 
     std::vector<std::string> own_names_;
     wire::Settings settings_;
@@ -293,9 +270,9 @@ std::vector<std::string> read_own_names() {
 
 Result<void> confine_and_serve(const WorkerArguments& arguments) {
     if (auto dropped = drop_privileges(arguments.identity, arguments.parent); !dropped) return dropped;
-    static Worker worker(read_own_names());  // Asio makes its descriptors here; the sandbox would forbid that
+    static Server server(read_own_names());  // Asio makes its descriptors here; the sandbox would forbid that
     if (auto installed = install_seccomp(Sandbox::link); !installed) return installed;
-    worker.run();
+    server.run();
     return {};
 }
 
@@ -303,13 +280,5 @@ Result<void> confine_and_serve(const WorkerArguments& arguments) {
 }  // namespace lvs::metrics
 
 int main(int argc, char** argv) {
-    const auto arguments = lvs::parse_worker_arguments(argc, argv);
-    if (!arguments) {
-        std::fprintf(stderr, "lvsd-metrics is started by lvsd, see lvsd(8)\n");
-        return 2;
-    }
-
-    const auto served = lvs::metrics::confine_and_serve(*arguments);
-    if (!served) std::fprintf(stderr, "lvsd-metrics: %s\n", lvs::to_string(served.error()).c_str());
-    _exit(served ? 0 : 1);  // the destructors of static objects might make system calls that the sandbox forbids
+    lvs::worker_main("lvsd-metrics", argc, argv, lvs::metrics::confine_and_serve);
 }

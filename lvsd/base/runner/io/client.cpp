@@ -2,9 +2,9 @@
 #include "lvsd/base/runner/io/client.hpp"
 
 #include <cerrno>
+#include <utility>
 
 namespace lvs::runner {
-
 namespace {
 
 constexpr Duration kDetachedPatience = std::chrono::seconds(1);
@@ -13,12 +13,12 @@ CommandEnd not_started(int error_number) {
     return {.how = CommandEnd::How::not_started, .number = error_number};
 }
 
-Result<void> check_runner_hello(std::span<const std::uint8_t> bytes) {
-    const auto message = wire::decode_from_runner(bytes);
-    if (!message) return std::unexpected(message.error());
-    const auto* hello = std::get_if<wire::Hello>(&*message);
-    if (!hello || hello->version != wire::kVersion) return fail(std::errc::protocol_not_supported, "another version");
-    return {};
+Supervisor::Program program_of(const Runner::Options& options) {
+    return {.path = options.program,
+            .arguments = options.is_outside ? std::vector<std::string>{"--outside"} : std::vector<std::string>(),
+            .name = "runner",
+            .silence = options.silence,
+            .grace = std::chrono::milliseconds(500)};
 }
 
 }  // namespace
@@ -26,34 +26,53 @@ Result<void> check_runner_hello(std::span<const std::uint8_t> bytes) {
 Runner::Runner(asio::io_context& io, Options options, std::function<void(bool, const std::string&)> on_process)
     : io_(io),
       options_(std::move(options)),
-      on_process_(std::move(on_process)),
-      self_(std::make_shared<Runner*>(this)),
-      process_(io,
-               {.path = options_.program,
-                .arguments = options_.is_outside ? std::vector<std::string>{"--outside"} : std::vector<std::string>(),
-                .name = "runner",
-                .silence = options_.silence,
-                .grace = std::chrono::milliseconds(500)},
-               {.on_hello = check_runner_hello,
-                .on_ready = [this] { on_ready(); },
-                .on_message = [this](std::span<const std::uint8_t> bytes) { return on_message(bytes); },
-                .on_lost = [this](const std::string& reason) { on_lost(reason); }}) {}
+      on_process_(on_process ? std::move(on_process) : [](bool, const std::string&) {}),
+      commands_(io, program_of(options_),
+                {.on_ready = std::bind_front(&Runner::on_ready, this),
+                 .on_report = std::bind_front(&Runner::on_report, this),
+                 .on_lost = std::bind_front(&Runner::on_lost, this)}),
+      files_(io, program_of(options_),
+             {.on_ready = std::bind_front(&Runner::on_files_ready, this),
+              .on_report = std::bind_front(&Runner::on_report, this),
+              .on_lost = std::bind_front(on_process_, false)}) {}
 
 Runner::~Runner() = default;
 
-void Runner::start_process() {
-    if (std::exchange(is_started_, true)) return;
-    process_.start();
+void Runner::stop() {
+    if (outside_) outside_->stop();
+
+    commands_.stop();
+    is_started_ = false;
+    queues_.clear();
+    places_.clear();
+    running_.clear();
+    ended_.clear();
+
+    files_.stop();
+    watches_files_ = false;
+    watches_.clear();
 }
 
-void Runner::end_later(Done done, CommandEnd end) {
-    asio::post(io_, [self = std::weak_ptr(self_), done = std::move(done), end = std::move(end)] {
-        if (!self.expired()) done(end);
-    });
+Result<void> Runner::on_report(const wire::FromRunner& report) {
+    if (const auto* ended = std::get_if<wire::Ended>(&report)) {
+        on_ended(ended->job, ended->end);
+        return {};
+    }
+
+    const auto& read = std::get<wire::FileRead>(report);
+    const auto found = watches_.find(WatchId{read.watch});
+    if (found == watches_.end()) return {};
+
+    const auto changed = found->second.changed;  // a copy, because the callback may call unwatch()
+    changed(read.file);
+    return {};
 }
+
+// ---- commands ---------------------------------------------------------------------------------------------
 
 Runner& Runner::outside() {
     if (outside_) return *outside_;
+
     auto options = options_;
     options.is_outside = true;
     options.silence = std::chrono::minutes(1);  // the supervisor cannot see whether that process lacks processor time
@@ -61,154 +80,196 @@ Runner& Runner::outside() {
     return *outside_;
 }
 
-void Runner::run(std::string_view key, Command command, Done done) {
-    if (!command.is_sandboxed && !options_.is_outside) return outside().run(key, std::move(command), std::move(done));
-    if (!validate(command)) return end_later(std::move(done), not_started(EINVAL));
-    if (waiting_ >= options_.max_waiting) return end_later(std::move(done), not_started(ENOBUFS));
-    auto line = lines_.find(key);
-    if (line == lines_.end()) line = lines_.emplace(key, Line{}).first;
-    line->second.tasks.push_back({std::move(command), std::move(done)});
-    ++waiting_;
-    queue_turn(line->first, line->second);
-    start_process();
+void Runner::run(const Key& key, Command command, Done done) {
+    if (!command.is_sandboxed && !options_.is_outside) {
+        outside().run(key, std::move(command), std::move(done));
+        return;
+    }
+
+    auto& places = places_[key.purpose];
+    const bool is_valid = validate(command).has_value();
+    const auto max_waiting = key.purpose == Purpose::notify ? options_.max_waiting_notify : options_.max_waiting;
+    if (!is_valid || places.waiting >= max_waiting) {
+        end_later(key, std::move(done), not_started(is_valid ? ENOBUFS : EINVAL));
+        return;
+    }
+
+    auto& queue = queues_[key];
+    queue.tasks.push_back({std::move(command), std::move(done)});
+    ++places.waiting;
+    give_turn(key, queue);
+
+    if (!is_started_) {
+        is_started_ = true;
+        commands_.start();
+    }
     pump();
 }
 
-void Runner::queue_turn(const std::string& key, Line& line) {
-    if (line.is_running || line.tasks.empty() || std::exchange(line.is_queued, true)) return;
-    turns_.push_back(key);
-}
+void Runner::end_later(Key key, Done done, CommandEnd end) {
+    ended_.emplace_back(std::move(key), std::bind_front(std::move(done), std::move(end)));
+    if (end_timer_.is_pending()) return;
 
-void Runner::pump() {
-    while (process_.is_ready() && !turns_.empty() && running_.size() < options_.max_running) {
-        const auto key = std::move(turns_.front());
-        turns_.pop_front();
-        const auto found = lines_.find(key);
-        if (found == lines_.end()) continue;  // cancelled
-        auto& line = found->second;
-        line.is_queued = false;
-        if (line.tasks.empty()) continue;
-        auto task = std::move(line.tasks.front());
-        line.tasks.pop_front();
-        --waiting_;
-        line.is_running = true;
-        const auto job = next_job_++;
-        running_.emplace(job, Running{key, std::move(task.done)});
-        if (task.command.is_detached) release_line_later(job);
-        process_.send(wire::encode(wire::Start{job, std::move(task.command)}));
-    }
-}
-
-// Lets the next command of the key start.
-void Runner::release_line(Running& running) {
-    if (!running.done) return;  // it was cancelled, and the key may have a new Line
-    const auto line = lines_.find(running.key);
-    if (!std::exchange(running.blocks_line, false) || line == lines_.end()) return;
-    line->second.is_running = false;
-    queue_turn(line->first, line->second);
-    if (line->second.tasks.empty()) lines_.erase(line);
-}
-
-void Runner::release_line_later(std::uint32_t job) {
-    auto& timer = running_.at(job).patience;
-    timer = std::make_unique<asio::steady_timer>(io_, kDetachedPatience);
-    timer->async_wait([self = std::weak_ptr(self_), this, job](error_code error) {
-        if (error || self.expired() || !running_.contains(job)) return;
-        release_line(running_.at(job));
-        pump();
+    end_timer_.start({}, [this] {
+        // A callback may add further ones, and they wait for the next turn of the loop.
+        for (auto left = ended_.size(); left > 0 && !ended_.empty(); --left) {
+            const auto call = std::move(ended_.front().second);
+            ended_.pop_front();
+            call();
+        }
     });
 }
 
-void Runner::cancel(std::string_view key) {
+void Runner::give_turn(const Key& key, Queue& queue) {
+    if (queue.is_running || queue.has_turn || queue.tasks.empty()) return;
+    queue.has_turn = true;
+    places_[key.purpose].turns.push_back(key);
+}
+
+void Runner::pump() {
+    for (auto& [purpose, places] : places_)
+        while (commands_.is_ready() && !places.turns.empty() && places.running < options_.max_running)
+            start_next(places);
+}
+
+void Runner::start_next(Places& places) {
+    const auto key = std::move(places.turns.front());
+    places.turns.pop_front();
+
+    auto& queue = queues_.at(key);
+    auto task = std::move(queue.tasks.front());
+    queue.tasks.pop_front();
+    queue.has_turn = false;
+    queue.is_running = true;
+    --places.waiting;
+    ++places.running;
+
+    const auto job = next_job_++;
+    auto& running = running_.emplace(job, Running{key, std::move(task.done)}).first->second;
+    if (task.command.is_detached) {
+        running.patience = std::make_unique<Timer>(io_);
+        running.patience->start(kDetachedPatience, [this, job] {
+            release_queue(running_.at(job));
+            pump();
+        });
+    }
+
+    commands_.send(wire::Start{job, std::move(task.command)});
+}
+
+// Lets the next command of the key start.
+void Runner::release_queue(Running& running) {
+    if (!running.blocks_queue) return;
+    running.blocks_queue = false;
+
+    auto& queue = queues_.at(running.key);
+    queue.is_running = false;
+    give_turn(running.key, queue);
+    if (queue.tasks.empty()) queues_.erase(running.key);
+}
+
+void Runner::cancel(const Key& key) {
     if (outside_) outside_->cancel(key);
-    const auto found = lines_.find(key);
-    if (found == lines_.end()) return;
-    waiting_ -= found->second.tasks.size();
-    if (found->second.is_queued) std::erase(turns_, key);
-    lines_.erase(found);
-    // A killed job stays in running_ until it has ended, so it counts towards max_running. Its `done` is not called.
+    std::erase_if(ended_, [&key](const auto& entry) { return entry.first == key; });
+
+    const auto cancelled = queues_.extract(key);
+    if (!cancelled) return;
+
+    auto& places = places_[key.purpose];
+    places.waiting -= cancelled.mapped().tasks.size();
+    if (cancelled.mapped().has_turn) std::erase(places.turns, key);
+
+    // A killed job holds its place until it has ended.
     for (auto& [job, running] : running_) {
         if (running.key != key || !running.done) continue;
         running.done = {};
-        process_.send(wire::encode(wire::Kill{job}));
+        running.blocks_queue = false;
+        commands_.send(wire::Kill{job});
     }
 }
 
-Runner::WatchId Runner::watch(std::string path, Changed changed) {
-    const WatchId id{next_watch_++};
-    const auto& entry = watches_.emplace(id, Watched{std::move(path), std::move(changed)}).first->second;
-    start_process();
-    process_.send(wire::encode(wire::Watch{static_cast<std::uint32_t>(id), entry.path}));
-    return id;
+void Runner::cancel(Purpose purpose) {
+    if (outside_) outside_->cancel(purpose);
+    std::erase_if(ended_, [purpose](const auto& entry) { return entry.first.purpose == purpose; });
+
+    std::vector<Key> keys;
+    for (const auto& [key, queue] : queues_)
+        if (key.purpose == purpose) keys.push_back(key);
+    for (const auto& key : keys)
+        cancel(key);
 }
 
-void Runner::unwatch(WatchId id) {
-    if (watches_.erase(id) == 0) return;
-    process_.send(wire::encode(wire::Unwatch{static_cast<std::uint32_t>(id)}));
+std::size_t Runner::running(Purpose purpose) const {
+    const auto own = places_.contains(purpose) ? places_.at(purpose).running : 0;
+    return own + (outside_ ? outside_->running(purpose) : 0);
 }
 
-void Runner::stop() {
-    if (outside_) outside_->stop();
-    process_.stop();
-    lines_.clear();
-    turns_.clear();
-    running_.clear();
-    watches_.clear();
-    waiting_ = 0;
-    is_started_ = false;
-    self_ = std::make_shared<Runner*>(this);  // cancels the callbacks that end_later() has posted
-}
-
-Result<void> Runner::on_message(std::span<const std::uint8_t> bytes) {
-    const auto message = wire::decode_from_runner(bytes);
-    if (!message) return std::unexpected(message.error());
-    if (const auto* ended = std::get_if<wire::Ended>(&*message)) {
-        on_ended(ended->job, ended->end);
-    } else if (const auto* read = std::get_if<wire::FileRead>(&*message)) {
-        const auto found = watches_.find(WatchId{read->watch});
-        if (found == watches_.end()) return {};
-        const auto changed = found->second.changed;  // a copy: the callback may call unwatch()
-        changed(read->file);
-    }
-    return {};
+std::size_t Runner::waiting(Purpose purpose) const {
+    const auto own = places_.contains(purpose) ? places_.at(purpose).waiting : 0;
+    return own + (outside_ ? outside_->waiting(purpose) : 0);
 }
 
 void Runner::on_ended(std::uint32_t job, const CommandEnd& end) {
-    const auto found = running_.find(job);
-    if (found == running_.end()) return;
-    auto running = std::move(found->second);
-    running_.erase(found);
-    release_line(running);
+    const auto ended = running_.extract(job);
+    if (!ended) return;
+
+    auto& running = ended.mapped();
+    --places_[running.key.purpose].running;
+    release_queue(running);
+
     if (running.done) running.done(end);
     pump();
 }
 
 void Runner::on_ready() {
     was_ready_ = true;
-    for (const auto& [id, watched] : watches_)
-        process_.send(wire::encode(wire::Watch{static_cast<std::uint32_t>(id), watched.path}));
-    if (on_process_) on_process_(true, "");
+    on_process_(true, "");
     pump();
 }
 
-// Running programs are lost. Waiting ones run in the replacement process. If the process did not even start, the
-// waiting ones end as well, so that their callers know.
+// Running programs are lost, and waiting ones run in the next process.
 void Runner::on_lost(const std::string& reason) {
-    auto running = std::exchange(running_, {});
-    for (auto& [job, task] : running) {
-        if (!task.done) continue;
-        release_line(task);
-        end_later(task.done, {.how = CommandEnd::How::lost});
+    const CommandEnd lost{.how = CommandEnd::How::lost};
+    for (auto& [job, running] : std::exchange(running_, {})) {
+        --places_[running.key.purpose].running;
+        release_queue(running);
+        if (running.done) end_later(running.key, std::move(running.done), lost);
     }
-    if (!std::exchange(was_ready_, false)) {
-        for (auto& [key, line] : lines_)
-            for (auto& task : line.tasks)
-                end_later(std::move(task.done), {.how = CommandEnd::How::lost});
-        lines_.clear();
-        turns_.clear();
-        waiting_ = 0;
+
+    // If the process did not even start, the waiting ones end as well, so that their callers know.
+    if (!was_ready_) {
+        for (auto& [key, queue] : std::exchange(queues_, {}))
+            for (auto& task : queue.tasks)
+                end_later(key, std::move(task.done), lost);
+        places_.clear();
     }
-    if (on_process_) on_process_(false, reason);
+
+    was_ready_ = false;
+    on_process_(false, reason);
+}
+
+// ---- files ------------------------------------------------------------------------------------------------
+
+Runner::WatchId Runner::watch(std::string path, Changed changed) {
+    const WatchId id{next_watch_++};
+    files_.send(wire::Watch{std::to_underlying(id), path});
+    watches_.emplace(id, Watched{std::move(path), std::move(changed)});
+
+    if (!watches_files_) {
+        watches_files_ = true;
+        files_.start();
+    }
+    return id;
+}
+
+void Runner::unwatch(WatchId id) {
+    if (watches_.erase(id) != 0) files_.send(wire::Unwatch{std::to_underlying(id)});
+}
+
+void Runner::on_files_ready() {
+    for (const auto& [id, watched] : watches_)
+        files_.send(wire::Watch{std::to_underlying(id), watched.path});
+    on_process_(true, "");
 }
 
 }  // namespace lvs::runner

@@ -19,7 +19,8 @@
 #include <deque>
 
 #include "lvsd/base/io/clock.hpp"
-#include "lvsd/base/io/fd_link.hpp"
+#include "lvsd/base/io/daemon_link.hpp"
+#include "lvsd/base/io/timer.hpp"
 #include "lvsd/base/runner/io/jobs.hpp"
 #include "lvsd/base/runner/io/outside.hpp"
 
@@ -28,13 +29,11 @@ namespace {
 using namespace lvs;
 using namespace lvs::runner;
 
-constexpr int kLink = 3;
 constexpr Duration kHeartbeatInterval = std::chrono::seconds(1);
 constexpr std::chrono::milliseconds kUnfinishedPause{20};  // between two reads of a file that is being written
 // While programs run, the loop turns at least this often. If a turn takes much longer, the host stood still or was
 // overloaded. That is not the fault of the programs.
 constexpr std::chrono::milliseconds kTurn{100};
-constexpr std::size_t kMaxMessage = std::size_t{96} * 1024;
 
 class Process {
 public:
@@ -42,12 +41,11 @@ public:
     Result<void> run() {
         const auto inotify = files_.open();
         if (!inotify) return std::unexpected(inotify.error());
-        error_code error;
-        inotify_.assign(fcntl(*inotify, F_DUPFD_CLOEXEC, 0), error);
-        if (!error) link_.assign(kLink, error);
-        if (error) return fail_errno(error.value(), "watch the link and the files");
-        send_to_daemon(wire::Hello{});
-        await_input(link_, &Process::read_link);
+        if (auto watched = inotify_.borrow(*inotify); !watched) return watched;
+        if (auto watched = link_watch_.borrow(kLinkFd); !watched) return watched;
+
+        link_.send_hello();
+        await_input(link_watch_, &Process::read_link);
         await_input(inotify_, &Process::read_files);
         turn();
         loop_.run();
@@ -55,9 +53,8 @@ public:
     }
 
 private:
-    void await_input(asio::posix::stream_descriptor& source, void (Process::*read)()) {
-        source.async_wait(asio::posix::stream_descriptor::wait_read, [this, &source, read](error_code error) {
-            if (error) return loop_.stop();
+    void await_input(FdWatch& source, void (Process::*read)()) {
+        source.await_readable([this, &source, read] {
             (this->*read)();
             turn();
             await_input(source, read);
@@ -76,25 +73,15 @@ private:
         auto next = std::min(next_heartbeat_, jobs_.next_deadline().value_or(next_heartbeat_));
         if (jobs_.running() != 0) next = std::min(next, now + kTurn);
         if (files_.read_unfinished()) next = std::min(next, now + kUnfinishedPause);
-        timer_.expires_after(next - monotonic_now());
-        timer_.async_wait([this](error_code error) {
-            if (!error) turn();
-        });
+        timer_.start(next - monotonic_now(), [this] { turn(); });
     }
 
     void read_files() { files_.on_readable(); }
 
     void read_link() {
-        static std::array<std::uint8_t, kMaxMessage + 1> buffer;
-        std::vector<Fd> nothing;
-        for (;;) {
-            const auto size = receive_message(kLink, buffer, nothing);
-            if (size < 0 && (errno == EAGAIN || errno == EINTR)) return;
-            if (size <= 0) return loop_.stop();
-            const auto message = wire::decode_to_runner({buffer.data(), static_cast<std::size_t>(size)});
-            if (!message) return loop_.stop();
-            handle(*message);
-        }
+        while (const auto received = link_.receive())
+            handle(received->command);
+        if (link_.is_closed()) loop_.stop();
     }
 
     void handle(const wire::ToRunner& message) {
@@ -115,52 +102,47 @@ private:
     void beat(Time now) {
         next_heartbeat_ = now + kHeartbeatInterval;
         files_.rescan();
-        if (unsent_.empty()) send_to_daemon(wire::Alive{});
+        if (unsent_.empty()) link_.send_heartbeat();
     }
 
     // The queue is bounded by what the daemon has asked for.
     void send_to_daemon(const wire::FromRunner& message) {
-        unsent_.push_back(wire::encode(message));
+        unsent_.push_back(message);
         if (unsent_.size() == 1) flush();  // otherwise flush() waits for room already
     }
 
     void flush() {
-        while (!unsent_.empty() && send_message(kLink, unsent_.front()) >= 0)
+        while (!unsent_.empty() && link_.send(unsent_.front()))
             unsent_.pop_front();
-        if (unsent_.empty()) return;
-        if (errno != EAGAIN && errno != ENOBUFS) return loop_.stop();
-        link_.async_wait(asio::posix::stream_descriptor::wait_write, [this](error_code error) {
-            if (error) return loop_.stop();
-            flush();
-        });
+
+        if (link_.is_closed())
+            loop_.stop();
+        else if (!unsent_.empty())
+            link_watch_.await_writable([this] { flush(); });
     }
 
     asio::io_context loop_{1};
-    asio::posix::stream_descriptor link_{loop_}, inotify_{loop_};
-    asio::steady_timer timer_{loop_};
+    DaemonLink<wire::Protocol> link_;
+    FdWatch link_watch_{loop_};
+    Timer timer_{loop_};
     Jobs jobs_{loop_, [this](std::uint32_t job, const CommandEnd& end) { send_to_daemon(wire::Ended{job, end}); }};
     Files files_{[this](std::uint32_t watch, const WatchedFile& file) { send_to_daemon(wire::FileRead{watch, file}); }};
-    std::deque<wire::Bytes> unsent_;
+    FdWatch inotify_{loop_};
+    std::deque<wire::FromRunner> unsent_;
     Time next_heartbeat_{};
     Time last_turn_ = monotonic_now();
 };
 
-bool is_link(int fd) {
-    int type = 0;
-    socklen_t size = sizeof type;
-    return getsockopt(fd, SOL_SOCKET, SO_TYPE, &type, &size) == 0 && type == SOCK_SEQPACKET;
-}
-
 Result<void> serve(bool accepts, bool is_outside) {
     const char* socket = std::getenv(kSocketVariable);
-    if (is_outside && socket != nullptr) return pass_link(kLink, socket);
+    if (is_outside && socket != nullptr) return pass_link(kLinkFd, socket);
     if (accepts) {
-        if (auto accepted = accept_link(kLink); !accepted) return accepted;
+        if (auto accepted = accept_link(kLinkFd); !accepted) return accepted;
     }
     remove_daemon_variables();
     // Orphaned processes of programs become children of this process, which reaps them.
     static_cast<void>(prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0));
-    fcntl(kLink, F_SETFD, FD_CLOEXEC);
+    fcntl(kLinkFd, F_SETFD, FD_CLOEXEC);
     return Process().run();
 }
 
@@ -170,7 +152,7 @@ int main(int argc, char** argv) {
     const bool accepts = argc == 2 && std::string_view(argv[1]) == "--accept";
     const bool is_outside = argc == 4 && std::string_view(argv[3]) == "--outside";
     const bool has_parent = (argc == 3 || is_outside) && std::string_view(argv[1]) == "--parent";
-    if (!accepts && !(has_parent && is_link(kLink))) {
+    if (!accepts && !(has_parent && has_daemon_link())) {
         std::fprintf(stderr, "lvsd-runner is started by lvsd, see lvsd(8)\n");
         return 2;
     }

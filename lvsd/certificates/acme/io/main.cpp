@@ -20,12 +20,12 @@
 #include <fstream>
 #include <sstream>
 
+#include "lvsd/base/io/daemon_link.hpp"
 #include "lvsd/base/io/exec_words.hpp"
-#include "lvsd/base/io/fd_link.hpp"
 #include "lvsd/base/io/resolved_path.hpp"
 #include "lvsd/base/io/sandbox.hpp"
 #include "lvsd/certificates/acme/acme.hpp"
-#include "lvsd/proxy/io/certificate.hpp"
+#include "lvsd/net/tls/credentials.hpp"
 
 namespace {
 
@@ -33,10 +33,11 @@ using namespace lvs;
 using namespace lvs::acme;
 using Words = std::vector<std::string>;
 
-constexpr int kLink = 3;
 constexpr const char* kUacme = "/usr/bin/uacme";
 constexpr const char* kPath = "PATH=/usr/local/bin:/usr/bin:/bin";
 constexpr const char* kAccountKey = "state/private/key.pem";
+
+DaemonLink<Protocol> lvsd;
 
 std::string text_of(const std::string& path) {
     std::ostringstream text;
@@ -50,18 +51,6 @@ bool write_text(const std::string& path, std::string_view text) {
 
 std::string path_of(const Fd& file) {
     return fmt::format("/proc/self/fd/{}", file.get());
-}
-
-bool send_report(const Report& report) {
-    return send_message(kLink, encode(report)) >= 0;
-}
-
-Result<Command> receive_command() {
-    std::vector<std::uint8_t> bytes(kMaxMessage);
-    pollfd link{kLink, POLLIN, 0};
-    const auto size = ::poll(&link, 1, -1) == 1 ? ::recv(kLink, bytes.data(), bytes.size(), 0) : 0;
-    bytes.resize(static_cast<std::size_t>(std::max<ssize_t>(size, 0)));
-    return decode_command(bytes);
 }
 
 // For uacme and `dns_hook`.
@@ -78,17 +67,23 @@ Words environment_of(const Order& order) {
 // Any exit status but 0 declines the challenge. The CA has chosen all words except the first.
 int run_hook(const Words& words) {
     const auto stored = text_of("order");
-    const auto command = decode_command({reinterpret_cast<const std::uint8_t*>(stored.data()), stored.size()});
+    const auto command =
+        Protocol::decode_command({reinterpret_cast<const std::uint8_t*>(stored.data()), stored.size()});
     const auto* order = command ? std::get_if<Order>(&*command) : nullptr;
     if (order == nullptr || !order->certificate.empty()) return 1;
     if (words[1] != (order->dns_hook.empty() ? "http-01" : "dns-01")) return 1;
     if ((words[2] != order->host && "*." + words[2] != order->host) || !is_token(words[3]) || !is_token(words[4]))
         return 1;
-    if (order->dns_hook.empty())
-        return words[0] != "begin" || (send_report(Challenge{words[3], words[4]}) && receive_command()) ? 0 : 1;
+
+    if (order->dns_hook.empty()) {
+        if (words[0] != "begin") return 0;
+        lvsd.send_waiting(Challenge{words[3], words[4]});
+        return lvsd.receive_waiting() ? 0 : 1;
+    }
+
     auto argv = order->dns_hook;
     argv.insert(argv.end(), words.begin(), words.end());
-    static_cast<void>(close_range(kLink, ~0U, 0));
+    static_cast<void>(close_range(kLinkFd, ~0U, 0));
     ::alarm(static_cast<unsigned>(kLongestHook.count()));
     ::execve(argv.front().c_str(), exec_words(argv).data(), exec_words(environment_of(*order)).data());
     fmt::print(stderr, "cannot run `dns_hook` {}: {}\n", argv.front(), std::strerror(errno));
@@ -106,9 +101,9 @@ struct Tools {
 // Waits for the process, or for the end of the link. Then kills its process group.
 bool succeeds(pid_t pid) {
     const Fd process(static_cast<int>(::syscall(SYS_pidfd_open, pid, 0)));
-    std::array<pollfd, 2> ends{{{process.get(), POLLIN, 0}, {kLink, POLLRDHUP, 0}}};
+    std::array<pollfd, 2> ends{{{process.get(), POLLIN, 0}, {kLinkFd, POLLRDHUP, 0}}};
     while (process && ::poll(ends.data(), ends.size(), 1000) == 0)
-        send_report(Alive{});
+        lvsd.send_heartbeat();
     ::kill(-pid, SIGKILL);
     ::kill(pid, SIGKILL);
     int status = -1;
@@ -152,7 +147,7 @@ std::expected<void, std::string> open_account(const Order& order, const Tools& t
         if (updated || !updated.error().contains("no account associated")) return updated;
     }
     auto made = run_uacme(order, tools, {"--", "new", order.email});
-    if (made && order.account_key.empty()) send_report(Account{text_of(kAccountKey)});
+    if (made && order.account_key.empty()) lvsd.send_waiting(Account{text_of(kAccountKey)});
     return made;
 }
 
@@ -186,7 +181,7 @@ Report read_issued(const std::string& host) {
     // The key comes first, so that no key in the answer of the CA can take its place.
     auto text = text_of("state/private/" + name + "/key.pem") + text_of("state/" + name + "/cert.pem");
     if (text.size() > kMaxMessage / 2) return Failed{"the CA sent a chain of more than 16 KiB"};
-    auto certificate = proxy::read_certificate(text);
+    auto certificate = tls::read_certificate(text);
     if (!certificate) return Failed{"the CA sent no usable certificate: " + certificate.error().context};
     auto& info = certificate->info;
     info.issuer = plain_text(info.issuer);
@@ -199,7 +194,7 @@ Report carry_out(Order order, const Tools& tools) {
     if (!tools.ca_file.empty() && tools.authorities.empty())
         return local_failure("cannot read `ca_file` " + tools.ca_file);
     if (!tools.library) return local_failure("cannot open lvsd-acme-preload.so");
-    const auto bytes = encode(Command(order));
+    const auto bytes = Protocol::encode(Command(order));
     const bool is_prepared = ::mkdir("state", 0700) == 0 && ::mkdir("state/private", 0700) == 0 &&
                              write_text("order", std::string(bytes.begin(), bytes.end())) &&
                              write_text("authorities", tools.authorities) &&
@@ -219,22 +214,24 @@ Report carry_out(Order order, const Tools& tools) {
 }
 
 Report serve(const WorkerArguments& arguments, const std::string& ca_file) {
-    static_cast<void>(close_range(kLink + 1, ~0U, 0));
+    static_cast<void>(close_range(kLinkFd + 1, ~0U, 0));
     std::error_code ignored;
     const auto library =
         std::filesystem::read_symlink("/proc/self/exe", ignored).replace_filename("lvsd-acme-preload.so");
     const Tools tools{Fd(::open("/proc/self/exe", O_RDONLY)), Fd(::open(library.c_str(), O_RDONLY)), ca_file,
                       ca_file.empty() ? "" : read_path(ca_file).value_or("")};
     const auto dropped = drop_privileges(arguments.identity, arguments.parent);
-    send_report(Alive{});
+    lvsd.send_hello();
     if (!dropped) return Failed{plain_text(to_string(dropped.error()))};
     ::prctl(PR_SET_PDEATHSIG, 0);  // the end of the link ends this process, after it has removed the keys
     ::umask(077);
-    const auto command = receive_command();
-    if (!command || !std::holds_alternative<Order>(*command)) return Failed{"lvsd-acme got no order; restart lvsd"};
+    const auto received = lvsd.receive_waiting();
+    const auto* order = received ? std::get_if<Order>(&received->command) : nullptr;
+    if (order == nullptr) return Failed{"lvsd-acme got no order; restart lvsd"};
+
     char folder[] = "/tmp/lvsd-acme-XXXXXX";
     if (::mkdtemp(folder) == nullptr || ::chdir(folder) != 0) return local_failure("cannot make a folder in /tmp");
-    auto report = carry_out(std::get<Order>(*command), tools);
+    auto report = carry_out(*order, tools);
     std::filesystem::remove_all(folder, ignored);
     return report;
 }
@@ -248,7 +245,7 @@ int main(int argc, char** argv) {
         return 2;
     }
     if (!arguments) return run_hook({argv + 1, argv + argc});
-    if (!send_report(serve(*arguments, argv[5]))) return 1;
-    static_cast<void>(receive_command());  // lvsd closes the link
+    lvsd.send_waiting(serve(*arguments, argv[5]));
+    static_cast<void>(lvsd.receive_waiting());  // lvsd closes the link
     return 0;
 }

@@ -45,7 +45,7 @@ IpAddress notified_address(nlmsghdr& message) {
 }  // namespace
 
 LinkClient::LinkClient(asio::io_context& loop, std::string program, Callbacks callbacks)
-    : loop_(loop), program_(std::move(program)), callbacks_(std::move(callbacks)), retry_(loop) {}
+    : loop_(loop), program_(std::move(program)), callbacks_(std::move(callbacks)) {}
 
 void LinkClient::start() {
     if (process_) return;
@@ -54,17 +54,18 @@ void LinkClient::start() {
         for (const auto& each : std::exchange(waiting_, {}))
             send(each);
     };
-    const auto on_bytes = [this](std::span<const std::uint8_t> bytes) { return on_message(bytes); };
     process_.emplace(loop_,
                      Supervisor::Program{program_, {"--user", "lvsd-link"}, "link process", std::chrono::seconds(10)},
-                     Supervisor::Callbacks{on_bytes, on_ready, on_bytes, [this](const auto& why) { on_lost(why); }});
+                     Worker<wire::Protocol>::Callbacks{.on_ready = on_ready,
+                                                       .on_report = std::bind_front(&LinkClient::on_report, this),
+                                                       .on_lost = std::bind_front(&LinkClient::on_lost, this)});
     process_->start();
 }
 
 void LinkClient::stop() {
     process_.reset();
     listeners_.clear();
-    address_changes_.reset();
+    address_changes_.close();
     notifications_ = {};
     retry_.cancel();
     settings_ = {};
@@ -80,36 +81,30 @@ void LinkClient::reconcile(const LinkSettings& settings) {
 
 // A new socket has no old notifications.
 Result<void> LinkClient::watch_addresses() {
+    address_changes_.close();
     notifications_ = {};
-    if (auto opened =
-            notifications_.open({.groups = {RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV6_IFADDR}, .receive_queue = 1 << 20});
-        !opened)
-        return opened;
-    const int copy = ::fcntl(notifications_.fd(), F_DUPFD_CLOEXEC, 0);
-    if (copy < 0) return fail_errno(errno, "watch the addresses");
-    address_changes_.emplace(loop_, copy);
-    await_address_change();
-    return {};
+
+    auto opened = notifications_.open({.groups = {RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV6_IFADDR}, .receive_queue = 1 << 20});
+    if (opened) opened = address_changes_.borrow(notifications_.fd());
+    address_changes_.await_readable([this] { on_address_change(); });
+    return opened;
 }
 
 // The link does not listen on virtual addresses, and with a witness they are renewed all the time.
-void LinkClient::await_address_change() {
-    address_changes_->async_wait(asio::posix::descriptor_base::wait_read, [this](error_code error) {
-        if (error || !address_changes_) return;
-        bool has_changed = false;
-        const auto reading = notifications_.read(kMaxNotifications, [this, &has_changed](nlmsghdr& message) {
-            has_changed |= !settings_.clients->virtual_only.contains(notified_address(message));
-        });
-        if (!has_changed && !reading.lost && reading.is_empty) return await_address_change();
-        listen_after(std::chrono::milliseconds(200));  // more changes may follow
+void LinkClient::on_address_change() {
+    bool has_changed = false;
+    const auto reading = notifications_.read(kMaxNotifications, [this, &has_changed](nlmsghdr& message) {
+        has_changed |= !settings_.clients->virtual_only.contains(notified_address(message));
     });
+
+    if (has_changed || reading.lost || !reading.is_empty)
+        listen_after(std::chrono::milliseconds(200));  // more changes may follow
+    else
+        address_changes_.await_readable([this] { on_address_change(); });
 }
 
 void LinkClient::listen_after(Duration pause) {
-    retry_.expires_after(pause);
-    retry_.async_wait([this](error_code error) {
-        if (!error) listen();
-    });
+    retry_.start(pause, [this] { listen(); });
 }
 
 void LinkClient::listen() {
@@ -137,7 +132,7 @@ void LinkClient::listen() {
 }
 
 void LinkClient::send(const wire::ToLink& message, std::vector<Fd> fds) {
-    if (process_) process_->send(wire::LinkCodec::encode(message), std::move(fds));
+    if (process_) process_->send(message, std::move(fds));
 }
 
 void LinkClient::carry_out(LinkCommand command) {
@@ -162,18 +157,16 @@ void LinkClient::carry_out(LinkCommand command) {
     }
 }
 
-Result<void> LinkClient::on_message(std::span<const std::uint8_t> bytes) {
-    auto message = wire::LinkCodec::decode<wire::FromLink>(bytes, "invalid message");
-    const auto* alive = message ? std::get_if<wire::Alive>(&*message) : nullptr;
-    if (!message || (alive != nullptr && alive->version != wire::kVersion))
-        return fail(std::errc::bad_message, "it has another version than lvsd");
-    if (auto* opened = std::get_if<Opened>(&*message)) {
+Result<void> LinkClient::on_report(wire::FromLink& report) {
+    if (auto* opened = std::get_if<Opened>(&report)) {
         if (opened->connection % 2 == 0) connections_[opened->connection];
         callbacks_.on_event(std::move(*opened));
+    } else if (auto* closed = std::get_if<Closed>(&report)) {
+        const bool was_known = connections_.erase(closed->connection) != 0;
+        if (was_known) callbacks_.on_event(std::move(*closed));
+    } else {
+        on_piece(std::get<Received>(report));
     }
-    if (const auto* piece = std::get_if<Received>(&*message)) on_piece(*piece);
-    if (auto* closed = std::get_if<Closed>(&*message); closed != nullptr && connections_.erase(closed->connection) != 0)
-        callbacks_.on_event(std::move(*closed));
     return {};
 }
 

@@ -9,7 +9,7 @@
 #include <optional>
 
 #include "lvsd/base/io/netlink.hpp"
-#include "lvsd/base/io/supervisor.hpp"
+#include "lvsd/base/io/worker.hpp"
 #include "lvsd/cluster/replication/io/link_wire.hpp"
 
 namespace lvs::cluster {
@@ -33,9 +33,9 @@ private:
     void listen();
     void listen_after(Duration pause);
     [[nodiscard]] Result<void> watch_addresses();
-    void await_address_change();
+    void on_address_change();
     void send(const wire::ToLink& message, std::vector<Fd> fds = {});
-    [[nodiscard]] Result<void> on_message(std::span<const std::uint8_t> bytes);
+    [[nodiscard]] Result<void> on_report(wire::FromLink& report);
     void on_piece(const Received& piece);
     void on_lost(const std::string& reason);
     void set_failure(const std::string& failure);
@@ -46,11 +46,11 @@ private:
     LinkSettings settings_;
     std::map<std::pair<Endpoint, std::uint32_t>, Fd> listeners_;  // a link-local address has the index of its interface
     netlink::Socket notifications_;
-    std::optional<asio::posix::stream_descriptor> address_changes_;
-    std::optional<Supervisor> process_;
+    FdWatch address_changes_{loop_};
+    std::optional<Worker<wire::Protocol>> process_;
     std::vector<wire::Connect> waiting_;               // for the process to start
     std::map<ConnectionId, std::string> connections_;  // with the beginning of the next message
-    asio::steady_timer retry_;
+    Timer retry_{loop_};
     std::string failure_;
 };
 

@@ -10,15 +10,16 @@
 #include <csignal>
 #include <cstdio>
 #include <ctime>
+#include <list>
 #include <map>
 #include <set>
 #include <utility>
 
-#include "lvsd/base/io/asio.hpp"
-#include "lvsd/base/io/fd_link.hpp"
+#include "lvsd/base/io/daemon_link.hpp"
 #include "lvsd/base/io/sandbox.hpp"
 #include "lvsd/base/io/socket_address.hpp"
 #include "lvsd/base/io/socket_options.hpp"
+#include "lvsd/base/io/timer.hpp"
 #include "lvsd/base/overloaded.hpp"
 #include "lvsd/cluster/replication/io/link_tls.hpp"
 #include "lvsd/cluster/replication/io/link_wire.hpp"
@@ -28,19 +29,18 @@ namespace {
 using namespace lvs;
 using namespace lvs::cluster;
 using namespace std::chrono_literals;
-using Descriptor = asio::posix::stream_descriptor;
 
-constexpr int kLink = 3;
 constexpr std::size_t kMaxStrangers = 64;  // accepted connections in their handshake
 constexpr auto kConnectTimeout = 1s, kHandshakeTimeout = 10s, kHeartbeat = 1s;
 constexpr int kSilenceMs = 4000;  // then a connection without acknowledgments ends
 
-// A handler can run after its connection has ended, so it has only the connection's id.
 class LinkProcess {
 public:
     void run() {  // until lvsd ends
+        LVS_ASSERT(link_watch_.borrow(kLinkFd));
+        link_.send_hello();
         send_heartbeat();
-        await_message();
+        on_link();
         loop_.run();
     }
 
@@ -48,62 +48,47 @@ private:
     enum class Stage : std::uint8_t { connecting, handshake, open };
     struct Connection {
         explicit Connection(asio::io_context& loop) : socket(loop), timer(loop) {}
-        Descriptor socket;
-        asio::steady_timer timer;  // limits the stages before `open`
+        FdWatch socket;
+        Timer timer;  // limits the stages before `open`
         IpAddress address;
         Stage stage = Stage::connecting;
         std::string secret;
         TlsConnection tls;
         std::string output;
         std::size_t sent = 0;  // bytes of `output`
-        std::set<Descriptor::wait_type> awaited;
     };
 
-    // It waits for lvsd, which never waits for it.
-    void report(const wire::FromLink& message) {
-        const auto bytes = wire::LinkCodec::encode(message);
-        error_code ignored;
-        while (::send(kLink, bytes.data(), bytes.size(), MSG_NOSIGNAL) < 0 && (errno == EAGAIN || errno == EINTR))
-            link_.wait(Descriptor::wait_write, ignored);
-    }
-
     void send_heartbeat() {
-        report(wire::Alive{});
-        heartbeat_.expires_after(kHeartbeat);
-        heartbeat_.async_wait([this](error_code) { send_heartbeat(); });
+        link_.send_heartbeat();
+        heartbeat_.start(kHeartbeat, [this] { send_heartbeat(); });
     }
 
-    void await_message() {
-        link_.async_wait(Descriptor::wait_read, [this](error_code error) {
-            if (error || !receive()) return loop_.stop();
-            await_message();
-        });
+    void on_link() {
+        if (auto received = link_.receive()) carry_out(received->command, received->fds);
+
+        if (link_.is_closed())
+            loop_.stop();
+        else
+            link_watch_.await_readable([this] { on_link(); });
     }
 
-    // False: lvsd has ended.
-    bool receive() {
-        static std::array<std::uint8_t, wire::kMaxDatagram> buffer;
-        std::vector<Fd> fds;
-        const auto size = receive_message(kLink, buffer, fds);
-        if (size <= 0) return size < 0 && (errno == EAGAIN || errno == EINTR);
-        const auto message =
-            wire::LinkCodec::decode<wire::ToLink>({buffer.data(), static_cast<std::size_t>(size)}, "invalid message");
-        if (!message) return false;
-        std::visit(Overloaded{
-                       [this](const wire::Accept& wanted) {
-                           tls_.set_secrets(wanted.secrets);
-                           listeners_.clear();
-                       },
-                       [this, &fds](const wire::Listen&) {
-                           for (auto& fd : fds)
-                               await_client(listeners_.emplace_back(std::make_shared<Descriptor>(loop_, fd.release())));
-                       },
-                       [this](const wire::Connect& wanted) { connect(wanted); },
-                       [this](const Send& piece) { send(piece); },
-                       [this](const Close& close) { connections_.erase(close.connection); },
-                   },
-                   *message);
-        return true;
+    void carry_out(const wire::ToLink& command, std::vector<Fd>& fds) {
+        const Overloaded handlers{
+            [this](const wire::Accept& wanted) {
+                tls_.set_secrets(wanted.secrets);
+                listeners_.clear();
+            },
+            [this, &fds](const wire::Listen&) {
+                for (auto& fd : fds) {
+                    auto& listener = listeners_.emplace_back(loop_);
+                    if (listener.open(std::move(fd))) await_client(listener);
+                }
+            },
+            [this](const wire::Connect& wanted) { connect(wanted); },
+            [this](const Send& piece) { send(piece); },
+            [this](const Close& close) { connections_.erase(close.connection); },
+        };
+        std::visit(handlers, command);
     }
 
     void send(const Send& piece) {
@@ -114,33 +99,17 @@ private:
         serve(piece.connection);
     }
 
-    void await_client(const std::shared_ptr<Descriptor>& listener) {
-        listener->async_wait(Descriptor::wait_read, [this, weak = std::weak_ptr(listener)](error_code error) {
-            const auto open = weak.lock();
-            if (error || !open) return;
-            accept(open->native_handle());
-            await_client(open);
-        });
-    }
-
-    void await_socket(ConnectionId id, Descriptor::wait_type event) {
-        auto& connection = connections_.at(id);
-        if (!connection.awaited.insert(event).second) return;
-        connection.socket.async_wait(event, [this, id, event](error_code error) {
-            if (!connections_.contains(id)) return;
-            if (error) return end(id, error.message());
-            connections_.at(id).awaited.erase(event);
-            serve(id);
+    void await_client(FdWatch& listener) {
+        listener.await_readable([this, &listener] {
+            accept(listener.fd());
+            await_client(listener);
         });
     }
 
     void begin_stage(ConnectionId id, Stage stage, Duration timeout) {
         auto& connection = connections_.at(id);
         connection.stage = stage;
-        connection.timer.expires_after(timeout);
-        connection.timer.async_wait([this, id, stage](error_code error) {
-            if (!error && connections_.contains(id) && connections_.at(id).stage == stage) end(id, "no answer");
-        });
+        connection.timer.start(timeout, [this, id] { end(id, "no answer"); });
     }
 
     void add(ConnectionId id, Fd socket, const IpAddress& address, const std::string& secret) {
@@ -149,21 +118,22 @@ private:
         set_option(socket.get(), SOL_SOCKET, SO_KEEPALIVE, 1);
         set_option(socket.get(), IPPROTO_TCP, TCP_USER_TIMEOUT, kSilenceMs);
         auto& connection = connections_.try_emplace(id, loop_).first->second;
-        error_code error;
-        connection.socket.assign(socket.get(), error);
-        if (error) return end(id, error.message());
-        (void)socket.release();
+        if (const auto watched = connection.socket.open(std::move(socket)); !watched) {
+            end(id, watched.error().code.message());
+            return;
+        }
+
         connection.address = address;
         connection.secret = secret;
         begin_stage(id, Stage::connecting, kConnectTimeout);
-        await_socket(id, Descriptor::wait_write);
+        connection.socket.await_writable([this, id] { serve(id); });
     }
 
     void connect(const wire::Connect& wanted) {
         const auto address = socket_address(wanted.to, wanted.interface);
         Fd socket(::socket(address.storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
         if (!socket || (::connect(socket.get(), address.get(), address.size) != 0 && errno != EINPROGRESS))
-            return report(Closed{wanted.connection, std::generic_category().message(errno)});
+            return link_.send_waiting(Closed{wanted.connection, std::generic_category().message(errno)});
         add(wanted.connection, std::move(socket), wanted.to.address, wanted.secret);
     }
 
@@ -195,13 +165,13 @@ private:
 
     void end(ConnectionId id, std::string why, CloseCause cause = CloseCause::other) {
         if (const auto ended = connections_.extract(id); id % 2 != 0 || ended.mapped().stage == Stage::open)
-            report(Closed{id, std::move(why), cause});
+            link_.send_waiting(Closed{id, std::move(why), cause});
     }
 
     void serve(ConnectionId id) {
         auto& connection = connections_.at(id);
         if (connection.stage == Stage::connecting) {
-            const int fd = connection.socket.native_handle();
+            const int fd = connection.socket.fd();
             int error = 0;
             socklen_t size = sizeof error;
             (void)::getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size);
@@ -215,8 +185,10 @@ private:
         const int error = SSL_get_error(connection.tls.get(), transfer(id, connection));
         const int system_error = errno;
         if (error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE) {
-            if (error == SSL_ERROR_WANT_WRITE || !connection.output.empty()) await_socket(id, Descriptor::wait_write);
-            return await_socket(id, Descriptor::wait_read);
+            const auto go_on = [this, id] { serve(id); };
+            if (error == SSL_ERROR_WANT_WRITE || !connection.output.empty()) connection.socket.await_writable(go_on);
+            connection.socket.await_readable(go_on);
+            return;
         }
         if (error == SSL_ERROR_SYSCALL && system_error != 0)
             return end(id, std::generic_category().message(system_error));
@@ -231,7 +203,8 @@ private:
             if (const int result = SSL_do_handshake(tls); result != 1) return result;
             LVS_ASSERT(SSL_session_reused(tls) == 1);
             connection.stage = Stage::open;
-            report(Opened{id, connection.address, connection.secret});
+            connection.timer.cancel();
+            link_.send_waiting(Opened{id, connection.address, connection.secret});
         }
         for (auto& output = connection.output; !output.empty();) {
             const auto size = std::min(output.size() - connection.sent, wire::kMaxPiece);
@@ -245,26 +218,22 @@ private:
         for (;;) {
             const int result = SSL_read(tls, buffer.data(), static_cast<int>(buffer.size()));
             if (result <= 0) return result;
-            report(Received{id, {buffer.data(), static_cast<std::size_t>(result)}});
+            link_.send_waiting(Received{id, {buffer.data(), static_cast<std::size_t>(result)}});
         }
     }
 
     asio::io_context loop_{1};
-    Descriptor link_{loop_, kLink};
-    asio::steady_timer heartbeat_{loop_};
-    std::vector<std::shared_ptr<Descriptor>> listeners_;  // their handlers have weak pointers
+    DaemonLink<wire::Protocol> link_;
+    FdWatch link_watch_{loop_};
+    Timer heartbeat_{loop_};
+    std::list<FdWatch> listeners_;
     LinkTls tls_;
     std::map<ConnectionId, Connection> connections_;
     ConnectionId last_accepted_ = 0;
 };
 
 Result<void> serve(const WorkerArguments& arguments) {
-    static_cast<void>(close_range(kLink + 1, ~0U, 0));
     if (auto dropped = drop_privileges(arguments.identity, arguments.parent); !dropped) return dropped;
-    std::signal(SIGPIPE, SIG_IGN);  // OpenSSL writes to sockets without MSG_NOSIGNAL
-    // The C library would open the time zone's file when a stranger shows a certificate.
-    setenv("TZ", "UTC0", 1);
-    tzset();
     static LinkProcess process;  // Asio makes its descriptors here; the sandbox would forbid that
     if (auto installed = install_seccomp(Sandbox::link); !installed) return installed;
     process.run();
@@ -274,13 +243,5 @@ Result<void> serve(const WorkerArguments& arguments) {
 }  // namespace
 
 int main(int argc, char** argv) {
-    const auto arguments = parse_worker_arguments(argc, argv);
-    if (!arguments) {
-        std::fprintf(stderr, "lvsd-link is started by lvsd, see lvsd(8)\n");
-        return 2;
-    }
-    const auto served = serve(*arguments);
-    if (!served) std::fprintf(stderr, "lvsd-link: %s\n", lvs::to_string(served.error()).c_str());
-    std::fflush(stderr);
-    _exit(served ? 0 : 1);  // the destructors of static objects might make system calls that the sandbox forbids
+    worker_main("lvsd-link", argc, argv, serve);
 }

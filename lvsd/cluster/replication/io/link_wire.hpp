@@ -9,9 +9,7 @@
 
 namespace lvs::cluster::wire {
 
-inline constexpr std::uint32_t kVersion = 3;
 inline constexpr std::size_t kMaxPiece = 60'000;
-inline constexpr std::size_t kMaxDatagram = kMaxPiece + 1024;
 
 struct Accept {  // closes the listening sockets
     std::vector<std::string> secrets;
@@ -25,15 +23,12 @@ struct Connect {
 };
 using ToLink = std::variant<Accept, Connect, Send, Close, Listen>;
 
-struct Alive {  // the first message, and then once a second
-    std::uint32_t version = kVersion;
-};
-using FromLink = std::variant<Alive, Opened, Received, Closed>;
+using FromLink = std::variant<Opened, Received, Closed>;
 
 struct Rules {
     using Count = std::uint16_t;
     static bool validate(CloseCause cause) { return cause <= CloseCause::last; }
 };
-using LinkCodec = Codec<Rules>;
+using Protocol = WorkerProtocol<ToLink, FromLink, Rules>;
 
 }  // namespace lvs::cluster::wire

@@ -14,7 +14,7 @@
 #include "lvsd/base/io/resolved_path.hpp"
 #include "lvsd/base/io/runtime.hpp"
 #include "lvsd/cluster/replication/io/store_files.hpp"
-#include "lvsd/proxy/io/certificate.hpp"
+#include "lvsd/net/tls/credentials.hpp"
 #include "lvsd/proxy/wire.hpp"
 #include "lvsd/status/problems.hpp"
 
@@ -71,7 +71,7 @@ void CertificateReader::read(const std::string& path, CertificateFiles::File& fi
         file.fault = text.error().context;
     else if (text->size() > proxy::wire::kMaxCertificate)
         file.fault = fmt::format("the file has more than {} bytes", proxy::wire::kMaxCertificate);
-    else if (const auto certificate = proxy::read_certificate(*text))
+    else if (const auto certificate = tls::read_certificate(*text))
         file = {.stamp = file.stamp,
                 .text = *text,
                 .info = certificate->info,

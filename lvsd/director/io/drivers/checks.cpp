@@ -3,7 +3,6 @@
 
 #include <fmt/core.h>
 
-#include "lvsd/base/hash.hpp"
 #include "lvsd/base/io/runtime.hpp"
 #include "lvsd/director/config/host_names.hpp"
 #include "lvsd/director/io/wall_time.hpp"
@@ -12,17 +11,14 @@
 
 namespace lvs::director {
 
-Checks::Checks(asio::io_context& loop, const Options& options, const ipvs::Table& table, metrics::Stats& stats,
-               LoopCallbacks callbacks)
+Checks::Checks(asio::io_context& loop, const Options& options, runner::Runner& runner, const ipvs::Table& table,
+               metrics::Stats& stats, LoopCallbacks callbacks)
     : loop_(loop),
       options_(options),
       table_(table),
       stats_(stats),
       callbacks_(std::move(callbacks)),
-      runner_(loop, {.program = options.runner_path},
-              [this](bool up, const std::string& reason) {
-                  if (!is_stopped_) callbacks_.emit(runner_event(up, reason));
-              }),
+      runner_(runner),
       workers_(loop, {.program = options.checker_path},
                {.on_transition = [this](const checkers::Transition& transition) { on_transition(transition); },
                 .on_status = [this](const checkers::Status& status) { on_status(status); },
@@ -87,7 +83,8 @@ void Checks::reconcile_trials(const std::vector<engine::CheckWanted>& trials, co
 void Checks::carry_out(const LookUp& lookup) {
     const auto& [name, family, is_srv, name_servers] = lookup.key;
     const auto* version = family == Family::ipv4 ? "4" : "6";
-    const auto task = fmt::format("{}/{}/{}/{:x}", is_srv ? "srv" : "host", version, name, hash_of(name_servers));
+    const runner::Key task{runner::Purpose::lookup, fmt::format("{} {} {} {}", name, version, is_srv, name_servers)};
+
     // lvsd-resolver drops its privileges itself.
     runner::Command command{
         .argv = {options_.resolver_path, name, version}, .timeout = kLookupTimeout, .max_output = resolver::kMaxAnswer};
@@ -111,7 +108,9 @@ void Checks::on_transition(const checkers::Transition& transition) {
                                    .weight_percent = transition.weight_percent,
                                    .is_assumed = transition.is_assumed,
                                    .role = role,
-                                   .finding = transition.finding}});
+                                   .finding = transition.finding},
+                                  workers_.find(transition.id)->output,
+                                  transition.latency});
 }
 
 void Checks::on_status(const checkers::Status& status) {
@@ -140,7 +139,8 @@ void Checks::stop_checks() {
     is_stopped_ = true;
     trials_.reset();
     workers_.stop();
-    runner_.stop();
+    for (const auto purpose : {runner::Purpose::check, runner::Purpose::tracker, runner::Purpose::lookup})
+        runner_.cancel(purpose);
 }
 
 }  // namespace lvs::director

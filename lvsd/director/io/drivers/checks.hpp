@@ -24,8 +24,8 @@ namespace lvs::director {
 class Checks final : public CheckDrivers {
 public:
     // `table`: the kernel's, as last read. It outlives this object.
-    Checks(asio::io_context& loop, const Options& options, const ipvs::Table& table, metrics::Stats& stats,
-           LoopCallbacks callbacks);
+    Checks(asio::io_context& loop, const Options& options, runner::Runner& runner, const ipvs::Table& table,
+           metrics::Stats& stats, LoopCallbacks callbacks);
 
     // The first check starts the workers.
     void reconcile_checks(const std::vector<engine::CheckWanted>& checks, const model::Global& global) override;
@@ -50,10 +50,7 @@ private:
     metrics::Stats& stats_;
     LoopCallbacks callbacks_;
     bool is_stopped_ = false;
-    // Checks have their own runner, so a hanging check script delays no notify program or tracker. Its process starts
-    // with the first script, file or lookup. If that process is lost, running scripts give no result, files are watched
-    // anew, and servers keep their health.
-    runner::Runner runner_;  // outlives the workers
+    runner::Runner& runner_;
     checkers::WorkerClient workers_;
     std::optional<checkers::WorkerClient> trials_;
     CheckerStatus status_;

@@ -6,7 +6,9 @@
 namespace lvs::director {
 
 void ClaimRunner::reconcile(const ClaimRuns& runs) {
-    const auto key_of = [](ClaimId id) { return "claim/" + std::to_string(std::to_underlying(id)); };
+    const auto key_of = [](ClaimId id) {
+        return runner::Key{runner::Purpose::claim, std::to_string(std::to_underlying(id))};
+    };
     const auto before = std::exchange(begun_, {});
     for (const auto id : before)
         if (!runs.contains(id)) runner_.cancel(key_of(id));

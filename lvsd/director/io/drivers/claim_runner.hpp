@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Runs Desired::claims. It has a runner of its own, so no other script delays a claim. Thread: the loop.
+// Runs Desired::claims. Thread: the loop.
 #pragma once
 
 #include <functional>
@@ -15,14 +15,14 @@ namespace lvs::director {
 
 class ClaimRunner {
 public:
-    ClaimRunner(asio::io_context& loop, std::string runner_path, std::function<void(ClaimEnded)> on_end)
-        : on_end_(std::move(on_end)), runner_(loop, {.program = std::move(runner_path)}) {}
+    ClaimRunner(runner::Runner& runner, std::function<void(ClaimEnded)> on_end)
+        : runner_(runner), on_end_(std::move(on_end)) {}
     void reconcile(const ClaimRuns& runs);
-    void stop() { runner_.stop(); }
+    void stop() { runner_.cancel(runner::Purpose::claim); }
 
 private:
+    runner::Runner& runner_;
     std::function<void(ClaimEnded)> on_end_;
-    runner::Runner runner_;  // its process starts with the first claim
     std::set<ClaimId> begun_;
 };
 

@@ -123,13 +123,8 @@ std::string notify_key(const Event& event) {
 
 // ---- running commands -------------------------------------------------------------------------------------
 
-Notifier::Notifier(asio::io_context& loop, std::string runner_path, metrics::Stats::Notify& stats, Emit emit,
-                   std::size_t max_waiting)
-    : loop_(loop),
-      runner_path_(std::move(runner_path)),
-      max_waiting_(max_waiting),
-      stats_(stats),
-      emit_(std::move(emit)) {}
+Notifier::Notifier(asio::io_context& loop, runner::Runner& runner, metrics::Stats::Notify& stats, Emit emit)
+    : runner_(runner), stats_(stats), emit_(std::move(emit)), idle_timer_(loop) {}
 
 void Notifier::configure(const model::Config& config) {
     plan_ = NotifyPlan(config, or_nobody(config.notify.user));
@@ -143,25 +138,23 @@ void Notifier::on_event(const Event& event) {
 }
 
 void Notifier::run(const Event& event, runner::Command command) {
-    if (!runner_)
-        runner_ = std::make_unique<runner::Runner>(
-            loop_, runner::Runner::Options{.program = runner_path_, .max_waiting = max_waiting_});
-    ++under_way_;
     const std::pair key(command.argv, event.name());
-    runner_->run(notify_key(event), std::move(command), [this, sequence = event.sequence, key](const CommandEnd& end) {
-        const auto& program = key.first.front();
+    const auto done = [this, sequence = event.sequence, key](const CommandEnd& end) {
         if (end.is_success())
             failures_.erase(key);
         else
             failures_[key] = fmt::format("the program for the event {} {}", key.second, to_string(end));
-        on_end(sequence, program, end);
-    });
-    stats_.waiting = runner_->waiting();
+        on_end(sequence, key.first.front(), end);
+    };
+
+    ++under_way_;
+    runner_.run({runner::Purpose::notify, notify_key(event)}, std::move(command), done);
+    stats_.waiting = runner_.waiting(runner::Purpose::notify);
 }
 
 void Notifier::on_end(std::uint64_t sequence, const std::string& program, const CommandEnd& end) {
     --under_way_;
-    stats_.waiting = runner_->waiting();
+    stats_.waiting = runner_.waiting(runner::Purpose::notify);
     if (end.how == CommandEnd::How::not_started && end.number == ENOBUFS) return on_lost();
     ++stats_.runs[word(end.how, end.is_success())];
     if (lost_since_report_ != 0 && stats_.waiting == 0)
@@ -184,15 +177,16 @@ void Notifier::on_lost() {
 }
 
 void Notifier::when_idle(std::function<void()> done) {
-    idle_timer_.expires_after(kScriptsPoll);
-    idle_timer_.async_wait([this, done = std::move(done)](error_code error) {
-        if (error) return;
-        is_idle() ? done() : when_idle(done);
+    idle_timer_.start(kScriptsPoll, [this, done = std::move(done)] {
+        if (is_idle())
+            done();
+        else
+            when_idle(done);
     });
 }
 
 void Notifier::stop() {
-    if (runner_) runner_->stop();
+    runner_.cancel(runner::Purpose::notify);
     under_way_ = 0;
 }
 

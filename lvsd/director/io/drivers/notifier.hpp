@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "lvsd/api/metrics/metrics.hpp"
-#include "lvsd/base/io/asio.hpp"
+#include "lvsd/base/io/timer.hpp"
 #include "lvsd/base/runner/io/client.hpp"
 #include "lvsd/config/model/model.hpp"
 #include "lvsd/status/events.hpp"
@@ -57,11 +57,8 @@ private:
 
 class Notifier {
 public:
-    static constexpr std::size_t kMaxWaiting = 1024;
-
     using Emit = std::function<void(events::Event)>;
-    Notifier(asio::io_context& loop, std::string runner_path, metrics::Stats::Notify& stats, Emit emit,
-             std::size_t max_waiting = kMaxWaiting);
+    Notifier(asio::io_context& loop, runner::Runner& runner, metrics::Stats::Notify& stats, Emit emit);
 
     void configure(const model::Config& config);  // queued commands keep their old settings
     void on_event(const events::Event& event);
@@ -77,17 +74,14 @@ private:
     void on_end(std::uint64_t sequence, const std::string& program, const runner::CommandEnd& end);
     void on_lost();
 
-    asio::io_context& loop_;
-    std::string runner_path_;
-    std::size_t max_waiting_;
+    runner::Runner& runner_;
     metrics::Stats::Notify& stats_;
     Emit emit_;
     NotifyPlan plan_;
     std::map<std::pair<std::vector<std::string>, std::string_view>, std::string> failures_;  // by command and event
-    std::unique_ptr<runner::Runner> runner_;                                                 // made when first needed
     std::size_t under_way_ = 0;  // given to the runner, not ended
     std::uint64_t lost_since_report_ = 0;
-    asio::steady_timer idle_timer_{loop_};
+    Timer idle_timer_;
 };
 
 }  // namespace lvs::director

@@ -7,9 +7,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "lvsd/base/io/route.hpp"
 #include "lvsd/director/health/self_check.hpp"
-#include "lvsd/director/io/drivers/notifier.hpp"
 #include "lvsd/host/preflight/io/host_facts.hpp"
 
 namespace lvs::director {
@@ -35,14 +33,9 @@ model::TrackerResult read_tracked_interface(const model::Tracker& tracker) {
     return {false, fmt::format("interface {} does not have {}", name, to_string(*tracker.address))};
 }
 
-std::string trial_key(const model::Tracker& tracker) {
-    return "trial/" + tracker.name;
-}
-
 }  // namespace
 
-Routers::Routers(asio::io_context& loop, std::string runner_path, Callbacks callbacks)
-    : loop_(loop), runner_path_(std::move(runner_path)), callbacks_(std::move(callbacks)) {}
+Routers::Routers(asio::io_context& loop, Callbacks callbacks) : loop_(loop), callbacks_(std::move(callbacks)) {}
 
 Result<void> Routers::start(vrrp::Roles& roles) {
     vrrp_.emplace(vrrp::VrrpServiceOptions{.roles = &roles, .heartbeat = &heartbeat_});
@@ -51,14 +44,14 @@ Result<void> Routers::start(vrrp::Roles& roles) {
         return fail_in("start the virtual routers", started.error());
     }
     if (grants_) vrrp_->set_grants(grants_);
-    events_.emplace(loop_, ::dup(vrrp_->event_fd()));
+
+    if (auto watched = events_.borrow(vrrp_->event_fd()); !watched) return watched;
     watch_events();
     return {};
 }
 
 void Routers::watch_events() {
-    events_->async_wait(asio::posix::stream_descriptor::wait_read, [this](error_code error) {
-        if (error) return;
+    events_.await_readable([this] {
         for (const auto& event : vrrp_->drain()) {
             neighbors_.on_event(event);
             callbacks_.on_event(event);
@@ -80,20 +73,20 @@ Result<void> Routers::reconcile(const DesiredRouters& desired, const Results& re
     if (auto applied = vrrp_->apply(config, desired.held, {{kBalancing, results.at(kBalancing).good}}); !applied)
         return applied;
     members_.clear();  // a new router has none
-    script_failures_.clear();
-    route_failures_.clear();
-    global_ = config.global;
-    if (!trackers_) make_trackers();
     set_results(desired, results);
-    trackers_->configure(config.trackers);
     return {};
 }
 
 void Routers::set_results(const DesiredRouters& desired, const Results& results) {
-    for (const auto& tracker : desired.config.trackers)
-        if (const auto result = results.find(tracker.name); vrrp_ && result != results.end())
-            tracker.name == kBalancing ? vrrp_->set_tracker(kBalancing, result->second.good)
-                                       : on_result(tracker, result->second);
+    if (!vrrp_) return;
+
+    for (const auto& tracker : desired.config.trackers) {
+        const auto result = results.find(tracker.name);
+        if (result == results.end()) continue;
+
+        vrrp_->set_tracker(tracker.name, result->second.good);
+        if (tracker.name != kBalancing) report(tracker, result->second);
+    }
 }
 
 void Routers::send_garp(const std::string& router) {
@@ -135,94 +128,25 @@ void Routers::stop() {
         for (const auto& event : vrrp_->drain())
             callbacks_.on_event(event);
     }
-    if (trackers_) trackers_->stop();
-    reconcile_trials({});
-    if (runner_) runner_->stop();
-    if (events_) events_->close();
+    events_.close();
 }
 
 // ---- trackers -----------------------------------------------------------------------------------------------
 
-void Routers::make_trackers() {
-    trackers_.emplace(
-        loop_,
-        [this](const model::Tracker& tracker, const model::TrackerResult& result) { on_result(tracker, result); },
-        [this](const model::Tracker& tracker, TrackerSources::Done done) {
-            const bool is_route = tracker.kind == model::TrackerKind::route;
-            const auto ended = [this, is_route, name = tracker.name, done = std::move(done)](const Outcome& outcome) {
-                auto& failures = is_route ? route_failures_ : script_failures_;
-                failures.erase(name);
-                if (!outcome) failures[name] = outcome.error();
-                done(outcome ? std::optional(*outcome) : std::nullopt);
-            };
-            if (is_route) return search_route(tracker, ended);
-            run_script("tracker/" + tracker.name, tracker, global_, ended);
-        });
-}
-
-// A tracker that lvsd cannot run fails its trial, also with `invert`.
-void Routers::make_trial_sources() {
-    trial_sources_.emplace(
-        loop_,
-        [this](const model::Tracker& tracker, const model::TrackerResult& result) {
-            for (const auto& [id, tried] : trials_.trackers)
-                if (tried == tracker) callbacks_.on_trial({id, {result.good, result.why}});
-        },
-        [this](const model::Tracker& tracker, TrackerSources::Done done) {
-            const auto ended = [invert = tracker.invert, done = std::move(done)](const Outcome& outcome) {
-                done(outcome ? *outcome : model::TrackerResult{invert, outcome.error()});
-            };
-            if (tracker.kind == model::TrackerKind::route) return search_route(tracker, ended);
-            run_script(trial_key(tracker), tracker, trials_.global, ended);
-        });
-}
-
-void Routers::reconcile_trials(const TrackerTrials& trials) {
-    if (!trial_sources_) make_trial_sources();
-    for (const auto& [id, tracker] : trials_.trackers)
-        if (runner_) runner_->cancel(trial_key(tracker));
-    trials_ = trials;
-    std::vector<model::Tracker> trackers;
-    for (const auto& [id, tracker] : trials_.trackers) {
-        trackers.push_back(tracker);
-        if (tracker.kind != model::TrackerKind::interface) continue;
+void Routers::reconcile_trials(const InterfaceTrials& trials) {
+    for (const auto& [id, tracker] : trials) {
         const auto result = read_tracked_interface(tracker);
         callbacks_.on_trial({id, {result.good, result.why}});
     }
-    trial_sources_->configure(trackers);
 }
 
-void Routers::on_result(const model::Tracker& tracker, const model::TrackerResult& result) {
-    vrrp_->set_tracker(tracker.name, result.good);
-    const auto [told, is_new] = reported_.try_emplace(tracker.name, !tracker.invert);  // no event if it starts as up
-    if (std::exchange(told->second, result.good) != result.good) callbacks_.on_tracker(tracker, result);
-}
+// A tracker that starts as up has no event.
+void Routers::report(const model::Tracker& tracker, const model::TrackerResult& result) {
+    auto& was_good = reported_.try_emplace(tracker.name, !tracker.invert).first->second;
+    if (was_good == result.good) return;
 
-void Routers::search_route(const model::Tracker& tracker, Ended ended) {
-    const auto on_answer = [tracker, ended = std::move(ended)](const Result<bool>& found) {
-        if (!found) return ended(std::unexpected(to_string(found.error())));
-        const auto why = fmt::format("table {} has no usable route to {}", tracker.table, to_string(tracker.route));
-        ended(model::TrackerResult{.good = *found, .why = *found ? "" : why});
-    };
-    route_thread_.run([to = tracker.route, table = tracker.table] { return has_route(to, table); }, on_answer);
-}
-
-// A reload does not cancel a running script. If its tracker is gone by then, the result is ignored.
-void Routers::run_script(const std::string& key, const model::Tracker& tracker, const model::Global& global,
-                         Ended ended) {
-    if (!runner_) runner_ = std::make_unique<runner::Runner>(loop_, runner::Runner::Options{.program = runner_path_});
-    const auto& user = tracker.user.empty() ? global.checker_user : tracker.user;
-    runner::Command command{.argv = tracker.script, .user = or_nobody(user), .timeout = tracker.timeout};
-    command.is_sandboxed = global.script_sandbox;
-    runner_->run(key, std::move(command),
-                 [name = tracker.name, ended = std::move(ended)](const runner::CommandEnd& end) {
-                     if (end.is_own_fault())
-                         return ended(std::unexpected("the script of " + name + " " + to_string(end)));
-                     ended(model::TrackerResult{.good = end.is_success(),
-                                                .why = end.is_success() ? "" : "the script " + to_string(end),
-                                                .output = end.output + end.errors,
-                                                .took = end.took});
-                 });
+    was_good = result.good;
+    callbacks_.on_tracker(tracker, result);
 }
 
 }  // namespace lvs::director

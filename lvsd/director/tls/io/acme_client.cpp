@@ -8,26 +8,24 @@ namespace lvs::director {
 void AcmeClient::start(const AcmeJob& job) {
     const auto serial = job.serial;
     auto& process = running_[serial].process;
-    const auto on_message = [this, serial](std::span<const std::uint8_t> bytes) -> Result<void> {
-        auto report = acme::decode_report(bytes);
-        if (!report) return std::unexpected(report.error());
-        if (!std::holds_alternative<acme::Alive>(*report)) on_report_({serial, *std::move(report)});
-        return {};
-    };
-    process = std::make_unique<Supervisor>(
-        loop_,
-        Supervisor::Program{.path = program_,
-                            .arguments = {"--user", "lvsd-acme", job.ca_file},
-                            .name = "ACME client",
-                            .silence = std::chrono::seconds(10),
-                            .grace = std::chrono::milliseconds(200)},
-        Supervisor::Callbacks{.on_hello = on_message,
-                              .on_ready = [&process, order = job.order] { process->send(acme::encode(order)); },
-                              .on_message = on_message,
-                              .on_lost =
-                                  [this, serial](const std::string& reason) {
-                                      on_report_({serial, acme::Failed{reason}});
-                                  }});
+
+    Supervisor::Program program{.path = program_,
+                                .arguments = {"--user", "lvsd-acme", job.ca_file},
+                                .name = "ACME client",
+                                .silence = std::chrono::seconds(10),
+                                .grace = std::chrono::milliseconds(200)};
+    Worker<acme::Protocol>::Callbacks callbacks{.on_ready = [&process, order = job.order] { process->send(order); },
+                                                .on_report =
+                                                    [this, serial](acme::Report& report) {
+                                                        on_report_({serial, std::move(report)});
+                                                        return Result<void>();
+                                                    },
+                                                .on_lost =
+                                                    [this, serial](const std::string& reason) {
+                                                        on_report_({serial, acme::Failed{reason}});
+                                                    }};
+
+    process = std::make_unique<Worker<acme::Protocol>>(loop_, std::move(program), std::move(callbacks));
     process->start();
 }
 
@@ -40,7 +38,7 @@ void AcmeClient::reconcile(const std::vector<AcmeJob>& jobs) {
     for (const auto& job : jobs) {
         if (!running_.contains(job.serial)) start(job);
         for (auto& running = running_.at(job.serial); running.approved < job.approved; ++running.approved)
-            running.process->send(acme::encode(acme::Proceed{}));
+            running.process->send(acme::Proceed{});
     }
 }
 

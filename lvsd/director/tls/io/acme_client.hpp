@@ -7,7 +7,7 @@
 #include <map>
 #include <memory>
 
-#include "lvsd/base/io/supervisor.hpp"
+#include "lvsd/base/io/worker.hpp"
 #include "lvsd/director/tls/acme_orders.hpp"
 
 namespace lvs::director {
@@ -20,7 +20,7 @@ public:
 
 private:
     struct Running {
-        std::unique_ptr<Supervisor> process;
+        std::unique_ptr<Worker<acme::Protocol>> process;
         std::uint32_t approved = 0;
     };
     void start(const AcmeJob& job);

@@ -20,7 +20,6 @@
 namespace lvs::warden {
 namespace {
 
-constexpr int kLinkToLvsd = 3;  // see Supervisor
 constexpr Duration kSuccessorPoll = std::chrono::milliseconds(50);
 
 // `parent` may still hold the name while it dies. The warden gets another parent only after that.
@@ -55,7 +54,7 @@ bool clear(const WardenConfig& config) {
 }
 
 void answer(std::uint8_t message) {
-    (void)::send(kLinkToLvsd, &message, 1, MSG_DONTWAIT | MSG_NOSIGNAL);
+    (void)::send(kLinkFd, &message, 1, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
 // Returns when lvsd has closed the link.
@@ -64,7 +63,7 @@ void watch_lvsd(const WardenConfig& config, InterimVrrp& interim) {
     bool has_lapsed = false;
     answer(kAlive);
     for (;;) {
-        pollfd link{.fd = kLinkToLvsd, .events = POLLIN, .revents = 0};
+        pollfd link{.fd = kLinkFd, .events = POLLIN, .revents = 0};
         const int ready = ::poll(&link, 1, has_lapsed ? -1 : milliseconds_of(timeout));
         if (ready == 0) {
             has_lapsed = true;
@@ -73,7 +72,7 @@ void watch_lvsd(const WardenConfig& config, InterimVrrp& interim) {
         if (ready <= 0) continue;
         std::uint8_t message = 0;
         std::vector<Fd> fds;
-        if (receive_message(kLinkToLvsd, {&message, 1}, fds) <= 0) return;
+        if (receive_message(kLinkFd, {&message, 1}, fds) <= 0) return;
         if (message != kAlive) interim.take(message, std::move(fds));
         answer(std::exchange(has_lapsed, false) ? kLapsed : kAlive);
     }

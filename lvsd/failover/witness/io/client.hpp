@@ -1,34 +1,28 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // lvsd's end of lvsd-witness. It runs the process while the configuration has a witness, and replaces it when the settings
-// or their files change. It looks up the names in the URLs every 30 s; a lookup that fails changes nothing.
-//
-// Owner: director::LinkIo. Thread: the loop.
+// or their files change. Thread: the loop.
 #pragma once
 
 #include <functional>
 #include <map>
 #include <optional>
-#include <span>
 #include <string>
 
-#include "lvsd/base/io/supervisor.hpp"
-#include "lvsd/base/runner/io/client.hpp"
-#include "lvsd/config/model/host_addresses.hpp"
-#include "lvsd/config/model/model.hpp"
+#include "lvsd/base/io/worker.hpp"
 #include "lvsd/failover/witness/exchange.hpp"
+#include "lvsd/failover/witness/io/wire.hpp"
 
 namespace lvs::witness {
 
-// The error in the PEM files of these settings, as a sentence that names the key; empty: they are valid.
-[[nodiscard]] std::string credential_fault(const model::Witness& settings);
-
 class Client {
 public:
-    // lvsd-runner and lvsd-resolver are in the folder of `program`. The loop calls `on_answer`, never a function below.
+    // The loop calls `on_answer`, never a function below.
     Client(asio::io_context& loop, std::string program, std::function<void(Answer)> on_answer);
 
-    void configure(const model::Config& config);
+    void configure(const std::optional<model::Witness>& settings);
+    // Sets the addresses of the host names in the URLs. A member of etcd whose name has none is not asked.
+    void set_hosts(const HostAddresses& hosts);
     // One at a time: a request that still waits for its answer gets none.
     void send(Request request);
     // No answer follows. With `revoke` it has the last lease revoked, and blocks for at most 0.5 s.
@@ -38,30 +32,25 @@ private:
     void start_process();
     void kill_process();
     void on_ready();
-    [[nodiscard]] Result<void> on_message(std::span<const std::uint8_t> bytes);
+    void on_lost(const std::string& reason);
+    [[nodiscard]] Result<void> on_report(const wire::Report& report);
+    void send_hosts();
     void send_pending();
     void fail_after(Duration pause, std::string reason);
     void answer_after(Duration pause, Answer answer);
-    void resolve_names();
-    void resolve(const model::HostKey& key);
-    [[nodiscard]] Addresses addresses_of(const std::string& name) const;
 
     asio::io_context& loop_;
     std::string program_;
     std::function<void(Answer)> on_answer_;
     std::optional<model::Witness> settings_;
-    std::optional<Supervisor> process_;
+    HostAddresses hosts_;
+    std::optional<Worker<wire::Protocol>> process_;
     std::string loss_;  // why no process is ready
 
     std::optional<Request> pending_;
     std::optional<std::uint64_t> in_process_;  // the serial that the process works on; `pending_` may be a later one
     LeaseId last_lease_ = 0;
-    asio::steady_timer timeout_;
-
-    std::optional<runner::Runner> lookups_;
-    std::map<model::HostKey, Addresses> hosts_;
-    Time next_refresh_{};
-    asio::steady_timer lookup_timer_;
+    Timer answer_timer_{loop_};
 };
 
 }  // namespace lvs::witness

@@ -6,12 +6,11 @@
 #include <poll.h>
 
 #include <array>
-#include <boost/beast/http/parser.hpp>
-#include <boost/beast/http/string_body.hpp>
 #include <cerrno>
 
 #include "lvsd/base/io/clock.hpp"
 #include "lvsd/base/io/socket_address.hpp"
+#include "lvsd/net/http/http1_parser.hpp"
 
 namespace lvs::witness {
 namespace {
@@ -30,7 +29,6 @@ Connection::Connection(const model::Witness& settings, model::EtcdUrl url) : url
     tls_settings_.ca = settings.ca;
     tls_settings_.certificate = settings.certificate;
     tls_settings_.key = settings.key;
-    if (url_.has_tls && !settings.ca.text) contexts_.read_system_authorities();
 }
 
 void Connection::close() {
@@ -76,7 +74,7 @@ OrReason<std::size_t> Connection::transfer(Direction direction, std::span<char> 
                                      : SSL_write_ex(tls_.get(), bytes.data(), bytes.size(), &size);
             if (result == 1) return size;
             const int error = SSL_get_error(tls_.get(), result);
-            if (error == SSL_ERROR_SSL) return std::unexpected(std::string(proxy::handshake_fault(tls_.get())));
+            if (error == SSL_ERROR_SSL) return std::unexpected(std::string(tls::handshake_fault(tls_.get())));
             ERR_clear_error();
             if (error != SSL_ERROR_WANT_READ && error != SSL_ERROR_WANT_WRITE) return std::unexpected(kClosed);
             awaited = error == SSL_ERROR_WANT_READ ? Direction::in : Direction::out;
@@ -92,25 +90,32 @@ OrReason<std::size_t> Connection::transfer(Direction direction, std::span<char> 
 }
 
 OrReason<Connection::Response> Connection::receive() {
-    namespace http = boost::beast::http;
-    http::response_parser<http::string_body> parser;
-    parser.body_limit(kMaxResponse);
-    std::string unread;
+    http::Http1Parser parser(http::Http1Parser::Reads::responses, http::kResponseLimits);
+    Response response;
+    bool server_closes = false;
+
     std::array<char, 16384> piece{};
-    for (std::size_t total = 0; !parser.is_done();) {
+    for (std::size_t total = 0; total <= kMaxResponse;) {
         const auto size = transfer(Direction::in, piece);
         if (!size) return std::unexpected(size.error());
         total += *size;
-        unread.append(piece.data(), *size);
-        boost::system::error_code error;
-        while (!error && !unread.empty() && !parser.is_done())
-            unread.erase(0, parser.put(boost::asio::buffer(unread), error));
-        if (total > kMaxResponse || error == http::error::body_limit)
-            return std::unexpected("the response has more than 1 MiB");
-        if (error && error != http::error::need_more) return std::unexpected("the response is not HTTP");
+
+        std::string_view unread(piece.data(), *size);
+        while (const auto message = parser.next(unread)) {
+            if (const auto* head = http::head_of(*message)) {
+                response.status = static_cast<unsigned>(head->status);
+                server_closes = head->closes;
+            } else if (const auto* data = std::get_if<http::Data>(&*message)) {
+                response.body += data->bytes;
+            } else if (std::holds_alternative<http::Reset>(*message)) {
+                return std::unexpected("the response is not HTTP");
+            } else if (std::holds_alternative<http::End>(*message)) {
+                if (server_closes || parser.is_doubtful() || !unread.empty()) close();
+                return response;
+            }
+        }
     }
-    if (!parser.keep_alive() || !unread.empty()) close();
-    return Response{parser.get().result_int(), std::move(parser.get().body())};
+    return std::unexpected("the response has more than 1 MiB");
 }
 
 OrReason<Connection::Response> Connection::post(const IpAddress& address, const Call& call, const std::string& token,

@@ -11,7 +11,7 @@
 #include "lvsd/base/io/fd.hpp"
 #include "lvsd/config/model/witness.hpp"
 #include "lvsd/failover/witness/io/gateway.hpp"
-#include "lvsd/proxy/io/server_tls.hpp"
+#include "lvsd/net/tls/io/connector.hpp"
 
 namespace lvs::witness {
 
@@ -22,7 +22,6 @@ public:
         std::string body{};  // at most 1 MiB
     };
 
-    // Reads the authorities of the system, so call it before the sandbox closes.
     Connection(const model::Witness& settings, model::EtcdUrl url);
 
     // Connects to `address` unless the connection is open. `token` may be empty. After a failure, call close().
@@ -39,7 +38,7 @@ private:
 
     model::EtcdUrl url_;
     model::ServerTls tls_settings_;
-    proxy::ServerTlsContexts contexts_;
+    tls::Connector contexts_;
     Fd socket_;
     TlsConnection tls_;
     Time deadline_{};

@@ -14,70 +14,54 @@
 #include <cstdlib>
 #include <ctime>
 
+#include "lvsd/base/io/daemon_link.hpp"
 #include "lvsd/base/io/sandbox.hpp"
 #include "lvsd/failover/witness/io/etcd.hpp"
 
 namespace lvs::witness {
 namespace {
 
-constexpr int kLink = 3;
-constexpr int kAliveMs = 1000;
 constexpr Duration kJobTimeout = kTimeout - std::chrono::milliseconds(200);  // so that lvsd learns the reason
 
-void send_report(const wire::Report& report) {
-    const auto bytes = wire::WitnessCodec::encode(report);
-    if (bytes.size() > wire::kMaxReport)
-        return send_report(wire::Failed{std::get<wire::Done>(report).serial,
-                                        "the keys in etcd are too large; give each cluster a `prefix` of its own"});
-    static_cast<void>(::send(kLink, bytes.data(), bytes.size(), MSG_NOSIGNAL));
+wire::Report report_on(const Request& request, const OrReason<View>& view) {
+    if (!view) return wire::Failed{request.serial, wire::printable(view.error())};
+
+    const wire::Report done = wire::Done{request.serial, *view};
+    if (wire::Protocol::encode(done).size() <= framing::kMaxReport) return done;
+    return wire::Failed{request.serial, "the keys in etcd are too large; give each cluster a `prefix` of its own"};
 }
 
-// Nothing: lvsd has closed the link.
-std::optional<wire::Command> receive_command() {
-    static std::vector<std::uint8_t> buffer(wire::kMaxCommand);
-    pollfd link{kLink, POLLIN, 0};
-    while (::poll(&link, 1, kAliveMs) == 0)
-        send_report(wire::Alive{});
-    auto size = ::recv(kLink, buffer.data(), buffer.size(), 0);
-    // If lvsd has left a report unread, this error comes before its last command.
-    if (size < 0 && errno == ECONNRESET) size = ::recv(kLink, buffer.data(), buffer.size(), 0);
-    if (size <= 0) return std::nullopt;
-    auto command = wire::WitnessCodec::decode<wire::Command>({buffer.data(), static_cast<std::size_t>(size)}, "");
-    LVS_ASSERT(command.has_value());
-    return *std::move(command);
-}
-
-void serve(Etcd& etcd) {
+void serve(DaemonLink<wire::Protocol>& link, Etcd& etcd) {
     std::optional<LeaseId> last_lease;
-    while (const auto command = receive_command()) {
-        if (const auto* host = std::get_if<wire::Host>(&*command)) {
+    while (const auto received = link.receive_waiting()) {
+        const auto* command = &received->command;
+        if (const auto* host = std::get_if<wire::Host>(command)) {
             etcd.set_addresses(*host);
-        } else if (const auto* revoke = std::get_if<wire::Revoke>(&*command)) {
+        } else if (const auto* revoke = std::get_if<wire::Revoke>(command)) {
             static_cast<void>(etcd.run(wire::Revoke{last_lease.value_or(revoke->lease)}, kJobTimeout));
-        } else if (const auto* request = std::get_if<Request>(&*command)) {
-            if (const auto view = etcd.run(*request, kJobTimeout)) {
-                last_lease = view->lease;
-                send_report(wire::Done{request->serial, *view});
-            } else {
-                send_report(wire::Failed{request->serial, wire::printable(view.error())});
-            }
+        } else if (const auto* request = std::get_if<Request>(command)) {
+            const auto view = etcd.run(*request, kJobTimeout);
+            if (view) last_lease = view->lease;
+            link.send_waiting(report_on(*request, view));
         }
     }
 }
 
 Result<void> confine_and_serve(const WorkerArguments& arguments) {
     if (auto dropped = drop_privileges(arguments.identity, arguments.parent); !dropped) return dropped;
-    std::signal(SIGPIPE, SIG_IGN);  // OpenSSL writes to sockets without MSG_NOSIGNAL
-    // The C library would open files: that of the time zone for a certificate, and some of /proc for a thread's own heap.
-    setenv("TZ", "UTC0", 1);
-    tzset();
-    mallopt(M_ARENA_MAX, 1);
-    send_report(wire::Alive{});
-    const auto settings = receive_command();
-    if (!settings) return {};
-    static Etcd etcd(std::get<model::Witness>(*settings));
+    mallopt(M_ARENA_MAX, 1);  // the C library would open files of /proc for a thread's own heap
+
+    DaemonLink<wire::Protocol> link;
+    link.send_hello();
+    const auto received = link.receive_waiting();
+    if (!received) return {};
+
+    const auto& settings = std::get<model::Witness>(received->command);
+    if (!settings.ca.text) tls::read_system_authorities();
+    static Etcd etcd(settings);
+
     if (auto installed = install_seccomp(Sandbox::link); !installed) return installed;
-    serve(etcd);
+    serve(link, etcd);
     return {};
 }
 
@@ -85,12 +69,5 @@ Result<void> confine_and_serve(const WorkerArguments& arguments) {
 }  // namespace lvs::witness
 
 int main(int argc, char** argv) {
-    const auto arguments = lvs::parse_worker_arguments(argc, argv);
-    if (!arguments) {
-        std::fprintf(stderr, "lvsd-witness is started by lvsd, see lvsd(8)\n");
-        return 2;
-    }
-    const auto served = lvs::witness::confine_and_serve(*arguments);
-    if (!served) std::fprintf(stderr, "lvsd-witness: %s\n", lvs::to_string(served.error()).c_str());
-    _exit(served ? 0 : 1);  // the threads still run
+    lvs::worker_main("lvsd-witness", argc, argv, lvs::witness::confine_and_serve);
 }

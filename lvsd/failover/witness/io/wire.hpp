@@ -13,10 +13,7 @@
 
 namespace lvs::witness::wire {
 
-inline constexpr std::uint32_t kVersion = 2;
-inline constexpr std::size_t kMaxCommand = 128'000;  // bytes; the settings have three files of 32 KiB
-inline constexpr std::size_t kMaxReport = 96'000;    // bytes
-inline constexpr std::size_t kMaxText = 500;         // bytes of a name or a reason
+inline constexpr std::size_t kMaxText = 500;  // bytes of a name or a reason
 
 // Printable ASCII of at most kMaxText bytes.
 [[nodiscard]] inline std::string printable(std::string_view text) {
@@ -35,9 +32,6 @@ struct Revoke {
 };
 using Command = std::variant<model::Witness, Host, Request, Revoke>;  // the settings come first, and only once
 
-struct Alive {  // the first message, and then after each idle second
-    std::uint32_t version = kVersion;
-};
 struct Done {
     std::uint64_t serial = 0;
     View view;
@@ -46,22 +40,13 @@ struct Failed {
     std::uint64_t serial = 0;
     std::string reason;
 };
-using Report = std::variant<Alive, Done, Failed>;
+using Report = std::variant<Done, Failed>;
 
 struct Rules {
     using Count = std::uint32_t;
-    static bool validate(const Alive& alive) { return alive.version == kVersion; }
     static bool validate(const Failed& failed) { return failed.reason == printable(failed.reason); }
     static bool validate(const View& view) {
         return std::ranges::all_of(view.records, [](const Record& each) { return each.name == printable(each.name); });
-    }
-    static void write(WireWriter& out, const FileText& file) {
-        out.text(file.path);
-        if (!file.path.empty()) out.text(*file.text);
-    }
-    static void read(WireReader& in, FileText& file) {
-        file.path = in.text();
-        if (!file.path.empty()) file.text = std::make_shared<const std::string>(in.text());
     }
     static void write(WireWriter& out, const Addresses& addresses) {
         out.number(static_cast<Count>(addresses.size()));
@@ -73,6 +58,6 @@ struct Rules {
             addresses.insert(in.address());
     }
 };
-using WitnessCodec = Codec<Rules>;
+using Protocol = WorkerProtocol<Command, Report, Rules>;
 
 }  // namespace lvs::witness::wire

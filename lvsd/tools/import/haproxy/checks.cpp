@@ -231,6 +231,8 @@ model::Check check_of(const Server& server, const Proxy& backend, const CheckSte
     if (steps.address) out.address = steps.address;
     if (steps.uses_tls || (steps.follows_server && server.checks_tls.value_or(server.tls.is_on && is_like_traffic)))
         add_check_tls(server, steps.sni, out, scope);
+    else if (server.tls.is_on && is_among(out.kind, "tcp http redis ldap smtp"))
+        out.params["tls"] = false;  // otherwise the check would take the TLS of the traffic
     using enum model::ProxyProtocol;
     auto header = steps.follows_server && is_like_traffic ? server.proxy_protocol : off;
     if (steps.sends_proxy || (steps.follows_server && server.checks_proxy))

@@ -17,8 +17,8 @@
 #include "lvsd/base/io/read_script.hpp"
 #include "lvsd/base/io/resolved_path.hpp"
 #include "lvsd/config/model/model.hpp"
+#include "lvsd/net/tls/io/connector.hpp"
 #include "lvsd/proxy/io/certificate.hpp"
-#include "lvsd/proxy/io/server_tls.hpp"
 #include "lvsd/tools/import/import.hpp"
 
 namespace lvs::import_from {
@@ -108,7 +108,7 @@ std::vector<std::string> tls_faults(const model::VirtualService& service) {
             out.push_back("no certificate can be read from " + pattern + "; put one there");
     }
     if (const auto text = read(service.tls.client_ca.path))
-        if (const auto added = proxy::add_authorities(proxy::TrustStore(X509_STORE_new()).get(), *text); !added)
+        if (const auto added = tls::validate_authorities(*text); !added)
             out.push_back("lvsd refuses the file of `client_ca`: " + added.error().context);
     std::vector<model::ServerTls> all{service.route_settings.tls};
     for (const auto& route : service.routes)
@@ -117,7 +117,8 @@ std::vector<std::string> tls_faults(const model::VirtualService& service) {
         for (auto* file : {&tls.ca, &tls.certificate})
             if (const auto text = read(file->path)) file->text = std::make_shared<const std::string>(*text);
         if (!tls.ca.text && !tls.certificate.text) continue;
-        if (const auto fault = proxy::tls_fault(tls); !fault.empty()) out.push_back("lvsd refuses a file: " + fault);
+        if (const auto valid = tls::validate(tls); !valid)
+            out.push_back("lvsd refuses a file: " + valid.error().context);
     }
     return out;
 }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include <gtest/gtest.h>
 
-#include "../state/sample.hpp"
 #include "lvsd/api/dbus/io/objects.hpp"
 #include "lvsd/api/dbus/io/properties.hpp"
+#include "tests/unit/status/sample.hpp"
 
 namespace lvs::dbus {
 namespace {

@@ -15,9 +15,9 @@
 #include <functional>
 #include <string>
 
-#include "../state/sample.hpp"
 #include "lvsd/api/dbus/io/dbus.hpp"
 #include "lvsd/api/dbus/io/objects.hpp"
+#include "tests/unit/status/sample.hpp"
 
 namespace lvs::dbus {
 

@@ -11,11 +11,11 @@
 #include <filesystem>
 #include <fstream>
 
-#include "../state/sample.hpp"
 #include "lvsd/api/metrics/io/listen_socket.hpp"
 #include "lvsd/base/io/clock.hpp"
 #include "lvsd/base/io/cpu_time.hpp"
 #include "tests/unit/patience.hpp"
+#include "tests/unit/status/sample.hpp"
 
 namespace lvs::metrics {
 namespace {
@@ -32,17 +32,16 @@ protected:
     ~MetricsClientTest() override { fs::remove_all(folder_); }
 
     // Returns the statement of Python that sends this message.
-    static std::string send(const wire::FromWorker& message) {
-        return fmt::format("os.write(3, bytes({}))", wire::MetricsCodec::encode(message));
-    }
+    static std::string send(const wire::FromWorker& message) { return write(wire::Protocol::encode(message)); }
+    static std::string write(const Datagram& datagram) { return fmt::format("os.write(3, bytes({}))", datagram); }
 
     // Starts a worker that greets, takes its settings, and then runs `script`.
     void start(const std::string& script) {
         client_.stop();
         failure_.clear();
         std::ofstream(program_) << "#!/usr/bin/python3\nimport os, signal\n"
-                                << "def read(): return os.read(3, 65536)\n"
-                                << send(wire::Alive{}) << "\nread()\n"
+                                << "def read(): return os.read(3, 1 << 17)\n"
+                                << write(framing::hello(wire::Protocol::version())) << "\nread()\n"
                                 << script << "\nsignal.pause()\n";
         fs::permissions(program_, fs::perms::owner_all);
         client_.configure(settings_);
@@ -84,7 +83,7 @@ protected:
 };
 
 TEST_F(MetricsClientTest, AFloodGetsOnlyItsShareOfTheLoop) {
-    for (const auto& step : {send(wire::Alive{}), send(Format::text) + "; read()"}) {
+    for (const auto& step : {write(framing::heartbeat()), send(Format::text) + "; read()"}) {
         start("while True: " + step);
         const auto began = monotonic_now();
         const auto before = thread_cpu_time();
@@ -99,10 +98,10 @@ TEST_F(MetricsClientTest, AFloodGetsOnlyItsShareOfTheLoop) {
 
 TEST_F(MetricsClientTest, AWorkerThatBreaksTheProtocolIsReplaced) {
     const std::map<std::string, std::string> reason_by_script{
-        {send(wire::Alive{.version = 0}), "malformed"},
-        {send(Format{9}), "malformed"},
-        {send(PageQuery{.view = PageView{9}}), "malformed"},
-        {send(PageQuery{.name = "*"}), "malformed"},
+        {write(framing::hello(0)), "Bad message"},
+        {send(Format{9}), "Bad message"},
+        {send(PageQuery{.view = PageView{9}}), "Bad message"},
+        {send(PageQuery{.name = "*"}), "Bad message"},
         {send(PageQuery{}) + "; read(); " + send(wire::More{}), "without a document"},
         {"while True: " + send(Format::text), "before the last answer was read"},
     };

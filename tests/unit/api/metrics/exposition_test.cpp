@@ -8,8 +8,8 @@
 #include <set>
 #include <sstream>
 
-#include "../state/sample.hpp"
 #include "lvsd/api/metrics/metrics.hpp"
+#include "tests/unit/status/sample.hpp"
 
 namespace lvs::metrics {
 namespace {

@@ -54,8 +54,8 @@ protected:
     static Command shell(const std::string& script, Duration timeout = 20s) {
         return {.argv = {"/bin/sh", "-c", script}, .timeout = timeout};
     }
-    void run(const std::string& key, Command command) {
-        runner_->run(key, std::move(command), [this](const CommandEnd& end) { ends_.push_back(end); });
+    void run(const std::string& key, Command command, Purpose purpose = Purpose::check) {
+        runner_->run({purpose, key}, std::move(command), [this](const CommandEnd& end) { ends_.push_back(end); });
     }
     [[nodiscard]] CommandEnd result(Command command) {
         const auto before = ends_.size();
@@ -206,10 +206,10 @@ TEST_F(RunnerTest, CommandsOfOneKeyKeepTheirOrderOthersDoNotWait) {
     ASSERT_TRUE(eventually([this] { return ends_.size() == 3; }));
     std::ifstream in(log);
     EXPECT_EQ(std::string(std::istreambuf_iterator<char>(in), {}), "a1\na2\na3\n");
-    EXPECT_EQ(runner_->running(), 1U);
+    EXPECT_EQ(runner_->running(Purpose::check), 1U);
     write("go", "");
     ASSERT_TRUE(eventually([this] { return ends_.size() == 4; }));
-    EXPECT_EQ(runner_->waiting(), 0U);
+    EXPECT_EQ(runner_->waiting(Purpose::check), 0U);
 }
 
 TEST_F(RunnerTest, SoManyRunAtATimeAndSoManyWait) {
@@ -218,12 +218,34 @@ TEST_F(RunnerTest, SoManyRunAtATimeAndSoManyWait) {
     ends_.clear();
     for (int i = 0; i < 7; ++i)
         run("key" + std::to_string(i), shell("until [ -e " + path("go") + " ]; do sleep 0.01; done"));
-    EXPECT_EQ(runner_->running(), 2U);
-    EXPECT_EQ(runner_->waiting(), 3U);
+    EXPECT_EQ(runner_->running(Purpose::check), 2U);
+    EXPECT_EQ(runner_->waiting(Purpose::check), 3U);
     ASSERT_TRUE(eventually([this] { return ends_.size() == 2; }));  // the last two were refused
     EXPECT_EQ(ends_[0].number, ENOBUFS);
     write("go", "");
     ASSERT_TRUE(eventually([this] { return ends_.size() == 7; }));
+}
+
+TEST_F(RunnerTest, EachPurposeHasPlacesOfItsOwn) {
+    make({.max_running = 1, .max_waiting = 2});
+    run("slow", shell("exec sleep 600", 600s));
+    run("waits", shell("true"));
+    run("tracker", shell("echo tracker"), Purpose::tracker);
+
+    ASSERT_TRUE(eventually([this] { return !ends_.empty(); }));
+    EXPECT_EQ(ends_.front().output, "tracker\n");
+    EXPECT_EQ(runner_->waiting(Purpose::check), 1U);
+}
+
+// A stopped process stands for a read that hangs.
+TEST_F(RunnerTest, AFileThatHangsDelaysNoCommand) {
+    make({.silence = 600s});
+    static_cast<void>(runner_->watch(path("state"), [](const WatchedFile&) {}));
+    ASSERT_EQ(kill(*runner_->files_pid(), SIGSTOP), 0);
+
+    run("a", shell("true"));
+    ASSERT_TRUE(eventually([this] { return !ends_.empty(); }));
+    EXPECT_TRUE(ends_.front().is_success());
 }
 
 TEST_F(RunnerTest, CancelKillsAndForgets) {
@@ -232,23 +254,23 @@ TEST_F(RunnerTest, CancelKillsAndForgets) {
     run("a", shell("echo never > " + path("never")));
     ASSERT_TRUE(eventually([this] { return number_in("pid") > 0; }));
     const auto pid = number_in("pid");
-    runner_->cancel("a");
-    EXPECT_EQ(runner_->waiting(), 0U);
+    runner_->cancel({Purpose::check, "a"});
+    EXPECT_EQ(runner_->waiting(Purpose::check), 0U);
     EXPECT_TRUE(eventually([pid] { return kill(pid, 0) != 0; }));
     EXPECT_TRUE(result(shell("true")).is_success());
     EXPECT_EQ(ends_.size(), 1U);
     EXPECT_FALSE(fs::exists(path("never")));
-    EXPECT_EQ(runner_->running(), 0U);
+    EXPECT_EQ(runner_->running(Purpose::check), 0U);
 }
 
 TEST_F(RunnerTest, AKeyThatWasCancelledWhileItWaitedRunsOneCommandAtATime) {
     make();
     run("a", shell("true"));  // waits, because the process is not ready yet
-    runner_->cancel("a");
+    runner_->cancel({Purpose::check, "a"});
     for (int i = 0; i < 2; ++i)
         run("a", shell("exec sleep 600", 600s));
-    ASSERT_TRUE(eventually([this] { return runner_->running() > 0; }));
-    EXPECT_EQ(runner_->running(), 1U);
+    ASSERT_TRUE(eventually([this] { return runner_->running(Purpose::check) > 0; }));
+    EXPECT_EQ(runner_->running(Purpose::check), 1U);
 }
 
 TEST_F(RunnerTest, AShortageIsNamedAndPasses) {
@@ -522,7 +544,7 @@ TEST_F(WatchTest, SurvivesTheRunnerAndEndsWithUnwatch) {
     write("state", "up");
     watch("state");
     ASSERT_TRUE(holds("up"));
-    ASSERT_EQ(kill(*runner_->pid(), SIGKILL), 0);
+    ASSERT_EQ(kill(*runner_->files_pid(), SIGKILL), 0);
     write("state", "down");
     ASSERT_TRUE(holds("down"));
     runner_->unwatch(id_);
@@ -539,25 +561,24 @@ TEST(RunnerWire, EveryMessageArrivesAsItWasSentAndNothingElseDoes) {
     const Command command{.argv = {"/bin/true", ""}, .environment = {"A=b"}, .user = "nobody", .timeout = 5s};
     for (const ToRunner& message :
          {ToRunner{Start{7, command}}, ToRunner{Kill{8}}, ToRunner{Watch{9, "/x"}}, ToRunner{Unwatch{9}}}) {
-        const auto bytes = encode(message);
-        const auto read = decode_to_runner(bytes);
+        const auto bytes = Protocol::encode(message);
+        const auto read = Protocol::decode_command(bytes);
         ASSERT_TRUE(read);
         EXPECT_EQ(*read, message);
         for (std::size_t size = 0; size < bytes.size(); ++size)
-            EXPECT_FALSE(decode_to_runner({bytes.data(), size}));
+            EXPECT_FALSE(Protocol::decode_command({bytes.data(), size}));
     }
     const CommandEnd end{CommandEnd::How::signalled, 9, 3ms, "out", "err"};
-    for (const FromRunner& message :
-         {FromRunner{Hello{}}, FromRunner{Ended{1, end}}, FromRunner{FileRead{2, {ENOENT, ""}}}, FromRunner{Alive{}}}) {
-        auto bytes = encode(message);
-        const auto read = decode_from_runner(bytes);
+    for (const FromRunner& message : {FromRunner{Ended{1, end}}, FromRunner{FileRead{2, {ENOENT, ""}}}}) {
+        auto bytes = Protocol::encode(message);
+        const auto read = Protocol::decode_report(bytes);
         ASSERT_TRUE(read);
         EXPECT_EQ(*read, message);
         bytes.push_back(0);
-        EXPECT_FALSE(decode_from_runner(bytes));
+        EXPECT_FALSE(Protocol::decode_report(bytes));
     }
-    EXPECT_FALSE(decode_from_runner(Bytes{9}));
-    EXPECT_FALSE(decode_from_runner({}));
+    EXPECT_FALSE(Protocol::decode_report(Datagram{9}));
+    EXPECT_FALSE(Protocol::decode_report({}));
 }
 
 TEST(Command, WhatSaysNothingOfIt) {

@@ -4,9 +4,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "../state/sample.hpp"
 #include "lvsd/status/alerts.hpp"
 #include "lvsd/tools/ctl/doctor/doctor.hpp"
+#include "tests/unit/status/sample.hpp"
 
 namespace lvs::ctl {
 namespace {

@@ -6,7 +6,7 @@
 
 #include <algorithm>
 
-#include "../state/sample.hpp"
+#include "tests/unit/status/sample.hpp"
 
 namespace lvs::ctl {
 namespace {

@@ -6,7 +6,7 @@
 
 #include <random>
 
-#include "../state/sample.hpp"
+#include "tests/unit/status/sample.hpp"
 
 namespace lvs::ctl {
 namespace {

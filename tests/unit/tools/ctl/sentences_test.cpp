@@ -9,10 +9,10 @@
 #include <fstream>
 #include <set>
 
-#include "../state/generated.hpp"
 #include "lvsd/base/hash.hpp"
 #include "lvsd/status/alerts.hpp"
 #include "lvsd/tools/ctl/doctor/doctor.hpp"
+#include "tests/unit/status/generated.hpp"
 
 namespace lvs::ctl {
 namespace {

@@ -4,9 +4,9 @@
 #include <algorithm>
 #include <chrono>
 
-#include "../state/sample.hpp"
 #include "lvsd/status/alerts.hpp"
 #include "lvsd/tools/ctl/ctl.hpp"
+#include "tests/unit/status/sample.hpp"
 
 namespace lvs::ctl {
 namespace {

@@ -6,11 +6,11 @@
 #include <random>
 #include <sstream>
 
-#include "../state/sample.hpp"
 #include "lvsd/status/alerts.hpp"
 #include "lvsd/tools/ctl/cells.hpp"
 #include "lvsd/tools/ctl/lists.hpp"
 #include "lvsd/tools/ctl/top/panels.hpp"
+#include "tests/unit/status/sample.hpp"
 
 namespace lvs::ctl {
 namespace {

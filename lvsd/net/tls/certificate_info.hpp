@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-namespace lvs::proxy {
+namespace lvs::tls {
 
 struct CertificateInfo {
     std::vector<std::string> names{};  // normalised by normalise_pattern()
@@ -25,4 +25,4 @@ struct CertificateText {
 // lvsd-proxy considers only so many certificates with the same name, in their order.
 inline constexpr std::size_t kCertificatesPerName = 8;
 
-}  // namespace lvs::proxy
+}  // namespace lvs::tls

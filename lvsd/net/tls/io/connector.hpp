@@ -1,20 +1,21 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// TLS from lvsd-proxy to servers. Uses OpenSSL. A context is made when a connection first needs it. The latest session
+// TLS on a socket, from lvsd-proxy to servers and from the witness to etcd. A context is made when a connection first needs it. The latest session
 // of each server and name is kept, so that further connections resume it.
 //
-// Owner: the worker; lvsd uses tls_fault() to validate a configuration.
+// One thread uses an object.
 #pragma once
 
 #include <map>
 #include <string>
 
-#include "lvsd/proxy/io/certificate.hpp"
+#include "lvsd/config/model/proxy.hpp"
+#include "lvsd/net/tls/client.hpp"
 
-namespace lvs::proxy {
+namespace lvs::tls {
 
 // The TLS settings of a connection to a server.
-struct ServerTlsRequest {
+struct ConnectRequest {
     const model::ServerTls& settings;
     std::uint64_t key;  // equal settings have the same one
     Endpoint server;
@@ -22,12 +23,10 @@ struct ServerTlsRequest {
     bool speaks_http = false, speaks_http2 = false;
 };
 
-class ServerTlsContexts {
+class Connector {
 public:
-    // The text of the system's authorities. Call it before the sandbox closes; the first use decodes it.
-    void read_system_authorities();
     // The caller still owns the socket. Null: the settings cannot be used.
-    [[nodiscard]] TlsConnection connect(Time now, int socket, const ServerTlsRequest& request);
+    [[nodiscard]] TlsConnection connect(Time now, int socket, const ConnectRequest& request);
     void expire(Time now);  // forgets the contexts that no connection has needed for long
 
 private:
@@ -45,14 +44,15 @@ private:
     static int resumption_index();
 
     std::map<std::uint64_t, Context> contexts_;
-    std::string system_text_;
-    TrustStore system_;
 };
 
 // After a failed handshake: a static text that says why. It clears OpenSSL's errors.
 [[nodiscard]] std::string_view handshake_fault(const SSL* connection);
 
-// The error in the files of these settings, as a sentence that names the key; empty: they are valid.
-[[nodiscard]] std::string tls_fault(const model::ServerTls& settings);
+// Reads the system's authorities for trust_system(). Call it before the sandbox closes.
+void read_system_authorities();
 
-}  // namespace lvs::proxy
+// Fails with a sentence that names the key if a file of these settings cannot be used.
+[[nodiscard]] Result<void> validate(const model::ServerTls& settings);
+
+}  // namespace lvs::tls

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The search for a tracker's process.
-#include "lvsd/director/io/drivers/trackers.hpp"
-
 #include <gtest/gtest.h>
 #include <signal.h>
 #include <spawn.h>
@@ -17,7 +15,7 @@
 #include "lvsd/base/io/processes.hpp"
 #include "tests/unit/patience.hpp"
 
-namespace lvs::director {
+namespace lvs {
 namespace {
 
 TEST(FindProcess, FindsAProgramWhoseFileWasReplaced) {
@@ -38,4 +36,4 @@ TEST(FindProcess, FindsAProgramWhoseFileWasReplaced) {
 }
 
 }  // namespace
-}  // namespace lvs::director
+}  // namespace lvs
