@@ -9,13 +9,10 @@ import signal
 import socket
 import sys
 import time
-from pathlib import Path
 
-sys.path[:0] = [str(Path(__file__).resolve().parents[1])]
-
-from labkit import active_fullnat as lab  # noqa: E402 (the path comes first)
-from labkit.cluster import Cluster  # noqa: E402
-from labkit.waiting import leaps_of_at_most  # noqa: E402
+from labkit import active_fullnat as lab
+from labkit.cluster import Cluster
+from labkit.waiting import leaps_of_at_most
 
 WARM_UP, COUNT, LONG = 600, 800, 40
 

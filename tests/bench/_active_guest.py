@@ -10,11 +10,9 @@ import sys
 import time
 from pathlib import Path
 
-sys.path[:0] = [str(Path(__file__).resolve().parents[1])]
-
-from labkit import active  # noqa: E402 (the path comes first)
-from labkit.cluster import Cluster  # noqa: E402
-from labkit.waiting import wait_for  # noqa: E402
+from labkit import active
+from labkit.cluster import Cluster
+from labkit.waiting import wait_for
 
 SHORT, OPEN = 2000, 300  # connections
 DROPPED = "198.51.100.11"

@@ -10,7 +10,7 @@ import time
 from contextlib import ExitStack
 from pathlib import Path
 
-from _sync_guest import Pair, inside, machine, sh, wait_for
+from bench._sync_guest import Pair, inside, machine, sh, wait_for
 
 HEAVY = "11.0.0.0"
 BY_HAND = "ipvsadm -Lnc | awk '{ print $4 }' | cut -d: -f1 | LC_ALL=C sort | uniq -c | LC_ALL=C sort -rn | head"

@@ -14,8 +14,7 @@ import sys
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent))
-from _kernel_guest import load_module, unload_modules  # noqa: E402 (the path comes first)
+from bench._kernel_guest import load_module, unload_modules
 
 HERE = Path("/tmp/control")
 DEADLINE = 900

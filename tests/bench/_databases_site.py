@@ -12,7 +12,7 @@ import time
 import tomllib
 from contextlib import closing, contextmanager, suppress
 
-from _databases_clients import BROKEN, PASSWORD, Writers
+from bench._databases_clients import BROKEN, PASSWORD, Writers
 from labkit.cluster import Cluster
 from labkit.director import make_members
 from labkit.guides.networks import lan

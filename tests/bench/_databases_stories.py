@@ -2,8 +2,10 @@
 """The stories of databases.py. Each one starts a cluster and its balancers, and then lets things happen to the cluster."""
 
 import http.server
+import json
 import shutil
 import signal
+import sys
 import threading
 import time
 import uuid
@@ -12,8 +14,9 @@ from pathlib import Path
 
 import _databases
 from _databases import psql
-from _databases_clients import BROKEN, PASSWORD, Kubernetes, Mysql, Postgres, Redis, Refused
-from _databases_site import Site, checks_in
+
+from bench._databases_clients import BROKEN, PASSWORD, Kubernetes, Mysql, Postgres, Redis, Refused
+from bench._databases_site import Site, checks_in, open_site
 from labkit.waiting import wait_for
 
 FAULT = 15  # seconds; a check replaces its connection after 10 s, and then has time for `fall` runs
@@ -340,4 +343,13 @@ def kubernetes(site: Site, apiserver: Path) -> None:
             time.sleep(5)  # the servers recover one after the other
 
 
-STORIES = (postgres, patroni, sentinel, galera, group_replication, kubernetes)
+def main(name: str, *programs: str) -> None:
+    """Runs the story of this name with the programs from conda-forge, and prints its rows as JSON."""
+    story = globals()[name]
+    with open_site() as site:
+        story(site, *map(Path, programs))
+    print(json.dumps(site.rows))
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

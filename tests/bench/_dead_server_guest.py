@@ -8,18 +8,15 @@ import re
 import signal
 import socket
 import statistics
-import sys
 import threading
 import time
 from pathlib import Path
 
-sys.path[:0] = [str(Path(__file__).resolve().parents[1])]
-
-from labkit import topology  # noqa: E402 (the path comes first)
-from labkit.cluster import Cluster, enter_namespace  # noqa: E402
-from labkit.director import Director  # noqa: E402
-from labkit.soak.site import NGINX  # noqa: E402
-from labkit.waiting import leaps_of_at_most, wait_for  # noqa: E402
+from labkit import topology
+from labkit.cluster import Cluster, enter_namespace
+from labkit.director import Director
+from labkit.soak.site import NGINX
+from labkit.waiting import leaps_of_at_most, wait_for
 
 KILLS = 14  # the soak had 54 events "dead server"; half are a return and a quarter a power cut
 WATCH = {80: False, 81: True}  # by port

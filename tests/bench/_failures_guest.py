@@ -3,18 +3,16 @@
 
 import json
 import socket
-import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-TESTS = Path(__file__).resolve().parents[1]
-sys.path.insert(0, str(TESTS))
+from labkit.cluster import Cluster
+from labkit.director import Director
+from labkit.loading import load
 
-from labkit.cluster import Cluster  # noqa: E402  (the path comes first)
-from labkit.director import Director  # noqa: E402
-from labkit.loading import load  # noqa: E402
+TESTS = Path(__file__).resolve().parents[1]
 
 scene = load(TESTS / "vm/failures/test_failures.py")
 PORTS = {name: 8000 + n for n, name in enumerate(load(TESTS / "bench/kernel.py").SCHEDULERS)}

@@ -25,14 +25,12 @@ import tempfile
 import time
 from pathlib import Path
 
-sys.path[:0] = [str(Path(__file__).resolve().parents[1] / folder) for folder in (".", "bench", "kmod/vm")]
-import _kernel_whole  # noqa: E402 (the path comes first)
-import firewalls  # noqa: E402
-from _kernel_whole import PACKETS, Connections, busy  # noqa: E402
-from siege import besiege  # noqa: E402
-
-from labkit import ipvs_modules  # noqa: E402
-from labkit.waiting import wait_for  # noqa: E402
+import firewalls
+from bench import _kernel_whole
+from bench._kernel_whole import PACKETS, Connections, busy
+from kmod.vm.siege import besiege
+from labkit import ipvs_modules
+from labkit.waiting import wait_for
 
 GENERATOR, DIRECTOR = "pg0", "director"
 VIP, VIP6 = "172.16.0.0", "2001:db8:f::1"

@@ -12,8 +12,7 @@ from contextlib import ExitStack, closing
 from pathlib import Path
 
 import firewalls
-from peers import Peers
-
+from kmod.vm.peers import Peers
 from labkit import fullnat
 
 OPENING, CLOSING = ">syn <syn >ack", ">fin <fin >ack"

@@ -27,13 +27,13 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass
 
+from bench._layer7_peers import FAR, HOST, KINDS, PORTS, SERVER, nginx_config
 from labkit.bench.performance import PROXIES, VISIT, worst_pair
 from labkit.cluster import Cluster
 from labkit.priority import on_processor
 from labkit.say import LabError, say
 from labkit.topology import CLIENT, DIRECTOR, Node, Topology
 from labkit.waiting import leaps_of_at_most, wait_for
-from _layer7_peers import FAR, HOST, KINDS, PORTS, SERVER, nginx_config
 
 SCALE = int(os.environ.get("LVSD_BENCH_SCALE", "1"))
 PAGE = (32, 8, 64, 16, 1, 1, 2, 2, 4, 4)  # the KB of the responses in a visit

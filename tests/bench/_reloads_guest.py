@@ -10,11 +10,10 @@ import re
 import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from labkit import topology  # noqa: E402 (the path comes first)
-from labkit.cluster import Cluster  # noqa: E402
-from labkit.director import Director  # noqa: E402
-from labkit.waiting import wait_for  # noqa: E402
+from labkit import topology
+from labkit.cluster import Cluster
+from labkit.director import Director
+from labkit.waiting import wait_for
 
 CLUSTER = topology.dr(directors=1, servers=2)
 PORT = 80

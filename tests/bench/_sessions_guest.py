@@ -6,16 +6,15 @@ import socket
 import sys
 from pathlib import Path
 
-TESTS = Path(__file__).resolve().parents[1]
-sys.path.insert(0, str(TESTS))
+from labkit import topology
+from labkit.cluster import Cluster
+from labkit.director import Director
+from labkit.keepalived import Keepalived
+from labkit.loading import load
+from labkit.say import say
+from labkit.waiting import NotInTime, wait_for
 
-from labkit import topology  # noqa: E402  (the path comes first)
-from labkit.cluster import Cluster  # noqa: E402
-from labkit.director import Director  # noqa: E402
-from labkit.keepalived import Keepalived  # noqa: E402
-from labkit.loading import load  # noqa: E402
-from labkit.say import say  # noqa: E402
-from labkit.waiting import NotInTime, wait_for  # noqa: E402
+TESTS = Path(__file__).resolve().parents[1]
 
 host = load(TESTS / "bench/sessions.py")
 VIP, S1, S2 = "192.0.2.10", "192.0.2.11", "192.0.2.12"

@@ -19,11 +19,10 @@ import time
 from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 
-sys.path[:0] = [str(Path(__file__).resolve().parents[1] / folder) for folder in (".", "kmod/vm")]
-import _kernel_guest as machine  # noqa: E402 (the path comes first)
-from labkit.cluster import enter_namespace  # noqa: E402
-from labkit.waiting import wait_for  # noqa: E402
-from peers import Peers  # noqa: E402
+from bench import _kernel_guest as machine
+from kmod.vm.peers import Peers
+from labkit.cluster import enter_namespace
+from labkit.waiting import wait_for
 
 ADDRESSES = {"sender": "10.9.0.1", "receiver": "10.9.0.2"}
 WAYS = {"stock": ("stock",), "ours": ("multicast", "unicast", "authenticated")}

@@ -18,6 +18,7 @@ from contextlib import ExitStack, closing
 from pathlib import Path
 from types import SimpleNamespace
 
+from kmod.vm import wire
 from labkit import fullnat, packages, topology
 from labkit.cluster import Cluster
 from labkit.loading import load
@@ -61,7 +62,7 @@ class Packets:
     """Established flows through the director of `bench`."""
 
     def __init__(self, bench, guest):
-        self.bench, self.wire = bench, load(TESTS / "kmod/vm/wire.py")
+        self.bench = bench
         self.write = guest.LIBC.write  # os.write() would spend instructions on an exception while the device is down
         self.ends = {4: (guest.CLIENT, guest.VIP, guest.SERVER), 6: (guest.CLIENT6, guest.VIP6, guest.SERVER6)}
         with bench.inside():
@@ -75,7 +76,7 @@ class Packets:
 
     def frames(self, source: str, target: str, ports, flags: int) -> list[bytes]:
         """`flags`: those of TCP, or 0 for UDP."""
-        wire, head = self.wire, bytes.fromhex("020000000001 020000000009" + ("86dd" if ":" in source else "0800"))
+        head = bytes.fromhex("020000000001 020000000009" + ("86dd" if ":" in source else "0800"))
         numbers = (1000, 1001 * bool(flags & wire.ACK)) if flags & wire.SYN else (1001, 1001)
         return [
             head + wire.ip(source, target, wire.tcp(*pair, flags, *numbers) if flags else wire.udp(*pair, bytes(18)))
@@ -92,7 +93,7 @@ class Packets:
 
     def costs(self, source_ports, out: bool = True) -> dict[str, float]:
         """source_ports(protocol, version) returns the ports that the server sees."""
-        found, syn, ack = {}, self.wire.SYN, self.wire.ACK
+        found, syn, ack = {}, wire.SYN, wire.ACK
         for version, protocol in ((4, "TCP"), (4, "UDP"), (6, "TCP")):
             (client, vip, server), is_tcp = self.ends[version], protocol == "TCP"
             there = [(2000 + flow, 80) for flow in range(FLOWS)]
@@ -214,7 +215,7 @@ def run(ctx) -> list[dict]:
     packages.ensure("test", "compare")
     return json.loads(
         ctx.vm(
-            ["env", f"PYTHONPATH={ctx.root}/tests", "/usr/bin/python3", __file__],
+            ["/usr/bin/python3", __file__],
             "--icount",
             "--ipvs",
             "bundled",

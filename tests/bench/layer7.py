@@ -26,11 +26,12 @@ import re
 import socket
 import statistics
 import subprocess
-import sys
 import tempfile
 from contextlib import ExitStack
 from pathlib import Path
 
+from bench import _layer7_loads as loads
+from bench._layer7_peers import RELEASES
 from labkit import packages, releases, topology, workshop
 from labkit.cluster import Cluster
 from labkit.director import Director
@@ -38,11 +39,6 @@ from labkit.late import slab_bytes
 from labkit.priority import on_processor
 from labkit.say import LabError
 from labkit.waiting import leaps_of_at_most, wait_for
-
-sys.path.insert(0, str(Path(__file__).parent))
-
-import _layer7_loads as loads  # noqa: E402
-from _layer7_peers import RELEASES  # noqa: E402
 
 HELP = "instructions, time and memory of lvsd-proxy, beside HAProxy and nginx"
 NAT = topology.nat(directors=1, servers=1, clients=1)
@@ -234,7 +230,7 @@ def latency(cluster) -> dict:
 
 def run(ctx) -> list[dict]:
     folder = Path(__file__).parent
-    python = ["env", f"PYTHONPATH={ctx.root}/tests", f"OPENSSL_CONF={folder}/_layer7_openssl.cnf", "/usr/bin/python3"]
+    python = ["env", f"OPENSSL_CONF={folder}/_layer7_openssl.cnf", "/usr/bin/python3"]
 
     def counted(ipvs: str, *command: str) -> list[dict]:
         return json.loads(ctx.vm([*python, *command], "--icount", "--ipvs", ipvs, "--timeout", "3600"))

@@ -7,17 +7,15 @@ grows by what the events are. So natively the ring is filled first. LVSD_RELOADS
 
 import json
 import os
-import sys
 from pathlib import Path
 
+from bench._reloads_guest import resident
 from labkit import topology
 from labkit.cluster import Cluster
 from labkit.director import Director
 from labkit.waiting import wait_for
 
 HERE = Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE))
-from _reloads_guest import resident  # noqa: E402 (the path comes first)
 
 HELP = "1,000 reloads under traffic, and whether the daemon grows by them (LVSD_RELOADS)"
 RING = 8192

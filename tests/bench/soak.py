@@ -8,7 +8,7 @@ import json
 import os
 
 from labkit import packages
-from labkit.paths import BUILD, TESTS
+from labkit.paths import BUILD
 
 HELP = "an hour of changes and faults under traffic, with systemd and our module (LVSD_SOAK_SECONDS, LVSD_SEED)"
 
@@ -19,8 +19,6 @@ def run(ctx) -> list[dict]:
     logs.mkdir(exist_ok=True)
     text = ctx.vm(
         [
-            "env",
-            f"PYTHONPATH={TESTS}",
             "/usr/bin/python3",
             "-m",
             "labkit.soak",

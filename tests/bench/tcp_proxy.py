@@ -132,7 +132,7 @@ def run(ctx) -> list[dict]:
     packages.ensure("test", "compare")
     return json.loads(
         ctx.vm(
-            ["env", f"PYTHONPATH={ctx.root}/tests", "/usr/bin/python3", __file__, "measure"],
+            ["/usr/bin/python3", __file__, "measure"],
             "--icount",
             "--ipvs",
             "none",

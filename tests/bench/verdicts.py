@@ -96,7 +96,7 @@ def measure(services: int, folder: Path) -> int:
 
 
 def main() -> None:
-    from _kernel_guest import load_module, unload_modules
+    from bench._kernel_guest import load_module, unload_modules
 
     os.sched_setscheduler(0, os.SCHED_FIFO | os.SCHED_RESET_ON_FORK, os.sched_param(1))
     results = {}

@@ -17,14 +17,11 @@ import statistics
 import subprocess
 import sys
 import time
-from pathlib import Path
 
+from bench import _stalls
 from labkit import topology
 from labkit.cluster import Cluster
 from labkit.waiting import wait_for
-
-sys.path.insert(0, str(Path(__file__).resolve().parent))
-import _stalls  # noqa: E402 (the path comes first)
 
 HELP = "VRRP failover with 10 ms adverts (crash, stop, priority): gap in ms, idle and loaded, beside keepalived"
 

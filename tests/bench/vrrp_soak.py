@@ -8,15 +8,12 @@ import json
 import os
 import sys
 import time
-from pathlib import Path
 
+from bench import _stalls
 from labkit import topology
 from labkit.cluster import Cluster
 from labkit.director import Director
 from labkit.waiting import wait_for
-
-sys.path.insert(0, str(Path(__file__).resolve().parent))
-import _stalls  # noqa: E402 (the path comes first)
 
 HELP = "VRRP under load for ten minutes: false failovers (LVSD_SOAK_SECONDS)"
 

@@ -41,7 +41,7 @@ It needs only Python's standard library, except for terminal.py and the client o
         runner/               `tests/lab test`
         guides/               carries out the guides of docs
         fixtures.py           what tests have at hand
-        loading.py            Python files outside of packages
+        loading.py            loads a Python file by its path
         bench/                `tests/lab bench`, and the page of its results
         soak/                 `tests/lab bench soak`
     demo/                     `tests/lab demo`

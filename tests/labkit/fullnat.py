@@ -14,12 +14,10 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import NamedTuple
 
-from .late import receive
-from .loading import load
-from .paths import TESTS
-from .topology import CLIENT, DIRECTOR, SERVER, Link, Node, Topology
+from kmod.vm import nl
 
-nl = load(TESTS / "kmod/vm/nl.py")
+from .late import receive
+from .topology import CLIENT, DIRECTOR, SERVER, Link, Node, Topology
 
 TCP, UDP = socket.IPPROTO_TCP, socket.IPPROTO_UDP
 NEW_SERVICE, NEW_DEST, SET_DEST, GET_DEST, FLUSH = 1, 5, 6, 8, 17

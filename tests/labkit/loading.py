@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Python files that are no part of a package: benchmarks, and tests that other tests run again on something else."""
+"""Python files that are loaded by their path: benchmarks, and tests that other tests run again on something else."""
 
 import importlib.util
 from pathlib import Path

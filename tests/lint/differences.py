@@ -5,11 +5,8 @@ import re
 import sys
 from fnmatch import fnmatchcase
 
-from common import ROOT, expect, finish
-
-sys.path.insert(0, str(ROOT / "tests/kmod/vm"))
-
-from accepted import ON_NEWEST, RULES, Fork, Rule  # noqa: E402  (the path comes first)
+from kmod.vm.accepted import ON_NEWEST, RULES, Fork, Rule
+from lint.common import expect, finish
 
 # No rule may reach these places, accept these values, or end a comparison at these packets.
 PLACES = ("records", "3/exception/ours", "113/exception/ours", "3/sysctl:drop_entry/result", "113/send:cl/out/0/ttl")

@@ -6,7 +6,7 @@ import shutil
 import subprocess
 import sys
 
-from common import CPP, ROOT, files, finish
+from lint.common import CPP, ROOT, files, finish
 
 SKIPPED = 77
 

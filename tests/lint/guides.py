@@ -11,7 +11,7 @@ import posixpath
 import re
 import sys
 
-from common import ROOT, expect, files, finish, read
+from lint.common import ROOT, expect, files, finish, read
 
 FOLDER = "docs/"
 INDEX = FOLDER + "README.md"

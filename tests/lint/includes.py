@@ -15,7 +15,7 @@ import tempfile
 from fnmatch import fnmatch
 from pathlib import Path
 
-from common import CPP, ROOT, expect, files, finish, read
+from lint.common import CPP, ROOT, expect, files, finish, read
 
 # part -> the parts that it may include, besides itself and EVERYWHERE. The folders are below lvsd/, except the last three.
 EVERYWHERE = {"base", "config/model"}

@@ -18,7 +18,7 @@ import tempfile
 from graphlib import CycleError, TopologicalSorter
 from pathlib import Path
 
-from common import ROOT, expect, files, finish, read
+from lint.common import ROOT, expect, files, finish, read
 
 FOLDER = Path("ipvs/kmod")
 # The lowest first. A file outside the folders is a layer of its own.

@@ -14,7 +14,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from common import CPP, ROOT, expect, files, finish, read
+from lint.common import CPP, ROOT, expect, files, finish, read
 
 TABLE = Path("lvsd/ARCHITECTURE.md")
 ELSEWHERE = "ipvs/kmod/"  # has a lint of its own

@@ -13,7 +13,7 @@ import re
 import sys
 from pathlib import Path
 
-from common import ROOT, expect, finish
+from lint.common import ROOT, expect, finish
 
 EVENT = re.compile(r'inline\s+constexpr\s+EventId\s+(\w+)\s*\{\s*"([^"]*)"\s*,\s*"([^"]*)"\s*\}')
 SECTION = re.compile(r"^## (\S+)\s*$(.*?)(?=^## |\Z)", re.M | re.S)
@@ -76,7 +76,8 @@ def check_catalog(catalogue: str, installed: str) -> list[str]:
     if catalog(catalogue) == installed:
         return []
     return [
-        "systemd/lvsd.catalog is not what etc/messages.md says: tests/lint/messages.py --catalog > systemd/lvsd.catalog"
+        "systemd/lvsd.catalog is not what etc/messages.md says: "
+        "PYTHONPATH=tests python3 -m lint.messages --catalog > systemd/lvsd.catalog"
     ]
 
 

@@ -21,7 +21,7 @@ import shlex
 import subprocess
 import sys
 
-from common import ROOT, expect, finish
+from lint.common import ROOT, expect, finish
 
 TIMEOUT = 600  # seconds for one program
 NOTICED, MISSED, UNDECIDED = "noticed", "did not notice", "ran out of time"

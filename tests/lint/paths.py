@@ -11,7 +11,7 @@ import sys
 from fnmatch import fnmatch
 from pathlib import Path
 
-from common import CPP, ROOT, expect, files, finish, read
+from lint.common import CPP, ROOT, expect, files, finish, read
 
 OPENS = re.compile(
     r"""(?:(?<![\w>])::open|(?<![\w.>])(?:openat|fopen|creat|opendir|glob|chmod|execv\w*|posix_spawnp?|read_file

@@ -8,7 +8,7 @@ import re
 import sys
 from pathlib import Path
 
-from common import CPP, ROOT, expect, files, finish, read
+from lint.common import CPP, ROOT, expect, files, finish, read
 
 MAX_FUNCTION = 70  # lines from { to }
 SOURCES = CPP | {".c", ".h", ".py", ".sh", ".cmake"}

@@ -7,15 +7,13 @@ import sys
 import time
 from pathlib import Path
 
-sys.path[0] = str(Path(__file__).resolve().parents[1])
-
-from labkit import topology  # noqa: E402 (the path comes first)
-from labkit.cluster import Cluster  # noqa: E402
-from labkit.demo import streams  # noqa: E402
-from labkit.director import Director  # noqa: E402
-from labkit.paths import BUILD, ROOT  # noqa: E402
-from labkit.routers import config, holds, instance  # noqa: E402
-from labkit.waiting import wait_for  # noqa: E402
+from labkit import topology
+from labkit.cluster import Cluster
+from labkit.demo import streams
+from labkit.director import Director
+from labkit.paths import BUILD, ROOT
+from labkit.routers import config, holds, instance
+from labkit.waiting import wait_for
 
 NETWORK = topology.dr(directors=2, servers=2)
 SERVICE = f"""[virtual_service.streams]

@@ -79,7 +79,7 @@ def test_unit_tests_of_the_module():
 
 def test_the_short_suite_of_the_module():
     run("build", arm64.building(*WHAT_RUNS))
-    pytest_command = ["env", f"PYTHONPATH={TESTS}", *suites.PYTEST, "--rootdir", ROOT]
+    pytest_command = [*suites.PYTEST, "--rootdir", ROOT]
     files = [
         file
         for file in sorted(TESTS.glob("vm/module/test_*.py"))

@@ -11,10 +11,9 @@ from pathlib import Path
 
 import pytest
 
-TESTS = Path(__file__).resolve().parents[1]
-sys.path.insert(0, str(TESTS / "kmod/vm"))
+from kmod.vm import compare
 
-import compare  # noqa: E402  (the path comes first)
+TESTS = Path(__file__).resolve().parents[1]
 
 SOME = (
     "existence",

@@ -12,14 +12,12 @@ from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 
-sys.path[0] = str(Path(__file__).resolve().parents[1])
-
-from labkit import topology  # noqa: E402 (the path comes first)
-from labkit.cluster import Cluster  # noqa: E402
-from labkit.demo import streams  # noqa: E402
-from labkit.paths import ROOT  # noqa: E402
-from labkit.waiting import wait_for  # noqa: E402
-from release._former import VERSION as OLD  # noqa: E402
+from labkit import topology
+from labkit.cluster import Cluster
+from labkit.demo import streams
+from labkit.paths import ROOT
+from labkit.waiting import wait_for
+from release._former import VERSION as OLD
 
 NEW = re.search(r"set\(LVSD_VERSION (\S+)\)", (ROOT / "CMakeLists.txt").read_text())[1]
 # One wire carries both networks. s1 and s2 use direct routing, and s3 and s4 are behind NAT.

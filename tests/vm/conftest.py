@@ -1,17 +1,13 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 import os
 import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
-TESTS = Path(__file__).resolve().parents[1]
-sys.path[:0] = [str(TESTS), str(TESTS / "kmod/vm")]
-
-import stage  # noqa: E402 (the path comes first)
-from labkit import ipvs_modules  # noqa: E402 (the path comes first)
-from labkit.fixtures import *  # noqa: E402,F401,F403 (fixtures are found by name)
+from kmod.vm import stage
+from labkit import ipvs_modules
+from labkit.fixtures import make_cluster  # noqa: F401 (a fixture)
 
 
 @pytest.fixture(scope="module", autouse=True)

@@ -13,10 +13,8 @@ import struct
 from collections.abc import Callable
 from dataclasses import dataclass
 
-import decode
-import nl
-import wire
-from case import DEST, NEW_DEST
+from kmod.vm import decode, nl, wire
+from kmod.vm.case import DEST, NEW_DEST
 
 COUNTER = "*/genl:[48]/replies/*/attributes/0/1/*/1/[0-4]/2"  # a service's or a server's
 

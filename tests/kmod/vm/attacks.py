@@ -26,15 +26,12 @@ import sys
 import time
 from pathlib import Path
 
-sys.path[:0] = [str(Path(__file__).resolve().parent), str(Path(__file__).resolve().parents[2])]
-
-import nl  # noqa: E402  (the path comes first)
-import stage  # noqa: E402
-from case import DROUTE, PERSISTENT, VIP, Case, matching  # noqa: E402
-from labkit.waiting import leaps_of_at_most  # noqa: E402
-from siege import HALF_OPEN, besiege  # noqa: E402
-from stage import CLIENTS, SERVERS  # noqa: E402
-from wire import ACK, FIN, SYN, ip, tcp  # noqa: E402
+from kmod.vm import nl, stage
+from kmod.vm.case import DROUTE, PERSISTENT, VIP, Case, matching
+from kmod.vm.siege import HALF_OPEN, besiege
+from kmod.vm.stage import CLIENTS, SERVERS
+from kmod.vm.wire import ACK, FIN, SYN, ip, tcp
+from labkit.waiting import leaps_of_at_most
 
 MANY = 65000  # connections of one client's port: as many as a virtual address has ports
 LONGEST = 200  # microseconds with bottom halves off

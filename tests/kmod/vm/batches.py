@@ -16,15 +16,11 @@ import os
 import struct
 import sys
 import time
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent))
-
-import nl  # noqa: E402  (the path comes first)
-import stage  # noqa: E402
-from case import DROUTE, FLUSH, NEW_SERVICE, SERVICE, VIP, dest_nest, service_key, service_nest  # noqa: E402
-from stage import CLIENTS, SERVERS  # noqa: E402
-from wire import ip, udp  # noqa: E402
+from kmod.vm import nl, stage
+from kmod.vm.case import DROUTE, FLUSH, NEW_SERVICE, SERVICE, VIP, dest_nest, service_key, service_nest
+from kmod.vm.stage import CLIENTS, SERVERS
+from kmod.vm.wire import ip, udp
 
 BATCH, SERVER, SERVICE_REPLACE, SERVICE_SERVERS = 2, 5, 7, 8
 KEY = ("udp", VIP, 80)

@@ -17,9 +17,7 @@ import struct
 import subprocess
 import time
 
-import nl
-import stage
-import wire
+from kmod.vm import nl, stage, wire
 
 CASES: dict[str, object] = {}
 

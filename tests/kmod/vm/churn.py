@@ -20,11 +20,8 @@ import time
 import traceback
 from pathlib import Path
 
-sys.path[:0] = [str(Path(__file__).resolve().parent), str(Path(__file__).resolve().parents[2])]
-
-import nl  # noqa: E402  (the path comes first)
-import stage  # noqa: E402
-from case import (
+from kmod.vm import nl, stage
+from kmod.vm.case import (
     DEL_DEST,
     DEL_SERVICE,
     DEST,
@@ -33,7 +30,7 @@ from case import (
     GET_SERVICE,
     NEW_DEST,
     NEW_SERVICE,
-    SERVICE,  # noqa: E402
+    SERVICE,
     SET_DEST,
     SET_SERVICE,
     VIP,
@@ -43,9 +40,9 @@ from case import (
     service_key,
     service_nest,
 )
-from labkit import ipvs_modules  # noqa: E402
-from stage import CLIENTS, CLIENTS6, SERVERS, SERVERS6  # noqa: E402
-from wire import ACK, FIN, RST, SYN, ip, tcp, udp  # noqa: E402
+from kmod.vm.stage import CLIENTS, CLIENTS6, SERVERS, SERVERS6
+from kmod.vm.wire import ACK, FIN, RST, SYN, ip, tcp, udp
+from labkit import ipvs_modules
 
 COMPLAINT = re.compile(
     r"WARNING:|BUG:|Call Trace|general protection|Oops|KASAN|UBSAN|possible recursive|suspicious RCU|"

@@ -6,12 +6,9 @@ import argparse
 import fnmatch
 import json
 import sys
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent))
-
-import decode  # noqa: E402  (the path comes first)
-from accepted import RULES, Fork, Rule  # noqa: E402
+from kmod.vm import decode
+from kmod.vm.accepted import RULES, Fork, Rule
 
 EXPIRES_SLACK = 2  # seconds, beyond what the cases' own clocks say
 

@@ -10,8 +10,7 @@ import ipaddress
 import re
 import struct
 
-import nl
-import wire
+from kmod.vm import nl, wire
 
 GUE_PORTS = (6080, 6081, 6666)  # our servers listen on these
 

@@ -2,9 +2,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The differential test: the same cases on the kernel's IPVS and on ours, each in a machine of its own, compared.
 
-Runs on the host: `tests/kmod/vm/differential.py [--kernel 6.12] [--only PATTERN] [--against stock]`. A case that
-differs is run again on both, alone: what differed because a machine was slow (a timer ran out between two packets)
-agrees then and is named in the report; what differs every time is a difference. The two machines run side by side.
+Runs on the host: `PYTHONPATH=tests tests/kmod/vm/differential.py [--kernel 6.12] [--only PATTERN] [--against stock]`.
+A case that differs is run again on both, alone: what differed because a machine was slow (a timer ran out between two
+packets) agrees then and is named in the report; what differs every time is a difference. The two machines run side by
+side.
 
 The kernel's module does not change while one works on ours: `--stock FILE` takes what a run with `--keep DIR` left as
 DIR/stock-0.json in place of a machine.
@@ -20,11 +21,10 @@ from collections import deque
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-HERE = Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE))
+from kmod.vm import compare
+from kmod.vm.accepted import ON_NEWEST, RULES
 
-import compare  # noqa: E402  (the path comes first)
-from accepted import ON_NEWEST, RULES  # noqa: E402
+HERE = Path(__file__).resolve().parent
 
 LAB = HERE.parents[1] / "lab"
 RETRIES = 2

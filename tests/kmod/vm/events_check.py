@@ -6,10 +6,9 @@ To be run as root in a machine of the lab, with no services defined; speaks with
 anything is not as expected.
 """
 
-import errno, os, socket, struct, subprocess, sys
+import errno, socket, struct, subprocess, sys
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-import nl
+from kmod.vm import nl
 
 u16 = lambda v: struct.pack("=H", v)
 u32 = lambda v: struct.pack("=I", v)

@@ -5,9 +5,8 @@ import itertools
 import struct
 import time
 
-import nl
-import wire
-from case import (
+from kmod.vm import nl, wire
+from kmod.vm.case import (
     DEL_DEST,
     DEL_SERVICE,
     DEST,
@@ -28,8 +27,8 @@ from case import (
     service_nest,
     u32,
 )
-from stage import CLIENTS, CLIENTS6, SERVERS, SERVERS6
-from wire import (
+from kmod.vm.stage import CLIENTS, CLIENTS6, SERVERS, SERVERS6
+from kmod.vm.wire import (
     ACK,
     DESTINATION,
     FIN,

@@ -17,11 +17,8 @@ import struct
 import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent))
-
-import nl  # noqa: E402  (the path comes first)
-import stage  # noqa: E402
-from case import (
+from kmod.vm import nl, stage
+from kmod.vm.case import (
     DEL_DEST,
     DEL_SERVICE,
     DEST,
@@ -30,7 +27,7 @@ from case import (
     GET_SERVICE,
     NEW_DEST,
     NEW_SERVICE,
-    PERSISTENT,  # noqa: E402
+    PERSISTENT,
     SERVICE,
     SET_DEST,
     SET_SERVICE,
@@ -41,8 +38,8 @@ from case import (
     service_key,
     service_nest,
 )
-from stage import CLIENTS, SERVERS, SERVERS6  # noqa: E402
-from wire import SYN, ip, tcp  # noqa: E402
+from kmod.vm.stage import CLIENTS, SERVERS, SERVERS6
+from kmod.vm.wire import SYN, ip, tcp
 
 SCHEDULERS = "rr wrr lc wlc lblc lblcr dh sh sed nq fo ovf mh twos".split()
 GENERATION, BATCH = 1, 2  # commands of LVSD_IPVS; attributes below

@@ -6,7 +6,7 @@ import re
 import struct
 from pathlib import Path
 
-import nl
+from kmod.vm import nl
 
 UAPI = (Path(__file__).resolve().parents[3] / "ipvs/kmod/uapi/lvsd_ipvs.h").read_text(encoding="ascii")
 COMMANDS, ATTRIBUTES = (re.findall(rf"^\tLVSD_IPVS_{kind}_(\w+),", UAPI, re.M) for kind in ("CMD", "ATTR"))

@@ -15,11 +15,8 @@ import time
 import traceback
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent))
-
-import cases  # noqa: E402  (the path comes first)
-import stage  # noqa: E402
-from case import CASES, Case, matching  # noqa: E402
+from kmod.vm import cases, stage
+from kmod.vm.case import CASES, Case, matching
 
 BATCH = 32
 SECOND_CHANCE = "/proc/sys/net/ipv4/vs/conn_retry"  # ours only: tests/vm/failures/test_retry.py has its tests

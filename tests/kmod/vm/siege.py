@@ -18,7 +18,7 @@ import time
 from dataclasses import dataclass, field
 from pathlib import Path
 
-import stage
+from kmod.vm import stage
 
 VIP, SERVER, MAC = "192.0.2.1", "10.0.1.2", "02:00:00:00:00:01"
 HALF_OPEN = 60  # seconds that a half-open connection lives

@@ -23,13 +23,10 @@ import tempfile
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent))
-
-import churn  # noqa: E402  (the path comes first)
-import stage  # noqa: E402
-from attacks import Field  # noqa: E402
-from case import PERSISTENT, VIP  # noqa: E402
-from stage import SERVERS  # noqa: E402
+from kmod.vm import churn, stage
+from kmod.vm.attacks import Field
+from kmod.vm.case import PERSISTENT, VIP
+from kmod.vm.stage import SERVERS
 
 NOBODY = 65534
 FILES = ("ip_vs", "ip_vs_conn", "ip_vs_conn_sync", "ip_vs_stats", "ip_vs_stats_percpu")

@@ -19,8 +19,7 @@ import socket
 import struct
 import time
 
-import nl
-import wire
+from kmod.vm import nl, wire
 
 CLONE_NEWNET = 0x40000000
 ETH_P_ALL = 3

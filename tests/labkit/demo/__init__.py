@@ -17,7 +17,6 @@ from pathlib import Path
 from .. import build, layer, preflight
 from ..child import side_by_side
 from ..machine import vm
-from ..paths import TESTS
 from ..say import LabError, say
 
 TIMEOUT = 1200.0
@@ -59,7 +58,9 @@ def run(
         options,
         [
             "/usr/bin/python3",
-            str(TESTS / "labkit/demo/__main__.py"),
+            "-P",
+            "-m",
+            "labkit.demo",
             ipvs,
             forward or ("fullnat" if ipvs == "bundled" else "dr"),
             str(picture.resolve()) if picture else "",

@@ -1,19 +1,16 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-import os
 import subprocess
 import sys
 from contextlib import contextmanager
 from pathlib import Path
 
-sys.path[0] = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-
-from labkit import topology  # noqa: E402 (the path comes first)
-from labkit.cluster import Cluster  # noqa: E402
-from labkit.demo import summary  # noqa: E402
-from labkit.demo.directors import Haproxy, Keepalived, Lvsd  # noqa: E402
-from labkit.demo.display import Display  # noqa: E402
-from labkit.demo.story import OF_MASTER, RATE, CheckedStory, Story  # noqa: E402
-from labkit.demo.streams import EACH  # noqa: E402
+from labkit import topology
+from labkit.cluster import Cluster
+from labkit.demo import summary
+from labkit.demo.directors import Haproxy, Keepalived, Lvsd
+from labkit.demo.display import Display
+from labkit.demo.story import OF_MASTER, RATE, CheckedStory, Story
+from labkit.demo.streams import EACH
 
 # For each forwarding method: its name, the network, and the peer that does the same job.
 METHODS = {

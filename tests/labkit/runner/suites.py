@@ -12,7 +12,7 @@ from xml.etree import ElementTree
 
 from .. import host
 from ..child import reading, side_by_side
-from ..paths import LOGS, ROOT, TESTS, bin_dir
+from ..paths import LOGS, ROOT, bin_dir
 from . import gtest
 from .plan import SIZES, Job, Selection, short_name
 from .tally import Result
@@ -217,9 +217,7 @@ class Watchdog:
 
 def environment() -> dict[str, str]:
     path = f"{bin_dir()}:/usr/sbin:/usr/bin:/sbin:/bin:{os.environ.get('PATH', '')}"
-    return dict(
-        os.environ, PYTHONPATH=str(TESTS), PATH=path, TMPDIR="/tmp"
-    )  # other users may not enter root's own TMPDIR
+    return dict(os.environ, PATH=path, TMPDIR="/tmp")  # other users may not enter root's own TMPDIR
 
 
 def collect(suite: str, files: list[Path], tally) -> dict[Path, dict[str, str]]:

@@ -3,17 +3,10 @@
 
 import copy
 import io
-import sys
-from pathlib import Path
 
 import pytest
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "kmod/vm"))
-
-import accepted  # noqa: E402  (the path comes first)
-import compare  # noqa: E402
-import nl  # noqa: E402
-import wire  # noqa: E402
+from kmod.vm import accepted, compare, nl, wire
 
 CONNECTIONS = (
     "Pro FromIP   FPrt ToIP     TPrt DestIP   DPrt State       Expires PEName PEData\n"

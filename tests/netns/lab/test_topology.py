@@ -13,8 +13,6 @@ from labkit import topology
 from labkit.cluster import NETNS, Cluster
 from labkit.waiting import NotInTime, wait_for
 
-TESTS = Path(__file__).resolve().parents[2]
-
 
 def ping(node, address: str) -> None:
     node.run(["ping", "-c1", "-W5", address])
@@ -90,7 +88,6 @@ def test_removing_leaves_nothing():
 BUILDER = """
 import signal, sys, time
 signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell starts background jobs with this signal ignored
-sys.path.insert(0, sys.argv[1])
 from labkit import topology
 from labkit.cluster import Cluster
 with Cluster(topology.dr()) as cluster:
@@ -104,7 +101,7 @@ with Cluster(topology.dr()) as cluster:
 def start_builder() -> tuple[subprocess.Popen, str, int]:
     """A process of its own that holds a cluster with a daemon in it."""
     builder = subprocess.Popen(
-        [sys.executable, "-c", BUILDER, str(TESTS)], stdout=subprocess.PIPE, text=True, stderr=subprocess.DEVNULL
+        [sys.executable, "-c", BUILDER], stdout=subprocess.PIPE, text=True, stderr=subprocess.DEVNULL
     )
     prefix, sleeper = builder.stdout.readline().split()
     return builder, prefix, int(sleeper)

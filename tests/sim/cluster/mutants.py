@@ -17,10 +17,8 @@ import subprocess
 import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "lint"))
-
-from common import ROOT, finish  # noqa: E402  (the path comes first)
-from mutants import misfits, read_table  # noqa: E402
+from lint.common import ROOT, finish
+from lint.mutants import misfits, read_table
 
 HISTORIES = 5000
 SWITCH = """#pragma once

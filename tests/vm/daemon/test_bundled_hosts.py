@@ -9,9 +9,9 @@ import struct
 from contextlib import closing
 from pathlib import Path
 
-import nl
 import pytest
 
+from kmod.vm import nl
 from labkit.director import Director
 from labkit.loading import load
 from labkit.waiting import wait_for

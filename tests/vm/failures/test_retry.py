@@ -13,20 +13,15 @@ import socket
 import struct
 import sys
 import time
-from pathlib import Path
 
 import pytest
 
+from kmod.vm import nl, stage
+from kmod.vm.case import DROUTE, MASQ, PERSISTENT, SERVICE, SET_SERVICE, TUNNEL, VIP, VIP6, Case, service_nest
+from kmod.vm.stage import CLIENTS, CLIENTS6, SERVERS, SERVERS6
+from kmod.vm.wire import ACK, FIN, RST, SYN, VNET_HEADER, chunk, icmp4, icmp6, ip4, ip6, sctp, tcp, udp
 from labkit import topology
 from labkit.waiting import wait_for
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "kmod/vm"))
-
-import nl  # noqa: E402  (the path comes first)
-import stage  # noqa: E402
-from case import DROUTE, MASQ, PERSISTENT, SERVICE, SET_SERVICE, TUNNEL, VIP, VIP6, Case, service_nest  # noqa: E402
-from stage import CLIENTS, CLIENTS6, SERVERS, SERVERS6  # noqa: E402
-from wire import ACK, FIN, RST, SYN, VNET_HEADER, chunk, icmp4, icmp6, ip4, ip6, sctp, tcp, udp  # noqa: E402
 
 LAB = {"ipvs": "bundled", "memory": 2048, "timeout": 1800}
 

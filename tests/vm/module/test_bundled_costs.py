@@ -11,15 +11,10 @@ from pathlib import Path
 
 import pytest
 
+from kmod.vm import nl, stage, wire
+from kmod.vm.case import NEW_SERVICE, SERVICE, VIP, service_nest
 from labkit import ipvs_modules
 from labkit.waiting import wait_for
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "kmod/vm"))
-
-import nl  # noqa: E402  (the path comes first)
-import stage  # noqa: E402
-import wire  # noqa: E402
-from case import NEW_SERVICE, SERVICE, VIP, service_nest  # noqa: E402
 
 LAB = {"ipvs": "bundled", "memory": 2048}
 

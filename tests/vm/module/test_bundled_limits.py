@@ -8,20 +8,16 @@ import re
 import socket
 import struct
 import subprocess
-import sys
 from contextlib import closing
 from pathlib import Path
 
 import pytest
 
+from kmod.vm import stage
+from kmod.vm.attacks import Field
+from kmod.vm.case import GRE, GUE, IPIP, TUNNEL, VIP, VIP6
+from kmod.vm.wire import ACK, SYN, fold, ip, pseudo, tcp, udp
 from labkit.waiting import wait_for
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "kmod/vm"))
-
-import stage  # noqa: E402  (the path comes first)
-from attacks import Field  # noqa: E402
-from case import GRE, GUE, IPIP, TUNNEL, VIP, VIP6  # noqa: E402
-from wire import ACK, SYN, fold, ip, pseudo, tcp, udp  # noqa: E402
 
 LAB = {"kernels": ["6.1", "6.12", "new"], "ipvs": "bundled", "memory": 2048}
 CLIENT, SERVER = stage.CLIENTS[0], stage.SERVERS[0]

@@ -4,18 +4,13 @@
 import errno
 import re
 import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
+from kmod.vm import stage, wire
+from kmod.vm.case import VIP
 from labkit.waiting import wait_for
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "kmod/vm"))
-
-import stage  # noqa: E402  (the path comes first)
-import wire  # noqa: E402
-from case import VIP  # noqa: E402
 
 LAB = {"ipvs": "bundled", "memory": 2048}
 SYSCTL = Path("/proc/sys/net/ipv4/vs")

@@ -7,7 +7,6 @@ import re
 import socket
 import struct
 import subprocess
-import sys
 import time
 from collections.abc import Callable
 from contextlib import closing, suppress
@@ -15,16 +14,11 @@ from pathlib import Path
 
 import pytest
 
+from kmod.vm import nl, stage, wire
+from kmod.vm.case import VIP, VIP6
 from labkit import topology
 from labkit.director import Director
 from labkit.waiting import wait_for
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "kmod/vm"))
-
-import nl  # noqa: E402  (the path comes first)
-import stage  # noqa: E402
-import wire  # noqa: E402
-from case import VIP, VIP6  # noqa: E402
 
 LAB = {"ipvs": "bundled", "memory": 2048}
 GET_FAST, MODE, PACKETS, BLOCKER = 8, 26, 27, 28

@@ -11,12 +11,10 @@ import time
 from contextlib import closing
 from pathlib import Path
 
-import firewalls
-import nl
 import pytest
-import stage
-import wire
 
+import firewalls
+from kmod.vm import nl, stage, wire
 from labkit import fullnat, topology
 from labkit.director import Director
 from labkit.loading import load

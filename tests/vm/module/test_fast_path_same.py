@@ -4,21 +4,16 @@ must be equal in bytes, order and device, and so must the states of their connec
 
 import random
 import struct
-import sys
 from contextlib import ExitStack
-from pathlib import Path
 
-import firewalls
 import pytest
 
+import firewalls
+from kmod.vm import stage
+from kmod.vm.attacks import Field
+from kmod.vm.case import DROUTE, MASQ, TUNNEL, VIP, VIP6
+from kmod.vm.wire import ACK, DESTINATION, SYN, chunk, fragments4, fragments6, ip, padding_option, sctp, tcp, udp
 from labkit.waiting import wait_for
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "kmod/vm"))
-
-import stage  # noqa: E402  (the path comes first)
-from attacks import Field  # noqa: E402
-from case import DROUTE, MASQ, TUNNEL, VIP, VIP6  # noqa: E402
-from wire import ACK, DESTINATION, SYN, chunk, fragments4, fragments6, ip, padding_option, sctp, tcp, udp  # noqa: E402
 
 LAB = {"ipvs": "bundled", "memory": 2048, "icount": True, "timeout": 1200}
 METHODS = {"nat": MASQ, "dr": DROUTE, "tun": TUNNEL}

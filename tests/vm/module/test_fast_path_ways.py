@@ -9,22 +9,15 @@ import socket
 import socket
 import struct
 import subprocess
-import sys
 from contextlib import closing, suppress
-from pathlib import Path
 
 import pytest
 
+from kmod.vm import nl, peers, stage
+from kmod.vm.case import VIP, VIP6
+from kmod.vm.wire import ACK, FIN, SYN, icmp4, ip, tcp, udp
 from labkit import fullnat
 from labkit.waiting import wait_for
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "kmod/vm"))
-
-import nl  # noqa: E402  (the path comes first)
-import peers  # noqa: E402
-import stage  # noqa: E402
-from case import VIP, VIP6  # noqa: E402
-from wire import ACK, FIN, SYN, icmp4, ip, tcp, udp  # noqa: E402
 
 LAB = {"ipvs": "bundled", "memory": 2048, "timeout": 900}
 METHODS = {"nat": 0, "fullnat": 0, "dr": 3, "tun": 2}

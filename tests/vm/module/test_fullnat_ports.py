@@ -7,16 +7,14 @@ from contextlib import ExitStack, closing
 
 import pytest
 
+from kmod.vm import wire
 from labkit import fullnat, sync_wire
 from labkit.cluster import Cluster
 from labkit.fullnat import PLAIN, TCP, UDP, VIP, ask, carries, connect, greeting_of, open_socket
-from labkit.loading import load
-from labkit.paths import TESTS
 from labkit.waiting import wait_for
 
 LAB = {"ipvs": "bundled", "memory": 2048, "timeout": 900}
 
-wire = load(TESTS / "kmod/vm/wire.py")
 FIRST, PORTS = 1024, 64_512
 
 

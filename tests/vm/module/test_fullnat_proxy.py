@@ -8,17 +8,15 @@ from contextlib import closing
 
 import pytest
 
+from kmod.vm import wire
 from labkit import fullnat
 from labkit.cluster import Cluster
 from labkit.fullnat import VIP, WITH_HEADER, carries, connect, greeting_of, header_of, rules
 from labkit.late import receive
-from labkit.loading import load
-from labkit.paths import TESTS
 from labkit.waiting import wait_for
 
 LAB = {"ipvs": "bundled", "memory": 2048, "timeout": 900}
 
-wire = load(TESTS / "kmod/vm/wire.py")
 SYN, ACK = wire.SYN, wire.ACK
 every_header = pytest.mark.parametrize("version, proxy", [(4, 1), (4, 2), (6, 1), (6, 2)])
 

@@ -10,14 +10,12 @@ from contextlib import closing
 
 import pytest
 
+from kmod.vm import wire
 from labkit import fullnat
-from labkit.loading import load
-from labkit.paths import TESTS
 from labkit.topology import DIRECTOR, Link, Node, Topology
 
 LAB = {"size": "long", "kernels": ["6.1"], "ipvs": "bundled", "icount": True, "timeout": 3600}
 
-wire = load(TESTS / "kmod/vm/wire.py")
 RATE, SECONDS, BURST = 5000, 600, 50
 CLIENT, VIP, SERVER = "10.9.0.200", "10.9.0.1", "10.9.0.11"
 

@@ -9,8 +9,8 @@ import time
 from contextlib import ExitStack, closing, contextmanager, nullcontext
 
 import pytest
-from peers import Peers
 
+from kmod.vm.peers import Peers
 from labkit import fullnat, sync_wire
 from labkit.cluster import Cluster
 from labkit.fullnat import (

@@ -13,8 +13,8 @@ from functools import partial
 from typing import Callable, NamedTuple
 
 import pytest
-from peers import Peers
 
+from kmod.vm.peers import Peers
 from labkit import fullnat, ipsec
 from labkit.cluster import Cluster
 from labkit.fullnat import CLOSED, PLAIN, TCP, UDP, VIP, WITH_HEADER, ask, carries, connect

@@ -15,13 +15,10 @@ from pathlib import Path
 
 import pytest
 
+from kmod.vm.churn import kernel_complaints, take_down
+from labkit.waiting import wait_for
+
 KERNEL = Path(__file__).resolve().parents[2] / "kmod/vm"
-sys.path.insert(0, str(KERNEL))
-
-from churn import kernel_complaints, take_down  # noqa: E402  (the path comes first)
-
-from labkit.waiting import wait_for  # noqa: E402
-
 LAB = {
     "size": "long",
     "kernels": ["debug"],

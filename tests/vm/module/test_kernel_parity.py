@@ -5,17 +5,12 @@ import contextlib
 import os
 import signal
 import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
-from labkit.waiting import wait_for
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "kmod/vm"))
-
-import nl  # noqa: E402  (the path comes first)
-from case import (
+from kmod.vm import nl
+from kmod.vm.case import (
     DEST,
     FLUSH,
     GET_DEST,
@@ -27,7 +22,8 @@ from case import (
     port,
     u16,
     u32,
-)  # noqa: E402
+)
+from labkit.waiting import wait_for
 
 VIP = "192.0.2.1"
 
@@ -180,7 +176,7 @@ def test_keepalived_manages_it(namespace, tmp_path):
 @pytest.fixture
 def family(namespace):
     """The netlink family as seen in the namespace. Entering it is final for a process, so a thread of our own does."""
-    import stage
+    from kmod.vm import stage
 
     descriptor = os.open(f"/run/netns/{namespace}", os.O_RDONLY)
     here = os.open("/proc/thread-self/ns/net", os.O_RDONLY)

@@ -16,18 +16,17 @@ from pathlib import Path
 
 import pytest
 
+from kmod.vm import wire
 from labkit import sync_wire, topology
 from labkit.cluster import Cluster
 from labkit.director import Director
 from labkit.health import assert_healthy, lvsctl_of
 from labkit.late import DROPPED, HELLOS, NAT, Echo, Site, config, greeting, hello, receive, slab_bytes
-from labkit.loading import load
-from labkit.paths import ROOT, TESTS
+from labkit.paths import ROOT
 from labkit.waiting import wait_for
 
 LAB = {"ipvs": "bundled", "memory": 2048, "timeout": 900}
 
-wire = load(TESTS / "kmod/vm/wire.py")
 GUIDE = ROOT / "docs/late-binding.md"
 FIN, SYN, RST, ACK, ECE, CWR = 1, 2, 4, 16, 64, 128
 ETH_P_IP, ETH_P_ALL = 0x800, 3

@@ -12,10 +12,10 @@ import time
 
 import pytest
 
+from kmod.vm import nl, wire
 from labkit import ipsec
 from labkit.director import Director
-from labkit.loading import load
-from labkit.paths import ROOT, TESTS
+from labkit.paths import ROOT
 from labkit.routers import DIRECTORS, VIP, VIP6, Changes, config, holds, instance, wait_master, wait_resumed
 from labkit.waiting import leaps_of_at_most, wait_for
 
@@ -207,9 +207,7 @@ def advert(source: str, destination: str, vrid: int = 51) -> bytes:
 @pytest.fixture
 def ask(cluster):
     """ask(command, ATTRIBUTE=value...) returns the errno."""
-    family, index = cluster["d1"].in_namespace(
-        lambda: (load(TESTS / "kmod/vm/nl.py").Generic("LVSD_IPVS"), socket.if_nametoindex("eth0"))
-    )
+    family, index = cluster["d1"].in_namespace(lambda: (nl.Generic("LVSD_IPVS"), socket.if_nametoindex("eth0")))
 
     def call(command: str, **values) -> int:
         values = (
@@ -267,7 +265,6 @@ def test_commands_make_the_module_speak_until_its_namespace_ends(cluster, ask):
 
 def rival(source: str, destination: str, body: bytes, pseudo_header: bool, damage: int = 0) -> bytes:
     """An IP packet with the VRRP message `body`, into which it writes the checksum."""
-    wire = load(TESTS / "kmod/vm/wire.py")
     start = wire.pseudo(wire.address(source), wire.address(destination), VRRP, len(body)) if pseudo_header else 0
     checksum = struct.pack("!H", wire.internet_checksum(body, start) ^ damage)
     return wire.ip(source, destination, wire.raw(VRRP, body[:6] + checksum + body[8:]), ttl=255)

@@ -7,20 +7,16 @@ import itertools
 import os
 import socket
 import subprocess
-import sys
 import time
 from pathlib import Path
 
 import pytest
 
+from kmod.vm import wire
+from kmod.vm.peers import Peers
 from labkit import sync_wire, topology
 from labkit.cluster import Cluster
 from labkit.waiting import wait_for
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "kmod/vm"))
-
-import wire  # noqa: E402  (the path comes first)
-from peers import Peers  # noqa: E402
 
 LAB = {"ipvs": "bundled", "memory": 2048, "timeout": 900}
 

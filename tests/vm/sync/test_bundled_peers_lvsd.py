@@ -3,20 +3,16 @@
 
 import select
 import socket
-import sys
 from contextlib import ExitStack, closing
 from pathlib import Path
 
 import pytest
 
+from kmod.vm.peers import Peers
 from labkit import topology
 from labkit.director import Director, make_members
 from labkit.loading import load
 from labkit.waiting import wait_for
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "kmod/vm"))
-
-from peers import Peers  # noqa: E402  (the path comes first)
 
 LAB = {"ipvs": "bundled", "memory": 2048, "timeout": 900}
 

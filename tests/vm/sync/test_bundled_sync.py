@@ -13,17 +13,14 @@ from pathlib import Path
 
 import pytest
 
+from kmod.vm import nl
+from kmod.vm.peers import Peers
 from labkit import sync_wire, topology
 from labkit.cluster import Cluster
 from labkit.loading import load
 from labkit.sessions import echo, says
 from labkit.sync_wire import TCP, Record
 from labkit.waiting import wait_for
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "kmod/vm"))
-
-import nl  # noqa: E402  (the path comes first)
-from peers import Peers  # noqa: E402
 
 LAB = {"ipvs": "bundled", "memory": 2048, "timeout": 900}
 

@@ -2,18 +2,13 @@
 """Sessions outlive their director with NAT, direct routing and tunnels, with conntrack on and off, behind a firewall."""
 
 import socket
-import sys
 from contextlib import ExitStack, closing
-from pathlib import Path
 
 import pytest
 
+from kmod.vm.peers import Peers
 from labkit import topology
 from labkit.waiting import wait_for
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "kmod/vm"))
-
-from peers import Peers  # noqa: E402  (the path comes first)
 
 LAB = {"ipvs": "bundled", "memory": 2048, "timeout": 900, "size": "long"}
 

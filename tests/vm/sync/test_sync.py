@@ -12,22 +12,17 @@ import os
 import re
 import struct
 import subprocess
-import sys
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
+from kmod.vm import stage, wire
+from kmod.vm.case import VIP, VIP6
 from labkit import sync_wire
 from labkit.ipvs_modules import is_ours
 from labkit.sync_wire import TCP, UDP, Record
 from labkit.waiting import wait_for
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "kmod/vm"))
-
-import stage  # noqa: E402  (the path comes first)
-import wire  # noqa: E402
-from case import VIP, VIP6  # noqa: E402
 
 LAB = {"ipvs": "bundled", "memory": 2048, "timeout": 900}
 

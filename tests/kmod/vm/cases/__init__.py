@@ -18,4 +18,4 @@ MODULES = (
 
 def load() -> None:
     for name in MODULES:
-        importlib.import_module(f"cases.{name}")
+        importlib.import_module(f"{__name__}.{name}")

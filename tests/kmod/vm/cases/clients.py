@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Clients as they are in the wild: ipvsadm with all its options, and the requests of container orchestrators."""
 
-from case import (
+
+from kmod.vm.case import (
     DEL_DEST,
     DEL_SERVICE,
     DEST,
@@ -27,8 +28,8 @@ from case import (
     u16,
     u32,
 )
-from nl import DUMP
-from stage import SERVERS, SERVERS6
+from kmod.vm.nl import DUMP
+from kmod.vm.stage import SERVERS, SERVERS6
 
 KEY = ("tcp", VIP, 80)
 KEY6 = ("tcp", VIP6, 80)

@@ -7,8 +7,8 @@ import itertools
 import os
 import struct
 
-import nl
-from case import (
+from kmod.vm import nl
+from kmod.vm.case import (
     CASES,
     DAEMON,
     DEL_DAEMON,
@@ -45,8 +45,8 @@ from case import (
     u32,
     wide,
 )
-from nl import DUMP
-from stage import SERVERS, SERVERS6
+from kmod.vm.nl import DUMP
+from kmod.vm.stage import SERVERS, SERVERS6
 
 KEY = ("tcp", VIP, 80)
 KEY6 = ("tcp", VIP6, 80)
@@ -565,8 +565,8 @@ def family_description(t):
 
 @case
 def zero(t):
-    from stage import CLIENTS
-    from wire import ip, udp
+    from kmod.vm.stage import CLIENTS
+    from kmod.vm.wire import ip, udp
 
     t.cluster(("udp", VIP, 80), SERVERS[:1])
     t.cluster(("udp", VIP, 81), SERVERS[:1])
@@ -582,8 +582,8 @@ def zero(t):
 @case
 def zero_after_samples(t):
     """ZERO stores what has been sampled: the counters start anew from there."""
-    from stage import CLIENTS
-    from wire import ip, udp
+    from kmod.vm.stage import CLIENTS
+    from kmod.vm.wire import ip, udp
     import time
 
     t.cluster(("udp", VIP, 80), SERVERS[:1])

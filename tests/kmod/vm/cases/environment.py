@@ -4,9 +4,9 @@
 import ipaddress
 import os
 
-from case import CASES, DROUTE, MASQ, TUNNEL, VIP, VIP6, case
-from stage import CLIENTS, CLIENTS6, SERVERS, SERVERS6, VNET_HEADER
-from wire import ACK, FIN, RST, SYN, icmp, ip, tcp, udp
+from kmod.vm.case import CASES, DROUTE, MASQ, TUNNEL, VIP, VIP6, case
+from kmod.vm.stage import CLIENTS, CLIENTS6, SERVERS, SERVERS6, VNET_HEADER
+from kmod.vm.wire import ACK, FIN, RST, SYN, icmp, ip, tcp, udp
 
 PEERS = {4: (CLIENTS, VIP, SERVERS), 6: (CLIENTS6, VIP6, SERVERS6)}
 
@@ -82,7 +82,7 @@ _register_sysctls()
 @case
 def sysctls_are_of_the_namespace(t):
     """Written in one, unchanged in another."""
-    import stage
+    from kmod.vm import stage
 
     other = stage.Director(t.director.world)
     t.sysctl("conn_reuse_mode", 0)
@@ -281,7 +281,7 @@ def ipvs_match(t, clients, vip, servers):
 
 @_both
 def ignore_tunneled(t, clients, vip, servers):
-    import wire
+    from kmod.vm import wire
 
     t.cluster(("udp", vip, 80), servers[:1])
     for enabled in (0, 1):
@@ -384,7 +384,7 @@ def run_estimation_off(t):
 @case
 def udp_expires(t):
     """A real wait: a connection whose time is short goes, its server's count with it, its template later."""
-    from case import SET_CONFIG, u32
+    from kmod.vm.case import SET_CONFIG, u32
 
     t.genl(SET_CONFIG, [(6, u32(1))])
     t.cluster(("udp", VIP, 80), SERVERS[:1])
@@ -398,7 +398,7 @@ def udp_expires(t):
 
 @case
 def deleted_server_expires(t):
-    from case import SET_CONFIG, u32
+    from kmod.vm.case import SET_CONFIG, u32
 
     t.genl(SET_CONFIG, [(6, u32(1))])
     key = ("udp", VIP, 80)

@@ -4,9 +4,9 @@
 import itertools
 import struct
 
-from case import CASES, DROUTE, MASQ, TUNNEL, VIP, VIP6, case
-from stage import CLIENTS, CLIENTS6, SERVERS, SERVERS6
-from wire import (
+from kmod.vm.case import CASES, DROUTE, MASQ, TUNNEL, VIP, VIP6, case
+from kmod.vm.stage import CLIENTS, CLIENTS6, SERVERS, SERVERS6
+from kmod.vm.wire import (
     DESTINATION,
     FRAGMENT,
     SYN,
@@ -137,7 +137,7 @@ def _register_tunnel_errors():
 
 
 def _steady(packet: bytes) -> bytes:
-    from generate import canonical
+    from kmod.vm.generate import canonical
 
     return canonical(packet)
 
@@ -290,7 +290,7 @@ def fragmented_replies(t, clients, vip, servers):
 @_both
 def fragmented_to_narrow_link(t, clients, vip, servers):
     """Reassembled, and then too large for the way out."""
-    from stage import NARROW, NARROW6
+    from kmod.vm.stage import NARROW, NARROW6
 
     narrow = (NARROW if "." in vip else NARROW6)[0]
     cut = fragments4 if "." in vip else fragments6

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """How packets of each protocol travel, by each method and family, and what the director answers itself."""
 
-from case import BYPASS, CASES, DROUTE, GRE, GUE, IPIP, LOCALNODE, MASQ, ONEPACKET, TUNNEL, VIP, VIP6, case
-from stage import CLIENTS, CLIENTS6, NARROW, NARROW6, SERVERS, SERVERS6
-from wire import (
+
+from kmod.vm.case import BYPASS, CASES, DROUTE, GRE, GUE, IPIP, LOCALNODE, MASQ, ONEPACKET, TUNNEL, VIP, VIP6, case
+from kmod.vm.stage import CLIENTS, CLIENTS6, NARROW, NARROW6, SERVERS, SERVERS6
+from kmod.vm.wire import (
     ACK,
     DESTINATION,
     ESP,

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The generated cases and how many of each."""
 
-import generate
-from case import generated
+
+from kmod.vm import generate
+from kmod.vm.case import generated
 
 generated("random_control", 60)(generate.control)
 generated("random_requests", 40)(generate.malformed)

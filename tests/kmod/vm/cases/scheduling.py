@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Which server is chosen: every scheduler, with weights, load, changes; persistence; thresholds; servers that go."""
 
-from case import (
+
+from kmod.vm.case import (
     CASES,
     DEL_SERVICE,
     FLUSH,
@@ -18,8 +19,8 @@ from case import (
     case,
     service_key,
 )
-from stage import CLIENTS, CLIENTS6, SERVERS, SERVERS6
-from wire import ACK, FIN, RST, SYN, chunk, ip, ip4, sctp, tcp, udp
+from kmod.vm.stage import CLIENTS, CLIENTS6, SERVERS, SERVERS6
+from kmod.vm.wire import ACK, FIN, RST, SYN, chunk, ip, ip4, sctp, tcp, udp
 
 SCHEDULERS = "rr wrr lc wlc lblc lblcr dh sh sed nq fo ovf mh".split()
 
@@ -468,7 +469,7 @@ def same_client_port_to_several_services(t):
 
 @case
 def configured_timeouts(t):
-    from case import SET_CONFIG, u32
+    from kmod.vm.case import SET_CONFIG, u32
 
     t.genl(SET_CONFIG, [(4, u32(777)), (5, u32(55)), (6, u32(44))])
     for protocol in ("tcp", "udp", "sctp"):

@@ -8,10 +8,10 @@ import re
 import socket
 import struct
 
-import stage
-from case import DROUTE, MASQ, PERSISTENT, TUNNEL, VIP, VIP6, case
-from stage import CLIENTS, SERVERS, SERVERS6
-from wire import ACK, SYN, ip, tcp
+from kmod.vm import stage
+from kmod.vm.case import DROUTE, MASQ, PERSISTENT, TUNNEL, VIP, VIP6, case
+from kmod.vm.stage import CLIENTS, SERVERS, SERVERS6
+from kmod.vm.wire import ACK, SYN, ip, tcp
 
 VERSION, INFO, SERVICES, SERVICE, DESTS, DEST, TIMEOUT, DAEMON = range(1152, 1160)
 SERVICE_SIZE, DEST_SIZE = 104, 96  # each ends with its statistics:

@@ -3,9 +3,9 @@
 
 import itertools
 
-from case import CASES, DROUTE, MASQ, VIP, VIP6
-from stage import CLIENTS, CLIENTS6, SERVERS, SERVERS6
-from wire import ACK, FIN, RST, SYN, chunk, ip, sctp, tcp
+from kmod.vm.case import CASES, DROUTE, MASQ, VIP, VIP6
+from kmod.vm.stage import CLIENTS, CLIENTS6, SERVERS, SERVERS6
+from kmod.vm.wire import ACK, FIN, RST, SYN, chunk, ip, sctp, tcp
 
 TCP_EVENTS = {"syn": SYN, "synack": SYN | ACK, "fin": FIN | ACK, "ack": ACK, "rst": RST, "none": 0}
 BOTH_WAYS = [(way, name) for way in ("in", "out") for name in TCP_EVENTS]
