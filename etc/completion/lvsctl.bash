@@ -24,6 +24,7 @@ _lvsctl() {
         fi
     done
     operand=$(sed -n '/^Positionals:/,/^$/s/^  \([A-Z]*\) .*/\1/p' <<<"$help" | sed -n "$((typed + 1))p")
+    # shellcheck disable=SC2016 # $1 and $2 are fields of awk
     case $option in
         --socket) operand=FILE ;;
         --service) values=$(_lvsctl_names servers '$1') ;;

@@ -3,6 +3,7 @@
 # Runs Debian's firewalld and ufw as on a director with clients at eth0 and servers at eth1, and records their rules in this
 # folder. It needs root, and installs nothing.
 here=$(cd "$(dirname "$0")" && pwd)
+# shellcheck source=findings/lib.bash
 . "$here/../../findings/lib.bash"
 
 packages firewalld ufw nftables iptables dbus-daemon dbus-system-bus-common procps

@@ -24,7 +24,7 @@ import threading
 
 from . import bgp, topology
 from .ipvs_modules import is_ours
-from .machine.units import Unit, install, shell
+from .machine.units import Unit, shell
 from .waiting import wait_for
 
 SERVERS = (1, 2, 3)

@@ -44,7 +44,10 @@ def master(folder: Path) -> None:
     assert (
         sh("systemctl is-active lvsd; systemctl show -p MainPID lvsd") != f"active\n{process}"
     ), "the package has restarted lvsd"
-    loads = lambda: sh("dmesg").count("IPVS lvsd")  # noqa: E731
+
+    def loads():
+        return sh("dmesg").count("IPVS lvsd")
+
     before = loads()
     print(sh("lvsd-ipvs reload"))
     assert loads() == before + 1, "the module was loaded anew"

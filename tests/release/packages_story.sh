@@ -16,6 +16,7 @@ is() {
     end=$(($(date +%s) + 60))
     while :; do
         told=$(sh -c "$1" 2>&1) || true
+        # shellcheck disable=SC2254 # $2 is a pattern
         case "$told" in $2) return 0 ;; esac
         [ "$(date +%s)" -lt "$end" ] || fail "$1 says '$told', not '$2'"
         sleep 0.1

@@ -3,7 +3,7 @@
 
 import pytest
 
-from release.test_packages import *  # noqa: F403 (its tests and fixtures)
+from release.test_packages import *  # noqa: F401,F403 (its tests and fixtures)
 from labkit import releases
 
 LAB = {"size": "long"}

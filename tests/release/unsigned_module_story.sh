@@ -5,6 +5,7 @@ set -eux
 
 unload() {
     ipvsadm -C
+    # shellcheck disable=SC2046 # each module is an argument
     rmmod $(awk '$1 ~ /^(ip_vs_|xt_ipvs)/ { print $1 }' /proc/modules) ip_vs
 }
 is_loaded() { lvsd-ipvs status | grep "loaded: *$1"; }
@@ -39,6 +40,7 @@ echo "--- ipvsadm gets the kernel's module, with schedulers, helpers and their o
 ipvsadm -A -u 192.0.2.1:5060 -s mh -p 60 --pe sip
 is_loaded stock
 unload
+# shellcheck disable=SC2046 # each module is an argument
 modprobe -a xt_ipvs $(basename -s .ko "/lib/modules/$(uname -r)"/kernel/net/netfilter/ipvs/*.ko)
 grep 2121 /proc/net/ip_vs_app
 fails lvsd-ipvs use lvsd

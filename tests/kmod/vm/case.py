@@ -6,7 +6,6 @@ A case is a function of one argument, registered by @case. Everything it does th
 host, where time is cheap, decodes and normalises them, and says where they differ.
 """
 
-import ctypes
 import errno
 import fnmatch
 import ipaddress

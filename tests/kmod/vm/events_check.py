@@ -6,13 +6,25 @@ To be run as root in a machine of the lab, with no services defined; speaks with
 anything is not as expected.
 """
 
-import errno, socket, struct, subprocess, sys
+import errno
+import socket
+import struct
+import subprocess
+import sys
 
 from kmod.vm import nl
 
-u16 = lambda v: struct.pack("=H", v)
-u32 = lambda v: struct.pack("=I", v)
-be16 = lambda v: struct.pack("!H", v)
+
+def u16(v):
+    return struct.pack("=H", v)
+
+
+def u32(v):
+    return struct.pack("=I", v)
+
+
+def be16(v):
+    return struct.pack("!H", v)
 
 
 def key(port, proto=6):
@@ -28,8 +40,15 @@ def svc(port, sched=b"rr", proto=6):
     ]
 
 
-def srv(a, w=1, fwd=0, u=0, l=0):
-    return [(1, socket.inet_aton(a)), (2, be16(80)), (3, u32(fwd)), (4, struct.pack("=i", w)), (5, u32(u)), (6, u32(l))]
+def srv(a, w=1, fwd=0, upper=0, lower=0):
+    return [
+        (1, socket.inet_aton(a)),
+        (2, be16(80)),
+        (3, u32(fwd)),
+        (4, struct.pack("=i", w)),
+        (5, u32(upper)),
+        (6, u32(lower)),
+    ]
 
 
 G, E, SVC, SRV, SET, REP, SRVS, DEL, EXP, ERR, STEP, SIX = 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13

@@ -12,7 +12,6 @@ import hashlib
 import json
 import re
 import shutil
-import subprocess
 import time
 from collections import deque
 from pathlib import Path

@@ -18,6 +18,8 @@ from labkit import routers
 from labkit.director import Member
 from labkit.waiting import wait_for
 
+FIXTURES = [directory]
+
 IN_ACCESS, IN_MODIFY, IN_ATTRIB, IN_CREATE = 0x1, 0x2, 0x4, 0x100
 # The schema does not say that these take paths.
 OTHER_FILE_KEYS = {"include", "certificates", "error_pages", "deny", "webroot"}
@@ -122,11 +124,11 @@ def try_in_daemon(node, text: str, marker: Marker, name: str):
 
 
 @pytest.fixture
-def node(directory, make_cluster):  # noqa: F811
+def node(directory, make_cluster):
     return make_cluster(routers.DIRECTORS)["d1"]
 
 
-def test_no_key_follows_the_link_of_a_user(directory, node):  # noqa: F811
+def test_no_key_follows_the_link_of_a_user(directory, node):
     keys = file_keys()
     assert {key for _, key, _ in keys} >= {
         *OTHER_FILE_KEYS,
@@ -157,7 +159,7 @@ def test_no_key_follows_the_link_of_a_user(directory, node):  # noqa: F811
                 assert marker.is_used(), name
 
 
-def test_a_program_that_becomes_unsafe_stops_and_the_master_stays(directory, node):  # noqa: F811
+def test_a_program_that_becomes_unsafe_stops_and_the_master_stays(directory, node):
     program = directory / "ready"
     program.write_text("#!/bin/sh\n")
     program.chmod(0o755)
@@ -184,7 +186,7 @@ def test_a_program_that_becomes_unsafe_stops_and_the_master_stays(directory, nod
     wait_for(lambda: not director.evidence("driver"), DEADLINE, "the alert ends")
 
 
-def test_a_program_that_the_kernel_cannot_reach_fails(directory, node):  # noqa: F811
+def test_a_program_that_the_kernel_cannot_reach_fails(directory, node):
     """A loop of links stands for a dead mount."""
     program = directory / "ready"
     program.symlink_to("/bin/true")
@@ -197,7 +199,7 @@ def test_a_program_that_the_kernel_cannot_reach_fails(directory, node):  # noqa:
     director.wait_routers("fault")
 
 
-def test_check_names_the_folders_of_root_on_the_volume_of_a_user(directory, node):  # noqa: F811
+def test_check_names_the_folders_of_root_on_the_volume_of_a_user(directory, node):
     folder = directory / "volume/lvsd"
     folder.mkdir(parents=True)
     (folder / "lvsd.toml").touch()

@@ -14,6 +14,8 @@ from labkit.director import Member
 from labkit.routers import holds
 from labkit.waiting import wait_for
 
+FIXTURES = [rig]
+
 ONE, TWO, API = (f"127.0.0.1:{port}" for port in (8001, 8002, 8003))
 SITE = f"""[virtual_service.site]
 address = "127.0.0.1:80"
@@ -123,7 +125,7 @@ def tracking(keys, track="t"):
     return config(router=f'track = ["{track}"]', more=f"[tracker.t]\n{keys}\n")
 
 
-def test_a_tracker_that_is_down_on_the_master_needs_force(rig):  # noqa: F811
+def test_a_tracker_that_is_down_on_the_master_needs_force(rig):
     first, second = rig.members()
     script = 'script = ["/bin/{}"]\ntimeout = "60s"'.format
     check = 'check = {{ kind = "script", command = ["/bin/{}"], timeout = "60s" }}'.format
@@ -166,7 +168,7 @@ def with_program(place, command, user="root", timeout="60s", top=""):
 
 
 @pytest.mark.parametrize("place", ["server", "tracked check", "tracked script"])
-def test_a_dry_run_starts_only_programs_that_run_anyway(rig, tmp_path, place):  # noqa: F811
+def test_a_dry_run_starts_only_programs_that_run_anyway(rig, tmp_path, place):
     first, _ = rig.members()
     marker = tmp_path / "ran"
     known, unknown = ["/usr/bin/env", "true"], ["/usr/bin/env", "touch", str(marker)]
@@ -206,7 +208,7 @@ def test_a_dry_run_sends_no_password_to_a_new_address(alone, tmp_path):
     assert "1 check was not tried" in plan
 
 
-def test_other_directors_have_a_say_and_learn_the_user(rig):  # noqa: F811
+def test_other_directors_have_a_say_and_learn_the_user(rig):
     first, second = rig.members()
     second.lvsctl("drain", "--now", S2, "--local")
     assert "d2 would refuse: web would have no server" in first.refusal("drain", S1, "--dry-run")
@@ -236,7 +238,7 @@ def test_other_directors_have_a_say_and_learn_the_user(rig):  # noqa: F811
 
 
 @pytest.mark.full
-def test_a_member_that_hangs_stops_no_drain_and_a_rollback_guards_the_witness(rig):  # noqa: F811
+def test_a_member_that_hangs_stops_no_drain_and_a_rollback_guards_the_witness(rig):
     first, second = rig.members()
     for text in (config(top='cluster.witness = { etcd = ["http://127.0.0.1:2379"] }'), config()):
         as_alice(first, "apply", "-", input=text)

@@ -21,6 +21,8 @@ from labkit.guides.reader import Reader
 from labkit.routers import holds
 from labkit.waiting import wait_for
 
+FIXTURES = [rig]
+
 
 def test_the_guide_works(make_cluster):
     reader = Reader(make_cluster(ONE_NETWORK))
@@ -177,9 +179,10 @@ def test_a_removal_says_what_is_left_to_do(rig):
 def test_a_stranger_reads_and_changes_nothing(rig):
     first, second = rig.members()
     target = (rig.cluster["d1"].address(), PORT)
-    connect = lambda: rig.stack.enter_context(
-        rig.cluster["c1"].in_namespace(lambda: socket.create_connection(target, 20))
-    )
+
+    def connect():
+        return rig.stack.enter_context(rig.cluster["c1"].in_namespace(lambda: socket.create_connection(target, 20)))
+
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     with pytest.raises(ssl.SSLError):

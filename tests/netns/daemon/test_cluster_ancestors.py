@@ -11,6 +11,8 @@ from labkit.director import Member, make_members, wait_connected
 from labkit.routers import holds, with_interval
 from labkit.waiting import wait_for
 
+FIXTURES = [rig]
+
 TWO_HOURS_AHEAD = """#include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>

@@ -12,6 +12,8 @@ from labkit.director import Member, wait_connected
 from labkit.routers import holds
 from labkit.waiting import wait_for
 
+FIXTURES = [rig]
+
 
 def test_an_apply_takes_the_backup_first_and_writes_and_removes_included_files(rig):
     first, second = rig.members()

@@ -9,6 +9,8 @@ from labkit.director import Member, wait_connected
 from labkit.routers import holds, wait_master
 from labkit.waiting import wait_for
 
+FIXTURES = [rig]
+
 
 def test_a_drain_holds_after_a_failover_and_wait_returns_when_it_is_done(rig):
     first, second = rig.members()
@@ -123,7 +125,10 @@ def test_a_server_can_be_added_to_several_routes(rig):
     alone = Member(
         rig.cluster["d1"], f'[virtual_service.web]\naddress = "{rig.cluster["d1"].address()}:80"\nroutes = [{routes}]\n'
     ).start()
-    in_routes = lambda: [set(route["servers"]) for route in alone.status()["services"][0]["routes"]]
+
+    def in_routes():
+        return [set(route["servers"]) for route in alone.status()["services"][0]["routes"]]
+
     for address, route in ((S3, "a.test"), (S3, "b.test"), (S3, "b.test"), (S1, "b.test")):
         alone.lvsctl("server", "add", f"web/{address}", "--route", route)
     assert in_routes() == [{S1, S3}, {S1, S2, S3}]

@@ -198,9 +198,12 @@ def test_the_checks_go_on_with_the_health_they_had(site, end):
     site["s2"].serve("web", "0.0.0.0:80")
     end(director)
     director.start()
-    runs = lambda: [
-        server["checks"][0]["runs"] for each in director.status().get("services", []) for server in each["servers"]
-    ]  # noqa: E731
+
+    def runs():
+        return [
+            server["checks"][0]["runs"] for each in director.status().get("services", []) for server in each["servers"]
+        ]
+
     wait_for(lambda: min(runs(), default=0) >= 2, 20, "both checks have run twice")
     assert director.servers("site") == before
 
@@ -244,9 +247,9 @@ def test_clients_of_the_proxy_notice_nothing(site, end):
         site["d1"], proxied(f'{{ servers = ["{S1}:80"] }}, {{ path = "/ws", servers = ["{S2}:80"] }}')
     ).start()
     wait_for(lambda: site["c1"].run(["curl", "-s", SITE.vip], check=False).stdout == "s1\n", 20, "the proxy answers")
-    connect = lambda: site["c1"].in_namespace(
-        lambda: socket.create_connection((SITE.vip, 80), timeout=20)
-    )  # noqa: E731
+
+    def connect():
+        return site["c1"].in_namespace(lambda: socket.create_connection((SITE.vip, 80), timeout=20))
 
     def client() -> http.client.HTTPConnection:
         connection = http.client.HTTPConnection(SITE.vip)

@@ -6,6 +6,8 @@ import pytest
 from _members import S1, S2, config, rig, server  # noqa: F401
 from labkit.waiting import wait_for
 
+FIXTURES = [rig]
+
 # No periodic check notices anything during a test.
 RARE_CHECKS = config().replace('interval = "200ms"', 'interval = "1h"').replace("fall = 1", "fall = 100")
 

@@ -14,6 +14,7 @@ from labkit.director import Director
 from labkit.terminal import Terminal
 from labkit.waiting import wait_for
 
+FIXTURES = [bus, directory, start_demo]
 LAB = {"size": "full"}
 
 ALONE = topology.dr(directors=1, servers=0, clients=1)
@@ -43,7 +44,7 @@ addresses = ["{ALONE.vip}/24"]
 
 
 @pytest.fixture
-def director(make_cluster, bus, monkeypatch):  # noqa: F811
+def director(make_cluster, bus, monkeypatch):
     monkeypatch.setenv("DBUS_SYSTEM_BUS_ADDRESS", bus.address)
     node = make_cluster(ALONE)["d1"]
     director = Director(node, config(node.directory / "metrics.sock")).start()
@@ -86,7 +87,7 @@ def expect_in_time(director, before: dict) -> None:
 
 
 @pytest.mark.timeout(240)
-def test_adverts_and_the_loop_are_in_time_whatever_is_asked(director, bus):  # noqa: F811
+def test_adverts_and_the_loop_are_in_time_whatever_is_asked(director, bus):
     before = vrrp(director)
     counted, late = loop_delays(scrape(director))
     for _ in range(5):
@@ -179,7 +180,7 @@ def test_top_finds_a_server_among_ten_thousand_and_drains_it(director):
         assert top.process.wait(20) == 0
 
 
-def test_ten_thousand_servers_through_the_bus(start_demo):  # noqa: F811
+def test_ten_thousand_servers_through_the_bus(start_demo):
     demo = start_demo("--services", "2000", "--servers", "5")
     took, worked = [], []
     for _ in range(5):  # the machine does other things, too: the best counts

@@ -12,6 +12,8 @@ from labkit.director import Director, wardens
 from labkit.routers import VIP, config, holds, instance, start_steady, steady_pair, wait_master, wait_resumed
 from labkit.waiting import wait_for
 
+FIXTURES = [cluster]
+
 
 def test_during_the_lease_both_say_that_a_takeover_is_pending(cluster):
     first, second = steady_pair(cluster, lambda priority: lease("1m") + config(priority))

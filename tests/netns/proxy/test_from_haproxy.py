@@ -56,7 +56,10 @@ class Site:
             "unsafe_import = true", ""
         )  # the queries of these tests mean the same to both
         self.director = Director(self.cluster["d1"], reviewed).start()
-        states = lambda: {each["state"] for each in self.director.status().get("services", [])}
+
+        def states():
+            return {each["state"] for each in self.director.status().get("services", [])}
+
         wait_for(lambda: states() == {"up"} if waits else states(), 60, "all servers are up")
 
     def ask(self, port, *arguments, to=LVSD, source=CLIENTS[0], **options):

@@ -381,7 +381,10 @@ def test_no_client_notices_the_dropped_tuning(pair):
         name: " ".join(re.findall('"(.*?)"', text)).split()
         for name, text in re.findall(r"kUnnoticed(\w+) =(.*?);", TUNING.read_text(), re.S)
     }
-    settings = lambda name: [f"{word} {values.get(word, 2)}" for word in lists.pop(name)]
+
+    def settings(name):
+        return [f"{word} {values.get(word, 2)}" for word in lists.pop(name)]
+
     sites = [
         ("", "", ""),
         *(("", line, "") for line in settings("InProxy")),

@@ -16,6 +16,8 @@ from labkit.waiting import wait_for
 from _scripted import FRONT, chunk, one_test, running_site, shared_site, site, soon  # noqa: F401 (fixtures)
 from netns.proxy.test_proxy import state_of
 
+FIXTURES = [shared_site, site]
+
 VERSIONS = ("http1", "http2")
 every_client = pytest.mark.parametrize("version", VERSIONS)
 MB = 1 << 20

@@ -158,10 +158,13 @@ def random_site(dice) -> str:
         return dice.choice(("if ", "if ", "unless ")) + " || ".join(terms)
 
     mode = dice.choice(("http", "http", "http", "tcp"))
-    rules = lambda most: [
-        f"http-request {dice.choice(ACTIONS)} {condition(TESTS)}"
-        for _ in range(dice.randint(0, most * (mode == "http")))
-    ]
+
+    def rules(most):
+        return [
+            f"http-request {dice.choice(ACTIONS)} {condition(TESTS)}"
+            for _ in range(dice.randint(0, most * (mode == "http")))
+        ]
+
     front = [
         f"tcp-request {phase} {dice.choice(('accept', 'reject'))} {condition(OF_CONNECTIONS)}"
         for phase in ("connection", "session", "content")
@@ -187,7 +190,10 @@ def access(to, port, target, host, source, method, header) -> int:
 def compare(site, texts, dice) -> None:
     (site.folder / "networks").write_text("198.51.100.8\n")
     (site.folder / "words").write_text("beta\n")
-    run = lambda *command: subprocess.run(command, cwd=site.folder, text=True, capture_output=True, timeout=60)
+
+    def run(*command):
+        return subprocess.run(command, cwd=site.folder, text=True, capture_output=True, timeout=60)
+
     sites, results = {}, []
     for port, text in enumerate(texts, 2000):
         text = text.replace("PORT", str(port))

@@ -8,6 +8,8 @@ from labkit.waiting import wait_for
 from netns.proxy.test_proxy import S1, S2, VIP, cluster, curl, service  # noqa: F401 (fixture)
 from netns.proxy.test_proxy_settings import BOTH, ONE, certificate, connect, start
 
+FIXTURES = [cluster]
+
 
 class Visitor:
     """One client connection to the origin `login`."""

@@ -13,6 +13,8 @@ from labkit.waiting import wait_for
 from netns.proxy.test_proxy import S1, S2, VIP, cluster, curl, get, service  # noqa: F401
 from netns.proxy.test_proxy_settings import lvsctl, start
 
+FIXTURES = [cluster]
+
 ONE, TWO = f'"{S1}:80"', f'"{S2}:80"'
 
 

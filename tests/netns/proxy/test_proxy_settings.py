@@ -32,6 +32,8 @@ from netns.proxy.test_proxy import (
     state_of,
 )
 
+FIXTURES = [cluster]
+
 ORIGIN = ["/usr/bin/python3", Path(__file__).parents[1] / "_origin.py"]
 ONE, BOTH = f'servers = ["{S1}:8080"]', f'servers = ["{S1}:8080", "{S2}:8080"]'
 METRICS = '[metrics]\nlisten = "127.0.0.1:9650"\n'

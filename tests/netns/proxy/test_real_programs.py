@@ -20,6 +20,7 @@ from labkit.waiting import wait_for
 from _browser import Browser
 from _scripted import BACK, FRONT, PATIENCE, shared_site, site, soon  # noqa: F401 (fixtures)
 
+FIXTURES = [shared_site, site]
 LAB = {"size": "full"}
 
 HELPERS = Path(__file__).parents[1]

@@ -11,7 +11,6 @@ import pytest
 
 from labkit import topology
 from labkit.director import Member
-from labkit.topology import SERVER
 from labkit.waiting import wait_for
 from netns import _mirror as mirror
 from netns._tls import self_signed

@@ -22,6 +22,8 @@ from labkit import topology
 from labkit.director import Director
 from labkit.waiting import wait_for
 
+FIXTURES = [bus, directory, start_demo]
+
 
 def test_busctl_reads_everything(start_demo):
     demo = start_demo()
@@ -222,9 +224,7 @@ def test_python_dbus_walks_the_object_manager(start_demo):
 
 
 @pytest.mark.parametrize("routes, call", [(2, ""), (101, "call Subscribe"), (101, "get-property Version")])
-def test_a_verdict_is_signalled_however_many_routes_there_are(
-    make_cluster, bus, monkeypatch, routes, call
-):  # noqa: F811
+def test_a_verdict_is_signalled_however_many_routes_there_are(make_cluster, bus, monkeypatch, routes, call):
     monkeypatch.setenv("DBUS_SYSTEM_BUS_ADDRESS", bus.address)
     node = make_cluster(topology.dr(directors=1, servers=0, clients=1))["d1"]
     watcher = node.start("monitor", ["busctl", "--system", "--json=short", "monitor"])

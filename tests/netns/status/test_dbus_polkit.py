@@ -18,6 +18,8 @@ from _bus import BASE, DEADLINE, NAME, ROOT, SERVER, Bus, Demo, directory  # noq
 from labkit import topology
 from labkit.waiting import wait_for
 
+FIXTURES = [directory]
+
 POLKITD = Path("/usr/lib/polkit-1/polkitd")
 MONA, ULF, GROUP, NOBODY = 64_801, 64_802, 64_803, 65_534
 THROUGH = "lvsd is starting"  # the demo's answer to a caller who may change something
@@ -34,7 +36,7 @@ polkit.addRule(function(action, subject) {
 class Machine:
     """Files in place of the system's, for the processes started with `enter`."""
 
-    def __init__(self, directory: Path):  # noqa: F811
+    def __init__(self, directory: Path):
         self.files = directory / "files"
         self.files.mkdir()
         self.mounts = []
@@ -66,12 +68,12 @@ class Machine:
 
 
 @pytest.fixture
-def machine(directory):  # noqa: F811
+def machine(directory):
     return Machine(directory)
 
 
 @pytest.fixture
-def bus(directory, machine):  # noqa: F811
+def bus(directory, machine):
     bus = Bus(
         directory,
         extra="<include>/usr/share/dbus-1/system.d/org.freedesktop.PolicyKit1.conf</include>",
@@ -83,7 +85,7 @@ def bus(directory, machine):  # noqa: F811
 
 
 @pytest.fixture
-def demo(directory, machine, bus):  # noqa: F811
+def demo(directory, machine, bus):
     demo = Demo(directory, bus, prefix=machine.enter())
     demo.expect("name yes")
     yield demo
@@ -194,7 +196,7 @@ routes = [{ rewrite = "/sesame/", servers = ["127.0.0.1:8001", "127.0.0.1:8002"]
 """
 
 
-def test_a_rule_holds_on_the_bus_and_on_the_socket(directory, make_cluster, machine, bus, demo, polkit):  # noqa: F811
+def test_a_rule_holds_on_the_bus_and_on_the_socket(directory, make_cluster, machine, bus, demo, polkit):
     demo.process.kill()  # the real lvsd takes its place
     node = make_cluster(topology.dr(directors=1, servers=0, clients=1))["d1"]
     config, socket = directory / "lvsd.toml", directory / "real.sock"
@@ -262,7 +264,7 @@ def test_a_rule_holds_on_the_bus_and_on_the_socket(directory, make_cluster, mach
 
 @pytest.mark.parametrize("has_polkit", [True, False])
 def test_may_drain_allows_the_drains_of_one_service_and_nothing_else(
-    directory, make_cluster, machine, bus, demo, has_polkit, request  # noqa: F811
+    directory, make_cluster, machine, bus, demo, has_polkit, request
 ):
     if has_polkit:
         request.getfixturevalue("polkit")
@@ -350,9 +352,7 @@ print(answers[-1].get_args_list()[0])
 
 
 @pytest.mark.parametrize("method, member", [("Timeline", '"events"'), ("CountConnections", '"connections"')])
-def test_a_user_with_many_calls_locks_nobody_out(
-    make_cluster, directory, machine, bus, demo, method, member
-):  # noqa: F811
+def test_a_user_with_many_calls_locks_nobody_out(make_cluster, directory, machine, bus, demo, method, member):
     demo.process.kill()
     node = make_cluster(topology.dr(directors=1, servers=0, clients=1))["d1"]
     config = directory / "lvsd.toml"

@@ -6,6 +6,8 @@ from labkit.routers import VIP, config
 from labkit.waiting import wait_for
 from netns.status.test_doctor import cluster, find, findings, mend, named, pair  # noqa: F401 (fixtures)
 
+FIXTURES = [cluster, pair]
+
 
 def test_firewalls(pair):
     first, _ = pair

@@ -14,6 +14,8 @@ from labkit import topology
 from labkit.director import Member
 from labkit.waiting import wait_for
 
+FIXTURES = [bus, directory, start_demo]
+
 ROOT_USER, NOBODY = 0, 65534
 READERS = [1, 2, NOBODY]  # dbus-daemon accepts only users that exist
 
@@ -24,7 +26,7 @@ def loop_seconds(demo) -> float:
 
 
 @pytest.mark.parametrize("is_bus", [False, True], ids=["socket", "bus"])
-def test_no_method_fills_the_loop(start_demo, bus, is_bus):  # noqa: F811
+def test_no_method_fills_the_loop(start_demo, bus, is_bus):
     demo = start_demo("--services", "20", "--servers", "5")
     callers = [Caller(bus.socket if is_bus else demo.socket, user, is_bus) for user in READERS * 2]
     methods = callers[0].all_methods()
@@ -45,7 +47,7 @@ def test_no_method_fills_the_loop(start_demo, bus, is_bus):  # noqa: F811
         assert worked < (time.monotonic() - begin) / 3 + 0.05, method.member
 
 
-def test_root_overtakes_the_calls_that_wait_on_the_bus(start_demo, bus):  # noqa: F811
+def test_root_overtakes_the_calls_that_wait_on_the_bus(start_demo, bus):
     demo = start_demo()
     reader, root = (Caller(bus.socket, user, is_bus=True) for user in (NOBODY, ROOT_USER))
 
@@ -61,14 +63,14 @@ def test_root_overtakes_the_calls_that_wait_on_the_bus(start_demo, bus):  # noqa
     assert of_root.serial < of_reader[-1].serial
 
 
-def test_large_calls_of_readers_are_not_stored(start_demo, bus):  # noqa: F811
+def test_large_calls_of_readers_are_not_stored(start_demo, bus):
     start_demo()
     large = Call(f"{NAME}.Manager", "Trend", "s", string("x" * 70_000))
     assert b"too large" in Caller(bus.socket, NOBODY, is_bus=True).ask(large).body
     assert not Caller(bus.socket, ROOT_USER, is_bus=True).ask(large).is_error
 
 
-def test_a_large_site_builds_no_list_of_objects_even_if_no_reply_is_expected(start_demo):  # noqa: F811
+def test_a_large_site_builds_no_list_of_objects_even_if_no_reply_is_expected(start_demo):
     demo = start_demo("--services", "2000", "--servers", "5")
     reader = Caller(demo.socket, NOBODY)
     for_the_start = loop_seconds(demo)
@@ -78,7 +80,7 @@ def test_a_large_site_builds_no_list_of_objects_even_if_no_reply_is_expected(sta
     assert loop_seconds(demo) - for_the_start < for_the_start
 
 
-def test_the_plans_of_readers_leave_room_for_root(directory, make_cluster):  # noqa: F811
+def test_the_plans_of_readers_leave_room_for_root(directory, make_cluster):
     director = Member(make_cluster(topology.dr(directors=1, servers=0, clients=1))["d1"], "")
     director.socket = directory / "lvsd.sock"
     director.start()

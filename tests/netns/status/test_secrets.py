@@ -20,6 +20,8 @@ from labkit import topology
 from labkit.director import Member, make_members
 from labkit.waiting import wait_for
 
+FIXTURES = [bus, directory]
+
 MARK = "zqxj"
 AS_NOBODY = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
 # Valid values of secret keys, where the marker alone is none. The kernel would show the arguments of a program that runs.
@@ -168,7 +170,7 @@ class Onlooker:
 
 
 @pytest.fixture
-def onlooker(make_cluster, directory, bus, monkeypatch):  # noqa: F811
+def onlooker(make_cluster, directory, bus, monkeypatch):
     cluster = make_cluster(topology.dr(directors=2, servers=0, clients=1))
     stranger = Member(cluster["d2"], file_with()).start()  # a director that is alone sends only hellos
     monkeypatch.setenv("DBUS_SYSTEM_BUS_ADDRESS", bus.address)

@@ -23,6 +23,7 @@ from netns.vrrp.test_fault_state import (  # noqa: F401 (pytest finds tests and 
 from labkit.routers import holds, instance, wait_master, wait_resumed
 from labkit.waiting import wait_for
 
+FIXTURES = [cluster]
 LAB = {"size": "full"}
 
 MASTER_DOWN = 0.72  # seconds, for a backup of priority 100

@@ -117,8 +117,8 @@ class Anything:
             (self.node.directory / name).write_text("")
         for name in ("eth0", "side0"):
             self.node.run(["ip", "link", "set", name, "up"])
-        for router in ("both", "outside"):
-            self.node.run(["lvsctl", "--socket", self.director.socket, "release", router])
+        for name in ("both", "outside"):
+            self.node.run(["lvsctl", "--socket", self.director.socket, "release", name])
         self.write(text(self.node, self.priority))
         self.node.run(["lvsctl", "--socket", self.director.socket, "reload"])
 

@@ -204,33 +204,33 @@ KILLER = r"""
 /* Ends the process before the step whose number is KILL_AT: a request to the kernel or a change of a file. */
 static void step(void)
 {
-	static int count;
-	const char *at = getenv("KILL_AT");
+    static int count;
+    const char *at = getenv("KILL_AT");
 
-	if (at && !strcmp(program_invocation_short_name, "lvsd") && ++count == atoi(at))
-		kill(getpid(), SIGKILL);
+    if (at && !strcmp(program_invocation_short_name, "lvsd") && ++count == atoi(at))
+        kill(getpid(), SIGKILL);
 }
 
 ssize_t send(int fd, const void *data, size_t size, int flags)
 {
-	struct sockaddr_storage name = { 0 };
-	socklen_t length = sizeof(name);
+    struct sockaddr_storage name = { 0 };
+    socklen_t length = sizeof(name);
 
-	if (getsockname(fd, (struct sockaddr *)&name, &length) == 0 && name.ss_family == AF_NETLINK)
-		step();
-	return ((ssize_t (*)(int, const void *, size_t, int))dlsym(RTLD_NEXT, "send"))(fd, data, size, flags);
+    if (getsockname(fd, (struct sockaddr *)&name, &length) == 0 && name.ss_family == AF_NETLINK)
+        step();
+    return ((ssize_t (*)(int, const void *, size_t, int))dlsym(RTLD_NEXT, "send"))(fd, data, size, flags);
 }
 
 int rename(const char *from, const char *to)
 {
-	step();
-	return ((int (*)(const char *, const char *))dlsym(RTLD_NEXT, "rename"))(from, to);
+    step();
+    return ((int (*)(const char *, const char *))dlsym(RTLD_NEXT, "rename"))(from, to);
 }
 
 int fsync(int fd)
 {
-	step();
-	return ((int (*)(int))dlsym(RTLD_NEXT, "fsync"))(fd);
+    step();
+    return ((int (*)(int))dlsym(RTLD_NEXT, "fsync"))(fd);
 }
 """
 

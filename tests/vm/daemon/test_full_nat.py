@@ -236,7 +236,10 @@ def test_a_session_outlives_reloads_and_a_restart(make_cluster, serve):
     config = router() + service("web", f"{VIP}:80", "192.0.2.13:7", 'check = { kind = "tcp", via = "service" }')
     director = master(cluster["d1"], config)
     director.wait_servers("web", {"192.0.2.13:7": "up"})
-    ruleset = lambda: cluster["d1"].run(["nft", "list", "ruleset"]).stdout  # noqa: E731
+
+    def ruleset():
+        return cluster["d1"].run(["nft", "list", "ruleset"]).stdout
+
     if not is_ours():
         cluster["d1"].run(["nft", "flush", "ruleset"])
         wait_for(lambda: "lvsd has repaired it" in director.log(), 10, "the repair")

@@ -6,6 +6,7 @@ import os
 import pytest
 
 from labkit import random_operator
+from labkit.machine import units
 
 LAB = {"size": "long", "systemd": True, "kernels": ["6.1"], "memory": 2048, "timeout": 10800}
 
@@ -13,6 +14,6 @@ LAB = {"size": "long", "systemd": True, "kernels": ["6.1"], "memory": 2048, "tim
 @pytest.mark.timeout(5400)
 @pytest.mark.parametrize("directors", ["pair", "active"])
 def test_random_steps(make_cluster, directors):
-    random_operator.install()
+    units.install()
     cluster = make_cluster(random_operator.network(directors == "active"))
     random_operator.Operator(cluster, int(os.environ.get("LVSD_SEED", 1))).run(int(os.environ.get("LVSD_STEPS", 100)))

@@ -5,8 +5,6 @@ Each case has two services on the same servers, one checked directly and one `vi
 """
 
 
-import pytest
-
 from labkit import topology
 from labkit.director import Director
 from labkit.waiting import wait_for

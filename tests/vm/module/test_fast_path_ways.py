@@ -6,7 +6,6 @@ import itertools
 import os
 import re
 import socket
-import socket
 import struct
 import subprocess
 from contextlib import closing, suppress

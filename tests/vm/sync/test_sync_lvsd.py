@@ -66,7 +66,10 @@ def test_sessions_outlive_a_director_and_its_return(cluster):
     for director in (first, second):
         wait_for(lambda one=director: daemons(one.node) == BOTH, 20, "both daemons run")
         wait_for(lambda one=director: one.status()["daemon"]["ipvs"]["sync"] == "eth0", 20, "the status says so")
-    connect = lambda: socket.create_connection((CLUSTER.vip, 80), timeout=30)  # noqa: E731
+
+    def connect():
+        return socket.create_connection((CLUSTER.vip, 80), timeout=30)
+
     sessions = [cluster["c1"].in_namespace(connect) for _ in range(SESSIONS)]
 
     def is_there() -> bool:
@@ -228,7 +231,10 @@ def test_they_follow_the_configuration_and_end_with_lvsd(cluster):
 
 def test_the_kernels_module_does_not_tell_a_template_with_every_packet(cluster):
     node = cluster["d1"]
-    period = lambda: node.run(["cat", "/proc/sys/net/ipv4/vs/sync_refresh_period"]).stdout.strip()  # noqa: E731
+
+    def period():
+        return node.run(["cat", "/proc/sys/net/ipv4/vs/sync_refresh_period"]).stdout.strip()
+
     director = Director(node, config(cluster, 150) + 'persistence = "60s"\n').start()
     module = wait_for(
         lambda: (ipvs := director.status().get("daemon", {}).get("ipvs", {})).get("sync") and ipvs["module"],

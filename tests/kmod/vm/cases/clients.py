@@ -64,8 +64,8 @@ def ipvsadm_everything(t):
     for words in (
         f"-A -t {VIP}:80 -s wlc -p 600 -M 255.255.255.0",
         f"-A -u {VIP}:53 -s rr -o",
-        f"-A -f 5 -s sh -b sh-fallback,sh-port",
-        f"-A -f 6 -6 -s mh -b mh-fallback",
+        "-A -f 5 -s sh -b sh-fallback,sh-port",
+        "-A -f 6 -6 -s mh -b mh-fallback",
         f"-A -t {v6} -s wrr -p 300 -M 64",
         f"-A --sctp-service {VIP}:9 -s lc",
         f"-A -t {VIP}:80 -s wlc",

@@ -9,7 +9,6 @@ import struct
 
 from kmod.vm import nl
 from kmod.vm.case import (
-    CASES,
     DAEMON,
     DEL_DAEMON,
     DEL_DEST,
@@ -26,7 +25,6 @@ from kmod.vm.case import (
     NEW_DAEMON,
     NEW_DEST,
     NEW_SERVICE,
-    ONEPACKET,
     PERSISTENT,
     SERVICE,
     SET_CONFIG,

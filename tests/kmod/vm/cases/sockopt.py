@@ -101,9 +101,7 @@ def sockopt_counters(t):
     t.reply(ip(SERVERS[0], CLIENTS[0], tcp(80, 4000, SYN | ACK)))
     t.send(ip(CLIENTS[0], VIP, tcp(4000, 80, ACK)))
     for option, asked in ((DESTS, request), (SERVICES, services(1))):
-        t.until(
-            "four packets are counted", lambda: get(t, option, asked)[1][4 - STATS_SIZE] == 4
-        )  # noqa: B023  (called at once)
+        t.until("four packets are counted", lambda: get(t, option, asked)[1][4 - STATS_SIZE] == 4)
         record(t, option, asked, normalise=without_rates)
 
 
