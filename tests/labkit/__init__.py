@@ -38,7 +38,7 @@ It needs only Python's standard library, except for terminal.py and the client o
         random_operator.py    random steps with directors under systemd, and what must hold after each
         terminal.py           what a person sees of a program; it needs pyte
     Tests and measurements
-        runner/               `tests/lab test`
+        runner/               `tests/lab test` and `tests/lab lint`
         guides/               carries out the guides of docs
         fixtures.py           what tests have at hand
         loading.py            loads a Python file by its path

@@ -22,7 +22,12 @@ WHAT_RUNS = ("lvsd-all", "lab-load")
 # tree's path, so what is built from them is not shared.
 SHARED_CACHE = {"CCACHE_BASEDIR": str(ROOT), "CCACHE_NOHASHDIR": "1"}
 # The packages that a preset needs beside the group "build".
-COMPILERS = {"dev": ("clang",), "asan": ("clang", "sanitized"), "coverage": ("clang", "sanitized", "coverage")}
+COMPILERS = {
+    "dev": ("clang",),
+    "asan": ("clang", "sanitized"),
+    "coverage": ("clang", "sanitized", "coverage"),
+    "tidy": ("tidy",),
+}
 
 
 def use(preset: str) -> None:

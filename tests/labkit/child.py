@@ -2,6 +2,7 @@
 """Programs the lab runs and reads line by line; none of them outlives the reading, whatever ends it."""
 
 import subprocess
+from collections import deque
 from concurrent.futures import FIRST_EXCEPTION, ThreadPoolExecutor, wait
 from contextlib import contextmanager
 
@@ -58,3 +59,18 @@ def side_by_side(*works) -> None:
             for child in list(_running):
                 child.terminate()
             raise
+
+
+def in_lanes(lanes: int, work, items) -> None:
+    """Calls work(item) for each item in their order, with so many side by side."""
+    queue = deque(items)
+
+    def lane() -> None:
+        while True:
+            try:
+                item = queue.popleft()
+            except IndexError:
+                return
+            work(item)
+
+    side_by_side(*[lane] * lanes)

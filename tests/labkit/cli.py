@@ -13,7 +13,7 @@ from . import bench, build, demo, host, packages, releases, repository, workshop
 from .machine import arm64, modules, vm
 from .machine.kernels import NAMES, RELEASED
 from .paths import BUILD, CACHE, TESTS
-from .runner import coverage, testing
+from .runner import coverage, lints, testing, tidy
 from .runner.plan import Selection
 from .say import LAB_FAILED, LabError, say
 
@@ -59,6 +59,7 @@ def _parser() -> argparse.ArgumentParser:
     commands = parser.add_subparsers(metavar="COMMAND", required=True)
     _add_demo(commands)
     _add_test(commands)
+    _add_lint(commands)
     _add_coverage(commands)
     _add_run(commands)
     _add_shell(commands)
@@ -231,6 +232,37 @@ def _add_test(commands) -> None:
     parser.set_defaults(function=_test)
 
 
+def _add_lint(commands) -> None:
+    parser = commands.add_parser(
+        "lint",
+        help="check the sources with formatters and linters",
+        description="Runs clang-format, black, flake8, shellcheck and the lints of tests/lint. Exits 0 only if none of them "
+        "has a finding. On Debian 13 the two formatters are skipped, because their versions there format otherwise.",
+    )
+    parser.add_argument("--fix", action="store_true", help="let clang-format and black change the files")
+    parser.add_argument(
+        "--tidy",
+        action="store_true",
+        help="also run clang-tidy on the product's changed files, the newest change first",
+    )
+    parser.add_argument("--since", metavar="COMMIT", help="with --tidy: only the changes after this commit")
+    parser.add_argument(
+        "--timeout",
+        type=_seconds,
+        default=600.0,
+        metavar="S",
+        help="with --tidy: leave out the files that do not fit into S seconds, default 600",
+    )
+    parser.add_argument(
+        "pattern",
+        nargs="?",
+        default="",
+        metavar="PATTERN",
+        help="only lints with this regular expression in their id, such as flake8 or clang-tidy/vrrp/",
+    )
+    parser.set_defaults(function=_lint)
+
+
 def _add_coverage(commands) -> None:
     parser = commands.add_parser(
         "coverage",
@@ -305,6 +337,11 @@ def _test(options) -> int:
     flags += ["--kernel", options.kernel] if options.kernel else []
     command = workshop.in_tree(options.on, (), TESTS / "lab", "test", *flags, "--", options.pattern)
     os.execvp(command[0], command)
+
+
+def _lint(options) -> int:
+    scope = tidy.Scope(options.since, options.timeout) if options.tidy else None
+    return lints.run(options.pattern, options.fix, scope)
 
 
 def _run(options) -> int:

@@ -117,7 +117,8 @@ GROUPS = {
         "iptables",
         "nftables",
     ),
-    "lint": ("clang-format-14",),
+    "lint": ("clang-format-14", "black", "flake8", "shellcheck", "git"),
+    "tidy": ("clang-tidy-19",),
     "features": FOR_FEATURES,
     "test": (
         *FOR_FEATURES,
@@ -175,7 +176,7 @@ GROUPS = {
 
 # Packages of GROUPS that have another name after Debian 12, or are not there.
 OTHER_NAMES = {
-    "trixie": {**BUILD_DEPENDS, "clang-format-14": None},
+    "trixie": {**BUILD_DEPENDS, "clang-format-14": None, "black": None},
 }
 
 # Packages that bring a service, and the services.

@@ -97,8 +97,6 @@ def check_cpp(path: Path, text: str) -> list[str]:
     for first, lines in functions(text):
         if lines > MAX_FUNCTION:
             problems.append(f"{path}:{first}: the function has {lines} lines, at most {MAX_FUNCTION} are allowed")
-    if "\t" in code_only(text):
-        problems.append(f"{path}: there is a tab")
     if path.parts[0] != "tests" and path.as_posix() != NETLINK_OWNER and OPENS_NETLINK.search(code_only(text)):
         problems.append(f"{path}: only {NETLINK_OWNER} opens a netlink socket; use netlink::Socket")
     return problems
@@ -113,16 +111,23 @@ def check_verbs(path: Path, text: str) -> list[str]:
     ]
 
 
-def check_text(path: Path, text: str) -> list[str]:
-    problems = [
-        f"{path}:{number}: there is a blank at the end of the line"
-        for number, line in enumerate(text.splitlines(), 1)
-        if line != line.rstrip()
-    ]
-    problems += [
+def check_comments(path: Path, text: str) -> list[str]:
+    return [
         f"{path}:{number}: a sentence of the comment begins with {found[1]}; name the thing (CONTRIBUTING.md)"
         for number, line in enumerate(text.splitlines(), 1)
         if (found := VAGUE.match(line) or VAGUE_BEHIND_CODE.match(line))
+    ]
+
+
+def check_line_ends(path: Path, text: str) -> list[str]:
+    """Checks what no formatter does. black covers Python. clang-format 14 covers C++, but adds no last newline."""
+    if path.suffix == ".py":
+        return []
+
+    problems = [
+        f"{path}:{number}: there is a blank at the end of the line"
+        for number, line in enumerate(text.splitlines(), 1)
+        if line != line.rstrip() and path.suffix not in CPP
     ]
     if text and not text.endswith("\n"):
         problems.append(f"{path}: the last line does not end")
@@ -130,7 +135,7 @@ def check_text(path: Path, text: str) -> list[str]:
 
 
 def check(path: Path, text: str) -> list[str]:
-    problems = check_licence(path, text) + check_text(path, text)
+    problems = check_licence(path, text) + check_comments(path, text) + check_line_ends(path, text)
     if path.suffix in CPP or (path.suffix in {".c", ".h"} and path.is_relative_to("ipvs/kmod")):
         problems += check_verbs(path, text)
     return problems + (check_cpp(path, text) if path.suffix in CPP else [])
@@ -159,7 +164,7 @@ def self_test() -> int:
     expect("script", check(Path("a.py"), f"#!/usr/bin/python3\n# {LICENCE}\n"))
     expect("module", check(Path("ipvs/kmod/a.c"), "// SPDX-License-Identifier: GPL-2.0\n"))
     expect("module, wrong", check(Path("ipvs/kmod/a.c"), "// MIT\n"), "licence line")
-    expect("blank", check(cpp, spdx + "int a; \n"), "blank at the end")
+    expect("blank", check(Path("a.sh"), f"# {LICENCE}\ntrue \n"), "blank at the end")
     expect("last line", check(cpp, spdx + "int a;"), "does not end")
     expect("vague", check(cpp, spdx + "// What is left.\n"), "name the thing")
     expect("vague behind code", check(cpp, spdx + "int a;  //" + " what is left\n"), "name the thing")
@@ -168,7 +173,6 @@ def self_test() -> int:
         expect(name, check(cpp, spdx + f"void {name}();\n"), "x.cpp:2", name, "vague verb")
     expect("verb in the module", check(Path("ipvs/kmod/a.c"), spdx + "void lvs_dest_look(void);\n"), "vague verb look")
     expect("good verbs", check(cpp, spdx + 'A::A() : heard_(lookup(keep_alive(), import_keepalived("look()"))) {}\n'))
-    expect("tab", check(cpp, spdx + "\tint a;\n"), "tab")
     opens = spdx + "int a = ::socket(AF_NETLINK, SOCK_RAW, 0);\n"
     expect("netlink", check(cpp, opens), "opens a netlink socket")
     expect("libnl", check(cpp, spdx + "auto* a = nl_socket_alloc();\n"), "opens a netlink socket")

@@ -3,6 +3,7 @@
 
     testing.py            `tests/lab test`
     coverage.py           `tests/lab coverage`
+    lints.py, tidy.py     `tests/lab lint`
     plan.py               which tests a run includes
     features.py           the tests of the plain command
     tally.py              results, durations and the summary

@@ -17,6 +17,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from ..machine import kernels
+from ..say import LabError
 from . import features
 
 SIZES = ("short", "full", "long")
@@ -35,7 +36,7 @@ class Run:
     has_test: Callable[[str], bool] = lambda test_id: True  # chooses among the tests of these sizes
 
 
-ALL = ("unit", *FOLDERS)
+ALL = ("lint", "unit", *FOLDERS)
 RUNS = {
     "plain": Run(("short",), ("unit", "netns", "vm"), "dev", ("dev",), 130, features.has_test),
     "rest": Run(("short",), ALL, "dev", ("dev",), 300, lambda test_id: not features.has_test(test_id)),
@@ -64,6 +65,12 @@ class Selection:
     def looks_further(self) -> bool:
         return bool(self.pattern) and self.run == "short" and not self.is_strict
 
+    def check_pattern(self) -> None:
+        try:
+            re.compile(self.pattern)
+        except re.error as error:
+            raise LabError(f"the pattern is not a regular expression: {error}") from None
+
     def matches(self, name: str) -> bool:
         return RUNS[self.run].has_test(name) and bool(re.search(self.pattern, name))
 
@@ -82,7 +89,7 @@ class Selection:
         pattern, groups = self.pattern, 1
         while groups:  # a bar inside parentheses makes no side
             pattern, groups = re.subn(r"(?<!\\)\([^()]*\)", "_", pattern)
-        named = [re.match(rf"(unit|{'|'.join(FOLDERS)})[-/]", side) for side in pattern.split("|")]
+        named = [re.match(rf"({'|'.join(ALL)})[-/]", side) for side in pattern.split("|")]
         return None in named or suite in {match[1] for match in named}
 
 

@@ -2,7 +2,7 @@
 """`lab test`: builds, and runs the steps of a test run one after another.
 
     build       the programs; meanwhile the servers, the kernel and our module. No test runs beside these compilers.
-    together    the tests that do not depend on speed, side by side: ctest, tests/netns, and the short tests of tests/vm
+    together    the tests that do not depend on speed, side by side: ctest, the lints, tests/netns, and the short tests of tests/vm
     machines    the rest of tests/vm, tests/release and tests/labkit/selftest, in two lanes
     timing      the tests of tests/netns that need the host for themselves
     debug       the machine with the debug kernel
@@ -10,7 +10,6 @@
 A test's id is SUITE/NAME; the pattern is searched in it. Logs are kept in build/test-logs.
 """
 
-import re
 import threading
 import time
 from collections import Counter, deque
@@ -22,8 +21,8 @@ from ..child import GIVES_WAY, side_by_side
 from ..machine import debug_kernel, kernels, vm
 from ..paths import BUILD, CACHE, LOGS, TESTS
 from ..progress import in_words
-from ..say import LabError, say
-from . import ahead, features, plan, suites
+from ..say import say
+from . import ahead, features, lints, plan, suites
 from .plan import Job, Selection
 from .tally import Result, Tally, read_durations, write_durations
 
@@ -34,10 +33,7 @@ REPORT_INTERVAL = 30  # seconds
 
 
 def run(selection: Selection) -> int:
-    try:
-        re.compile(selection.pattern)
-    except re.error as error:
-        raise LabError(f"the pattern is not a regular expression: {error}") from None
+    selection.check_pattern()
     return _Run(selection).run()
 
 
@@ -48,6 +44,7 @@ class _Run:
         self.kind = plan.RUNS[selection.run]
         self.suites = list(filter(selection.may_match, plan.FOLDERS))  # pytest runs these
         self.unit_presets = self.kind.units if selection.may_match("unit") else ()
+        self.has_lints = selection.may_match("lint") and selection.includes("short")
         self.tally = Tally(is_verbose=bool(selection.pattern))
         self.record = LOGS / f"durations-{selection.run}.txt"
         self.recorded = read_durations(self.record)
@@ -127,7 +124,7 @@ class _Run:
         if "netns" in self.suites and (reason := host.why_no_namespaces(has_ip=False)):
             say(f"the tests in namespaces will be skipped: {reason}. A container gets them with --privileged.")
         groups = ["cluster", "pytest", *(("vm", "module") if "vm" in self.suites else ())]
-        if self.unit_presets and not self.is_plain:
+        if self.has_lints:
             groups.append("lint")
         preflight.begin(sorted({self.kind.preset, *self.unit_presets}), groups, self.expected)
         LOGS.mkdir(exist_ok=True)
@@ -206,6 +203,8 @@ class _Run:
         def namespaces_then_units() -> None:
             self._work_off(self._of_lane("pool"))
             units()
+            if self.has_lints:
+                lints.run_suite(self.tally, self.selection)
 
         side_by_side(namespaces_then_units, lambda: self._work_off(self._of_lane("short")))
 
