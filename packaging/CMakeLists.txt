@@ -72,7 +72,7 @@ set(CPACK_DEBIAN_LVSD_PACKAGE_NAME lvsd)
 set(CPACK_DEBIAN_LVSD_PACKAGE_SECTION net)
 set(CPACK_DEBIAN_LVSD_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_LVSD_PACKAGE_DEPENDS "systemd (>= 252) | systemd-standalone-sysusers, kmod") # the latter in a container
-set(CPACK_DEBIAN_LVSD_PACKAGE_RECOMMENDS "lvsd-ipvs-dkms, dbus, ipvsadm, iproute2, logrotate, nftables, uacme")
+set(CPACK_DEBIAN_LVSD_PACKAGE_RECOMMENDS "lvsd-ipvs-dkms, curl, dbus, ipvsadm, iproute2, logrotate, nftables, uacme")
 set(CPACK_DEBIAN_LVSD_PACKAGE_SUGGESTS "cockpit-lvsd, lvsd-snmp, openssh-client, polkitd")
 set(CPACK_COMPONENT_LVSD_DESCRIPTION
     "Linux Virtual Server daemon: VRRP, health checks, IPVS

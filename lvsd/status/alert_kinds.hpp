@@ -140,7 +140,7 @@ inline constexpr std::array kAlertKinds{
     AlertKindRow{AlertKind::route_failing, "route-failing", Severity::urgent, NoticedBy::all,
                  "routes fail many requests", "lvsctl status --all"},
     AlertKindRow{AlertKind::host_name, "host-name", Severity::warning, NoticedBy::all, "host names cannot be looked up",
-                 "journalctl -u lvsd -p warning"},
+                 "lvsctl events"},
     AlertKindRow{AlertKind::no_answers, "no-answers", Severity::urgent, NoticedBy::self,
                  "services get no answers through this director", "lvsctl servers"},
     AlertKindRow{AlertKind::source_port_exhausted, "source-port-exhausted", Severity::urgent, NoticedBy::self,

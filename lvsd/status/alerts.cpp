@@ -24,16 +24,16 @@ std::string command_to_try(const Server& server) {
     return failed == server.checks.end() ? "lvsctl servers --down" : failed->command;
 }
 
-std::string_view command_for(SelfCheckFault fault) {
+std::string command_for(SelfCheckFault fault, const HostCommands& host) {
     switch (fault) {
         case SelfCheckFault::ipvs:
-            return "modprobe ip_vs; journalctl -u lvsd -n 20  # forward = \"proxy\" needs no IPVS";
+            return fmt::format("modprobe ip_vs; {}  # forward = \"proxy\" needs no IPVS", host.log);
         case SelfCheckFault::checks:
             return "lvsctl status '*'";
         case SelfCheckFault::interface:
             return "ip -brief link show  # check the interface and its cable";
         case SelfCheckFault::proxy:
-            return "lvsctl doctor; journalctl -u lvsd -p warning -n 20";
+            return fmt::format("lvsctl doctor; {}", host.last_warnings);
         case SelfCheckFault::forwarding:
         case SelfCheckFault::none:
             break;
@@ -61,7 +61,8 @@ std::string first_unusable(const Service& service, const HttpRoute* route) {
 
 class Search {
 public:
-    Search(const Snapshot& snapshot, Problems problems) : snapshot_(snapshot), problems_(std::move(problems)) {
+    Search(const Snapshot& snapshot, Problems problems, const HostCommands& host)
+        : snapshot_(snapshot), host_(host), problems_(std::move(problems)) {
         std::ranges::stable_sort(problems_, {}, &Problem::cause);
         if (std::ranges::count(problems_, Cause::state_not_stored, &Problem::cause) != 0)  // it is the same disk
             std::erase_if(problems_, [](const Problem& each) { return each.cause == Cause::events_not_stored; });
@@ -118,7 +119,7 @@ private:
     void add_problems_up_to(Cause last) {
         while (next_ < problems_.size() && problems_[next_].cause <= last) {
             const auto& first = problems_[next_++];
-            auto alert = alert_of(first, snapshot_.cluster);
+            auto alert = alert_of(first, snapshot_.cluster, host_);
             if (!row_of(alert.kind).rest.empty()) {
                 if (count(alert.kind)) out_.push_back(std::move(alert));
                 continue;
@@ -158,7 +159,8 @@ private:
                        "lvsctl routers  # on both: is `vrid` the same? Both firewalls must accept the UDP port of "
                        "[cluster]");
         add(AlertKind::alone, {}, kNobody, "no message on the cluster link",
-            "systemctl start lvsd  # on the other director; both firewalls must accept the UDP port of [cluster]");
+            fmt::format("{}  # on the other director; both firewalls must accept the UDP port of [cluster]",
+                        host_.start));
     }
 
     void check_history() {
@@ -190,18 +192,19 @@ private:
                        fmt::format("a takeover is pending: this director becomes master unless lvsd on {} comes back "
                                    "within its restart_lease",
                                    peer.name),
-                       "its lvsd is silent, but its adverts go on", "systemctl status lvsd  # on " + peer.name);
+                       "its lvsd is silent, but its adverts go on",
+                       fmt::format("{}  # on {}", host_.status, peer.name));
         if (peer.state != PeerState::present && peer.routers == 0 && peer.membership != Membership::none)
             return add(AlertKind::member, peer.since, fmt::format("director {} takes no traffic", peer.name),
-                       peer.summary, "systemctl status lvsd  # on " + peer.name);
+                       peer.summary, fmt::format("{}  # on {}", host_.status, peer.name));
         if (peer.state == PeerState::gone)
             return add(AlertKind::no_standby, peer.last_seen,
                        fmt::format("director {} is gone, so it would not take over", peer.name), "it is silent",
-                       "systemctl status lvsd  # on " + peer.name);
+                       fmt::format("{}  # on {}", host_.status, peer.name));
         if (peer.state == PeerState::stopped)
             return add(AlertKind::no_standby, peer.since,
                        fmt::format("lvsd on {} was stopped, so it would not take over", peer.name), "",
-                       "systemctl start lvsd  # on " + peer.name);
+                       fmt::format("{}  # on {}", host_.start, peer.name));
         const auto ask = "lvsctl doctor  # on " + peer.name;
         if (!peer.ready)
             add(AlertKind::no_standby, {}, fmt::format("director {} is not ready to take over", peer.name),
@@ -211,18 +214,18 @@ private:
             add(AlertKind::clock, {},
                 fmt::format("the clock of {} differs, so the journals do not fit together", peer.name),
                 fmt::format("it is {} {}", in_words(apart), apart == peer.clock_ahead ? "ahead" : "behind"),
-                "timedatectl set-ntp true  # on both");
+                fmt::format("{}  # on both", host_.synchronise_clock));
     }
 
     void check_daemon(const Daemon& daemon) {
         const auto& ipvs = daemon.ipvs;
         if (daemon.self_check_fault != SelfCheckFault::none)
             add(AlertKind::self_check, {}, "this director cannot balance traffic, so another one takes over if it can",
-                daemon.self_check_error, command_for(daemon.self_check_fault),
+                daemon.self_check_error, command_for(daemon.self_check_fault, host_),
                 daemon.self_check_fault == SelfCheckFault::forwarding ? HostFault::forwarding_off : HostFault::none);
         else if (!ipvs.last_error.empty())
             add(AlertKind::table, {}, "the kernel does not take the IPVS table", ipvs.last_error,
-                "journalctl -u lvsd LVSD_EVENT=ipvs-failed");
+                fmt::format("{}ipvs-failed", host_.find_event));
         const auto& limit = ipvs.limit;
         if (limit.last_refused != WallTime{} && snapshot_.taken - limit.last_refused <= std::chrono::hours(1))
             add(AlertKind::full, limit.last_refused,
@@ -233,11 +236,11 @@ private:
         if (daemon.checker.state == CheckerState::lost)
             add(AlertKind::checker, daemon.checker.since,
                 "the health checks do not run, and servers keep their last known health", "lvsd-checker is not running",
-                "journalctl -u lvsd LVSD_EVENT=worker-lost");
+                fmt::format("{}worker-lost", host_.find_event));
         if (daemon.vrrp.wakeups != 0 && !daemon.vrrp.realtime)
             add(AlertKind::real_time, {},
                 "VRRP runs without real-time priority, so a busy machine can lose its addresses",
-                "the thread has the normal scheduling class", "systemctl restart lvsd  # its unit allows real time");
+                "the thread has the normal scheduling class", std::string(host_.restart_in_real_time));
     }
 
     void check_config(const ConfigStatus& config) {
@@ -458,6 +461,7 @@ private:
     }
 
     const Snapshot& snapshot_;
+    const HostCommands& host_;
     Problems problems_;     // sorted by cause
     std::size_t next_ = 0;  // the first one without an alert
     std::map<AlertKind, std::size_t> counts_;
@@ -466,8 +470,8 @@ private:
 
 }  // namespace
 
-std::vector<Alert> alerts_of(const Snapshot& snapshot, const Problems& problems) {
-    return Search(snapshot, problems).run();
+std::vector<Alert> alerts_of(const Snapshot& snapshot, const Problems& problems, const HostCommands& host) {
+    return Search(snapshot, problems, host).run();
 }
 
 void mark_as_failing(Service& service, std::string_view why) {
@@ -476,8 +480,8 @@ void mark_as_failing(Service& service, std::string_view why) {
     service.reason += fmt::format("; but {}", why);
 }
 
-void find_alerts(Snapshot& snapshot, const Problems& problems) {
-    Search search(snapshot, problems);
+void find_alerts(Snapshot& snapshot, const Problems& problems, const HostCommands& host) {
+    Search search(snapshot, problems, host);
     snapshot.daemon.alerts = search.run();
     for (auto& service : snapshot.services) {
         if (const auto found = search.failures.find(service.name); found != search.failures.end())

@@ -14,15 +14,16 @@ namespace lvs::status {
 void mark_as_failing(Service& service, std::string_view why);
 
 // Computes `alerts` of the daemon. A service whose clients fail by one of them becomes `failing`.
-void find_alerts(Snapshot& snapshot, const Problems& problems);
+void find_alerts(Snapshot& snapshot, const Problems& problems, const HostCommands& host = kWithSystemd);
 
 // Calls find_alerts(), and computes `totals` of the daemon.
-void sum_up(Snapshot& snapshot, const Problems& problems = {});
+void sum_up(Snapshot& snapshot, const Problems& problems = {}, const HostCommands& host = kWithSystemd);
 
 inline constexpr std::size_t kMaxAlertsPerKind = 8;  // further alerts of a kind are summed up in one
 
 // The urgent ones first.
-[[nodiscard]] std::vector<Alert> alerts_of(const Snapshot& snapshot, const Problems& problems);
+[[nodiscard]] std::vector<Alert> alerts_of(const Snapshot& snapshot, const Problems& problems,
+                                           const HostCommands& host = kWithSystemd);
 
 // Whether the other directors cannot see this alert themselves, so this director must tell them.
 [[nodiscard]] bool is_local(const Alert& alert);

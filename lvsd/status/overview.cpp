@@ -75,8 +75,8 @@ Overview overview_of(const Snapshot& snapshot, const Selection& selection) {
     return out;
 }
 
-void sum_up(Snapshot& snapshot, const Problems& problems) {
-    find_alerts(snapshot, problems);
+void sum_up(Snapshot& snapshot, const Problems& problems, const HostCommands& host) {
+    find_alerts(snapshot, problems, host);
     Totals sum;
     for (const auto& service : snapshot.services) {
         sum.services += service.is_leaving ? 0 : 1;

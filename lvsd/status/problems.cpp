@@ -7,6 +7,7 @@ namespace lvs::status {
 namespace {
 
 // In the texts, {0} is the detail of the problem, {1} its subject, and {2} the advice for a wrong key.
+// A text can also have {log}, {last_warnings}, {find_event}, {rename_host} and {restart}: see HostCommands.
 struct CauseRow {
     Cause cause;
     AlertKind kind;
@@ -29,7 +30,7 @@ constexpr std::array kCauses{
              "it blocks {0}, it has no keys, or that server answers without IPsec",
              "ip xfrm policy; cat /proc/net/xfrm_stat  # both ends must cover the source address"},
     CauseRow{Cause::starting, AlertKind::starting, "lvsd is starting, and cannot show its services and routers yet",
-             "it reads the kernel's table and looks up host names", "journalctl -u lvsd -n 20"},
+             "it reads the kernel's table and looks up host names", "{log}"},
     CauseRow{Cause::resuming, AlertKind::takeover_pending,
              "a takeover is pending: the warden of the former lvsd still runs the virtual routers",
              "this lvsd waits for its checks and for IPVS", "lvsctl status '*'"},
@@ -74,12 +75,12 @@ constexpr std::array kCauses{
              "lvsctl cluster  # both firewalls must accept the port of [cluster] for TCP, too"},
     CauseRow{Cause::replication_key, AlertKind::replication, kNotReplicated, "{0}", "{2}"},
     CauseRow{Cause::replication_name, AlertKind::replication, kNotReplicated, "{0}",
-             "hostnamectl hostname NAME; systemctl restart lvsd  # on one of the two"},
+             "{rename_host}; {restart}  # on one of the two"},
     CauseRow{Cause::config_fork, AlertKind::config_fork, "the configurations of this director and {1} have forked",
              "{0}", "lvsctl history  # on both; merge the files on one, and there: lvsctl apply --force"},
     CauseRow{Cause::config_behind, AlertKind::config_behind,
              "this director does not have the cluster's configuration or key in force and on its disk", "{0}",
-             "lvsctl history; journalctl -u lvsd LVSD_EVENT=reload-refused"},
+             "lvsctl history; {find_event}reload-refused"},
     CauseRow{Cause::check_skipped, AlertKind::checker,
              "a health check cannot run, so its servers keep their last known health", "{0}",
              "lvsctl status '*'; lvsd --check"},
@@ -90,17 +91,17 @@ constexpr std::array kCauses{
              "redis-cli -p 26379 sentinel masters  # on its host"},
     CauseRow{Cause::router_refused, AlertKind::router_failed,
              "the kernel refuses an address, a route or the adverts of a virtual router", "{0}",
-             "journalctl -u lvsd LVSD_EVENT=vrrp-problem  # remove the cause; lvsd tries again by itself"},
+             "{find_event}vrrp-problem  # remove the cause; lvsd tries again by itself"},
     CauseRow{Cause::address_conflict, AlertKind::address_conflict,
              "another host also has a virtual address, and takes some of its clients", "{0}",
-             "journalctl -u lvsd LVSD_EVENT=address-conflict  # has its MAC address; remove the address there"},
+             "{find_event}address-conflict  # has its MAC address; remove the address there"},
     CauseRow{Cause::claim, AlertKind::claim,
              "the claim of {1} fails, so its floating address may point to another host", "{0}",
-             "journalctl -u lvsd LVSD_EVENT=claim  # remove the cause; lvsd tries again by itself"},
+             "{find_event}claim  # remove the cause; lvsd tries again by itself"},
     CauseRow{Cause::tracker_check, AlertKind::driver, "lvsd cannot test tracker {1}, so it keeps its last result",
              "{0}", "lvsd --check  # if it names no cause: are tasks, memory or files at their limit?"},
     CauseRow{Cause::announce, AlertKind::announce, "lvsd cannot control the routes that announce its addresses", "{0}",
-             "journalctl -u lvsd LVSD_EVENT=announce-failed"},
+             "{find_event}announce-failed"},
     CauseRow{Cause::module_load, AlertKind::module, "lvsd's IPVS module does not load, so the kernel's own is used",
              "{0}",
              "mokutil --import /var/lib/dkms/mok.pub  # enrols the key for Secure Boot at the next boot; or stay with: "
@@ -114,12 +115,12 @@ constexpr std::array kCauses{
     CauseRow{Cause::session_reset, AlertKind::driver, "some idle clients of a removed server got no reset", "{0}",
              "lvsctl reload  # ends this alert"},
     CauseRow{Cause::warden, AlertKind::driver, "no warden would stand in for lvsd after a restart or a crash", "{0}",
-             "journalctl -u lvsd -p warning -n 20"},
+             "{last_warnings}"},
     CauseRow{Cause::notify, AlertKind::driver, "the last run of a notify program failed", "{0}",
-             "journalctl -u lvsd LVSD_EVENT=notify-failed  # correct it, then: lvsctl reload"},
+             "{find_event}notify-failed  # correct it, then: lvsctl reload"},
     CauseRow{Cause::drift, AlertKind::drift,
              "another program keeps changing the IPVS entries of lvsd, which can break connections",
-             "the last repair: {0}", "journalctl -u lvsd LVSD_EVENT=ipvs-drift  # then stop that program"},
+             "the last repair: {0}", "{find_event}ipvs-drift  # then stop that program"},
     CauseRow{Cause::kube_proxy, AlertKind::drift,
              "another program, probably kube-proxy, keeps deleting the IPVS services of lvsd",
              "this machine has the device kube-ipvs0; the last repair: {0}", "start kube-proxy with {1}"},
@@ -148,7 +149,7 @@ constexpr std::array kCauses{
     CauseRow{Cause::metrics, AlertKind::metrics, "lvsd does not serve its metrics", "{0}",
              "lvsctl reload  # once `listen` of [metrics] is free"},
     CauseRow{Cause::metrics_process, AlertKind::metrics, "lvsd-metrics fails again and again", "{0}",
-             "journalctl -u lvsd  # after an upgrade, restart lvsd"},
+             "{log}  # after an upgrade, restart lvsd"},
     CauseRow{Cause::absent_hold, AlertKind::router_held,
              "virtual router {1} is not configured, and would return as held", "an operator ran lvsctl hold",
              "lvsctl release {1}"},
@@ -183,10 +184,13 @@ void add_error(Problems& problems, Cause cause, const std::string& error) {
     if (!error.empty()) problems.push_back({cause, error});
 }
 
-Alert alert_of(const Problem& problem, const Cluster& cluster) {
+Alert alert_of(const Problem& problem, const Cluster& cluster, const HostCommands& host) {
     const auto& row = kCauses.at(static_cast<std::size_t>(problem.cause));
     const auto filled = [&](std::string_view text) {
-        return fmt::format(fmt::runtime(text), problem.detail, problem.subject, command_for_other_key(cluster));
+        return fmt::format(fmt::runtime(text), problem.detail, problem.subject, command_for_other_key(cluster),
+                           fmt::arg("log", host.log), fmt::arg("last_warnings", host.last_warnings),
+                           fmt::arg("find_event", host.find_event), fmt::arg("rename_host", host.rename_host),
+                           fmt::arg("restart", host.restart));
     };
     const bool is_about_service = problem.cause == Cause::obstacle || problem.cause == Cause::overloaded ||
                                   problem.cause == Cause::no_certificate || problem.cause == Cause::max_connections ||

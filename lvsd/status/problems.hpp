@@ -4,6 +4,7 @@
 // for each cause with the kind and the sentences of its alert. Pure.
 #pragma once
 
+#include "lvsd/base/host_commands.hpp"
 #include "lvsd/status/status.hpp"
 
 namespace lvs::status {
@@ -83,6 +84,6 @@ using Problems = std::vector<Problem>;
 void add_error(Problems& problems, Cause cause, const std::string& error);
 
 // The alert of one problem, without its severity. The advice for a wrong key depends on `cluster`.
-[[nodiscard]] Alert alert_of(const Problem& problem, const Cluster& cluster);
+[[nodiscard]] Alert alert_of(const Problem& problem, const Cluster& cluster, const HostCommands& host = kWithSystemd);
 
 }  // namespace lvs::status

@@ -7,9 +7,12 @@
 //   fd.hpp, fd_link.hpp  file descriptors with one owner, and messages that carry them
 //   socket_address.hpp,
 //   socket_options.hpp   addresses, options and control messages of sockets
-//   supervisor.hpp       keeps a helper process alive and talks to it
+//   timer.hpp            waits for a time or a descriptor
+//   supervisor.hpp       keeps a helper process alive
+//   worker.hpp,
+//   daemon_link.hpp      the two ends of the link with such a process
 //   init.hpp             the parent of lvsd in a container
-//   advice.hpp           commands for people where there is no systemd
+//   this_host.hpp        the commands to recommend, with or without systemd
 //   shared_table.hpp     records in memory that outlives the process
 //   resolved_path.hpp    how root reads, writes and runs the paths of the configuration
 //   file_transaction.hpp replaces a set of such files

@@ -12,7 +12,7 @@
 #include <memory>
 #include <utility>
 
-#include "lvsd/base/io/advice.hpp"
+#include "lvsd/base/io/this_host.hpp"
 #include "lvsd/base/log.hpp"
 #include "lvsd/base/messages.hpp"
 #include "lvsd/cluster/replication/io/bundle_files.hpp"
@@ -51,11 +51,6 @@ std::uint64_t machine_identity() {
                    read_file("/sys/class/dmi/id/product_uuid").value_or(""));
 }
 
-void adapt_advice(status::Snapshot& snapshot) {
-    for (auto& alert : snapshot.daemon.alerts)
-        alert.command = for_this_host(std::move(alert.command));
-}
-
 bool has_many_routes(const model::Config& config) {
     constexpr std::size_t kFewRoutes = 100;  // lvsd/api/dbus/api.md names this number
     std::size_t routes = 0;
@@ -81,6 +76,7 @@ MainLoop::MainLoop(asio::io_context& io, const Options& options)
       links_(io, options, callbacks(), [this] { return read_own_state(); }),
       operators_(io, options, runner_, stats_, publisher_, callbacks(),
                  [this](bool is_screen) { refresh(is_screen); }) {
+    readings_.host = this_host();
     readings_.daemon.hostname = host_name();
     readings_.daemon.state_dir = options.state_dir;
     readings_.daemon.pid = static_cast<std::uint32_t>(::getpid());
@@ -128,8 +124,7 @@ Result<void> MainLoop::open_bus(const model::Config& config) {
     status::Snapshot first;  // a D-Bus connection keeps the set of properties that it started with
     first.server_traffic = readings_.server_traffic = config.metrics.server_traffic;
     first.daemon.hostname = readings_.daemon.hostname;
-    status::sum_up(first, {status::Problem{status::Cause::starting}});
-    adapt_advice(first);
+    status::sum_up(first, {status::Problem{status::Cause::starting}}, this_host());
     operators_.show(std::make_shared<const status::Snapshot>(std::move(first)));
     return {};
 }
@@ -333,7 +328,6 @@ status::Snapshot MainLoop::read_status(Extent extent) {
     readings.has_former_proxy = proxy_.has_uncounted_former();
     auto out = director_->status(std::move(readings));
     if (!unicast.empty()) out.daemon.notes.push_back(std::move(unicast));
-    adapt_advice(out);
     return out;
 }
 

@@ -267,7 +267,7 @@ std::string Rollouts::objection_to(const Reload& reload) const {
                                  (may_lapse && reload.role == Reload::Role::participant);
     if (!disk.error.empty() && !may_write_later)
         return "cannot " + disk.error +
-               "; with --force lvsd writes the files later, and `systemctl reload lvsd` writes no file";
+               "; with --force lvsd writes the files later, and `lvsctl reload` writes no file";
     if (reload.role == Reload::Role::participant && !name.empty() && name != cluster_.replica().name())
         return fmt::format("`name` of [cluster] is \"{}\", but all directors get this file; remove that line", name);
     const bool has_others = reload.command.rollout.scope != Scope::local;
@@ -276,7 +276,7 @@ std::string Rollouts::objection_to(const Reload& reload) const {
     if (has_others && reload.candidate->files.key.value_or("") != config_.files().key.value_or(""))
         return fmt::format(
             "{} does not have the cluster's key, and an apply cannot change the key; copy the key there from {}, or "
-            "put the new key on all directors and run `systemctl reload lvsd` on each",
+            "put the new key on all directors and run `lvsctl reload` on each",
             key_place(next),
             next.key_file == config_.files().cluster.key_file ? "another member" : key_place(config_.files().cluster));
     if (reload.command.force) return {};

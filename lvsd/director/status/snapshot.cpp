@@ -482,7 +482,7 @@ status::Snapshot build_snapshot(const Readings& readings, const engine::Engine& 
     out.certificates = readings.certificates;
     auto problems = with_failures_of(vrrp, readings.problems);
     mark_failing_services(readings, engine, out, problems);
-    status::sum_up(out, problems);
+    status::sum_up(out, problems, readings.host);
     if (readings.extent == Extent::summary) std::erase_if(out.daemon.alerts, std::not_fn(status::is_local));
     return out;
 }

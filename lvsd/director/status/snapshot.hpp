@@ -27,6 +27,7 @@ enum class Extent : std::uint8_t { full, summary };
 
 // The facts that only the drivers know. A part that is null or absent does not run.
 struct Readings {
+    HostCommands host = kWithSystemd;
     status::WallTime taken{};
     std::int64_t wall_offset_ns = 0;  // wall clock minus monotonic, see steady_offset()
     bool server_traffic = true;       // as in status::Snapshot

@@ -7,6 +7,7 @@
 
 #include <filesystem>
 
+#include "lvsd/base/io/this_host.hpp"
 #include "lvsd/tools/ctl/change.hpp"
 #include "lvsd/tools/ctl/lvsd_program.hpp"
 
@@ -102,7 +103,7 @@ public:
     }
     int run(const Context& context) override {
         if (!is_dry_run_ && fetch_overview(context.source, {}))
-            return report_failure("lvsd is running; stop it first: systemctl stop lvsd");
+            return report_failure(fmt::format("lvsd is running; stop it first: {}", this_host().stop));
         return run_program(context, force_ ? "force-restore" : "restore", "Restored", "Now enable and start lvsd.");
     }
 

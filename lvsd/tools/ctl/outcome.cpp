@@ -4,7 +4,7 @@
 #include <fmt/core.h>
 
 #include <boost/json.hpp>
-#include "lvsd/base/io/advice.hpp"
+#include "lvsd/base/io/this_host.hpp"
 
 namespace lvs::ctl {
 namespace {
@@ -29,7 +29,7 @@ int report_json(std::string document) {
 }
 
 int report_failure(const std::string& text, int status) {
-    outcome().error = printable_lines(for_this_host(text));
+    outcome().error = printable_lines(text);
     fmt::print(stderr, "lvsctl: {}\n", *outcome().error);
     return status;
 }
@@ -37,12 +37,14 @@ int report_failure(const std::string& text, int status) {
 int report_error(const Error& error) {
     if (error.code == std::errc::operation_canceled)  // the words of lvsd or its warden
         return report_failure(error.context);
-    return report_failure(
-        fmt::format("cannot reach lvsd: {}\n{}", printable(to_string(error)),
-                    error.code == std::errc::permission_denied
-                        ? "Every user may read the state: the private socket should have mode 0666."
-                        : "Is it running? Try: systemctl status lvsd; journalctl -u lvsd. "
-                          "If lvsd uses another socket: lvsctl --socket PATH. Over the system bus: lvsctl --system."));
+
+    const auto advice = error.code == std::errc::permission_denied
+                            ? "Every user may read the state: the private socket should have mode 0666."
+                            : fmt::format(
+                                  "Is it running? Try: {}; {}. If lvsd uses another socket: lvsctl --socket PATH. "
+                                  "Over the system bus: lvsctl --system.",
+                                  this_host().status, this_host().log);
+    return report_failure(fmt::format("cannot reach lvsd: {}\n{}", printable(to_string(error)), advice));
 }
 
 void report_changed(bool has_changed) {

@@ -176,8 +176,16 @@ def test_lvsctl_names_systemd_only_where_it_runs(node, folder, names_systemd, co
     assert "lvsd" in said and ("systemctl" in said, "journalctl" in said) == (names_systemd, names_systemd)
 
 
+def test_an_error_repeats_a_value_that_looks_like_advice(node):
+    director = Director(node, "").start()
+    wait_for(director.status, 20, "lvsd answers")
+    director.config.write_text('[global]\nreconcile_interval = "systemctl status lvsd"\n')
+
+    said = node.run(["lvsctl", "--socket", director.socket, "plan"], check=False)
+    assert '"systemctl status lvsd"' in said.stderr
+
+
 def test_every_advice_has_words_for_a_host_without_systemd():
-    known = re.findall(r'\{"(\w+ctl [^"]*)",', (ROOT / "lvsd/base/io/advice.hpp").read_text())
     for source in [*ROOT.glob("lvsd/status/*pp"), *ROOT.glob("lvsd/tools/ctl/doctor/*pp")]:
-        text = re.sub("|".join([*map(re.escape, known), "//.*"]), "<>", source.read_text())
-        assert not re.findall(r"(?:system|journal|hostname|timedate)ctl.*|<> -.*", text), source
+        text = re.sub("//.*", "", source.read_text())
+        assert not re.findall(r"(?:system|journal|hostname|timedate)ctl.*", text), source

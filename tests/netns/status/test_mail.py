@@ -144,11 +144,10 @@ notify = ["{readable_program}", "--server", "127.0.0.1", "root"]
     assert "127.0.0.1:10" not in server.output()
     commands, text = json.loads(server.output().splitlines()[1])
     assert commands == [
-        f"{each}\r\n"
-        for each in ("HELO lb", "MAIL FROM:<lvsd@example.org>", "RCPT TO:<gone>", "RCPT TO:<admin@example.org>", "DATA")
+        f"{each}\r\n" for each in ("EHLO lb", "MAIL FROM:<lvsd@example.org>", "RCPT TO:<admin@example.org>", "DATA")
     ]
     assert "\n" not in text.replace("\r\n", "")
-    for reason in ("replied to RCPT TO:<gone> with: 550 no such user", "cannot connect to 127.0.0.1"):
+    for reason in ("did not take the mail to gone: curl: (55) RCPT failed: 550", "127.0.0.1 did not take the mail"):
         wait_for(lambda: reason in director.log(), 30, f"the log says: {reason}")
 
 

@@ -13,6 +13,7 @@
 
 #include "checkers/checkers.hpp"
 #include "lvsd/base/io/runtime.hpp"
+#include "lvsd/base/io/this_host.hpp"
 #include "lvsd/base/io/warden_link.hpp"
 #include "lvsd/cluster/replication/io/bundle_files.hpp"
 #include "lvsd/cluster/replication/io/store_files.hpp"
@@ -25,7 +26,9 @@
 namespace lvs::backup {
 namespace {
 
-constexpr const char* kStillRunning = "lvsd or its warden is running; stop it first: systemctl stop lvsd";
+std::string still_running() {
+    return fmt::format("lvsd or its warden is running; stop it first: {}", this_host().stop);
+}
 
 struct Plan {
     std::string config{}, state_dir{};
@@ -305,7 +308,7 @@ bool is_in_use(const Fd& state_dir, const Request& request) {
 Result<Summary> dry_run(Plan plan, Request request) {
     auto out = plan.summary;
     if (is_in_use(cluster::StateLockFile(plan.state_dir, cluster::StateLockFile::IfMissing::fail).fd(), request))
-        out.refusals.emplace_back(kStillRunning);
+        out.refusals.emplace_back(still_running());
     auto guarded = plan;
     if (const auto allowed = compare_with_disk(guarded, request); !allowed)
         out.refusals.push_back(to_string(allowed.error()));
@@ -334,7 +337,7 @@ Result<Summary> carry_out(Plan plan, const Request& request) {
 
     const cluster::StateLockFile lock(plan.state_dir, cluster::StateLockFile::IfMissing::temporary);
     if (!lock.fd()) return fail_errno(errno, "run this as root; cannot open " + plan.state_dir);
-    if (is_in_use(lock.fd(), request)) return refusal(kStillRunning);
+    if (is_in_use(lock.fd(), request)) return refusal(still_running());
 
     const auto former = compare_with_disk(plan, request);
     if (!former) return std::unexpected(former.error());

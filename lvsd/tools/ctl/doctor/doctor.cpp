@@ -45,7 +45,7 @@ public:
         check_file();
         if (!facts_.now) {
             add("lvsd does not answer on this machine", facts_.unreachable,
-                "systemctl start lvsd; journalctl -u lvsd -n 20");
+                fmt::format("{}; {}", facts_.host.start, facts_.host.log));
             out_.back().is_urgent = true;
             if (!facts_.file.errors.empty()) out_.front().is_urgent = true;
             std::ranges::stable_sort(out_, {}, rank_of);

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "ipvs/proc.hpp"
+#include "lvsd/base/host_commands.hpp"
 #include "lvsd/tools/ctl/ctl.hpp"
 #include "lvsd/tools/ctl/watch.hpp"
 
@@ -33,6 +34,7 @@ struct Facts {
     CheckedFile file;
     std::vector<WatchedEvent> events;                    // the last ones
     std::vector<ipvs::proc::ConnectionRow> connections;  // a sample of those in IPVS
+    HostCommands host = kWithSystemd;
 };
 
 [[nodiscard]] std::vector<Finding> diagnose(const Facts& facts);

@@ -10,7 +10,7 @@
 #include <fstream>
 #include <thread>
 
-#include "lvsd/base/io/advice.hpp"
+#include "lvsd/base/io/this_host.hpp"
 #include "lvsd/tools/ctl/command.hpp"
 #include "lvsd/tools/ctl/doctor/doctor.hpp"
 #include "lvsd/tools/ctl/lvsd_program.hpp"
@@ -75,9 +75,8 @@ public:
             if (auto events = past_events(context.source, kEvents)) facts.events = std::move(*events);
             facts.connections = sample_connections();
         }
-        auto findings = diagnose(facts);
-        for (auto& finding : findings)
-            finding.command = for_this_host(std::move(finding.command));
+        facts.host = this_host();
+        const auto findings = diagnose(facts);
         if (::geteuid() != 0) fmt::print(stderr, "lvsctl: only root can read the firewall, so it was not checked\n");
         auto text = findings_text(findings, view_of_terminal());
         if (facts.now) text += untested_text(*facts.now, view_of_terminal());
