@@ -20,7 +20,7 @@
 // written.
 //
 // Ownership: a service is ours from the moment it is desired until it has gone from the kernel. The director passes this
-// list to the next lvsd (lvsd/director/handoff.hpp). That one keeps the services that are still desired and deletes
+// list to the next lvsd (lvsd/director/handoff/handoff.hpp). That one keeps the services that are still desired and deletes
 // the others. It never changes services that are not in the list.
 //
 // Drift: after the kernel's table has matched the desired one, any later difference comes from another program. It is

@@ -5,7 +5,7 @@ find_program(PROTOC protoc REQUIRED)
 set(generated ${PROJECT_BINARY_DIR}/generated)
 file(MAKE_DIRECTORY ${generated})
 add_library(lvs_protobuf STATIC)
-foreach(name lvsd/cluster/replication/cluster lvsd/director/handoff lvsd/director/items lvsd/cluster/heartbeat/heartbeat)
+foreach(name lvsd/cluster/replication/cluster lvsd/director/handoff/handoff lvsd/cluster/items lvsd/cluster/heartbeat/heartbeat)
     add_custom_command(OUTPUT ${generated}/${name}.pb.cc ${generated}/${name}.pb.h
         COMMAND ${PROTOC} --cpp_out=${generated} ${name}.proto
         WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} DEPENDS ${PROJECT_SOURCE_DIR}/${name}.proto ${PROTOC} VERBATIM)

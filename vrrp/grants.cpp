@@ -39,11 +39,11 @@ GrantEnds ends_of(const model::Grants* grants, std::span<const IpAddress> needed
     return out;
 }
 
-model::Demand demand_of(std::span<const Claimant> claimants) {
-    model::Demand out;
+model::GrantRequest grant_request_of(std::span<const GrantRequester> requesters) {
+    model::GrantRequest out;
     std::map<std::string, std::set<IpAddress>> groups;
     std::set<std::string> unready;
-    for (const auto& [needed, group, is_master, is_ready, first_end] : claimants) {
+    for (const auto& [needed, group, is_master, is_ready, first_end] : requesters) {
         for (const auto& address : needed)
             if (first_end == lvs::Time::max() ? is_master : first_end != lvs::Time{}) out.granted[address] = first_end;
         if (is_master)

@@ -26,12 +26,12 @@ struct GrantEnds {  // both are Time::max() if no grant is needed
 // `grants`: null without a witness. It does not allocate.
 [[nodiscard]] GrantEnds ends_of(const model::Grants* grants, std::span<const IpAddress> needed);
 
-struct Claimant {  // one machine
+struct GrantRequester {  // one machine
     std::vector<IpAddress> needed{};
     std::string group{};  // empty: it is in no sync group
     bool is_master = false, is_ready = false;
     lvs::Time first_end = lvs::Time::max();  // as in GrantEnds
 };
-[[nodiscard]] model::Demand demand_of(std::span<const Claimant> claimants);
+[[nodiscard]] model::GrantRequest grant_request_of(std::span<const GrantRequester> requesters);
 
 }  // namespace lvs::vrrp

@@ -72,13 +72,13 @@ std::array<std::uint8_t, kGarpSize> encode_arp_probe(const Mac& mac, const IpAdd
     return arp_request(mac, IpAddress(), address);
 }
 
-std::optional<Claim> parse_claim(std::span<const std::uint8_t> frame) {
+std::optional<ArpSender> parse_arp_sender(std::span<const std::uint8_t> frame) {
     if (frame.size() < kGarpSize || frame[12] != kArp >> 8 || frame[13] != (kArp & 0xff)) return std::nullopt;
     if (!std::ranges::equal(frame.subspan(14, kArpHead.size()), kArpHead)) return std::nullopt;
     if (frame[20] != 0 || (frame[21] != 1 && frame[21] != 2)) return std::nullopt;
-    Claim claim{.address = IpAddress::from_bytes(frame.subspan(28, 4)), .is_reply = frame[21] == 2};
-    std::ranges::copy(frame.subspan(22, claim.mac.size()), claim.mac.begin());
-    return claim.address.is_unspecified() ? std::nullopt : std::optional(claim);
+    ArpSender sender{.address = IpAddress::from_bytes(frame.subspan(28, 4)), .is_reply = frame[21] == 2};
+    std::ranges::copy(frame.subspan(22, sender.mac.size()), sender.mac.begin());
+    return sender.address.is_unspecified() ? std::nullopt : std::optional(sender);
 }
 
 std::array<std::uint8_t, kNaSize> encode_na(const Mac& mac, const IpAddress& source, const IpAddress& address) {

@@ -214,14 +214,14 @@ inline constexpr std::size_t kNaSize = 86;
 // ARP probe for `address`: sender protocol address 0.0.0.0. Every host that has the address answers. RFC 5227 2.1.1.
 [[nodiscard]] std::array<std::uint8_t, kGarpSize> encode_arp_probe(const Mac& mac, const IpAddress& address);
 // A host's claim to an IPv4 address, from the sender fields of an ARP packet.
-struct Claim {
+struct ArpSender {
     IpAddress address;
     Mac mac{};
     bool is_reply = false;
-    friend bool operator==(const Claim&, const Claim&) = default;
+    friend bool operator==(const ArpSender&, const ArpSender&) = default;
 };
 // Parses a whole Ethernet frame. Returns nothing if it is not an ARP packet or claims no address.
-[[nodiscard]] std::optional<Claim> parse_claim(std::span<const std::uint8_t> frame);
+[[nodiscard]] std::optional<ArpSender> parse_arp_sender(std::span<const std::uint8_t> frame);
 
 // Encodes an advert as a whole IP packet. Returns its size, or 0 if encode() fails.
 [[nodiscard]] std::size_t encode_packet(const Advert& advert, const IpHeader& ip_header, std::span<std::uint8_t> out);

@@ -1,38 +1,62 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
+# The director joins the parts and the drivers of all rooms. Their paths are given from lvsd/.
+set(parts
+    api/commands/commands.cpp api/commands/replies.cpp
+    balancing/clients/block_commands.cpp balancing/clients/blocks.cpp balancing/clients/client_counter.cpp
+    balancing/clients/client_lists.cpp balancing/health/check_command.cpp balancing/health/health_monitor.cpp
+    balancing/health/named_checks.cpp balancing/health/poller.cpp balancing/health/side_checks.cpp
+    balancing/servers/check_waits.cpp balancing/servers/choices.cpp balancing/servers/former_addresses.cpp
+    balancing/servers/primaries.cpp balancing/servers/server_commands.cpp balancing/servers/server_guard.cpp
+    balancing/servers/server_orders.cpp balancing/table/closing.cpp balancing/table/failed_clients.cpp
+    balancing/table/full_nat.cpp balancing/table/kernel_status.cpp balancing/table/table_writer.cpp
+    balancing/table/traffic.cpp
+    certificates/acme_orders.cpp certificates/acme_pauses.cpp certificates/certificates.cpp
+    certificates/shared_files.cpp certificates/ticket_keys.cpp certificates/tls.cpp certificates/tls_agent.cpp
+    cluster/cluster_agent.cpp cluster/cluster_requests.cpp cluster/cluster_status.cpp cluster/items.cpp
+    cluster/timeline/timeline_link.cpp
+    director/director.cpp director/handoff/handoff.cpp director/handoff/handoff_writer.cpp director/lifecycle.cpp
+    director/loop.cpp director/output.cpp director/reload/dry_run_policy.cpp director/reload/new_addresses.cpp
+    director/reload/new_ports.cpp director/reload/planner.cpp director/reload/reloader.cpp director/reload/rollouts.cpp
+    director/running_config.cpp
+    failover/announce/announced_routes.cpp failover/claims/claims.cpp failover/routers/address_conflicts.cpp
+    failover/routers/mastership.cpp failover/routers/moves.cpp failover/routers/neighbors.cpp
+    failover/routers/router_groups.cpp failover/routers/virtual_routers.cpp failover/trackers/new_trackers.cpp
+    failover/trackers/self_check.cpp failover/trackers/tracker_checks.cpp failover/witness/witness_agent.cpp
+    host/host_monitor.cpp
+    net/names/host_names.cpp
+    proxy/services/hung_servers.cpp proxy/services/outliers.cpp proxy/services/proxied_services.cpp
+    proxy/services/proxy_writer.cpp
+    status/snapshot/event_of.cpp status/snapshot/failing_services.cpp status/snapshot/server_names.cpp
+    status/snapshot/snapshot.cpp status/snapshot/transitions.cpp)
+set(drivers
+    api/io/change_backlog.cpp api/io/notifier.cpp api/io/operator_driver.cpp api/io/status_publisher.cpp
+    balancing/clients/io/client_driver.cpp balancing/health/io/check_driver.cpp balancing/health/io/checker_status.cpp
+    balancing/health/io/checks_via_service.cpp balancing/table/io/conn_sync.cpp balancing/table/io/kernel.cpp
+    balancing/table/io/sessions.cpp balancing/table/io/table_driver.cpp
+    certificates/io/acme_client.cpp certificates/io/certificate_reader.cpp
+    cluster/heartbeat/io/peer_channel.cpp cluster/io/cluster_driver.cpp cluster/timeline/io/timeline_writer.cpp
+    director/handoff/io/handoff_driver.cpp director/handoff/io/state_file.cpp director/io/main_loop.cpp
+    director/io/run.cpp director/io/run_check.cpp director/io/watchdog.cpp director/reload/io/address_probe.cpp
+    director/reload/io/cluster_files.cpp director/reload/io/config_driver.cpp director/reload/io/config_file_watch.cpp
+    director/reload/io/config_loader.cpp director/reload/io/path_faults.cpp director/reload/io/port_probe.cpp
+    failover/announce/io/export_driver.cpp failover/claims/io/claim_driver.cpp failover/routers/io/conflict_detector.cpp
+    failover/routers/io/neighbor_prober.cpp failover/routers/io/router_driver.cpp
+    failover/routers/io/stale_neighbors.cpp failover/warden/io/warden_client.cpp
+    host/io/capabilities.cpp host/io/host.cpp host/io/obstacle_watch.cpp
+    proxy/services/io/proxy_driver.cpp proxy/services/io/proxy_processes.cpp)
+list(TRANSFORM parts PREPEND ../)
+list(TRANSFORM drivers PREPEND ../)
+
+# The other files must not see the templates of lvsd/cluster/replication/schema.hpp.
+lvs_apart(../director/handoff/handoff.cpp ../cluster/items.cpp)
+
 find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json)
-lvs_apart(handoff.cpp items.cpp)  # the other files must not see the templates of lvsd/cluster/replication/schema.hpp
-lvs_library(lvs_director director.cpp full_nat.cpp handoff.cpp handoff_writer.cpp items.cpp lifecycle.cpp output.cpp
-    addresses/address_conflicts.cpp addresses/announced_routes.cpp addresses/virtual_routers.cpp
-    addresses/claims.cpp addresses/moves.cpp addresses/witness_agent.cpp
-    addresses/mastership.cpp addresses/neighbors.cpp addresses/router_groups.cpp
-    clients/block_commands.cpp clients/blocks.cpp clients/census.cpp clients/client_lists.cpp
-    cluster/choices.cpp cluster/cluster_agent.cpp cluster/cluster_requests.cpp cluster/server_orders.cpp
-    cluster/primaries.cpp cluster/timeline_link.cpp
-    commands/check_waits.cpp commands/commands.cpp commands/replies.cpp commands/server_commands.cpp commands/server_guard.cpp
-    config/former_addresses.cpp config/host_monitor.cpp config/host_names.cpp config/running_config.cpp
-    health/health_monitor.cpp health/named_checks.cpp health/poller.cpp health/self_check.cpp health/side_checks.cpp
-    health/tracker_checks.cpp
-    loop/loop.cpp
-    proxy/hung_servers.cpp proxy/outliers.cpp proxy/proxied_services.cpp proxy/proxy_writer.cpp
-    reload/dry_run_policy.cpp reload/new_addresses.cpp reload/new_ports.cpp
-    reload/new_trackers.cpp reload/planner.cpp reload/reloader.cpp reload/rollouts.cpp
-    table/closing.cpp table/table_writer.cpp
-    tls/acme_orders.cpp tls/acme_pauses.cpp
-    tls/certificates.cpp tls/shared_files.cpp tls/ticket_keys.cpp tls/tls.cpp tls/tls_agent.cpp
-    status/check_command.cpp status/failed_clients.cpp status/transitions.cpp status/failing_services.cpp status/server_names.cpp
-    status/cluster_status.cpp status/event_of.cpp status/kernel_status.cpp status/snapshot.cpp status/traffic.cpp)
+lvs_library(lvs_director ${parts})
 target_link_libraries(lvs_director PUBLIC lvs_acme lvs_config lvs_engine lvs_status lvs_metrics lvs_heartbeat lvs_checkers lvs_proxy
     lvs_cluster lvs_vrrp lvs_runner lvs_names lvs_announce lvs_preflight lvs_warden lvs_witness
     lvs_firewall PRIVATE lvs_protobuf Boost::json)
-lvs_library(lvs_director_io io/change_backlog.cpp io/checker_status.cpp io/config_loader.cpp io/path_faults.cpp io/main_loop.cpp
-    io/address_probe.cpp io/port_probe.cpp
-    io/address_io.cpp io/file_io.cpp io/handoff_io.cpp io/ipvs_io.cpp io/link_io.cpp io/operator_io.cpp io/proxy_io.cpp
-    io/capabilities.cpp io/run.cpp io/status_publisher.cpp io/watchdog.cpp io/drivers/conflict_detector.cpp
-    tls/io/acme_client.cpp io/drivers/certificates.cpp io/drivers/checks.cpp io/drivers/checks_via_service.cpp
-    io/drivers/config_file_watch.cpp io/drivers/conn_sync.cpp io/drivers/exports.cpp io/drivers/host.cpp
-    io/drivers/kernel.cpp io/drivers/notifier.cpp io/drivers/peer_channel.cpp io/drivers/routers.cpp
-    io/drivers/claim_runner.cpp io/drivers/neighbor_prober.cpp io/drivers/obstacle_watch.cpp io/drivers/timeline_writer.cpp
-    io/drivers/sessions.cpp io/drivers/stale_neighbors.cpp io/run_check.cpp io/client_io.cpp
-    io/drivers/cluster_files.cpp io/drivers/state_file.cpp io/drivers/warden_client.cpp)
+
+lvs_library(lvs_director_io ${drivers})
 target_link_libraries(lvs_director_io PUBLIC lvs_director lvs_metrics_io lvs_timeline lvs_dbus lvs_runtime lvs_heartbeat_io
-    lvs_checkers_client lvs_proxy_client lvs_proxy_tls lvs_vrrp_io lvs_ipvs_io lvs_firewall_io lvs_cluster_io lvs_witness_client)
+    lvs_checkers_client lvs_proxy_client lvs_proxy_tls lvs_vrrp_io lvs_ipvs_io lvs_firewall_io lvs_cluster_io lvs_witness_client
+    PRIVATE Boost::json)

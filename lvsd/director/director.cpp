@@ -18,19 +18,19 @@ bool is_input_of(const Input& input) {
 // It usually repeats known facts. Otherwise the generation or the deadline of its part shows the change.
 bool is_periodic(const Input& input) {
     return is_input_of<CheckRun, CheckSkipped, HostFacts, CertificatesRead, RoutersRead, ReachRead, heartbeat::Partners,
-                       model::Demand, heartbeat::Ballot, witness::Answer>(input);
+                       model::GrantRequest, heartbeat::Ballot, witness::Answer>(input);
 }
 
 // It needs a step, but the status shows only its consequences.
 bool is_internal(const Input& input) {
     return is_input_of<Request, ConfigLoaded, Resolved, TrialRun, Stored, ClusterStored, SessionsListed,
-                       cluster::LinkEvent, timeline::Letter, ClientsCounted>(input);
+                       cluster::LinkEvent, timeline::PeerMessage, ClientsCounted, RequestTraced>(input);
 }
 
 // These are dropped while lvsd starts or stops.
 bool needs_running_config(const Input& input) {
     return is_input_of<CheckResult, CheckRun, ConnectionsFailed, CertificatesRead, cluster::LinkEvent,
-                       timeline::Letter>(input);
+                       timeline::PeerMessage>(input);
 }
 
 }  // namespace
@@ -38,9 +38,9 @@ bool needs_running_config(const Input& input) {
 Director::Director(Time now, Start start)
     : start_(std::move(start)),
       cluster_(now, start_, files_),
-      config_(now, start_, engine_, files_, host_, cluster_, handoff_, out_),
-      routes_(now, config_, health_.self_check(), lifecycle_, handoff_, out_) {
-    out_.desired().handoff = &*handoff_;
+      config_(now, start_, engine_, files_, host_, cluster_, handoff_, out_, desired_),
+      routes_(now, config_, health_.self_check(), lifecycle_, handoff_, out_, desired_) {
+    desired_.handoff = &*handoff_;
     for (const auto& role : start_.roles)
         routers_.on_role(now, role);
     handoff_.report_damage(now, start_.former.damage, out_.effects());
@@ -89,6 +89,9 @@ void Director::route(Time now, Input& input) {
         [&](KernelRead& read) { poller_.on_kernel(now, read); },
         [&](SessionsListed&) { table_.on_listed(); },
         [&](ClientsCounted& counted) { commands_.on_counted(now, counted); },
+        [&](RequestTraced& traced) {
+            out_.add(Reply{traced.id, std::move(traced.answer)});
+        },
         [&](vrrp::Event& event) {
             claims_.on_event(event);
             if (event.kind != vrrp::Event::Kind::contest) routers_.on_event(now, event);
@@ -102,12 +105,12 @@ void Director::route(Time now, Input& input) {
             claims_.on_partners(partners);
             mastership_.on_partners(std::move(partners));
         },
-        [&](model::Demand& demand) { witness_.on_demand(now, std::move(demand)); },
+        [&](model::GrantRequest& demand) { witness_.on_grant_request(now, std::move(demand)); },
         [&](heartbeat::Ballot& ballot) { witness_.on_ballot(now, ballot); },
         [&](witness::Answer& answer) { witness_.on_answer(answer); },
         [&](ConnectionsSent& sent) { routers_.on_sent(std::move(sent)); },
         [&](cluster::LinkEvent& event) { cluster_.on_event(now, event); },
-        [&](timeline::Letter& letter) { timeline_.send(std::move(letter)); },
+        [&](timeline::PeerMessage& message) { timeline_.send(std::move(message)); },
         [&](ClusterStored& stored) { cluster_.on_stored(now, stored); },
         [&](Stored& stored) {
             auto orders = handoff_.on_stored(now, stored, out_.effects());
@@ -187,7 +190,7 @@ void Director::derive(Time now, const Observed& observed) {
         reloader_.update_rollouts(now);
         cluster_.update_history(now);
         commands_.send_replies(now, observed);
-        cluster_.flush(now, reloader_.has_rollout(), out_.desired(), out_.effects());
+        cluster_.flush(now, reloader_.has_rollout(), desired_, out_.effects());
         config_.derive();
         table_.derive();
         blocks_.derive(now);
@@ -201,7 +204,7 @@ void Director::derive(Time now, const Observed& observed) {
         mastership_.derive(now);
     }
     reloader_.derive();
-    cluster_.derive_store(now, out_.desired());
+    cluster_.derive_store(now, desired_.is_running(), desired_);
     if (desired().phase == Phase::reading) return;
     table_.record(observed);
     config_.record();

@@ -8,36 +8,23 @@
 // The Director only joins its parts (part.hpp). handle() gives a fact to the part that records it. step() derives all
 // consequences, so no handler needs to know who else cares. status() changes nothing.
 //
-//   config/      the running configuration, host names, and the facts of this machine
-//   reload/      plans, reloads and rollouts
-//   commands/    the operator's commands, and their replies
-//   cluster/     the replica, the history, and the state that the directors agree on
-//   health/      checks, the self-check, trackers and polling
-//   addresses/   virtual routers, the agreement on their master, claims, and announced routes
-//   table/       the IPVS table
-//   proxy/       the routes and pools of lvsd-proxy
-//   clients/     blocked clients, and the lists of the heaviest ones
-//   tls/         certificates and ticket keys
-//   status/      events and the snapshot
-//
-// Files: director.cpp, output.cpp, lifecycle.cpp (the phases), handoff.cpp and handoff_writer.cpp (the durable state),
-// full_nat.cpp, items.cpp (the encoding of replicated items).
-//
-// loop/ steps this machine and calls the drivers: in lvsd (io/main_loop.hpp), and in virtual time (tests/sim/cluster).
+// The parts live with their subjects, such as lvsd/failover and lvsd/balancing; lvsd/ARCHITECTURE.md lists them.
+// The Loop (loop.hpp) steps this machine and calls the drivers: in lvsd (io/main_loop.hpp), and in virtual time
+// (tests/sim/cluster).
 #pragma once
 
 #include <optional>
 #include <utility>
 #include <vector>
 
-#include "lvsd/director/addresses/claims.hpp"
-#include "lvsd/director/addresses/mastership.hpp"
-#include "lvsd/director/cluster/timeline_link.hpp"
-#include "lvsd/director/commands/commands.hpp"
-#include "lvsd/director/health/health_monitor.hpp"
-#include "lvsd/director/health/poller.hpp"
-#include "lvsd/director/proxy/proxy_writer.hpp"
-#include "lvsd/director/table/table_writer.hpp"
+#include "lvsd/api/commands/commands.hpp"
+#include "lvsd/balancing/health/health_monitor.hpp"
+#include "lvsd/balancing/health/poller.hpp"
+#include "lvsd/balancing/table/table_writer.hpp"
+#include "lvsd/cluster/timeline/timeline_link.hpp"
+#include "lvsd/failover/claims/claims.hpp"
+#include "lvsd/failover/routers/mastership.hpp"
+#include "lvsd/proxy/services/proxy_writer.hpp"
 
 namespace lvs::director {
 
@@ -54,7 +41,7 @@ public:
     [[nodiscard]] std::optional<Time> deadline() const;
     [[nodiscard]] bool is_due() const { return deadline() == kAtOnce; }
 
-    [[nodiscard]] const Desired& desired() const { return out_.desired(); }  // only step() changes it
+    [[nodiscard]] const Desired& desired() const { return desired_; }  // only step() changes it
     [[nodiscard]] status::Snapshot status(Readings readings) const;
 
 private:
@@ -68,7 +55,8 @@ private:
     Start start_;  // the parts take their shares out of it
     Files files_;
     engine::Engine engine_;
-    Output out_{engine_};
+    Desired desired_;  // each part gets only its own share of it to write
+    Output out_{engine_, desired_};
 
     // A part can use only those above it.
     ClusterAgent cluster_;
@@ -76,19 +64,19 @@ private:
     HandoffWriter handoff_{std::move(start_.former.handoff), start_.former.is_stored, cluster_.replica().overrides()};
     HostMonitor host_{engine_, out_};
     RunningConfig config_;
-    Lifecycle lifecycle_{start_, config_, host_, handoff_, out_};
-    TlsAgent tls_{std::exchange(start_.tls_seed, {}), files_.certificates, engine_, cluster_, out_};
-    HealthMonitor health_{config_, host_, tls_.state(), out_};
+    Lifecycle lifecycle_{start_, config_, host_, handoff_, out_, desired_};
+    TlsAgent tls_{std::exchange(start_.tls_seed, {}), files_.certificates, engine_, cluster_, out_, desired_};
+    HealthMonitor health_{config_, host_, tls_.state(), out_, desired_};
     Poller poller_{config_, host_, *handoff_, out_};
-    TableWriter table_{config_, host_, lifecycle_, handoff_, out_};
-    ProxyWriter proxy_{config_, tls_.state(), poller_.outliers(), out_};
-    Blocks blocks_{config_, cluster_.replica(), out_};
-    Mastership mastership_{start_.id, config_, out_};
-    VirtualRouters routers_{config_, cluster_.replica(), mastership_, handoff_, out_};
-    Claims claims_{config_, out_};
+    TableWriter table_{config_, host_, lifecycle_, handoff_, out_, desired_};
+    ProxyWriter proxy_{config_, tls_.state(), poller_.outliers(), out_, desired_};
+    Blocks blocks_{config_, cluster_.replica(), out_, desired_};
+    Mastership mastership_{start_.id, config_, out_, desired_};
+    VirtualRouters routers_{config_, cluster_.replica(), mastership_, handoff_, out_, desired_};
+    Claims claims_{config_, out_, desired_};
     AnnouncedRoutes routes_;
-    WitnessAgent witness_{config_, cluster_.replica(), handoff_, out_};
-    Reloader reloader_{config_, host_, cluster_, tls_, health_.self_check(), lifecycle_, out_};
+    WitnessAgent witness_{config_, cluster_.replica(), handoff_, out_, desired_};
+    Reloader reloader_{config_, host_, cluster_, tls_, health_.self_check(), lifecycle_, out_, desired_};
     Commands commands_{config_, cluster_, handoff_, reloader_, routers_, routes_, witness_, tls_, blocks_, out_};
     // In the order of their problems in the status.
     const std::vector<Part*> parts_{&tls_,     &lifecycle_, &handoff_,  &health_,     &config_, &routers_,

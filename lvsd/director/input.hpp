@@ -10,26 +10,26 @@
 #include <vector>
 
 #include "lvsd/api/dbus/command.hpp"
+#include "lvsd/balancing/clients/client_counter.hpp"
+#include "lvsd/balancing/servers/choices.hpp"
+#include "lvsd/balancing/table/full_nat.hpp"
 #include "lvsd/base/runner/command.hpp"
+#include "lvsd/certificates/certificates.hpp"
+#include "lvsd/certificates/tls.hpp"
 #include "lvsd/cluster/heartbeat/stance.hpp"
 #include "lvsd/cluster/heartbeat/vote.hpp"
 #include "lvsd/cluster/replication/replica.hpp"
 #include "lvsd/cluster/timeline/timeline.hpp"
 #include "lvsd/config/model/grants.hpp"
-#include "lvsd/director/clients/census.hpp"
-#include "lvsd/director/cluster/choices.hpp"
-#include "lvsd/director/full_nat.hpp"
-#include "lvsd/director/handoff.hpp"
-#include "lvsd/director/proxy/proxied_services.hpp"
+#include "lvsd/director/handoff/handoff.hpp"
 #include "lvsd/director/reload/new_addresses.hpp"
 #include "lvsd/director/reload/new_ports.hpp"
-#include "lvsd/director/tls/certificates.hpp"
-#include "lvsd/director/tls/tls.hpp"
 #include "lvsd/failover/witness/exchange.hpp"
 #include "lvsd/host/preflight/configured_paths.hpp"
 #include "lvsd/host/preflight/ipsec_drops.hpp"
 #include "lvsd/host/preflight/obstacles.hpp"
 #include "lvsd/proxy/move.hpp"
+#include "lvsd/proxy/services/proxied_services.hpp"
 #include "vrrp/event.hpp"
 
 namespace lvs::director {
@@ -154,11 +154,16 @@ struct ClaimEnded {                     // answers Desired::claims
     runner::CommandEnd end;
 };
 struct SessionsListed {};  // answers ListSessions
-using Input = std::variant<Signal, Request, ConfigLoaded, CertificatesRead, Resolved, HostFacts, TableFound, KernelRead,
-                           ConnectionsFailed, CheckResult, CheckRun, CheckSkipped, TrialRun, vrrp::Event, RoleRead,
-                           RoutersRead, ReachRead, heartbeat::Partners, Stored, ConnectionsSent, SessionsListed,
-                           cluster::LinkEvent, FilesWritten, ClusterStored, AcmeReported, model::Demand,
-                           heartbeat::Ballot, witness::Answer, ClaimEnded, timeline::Letter, ClientsCounted>;
+struct RequestTraced {     // answers TraceProxy
+    RequestId id{};
+    dbus::Answer answer;
+};
+using Input =
+    std::variant<Signal, Request, ConfigLoaded, CertificatesRead, Resolved, HostFacts, TableFound, KernelRead,
+                 ConnectionsFailed, CheckResult, CheckRun, CheckSkipped, TrialRun, vrrp::Event, RoleRead, RoutersRead,
+                 ReachRead, heartbeat::Partners, Stored, ConnectionsSent, SessionsListed, cluster::LinkEvent,
+                 FilesWritten, ClusterStored, AcmeReported, model::GrantRequest, heartbeat::Ballot, witness::Answer,
+                 ClaimEnded, timeline::PeerMessage, ClientsCounted, RequestTraced>;
 
 // The drivers have seen the Desired of the last step, and may still be working on it.
 struct Observed {

@@ -102,7 +102,7 @@ std::optional<Phase> Lifecycle::next_phase(Time now, const Observed& observed, P
 
 void Lifecycle::enter(Time now, Phase phase, const Observed& observed) {
     LVS_ASSERT(phase > desired_.phase);
-    desired_.phase = phase;
+    own_.phase = phase;
     phase_ends_ = Time::max();
     if (phase == Phase::preparing || phase == Phase::catching_up) {
         phase_ends_ = now + kRouterHold;
@@ -123,7 +123,7 @@ void Lifecycle::enter(Time now, Phase phase, const Observed& observed) {
 void Lifecycle::begin_stop(Time now, const Observed& observed) {
     const bool restarts = stop_->signal == Signal::restart;
     phase_ends_ = now + kStopLimit;
-    desired_.ending = {
+    own_.ending = {
         .detaches = can_detach(observed),
         .is_restart = restarts,
         .keeps_table = restarts || config_.reloads() == 0 || engine_.config().global.on_stop == model::OnStop::keep,

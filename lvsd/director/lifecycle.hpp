@@ -6,7 +6,7 @@
 
 #include <optional>
 
-#include "lvsd/director/config/running_config.hpp"
+#include "lvsd/director/running_config.hpp"
 
 namespace lvs::director {
 
@@ -22,11 +22,13 @@ public:
         bool is_stored = false;  // nothing waits for the state directory
     };
 
-    Lifecycle(const Start& start, RunningConfig& config, HostMonitor& host, HandoffWriter& handoff, Output& out)
+    Lifecycle(const Start& start, RunningConfig& config, HostMonitor& host, HandoffWriter& handoff, Output& out,
+              DesiredPhase& own)
         : config_(config),
           host_(host),
           handoff_(handoff),
           out_(out),
+          own_(own),
           has_former_warden_(start.has_warden),
           resumes_(start.resumes) {}
 
@@ -61,8 +63,9 @@ private:
     HostMonitor& host_;
     HandoffWriter& handoff_;
     Output& out_;
+    DesiredPhase& own_;
     engine::Engine& engine_ = config_.engine();
-    Desired& desired_ = out_.desired();
+    const Desired& desired_ = out_.desired();
 
     const bool has_former_warden_, resumes_;  // as in Start
     Reading reading_ = Reading::begin;

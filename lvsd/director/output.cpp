@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "lvsd/director/commands/replies.hpp"
+#include "lvsd/api/commands/replies.hpp"
 
 namespace lvs::director {
 

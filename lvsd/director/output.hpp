@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Collects the output of the director's parts: the desired state, and the effects of one step in their order. Pure.
+// Collects the output of the director's parts: the effects of one step, in their order. Pure.
 #pragma once
 
 #include <string>
@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "lvsd/director/part.hpp"
-#include "lvsd/director/status/transitions.hpp"
+#include "lvsd/status/snapshot/transitions.hpp"
 
 namespace lvs::director {
 
@@ -17,9 +17,8 @@ namespace lvs::director {
 
 class Output {
 public:
-    explicit Output(const engine::Engine& engine) : engine_(engine) {}
+    Output(const engine::Engine& engine, const Desired& desired) : engine_(engine), desired_(desired) {}
 
-    [[nodiscard]] Desired& desired() { return desired_; }  // each field has one part that writes it
     [[nodiscard]] const Desired& desired() const { return desired_; }
 
     [[nodiscard]] engine::Changes& changes() { return changes_; }  // for the engine; they come before the next effect
@@ -45,7 +44,7 @@ private:
     void emit_changes();
 
     const engine::Engine& engine_;
-    Desired desired_;
+    const Desired& desired_;
     Outbox outbox_;
     engine::Changes changes_;
     Transitions transitions_;

@@ -12,7 +12,7 @@
 #include <optional>
 
 #include "lvsd/director/desired.hpp"
-#include "lvsd/director/status/snapshot.hpp"
+#include "lvsd/status/snapshot/snapshot.hpp"
 
 namespace lvs::director {
 

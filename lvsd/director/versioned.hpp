@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <utility>
 
 namespace lvs::director {
@@ -36,6 +37,23 @@ public:
 
 private:
     std::uint64_t seen_ = 0;
+};
+
+// Tells a driver which desired values it has not applied yet. It knows a value by its address, so that must not change.
+class Applied {
+public:
+    // Returns true once for each new generation of `value`. The caller then applies it.
+    template <class T>
+    [[nodiscard]] bool is_due(const Versioned<T>& value) {
+        return is_due(value.generation);
+    }
+
+    // Does the same for a bare counter.
+    [[nodiscard]] bool is_due(const std::uint64_t& generation) { return seen_[&generation].catch_up(generation); }
+    bool is_due(std::uint64_t&& temporary) = delete;
+
+private:
+    std::map<const std::uint64_t*, LastSeen> seen_;
 };
 
 }  // namespace lvs::director

@@ -436,7 +436,8 @@ void Balancer::finish(Exchange& exchange) {
     if (exchange.server != nullptr) detach(exchange);
     if (exchange.delay == Exchange::Delay::limited) count_loss(exchange);
     if (exchange.queued) {
-        ++queue_counts(exchange).responses[exchange.stream.access().status == 0 ? kAbandoned : kRejected];
+        const bool has_response = exchange.stream.access().status != 0;
+        ++queue_counts(exchange).failures[has_response ? RequestFailure::no_server : RequestFailure::client_abort];
         dequeue(exchange);
     }
     if (exchange.hold != Exchange::Hold::none) release(exchange);
@@ -457,12 +458,13 @@ void Balancer::record(const Exchange& exchange) {
     const auto& stream = exchange.stream;
     const auto& access = stream.access();
     if (client.config->mode != Mode::http && stream.attempts().has_reached_nobody())
-        ++client.service->counts[kWholeService].responses[kUnserved];
+        ++client.service->counts[kWholeService].failures[RequestFailure::connect];
     if (access.route != 0) {
         auto& counts = client.service->counts[access.route];
         const int status = client.config->mode == Mode::http && is_fault_of_client(stream, now_) ? 400 : access.status;
         ++counts.responses[std::min(static_cast<std::size_t>(status / 100), counts.responses.size() - 1)];
         counts.duration.observe(now_ - access.since);
+        if (client.config->mode == Mode::http && (status == 0 || status >= 500)) ++counts.failures[stream.failure()];
     }
     const bool is_on = client.config->settings.access_log != AccessLog::off;
     const bool is_own_error = access.status >= 502 && access.status <= 504 && !access.reason.empty();

@@ -94,7 +94,7 @@ void Balancer::requeue(Pool& removed) {
 }
 
 void Balancer::reject(Exchange& exchange, std::string_view reason) {
-    ++queue_counts(exchange).responses[kRejected];
+    ++queue_counts(exchange).failures[RequestFailure::no_server];
     if (exchange.delay == Exchange::Delay::limited) {
         exchange.stream.pool().overload(*memory_).on_lost(now_);
         exchange.client.service->overloaded = now_;
@@ -135,7 +135,7 @@ void Balancer::count_loss(Exchange& exchange) {
 void Balancer::on_abandoned(Exchange& exchange) {
     if (exchange.delay == Exchange::Delay::limited) count_loss(exchange);
     if (!exchange.queued || exchange.client.is_tcp()) return;
-    ++queue_counts(exchange).responses[kAbandoned];
+    ++queue_counts(exchange).failures[RequestFailure::client_abort];
     dequeue(exchange);
     exchange.stream.on_no_server("the client closed while the request waited");
     update(exchange);

@@ -33,7 +33,6 @@ public:
         std::optional<std::uint32_t> route{};  // its position; absent: none matches
         std::size_t matched = 0;               // the bytes of the path that its prefix or its exact path covers
         bool is_too_costly = false;            // a regular expression has hit its limits, so nothing is known
-        bool goes_as_written = false;          // route_request(): the server gets the written path, not the normal one
     };
     struct Judgement {
         std::string_view unmet_key{};  // the key that the request does not meet; empty: the route matches

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/proxy/stats.hpp"
 
+#include "lvsd/base/counter.hpp"
+
 namespace lvs::proxy {
 
 void Flow::add(const Flow& more) {
@@ -8,6 +10,31 @@ void Flow::add(const Flow& more) {
     closed += more.closed;
     in_bytes += more.in_bytes;
     out_bytes += more.out_bytes;
+}
+
+RequestFailure FailureCounts::most_frequent() const {
+    return static_cast<RequestFailure>(std::ranges::max_element(counts) - counts.begin());
+}
+
+void Counts::add(const Counts& more) {
+    flow.add(more.flow);
+    duration.add(more.duration);
+    std::ranges::transform(responses, more.responses, responses.begin(), std::plus());
+    std::ranges::transform(failures.counts, more.failures.counts, failures.counts.begin(), std::plus());
+}
+
+Counts Counts::since(const Counts& earlier) const {
+    const auto subtract = [](const auto& before, auto& now) {
+        std::ranges::transform(before, now, now.begin(), growth<std::uint64_t>);
+    };
+
+    auto grown = *this;
+    grown.flow = {};
+    subtract(earlier.responses, grown.responses);
+    subtract(earlier.failures.counts, grown.failures.counts);
+    subtract(earlier.duration.buckets, grown.duration.buckets);
+    grown.duration.seconds -= earlier.duration.seconds;
+    return grown;
 }
 
 void StatsTable::retain(Time now, const std::set<std::uint64_t>& parts) {
@@ -25,10 +52,8 @@ void StatsTable::add(Time now, unsigned worker, std::uint64_t part, const Counts
     const auto found = entries_.find(part);
     if (found == entries_.end()) return;
     auto& [sum, workers, removed] = found->second;
-    sum.flow.add(counts.flow);
-    sum.duration.add(counts.duration);
-    for (std::size_t i = 0; i < sum.responses.size(); ++i)
-        sum.responses[i] += counts.responses[i];
+    sum.add(counts);
+
     const auto open = workers[worker].active + counts.flow.opened;
     workers[worker] = {open - std::min(open, counts.flow.closed), counts.flow, now};
 }

@@ -6,6 +6,7 @@
 
 #include <map>
 #include <set>
+#include <utility>
 
 #include "lvsd/base/histogram.hpp"
 
@@ -18,21 +19,49 @@ struct Flow {
     friend bool operator==(const Flow&, const Flow&) = default;
 };
 
+// Why a request has got no response, or one with status 5xx. The worker knows that when the request ends.
+enum class RequestFailure : std::uint8_t {
+    client_abort,      // the client has left first
+    no_server,         // no server was in use and below its limit in time, or the queue was full
+    connect,           // TCP or TLS to the servers has failed
+    connection_lost,   // the server has closed or reset the connection
+    invalid_response,  // it has broken the rules of HTTP, or has reset the stream
+    timeout,           // it has not responded within `timeout`
+    server_error,      // it has responded with status 5xx
+};
+
+// One counter for each RequestFailure.
+struct FailureCounts {
+    std::array<std::uint64_t, std::to_underlying(RequestFailure::server_error) + 1> counts{};
+
+    [[nodiscard]] std::uint64_t& operator[](RequestFailure why) { return counts[std::to_underlying(why)]; }
+    [[nodiscard]] std::uint64_t operator[](RequestFailure why) const { return counts[std::to_underlying(why)]; }
+
+    // Returns the failure with the highest count; the first one among equals.
+    [[nodiscard]] RequestFailure most_frequent() const;
+
+    friend bool operator==(const FailureCounts&, const FailureCounts&) = default;
+};
+
+// The counters of one part of a service: the whole, a route, a pool, a server, or a server in a pool.
 struct Counts {
     Flow flow;  // for a service or a server; for a pool: the requests that have entered and left its queue
-    // For a route: by the first digit of the status that the client has got; 0: it got none.
-    // For a server in a pool: by the first digit of the server's status; 0: the server has failed to respond.
-    // For a pool: kAbandoned and kRejected. For a service: kUnserved.
+    // By the first digit of the status, with index 0 for none. A route counts what its clients got, and a server in a
+    // pool what it sent.
     std::array<std::uint64_t, 6> responses{};
     // For a route: from the first byte of the request to the last byte of the response.
     // For a server in a pool: how long the request has waited for the head of the response, even in vain.
     Histogram duration{};
+    // A route counts its requests, a pool those that ended in its queue, and a TCP or TLS service its connections.
+    FailureCounts failures{};
+
+    void add(const Counts& more);
+
+    // Returns what has been counted since the reading `earlier`, apart from `flow`.
+    [[nodiscard]] Counts since(const Counts& earlier) const;
+
     friend bool operator==(const Counts&, const Counts&) = default;
 };
-
-inline constexpr std::size_t kAbandoned = 0;  // the client of a waiting request has left
-inline constexpr std::size_t kRejected = 5;   // the queue was full, or `queue_timeout` has passed
-inline constexpr std::size_t kUnserved = 5;   // in TCP and TLS mode: no server has accepted the connection
 
 inline constexpr std::uint64_t kWholeService = 0;  // the other parts have a stats_key()
 

@@ -42,17 +42,6 @@ std::vector<Member> Cluster::members() const {
     return out;
 }
 
-Snapshot with_secrets(Snapshot snapshot) {
-    for (auto& service : snapshot.services)
-        for (auto& route : service.routes) {
-            route.match.headers = route.secrets.headers;
-            route.match.query = route.secrets.query;
-            route.redirect = route.secrets.redirect;
-            route.rewrite = route.secrets.rewrite;
-        }
-    return snapshot;
-}
-
 Overview overview_of(const Snapshot& snapshot, const Selection& selection) {
     std::vector<const Service*> found;
     for (const auto& service : snapshot.services)

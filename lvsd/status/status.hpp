@@ -508,12 +508,6 @@ struct Access {  // the rules of a service or a route that can refuse a client, 
             rules.basic_auth.is_given()};
 }
 
-struct RouteSecrets {  // the values for which HttpRoute has kHidden
-    std::vector<std::string> headers{}, query{};
-    std::string redirect{}, rewrite{};
-    friend bool operator==(const RouteSecrets&, const RouteSecrets&) = default;
-};
-
 struct HttpRoute {
     std::string name;        // unique in its service
     std::string host, path;  // the first ones of the configuration; `host` is also its `sni`
@@ -531,7 +525,6 @@ struct HttpRoute {
     Responses responses{};
     std::string pool{};                    // its name; empty: the route takes no servers
     bool is_persistent = false;            // its service or its group has `persistence`
-    RouteSecrets secrets{};                // not in the JSON; see with_secrets()
     std::uint32_t monitor = 0;             // as in the configuration
     std::vector<std::uint32_t> weights{};  // for `servers` in this pool; empty: their `effective_weight`
     bool is_failing = false;               // many of its recent requests have failed
@@ -685,9 +678,6 @@ struct Snapshot {
     std::vector<Certificate> certificates{};
     friend bool operator==(const Snapshot&, const Snapshot&) = default;
 };
-
-// The snapshot for admins: the secrets of its routes take the place of kHidden.
-[[nodiscard]] Snapshot with_secrets(Snapshot snapshot);
 
 // One screen of the state. Its size does not depend on the number of services.
 enum class SortOrder : std::uint8_t { health, connections, bytes, name };  // the worst or the busiest first

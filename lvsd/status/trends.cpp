@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "lvsd/base/counter.hpp"
+
 namespace lvs::status {
 namespace {
 
@@ -21,10 +23,10 @@ TrendPoint totals_of(const Service& service) {
 
 // Totals fall when a route is removed.
 TrendPoint since(const TrendPoint& before, TrendPoint now) {
-    now.requests -= std::min(before.requests, now.requests);
-    now.errors -= std::min(before.errors, now.errors);
+    now.requests = growth(before.requests, now.requests);
+    now.errors = growth(before.errors, now.errors);
     now.errors = std::min(now.errors, now.requests);
-    now.seconds -= std::min(before.seconds, now.seconds);
+    now.seconds = growth(before.seconds, now.seconds);
     return now;
 }
 

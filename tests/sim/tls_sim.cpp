@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Two or three directors share certificates and ticket keys (lvsd/director/tls/tls.hpp), through crashes, partitions,
+// Two or three directors share certificates and ticket keys (lvsd/certificates/tls.hpp), through crashes, partitions,
 // failovers, replaced and expired files, lost disks, and outages of a fake CA. The CA never validates the host "bad".
 //
 // Always:      a challenge is on all connected directors before the CA hears of it, and so is a ticket key before it encrypts;
@@ -10,7 +10,7 @@
 #include <algorithm>
 #include <list>
 
-#include "lvsd/director/tls/tls.hpp"
+#include "lvsd/certificates/tls.hpp"
 #include "lvsd/status/alerts.hpp"
 #include "tests/sim/program.hpp"
 #include "tests/sim/random.hpp"

@@ -107,7 +107,7 @@ struct AddressResult {
     std::optional<IpAddress> failed_route = std::nullopt;
     std::optional<IpAddress> restored = std::nullopt;  // the first entry that was missing and added again
     bool has_any = false;                              // additions: the kernel has at least one address of the set
-    std::uint64_t withdrawals = 0;                     // as in model::Demand
+    std::uint64_t withdrawals = 0;                     // as in model::GrantRequest
     Failure removal{Problem::address_remove}, route_removal{Problem::route_remove};
 };
 

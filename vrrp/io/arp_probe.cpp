@@ -20,9 +20,9 @@ namespace lvs::vrrp {
 
 namespace {
 
-constexpr int kMaxStrangeFrames = 256;  // frames without a claim that one call of next() skips
+constexpr int kMaxStrangeFrames = 256;  // frames without a sender address that one call of next() skips
 
-// Hardware, protocol and lengths as in parse_claim(), and a request or a reply.
+// Hardware, protocol and lengths as in parse_arp_sender(), and a request or a reply.
 bool filter(int fd) {
     std::array<sock_filter, 8> code{{{BPF_LD | BPF_W | BPF_ABS, 0, 0, 14},
                                      {BPF_JMP | BPF_JEQ | BPF_K, 0, 5, 0x00010800},
@@ -75,8 +75,8 @@ std::optional<ArpProbeSocket::Received> ArpProbeSocket::next() const {
             ::recvfrom(fd_.get(), frame.data(), frame.size(), MSG_DONTWAIT, reinterpret_cast<sockaddr*>(&from), &size);
         if (got < 0) return std::nullopt;
         if (from.sll_pkttype == PACKET_OUTGOING) continue;
-        if (const auto claim = parse_claim({frame.data(), static_cast<std::size_t>(got)}))
-            return Received{.claim = *claim, .interface = from.sll_ifindex};
+        if (const auto sender = parse_arp_sender({frame.data(), static_cast<std::size_t>(got)}))
+            return Received{.sender = *sender, .interface = from.sll_ifindex};
     }
     return std::nullopt;
 }

@@ -15,7 +15,7 @@ namespace lvs::vrrp {
 class ArpProbeSocket {
 public:
     struct Received {
-        Claim claim;
+        ArpSender sender;
         int interface = 0;  // the interface index
     };
 
@@ -25,7 +25,7 @@ public:
     // Sends an ARP probe for the address on this interface. Does nothing if there is no such interface.
     // With a `sender` it is an ordinary request.
     void ask(const std::string& interface, const IpAddress& address, const IpAddress& sender = {}) const;
-    // Returns the next claim of another host, or nothing when none is waiting.
+    // Returns the sender of the next ARP packet from another host, or nothing when none is waiting.
     [[nodiscard]] std::optional<Received> next() const;
 
 private:

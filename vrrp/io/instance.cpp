@@ -207,7 +207,7 @@ void Instance::obey(Time now, const model::Grants* grants) {
     if (lacked_some) addresses_.restore(now);
 }
 
-Claimant Instance::claimant() const {
+GrantRequester Instance::requester() const {
     return {placement_.needed(), core_.router.group, state() == State::master, core_.machine.ready(),
             grant_ends_.first};
 }

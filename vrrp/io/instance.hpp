@@ -53,7 +53,7 @@ public:
     [[nodiscard]] const Policy& policy() const { return channel_.policy(); }
     [[nodiscard]] Member member() const { return core_.machine.member(); }
     void obey(Time now, const model::Grants* grants);  // null: none are needed
-    [[nodiscard]] Claimant claimant() const;
+    [[nodiscard]] GrantRequester requester() const;
     void promote(Time now);
     void demote(Time now);
     // Sends up to `budget` announcements; true while there are more.

@@ -101,7 +101,7 @@ struct SavedRole {
 };
 using Roles = SharedTable<SavedRole>;
 // The masters and the grants in `roles`, which belong to the routers of `config`.
-[[nodiscard]] model::Demand saved_demand(const model::Config& config, const Roles& roles);
+[[nodiscard]] model::GrantRequest saved_grant_request(const model::Config& config, const Roles& roles);
 [[nodiscard]] bool needs_grants(const Roles& roles);
 
 struct VrrpServiceOptions {
@@ -149,7 +149,7 @@ public:
 
     // Absent: no grants are needed, as before the first call. Call it before the apply() that needs them.
     void set_grants(const std::optional<model::Grants>& grants);
-    [[nodiscard]] model::Demand demand() const;  // waits like snapshot(); event_fd() reports a change
+    [[nodiscard]] model::GrantRequest grant_request() const;  // waits like snapshot(); event_fd() reports a change
 
     // The operator's commands. Each applies to a router and its sync group. hold(): stay backup until release().
     // failover(): a master steps down and does not preempt the next master until release(). It takes over if that

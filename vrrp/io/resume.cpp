@@ -69,19 +69,20 @@ namespace lvs::vrrp {
 static_assert(offsetof(Role, last_sent) == 8);
 static_assert(offsetof(SavedRole, unicast) == offsetof(SavedRole, checksum) + 8);
 
-model::Demand saved_demand(const model::Config& config, const Roles& roles) {
-    std::vector<Claimant> claimants;
+model::GrantRequest saved_grant_request(const model::Config& config, const Roles& roles) {
+    std::vector<GrantRequester> requesters;
     const auto records = roles.records();
     for (const auto& router : config.routers)
         for (const auto family : {Family::ipv4, Family::ipv6}) {
             const auto saved = std::ranges::find(records, place_of(router, family), &SavedRole::place);
             if (saved == records.end()) continue;
-            Claimant claimant{.needed = needed_grants(router, family), .is_master = saved->role.state == State::master};
+            GrantRequester requester{.needed = needed_grants(router, family),
+                                     .is_master = saved->role.state == State::master};
             if (const auto grant_ms = static_cast<std::int64_t>(saved->grant_ms); grant_ms != 0)
-                claimant.first_end = lvs::Time(std::chrono::milliseconds(grant_ms - 1));
-            claimants.push_back(std::move(claimant));
+                requester.first_end = lvs::Time(std::chrono::milliseconds(grant_ms - 1));
+            requesters.push_back(std::move(requester));
         }
-    return demand_of(claimants);
+    return grant_request_of(requesters);
 }
 
 bool needs_grants(const Roles& roles) {

@@ -210,7 +210,7 @@ void VrrpService::set_grants(const std::optional<model::Grants>& grants) {
     impl_->send(std::move(command));
 }
 
-model::Demand VrrpService::demand() const {
+model::GrantRequest VrrpService::grant_request() const {
     if (!impl_->running()) return {};
     auto command = std::make_unique<Command>();
     command->kind = Command::Kind::demand;

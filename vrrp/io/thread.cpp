@@ -488,11 +488,11 @@ void VrrpThread::set_grants(std::shared_ptr<const model::Grants> grants) {
     post({.kind = AddressJob::Kind::confirm_grants});
 }
 
-model::Demand VrrpThread::demand() const {
-    std::vector<Claimant> claimants;
+model::GrantRequest VrrpThread::grant_request() const {
+    std::vector<GrantRequester> requesters;
     for (const auto& [key, instance] : instances_)
-        claimants.push_back(instance->claimant());
-    auto out = demand_of(claimants);
+        requesters.push_back(instance->requester());
+    auto out = grant_request_of(requesters);
     out.withdrawals = withdrawals_;
     return out;
 }

@@ -48,7 +48,7 @@ struct Command {
     std::vector<std::pair<std::uint32_t, model::AdvertMember>> members;  // members
     std::vector<std::pair<std::uint32_t, Veto>> vetoes;                  // vetoes
     std::shared_ptr<const model::Grants> grants;                         // grants
-    std::optional<std::promise<model::Demand>> demand;                   // demand
+    std::optional<std::promise<model::GrantRequest>> demand;             // demand
     std::promise<Snapshot> answer;                                       // snapshot
     std::unique_ptr<Command> next;
 };
@@ -94,7 +94,7 @@ private:
     void set_members(const Command& command);
     void set_vetoes(const Command& command);
     void set_grants(std::shared_ptr<const model::Grants> grants);
-    [[nodiscard]] model::Demand demand() const;
+    [[nodiscard]] model::GrantRequest grant_request() const;
     void apply(Command& command);
     void drop_missing(const std::vector<std::pair<std::uint32_t, Router>>& routers);
     void apply_one(std::uint32_t id, Family family, const Router& router, bool starts_held);
@@ -165,7 +165,7 @@ private:
     std::vector<Member> members_;                  // scratch
     std::vector<SavedRole> former_;                // until the first apply()
     std::shared_ptr<const model::Grants> grants_;  // null: none are needed
-    std::uint64_t withdrawals_ = 0;                // as in model::Demand
+    std::uint64_t withdrawals_ = 0;                // as in model::GrantRequest
     std::vector<Watched> trackers_;
     std::vector<WeightedHealth> weighted_;  // scratch
     bool roles_changed_ = false;            // since the router trackers were last updated

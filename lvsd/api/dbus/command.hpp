@@ -136,6 +136,16 @@ struct ListClients {
     std::uint32_t count = 10;  // the length of each list; 0: only the blocks
 };
 
+// Asks what lvsd-proxy would do with a request. The answer may show secrets of the routes.
+struct TraceRequest {
+    std::string service{};
+    std::string authority{};  // "example.org:8080"
+    std::string target{};     // "/path?query"
+    std::string method = "GET";
+    std::string fields{};  // further header lines, each with its CRLF
+    std::optional<IpAddress> client{};
+};
+
 // ---- routers, and this director among active ones
 
 // A switchover is a failover that first verifies that the other directors have the connections.
@@ -173,9 +183,10 @@ struct ClusterRemove {
 };
 struct ClusterRekey {};
 
-using Command = std::variant<Plan, Apply, Rollback, ReadRevision, Confirm, OverrideServer, AddServer, RemoveServer,
-                             CountConnections, OverrideRouter, Takeover, Leave, Join, ClusterInit, ClusterJoin,
-                             ClusterRemove, ClusterRekey, RenewCertificates, BlockClient, UnblockClient, ListClients>;
+using Command =
+    std::variant<Plan, Apply, Rollback, ReadRevision, Confirm, OverrideServer, AddServer, RemoveServer,
+                 CountConnections, OverrideRouter, Takeover, Leave, Join, ClusterInit, ClusterJoin, ClusterRemove,
+                 ClusterRekey, RenewCertificates, BlockClient, UnblockClient, ListClients, TraceRequest>;
 
 // ---- answers
 

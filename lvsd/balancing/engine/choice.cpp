@@ -91,10 +91,10 @@ bool stays_in_doubt(const Service& service) {
     for (std::size_t i = 0; i < service.configured; ++i) {
         const auto& status = service.status.servers[i];
         if (status.deposed_by || status.overrides.admin || !has_primary_check(servers[i])) continue;
-        if (status.claim == Claim::none) return true;
+        if (status.evidence == PrimaryEvidence::none) return true;
         // The first verdict after a reload can be that of a trial, which names no role.
-        const bool passes = status.claim != Claim::denied && has_passed(service.servers[i]);
-        if (passes || status.claim >= Claim::own || status.role == Role::primary) ++claims;
+        const bool passes = status.evidence != PrimaryEvidence::denied && has_passed(service.servers[i]);
+        if (passes || status.evidence >= PrimaryEvidence::own || status.role == Role::primary) ++claims;
     }
     return claims > 1 || service.sums.ready == 0 || service.is_deferred;
 }
@@ -108,11 +108,11 @@ std::optional<Choice> next_choice(const Service& service) {
     if (service.is_deferred || service.status.is_in_doubt || (chosen && awaits_verdict(service, *chosen))) return last;
     const bool can_stay = chosen && can_be_chosen(service, *chosen);
     if (can_stay && (!service.status.config->failback || !has_passed(service.servers[*chosen]) ||
-                     service.status.servers[*chosen].claim != Claim::none))
+                     service.status.servers[*chosen].evidence != PrimaryEvidence::none))
         return last;
     const bool lives = chosen && service.servers[*chosen].found.is_failing && !service.servers[*chosen].found.is_lost;
     for (const auto index : in_order_of_choice(service)) {
-        if (service.status.servers[index].claim == Claim::denied) continue;
+        if (service.status.servers[index].evidence == PrimaryEvidence::denied) continue;
         if (lives && service.servers[index].found.is_wavering) continue;
         if (can_be_chosen(service, index) && (!can_stay || has_passed(service.servers[index])))
             return choice_of(service, index);

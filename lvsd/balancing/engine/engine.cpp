@@ -17,7 +17,7 @@ void Engine::Impl::on_verdict(Time now, CheckId id, const Verdict& verdict, Chan
     if (slot.state == Health::unknown) --unknown_checks;
     take_verdict(now, slot, verdict);
     for (const auto& [user, service] : slot.users) {
-        const auto claim = service->status.servers[user.second].claim;
+        const auto claim = service->status.servers[user.second].evidence;
         ServerSelector(slots, desired, &dirty).update_server(now, *service, user.second, out);
         after_verdict(now, *service, user.second, claim, out);
         time_ramps(now, *service);

@@ -253,7 +253,7 @@ enum class Role : std::uint8_t {
 };
 
 // The word of the last run on whether a server is the primary.
-enum class Claim : std::uint8_t {
+enum class PrimaryEvidence : std::uint8_t {
     none,  // no check asks for that
     denied,
     remembered,  // the run got no answer
@@ -287,7 +287,7 @@ struct ServerStatus {
     std::map<std::size_t, PoolFault> failed_pools;  // it is up, but the checks of these pools do not pass
     std::optional<std::uint16_t> asked_percent;     // the percentage of its weight that its checks request
     Role role = Role::unknown;
-    Claim claim = Claim::none;
+    PrimaryEvidence evidence = PrimaryEvidence::none;
     // If the last run has found this: a time at which it was true.
     std::optional<Time> seen_as_replica, named_by_manager;
     std::optional<Endpoint> deposed_by;     // see Engine::set_deposed()

@@ -14,17 +14,19 @@ namespace {
 using model::ReportedRole;
 using model::ServerCondition;
 
-Claim claim_of(const CheckSlot& slot) {
+PrimaryEvidence evidence_of(const CheckSlot& slot) {
     const auto& finding = slot.finding;
-    if (!slot.wants_primary) return Claim::none;
-    if (finding.role == ReportedRole::replica || finding.role == ReportedRole::not_primary) return Claim::denied;
-    if (finding.role != ReportedRole::primary || finding.condition != ServerCondition::fine) return Claim::remembered;
-    return finding.source == model::RoleSource::manager ? Claim::named : Claim::own;
+    if (!slot.wants_primary) return PrimaryEvidence::none;
+    if (finding.role == ReportedRole::replica || finding.role == ReportedRole::not_primary)
+        return PrimaryEvidence::denied;
+    if (finding.role != ReportedRole::primary || finding.condition != ServerCondition::fine)
+        return PrimaryEvidence::remembered;
+    return finding.source == model::RoleSource::manager ? PrimaryEvidence::named : PrimaryEvidence::own;
 }
 
 // A denial counts more than the word of any other check.
-Claim combined(Claim a, Claim b) {
-    return a == Claim::denied || b == Claim::denied ? Claim::denied : std::max(a, b);
+PrimaryEvidence combined(PrimaryEvidence a, PrimaryEvidence b) {
+    return a == PrimaryEvidence::denied || b == PrimaryEvidence::denied ? PrimaryEvidence::denied : std::max(a, b);
 }
 
 // An agent on another port can be gone while the server works.
@@ -35,15 +37,16 @@ bool ends_sessions(const CheckSlot& slot, const Endpoint& server) {
            (slot.finding.condition == ServerCondition::gone && checks_server);
 }
 
-bool is_overruled(const Service& service, Claim claim) {
-    if (claim == Claim::denied) return service.standing.best_claim >= Claim::own;
-    return claim == Claim::remembered && service.standing.best_claim == Claim::named && selects_one(service);
+bool is_overruled(const Service& service, PrimaryEvidence evidence) {
+    if (evidence == PrimaryEvidence::denied) return service.standing.best_evidence >= PrimaryEvidence::own;
+    return evidence == PrimaryEvidence::remembered && service.standing.best_evidence == PrimaryEvidence::named &&
+           selects_one(service);
 }
 
 void note_role(const CheckSlot& slot, ServerStatus& status) {
     if (!slot.wants_primary || is_obstacle(slot.finding.condition)) return;
     if (slot.finding.role == ReportedRole::replica) status.seen_as_replica = slot.found;
-    if (claim_of(slot) == Claim::named) status.named_by_manager = slot.found;
+    if (evidence_of(slot) == PrimaryEvidence::named) status.named_by_manager = slot.found;
 }
 
 // Whether `other` has shown that it works, since the spared server has failed. Servers that failed together recover one
@@ -80,15 +83,16 @@ void take_verdict(Time now, CheckSlot& slot, const Verdict& verdict) {
     if (!is_first && finding != before) slot.found = now;  // a first verdict may be one that the former lvsd has left
     slot.wants_primary = verdict.role == Role::primary || model::asks_for_primary(slot.wanted.check);
 
-    const auto claim = claim_of(slot);
+    const auto evidence = evidence_of(slot);
     const bool is_alive = verdict.role == Role::other || has_obstacle;
     const bool was_alive = is_alive || slot.is_ahead || is_obstacle(before.condition);
-    const bool stays_ahead = slot.is_ahead && is_alive && claim == Claim::remembered;
-    slot.is_ahead = !verdict.up && !verdict.is_assumed && (stays_ahead || (was_alive && claim >= Claim::own));
+    const bool stays_ahead = slot.is_ahead && is_alive && evidence == PrimaryEvidence::remembered;
+    slot.is_ahead =
+        !verdict.up && !verdict.is_assumed && (stays_ahead || (was_alive && evidence >= PrimaryEvidence::own));
     slot.is_donor = has_obstacle ? slot.is_donor : finding.condition == ServerCondition::donor;
     // A server that refuses the check is back after a failure. But a `query` that has failed may still fail.
     const bool may_hide_failure = !is_first && !slot.is_unanswered && slot.wanted.check.params.contains("query");
-    slot.is_unanswered = has_obstacle && !may_hide_failure && claim != Claim::denied;
+    slot.is_unanswered = has_obstacle && !may_hide_failure && evidence != PrimaryEvidence::denied;
 
     const bool is_up = verdict.up || slot.is_ahead;
     if (is_up != (slot.state == Health::up)) slot.last_run.reset();
@@ -109,7 +113,7 @@ void apply_findings(const Slots& slots, Service& service, std::size_t index) {
     status.named_by_manager.reset();
     std::size_t waiting = 0, failing = 0, unanswered = 0, donors = 0;
     const CheckSlot* of_role = nullptr;
-    auto claim = Claim::none;
+    auto evidence = PrimaryEvidence::none;
     for (const auto id : status.checks) {
         const auto known = slots.find(id);
         if (known == slots.end() || known->second.state == Health::unknown || known->second.is_assumed) {
@@ -117,8 +121,8 @@ void apply_findings(const Slots& slots, Service& service, std::size_t index) {
             continue;
         }
         const auto& slot = known->second;
-        claim = combined(claim, claim_of(slot));
-        if (claim == claim_of(slot)) of_role = &slot;
+        evidence = combined(evidence, evidence_of(slot));
+        if (evidence == evidence_of(slot)) of_role = &slot;
         note_role(slot, status);
         if (is_obstacle(slot.finding.condition)) {
             status.obstacle = reason_of(slot);
@@ -132,21 +136,21 @@ void apply_findings(const Slots& slots, Service& service, std::size_t index) {
         found.is_failing |= slot.finding.condition != ServerCondition::fine;
         found.is_lost |= ends_sessions(slot, status.address);
     }
-    const bool is_named = claim == Claim::named && waiting == 0;
+    const bool is_named = evidence == PrimaryEvidence::named && waiting == 0;
     if (failing != 0 || waiting == 0)
         server.was_healthy = failing != 0 && failing == unanswered && (server.was_healthy || is_named);
     if (failing != 0 && server.was_healthy) {
         server.health = Health::up;
-        status.role = claim >= Claim::remembered ? Role::primary : Role::unknown;
+        status.role = evidence >= PrimaryEvidence::remembered ? Role::primary : Role::unknown;
     }
-    if (server.health == Health::up && !status.is_sorry && is_overruled(service, claim)) {
+    if (server.health == Health::up && !status.is_sorry && is_overruled(service, evidence)) {
         server.health = Health::down;
         server.reason = reason_of(*of_role) + "; another server is the primary";
         status.role = Role::other;
         found.is_lost = true;
     }
     found.is_donor = server.health == Health::down && failing != 0 && failing == donors && !status.is_sorry;
-    status.claim = claim;
+    status.evidence = evidence;
     status.is_healthy = server.health == Health::up || server.was_healthy;
     status.is_last_resort = found.is_donor && service.standing.uses_donors;
 }
@@ -156,7 +160,7 @@ Standing standing_of(const Service& service) {
     const auto& sums = service.sums;
     Standing out;
     if (!service.status.config->runs_on(model::Planes::layer4)) return out;
-    if (sums.claims != 0) out.best_claim = sums.named != 0 ? Claim::named : Claim::own;
+    if (sums.claims != 0) out.best_evidence = sums.named != 0 ? PrimaryEvidence::named : PrimaryEvidence::own;
     out.uses_donors = sums.donors != 0 && sums.usable == 0 && (sums.unknown == 0 || service.standing.uses_donors);
     return out;
 }
@@ -208,10 +212,11 @@ void Engine::Impl::hurry(Time now, const ServerStatus& server) {
     }
 }
 
-void Engine::Impl::after_verdict(Time now, Service& service, std::size_t index, Claim before, Changes& out) {
+void Engine::Impl::after_verdict(Time now, Service& service, std::size_t index, PrimaryEvidence before, Changes& out) {
     const auto& servers = service.status.servers;
-    const auto claim = servers[index].claim;
-    const bool has_new_role = before != Claim::none && claim != before && claim != Claim::remembered;
+    const auto evidence = servers[index].evidence;
+    const bool has_new_role =
+        before != PrimaryEvidence::none && evidence != before && evidence != PrimaryEvidence::remembered;
     if (has_new_role && selects_one(service))
         for (std::size_t i = 0; i < service.configured; ++i)
             if (i != index) hurry(now, servers[i]);

@@ -109,13 +109,13 @@ struct Sums {
     std::size_t serving = 0;
     std::size_t ejected = 0;            // ready servers that are ejected
     std::size_t usable = 0;             // ready servers that have a weight and are no donors
-    std::size_t claims = 0, named = 0;  // usable servers with at least this Claim
+    std::size_t claims = 0, named = 0;  // usable servers with at least this PrimaryEvidence
     std::size_t donors = 0;
     std::array<std::int64_t, kTiers> ready_weight{};
 };
 
 struct Standing {  // the facts about other servers on which the eligibility of a server depends
-    Claim best_claim = Claim::none;
+    PrimaryEvidence best_evidence = PrimaryEvidence::none;
     bool uses_donors = false;
     friend bool operator==(const Standing&, const Standing&) = default;
 };
@@ -325,7 +325,7 @@ struct Engine::Impl : EngineState {
 
     void configure(Time now, model::Config config, Changes& out);
     void on_verdict(Time now, CheckId id, const Verdict& verdict, Changes& out);
-    void after_verdict(Time now, Service& service, std::size_t index, Claim before, Changes& out);
+    void after_verdict(Time now, Service& service, std::size_t index, PrimaryEvidence before, Changes& out);
     void note_run(Time now, CheckId id, const Run& run, Changes& out);
     void hurry(Time now, const ServerStatus& server);
     // Ends the sessions of spared servers, if the server `refuge` can take their clients.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // lvs_acme: the messages between lvsd and lvsd-acme, which carries out one order (RFC 8555 7.4) with the program uacme.
-// lvsd/director/tls/acme_orders.hpp decides when.
+// lvsd/certificates/acme_orders.hpp decides when.
 //
 //   lvsd               lvsd-acme, without privileges
 //   Order     ──►      runs uacme, whose hook is lvsd-acme again

@@ -111,7 +111,7 @@ struct Announcing {
     friend bool operator==(const Announcing&, const Announcing&) = default;
 };
 
-// The claim of a director to decide for a service. lvsd/director/cluster/choices.hpp has the rules.
+// The claim of a director to decide for a service. lvsd/balancing/servers/choices.hpp has the rules.
 enum class Rank : std::uint8_t { backup, new_master, former_master, master };
 struct Choice {                             // the server of a service with `select = "one"`
     std::uint64_t service = 0, server = 0;  // hashes of their addresses

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The facts from which directors with a key agree on one master. lvsd/director/addresses/mastership.hpp has the rules.
+// The facts from which directors with a key agree on one master. lvsd/failover/routers/mastership.hpp has the rules.
 #pragma once
 
 #include <cstdint>

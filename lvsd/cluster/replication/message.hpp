@@ -90,7 +90,7 @@ struct Counted {
     bool is_counting = false;  // `connections` lacks those of a server
 };
 
-// Before a director takes traffic from a server (lvsd/director/commands/server_commands.hpp).
+// Before a director takes traffic from a server (lvsd/balancing/servers/server_commands.hpp).
 struct ServerChange {
     std::string target{};  // as the operator wrote it
     std::string action{};  // the name of a dbus::ServerAction, or "remove"
@@ -107,7 +107,7 @@ struct ChangeVote {
     std::vector<ServerChange> pending{};  // the sender's own changes that wait for votes
 };
 
-// After an operator has brought servers back (lvsd/director/commands/check_waits.hpp).
+// After an operator has brought servers back (lvsd/balancing/servers/check_waits.hpp).
 struct AwaitChecks {
     std::uint64_t question = 0;
     std::string target{};  // as the operator wrote it

@@ -4,7 +4,7 @@
 //
 //   own events ──► Timeline ◄──► Store (SQLite)        lvsctl events ──► Timeline::read()
 //                     ▲
-//                     └──── Letter ──── replication link ──── the other members
+//                     └──── PeerMessage ──── replication link ──── the other members
 //
 // A run is one lvsd process, with a random number. It and the sequence number identify an event, so a restored disk or a
 // clone confuses nobody. Each member asks each other one for the events that it lacks, whoever has made them, and asks
@@ -38,9 +38,9 @@ inline constexpr std::size_t kMaxRuns = 4096;
 
 struct Connected {};
 struct Disconnected {};
-struct Letter {  // from or to a member
+struct PeerMessage {  // from or to a member
     cluster::DirectorId peer = 0;
-    std::uint64_t epoch = 0;  // as in cluster::Replica: a letter belongs to one connection
+    std::uint64_t epoch = 0;  // as in cluster::Replica: a message belongs to one connection
     std::variant<Connected, Disconnected, cluster::WantEvents, cluster::Events> content{};
 };
 

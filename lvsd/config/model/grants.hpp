@@ -30,14 +30,14 @@ struct Grants {
     friend bool operator==(const Grants&, const Grants&) = default;
 };
 
-struct Demand {
+struct GrantRequest {
     std::set<IpAddress> of_masters{};
     // The addresses of each router or sync group that would take over. A part of them is of no use to it.
     std::vector<std::set<IpAddress>> of_candidates{};
     std::map<IpAddress, Time>
         granted{};                  // as the routers know it; Time::max(): a master that has needed no grant so far
     std::uint64_t withdrawals = 0;  // confirms Grants::withdrawals
-    friend bool operator==(const Demand&, const Demand&) = default;
+    friend bool operator==(const GrantRequest&, const GrantRequest&) = default;
 };
 
 }  // namespace lvs::model

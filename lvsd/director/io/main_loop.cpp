@@ -18,6 +18,7 @@
 #include "lvsd/cluster/replication/io/bundle_files.hpp"
 #include "lvsd/cluster/replication/io/store_files.hpp"
 #include "lvsd/director/io/wall_time.hpp"
+#include "lvsd/host/io/host.hpp"
 #include "lvsd/host/preflight/io/host_facts.hpp"
 
 namespace lvs::director {
@@ -69,11 +70,12 @@ MainLoop::MainLoop(asio::io_context& io, const Options& options)
       publisher_(io, [this](StatusPublisher::Cause cause) { return publish(cause); }),
       runner_(io, {.program = options.runner_path},
               [this](bool up, const std::string& reason) { callbacks().emit(runner_event(up, reason)); }),
-      files_(io, places(), callbacks()),
+      config_(io, places(), callbacks()),
       proxy_(io, options, host_.late, callbacks()),
-      handoff_(io, options, proxy_.manager(), callbacks(), [this] { addresses_.repair_exports(); }),
-      addresses_(io, runner_, handoff_.store(), callbacks()),
-      links_(io, options, callbacks(), [this] { return read_own_state(); }),
+      handoff_(io, options, proxy_.manager(), callbacks(), [this] { routes_.repair(); }),
+      routers_(
+          io, handoff_.store(), [this]() -> const auto& { return cluster_.channel().advert_members(); }, callbacks()),
+      cluster_(io, options, callbacks(), [this] { return read_own_state(); }),
       operators_(io, options, runner_, stats_, publisher_, callbacks(),
                  [this](bool is_screen) { refresh(is_screen); }) {
     readings_.host = this_host();
@@ -90,7 +92,7 @@ Result<void> MainLoop::start(config::Loaded loaded) {
     for (const int signal : {SIGTERM, SIGINT, SIGHUP, SIGUSR2})
         signals_.add(signal);
     if (auto open = handoff_.store().open(options_.socket_path); !open) return open;
-    if (auto started = addresses_.start(*loaded.config); !started) return started;
+    if (auto started = routers_.start(*loaded.config); !started) return started;
     proxy_.manager().set_workers(loaded.config->global.workers);
     operators_.start();
     if (options_.uses_system_bus) operators_.use_system_bus();
@@ -138,7 +140,7 @@ Start MainLoop::recover_start(config::Loaded loaded) {
               .former = handoff_.read_former(),
               .has_warden = former.is_pending(),
               .resumes = former.resumes(),
-              .id = links_.channel().id(),
+              .id = cluster_.channel().id(),
               .name = options_.name,
               .seed = random_seed(),
               .tls_seed = random_seed(),
@@ -154,14 +156,27 @@ Start MainLoop::recover_start(config::Loaded loaded) {
 }
 
 void MainLoop::make_loop() {
-    const auto on_module = [this] { addresses_.detect_module(desired().config->global.restart_lease); };
-    ipvs_.emplace(io_, desired(), links_.channel(), stats_, callbacks(), on_module);
-    checks_.emplace(io_, options_, runner_, ipvs_->kernel().reconciler().table(), stats_, callbacks());
+    const auto on_module = [this] { routers_.detect_module(desired().config->global.restart_lease); };
+    table_.emplace(io_, desired(), cluster_.channel(), stats_, callbacks(), on_module);
+    checks_.emplace(io_, options_, runner_, table_->kernel().reconciler().table(), stats_, callbacks());
     checks_->workers().use_memory(handoff_.store().results());
     proxy_.adopt(handoff_.store().take_listeners(), desired().handoff->proxies);
-    LoopOwner& owner = *this;
-    loop_.emplace(*director_,
-                  Drivers{owner, *ipvs_, *checks_, proxy_, clients_, addresses_, links_, files_, handoff_, operators_});
+
+    const Drivers drivers{.process = *this,
+                          .operators = operators_,
+                          .config = config_,
+                          .handoff = handoff_,
+                          .cluster = cluster_,
+                          .certificates = certificates_,
+                          .checks = *checks_,
+                          .table = *table_,
+                          .clients = clients_,
+                          .proxy = proxy_,
+                          .routers = routers_,
+                          .witness = witness_,
+                          .claims = claims_,
+                          .routes = routes_};
+    loop_.emplace(*director_, drivers);
 }
 
 void MainLoop::watch_signals() {
@@ -203,26 +218,26 @@ void MainLoop::turn() {
     is_awake_ = false;
     const auto due = loop_->turn();
     if (has_changed_ && desired().is_running()) {
-        const bool awaits_table = ipvs_->awaits_first_table();
-        if (!awaits_table) links_.report_soon();
+        const bool awaits_table = table_->awaits_first_table();
+        if (!awaits_table) cluster_.report_soon();
         publisher_.on_change(awaits_table, desired().cluster.value.is_applying);
-        ipvs_->conn_sync().reconcile_soon();
+        table_->conn_sync().reconcile_soon();
     }
     has_changed_ = false;
     if (!due) return;
-    if (*due <= monotonic_now()) return wake();
-    timer_.expires_after(*due - monotonic_now());
-    timer_.async_wait([this](error_code error) {
-        if (!error) wake();
-    });
+
+    if (*due <= monotonic_now())
+        wake();
+    else
+        timer_.start(*due - monotonic_now(), [this] { wake(); });
 }
 
 Observed MainLoop::observe() {
-    auto& kernel = ipvs_->kernel();
+    auto& kernel = table_->kernel();
     const auto& reconciler = kernel.reconciler();
     return {.table = reconciler.table(),
             .owned = reconciler.owned(),
-            .sync_daemons = ipvs_->conn_sync().own_daemons(),
+            .sync_daemons = table_->conn_sync().own_daemons(),
             .sysctls = kernel.sysctls().found(),
             .proxies = desired().is_ending() ? desired().handoff->proxies : proxy_.read_processes(),
             .proxy_totals = proxy_.totals(),
@@ -234,51 +249,60 @@ Observed MainLoop::observe() {
             .lacks_checker = checks_->lacks_workers(),
             .has_former_proxy = proxy_.has_uncounted_former(),
             .open_connections = proxy_.manager().open_connections(),
-            .has_caught_up = ipvs_->conn_sync().has_caught_up(),
-            .routers_run = addresses_.routers_run(),
+            .has_caught_up = table_->conn_sync().has_caught_up(),
+            .routers_run = routers_.routers_run(),
             .is_warden_starting = handoff_.own_warden().is_starting(),
             .warden_has_handoff = handoff_.own_warden().has_handoff(),
             .is_notifier_idle = operators_.is_notifier_idle(),
-            .has_other_member = !operators_.has_callers() || links_.has_other_member(),
-            .choices = links_.channel().choices(),
+            .has_other_member = !operators_.has_callers() || cluster_.has_other_member(),
+            .choices = cluster_.channel().choices(),
             .sent = &reconciler.desired(),
-            .neighbors = links_.channel().neighbors(),
+            .neighbors = cluster_.channel().neighbors(),
             .wall_seconds = wall_clock_ns() / std::nano::den};
 }
 
 void MainLoop::on_step(Time begin, const Outbox& out) {
     if (out.patch) stats_.plan_duration.observe(monotonic_now() - begin);
     has_changed_ |= out.has_changed;
-    if (desired().is_running() && named_.catch_up(desired().checks.generation))
-        operators_.name_servers(*desired().config);
+}
+
+void MainLoop::reconcile(const Desired& desired) {
+    operators_.report_readiness(desired);
+    if (desired.phase == Phase::finishing) operators_.await_notify_programs();
+    if (desired.phase == Phase::exited) end_process();
+}
+
+void MainLoop::stop(const Desired&) {
+    operators_.report_stop();
 }
 
 // The drivers that have no timer of their own poll, too.
-void MainLoop::carry_out(const ReadHost& read) {
-    const bool needs_sockets = read_host(host_, *read.config, read.binds_late, ipvs_->kernel().sysctls());
+void MainLoop::perform(ProcessEffect effect, const Desired&) {
+    const auto& read = std::get<ReadHost>(effect);
+    const bool needs_sockets = read_host(host_, *read.config, read.binds_late, table_->kernel().sysctls());
     if (needs_sockets) proxy_.manager().join_late_binding();
     if (desired().is_running()) host_.obstacles = obstacles_.poll(*desired().config, desired().config_generation);
     handle(host_);
     if (!desired().is_running()) return;
-    proxy_.poll();
-    addresses_.poll();
+    proxy_.poll(desired());
+    routers_.poll();
     if (readings_.problems != driver_problems() || publisher_.is_old()) on_change();
 }
 
 void MainLoop::end_process() {
-    addresses_.close();
+    routers_.close();
     signals_.cancel();
     operators_.close();
-    ipvs_->kernel().kernel().close();
+    table_->kernel().kernel().close();
     io_.stop();
 }
 
 std::optional<vrrp::Snapshot> MainLoop::read_routers() const {
-    return desired().is_serving() ? addresses_.read_routers() : std::nullopt;
+    return desired().is_serving() ? routers_.read_routers() : std::nullopt;
 }
 
 OwnState MainLoop::read_own_state() {
-    const auto& kernel = ipvs_->kernel();
+    const auto& kernel = table_->kernel();
     return own_state_of(desired(), read_routers().value_or(vrrp::Snapshot{}), kernel.is_available(), kernel.error());
 }
 
@@ -288,20 +312,21 @@ OwnState MainLoop::read_own_state() {
 void MainLoop::refresh(bool is_screen) {
     if (!desired().is_running()) return;
     if (!publisher_.is_fresh()) {
-        ipvs_->kernel().reconciler().want_counters();
+        table_->kernel().reconciler().want_counters();
         publisher_.show(StatusPublisher::Cause::request);
     }
-    if (is_screen) ipvs_->kernel().count_for_screen();
+    if (is_screen) table_->kernel().count_for_screen();
 }
 
 // A driver remembers a failure until its job works again.
 status::Problems MainLoop::driver_problems() const {
     status::Problems out;
-    links_.add_problems(out);
-    ipvs_->add_problems(out);
+    cluster_.add_problems(out);
+    table_->add_problems(out);
     proxy_.add_problems(out);
     clients_.add_problems(out);
-    addresses_.add_problems(out);
+    routers_.add_problems(out);
+    add_error(out, status::Cause::announce, routes_.failure());
     handoff_.add_problems(out);
     operators_.add_problems(out);
     return out;
@@ -313,11 +338,12 @@ status::Snapshot MainLoop::read_status(Extent extent) {
     auto readings = readings_;
     readings.extent = extent;
     readings.taken = wall_now();
-    ipvs_->add_readings(readings);
-    files_.add_readings(readings);
-    addresses_.add_readings(readings);
+    table_->add_readings(readings);
+    config_.add_readings(readings);
+    routers_.add_readings(readings);
+    readings.export_failure = routes_.failure();
     readings.daemon.checker = checks_->measure();
-    readings.cluster = links_.channel().status(readings.wall_offset_ns);
+    readings.cluster = cluster_.channel().status(readings.wall_offset_ns);
     readings.vrrp = read_routers();
     auto unicast = readings.vrrp ? unicast_note(*readings.vrrp) : "";
     readings.check_info = [this](model::CheckId id) { return checks_->workers().find(id); };
@@ -339,7 +365,7 @@ StatusPublisher::Snapshot MainLoop::publish(StatusPublisher::Cause cause) {
     if (desired().is_serving()) operators_.set_status_line(status_line(*snapshot));
     if (desired().is_serving() && extent == Extent::full) operators_.emit_alerts(snapshot->daemon.alerts);
     if (desired().is_serving() && extent == Extent::summary) operators_.find_alerts_later();
-    links_.channel().show(*snapshot, readings_.wall_offset_ns);
+    cluster_.channel().show(*snapshot, readings_.wall_offset_ns);
     if (extent == Extent::summary) return nullptr;
     stats_.certificates = desired().tls->expiries();
     recent_rates_.fill(snapshot->daemon.ipvs.counted, snapshot->taken, snapshot->services);

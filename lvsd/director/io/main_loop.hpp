@@ -1,26 +1,31 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Runs the director (director.hpp) in lvsd. It decides nothing: loop/loop.hpp has the logic of a turn. This class starts the
-// parts that own the drivers, plans the turns, and collects the facts of the parts for the director and for the status.
+// Runs the director (director.hpp) in lvsd. It decides nothing: loop.hpp has the logic of a turn. This class starts the
+// drivers, plans the turns, and collects the facts of the drivers for the director and for the status.
 // A driver only reports: it sends an Input, or says that its state has changed. No driver acts on the status.
 #pragma once
 
 #include <optional>
 
+#include "lvsd/api/io/operator_driver.hpp"
+#include "lvsd/balancing/clients/io/client_driver.hpp"
+#include "lvsd/balancing/health/io/check_driver.hpp"
+#include "lvsd/balancing/table/io/table_driver.hpp"
+#include "lvsd/base/io/timer.hpp"
+#include "lvsd/certificates/io/certificate_driver.hpp"
+#include "lvsd/cluster/io/cluster_driver.hpp"
 #include "lvsd/cluster/replication/io/store_files.hpp"
 #include "lvsd/director/director.hpp"
-#include "lvsd/director/io/address_io.hpp"
-#include "lvsd/director/io/client_io.hpp"
-#include "lvsd/director/io/drivers/checks.hpp"
-#include "lvsd/director/io/drivers/obstacle_watch.hpp"
-#include "lvsd/director/io/file_io.hpp"
-#include "lvsd/director/io/handoff_io.hpp"
-#include "lvsd/director/io/ipvs_io.hpp"
-#include "lvsd/director/io/link_io.hpp"
-#include "lvsd/director/io/operator_io.hpp"
-#include "lvsd/director/io/proxy_io.hpp"
-#include "lvsd/director/loop/loop.hpp"
-#include "lvsd/director/status/failing_services.hpp"
+#include "lvsd/director/handoff/io/handoff_driver.hpp"
+#include "lvsd/director/loop.hpp"
+#include "lvsd/director/reload/io/config_driver.hpp"
+#include "lvsd/failover/announce/io/export_driver.hpp"
+#include "lvsd/failover/claims/io/claim_driver.hpp"
+#include "lvsd/failover/routers/io/router_driver.hpp"
+#include "lvsd/failover/witness/io/witness_driver.hpp"
+#include "lvsd/host/io/obstacle_watch.hpp"
+#include "lvsd/proxy/services/io/proxy_driver.hpp"
+#include "lvsd/status/snapshot/failing_services.hpp"
 
 namespace lvs::director {
 
@@ -45,8 +50,10 @@ private:
     [[nodiscard]] Time now() const override { return monotonic_now(); }
     [[nodiscard]] Observed observe() override;
     void on_step(Time begin, const Outbox& out) override;
-    void carry_out(const ReadHost& read) override;
-    void end_process() override;
+    void reconcile(const Desired& desired) override;
+    void perform(ProcessEffect effect, const Desired& desired) override;
+    void stop(const Desired& desired) override;
+    void end_process();
 
     [[nodiscard]] std::optional<vrrp::Snapshot> read_routers() const;
     [[nodiscard]] OwnState read_own_state();
@@ -61,7 +68,7 @@ private:
     asio::io_context& io_;
     Options options_;
     std::optional<cluster::StateLockFile> state_lock_;  // `lvsctl restore` needs the state directory for itself
-    asio::steady_timer timer_;
+    Timer timer_;
     asio::signal_set signals_;
     bool is_awake_ = false;     // a turn is planned
     bool has_changed_ = false;  // the status may be different since the last turn
@@ -72,20 +79,23 @@ private:
     metrics::Stats stats_;
     Readings readings_;  // the parts that stay between two snapshots
     RecentRates recent_rates_;
-    LastSeen named_;  // Desired::checks, which is new with every list of servers
     FailingSince failing_since_;
     StatusPublisher publisher_;
 
     runner::Runner runner_;  // its processes start when they are needed
-    FileIo files_;
-    ProxyIo proxy_;
-    ClientIo clients_{io_, proxy_.manager(), callbacks()};
-    HandoffIo handoff_;  // has the shared memory of the routers and the checks
-    AddressIo addresses_;
-    LinkIo links_;
-    std::optional<IpvsIo> ipvs_;  // the optional members exist together with the director
-    std::optional<Checks> checks_;
-    OperatorIo operators_;
+    ConfigDriver config_;
+    CertificateDriver certificates_{io_, options_.acme_path, callbacks()};
+    ProxyDriver proxy_;
+    ClientDriver clients_{io_, proxy_.manager(), callbacks()};
+    HandoffDriver handoff_;  // has the shared memory of the routers and the checks
+    RouterDriver routers_;
+    ClaimDriver claims_{runner_, callbacks().handle};
+    ExportDriver routes_{io_, callbacks().emit};
+    ClusterDriver cluster_;
+    WitnessDriver witness_{io_, options_.witness_path, callbacks()};
+    std::optional<TableDriver> table_;  // the optional members exist together with the director
+    std::optional<CheckDriver> checks_;
+    OperatorDriver operators_;
     std::optional<Loop> loop_;
 };
 

@@ -3,10 +3,10 @@
 // The work of `lvsctl run-check`, the command that alerts suggest for a failed check.
 #include <fmt/core.h>
 
-#include "lvsd/director/commands/replies.hpp"
-#include "lvsd/director/config/host_names.hpp"
-#include "lvsd/director/io/drivers/checks.hpp"
+#include "lvsd/api/commands/replies.hpp"
+#include "lvsd/balancing/health/io/check_driver.hpp"
 #include "lvsd/director/io/run.hpp"
+#include "lvsd/net/names/host_names.hpp"
 
 namespace lvs::director {
 namespace {
@@ -56,7 +56,7 @@ int run_check(const Options& options, model::Config config, const CheckToRun& wh
             addresses[resolved->key] = found;
     };
     runner::Runner runner(loop, {.program = options.runner_path});
-    Checks checks(loop, options, runner, table, stats, {[](const events::Event&) {}, handle, [] {}, [] {}});
+    CheckDriver checks(loop, options, runner, table, stats, {[](const events::Event&) {}, handle, [] {}, [] {}});
     const auto run_until = [&loop](const auto& is_done, Duration patience) {
         const auto end = std::chrono::steady_clock::now() + patience + kLookupTimeout;
         while (!is_done() && loop.run_one_until(end) != 0) {
@@ -65,7 +65,7 @@ int run_check(const Options& options, model::Config config, const CheckToRun& wh
     };
     for (const auto& [key, resolve] : host_names_in(config)) {
         ++lookups;
-        checks.carry_out(LookUp{key});
+        checks.look_up(key);
     }
     run_until([&lookups] { return lookups == 0; }, kLookupTimeout);
 
@@ -79,7 +79,7 @@ int run_check(const Options& options, model::Config config, const CheckToRun& wh
     } else {
         fmt::print(stderr, "{}: {}\n", options.config_path, wanted.error());
     }
-    checks.stop_checks();
+    checks.stop({});
     return !wanted ? 2 : result && result->first ? 0 : 1;
 }
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <variant>
 
-#include "lvsd/director/health/tracker_checks.hpp"
+#include "lvsd/failover/trackers/tracker_checks.hpp"
 
 namespace lvs::director {
 namespace {

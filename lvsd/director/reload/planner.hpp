@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "lvsd/director/health/self_check.hpp"
+#include "lvsd/certificates/tls_agent.hpp"
 #include "lvsd/director/reload/reload.hpp"
-#include "lvsd/director/tls/tls_agent.hpp"
+#include "lvsd/failover/trackers/self_check.hpp"
 
 namespace lvs::director {
 

@@ -17,8 +17,8 @@
 #include <vector>
 
 #include "lvsd/balancing/engine/plan.hpp"
-#include "lvsd/director/config/running_config.hpp"
-#include "lvsd/director/reload/new_trackers.hpp"
+#include "lvsd/director/running_config.hpp"
+#include "lvsd/failover/trackers/new_trackers.hpp"
 
 namespace lvs::director {
 

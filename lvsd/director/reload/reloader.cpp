@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <functional>
 
+#include "lvsd/api/commands/replies.hpp"
 #include "lvsd/base/messages.hpp"
-#include "lvsd/director/commands/replies.hpp"
 
 namespace lvs::director {
 namespace {
@@ -87,7 +87,7 @@ void Reloader::queue_reload(Reload reload) {
         return rollouts_.reply(
             reload, refuse(ErrorName::not_ready, "too many plans and reloads wait for their files; try again"));
     if (reload.command.path.empty()) reload.command.path = config_.path();
-    if (reload.is_signal()) ++desired_.reload_signals;
+    if (reload.is_signal()) ++own_.reload_signals;
     const auto place = std::ranges::find_if(
         reloads_, [&](const Reload& each) { return has_lower_priority(each) && each.stage == Reload::Stage::waiting; });
     reloads_.insert(place, std::move(reload));
@@ -328,12 +328,12 @@ void Reloader::take_trials(Time now, const Reload& reload) {
 // ---- output -----------------------------------------------------------------------------------------------
 
 void Reloader::derive() {
-    desired_.is_reloading = std::ranges::any_of(reloads_, &Reload::is_signal);
+    own_.is_reloading = std::ranges::any_of(reloads_, &Reload::is_signal);
     const bool tries = !reloads_.empty() && reloads_.front().stage == Reload::Stage::trying;
     if (std::exchange(is_trying_, tries) == tries) return;
-    desired_.trials.replace(tries ? reloads_.front().plan.new_checks : std::vector<engine::CheckWanted>());
-    if (tries) std::ranges::copy(reloads_.front().trackers.checks(), std::back_inserter(desired_.trials.edit()));
-    desired_.interface_trials.replace(tries ? reloads_.front().trackers.interfaces() : InterfaceTrials());
+    own_.trials.replace(tries ? reloads_.front().plan.new_checks : std::vector<engine::CheckWanted>());
+    if (tries) std::ranges::copy(reloads_.front().trackers.checks(), std::back_inserter(own_.trials.edit()));
+    own_.interface_trials.replace(tries ? reloads_.front().trackers.interfaces() : InterfaceTrials());
 }
 
 bool Reloader::has_rollout() const {

@@ -18,13 +18,14 @@ namespace lvs::director {
 class Reloader final : public Part {
 public:
     Reloader(RunningConfig& config, HostMonitor& host, ClusterAgent& cluster, TlsAgent& tls,
-             const SelfCheck& self_check, const Lifecycle& lifecycle, Output& out)
+             const SelfCheck& self_check, const Lifecycle& lifecycle, Output& out, DesiredReload& own)
         : config_(config),
           host_(host),
           cluster_(cluster),
           tls_(tls),
           lifecycle_(lifecycle),
           out_(out),
+          own_(own),
           planner_(config, host, cluster.replica(), tls, self_check, out),
           rollouts_(config, cluster, tls, out) {}
 
@@ -77,8 +78,9 @@ private:
     TlsAgent& tls_;
     const Lifecycle& lifecycle_;
     Output& out_;
+    DesiredReload& own_;
     engine::Engine& engine_ = config_.engine();
-    Desired& desired_ = out_.desired();
+    const Desired& desired_ = out_.desired();
 
     Planner planner_;
     Rollouts rollouts_;

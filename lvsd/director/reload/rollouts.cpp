@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "lvsd/api/commands/replies.hpp"
 #include "lvsd/base/messages.hpp"
-#include "lvsd/director/commands/replies.hpp"
 
 namespace lvs::director {
 namespace {

@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
+#include "lvsd/api/commands/replies.hpp"
+#include "lvsd/certificates/tls_agent.hpp"
 #include "lvsd/cluster/replication/rollout.hpp"
-#include "lvsd/director/commands/replies.hpp"
 #include "lvsd/director/reload/reload.hpp"
-#include "lvsd/director/tls/tls_agent.hpp"
 
 namespace lvs::director {
 

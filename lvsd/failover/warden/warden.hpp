@@ -15,7 +15,7 @@
 // namespace. The warden trusts only a listener of its own user. A successor with another routing table has another
 // name, so the routes in the old table are removed when it takes over.
 //
-// io/process.cpp is the process. lvsd's end is lvsd/director/io/drivers/warden_client.hpp.
+// io/process.cpp is the process. lvsd's end is lvsd/failover/warden/io/warden_client.hpp.
 #pragma once
 
 #include <algorithm>

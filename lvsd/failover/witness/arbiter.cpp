@@ -19,11 +19,12 @@ Duration pause_after(Duration waited) {
 
 }  // namespace
 
-Arbiter::Arbiter(Time now, DirectorId own, const model::Demand& first) : own_(own), promises_(now, own), lease_(own) {
+Arbiter::Arbiter(Time now, DirectorId own, const model::GrantRequest& first)
+    : own_(own), promises_(now, own), lease_(own) {
     for (const auto& [address, end] : first.granted)
         inherited_.ends[address] = end == Time::max() ? now + kPromise - kKernelRemoval : end;
     grants_ = {inherited_.ends, first.withdrawals};
-    on_demand(now, first);
+    on_grant_request(now, first);
 }
 
 void Arbiter::configure(Time now, std::string name, Duration ttl) {
@@ -35,7 +36,7 @@ void Arbiter::configure(Time now, std::string name, Duration ttl) {
 
 // ---- inputs -----------------------------------------------------------------------------------------------
 
-void Arbiter::on_demand(Time now, model::Demand demand) {
+void Arbiter::on_grant_request(Time now, model::GrantRequest demand) {
     demand_ = std::move(demand);
     const auto before = std::exchange(demanded_, demand_.of_masters);
     for (const auto& addresses : demand_.of_candidates)
@@ -46,13 +47,13 @@ void Arbiter::on_demand(Time now, model::Demand demand) {
 
 void Arbiter::on_ballot(Time now, const heartbeat::Ballot& ballot, Effects& out) {
     if (ballot.director == own_) return;
-    if (ballot.vote.kind == Vote::Kind::claim) on_claim(now, ballot.director, ballot.vote, out);
+    if (ballot.vote.kind == Vote::Kind::claim) on_arp(now, ballot.director, ballot.vote, out);
     if (ballot.vote.kind == Vote::Kind::promise) promises_.on_promise(ballot.director, ballot.vote);
     if (ballot.vote.kind == Vote::Kind::release) promises_.on_release(ballot.director);
 }
 
-void Arbiter::on_claim(Time now, DirectorId from, const Vote& claim, Effects& out) {
-    promises_.on_claim(from, claim);
+void Arbiter::on_arp(Time now, DirectorId from, const Vote& claim, Effects& out) {
+    promises_.on_arp(from, claim);
     std::vector<IpAddress> promised;
     for (const auto& address : claim.addresses) {
         if (claim.standing == Standing::serving) served_[address] = now;

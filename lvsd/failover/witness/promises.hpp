@@ -27,7 +27,7 @@ public:
     void begin_round(Time now);  // the next claims get a new stamp
     [[nodiscard]] Time stamp() const { return stamp_; }
     [[nodiscard]] heartbeat::Vote claim(heartbeat::Standing standing, std::vector<IpAddress> addresses) const;
-    void on_claim(DirectorId from, const heartbeat::Vote& vote) { known_to_[from] = vote.directors; }
+    void on_arp(DirectorId from, const heartbeat::Vote& vote) { known_to_[from] = vote.directors; }
     [[nodiscard]] heartbeat::Vote give(Time now, DirectorId to, Duration stamp, std::vector<IpAddress> addresses);
     void on_promise(DirectorId from, const heartbeat::Vote& promise);
     void on_release(DirectorId from);

@@ -2,7 +2,7 @@
 //
 // lvs_witness: never two holders of a virtual address, even if the directors cannot talk.
 //
-//   VRRP ──Demand──► Arbiter ──Grants──► VRRP, the warden, the module's adverts, the lifetime of the address
+//   VRRP ──GrantRequest──► Arbiter ──Grants──► VRRP, the warden, the module's adverts, the lifetime of the address
 //                     ▲   ▲
 //      the others ◄───┘   └───► lvsd-witness ──► etcd
 //     (promises.hpp)            (lease.hpp)
@@ -39,13 +39,13 @@ struct Effects {
 class Arbiter {
 public:
     // Continues the grants in `first`. A master that has needed none so far gets the time to find a reason.
-    Arbiter(Time now, DirectorId own, const model::Demand& first);
+    Arbiter(Time now, DirectorId own, const model::GrantRequest& first);
     void configure(Time now, std::string name, Duration ttl);  // before the first update(), too
     void set_directors(std::set<DirectorId> others) { promises_.set_directors(std::move(others)); }
     // The operator knows that the silent directors are off. It does not count against one that is known to serve.
     void set_forced(bool is_forced) { is_forced_ = is_forced; }
 
-    void on_demand(Time now, model::Demand demand);
+    void on_grant_request(Time now, model::GrantRequest demand);
     void on_ballot(Time now, const heartbeat::Ballot& ballot, Effects& out);
     void on_answer(const Answer& answer) { lease_.on_answer(answer); }
     void update(Time now, Effects& out);  // after every input, and at deadline()
@@ -72,7 +72,7 @@ private:
     [[nodiscard]] bool may_force(Time now, const IpAddress& address) const;
     [[nodiscard]] bool is_leased_to_stranger(Time now, const IpAddress& address) const;
     [[nodiscard]] Time end_for(Time now, const IpAddress& address) const;
-    void on_claim(Time now, DirectorId from, const heartbeat::Vote& claim, Effects& out);
+    void on_arp(Time now, DirectorId from, const heartbeat::Vote& claim, Effects& out);
     void update_grants(Time now);
     void send_claims(Time now, Effects& out);
     void update_lease(Time now, Effects& out);
@@ -80,7 +80,7 @@ private:
     DirectorId own_;
     Promises promises_;
     Lease lease_;
-    model::Demand demand_;
+    model::GrantRequest demand_;
     Addresses demanded_;
     model::Grants grants_, inherited_;
     std::map<IpAddress, Withdrawal> withdrawn_;  // the kernel may still have these

@@ -5,24 +5,20 @@
 
 #include <algorithm>
 
+#include "lvsd/base/path.hpp"
 #include "lvsd/proxy/client_limits.hpp"
-#include "lvsd/proxy/routing.hpp"
 
 namespace lvs::proxy {
 namespace {
 
-std::string_view refusal_text(Refusal refusal) {
-    switch (refusal) {
-        case Refusal::ambiguous_path:
-            return "servers could read the path in different ways";
-        case Refusal::too_costly:
-            return "a regular expression of a route was too costly";
-        case Refusal::rival_route:
-            return "servers could take the path for that of another route";
-        case Refusal::no_route:
-            break;
-    }
-    return {};
+// The route that every reading of the written path takes. Absent: they differ, or take none.
+std::optional<std::uint32_t> common_route(const RouteTable& table, const http::Head& head, const IpAddress& client) {
+    const auto route = table.find({head, head.path(), client}).route;
+    if (!route || head.path().contains("%00")) return std::nullopt;
+    if (table.ignores_paths()) return route;
+    const auto readings = all_readings(head.path());
+    const auto agrees = [&](const std::string& path) { return table.find({head, path, client}).route == route; };
+    return !readings.empty() && std::ranges::all_of(readings, agrees) ? route : std::nullopt;
 }
 
 void rewrite_headers(Request& request, const Rewrite& rules, const model::ProxySettings& settings) {
@@ -52,7 +48,7 @@ void rewrite_headers(Request& request, const Rewrite& rules, const model::ProxyS
     if (rules.adds()) rules.add(head, request.variables());
 }
 
-// The RouteJudge of a real request, and the actions of routes.
+// Finds the route of one request, and carries out its action.
 class Router {
 public:
     Router(ServiceConfig& config, SharedMemory& memory, Time now, Request& request, Destination& to,
@@ -67,43 +63,102 @@ public:
 
     void run() {
         if (config_.mode == Mode::tcp) {
-            on_route(0U);
+            to_.route = &config_.routes.front();
             passes_service();
             return;
         }
+
         if (!config_.counted_routes.empty()) config_.count_servers_up();
-        if (request_.sender().is_relayed() && memory_.blocks.contains(request_.sender().address()))
-            return deny("the client is blocked");
-        const auto found = route_request(config_.route_table, head_, request_.sender().address(),
-                                         config_.settings.merges_slashes, *this);
+        if (request_.sender().is_relayed() && memory_.blocks.contains(request_.sender().address())) {
+            deny("the client is blocked");
+            return;
+        }
+
+        const bool is_routed = find_route();
         if (to_.route != nullptr && to_.route->reads_headers) request_.save_head();
-        if (!found.route || config_.mode != Mode::http) return;
-        matched_ = found.matched;
-        goes_as_written_ = found.goes_as_written;
+        if (!is_routed || config_.mode != Mode::http) return;
+
         std::visit([this](const auto& action) { this->act(action); }, to_.route->action);
         LVS_ASSERT(reply_ || to_.route->pool);
     }
 
-    void on_new_path(std::string_view /*path*/) { request_.save_target(); }
-    void on_route(std::optional<std::uint32_t> route) {
-        if (route) to_.route = &config_.routes[*route];
-    }
-    void on_reading(std::string_view /*path*/, std::optional<std::uint32_t> /*route*/) {}
-    void refuse(Refusal why) { refuse(status_of(why), refusal_text(why)); }
-    bool passes_service() { return passes(config_.settings.rules, config_.limit, config_.realm.get()); }
-    bool passes(std::uint32_t route) {
-        return passes(config_.routes[route].rules, config_.routes[route].limit, config_.routes[route].realm.get());
-    }
-    bool rewrites(std::uint32_t route) const { return config_.routes[route].rewrite.has_value(); }
-    bool takes_servers(std::uint32_t route) const {
-        return std::holds_alternative<model::ToPool>(config_.routes[route].action);
-    }
-    bool blocks(std::uint32_t route) const {
-        if (!takes_servers(route)) return fixed_status(config_.routes[route].action) >= 400;
-        return std::ranges::none_of(config_.routes[route].pool->config().servers, &Member::is_in_use);
+private:
+    using PreparedRoute = ServiceConfig::PreparedRoute;
+
+    // Each function that returns false has set the reply.
+
+    // Normalises the path, finds the route, and applies the rules of the service and of the route.
+    bool find_route() {
+        const bool is_plain = is_plain_path(head_.path());
+        if (!is_plain && !normalise()) return false;
+
+        const auto found = config_.route_table.find({head_, head_.path(), request_.sender().address()});
+        if (found.route) to_.route = &config_.routes[*found.route];
+        matched_ = found.matched;
+
+        if (!passes_service()) return false;
+        if (!found.route) {
+            if (found.is_too_costly)
+                refuse(400, "a regular expression of a route was too costly");
+            else
+                refuse(404);
+            return false;
+        }
+        if (!passes(*to_.route)) return false;
+
+        return is_plain || goes_as_written_ || !takes_servers(*to_.route) || passes_other_readings(*found.route);
     }
 
-private:
+    // A server gets the path as it is written, if no way to read it leads to another route.
+    bool normalise() {
+        if (const auto common = common_route(config_.route_table, head_, request_.sender().address())) {
+            const auto& route = config_.routes[*common];
+            goes_as_written_ = takes_servers(route) && !route.rewrite;
+        }
+
+        const auto normal = normalise_path(head_.path(), config_.settings.merges_slashes);
+        if (!normal && !goes_as_written_) {
+            refuse(400, "servers could read the path in different ways");
+            return false;
+        }
+
+        if (normal && *normal != head_.path()) {
+            request_.save_target();
+            head_.target.replace(0, head_.path().size(), *normal);
+        }
+        return true;
+    }
+
+    // A server may read the path as that of another route. So the request must pass the rules of that route, too.
+    bool passes_other_readings(std::uint32_t own) {
+        std::vector seen{own};
+        for (const auto& reading : other_readings(head_.path())) {
+            const auto other = config_.route_table.find({head_, reading, request_.sender().address()}).route;
+            if (other && std::ranges::count(seen, *other) != 0) continue;
+
+            if (!other || is_closed(config_.routes[*other])) {
+                refuse(400, "servers could take the path for that of another route");
+                return false;
+            }
+            if (!passes(config_.routes[*other])) return false;
+            seen.push_back(*other);
+        }
+        return true;
+    }
+
+    bool passes_service() { return passes(config_.settings.rules, config_.limit, config_.realm.get()); }
+    bool passes(const PreparedRoute& route) { return passes(route.rules, route.limit, route.realm.get()); }
+
+    static bool takes_servers(const PreparedRoute& route) {
+        return std::holds_alternative<model::ToPool>(route.action);
+    }
+
+    // Returns true if all requests of this route get an error.
+    static bool is_closed(const PreparedRoute& route) {
+        if (!takes_servers(route)) return fixed_status(route.action) >= 400;
+        return std::ranges::none_of(route.pool->config().servers, &Member::is_in_use);
+    }
+
     void act(const model::ToPool& action) {
         const auto& route = *to_.route;
         if (action.monitor != 0) return report_health(action.monitor);
@@ -151,7 +206,6 @@ private:
     // The Balancer brings the file.
     void act(const model::Webroot& /*action*/) { static_cast<void>(accepts_length()); }
 
-    // If one of the following fails, it has set the reply.
     bool accepts_length() {
         const auto limit = to_.route->settings.max_body;
         if (limit == 0 || head_.length.value_or(0) <= limit) return true;
@@ -237,8 +291,8 @@ private:
     http::Head& head_;
     Destination& to_;
     std::optional<LocalReply>& reply_;
-    std::size_t matched_ = 0;       // as in RouteTable::Found
-    bool goes_as_written_ = false;  // likewise
+    std::size_t matched_ = 0;       // the bytes of the path that the route's own path covers
+    bool goes_as_written_ = false;  // the server gets the written path, not the normal one
 };
 
 }  // namespace

@@ -124,6 +124,7 @@ void Stream::attach(http::Channel server, const Endpoint& address, std::uint16_t
 
 void Stream::on_connected() {
     attempts_.on_connected();
+    failure_ = RequestFailure::client_abort;
     access_.reason = {};
     if (!is_tunnel()) return;
     response_.begin_tunnel();
@@ -131,8 +132,11 @@ void Stream::on_connected() {
 }
 
 void Stream::on_server_lost(const Loss& loss) {
+    const bool was_connected = attempts_.state() == Attempts::State::connected;
+    failure_ = was_connected ? RequestFailure::connection_lost : RequestFailure::connect;
     server_ = {};
     attempts_.on_lost(loss);
+
     const auto replay = request_.replay();
     if (replay == Request::Replay::always ||
         (replay == Request::Replay::if_unread && loss.read == Loss::Read::nothing)) {
@@ -149,7 +153,10 @@ void Stream::on_no_server(std::string_view reason) {
     if (awaits_login()) return respond({.status = 429, .reason = reason});
     const auto& page = config_->settings.maintenance_page;
     const int status = attempts_.final_status();
-    if (attempts_.failed().empty()) access_.reason = reason;
+    if (attempts_.failed().empty()) {
+        access_.reason = reason;
+        failure_ = RequestFailure::no_server;
+    }
     if (status == 503 && config_->mode == Mode::http && !page.empty() && error_page(*config_, &route(), 503) == nullptr)
         return respond(503, "text/html; charset=utf-8", page);
     respond({.status = status, .reason = access_.reason});
@@ -190,6 +197,7 @@ void Stream::on_response_head(http::Head& head) {
     }
     response_.on_head(head);
     access_.status = head.status;
+    if (head.status >= 500) failure_ = RequestFailure::server_error;
     head.closes = !request_.has_ended() && response_.kind() == Response::Kind::stops_upload;
     rewrite_response(head, request_, destination_, attempts_.server());
     if (may_compress() && !destination_.compressor->begin(head)) destination_.compressor.reset();
@@ -218,6 +226,8 @@ void Stream::finish_compressor() {
 }
 
 void Stream::on_response_reset(const http::Reset& reset) {
+    failure_ = RequestFailure::invalid_response;
+
     if (reset.code == ErrorCode::refused_stream && request_.replay() != Request::Replay::never) {  // RFC 9113 8.7
         attempts_.on_refused(server_.id == 1);
         server_ = {};
@@ -251,7 +261,10 @@ void Stream::on_time(Time now) {
         return on_no_server("the password was not checked within queue_timeout");
     if (now - active_ < timeout()) return;
     const bool awaits_client = awaits_upload();
-    if (!awaits_client) attempts_.on_server_failed();
+    if (!awaits_client) {
+        attempts_.on_server_failed();
+        failure_ = RequestFailure::timeout;
+    }
     if (awaits_client || response_.phase() != Response::Phase::head)
         fail({ErrorCode::internal, 408, "both sides were silent for too long"});
     else

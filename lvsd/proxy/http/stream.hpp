@@ -21,6 +21,7 @@
 
 #include "lvsd/proxy/http/attempts.hpp"
 #include "lvsd/proxy/http/router.hpp"
+#include "lvsd/proxy/stats.hpp"
 
 namespace lvs::proxy {
 
@@ -72,7 +73,8 @@ public:
     [[nodiscard]] const Request& request() const { return request_; }
     [[nodiscard]] const Destination& destination() const { return destination_; }
     [[nodiscard]] const Attempts& attempts() const { return attempts_; }
-    [[nodiscard]] const Access& access() const { return access_; }  // without the texts of the request
+    [[nodiscard]] const Access& access() const { return access_; }     // without the texts of the request
+    [[nodiscard]] RequestFailure failure() const { return failure_; }  // valid if it has ended with no status or 5xx
     [[nodiscard]] ServiceConfig& config() const { return *config_; }
     [[nodiscard]] ServiceConfig::PreparedRoute& route() const { return *destination_.route; }
     [[nodiscard]] Pool& pool() const { return *route().pool; }  // only if it has needed a server
@@ -112,6 +114,7 @@ private:
     Time active_;
     const bool is_first_;
     bool has_left_upload_ = false;
+    RequestFailure failure_ = RequestFailure::client_abort;  // until something else goes wrong
 };
 
 }  // namespace lvs::proxy

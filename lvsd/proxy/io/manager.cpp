@@ -195,7 +195,7 @@ std::vector<pid_t> ProxyManager::pids() const {
     return out;
 }
 
-bool ProxyManager::configure(std::vector<Service> services) {
+void ProxyManager::configure(std::vector<Service> services) {
     const auto before = listeners_.size();
     if (workers_.empty() && !services.empty()) start();
     lacks_slots_ = slots_ && !slots_->update(monotonic_now(), services);
@@ -223,7 +223,7 @@ bool ProxyManager::configure(std::vector<Service> services) {
     dropped_.retain(monotonic_now(), {});
     std::erase_if(refused_, [&](const auto& entry) { return !wanted.contains(entry.first); });
     const auto closed = std::erase_if(listeners_, [&](const auto& entry) { return !in_use.contains(entry.first); });
-    return closed != 0 || listeners_.size() != before;
+    if (closed != 0 || listeners_.size() != before) ++listener_generation_;
 }
 
 void ProxyManager::update_pools(const std::vector<Service>& services, const PoolChanges& changes) {

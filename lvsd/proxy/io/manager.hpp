@@ -6,7 +6,7 @@
 //   lvsd (this class)      opens the listening sockets, and sends the servers and their weights to the workers
 //         │  wire.hpp
 //   lvsd-proxy × CPUs      worker.cpp: sockets. balancer.cpp: connections. stream.cpp: one request.
-//                          codec.hpp, client_hello.cpp: untrusted input. routing.hpp: which route.
+//                          codec.hpp, client_hello.cpp: untrusted input. router.cpp: which route.
 //                          late_binding.cpp: the choice for late binding
 //                          pool.hpp, scheduler.cpp: which server. shared_memory.hpp: the state of all workers
 //
@@ -69,8 +69,7 @@ public:
     // Call it before the first configure(). 0: one for each processor that this process may use.
     void set_workers(unsigned count);
     // Takes the complete list of services and sends the changes to the workers. The first service starts the workers.
-    // Returns whether listeners() has changed.
-    bool configure(std::vector<Service> services);
+    void configure(std::vector<Service> services);
     // `services` is the list of the latest configure() with these changes. Sends only the servers that differ.
     void update_pools(const std::vector<Service>& services, const PoolChanges& changes);
     void set_ticket_secrets(std::vector<std::string> secrets);
@@ -102,6 +101,7 @@ public:
     // The active requests of a server include those that came through a removed service.
     [[nodiscard]] StatsTable::Total total(const std::string& service, std::uint64_t part) const;
     [[nodiscard]] const std::map<Endpoint, Fd>& listeners() const { return listeners_; }
+    [[nodiscard]] std::uint64_t listener_generation() const { return listener_generation_; }  // rises when they change
     [[nodiscard]] std::vector<Fd> memory_for_handoff() const;  // empty without a listener
     [[nodiscard]] std::vector<pid_t> pids() const;
     // Takes over the listening sockets with their accept queues, and memory_for_handoff() in its order, from the
@@ -142,6 +142,7 @@ private:
     std::map<Endpoint, Error> refused_;  // addresses that lvsd cannot listen on, each with its error
     std::set<Endpoint> optional_;        // the addresses of optional services
     std::set<Endpoint> late_;            // the addresses with late binding
+    std::uint64_t listener_generation_ = 0;
     Moves moves_;
     std::vector<Prefix> blocked_;
     ConnectionCounter counter_{io_, callbacks_.on_counted};

@@ -2,10 +2,10 @@
 //
 // The parsers of lvsd/cluster/replication. The input is in turn a message of a member, whose items a director then uses, a datagram of
 // lvsd-link, a journal, a bundle, and the index of the store.
+#include "lvsd/balancing/servers/server_orders.hpp"
 #include "lvsd/cluster/replication/branches.hpp"
 #include "lvsd/cluster/replication/io/link_wire.hpp"
 #include "lvsd/cluster/replication/store.hpp"
-#include "lvsd/director/cluster/server_orders.hpp"
 
 namespace {
 

@@ -3,7 +3,7 @@
 // A damaged state directory must not stop lvsd. Whatever is read from it must be written and read again without damage.
 #include <cstdint>
 
-#include "lvsd/director/handoff.hpp"
+#include "lvsd/director/handoff/handoff.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace lvs::director;

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The rules of routes with real servers: paths, limits, TLS on both sides, servers from DNS, and the server that is bad."""
 
+import json
 import re
 import signal
 import ssl
@@ -110,6 +111,34 @@ def test_no_spelling_of_a_denied_path_reaches_nginx_apache_or_node(site, step):
         assert site.ask("/public//./%61%20b", name).text == "open"
 
 
+def test_trace_says_what_the_proxy_does(site):
+    site.start_mirrors("s1")
+    director = site.run(f'max_body = 10\nmax_headers = 20\nroutes = [{{ servers = ["{site.s1}:8080"] }}]')
+
+    def traced(*options):
+        return json.loads(director.lvsctl("trace", "--json", "http://a/", "--from", site.client, *options).stdout)
+
+    def response_to(method, target, headers):
+        with site.connect() as client:
+            client.sendall("\r\n".join([f"{method} {target} HTTP/1.1", "Host: a", *headers, "", ""]).encode())
+            return client.recv(100).split()[1].decode()
+
+    assert traced()["server"] == f"{site.s1}:8080"
+    for status, method, headers in (
+        ("413", "POST", ["Content-Length: 11"]),
+        ("501", "CONNECT", []),
+        ("400", "POST", ["Content-Length: x"]),
+        ("431", "GET", [f"X-{n}: 1" for n in range(30)]),
+    ):
+        assert response_to(method, "a" if method == "CONNECT" else "/", headers) == status
+        answer = traced("--method", method, *(f"--header={line}" for line in headers))
+        assert answer["server"] is None and f"The response is {status}" in answer["why"], answer
+
+    director.lvsctl("block", "--force", site.client)
+    answer = traced()
+    assert answer["server"] is None and "The connection is reset: the client is blocked" in answer["why"]
+
+
 def test_trace_explains_the_route_of_a_request(site):
     (site.folder / "office").write_text("10.0.0.0/8\n")
     director = site.run(
@@ -127,7 +156,7 @@ def test_trace_explains_the_route_of_a_request(site):
     ):
         assert line in text, text
     assert (
-        "not in `allow` of the route: the response is 403"
+        "The response is 403: the client is not allowed"
         in director.lvsctl("trace", "http://a/api/x", "--from", "192.0.2.1").stdout
     )
     assert (

@@ -124,7 +124,10 @@ class Onlooker:
             "plan --json": (self.lvsctl("plan", "--json"), "{"),
             "properties": (call("org.freedesktop.DBus.ObjectManager", "GetManagedObjects"), "VirtualRouter"),
             "events": (call(f"{NAME}.Manager", "ReadEvents", "tu", "0", "8192"), "start"),
-            "the method for admins": (call(f"{NAME}.Manager", "DescribeWithSecrets"), "Access denied"),
+            "the method for admins": (
+                call(f"{NAME}.Manager", "TraceRequest", "sssa{sv}", "s0", "a", "/", "0"),
+                "Access denied",
+            ),
             "signals": (
                 wait_for(lambda: "member=Event" in (text := self.monitor.output()) and text, DEADLINE, "a signal"),
                 "",
@@ -321,9 +324,7 @@ def test_routes_that_differ_only_in_secrets_get_numbers(onlooker):
     trace = ("trace", "http://example.org:9000/", "--header")
     assert "The response is 202" in director.lvsctl(*trace, f"X-Key: {MARK}2").stdout
     guess = onlooker.lvsctl(*trace, f"X-Key: {MARK}2")
-    assert (
-        guess == onlooker.lvsctl(*trace, "X-Key: wrong") and "perhaps * with header #2: its `header` is secret" in guess
-    )
+    assert guess == onlooker.lvsctl(*trace, "X-Key: wrong") and "The response" not in guess
     assert "give it a `name`" in director.refusal("server", "add", "s0/127.0.0.2:8001", "--route", "* with header #1")
     director.config.write_text(file_with([("virtual_service", "routes", [*routes, routes[1]])]))
     assert "is for the same requests" in director.refusal("apply")

@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
+#include "lvsd/certificates/tls.hpp"
 #include "lvsd/director/input.hpp"
-#include "lvsd/director/tls/tls.hpp"
 #include "tests/sim/random.hpp"
 
 namespace lvs::sim {

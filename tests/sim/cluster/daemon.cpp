@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "lvsd/balancing/engine/convert.hpp"
-#include "lvsd/director/status/cluster_status.hpp"
+#include "lvsd/cluster/cluster_status.hpp"
 #include "lvsd/net/names/resolver.hpp"
 #include "tests/sim/cluster/world.hpp"
 
@@ -60,7 +60,8 @@ Daemon::Daemon(World& world, Host& host)
     sync_daemons_ = handoff.sync_daemons;
     sysctls_ = handoff.sysctls;
     totals_ = [this](const std::string& service, std::uint64_t part) { return count_requests(service, part); };
-    loop_.emplace(*director_, Drivers{*this, *this, *this, proxy_, proxy_, *this, *this, *this, *this, *this});
+    written_serial_ = handoff.serial;
+    loop_.emplace(*director_, connect_drivers());
     wake();
 }
 
@@ -145,11 +146,15 @@ void Daemon::on_step(Time, const Outbox&) {
     world_.say(&host_, fmt::format("phase {}", static_cast<int>(phase_)));
 }
 
-void Daemon::carry_out(const ReadHost& read) {
+void Daemon::perform(ProcessEffect effect, const Desired&) {
+    const auto& read = std::get<ReadHost>(effect);
     handle(HostFacts{.full_nat = full_nat_facts(host_, *read.config), .obstacles = host_.obstacles});
 }
 
-void Daemon::end_process() {
+void Daemon::reconcile(const Desired& desired) {
+    if (desired.is_ready() && !routers_run_) world_.fail(host_, "lvsd is ready before its routers run");
+    if (desired.phase != Phase::exited) return;
+
     if (!callers_.empty()) world_.fail(host_, "lvsd ends without a reply to a command");
     after({}, [&world = world_, &host = host_] { world.end(host); });
 }
@@ -235,16 +240,23 @@ void Daemon::take_results(const TrackerResults& results) {
         if (std::exchange(host_.trackers[name], result.good) && !result.good) world_.check_tracker(host_, name);
 }
 
-void Daemon::reconcile_routers(const DesiredRouters& routers, const TrackerResults& results) {
+void Daemon::reconcile_routers(const RouterSettings& routers, const TrackerResults& results) {
+    const bool has_former_warden = host_.warden.has_value();
+    if (routers.config.routers.empty())
+        end_lease();
+    else
+        take_over();
+
     if (host_.warden) world_.fail(host_, "lvsd and the former warden both run the routers");
     if (!routers_run_ && !resumes_) world_.check_returned(host_, started_);
     routers_run_ = true;
     take_results(results);
     world_.reconcile_routers(host_, routers);
-    read_demand();
+    read_grant_request();
+    if (has_former_warden) read_roles();
 }
 
-void Daemon::set_tracker_results(const DesiredRouters&, const TrackerResults& results) {
+void Daemon::set_tracker_results(const RouterSettings&, const TrackerResults& results) {
     take_results(results);
     world_.update_priorities(host_);
 }
@@ -255,7 +267,7 @@ void Daemon::read_roles() {
         handle(RoleRead{router.name, Family::ipv4, router.machine.state() == vrrp::State::master});
 }
 
-void Daemon::carry_out(const Steer& steer) {
+void Daemon::carry_out(const RouterCommand& steer) {
     const std::array<vrrp::Input, 5> inputs{vrrp::Hold{}, vrrp::Release{}, vrrp::Failover{}, vrrp::Yield{},
                                             vrrp::TakeOver{}};
     for (const auto& [election, router] : host_.routers)
@@ -323,11 +335,7 @@ void Daemon::leave_warden() {
 
 // ---- the operator -----------------------------------------------------------------------------------------
 
-void Daemon::on_ready() {
-    if (!routers_run_) world_.fail(host_, "lvsd is ready before its routers run");
-}
-
-void Daemon::on_stopping() {
+void Daemon::stop(const Desired&) {
     if (first_stop_ == Signal::restart && !desired().ending.keeps_table) world_.fail(host_, "a restart becomes a stop");
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The cluster link and the catch-up. The records of the sync daemons are one copy of the connections.
-#include "lvsd/director/status/cluster_status.hpp"
+#include "lvsd/cluster/cluster_status.hpp"
 #include "tests/sim/cluster/world.hpp"
 
 namespace lvs::sim {
@@ -41,12 +41,6 @@ void Daemon::set_stances(const std::vector<heartbeat::Stance>& stances) {
     heartbeat::Effects effects;
     channel_->set_stances(stances, effects);
     update_link(std::move(effects));
-}
-
-// Multicast always arrives here.
-const std::vector<model::AdvertMember>& Daemon::advert_members() const {
-    static const std::vector<model::AdvertMember> none;
-    return none;
 }
 
 void Daemon::carry_out(cluster::LinkCommand& link_command) {

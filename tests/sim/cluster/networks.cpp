@@ -82,10 +82,10 @@ void World::note_situation(Host& host, Router& router) {
     const auto situation = router.machine.situation();
     if (std::exchange(router.situation, situation) == situation || !host.daemon) return;
     host.daemon->read_situations();
-    host.daemon->read_demand();
+    host.daemon->read_grant_request();
 }
 
-void Daemon::reconcile_probes(const director::Probes& probes) {
+void Daemon::reconcile_probes(const director::NeighborProbes& probes) {
     if (probes.interfaces.empty() == (probe_series_ % 2 == 0)) return;
     ++probe_series_;
     handle(director::ReachRead{});

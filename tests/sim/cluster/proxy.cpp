@@ -37,8 +37,8 @@ bool awaits_first_check(const status::Service& service) {
 
 // ---- lvsd's end -------------------------------------------------------------------------------------------
 
-bool Proxy::reconcile_proxy(const std::vector<proxy::Service>& desired) {
-    if (!host_.memory && desired.empty()) return false;
+void Proxy::reconcile_proxy(const std::vector<proxy::Service>& desired) {
+    if (!host_.memory && desired.empty()) return;
     if (!host_.memory) host_.memory = proxy::map_memory();
     if (!slots_) {
         host_.memory->used_rows = 1;
@@ -50,13 +50,12 @@ bool Proxy::reconcile_proxy(const std::vector<proxy::Service>& desired) {
     auto with_slots = desired;
     world_.end_sessions(host_);
     slots_->update(world_.now, with_slots);
-    const auto before = std::exchange(listening_, {});
+    listening_.clear();
     for (const auto& service : desired)
         if (needs_listeners(service)) listening_.insert(service.addresses.begin(), service.addresses.end());
     deliver(sent_.configure(std::move(with_slots), listening_));
     world_.end_sessions(host_);
     world_.check_sessions(host_);
-    return listening_ != before;
 }
 
 void Proxy::update_pools(const std::vector<proxy::Service>& desired, const proxy::PoolChanges& changes) {

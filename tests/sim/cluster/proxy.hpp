@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "lvsd/director/loop/drivers.hpp"
+#include "lvsd/director/driver.hpp"
 #include "lvsd/proxy/balancer.hpp"
 #include "lvsd/proxy/service_updates.hpp"
 
@@ -21,19 +21,16 @@ struct Host;
 
 void add_special_routes(model::VirtualService& service);  // routes.cpp
 
-class Proxy final : public director::ProxyDrivers, public director::ClientDrivers {
+class Proxy final {
 public:
     Proxy(World& world, Host& host) : world_(world), host_(host) {}
 
-    bool reconcile_proxy(const std::vector<proxy::Service>& desired) override;
-    bool lacks_listener() const override { return false; }
-    void update_pools(const std::vector<proxy::Service>& desired, const proxy::PoolChanges& changes) override;
-    void set_ticket_secrets(const std::vector<std::string>&) override {}
-    void reconcile_acme(const std::vector<director::AcmeJob>& jobs) override;
-    void carry_out(const director::KillOrphanedProxies&) override {}
-    void detach_proxy() override { is_detached_ = true; }
-    void stop_proxy() override;
-    void kill_former_proxies() override;
+    void reconcile_proxy(const std::vector<proxy::Service>& desired);
+    void update_pools(const std::vector<proxy::Service>& desired, const proxy::PoolChanges& changes);
+    void reconcile_acme(const std::vector<director::AcmeJob>& jobs);
+    void detach_proxy() { is_detached_ = true; }
+    void stop_proxy();
+    void kill_former_proxies();
 
     struct Outcome {
         bool is_accepted = false;  // the worker has the listening socket
@@ -49,12 +46,12 @@ public:
     [[nodiscard]] const Services& services() const { return services_; }
 
     // blocks.cpp
-    void reconcile_blocks(const ipvs::BlockedClients& blocked) override;
-    void remove_blocks() override;
-    void carry_out(const director::CountClients& count) override;
+    void reconcile_blocks(const ipvs::BlockedClients& blocked);
+    void remove_blocks();
+    void carry_out(const director::CountClients& count);
 
     // moves.cpp
-    void set_moves(const proxy::Moves& moves) override;
+    void set_moves(const proxy::Moves& moves);
     [[nodiscard]] proxy::OpenConnections open_connections() const;
     [[nodiscard]] std::vector<IpAddress> addresses_with_clients(const model::VirtualRouter& router) const;
 

@@ -189,7 +189,7 @@ void World::check_history(Host& host, const cluster::Store& store) {
 }
 
 // Call it when the routers get their configuration.
-void World::check_preemption(Host& host, const director::DesiredRouters& routers) {
+void World::check_preemption(Host& host, const director::RouterSettings& routers) {
     if (!uses_rollouts || may_fork_ || hosts.size() > 2 || host.installations != 0) return;
     if (std::ranges::none_of(routers.config.routers, &model::VirtualRouter::preempt) || open_applies_ != 0) return;
     const auto& other = hosts.at(1 - host.number);

@@ -33,14 +33,14 @@ timeline::Clocks Daemon::clocks() const {
 
 void Daemon::flush_timeline() {
     after(world_.delay(100ms), [this] {
-        for (auto& letter : own_timeline().flush(clocks()))
-            handle(std::move(letter));
+        for (auto& message : own_timeline().flush(clocks()))
+            handle(std::move(message));
     });
 }
 
-void Daemon::carry_out(timeline::Letter& letter) {
+void Daemon::carry_out(timeline::PeerMessage& message) {
     if (world_.timelines.empty()) return;
-    own_timeline().receive(clocks(), std::move(letter));
+    own_timeline().receive(clocks(), std::move(message));
     flush_timeline();
 }
 

@@ -23,17 +23,17 @@ void Daemon::set_grants(const std::optional<model::Grants>& grants) {
     host_.grants = grants;
     for (const auto& [election, router] : host_.routers)
         world_.obey_grants(host_, election);
-    read_demand();
+    read_grant_request();
 }
 
-void Daemon::read_demand() {
+void Daemon::read_grant_request() {
     if (!desired().is_running() || !desired().config->cluster.witness) return;
-    std::vector<vrrp::Claimant> claimants;
+    std::vector<vrrp::GrantRequester> requesters;
     for (const auto& [election, router] : host_.routers)
-        claimants.push_back({vrrp::needed_grants(router.config, Family::ipv4), "",
-                             router.machine.state() == vrrp::State::master, router.machine.ready() && !host_.warden,
-                             grant_ends(host_, router).first});
-    auto demand = vrrp::demand_of(claimants);
+        requesters.push_back({vrrp::needed_grants(router.config, Family::ipv4), "",
+                              router.machine.state() == vrrp::State::master, router.machine.ready() && !host_.warden,
+                              grant_ends(host_, router).first});
+    auto demand = vrrp::grant_request_of(requesters);
     if (has_routers() && host_.grants) demand.withdrawals = host_.grants->withdrawals;
     handle(std::move(demand));
 }

@@ -131,7 +131,7 @@ void World::change_table(Host& host, const ipvs::Command& command) {
 
 // ---- virtual routers --------------------------------------------------------------------------------------
 
-void World::reconcile_routers(Host& host, const director::DesiredRouters& desired) {
+void World::reconcile_routers(Host& host, const director::RouterSettings& desired) {
     check_preemption(host, desired);
     std::map<model::Election, const model::VirtualRouter*> wanted;
     const auto identities = identities_of(desired.config.routers);

@@ -28,7 +28,7 @@
 #include "lvsd/cluster/timeline/io/timeline.hpp"
 #include "lvsd/config/model/pools.hpp"
 #include "lvsd/director/director.hpp"
-#include "lvsd/director/loop/loop.hpp"
+#include "lvsd/director/loop.hpp"
 #include "lvsd/proxy/io/mapping.hpp"
 #include "tests/sim/cluster/certificates.hpp"
 #include "tests/sim/cluster/proxy.hpp"
@@ -233,15 +233,25 @@ struct Host {
     bool had_bad_disk = false, had_no_module = false, may_have_lost_state = false, has_crashed = false;
 };
 
-// lvsd: the director with fake drivers, as in lvsd/director/io/.
-class Daemon final : director::LoopOwner,
-                     director::IpvsDrivers,
-                     director::CheckDrivers,
-                     director::AddressDrivers,
-                     director::LinkDrivers,
-                     director::FileDrivers,
-                     director::HandoffDrivers,
-                     director::OperatorDrivers {
+// A driver whose calls are functions. The simulated world does not notice those that are empty.
+template <class Effects = std::variant<std::monostate>>
+struct FakeDriver final : director::DriverOf<Effects> {
+    void reconcile(const director::Desired&) override {
+        if (on_reconcile) on_reconcile();
+    }
+    void perform(Effects effect, const director::Desired&) override { on_effect(effect); }
+    void stop(const director::Desired&) override {
+        if (on_stop) on_stop();
+    }
+
+    std::function<void()> on_reconcile;
+    std::function<void(Effects&)> on_effect;
+    std::function<void()> on_stop;
+    director::Applied applied;
+};
+
+// lvsd: the director with fake drivers. drivers.cpp connects them.
+class Daemon final : director::LoopOwner {
 public:
     using OnReply = std::function<void(const dbus::Answer&)>;
     Daemon(World& world, Host& host);
@@ -252,7 +262,7 @@ public:
     void turn();                   // one round of the main loop
     void receive(const Host& from, std::size_t network, const heartbeat::Datagram& datagram);
     void read_situations();
-    void read_demand();
+    void read_grant_request();
     [[nodiscard]] std::vector<heartbeat::Member> members() const;  // the other directors on the cluster link
     [[nodiscard]] bool has_warden() const { return warden_ && warden_->lease >= 5s && ipvs_error_.empty(); }
     void leave_warden();  // this process ends without a stop
@@ -273,77 +283,73 @@ private:
     Time now() const override;
     director::Observed observe() override;
     void on_step(Time begin, const director::Outbox& out) override;
-    void carry_out(const director::ReadHost& read) override;
-    void end_process() override;
+    void reconcile(const director::Desired& desired) override;
+    void perform(director::ProcessEffect effect, const director::Desired& desired) override;
+    void stop(const director::Desired& desired) override;
 
-    void configure_ipvs() override;
-    void change_table(engine::Patch patch) override;
-    void carry_out(const director::ReadTable& read) override;
-    void carry_out(director::ReadServices& read) override;
-    void carry_out(director::ListSessions& list) override;
-    void carry_out(const director::SendConnections& send) override;
-    void stop_sync_daemons() override;
-    void stop_table() override;
+    // drivers.cpp
+    [[nodiscard]] director::Drivers connect_drivers();
+    void connect_files();
+    void connect_cluster();
+    void connect_balancing();
+    void connect_proxy();
+    void connect_failover();
+    FakeDriver<director::OperatorEffect> operator_driver_;
+    FakeDriver<director::ConfigEffect> config_driver_;
+    FakeDriver<director::ClusterEffect> cluster_driver_;
+    FakeDriver<director::CheckEffect> check_driver_;
+    FakeDriver<director::TableEffect> table_driver_;
+    FakeDriver<director::ClientEffect> client_driver_;
+    FakeDriver<director::ProxyEffect> proxy_driver_;
+    FakeDriver<director::RouterEffect> router_driver_;
+    FakeDriver<director::WitnessEffect> witness_driver_;
+    FakeDriver<> handoff_driver_, certificate_driver_, claim_driver_, route_driver_;
+    std::uint64_t written_serial_ = 0;
+    bool has_stopped_ = false;
+
+    void configure_ipvs();
+    void change_table(engine::Patch patch);
+    void carry_out(const director::ReadTable& read);
+    void carry_out(director::ReadServices& read);
+    void carry_out(director::ListSessions& list);
+    void carry_out(const director::SendConnections& send);
+    void stop_sync_daemons();
+    void stop_table();
     void perform(const ipvs::Effects& effects);
     void read_kernel(const ipvs::Scope& scope);  // also sets the sysctls and the sync daemons
     void apply(const std::vector<ipvs::Command>& commands);
 
-    void reconcile_checks(const std::vector<engine::CheckWanted>& checks, const model::Global& global) override;
-    void reconcile_trials(const std::vector<engine::CheckWanted>& trials, const model::Global& global) override;
-    void carry_out(const director::LookUp& lookup) override;
-    void carry_out(const director::RunChecks& run) override;
+    void reconcile_checks(const std::vector<engine::CheckWanted>& checks, const model::Global& global);
+    void reconcile_trials(const std::vector<engine::CheckWanted>& trials, const model::Global& global);
+    void carry_out(const director::LookUp& lookup);
+    void carry_out(const director::RunChecks& run);
     void run_checks(const std::vector<model::CheckId>& ids);
 
-    void reconcile_routers(const director::DesiredRouters& routers, const TrackerResults& results) override;
-    void reconcile_interface_trials(const director::InterfaceTrials&) override {}
-    void set_tracker_results(const director::DesiredRouters& routers, const TrackerResults& results) override;
-    void read_roles() override;
-    void reconcile_exports(const announce::Exports& exports, Duration) override { host_.exports = exports; }
-    void carry_out(const director::Steer& steer) override;
-    void detach_addresses() override { is_detached_ = true; }
-    void stop_routers() override;
-    void take_results(const TrackerResults& results);
+    void reconcile_routers(const director::RouterSettings& routers, const director::TrackerResults& results);
+    void set_tracker_results(const director::RouterSettings& routers, const director::TrackerResults& results);
+    void read_roles();
+    void carry_out(const director::RouterCommand& steer);
+    void stop_routers();
+    void take_results(const director::TrackerResults& results);
 
-    void write_handoff(const director::Handoff& handoff, bool allows_spare) override;
-    void give_handoff(const director::Handoff& handoff, const model::Config& config) override;
-    void reconcile_warden(const std::optional<warden::WardenConfig>& config) override;
-    void detach_warden() override { leave_warden(); }
-    bool has_former_warden() const override { return host_.warden.has_value(); }
-    void take_over() override;
-    void end_lease() override;
+    void write_handoff(const director::Handoff& handoff, bool allows_spare);
+    void give_handoff(const director::Handoff& handoff, const model::Config& config);
+    void reconcile_warden(const std::optional<warden::WardenConfig>& config);
+    void take_over();
+    void end_lease();
 
-    void on_ready() override;
-    void on_stopping() override;
-    void carry_out(director::Emit& one) override;
-    void carry_out(const director::Reply& reply) override;
-
-    // The simulated world does not notice these.
-    void reconcile_sync_daemons() override {}
-    void reconcile_kernel_settings() override {}
-    void carry_out(const director::ResetSessions&) override {}
-    void forget_former_results() override {}
-    void stop_checks() override {}
-    void set_masters(const std::set<std::string>&) override {}
-    void set_advert_members(const std::vector<model::AdvertMember>&) override {}
-    void carry_out(const director::SendGarp&) override {}
-    void watch_config(const director::Files&) override {}
-    void stop_watching() override {}
-    void configure_outputs(const model::Config&) override {}
-    void on_reloading() override {}
-    void carry_out(const director::EmitChanges&) override {}
-    void carry_out(const director::LogWarning&) override {}
-    void flush_events() override {}
-    void await_notify_programs() override {}
+    void carry_out(director::Emit& one);
+    void carry_out(const director::Reply& reply);
 
     // replication.cpp
-    void carry_out(const director::ReadConfig& read, const director::Files& in_force) override;
-    void carry_out(director::WriteFiles& write) override;
-    void watch_certificates(const director::Files&) override;
-    void write_store(const director::Versioned<cluster::Store>& store) override;
+    void carry_out(const director::ReadConfig& read, const director::Files& in_force);
+    void carry_out(director::WriteFiles& write);
+    void watch_certificates(const director::Files&);
+    void write_store(const director::Versioned<cluster::Store>& store);
     [[nodiscard]] cluster::Store read_store() const;
 
     // timeline.cpp
-    void carry_out(timeline::Letter& letter) override;
+    void carry_out(timeline::PeerMessage& message);
     void record(events::Event event);
     [[nodiscard]] timeline::Clocks clocks() const;
     void flush_timeline();
@@ -351,31 +357,26 @@ private:
     std::optional<timeline::Timeline> timeline_;
 
     // networks.cpp
-    void set_vetoes(const std::map<std::string, vrrp::Veto>& vetoes) override;
-    void reconcile_probes(const director::Probes& probes) override;
+    void set_vetoes(const std::map<std::string, vrrp::Veto>& vetoes);
+    void reconcile_probes(const director::NeighborProbes& probes);
     void probe(std::uint64_t series);
     std::uint64_t probe_series_ = 0;  // odd while it probes
 
     // claims.cpp
-    void reconcile_claims(const director::ClaimRuns& runs) override;
+    void reconcile_claims(const director::ClaimRuns& runs);
     director::ClaimRuns claims_;
 
     // witness.cpp
-    void configure_addresses(const model::Config&) override { read_demand(); }
-    void set_grants(const std::optional<model::Grants>& grants) override;
-    void carry_out(const heartbeat::Ballot& ballot) override;
-    void carry_out(witness::Request& request) override;
+    void set_grants(const std::optional<model::Grants>& grants);
+    void carry_out(const heartbeat::Ballot& ballot);
+    void carry_out(witness::Request& request);
 
     // link.cpp
-    void set_witness_hosts(const witness::HostAddresses&) override {}
-    void set_stances(const std::vector<heartbeat::Stance>& stances) override;
-    void configure_links(const director::Desired&) override { configure_link(); }
-    void reconcile_links(const director::ClusterSettings&) override { configure_link(); }
-    void set_choices(const std::vector<heartbeat::Choice>& choices) override;
-    const std::vector<model::AdvertMember>& advert_members() const override;
-    void carry_out(cluster::LinkCommand& link_command) override;
-    void stop_links(bool is_final) override;
-    void on_phase() override;
+    void set_stances(const std::vector<heartbeat::Stance>& stances);
+    void set_choices(const std::vector<heartbeat::Choice>& choices);
+    void carry_out(cluster::LinkCommand& link_command);
+    void stop_links(bool is_final);
+    void on_phase();
     void configure_link();
     void tick();
     void update_link(heartbeat::Effects effects = {});
@@ -439,7 +440,7 @@ public:
     [[noreturn]] void fail(const Host& host, const std::string& what) const;
     void start(Host& host);
     void end(Host& host);
-    void reconcile_routers(Host& host, const director::DesiredRouters& desired);
+    void reconcile_routers(Host& host, const director::RouterSettings& desired);
     void update_priorities(Host& host);
     void steer(Host& host, const model::Election& election, const vrrp::Input& input);
     void stop_routers(Host& host);
@@ -478,7 +479,7 @@ public:
     // snapshots.cpp
     void run_restore();  // in place of run()
     void check_history(Host& host, const cluster::Store& store);
-    void check_preemption(Host& host, const director::DesiredRouters& routers);
+    void check_preemption(Host& host, const director::RouterSettings& routers);
 
     // proxy.cpp
     void check_listeners(Host& host);

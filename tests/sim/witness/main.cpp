@@ -51,7 +51,7 @@ struct Node {
     std::vector<vrrp::Machine> machines;  // empty: neither lvsd nor its warden runs
     bool is_warden = false;
     model::Grants grants;
-    model::Demand reported;
+    model::GrantRequest reported;
     std::map<IpAddress, Time> kernel;  // when it removes each address
 };
 
@@ -134,7 +134,7 @@ private:
         if (node.machines.empty()) make_routers(node);
         node.vrrp.frozen_until = {};  // it takes the handoff only from a warden that answers
         node.sent = {{}, UINT64_MAX};
-        node.arbiter.emplace(clock(node), node.id, demand_of(node));
+        node.arbiter.emplace(clock(node), node.id, grant_request_of(node));
         step(node, {});
         after(up_to(3s), [this, &node, life = node.main.life] {
             if (node.main.life == life) in_vrrp(node, [&node] { node.is_warden = false; });
@@ -215,13 +215,13 @@ private:
     static IpAddress source_of(const Node& node) {
         return IpAddress::from_v4(100 + static_cast<std::uint32_t>(node.number));
     }
-    [[nodiscard]] static model::Demand demand_of(const Node& node) {
-        std::array<vrrp::Claimant, kRouters> claimants;
+    [[nodiscard]] static model::GrantRequest grant_request_of(const Node& node) {
+        std::array<vrrp::GrantRequester, kRouters> requesters;
         for (std::size_t router = 0; router < kRouters; ++router)
-            claimants[router] = {node.addresses[router], "", node.machines[router].state() == vrrp::State::master,
-                                 node.machines[router].ready() && !node.is_warden,
-                                 vrrp::ends_of(&node.grants, node.addresses[router]).first};
-        auto out = vrrp::demand_of(claimants);
+            requesters[router] = {node.addresses[router], "", node.machines[router].state() == vrrp::State::master,
+                                  node.machines[router].ready() && !node.is_warden,
+                                  vrrp::ends_of(&node.grants, node.addresses[router]).first};
+        auto out = vrrp::grant_request_of(requesters);
         if (!node.is_warden) out.withdrawals = node.grants.withdrawals;
         return out;
     }
@@ -242,11 +242,12 @@ private:
         }
         write_kernel(node);
         set_timer(node.vrrp, due - boot_time(clock(node)), [this, &node] { finish_vrrp(node); });
-        auto demand = demand_of(node);
+        auto demand = grant_request_of(node);
         demand.granted.clear();
         if (std::exchange(node.reported, demand) == demand) return;
-        in_main(node, node.main.life,
-                [this, &node](witness::Effects&) { node.arbiter->on_demand(clock(node), demand_of(node)); });
+        in_main(node, node.main.life, [this, &node](witness::Effects&) {
+            node.arbiter->on_grant_request(clock(node), grant_request_of(node));
+        });
     }
     void obey(Node& node) {
         for (std::size_t router = 0; router < kRouters; ++router)
@@ -311,7 +312,7 @@ private:
         after(up_to(random_.chance(60) ? 500ms : 8s), [this, &node] { start(node); });
         if (!has_warden || node.machines.empty()) return node.machines.clear();
         node.is_warden = true;
-        node.grants = {demand_of(node).granted};
+        node.grants = {grant_request_of(node).granted};
         obey(node);
         finish_vrrp(node);
     }

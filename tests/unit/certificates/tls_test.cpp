@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Two directors whose sets are merged by hand. sim/tls_sim.cpp has the faults.
-#include "lvsd/director/tls/tls.hpp"
+#include "lvsd/certificates/tls.hpp"
 #include "lvsd/status/alerts.hpp"
 
 #include <gmock/gmock.h>

@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-lvs_apart(choices_test.cpp director_test.cpp announce_test.cpp notifier_test.cpp proxied_services_test.cpp)
+# The tests of the parts lie in the folders of their rooms, and are linked into one program.
+lvs_apart(../balancing/choices_test.cpp director_test.cpp ../failover/announce_test.cpp ../api/notifier_test.cpp ../proxy/proxied_services_test.cpp)
 lvs_test(unit_director LIBS lvs_director_io SOURCES director_test.cpp keys_test.cpp
-    handoff_test.cpp handoff_writer_test.cpp notifier_test.cpp snapshot_test.cpp side_checks_test.cpp
-    traffic_test.cpp route_test.cpp status_publisher_test.cpp status_test.cpp replies_test.cpp
-    change_backlog_test.cpp self_check_test.cpp preflight_test.cpp cluster_status_test.cpp host_names_test.cpp outliers_test.cpp pools_test.cpp proxied_services_test.cpp announce_test.cpp
-    address_conflicts_test.cpp choices_test.cpp full_nat_test.cpp stable_test.cpp warden_test.cpp)
-lvs_test(unit_mastership LIBS lvs_director SOURCES mastership_test.cpp sync_groups_test.cpp)
+    handoff_test.cpp handoff_writer_test.cpp ../api/notifier_test.cpp ../status/snapshot_test.cpp ../balancing/side_checks_test.cpp
+    ../balancing/traffic_test.cpp ../base/io/route_test.cpp ../api/status_publisher_test.cpp ../status/parts_test.cpp ../api/replies_test.cpp
+    ../api/change_backlog_test.cpp ../failover/self_check_test.cpp ../host/preflight_test.cpp ../cluster/cluster_status_test.cpp ../net/host_names_test.cpp ../proxy/outliers_test.cpp ../proxy/pools_test.cpp ../proxy/proxied_services_test.cpp ../failover/announce_test.cpp
+    ../failover/address_conflicts_test.cpp ../balancing/choices_test.cpp ../balancing/full_nat_test.cpp stable_test.cpp ../failover/warden_test.cpp)
+lvs_test(unit_mastership LIBS lvs_director SOURCES ../failover/mastership_test.cpp ../failover/sync_groups_test.cpp)
 target_compile_definitions(unit_director PRIVATE LVSD_RUNNER="$<TARGET_FILE:lvsd-runner>"
     LVSD_STABLE_BYTES="${PROJECT_SOURCE_DIR}/tests/stable/bytes.txt")
 add_dependencies(unit_director lvsd-runner)

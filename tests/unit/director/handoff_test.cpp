@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-#include "lvsd/director/handoff.hpp"
+#include "lvsd/director/handoff/handoff.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-#include "lvsd/director/handoff_writer.hpp"
+#include "lvsd/director/handoff/handoff_writer.hpp"
 
 #include <gtest/gtest.h>
 

@@ -8,12 +8,12 @@
 #include <fstream>
 
 #include "checkers/io/client.hpp"
+#include "lvsd/balancing/clients/blocks.hpp"
+#include "lvsd/balancing/servers/primaries.hpp"
 #include "lvsd/base/codec.hpp"
+#include "lvsd/cluster/cluster_status.hpp"
 #include "lvsd/cluster/heartbeat/message.hpp"
 #include "lvsd/cluster/replication/store.hpp"
-#include "lvsd/director/clients/blocks.hpp"
-#include "lvsd/director/cluster/primaries.hpp"
-#include "lvsd/director/status/cluster_status.hpp"
 #include "lvsd/proxy/shared_memory.hpp"
 #include "rig.hpp"
 #include "tests/unit/protobuf.hpp"

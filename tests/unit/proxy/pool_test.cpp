@@ -145,7 +145,7 @@ TEST_F(Pools, DropAWaitingRequestWhoseClientHasLeft) {
     ask();
     EXPECT_EQ(answer_all(), "1/0 1/0 ");
     EXPECT_THAT(served.take(), testing::StartsWith("HTTP/1.1 204")) << "it may have closed only one direction";
-    EXPECT_EQ(queue_counts().responses[kAbandoned], 2U);
+    EXPECT_EQ(queue_counts().failures[RequestFailure::client_abort], 2U);
     EXPECT_EQ(queue_counts().flow, (Flow{3, 3}));
 }
 
@@ -168,7 +168,7 @@ TEST_F(Pools, HaveAQueueEach) {
     balancer.set_time(now += 2s);
     balancer.serve_queue();
     EXPECT_EQ(answer_all(), "1/0 2/1 2/1 ");
-    EXPECT_EQ(queue_counts().responses[kRejected], Pool::kMaxQueue + 1);
+    EXPECT_EQ(queue_counts().failures[RequestFailure::no_server], Pool::kMaxQueue + 1);
 }
 
 TEST_F(Pools, LeaveDescriptorsToAnotherServiceWhileAServerHangs) {

@@ -40,7 +40,11 @@ TEST(ProxyWire, ReadsWhatItWrites) {
         for (std::size_t size = 0; size < bytes.size(); ++size)
             EXPECT_FALSE(wire::Protocol::decode_command(std::span(bytes).first(size))) << size;
     }
-    const wire::Report alive = wire::Alive{{{1, 2, {{3, 4, 5, 6}, {7, 8}, {{9}, 0.5}}}}};
+    const Counts counts{.flow = {.opened = 3, .closed = 4, .in_bytes = 5, .out_bytes = 6},
+                        .responses = {7, 8},
+                        .duration = {.buckets = {9}, .seconds = 0.5},
+                        .failures = {.counts = {10, 11}}};
+    const wire::Report alive = wire::Alive{.counted = {{.service = 1, .part = 2, .counts = counts}}};
     EXPECT_EQ(*wire::Protocol::decode_report(wire::Protocol::encode(alive)), alive);
 }
 

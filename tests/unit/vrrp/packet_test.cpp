@@ -277,16 +277,16 @@ TEST(Rfc5227_2_1_1, AProbeClaimsNothingAndAnAnswerDoes) {
     const auto address = *IpAddress::parse("192.0.2.100");
     const Mac mac{2, 0, 0, 0, 0, 7};
     auto frame = encode_arp_probe(mac, address);
-    EXPECT_EQ(parse_claim(frame), std::nullopt) << "its sender address is 0.0.0.0";
+    EXPECT_EQ(parse_arp_sender(frame), std::nullopt) << "its sender address is 0.0.0.0";
     EXPECT_EQ(IpAddress::from_bytes(std::span(frame).subspan(38, 4)), address);
     const auto announcement = encode_garp(mac, address);
-    EXPECT_EQ(parse_claim(announcement), (Claim{address, mac}));
+    EXPECT_EQ(parse_arp_sender(announcement), (ArpSender{address, mac}));
     for (std::size_t size = 0; size < announcement.size(); ++size)
-        EXPECT_EQ(parse_claim(std::span(announcement).first(size)), std::nullopt) << size;
+        EXPECT_EQ(parse_arp_sender(std::span(announcement).first(size)), std::nullopt) << size;
     for (const std::size_t place : {12U, 14U, 16U, 18U, 19U, 20U, 21U}) {
         auto wrong = announcement;
         wrong.at(place) ^= 0x40U;
-        EXPECT_EQ(parse_claim(wrong), std::nullopt) << place;
+        EXPECT_EQ(parse_arp_sender(wrong), std::nullopt) << place;
     }
 }
 

@@ -46,6 +46,7 @@ struct Permission {
         return {kMayApply, c.rollout.is_dry_run ? "plan" : "apply", c.draft.empty() ? c.path : model::kStandardInput};
     }
     Request operator()(const ReadRevision& c) const { return {kMayApply, "history", std::to_string(c.number)}; }
+    Request operator()(const TraceRequest& c) const { return {kMayApply, "trace", c.service}; }
     Request operator()(const Rollback& c) const { return {kMayApply, "rollback", std::to_string(c.number)}; }
     Request operator()(const Confirm&) const { return {kMayApply, "confirm", ""}; }
     Request operator()(const RenewCertificates& c) const { return {kMayApply, "renew", c.host}; }
@@ -159,17 +160,6 @@ OverrideServer read_override(Arguments& in, std::string target, ServerAction act
 
 // ---- the manager ------------------------------------------------------------------------------------------
 
-int describe_with_secrets(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
-    auto& link = link_of(m);
-    const auto done = [&published = link.published(),
-                       reply = link.defer(m, send_answer)](const Polkit::Refusal& refusal) {
-        if (refusal) return reply(*refusal);
-        reply({status::to_json(status::with_secrets(published.objects->snapshot()))});
-    };
-    link.published().polkit.authorize(link, m, {kMayApply, "trace", "", false}, done);
-    return 1;
-}
-
 int set_user(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
     link_of(m).set_claim(m, person_in(Arguments(m).text()));
     return sd_bus_reply_method_return(m, "");
@@ -269,6 +259,17 @@ Command read_unblock(Arguments& in, const View&) {
     return out;
 }
 
+Command read_trace_request(Arguments& in, const View&) {
+    TraceRequest request{.service = in.text(), .authority = in.text(), .target = in.text()};
+    std::string client;
+    in.read_options({{"method", &request.method}, {"fields", &request.fields}, {"client", &client}});
+
+    request.client = IpAddress::parse(client);
+    if (!client.empty() && !request.client) in.refuse("client is no IP address");
+    if (!request.fields.empty() && !request.fields.ends_with("\r\n")) in.refuse("each line of fields ends with CRLF");
+    return request;
+}
+
 Command read_list_clients(Arguments& in, const View&) {
     ListClients out{in.text()};
     std::string order(to_string(out.order));
@@ -352,7 +353,7 @@ sd_bus_vtable method_row(const char* name, const char* arguments, const char* re
 }
 
 std::vector<sd_bus_vtable> manager_commands() {
-    return {method_row("DescribeWithSecrets", "", "s", "json\0", describe_with_secrets),
+    return {command_row<read_trace_request>("TraceRequest", "sssa{sv}", "service\0authority\0target\0options\0json\0"),
             method_row("SetUser", "s", "", "person\0", set_user),
             command_row<read_revision>("ReadRevision", "u", "number\0json\0"),
             command_row<with_text<Plan>>("Plan", "s", "path\0json\0"),

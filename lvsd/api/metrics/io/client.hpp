@@ -5,7 +5,7 @@
 // lvsd keeps the listening socket but never accepts from it, so clients wait in the backlog while a worker is replaced.
 // Whatever the worker sends, it costs at most kLoopPercent of the loop's time and the memory of one document.
 //
-// Owner: director::OperatorIo. Thread: the loop.
+// Owner: director::OperatorDriver. Thread: the loop.
 #pragma once
 
 #include <functional>

@@ -48,17 +48,17 @@ void Timeline::add(Record own) {
         ++lost_;
 }
 
-void Timeline::receive(Clocks now, Letter letter) {
-    if (std::holds_alternative<Connected>(letter.content)) peers_[letter.peer] = {.epoch = letter.epoch};
-    if (std::holds_alternative<Disconnected>(letter.content)) peers_.erase(letter.peer);
-    const auto found = peers_.find(letter.peer);
+void Timeline::receive(Clocks now, PeerMessage message) {
+    if (std::holds_alternative<Connected>(message.content)) peers_[message.peer] = {.epoch = message.epoch};
+    if (std::holds_alternative<Disconnected>(message.content)) peers_.erase(message.peer);
+    const auto found = peers_.find(message.peer);
     if (found == peers_.end()) return;
     auto& peer = found->second;
-    if (auto* question = std::get_if<cluster::WantEvents>(&letter.content)) {
+    if (auto* question = std::get_if<cluster::WantEvents>(&message.content)) {
         peer.question = std::move(*question);
         peer.question_time = now.monotonic;
     }
-    auto* answer = std::get_if<cluster::Events>(&letter.content);
+    auto* answer = std::get_if<cluster::Events>(&message.content);
     if (answer == nullptr || !peer.asked) return;
     std::erase_if(answer->records, [this](const Record& each) {
         return each.run == run_ || bytes_of(each) > kLetterBytes || event_in(each).empty();
@@ -110,10 +110,10 @@ std::optional<cluster::Events> Timeline::next_answer(Clocks now, Peer& peer) {
     return out;
 }
 
-std::vector<Letter> Timeline::flush(Clocks now) {
+std::vector<PeerMessage> Timeline::flush(Clocks now) {
     failure_.clear();
     if (check(store_.add(unstored_))) unstored_ = std::vector<Record>();
-    std::vector<Letter> out;
+    std::vector<PeerMessage> out;
     for (auto& [id, peer] : peers_)
         if (auto question = next_question(now, peer)) out.push_back({id, peer.epoch, *std::move(question)});
     for (auto& [id, peer] : peers_)

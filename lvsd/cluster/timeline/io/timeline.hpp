@@ -25,9 +25,9 @@ public:
         : store_(std::move(path), quota_bytes), run_(run) {}
 
     void add(Record own);
-    void receive(Clocks now, Letter letter);
-    // Stores the news, and returns the letters to send. After a failure(), call it again later.
-    [[nodiscard]] std::vector<Letter> flush(Clocks now);
+    void receive(Clocks now, PeerMessage message);
+    // Stores the news, and returns the messages to send. After a failure(), call it again later.
+    [[nodiscard]] std::vector<PeerMessage> flush(Clocks now);
     [[nodiscard]] const std::string& failure() const { return failure_; }  // in the last flush(); empty: none
 
     // The answer of Timeline() in lvsd/api/dbus/api.md. It has about 1 MiB at most.

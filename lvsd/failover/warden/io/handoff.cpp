@@ -102,9 +102,9 @@ std::optional<std::string> HandoffStore::take_state() {
 }
 
 // This lvsd may have other routers than the warden.
-model::Demand HandoffStore::demand() {
+model::GrantRequest HandoffStore::grant_request() {
     if (!routers_) routers_ = config::parse(text_, "the routers of the warden", {}).config.value_or(model::Config{});
-    return vrrp::saved_demand(*routers_, *roles_);
+    return vrrp::saved_grant_request(*routers_, *roles_);
 }
 
 void HandoffStore::set_grants(const std::optional<model::Grants>& grants) const {

@@ -16,7 +16,7 @@
 // the routers and the results of the checks as shared memory, the routers as TOML, and the listening sockets of
 // lvsd-proxy with its shared memory. IPVS stays in the kernel. Two versions of lvsd must agree on this order and on the
 // messages below.
-// The director's own state (lvsd/director/handoff.hpp) follows the TOML, after the line kStateFollows.
+// The director's own state (lvsd/director/handoff/handoff.hpp) follows the TOML, after the line kStateFollows.
 #pragma once
 
 #include <functional>
@@ -54,7 +54,7 @@ public:
     [[nodiscard]] bool resumes() const { return is_pending() && !roles_->records().empty(); }
     [[nodiscard]] bool was_master(const model::VirtualRouter& router, Family family) const;
     // For the routers of that warden. It confirms no withdrawal, and its backups ask for nothing.
-    [[nodiscard]] model::Demand demand();
+    [[nodiscard]] model::GrantRequest grant_request();
     void set_grants(const std::optional<model::Grants>& grants) const;
     // Both return when that warden's routers have ended. After end_lease() they have sent adverts with priority 0.
     void take_over();

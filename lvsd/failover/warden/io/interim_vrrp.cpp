@@ -58,7 +58,7 @@ Result<void> InterimVrrp::start_routers(Duration lease, pid_t parent) {
     vrrp_.emplace(vrrp::VrrpServiceOptions{.roles = &*roles_, .heartbeat = &heartbeat_, .is_interim = true});
     // The warden cannot renew a grant. So it only continues those that lvsd had, until the next one sends more.
     std::optional<model::Grants> grants;
-    if (vrrp::needs_grants(*roles_)) grants = model::Grants{vrrp::saved_demand(config_, *roles_).granted};
+    if (vrrp::needs_grants(*roles_)) grants = model::Grants{vrrp::saved_grant_request(config_, *roles_).granted};
     // If a later lvsd has the handoff from another warden, that warden yields to it, and not to this one.
     for (int tries = 0; tries < kTriesToStart && !has_later_lvsd(handoff_, parent); ++tries) {
         const auto started = vrrp_->start();

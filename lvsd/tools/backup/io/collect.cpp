@@ -11,10 +11,10 @@
 
 #include "checkers/checkers.hpp"
 #include "lvsd/base/io/runtime.hpp"
+#include "lvsd/certificates/certificates.hpp"
 #include "lvsd/cluster/replication/io/bundle_files.hpp"
 #include "lvsd/cluster/replication/io/store_files.hpp"
-#include "lvsd/director/handoff.hpp"
-#include "lvsd/director/tls/certificates.hpp"
+#include "lvsd/director/handoff/handoff.hpp"
 #include "lvsd/host/preflight/configured_paths.hpp"
 #include "lvsd/tools/backup/io/backup.hpp"
 

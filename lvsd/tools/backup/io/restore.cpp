@@ -18,8 +18,8 @@
 #include "lvsd/cluster/replication/io/bundle_files.hpp"
 #include "lvsd/cluster/replication/io/store_files.hpp"
 #include "lvsd/cluster/replication/replica.hpp"
-#include "lvsd/director/handoff.hpp"
-#include "lvsd/director/io/drivers/cluster_files.hpp"
+#include "lvsd/director/handoff/handoff.hpp"
+#include "lvsd/director/reload/io/cluster_files.hpp"
 #include "lvsd/host/preflight/io/host_facts.hpp"
 #include "lvsd/tools/backup/io/backup.hpp"
 

@@ -70,15 +70,13 @@ struct Url {
     std::string host, target;
     std::uint16_t port = 0;
     std::string authority{};
-    bool is_encrypted = false;
-    // The rest of the request:
-    std::string method = "GET";
-    std::vector<std::string> headers{};  // "Name: value"
-    std::optional<IpAddress> client{};
+};  // "Name: value"
+std::optional<IpAddress> client{};
 };
 [[nodiscard]] std::optional<Url> parse_url(std::string_view text);  // "https://www.example.org/api/x?y"
-// `others` has all servers of the route, each with its share or with the reason why it has none.
-[[nodiscard]] Traced trace(const Url& url, const status::Service& service, const ReadText& read = {});
+// Reads lvsd's answer to TraceRequest(). `others` gets all servers of the route, each with its share or with the reason
+// why it has none.
+[[nodiscard]] Traced trace_of_answer(std::string_view json, const status::Service& service);
 [[nodiscard]] std::string trace_text(const Url& url, const status::Service& service, const Traced& traced);
 
 }  // namespace lvs::ctl

@@ -75,15 +75,15 @@ public:
 
 private:
     // Without the name of a service, it shows each one that has the URL's port: only DNS knows the address.
-    int follow_url(const Context& context, Url url) const {
-        url.method = method_;
-        url.headers = headers_;
-        url.client = IpAddress::parse(from_);
-        if (url.client) warn_if_blocked(context, *url.client);
-        auto json = ask(context.source, {.method = "DescribeWithSecrets"});
-        if (!json) json = fetch_description(context.source);  // the caller is no admin
-        const auto snapshot = json ? status::parse_json(*json) : std::unexpected(json.error());
-        if (!snapshot) return report_error(snapshot.error());
+    int follow_url(const Context& context, const Url& url) const {
+        const auto snapshot = fetch_snapshot(context);
+        if (!snapshot) return kFailed;
+
+        std::string fields;
+        for (const auto& line : headers_)
+            fields += line + "\r\n";
+        const CallOptions options{{"method", method_}, {"fields", fields}, {"client", from_}};
+
         std::string out;
         for (const auto& service : snapshot->services) {
             const bool has_port = std::ranges::count(service.addresses, url.port, &Endpoint::port) != 0;
@@ -91,7 +91,12 @@ private:
             if (context.json && !out.empty())
                 return report_failure(
                     fmt::format("several services have the port {}; with --json, name one", url.port));
-            const auto traced = trace(url, service, read_network_file);
+
+            const auto answer =
+                ask(context.source, {"TraceRequest", {service.name, url.authority, url.target, options}});
+            if (!answer) return report_error(answer.error());
+
+            const auto traced = trace_of_answer(*answer, service);
             out += context.json ? trace_json(traced) : trace_text(url, service, traced);
         }
         if (!out.empty()) return context.json ? report_json(out) : print(out);

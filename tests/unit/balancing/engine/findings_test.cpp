@@ -89,7 +89,7 @@ TEST_F(Found, ATcpCheckCanAskForThePrimaryButGaleraHasNone) {
     start();
     finds(0, false, {Is::fine, Says::replica}, Role::other);
     EXPECT_TRUE(status().servers[0].seen_as_replica);
-    EXPECT_EQ(status().servers[1].claim, Claim::none);
+    EXPECT_EQ(status().servers[1].evidence, PrimaryEvidence::none);
 }
 
 TEST_F(Found, ADeposedServerIsWorseThanNone) {

@@ -60,7 +60,7 @@ TEST(Promises, ThoseOfTheFormerProcessBindUntilEveryDirectorHasForgottenThem) {
     auto unheard = promises;
     unheard.on_release(2);
     EXPECT_EQ(unheard.bound_until(kVip, false), start + kPromise);
-    promises.on_claim(2, {.directors = {1, 3}});
+    promises.on_arp(2, {.directors = {1, 3}});
     promises.on_release(2);
     EXPECT_EQ(promises.bound_until(kVip, false), start + kPromise);
     promises.set_directors({2, 3});
@@ -103,10 +103,10 @@ TEST(Arbiter, ForceOutlastsARevivedLeaseButNotARenewedOne) {
 
 TEST(Grants, ASyncGroupDemandsNothingUntilAllItsRoutersAreReady) {
     const auto other = *IpAddress::parse("10.0.0.1");
-    std::vector<vrrp::Claimant> group{{{kVip}, "both", false, true}, {{other}, "both", false, false}};
-    EXPECT_TRUE(vrrp::demand_of(group).of_candidates.empty());
+    std::vector<vrrp::GrantRequester> group{{{kVip}, "both", false, true}, {{other}, "both", false, false}};
+    EXPECT_TRUE(vrrp::grant_request_of(group).of_candidates.empty());
     group[1].is_ready = true;
-    EXPECT_EQ(vrrp::demand_of(group).of_candidates, std::vector<Addresses>({{kVip, other}}));
+    EXPECT_EQ(vrrp::grant_request_of(group).of_candidates, std::vector<Addresses>({{kVip, other}}));
 }
 
 TEST(Grants, ALinkLocalAddressGoesWithTheOtherAddressOfItsRouter) {

@@ -228,7 +228,8 @@ TEST(Trace, NamesThePersistenceOfTheProxy) {
         server.effective_weight = 1;
         route.servers.push_back(server.address);
     }
-    EXPECT_THAT(trace(parse_url("http://a/").value(), proxied).why, HasSubstr("`persistence`"));
+    EXPECT_THAT(trace_of_answer(R"({"steps": [], "route": "", "asks_pool": true})", proxied).why,
+                HasSubstr("`persistence`"));
 }
 
 }  // namespace

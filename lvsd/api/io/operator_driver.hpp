@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The driver that faces the operator: D-Bus, events with their log and notify programs, metrics, and the service manager.
+//
+// Owner: the main loop. Thread: the loop.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "lvsd/api/dbus/io/dbus.hpp"
+#include "lvsd/api/io/change_backlog.hpp"
+#include "lvsd/api/io/notifier.hpp"
+#include "lvsd/api/io/status_publisher.hpp"
+#include "lvsd/api/metrics/io/client.hpp"
+#include "lvsd/base/io/runtime.hpp"
+#include "lvsd/base/io/timer.hpp"
+#include "lvsd/cluster/timeline/io/timeline_writer.hpp"
+#include "lvsd/director/driver.hpp"
+#include "lvsd/director/io/callbacks.hpp"
+#include "lvsd/director/io/run.hpp"
+#include "lvsd/director/io/watchdog.hpp"
+#include "lvsd/status/alert_events.hpp"
+#include "lvsd/status/problems.hpp"
+#include "lvsd/status/snapshot/server_names.hpp"
+#include "lvsd/status/trends.hpp"
+
+namespace lvs::director {
+
+class OperatorDriver final : public DriverOf<OperatorEffect> {
+public:
+    // A caller is about to read the status. `is_screen`: as in dbus::BusServer::on_call().
+    using Refresh = std::function<void(bool is_screen)>;
+    OperatorDriver(asio::io_context& loop, const Options& options, runner::Runner& runner, metrics::Stats& stats,
+                   StatusPublisher& publisher, const LoopCallbacks& callbacks, Refresh refresh);
+    [[nodiscard]] Result<void> listen(const std::string& socket_path);  // fails if another lvsd does
+    void start();
+    void use_system_bus();
+    void close();
+
+    void reconcile(const Desired& desired) override;
+    void perform(OperatorEffect effect, const Desired& desired) override;
+    void stop(const Desired& desired) override;
+
+    // Tells the service manager whether lvsd reloads or is ready. Call it after all other drivers have seen `desired`.
+    void report_readiness(const Desired& desired);
+
+    // Tells the service manager that lvsd ends, and publishes no further status.
+    void report_stop();
+
+    // Asks for a turn when the last notify program has ended.
+    void await_notify_programs();
+
+    void emit(events::Event event, Time when);                   // every event passes through here
+    void emit_alerts(const std::vector<status::Alert>& alerts);  // if one has begun or ended
+    void find_alerts_later();                                    // the last snapshot was a summary, which lacks some
+    void show(StatusPublisher::Snapshot snapshot);
+    [[nodiscard]] bool is_watched() const { return bus_->is_watched(); }
+    void set_status_line(std::string line);
+    [[nodiscard]] bool has_callers() const { return !callers_.empty(); }
+    [[nodiscard]] bool is_notifier_idle() const { return notifier_.is_idle(); }
+    void add_problems(status::Problems& out) const;
+
+private:
+    void reply(const Reply& reply);
+    void find_alerts_at(Time time);
+    void inherit_alerts(const std::vector<events::AlertName>& alerts);
+    void on_command(const dbus::Command& command, const dbus::Caller& caller, dbus::Reply reply);
+    [[nodiscard]] metrics::Exposition scrape(metrics::Format format);
+    [[nodiscard]] metrics::Client::Callbacks metrics_callbacks();
+
+    asio::io_context& loop_;
+    metrics::Stats& stats_;
+    StatusPublisher& publisher_;
+    LoopCallbacks callbacks_;
+    Refresh refresh_;
+    ServiceManager manager_;
+    std::string status_line_;  // as last sent to the service manager
+    bool is_ready_ = false;    // as the service manager knows it
+    Applied applied_;
+    Watchdog watchdog_;
+    std::map<RequestId, dbus::Reply> callers_;
+    std::uint64_t requests_ = 0;
+    events::Stream stream_;
+    events::AlertEvents alerts_;
+    Timer alert_timer_{loop_};
+    std::string host_name_;
+    ServerNames server_names_;
+    TimelineWriter timeline_;
+    ChangeBacklog backlog_;
+    status::Trends trends_;
+    std::optional<dbus::BusServer> bus_;
+    Notifier notifier_;
+    metrics::Client metrics_;
+};
+
+}  // namespace lvs::director

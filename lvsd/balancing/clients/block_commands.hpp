@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The commands that block and unblock a client, with their guard. Pure. Owner: Commands.
+#pragma once
+
+#include <string>
+
+#include "lvsd/balancing/clients/blocks.hpp"
+#include "lvsd/cluster/cluster_requests.hpp"
+
+namespace lvs::director {
+
+class BlockCommands {
+public:
+    BlockCommands(const engine::Engine& engine, Blocks& blocks, const cluster::Replica& replica,
+                  ClusterRequests& requests, Output& out)
+        : engine_(engine), blocks_(blocks), replica_(replica), requests_(requests), out_(out) {}
+
+    void run(Time now, const Call& call, const dbus::BlockClient& command);
+    void run(Time now, const Call& call, const dbus::UnblockClient& command);
+
+private:
+    [[nodiscard]] std::string danger_of(const Prefix& network) const;  // "is wider than a /16"; empty: none
+    void reply_with_plan(RequestId id, const std::string& line, const std::string& refusal);  // both may be empty
+    void reply_when_arrived(Time now, RequestId id, const Prefix& network, bool has_changed);
+
+    const engine::Engine& engine_;
+    Blocks& blocks_;
+    const cluster::Replica& replica_;
+    ClusterRequests& requests_;
+    Output& out_;
+};
+
+}  // namespace lvs::director

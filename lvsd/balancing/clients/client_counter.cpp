@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/balancing/clients/client_counter.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace lvs::director {
+
+std::optional<std::uint64_t> ClientCounter::service_of(const ipvs::proc::ClientRow& row) const {
+    using enum model::Protocol;
+    const auto address = ipvs::proc::service_of(row);
+    if (!address) return std::nullopt;
+    const auto protocol = row.protocol == "TCP" ? tcp : row.protocol == "UDP" ? udp : sctp;
+    auto found = wanted_.services.find({protocol, *address});
+    if (found == wanted_.services.end()) found = wanted_.services.find({protocol, {address->address, 0}});
+    return found == wanted_.services.end() ? wanted_.marked : found->second;
+}
+
+void ClientCounter::add(std::string_view line) {
+    const auto row = ipvs::proc::parse_client(line);
+    if (!row) return;
+    ++entries_;
+    const auto service = service_of(*row);
+    if (!service) return;
+    auto& entry = count_client(buckets_, wanted_.seed, proxy::ClientKey::of(*service, row->client), {.connections = 1});
+    if (row->is_established) ++entry.open;
+}
+
+ClientsCounted ClientCounter::sum_with(std::vector<proxy::ClientCount> of_proxy) const {
+    auto all = std::move(of_proxy);
+    for (const auto& bucket : buckets_)
+        for (const auto& entry : bucket)
+            if (entry.rank != 0) all.push_back({entry.key, entry.current, entry.open});
+    std::ranges::sort(all, {}, &proxy::ClientCount::key);
+    ClientsCounted out{.ipvs_entries = entries_};
+    for (const auto& each : all) {
+        if (out.clients.empty() || out.clients.back().key != each.key) out.clients.push_back({each.key});
+        out.clients.back().load.add(each.load);
+        out.clients.back().open += each.open;
+    }
+    return out;
+}
+
+}  // namespace lvs::director

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Answers ListClients. Callers that ask while a count runs share its result. Pure. Owner: Commands.
+#pragma once
+
+#include <utility>
+#include <vector>
+
+#include "lvsd/balancing/clients/blocks.hpp"
+
+namespace lvs::director {
+
+class ClientLists {
+public:
+    ClientLists(const engine::Engine& engine, const Blocks& blocks, cluster::Replica& replica, Output& out)
+        : engine_(engine), blocks_(blocks), replica_(replica), out_(out) {}
+
+    void run(Time now, const Call& call, const dbus::ListClients& command);
+    void on_counted(Time now, const ClientsCounted& counted);
+    void refuse_all();  // lvsd stops
+
+private:
+    [[nodiscard]] dbus::Answer answer(Time now, const dbus::ListClients& command, const ClientsCounted& counted) const;
+
+    const engine::Engine& engine_;
+    const Blocks& blocks_;
+    cluster::Replica& replica_;
+    Output& out_;
+    std::vector<std::pair<RequestId, dbus::ListClients>> waiting_;
+};
+
+}  // namespace lvs::director

@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/balancing/health/io/check_driver.hpp"
+
+#include <fmt/core.h>
+
+#include "lvsd/base/io/runtime.hpp"
+#include "lvsd/base/overloaded.hpp"
+#include "lvsd/director/io/wall_time.hpp"
+#include "lvsd/net/names/host_names.hpp"
+#include "lvsd/net/names/resolver.hpp"
+#include "lvsd/status/snapshot/event_of.hpp"
+
+namespace lvs::director {
+
+CheckDriver::CheckDriver(asio::io_context& loop, const Options& options, runner::Runner& runner,
+                         const ipvs::Table& table, metrics::Stats& stats, LoopCallbacks callbacks)
+    : loop_(loop),
+      options_(options),
+      table_(table),
+      stats_(stats),
+      callbacks_(std::move(callbacks)),
+      runner_(runner),
+      workers_(loop, {.program = options.checker_path},
+               {.on_transition = [this](const checkers::Transition& transition) { on_transition(transition); },
+                .on_status = [this](const checkers::Status& status) { on_status(status); },
+                .on_worker = [this](bool up, const std::string& reason) { on_worker(up, reason); },
+                .on_heartbeat =
+                    [this](std::size_t worker, const checkers::wire::Heartbeat& heartbeat) {
+                        status_.on_heartbeat(worker, workers_.workers(), heartbeat, stats_);
+                    },
+                .refuse_socket =
+                    [this](const checkers::CheckSpec& spec) {
+                        const bool is_nat = spec.fwmark && nat_marks_.contains(spec.fwmark->value());
+                        return via_sockets_.refuse(monotonic_now(), spec, table_, is_nat);
+                    }}),
+      via_sockets_(callbacks_.emit) {
+    workers_.use_runner(&runner_);
+}
+
+void CheckDriver::reconcile(const Desired& desired) {
+    const auto& global = desired.config->global;
+    if (applied_.is_due(desired.trials)) reconcile_trials(desired.trials.value, global);
+    if (applied_.is_due(desired.checks)) reconcile_checks(desired.checks.value, global);
+
+    // Once the routers run, all checks of this start have got the results that the former lvsd has left.
+    if (desired.is_serving() && applied_.is_due(desired.routers)) workers_.forget_former();
+}
+
+void CheckDriver::perform(CheckEffect effect, const Desired&) {
+    std::visit(Overloaded{[this](const LookUp& lookup) { look_up(lookup.key); },
+                          [this](const RunChecks& run) { workers_.run_now(run.ids); }},
+               effect);
+}
+
+void CheckDriver::reconcile_checks(const std::vector<engine::CheckWanted>& checks, const model::Global& global) {
+    std::vector<checkers::CheckSpec> specs;
+    nat_marks_.clear();
+    for (const auto& wanted : checks) {
+        specs.push_back(check_spec(wanted));
+        if (wanted.via_mark && is_nat(wanted.via_mark->forward)) nat_marks_.insert(wanted.via_mark->mark);
+    }
+    names_.configure(checks);
+    workers_.set_user(global.checker_user);
+    workers_.set_script_sandbox(global.script_sandbox);
+    workers_.set_workers(global.checker_workers);
+    if (!status_.is_started() && !specs.empty()) {
+        status_.on_start(wall_now());
+        workers_.start();
+    }
+    workers_.configure(specs);
+}
+
+void CheckDriver::reconcile_trials(const std::vector<engine::CheckWanted>& trials, const model::Global& global) {
+    if (trials_) trials_->configure({});  // ends their scripts
+    trials_.reset();
+    if (trials.empty()) return;
+    const auto on_run = [this](const checkers::Status& status) {  // a check that cannot run here fails
+        const bool passed = status.outcome == checkers::Outcome::ok &&
+                            status.finding.condition != model::ServerCondition::login_refused;
+        callbacks_.handle(TrialRun{status.id, {passed, status.reason, status.weight_percent}});
+    };
+    const auto run_all = [this, trials](bool up, const std::string&) {
+        std::vector<model::CheckId> ids;
+        std::ranges::transform(trials, std::back_inserter(ids), &engine::CheckWanted::id);
+        if (up) trials_->run_now(ids);
+    };
+    trials_.emplace(
+        loop_, checkers::WorkerClient::Options{.program = options_.checker_path, .user = global.checker_user},
+        checkers::WorkerClient::Callbacks{
+            .on_transition = [](const checkers::Transition&) {}, .on_status = on_run, .on_worker = run_all});
+    std::vector<checkers::CheckSpec> specs;
+    std::ranges::transform(trials, std::back_inserter(specs), check_spec);
+    trials_->use_runner(&runner_);
+    trials_->set_script_sandbox(global.script_sandbox);
+    trials_->start();
+    trials_->configure(specs);
+}
+
+void CheckDriver::look_up(const model::HostKey& key) {
+    const auto& [name, family, is_srv, name_servers] = key;
+    const auto* version = family == Family::ipv4 ? "4" : "6";
+    const runner::Key task{runner::Purpose::lookup, fmt::format("{} {} {} {}", name, version, is_srv, name_servers)};
+
+    // lvsd-resolver drops its privileges itself.
+    runner::Command command{
+        .argv = {options_.resolver_path, name, version}, .timeout = kLookupTimeout, .max_output = resolver::kMaxAnswer};
+    if (is_srv) command.argv.emplace_back("srv");
+    if (!name_servers.empty()) command.argv.push_back('@' + name_servers);
+    runner_.cancel(task);
+    runner_.run(task, std::move(command), [this, key](const runner::CommandEnd& end) {
+        callbacks_.handle(Resolved{key, end});
+    });
+}
+
+void CheckDriver::on_transition(const checkers::Transition& transition) {
+    if (transition.state == model::Health::unknown || is_stopped_) return;
+    if (auto told = names_.on_transition(transition)) callbacks_.emit(std::move(*told));
+    const auto role = transition.advice == checkers::Advice::primary   ? engine::Role::primary
+                      : transition.advice == checkers::Advice::standby ? engine::Role::other
+                                                                       : engine::Role::unknown;
+    callbacks_.handle(CheckResult{transition.id,
+                                  {.up = transition.state == model::Health::up,
+                                   .reason = transition.reason,
+                                   .weight_percent = transition.weight_percent,
+                                   .is_assumed = transition.is_assumed,
+                                   .role = role,
+                                   .finding = transition.finding},
+                                  workers_.find(transition.id)->output,
+                                  transition.latency});
+}
+
+void CheckDriver::on_status(const checkers::Status& status) {
+    if (const auto* kind = names_.kind(status.id)) stats_.check_duration[*kind].observe(status.latency);
+    if (status.outcome == checkers::Outcome::unchecked)
+        return callbacks_.handle(CheckSkipped{status.id, status.reason});
+    CheckRun run{
+        status.id, {status.at - status.latency, status.outcome == checkers::Outcome::ok}, {}, status.finding.condition};
+    run.run.is_refused = status.is_refused;
+    if (!run.run.passed) run.run.failure = status.reason;
+    if (status.against == 0) run.confirmed = {status.state == model::Health::up, status.reason};
+    callbacks_.handle(run);
+}
+
+void CheckDriver::on_worker(bool up, const std::string& reason) {
+    status_.on_worker(up, workers_.ready() == workers_.workers(), wall_now());
+    callbacks_.emit(worker_event(up, reason));
+    callbacks_.on_change();
+}
+
+const status::Checker& CheckDriver::measure() {
+    return status_.measure(workers_.workers(), workers_.ready(), workers_.pids());
+}
+
+void CheckDriver::stop(const Desired&) {
+    is_stopped_ = true;
+    trials_.reset();
+    workers_.stop();
+    for (const auto purpose : {runner::Purpose::check, runner::Purpose::tracker, runner::Purpose::lookup})
+        runner_.cancel(purpose);
+}
+
+}  // namespace lvs::director

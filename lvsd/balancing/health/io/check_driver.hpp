@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Runs the desired checks and reports their results. Trials run in a checker of their own, so they change no health.
+//
+// Owner: the main loop. Thread: the loop.
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "checkers/io/client.hpp"
+#include "lvsd/balancing/health/io/checker_status.hpp"
+#include "lvsd/balancing/health/io/checks_via_service.hpp"
+#include "lvsd/balancing/health/named_checks.hpp"
+#include "lvsd/base/runner/io/client.hpp"
+#include "lvsd/director/driver.hpp"
+#include "lvsd/director/io/callbacks.hpp"
+#include "lvsd/director/io/run.hpp"
+
+namespace lvs::director {
+
+class CheckDriver final : public DriverOf<CheckEffect> {
+public:
+    // `table`: the kernel's, as last read. It outlives this object.
+    CheckDriver(asio::io_context& loop, const Options& options, runner::Runner& runner, const ipvs::Table& table,
+                metrics::Stats& stats, LoopCallbacks callbacks);
+
+    // The first check starts the workers. The health that they know already is reported before reconcile() returns.
+    void reconcile(const Desired& desired) override;
+    void perform(CheckEffect effect, const Desired& desired) override;
+    void stop(const Desired& desired) override;
+
+    // Runs these checks once, in place of the former trials. A TrialRun answers each.
+    void reconcile_trials(const std::vector<engine::CheckWanted>& trials, const model::Global& global);
+
+    // Looks up a host name, in place of a lookup of this name that still runs. Resolved answers.
+    void look_up(const model::HostKey& key);
+
+    [[nodiscard]] bool lacks_workers() const { return status_.is_started() && workers_.lacks_worker(); }
+    [[nodiscard]] const status::Checker& measure();
+    [[nodiscard]] checkers::WorkerClient& workers() { return workers_; }
+
+private:
+    void reconcile_checks(const std::vector<engine::CheckWanted>& checks, const model::Global& global);
+
+    void on_transition(const checkers::Transition& transition);
+    void on_status(const checkers::Status& status);
+    void on_worker(bool up, const std::string& reason);
+
+    asio::io_context& loop_;
+    const Options& options_;
+    const ipvs::Table& table_;
+    metrics::Stats& stats_;
+    LoopCallbacks callbacks_;
+    Applied applied_;
+    bool is_stopped_ = false;
+    runner::Runner& runner_;
+    checkers::WorkerClient workers_;
+    std::optional<checkers::WorkerClient> trials_;
+    CheckerStatus status_;
+    NamedChecks names_;
+    ViaSockets via_sockets_;
+    std::set<std::uint32_t> nat_marks_;  // for the checks through a service that forwards by NAT
+};
+
+}  // namespace lvs::director

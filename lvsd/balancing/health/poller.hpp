@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Asks every second for the facts that nobody reports: sysctls, the counters of lvsd-proxy, and the connections of
+// draining servers. It finds outliers and failed clients in the counters. Pure. Owner: the director.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "lvsd/balancing/table/failed_clients.hpp"
+#include "lvsd/director/running_config.hpp"
+#include "lvsd/proxy/services/outliers.hpp"
+
+namespace lvs::director {
+
+class Poller final : public Part {
+public:
+    Poller(RunningConfig& config, HostMonitor& host, const Handoff& handoff, Output& out)
+        : config_(config), host_(host), handoff_(handoff), out_(out) {}
+
+    void on_kernel(Time now, const KernelRead& read);
+    void update(Time now, const Observed& observed);
+
+    [[nodiscard]] const Outliers& outliers() const { return outliers_; }
+
+    [[nodiscard]] Deadline deadline() const override { return earliest({next_poll_, next_count_}); }
+    void describe(Readings& readings) const override;
+    [[nodiscard]] std::uint64_t generation() const override { return outliers_.generation(); }
+
+private:
+    void follow_full_nat();
+    void poll(Time now, const Observed& observed);
+    void count_drains(Time now, const Observed& observed);
+
+    RunningConfig& config_;
+    HostMonitor& host_;
+    const Handoff& handoff_;
+    Output& out_;
+    engine::Engine& engine_ = config_.engine();
+    const Desired& desired_ = out_.desired();
+
+    Deadline next_poll_, next_count_;
+    Outliers outliers_;
+    FailedClients failed_clients_;
+    std::map<std::string, status::FullNatStatus> full_nat_;  // by service, as of `resolution_`
+    LastSeen reload_, resolution_;
+};
+
+}  // namespace lvs::director

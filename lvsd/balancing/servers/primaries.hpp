@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Remembers the primary of each service with `select = "one"`, and deposes it when another one takes its place.
+//
+// A deposed server is an item of the replicated set of overrides. So all members know it, also after a reboot. Each
+// director adds its own item, because the master may die before it has sent one. But a backup that follows nobody adds
+// none: its choice has had no clients.
+//
+// The items of a server go when
+//   - a later run of its check finds a replica;
+//   - a later run finds that its cluster manager names it, and no other server;
+//   - the operator reinstates it;
+//   - the cluster has no key, and the master uses the server. No item travels then, so this director may have missed the rest.
+//
+// Pure. Owner: RunningConfig.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "lvsd/balancing/servers/choices.hpp"
+#include "lvsd/balancing/servers/server_orders.hpp"
+
+namespace lvs::director {
+
+struct DeposedServer {
+    static constexpr cluster::Kind kKind = cluster::Kind::deposed_server;
+    ServerRef target;
+    Endpoint successor;
+    cluster::UnknownFields unknown{};
+};
+
+// A server that leaves the configuration stays deposed. Beyond this number, the oldest of such items go.
+inline constexpr std::size_t kMaxAbsentDeposed = 1024;
+
+class Primaries {
+public:
+    Primaries(cluster::Replica& replica, engine::Engine& engine, engine::Changes& changes)
+        : replica_(replica), engine_(engine), changes_(changes) {}
+
+    // Call it after Engine::configure(). `is_reload`: the items follow their services to new names and addresses.
+    void after_configure(Time now, bool is_reload);
+    // Call these in every step, before and after Choices::update().
+    void lift(Time now);
+    void depose(Time now, const std::vector<Authority>& authorities);
+    void reinstate(Time now, const engine::ServerId& server);
+    [[nodiscard]] std::vector<events::Event> take_events();
+
+private:
+    struct Mark {
+        std::vector<cluster::ItemId> items;
+        Time since = Time::min();  // when the newest item was added
+        Endpoint successor;
+    };
+    void inherit_marks(Time now, const engine::ServiceStatus& service);
+    void read_items(Time now);  // gives the engine the marks, if the items have changed
+    void depose_for_unused(Time now, const engine::ServiceStatus& service,
+                           const std::set<engine::ServerId>& were_replicas);
+    void depose_rivals(Time now, const engine::ServiceStatus& service);
+
+    cluster::Replica& replica_;
+    engine::Engine& engine_;
+    engine::Changes& changes_;
+    std::map<engine::ServerId, Mark> marks_;  // only those of configured servers
+    std::optional<std::uint64_t> read_;       // the generation of the items in `marks_`; absent: read them again
+    std::set<engine::ServerId> replicas_;     // the servers whose promotion would depose a failed primary
+    std::set<engine::ServerId> rivals_;       // the servers that claimed the role while their service was in doubt
+    std::vector<events::Event> events_;
+};
+
+}  // namespace lvs::director

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The operator's commands to servers (lvsd/api/dbus/api.md). Pure. Owner: Commands.
+//
+//   rights ─► plan and guard ─► votes of the connected members ─► rights and guard again ─► orders and events
+//   ─► the checks of servers that return (check_waits.hpp)
+//
+// A vote lists the voter's own changes that still wait. If two directors take the last two servers at the same time,
+// at least one therefore knows of the other. A member that is silent for kVoteTimeout has no say.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "lvsd/api/commands/replies.hpp"
+#include "lvsd/balancing/servers/check_waits.hpp"
+#include "lvsd/cluster/cluster_requests.hpp"
+#include "lvsd/cluster/replication/poll.hpp"
+#include "lvsd/director/running_config.hpp"
+
+namespace lvs::director {
+
+class ServerCommands {
+public:
+    static constexpr Duration kVoteTimeout = std::chrono::seconds(2);
+
+    ServerCommands(RunningConfig& config, ClusterAgent& cluster, ClusterRequests& cluster_requests,
+                   HandoffWriter& handoff, Output& out)
+        : config_(config), cluster_(cluster), cluster_requests_(cluster_requests), handoff_(handoff), out_(out) {}
+
+    void run(Time now, const Call& call, const dbus::OverrideServer& command);
+    void run(Time now, const Call& call, const dbus::AddServer& command);
+    void run(Time now, const Call& call, const dbus::RemoveServer& command);
+    void run(Time now, const Call& call, const dbus::CountConnections& command);
+    void on_message(Time now, const cluster::Envelope& envelope);
+    void update(Time now);  // ends the changes that have their votes, in their order, and those that have their checks
+    void answer_all();      // lvsd stops
+    [[nodiscard]] Deadline deadline() const;
+
+private:
+    struct Proposal {
+        RequestId id{};
+        dbus::Caller caller{};
+        dbus::OverrideServer command{};
+        bool removes = false;  // it stands for a dbus::RemoveServer
+        cluster::Poll<cluster::ChangeVote> votes{};
+        [[nodiscard]] cluster::ServerChange change() const;
+    };
+    void propose(Time now, Proposal proposal);
+    [[nodiscard]] std::optional<dbus::Answer> error_in(Time now, const Proposal& proposal) const;
+    [[nodiscard]] cluster::ChangeVote vote_on(Time now, const cluster::ProposeChange& proposed) const;
+    [[nodiscard]] std::vector<Refusal> refusals_of(Time now, const Proposal& proposal, std::string guard) const;
+    void conclude_voted(Time now);
+    void conclude(Time now, const Proposal& proposal);
+    void give_orders(Time now, const Proposal& proposal, const std::vector<engine::ServerId>& servers);
+    void remove(Time now, const Proposal& proposal, const engine::ServerId& server);
+    [[nodiscard]] cluster::Counted count_connections(const cluster::CountConnections& question) const;
+    void reply_when_arrived(Time now, RequestId id, const std::vector<engine::ServerId>& servers,
+                            bool is_local = false);
+
+    RunningConfig& config_;
+    ClusterAgent& cluster_;
+    ClusterRequests& cluster_requests_;
+    HandoffWriter& handoff_;
+    Output& out_;
+    const engine::Engine& engine_ = config_.engine();
+    std::deque<Proposal> proposals_;  // they wait for votes
+    CheckWaits check_waits_{config_.engine(), cluster_.replica()};
+};
+
+}  // namespace lvs::director

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Finds in the kernel's counters the connections that failed although the checks of their server pass: the server's
+// answers bypass the director, full NAT had no port for them, or an IPsec policy drops their packets. Pure.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+
+#include "ipvs/ipvs.hpp"
+#include "lvsd/balancing/table/full_nat.hpp"
+#include "lvsd/host/preflight/ipsec_drops.hpp"
+
+namespace lvs::director {
+
+// The module counts the packets that a policy refuses. But it sees neither what an xfrm interface drops, nor a response
+// that the kernel cannot decrypt. The counters of the host have those, and name no server.
+struct HostIpsec {
+    preflight::IpsecDrops drops{};
+    const std::map<IpAddress, Path>* paths = nullptr;  // to the servers of full NAT; may be null
+};
+
+class FailedClients {
+public:
+    struct Failures {
+        std::uint64_t unanswered = 0;       // TCP and SCTP with NAT: new connections since the server's last packet
+        Time last_source_port_exhausted{};  // when ipvs::Dest::no_port last grew; zero: it has not
+    };
+
+    // The counters of `scope` were just read.
+    void on_read(Time now, const ipvs::Table& table, const ipvs::Scope& scope, const HostIpsec& host = {});
+    // The service forwards in another way now, which the kernel's table may not show.
+    void forget_unanswered(const ipvs::ServiceKey& service);
+    [[nodiscard]] Failures of(const ipvs::ServiceKey& service, const ipvs::DestKey& server) const;
+    // Returns a server of the service that has lost most of its latest packets to IPsec, within the last minute.
+    [[nodiscard]] std::optional<Endpoint> stopped_by_ipsec(const ipvs::ServiceKey& service) const;
+
+private:
+    struct Count {
+        std::uint64_t connections = 0, in_packets = 0;
+    };
+    struct PathDrops {  // the counters of HostIpsec that may have the packets of one server
+        std::string interface;
+        std::uint64_t inbound = 0, outbound = 0;
+    };
+    struct IpsecStreak {
+        std::uint64_t drops = 0;  // since most packets last passed
+        Time last_drop{};
+        std::optional<PathDrops> last_of_path;
+        void update(Time now, const ipvs::Dest& before, const ipvs::Dest& after, std::optional<PathDrops> of_path);
+    };
+    // Returns nothing unless IPsec protects the packets to `server`.
+    [[nodiscard]] static std::optional<PathDrops> drops_on_path(const HostIpsec& host, const IpAddress& server);
+    struct Entry {
+        ipvs::Dest last;
+        Count answered;  // the counters when the server's answers, or its settings, last changed
+        Failures failures;
+        IpsecStreak ipsec;
+    };
+    void read_service(Time now, const ipvs::ServiceKey& key, const ipvs::Service& service, const HostIpsec& host);
+
+    std::map<ipvs::ServiceKey, std::map<ipvs::DestKey, Entry>> entries_;  // only servers that have had clients
+    bool has_read_ = false;
+};
+
+}  // namespace lvs::director

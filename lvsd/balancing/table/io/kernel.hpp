@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The kernel's IPVS. This driver gives the table to the reconciler, keeps the sysctls, the FTP helper and the table in
+// nftables as desired, and queries the version, the limits, the fast paths and the Maglev checksums.
+// It also owns the permits of the fast path.
+//
+// Owner: the main loop. Thread: the loop.
+#pragma once
+
+#include <functional>
+#include <optional>
+
+#include "ipvs/io/ftp_helper.hpp"
+#include "ipvs/io/netlink.hpp"
+#include "ipvs/io/nft_table.hpp"
+#include "ipvs/io/reconciler.hpp"
+#include "ipvs/io/sysctls.hpp"
+#include "lvsd/balancing/table/kernel_status.hpp"
+#include "lvsd/director/desired.hpp"
+#include "lvsd/host/firewall/io/permits.hpp"
+#include "lvsd/status/alerts.hpp"
+#include "lvsd/status/snapshot/snapshot.hpp"
+
+namespace lvs::director {
+
+class KernelDriver {
+public:
+    struct Callbacks {
+        std::function<void(events::Event)> emit;
+        std::function<void(Input)> handle;
+        std::function<void()> on_change;     // the status has changed
+        std::function<void()> on_available;  // IPVS has answered; this repeats in every interval
+        std::function<void()> on_module;     // the module has told its version; it may be a new one
+    };
+    // `desired` outlives this object. Its handoff says what the former lvsd has left.
+    KernelDriver(asio::io_context& loop, const Desired& desired, metrics::Stats& stats, Callbacks callbacks);
+
+    void on_reload();
+    void on_settings();  // Desired::kernel has changed
+    void stop();
+    void read_table();
+    // Call it while a synchronisation daemon runs. See ipvs::Sysctls::set_sync_refresh_period().
+    void set_sync_refresh_period();
+    // lvsctl gets the last counters and their age at once. This starts a new read for its next request.
+    void count_for_screen();
+
+    void add_readings(Readings& out) const;
+    void add_problems(status::Problems& out) const;
+    [[nodiscard]] bool is_stopped() const { return is_stopped_; }
+    [[nodiscard]] std::string repeated_drift() const { return drift_.last_repair(monotonic_now()); }
+    [[nodiscard]] const status::IpvsStatus& status() const { return status_.status(); }
+    [[nodiscard]] bool is_settled() const {
+        return reconciler_.is_settled() && source_nat_.is_settled() && client_filter_.is_settled();
+    }
+    [[nodiscard]] bool is_available() const { return !status_.has_failed() && reconciler_.is_settled(); }
+    // Why the kernel is not as desired. Empty: it is.
+    [[nodiscard]] const std::string& error() const {
+        return status_.has_failed()           ? status().last_error
+               : !source_nat_.error().empty() ? source_nat_.error()
+                                              : client_filter_.error();
+    }
+    [[nodiscard]] std::string sysctl_failure() const {
+        return desired_.kernel.value.is_used ? settings_.failure() : "";
+    }
+    [[nodiscard]] std::string helper_failure() const {
+        return desired_.kernel.value.helper_ports ? helper_.failure() : "";
+    }
+    [[nodiscard]] ipvs::Sysctls& sysctls() { return settings_; }
+    [[nodiscard]] ipvs::Kernel& kernel() { return kernel_; }
+    [[nodiscard]] ipvs::Reconciler& reconciler() { return reconciler_; }
+
+private:
+    void on_event(const ipvs::ReconcileEvent& event);
+    void on_nft_table(const ipvs::NftTable& table, ipvs::NftTable::News news);
+    void reconcile_settings();
+    void read_version();
+    void warn_of_passive();
+    void read_limits();
+    void read_fast_paths();
+    void read_maglev();
+    void on_judged(firewall::Judgements judgements);
+
+    const Desired& desired_;
+    metrics::Stats& stats_;
+    Callbacks callbacks_;
+    ipvs::Kernel kernel_;
+    ipvs::Reconciler reconciler_;
+    ipvs::Sysctls settings_;
+    ipvs::DesiredSysctls last_sysctls_;
+    ipvs::FtpHelper helper_;
+    firewall::Permits permits_;
+    ipvs::NftTable source_nat_, client_filter_;
+    KernelStatus status_;
+    RepeatedDrift drift_;
+    FastShares fast_shares_;
+    MaglevChecksums maglev_;
+    std::string kube_proxy_;        // if kube-proxy runs in IPVS mode: the flag that stops it
+    unsigned maglev_requests_ = 0;  // calls of read_maglev() since the pending query began
+    bool is_stopped_ = false;
+};
+
+}  // namespace lvs::director

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Derives the patches of the IPVS table, and the kernel's settings. A new service waits until the handoff names it
+// (handoff_writer.hpp), and a removed server until its sessions are listed (closing.hpp). Pure. Owner: the director.
+#pragma once
+
+#include <set>
+#include <tuple>
+
+#include "lvsd/balancing/table/closing.hpp"
+#include "lvsd/director/lifecycle.hpp"
+
+namespace lvs::director {
+
+class TableWriter final : public Part {
+public:
+    TableWriter(RunningConfig& config, const HostMonitor& host, const Lifecycle& lifecycle, HandoffWriter& handoff,
+                Output& out, DesiredTable& own);
+
+    void on_listed() { closing_.on_listed(); }
+    // The services with `select = "one"` on an address in `expiring` lose their server, which closes their sessions.
+    void update(Time now, const Observed& observed, const std::set<IpAddress>& expiring);
+    void close_sessions(Time now, const Observed& observed);  // after update()
+    void derive();
+    void record(const Observed& observed);  // its share of the handoff
+
+    [[nodiscard]] bool is_written(const Observed& observed) const;  // or the kernel cannot take it
+    [[nodiscard]] bool is_closing() const { return closing_.is_busy(); }
+
+    [[nodiscard]] Deadline deadline() const override;
+    void describe(Readings& readings) const override;
+
+private:
+    // Leftovers of a former configuration count, because they would take clients.
+    [[nodiscard]] bool has_table() const { return own_.kernel.value.is_used || !handoff_->owned.empty(); }
+    [[nodiscard]] std::set<ipvs::ServiceKey> take_changed_keys(Time now, const std::set<IpAddress>& expiring);
+    void update_ownership(Time now, const std::set<ipvs::ServiceKey>& keys);
+    [[nodiscard]] engine::Patch patch_of(const std::set<ipvs::ServiceKey>& keys) const;
+    void derive_settings();
+
+    RunningConfig& config_;
+    const HostMonitor& host_;
+    const Lifecycle& lifecycle_;
+    HandoffWriter& handoff_;
+    Output& out_;
+    DesiredTable& own_;
+    engine::Engine& engine_ = config_.engine();
+    const Desired& desired_ = out_.desired();
+
+    Closing closing_;
+    std::set<ipvs::ServiceKey> fenced_;  // as update() says
+    LastSeen patched_, derived_;         // the engine's generation
+    LastSeen reload_, resolution_;
+    std::vector<ipvs::ClientFilter> client_filters_;            // as of `resolution_`
+    std::tuple<std::uint64_t, bool, bool> settings_sources_{};  // as of the last derive_settings()
+};
+
+}  // namespace lvs::director

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Differences between two readings of a counter.
+#pragma once
+
+#include <algorithm>
+
+namespace lvs {
+
+// Returns by how much a counter has grown between two readings. One that was set back in between has not grown.
+template <class Count>
+[[nodiscard]] constexpr Count growth(Count earlier, Count later) {
+    return later - std::min(earlier, later);
+}
+
+}  // namespace lvs

@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Shares the files of `certificates` among the directors. Nothing is written to their paths.
+//
+// Each director has one item for each usable file of its own. For each path the item with the best merit counts: the hosts
+// that it covers, and its Grade. Among equals the highest rank counts. A file that changes or appears while its director
+// knows of the path gets a rank above all others. So a stale copy on another director stays unused, also after restarts.
+// If one of several directors meets a path for the first time, as after a join, its file ranks last.
+//
+// The item of a removed file is erased, unless a host name has no other certificate that is as good; then it stays until a
+// reload. An item that the configuration no longer names stays for an hour, because other directors may reload earlier or
+// later. A removed file is no fault while another director has the text in use on its disk.
+//
+// An orphan is an item whose file is lost, although nobody has removed it: its director was rebuilt, restored or removed,
+// or a worse certificate has overwritten it. It serves while it is valid. A successor erases it; no clock does. A forced
+// reload erases it only on the director where it was overwritten.
+#pragma once
+
+#include <tuple>
+
+#include "lvsd/certificates/certificates.hpp"
+#include "lvsd/certificates/facts.hpp"
+#include "lvsd/cluster/replication/replicated_set.hpp"
+
+namespace lvs::director {
+
+struct SharedFile {  // its blob has the text
+    static constexpr cluster::Kind kKind = cluster::Kind::certificate;
+    static constexpr std::uint64_t kNobody = UINT64_MAX;  // an `owner`
+    std::string path;
+    std::uint64_t owner = 0;
+    std::string owner_name;
+    std::uint64_t rank = 0;
+    tls::CertificateInfo info;
+    bool is_removed = false;  // its owner has only the text
+    bool is_self_signed = false;
+    std::uint64_t overwritten_on = 0;  // the director where a worse file has replaced this orphan; 0: none
+    cluster::UnknownFields unknown{};
+};
+
+// The effect of a reload on the last certificate of a host, if its file is missing.
+enum class MissingFiles : std::uint8_t { retain, remove, remove_also_overwritten };
+
+class SharedFiles {
+public:
+    static constexpr Duration kUnusedLife = std::chrono::hours(1);
+
+    void on_reload(MissingFiles missing) { missing_ = missing; }
+    // `local`: the files of the configuration in force.
+    void update(Time now, std::int64_t wall, cluster::ReplicatedSet& set, const TlsFacts& facts,
+                CertificateFiles local);
+    // Shares the files of a configuration that is not in force yet.
+    void offer(Time now, cluster::ReplicatedSet& set, const TlsFacts& facts, const CertificateFiles& candidate);
+    // The files that would be in use after a reload.
+    [[nodiscard]] CertificateFiles preview(const cluster::ReplicatedSet& set, const TlsFacts& facts,
+                                           CertificateFiles candidate, MissingFiles missing) const;
+    [[nodiscard]] const CertificateFiles& in_use() const { return in_use_; }
+
+private:
+    using Item = cluster::Item<SharedFile>;
+    using Items = std::vector<Item>;
+    using Paths = std::map<std::string, Items>;
+    using Merit = std::tuple<bool, Grade, std::size_t>;
+    [[nodiscard]] static Paths by_path(const cluster::ReplicatedSet& set);
+    [[nodiscard]] static Grade grade_of(const CertificateFiles& local, const SharedFile& file);
+    [[nodiscard]] static Merit merit_of(const CertificateFiles& local, const SharedFile& file);
+    [[nodiscard]] static bool is_superseded(const Item& orphan, const Paths& paths, const TlsFacts& facts,
+                                            const CertificateFiles& local);
+    // Whether `former` is valid, and serves a client that `next` would serve worse.
+    [[nodiscard]] static bool is_downgrade(const CertificateFiles& local, const SharedFile& former,
+                                           const SharedFile& next);
+    // Why `best` serves in place of `file`; empty: `file` is only a stale copy.
+    [[nodiscard]] static std::string why_unused(const CertificateFiles& local, const SharedFile& file,
+                                                const SharedFile& best);
+    static void erase_overwritten(cluster::ReplicatedSet& set, const TlsFacts& facts, const CertificateFiles& local);
+    // The items of a path once this director has shared its file. The new ones have no id.
+    [[nodiscard]] Items with_own(Items items, const TlsFacts& facts, const CertificateFiles& local,
+                                 const std::string& path) const;
+    void publish(Time now, cluster::ReplicatedSet& set, const TlsFacts& facts, const CertificateFiles& local,
+                 const std::set<std::string>& except);
+    void mark_lost_files(cluster::ReplicatedSet& set, const TlsFacts& facts, const CertificateFiles& local);
+    void erase_unused(Time now, cluster::ReplicatedSet& set, const TlsFacts& facts, const CertificateFiles& local);
+    [[nodiscard]] CertificateFiles merged(Paths paths, const TlsFacts& facts, const CertificateFiles& local,
+                                          MissingFiles missing) const;
+    static void use(CertificateFiles& out, const Item& item);
+    static void use_best(CertificateFiles& out, const Items& items, const TlsFacts& facts,
+                         const CertificateFiles& local);
+    // A name for which no reachable director has a file that is as good; empty: there is none.
+    [[nodiscard]] static std::string uncovered_name(const CertificateFiles& files, const TlsFacts& facts,
+                                                    const SharedFile& lost);
+
+    CertificateFiles in_use_;
+    std::set<std::string> known_patterns_, known_paths_;  // the local ones, when they were last shared
+    std::map<std::string, Time> spared_;                  // by path: until when an unused item stays
+    std::set<cluster::ItemId> written_;  // the items that this lvsd has added, or has found in its state directory
+    MissingFiles missing_ = MissingFiles::retain;
+    bool has_begun_ = false;
+};
+
+}  // namespace lvs::director

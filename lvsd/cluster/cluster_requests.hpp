@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The operator's commands to the cluster as a whole, and all replies that wait for other members (lvsd/api/dbus/api.md).
+// Each request gets exactly one Reply, at once or from update(). Pure. Owner: the director.
+#pragma once
+
+#include "lvsd/cluster/cluster_agent.hpp"
+#include "lvsd/cluster/replication/poll.hpp"
+
+namespace lvs::director {
+
+class ClusterRequests {
+public:
+    ClusterRequests(ClusterAgent& agent, const Files& files) : agent_(agent), files_(files) {}
+
+    // `addresses`: those of this machine.
+    void run(Time now, RequestId id, const dbus::ClusterInit& command, const model::Config& config,
+             const cluster::InterfaceAddresses& addresses, Effects& out);
+    void run(Time now, RequestId id, const dbus::ClusterJoin& command, Effects& out);
+    void run(Time now, RequestId id, const dbus::ClusterRemove& command, Effects& out);
+    void run(Time now, RequestId id, const dbus::ClusterRekey& command, Effects& out);
+    void run(Time now, RequestId id, const dbus::Confirm& command, Effects& out);
+    void run(Time now, RequestId id, const dbus::ReadRevision& command, Effects& out) const;
+
+    // Replies once the connected members have stored the overrides as they are now. `answer` is a JSON object.
+    void await_overrides(Time now, RequestId id, std::string answer);
+    // The same, but not before nftables has taken or refused the blocks here. Its driver limits that time.
+    void await_blocks(Time now, RequestId id, std::string answer);
+    // Asks the connected members, and replies with their counts and `own`.
+    void await_counts(Time now, RequestId id, const dbus::CountConnections& command, const cluster::Counted& own);
+    void on_counted(cluster::DirectorId from, const cluster::Counted& counted);
+
+    void update(Time now, bool is_writing_blocks, Effects& out);
+    void answer_all(Time now, Effects& out);  // lvsd stops
+    [[nodiscard]] std::optional<Time> deadline() const;
+
+private:
+    // Replies that wait for other members. `answer` is JSON.
+    struct AwaitArrival {
+        cluster::Topic topic{};
+        cluster::Version version;
+        std::string answer;
+    };
+    struct AwaitCounts {
+        cluster::Counted own;
+        std::optional<cluster::Poll<cluster::Counted>> others{};  // absent: the caller has asked only this director
+    };
+    struct AwaitKey {
+        std::string key, answer;
+        std::string done{};  // begins a refusal: "lb-c is removed, but "
+    };
+    struct AwaitJoin {};
+    struct Waiting {
+        RequestId id{};
+        Time deadline{};
+        std::variant<AwaitArrival, AwaitCounts, AwaitKey, AwaitJoin> what;
+        bool needs_blocks = false;
+    };
+    // These two refuse the request if they return false.
+    [[nodiscard]] bool require_cluster(RequestId id, Effects& out) const;
+    [[nodiscard]] bool require_key(RequestId id, Effects& out) const;
+    [[nodiscard]] cluster::Holdings holdings() const;
+    [[nodiscard]] bool is_held(const Waiting& reply) const { return reply.needs_blocks && is_writing_blocks_; }
+    // Absent: it waits on.
+    [[nodiscard]] std::optional<dbus::Answer> answer_to(Time now, const AwaitArrival& what, bool is_late) const;
+    [[nodiscard]] std::optional<dbus::Answer> answer_to(Time now, const AwaitCounts& what, bool is_late) const;
+    [[nodiscard]] std::optional<dbus::Answer> answer_to(Time now, const AwaitKey& what, bool is_late) const;
+    [[nodiscard]] std::optional<dbus::Answer> answer_to(Time now, const AwaitJoin& what, bool is_late) const;
+
+    ClusterAgent& agent_;
+    cluster::Replica& replica_ = agent_.replica();
+    cluster::History& history_ = agent_.history();
+    const Files& files_;
+    std::vector<Waiting> waiting_;
+    bool is_writing_blocks_ = false;
+};
+
+}  // namespace lvs::director

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Pairs the director's items of the replicated sets with the messages of items.proto.
+#include <lvsd/cluster/items.pb.h>
+
+#include "lvsd/balancing/clients/blocks.hpp"
+#include "lvsd/balancing/servers/primaries.hpp"
+#include "lvsd/balancing/servers/server_orders.hpp"
+#include "lvsd/certificates/acme_orders.hpp"
+#include "lvsd/certificates/shared_files.hpp"
+#include "lvsd/certificates/ticket_keys.hpp"
+#include "lvsd/cluster/replication/schema.hpp"
+
+namespace lvs::protobuf {
+
+LVS_PROTO_FIELDS(director::ServerRef, service, address, server, host);
+LVS_PROTO_FIELDS(director::ServerOrder, id, target, action, reason, weight, timeout, expires, director, replaces,
+                 former, user, is_limited);
+LVS_PROTO_FIELDS(director::AddedServer, target, weight, route);
+LVS_PROTO_FIELDS(director::DeposedServer, target, successor);
+LVS_PROTO_FIELDS(director::BlockedClient, network, expires, reason, user, director, is_forced);
+LVS_PROTO_FIELDS(tls::CertificateInfo, names, issuer, begins, expires);
+LVS_PROTO_FIELDS(director::SharedFile, path, owner, owner_name, rank, info, is_removed, is_self_signed, overwritten_on);
+LVS_PROTO_FIELDS(director::TicketKey, secret, rank, revokes);
+LVS_PROTO_FIELDS(director::AcmeAccount, directory, key);
+LVS_PROTO_FIELDS(acme::Failed, reason, is_limited, is_transient, retry_after);
+LVS_PROTO_FIELDS(director::AcmeAttempt, directory, host, director, number, is_running, failure, transient, settings);
+LVS_PROTO_FIELDS(acme::Challenge, token, authorization);
+LVS_PROTO_FIELDS(director::AcmeChallenge, host, challenge);
+LVS_PROTO_FIELDS(director::AcmeCertificate, directory, host, director_name, info, is_due);
+
+}  // namespace lvs::protobuf
+
+namespace lvs::cluster {
+
+LVS_ENCODING(director, ServerOrder);
+LVS_ENCODING(director, AddedServer);
+LVS_ENCODING(director, DeposedServer);
+LVS_ENCODING(director, BlockedClient);
+LVS_ENCODING(director, SharedFile);
+LVS_ENCODING(director, TicketKey);
+LVS_ENCODING(director, AcmeAccount);
+LVS_ENCODING(director, AcmeAttempt);
+LVS_ENCODING(director, AcmeChallenge);
+LVS_ENCODING(director, AcmeCertificate);
+
+}  // namespace lvs::cluster

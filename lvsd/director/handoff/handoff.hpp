@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The durable state of a director: all that the next lvsd cannot derive from the configuration and the kernel.
+//
+// The director writes it to the file `handoff` of the state directory, and gives the same bytes to its warden. While
+// the state directory refuses it, the runtime directory has a spare copy. The next lvsd takes the newest copy.
+// Roles and check results travel beside it in shared memory, because they must survive a crash
+// without a system call (lvsd/failover/warden/io/handoff.hpp).
+//
+// The file is one line with its format, and then records of Protocol Buffers (handoff.proto), each with its length and a
+// checksum. So damage costs only the records that it hits, and a cut only those behind it. A reader skips unknown fields.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "ipvs/event.hpp"
+#include "ipvs/sync.hpp"
+#include "lvsd/balancing/engine/engine.hpp"
+#include "lvsd/balancing/servers/former_addresses.hpp"
+#include "lvsd/config/model/host_addresses.hpp"
+
+namespace lvs::director {
+
+struct Process {
+    std::uint32_t pid = 0;
+    std::uint64_t started = 0;  // in clock ticks since the boot; a later process with this pid has another value
+    friend bool operator==(const Process&, const Process&) = default;
+};
+
+struct Handoff {
+    std::uint64_t serial = 0;  // rises with every change, also across restarts
+
+    // The operator's commands. They outlive a boot.
+    engine::OverrideMap overrides;
+    std::string
+        orders;  // the encoded cluster::SetState of the overrides (server_orders.hpp); empty: it has seen nothing
+    Time orders_taken{};
+    std::set<std::uint64_t> passed_over;  // ServerOrders::passed_over()
+    std::set<std::string> held;           // virtual routers that must not be master here
+    bool has_left = false;                // this director must announce nothing
+    // The identities of the names above, so that the next lvsd can follow a rename. Empty while nothing needs them.
+    std::vector<engine::KnownService> services;
+    std::vector<model::RouterIdentity> routers;
+    std::vector<engine::KnownChoice> choices;  // they outlive a boot, too
+
+    // The changes that lvsd has made to this machine since its boot.
+    ipvs::Owned owned;
+    std::vector<engine::ServerTimer> timers;  // as of the last reload or stop; a crash can end a slow start
+    std::vector<FormerAddress> former_addresses;
+    ipvs::SyncDaemons sync_daemons;
+    ipvs::SysctlValues sysctls;    // the values that lvsd found, and restores when it stops
+    std::vector<Process> proxies;  // lvsd-proxy processes; those of a former lvsd finish their connections
+    std::map<std::string, std::string> notified;  // Transitions::notified()
+
+    bool is_forced = false;              // by lvsctl takeover --force
+    bool filters_clients = false;        // nftables may have the table for `allow` and `deny`
+    model::HostAddresses hosts;          // the addresses of host names; they count only in the warden's copy
+    std::set<Endpoint> proxied;          // FullNat::proxied; it counts only in the warden's copy, so a stop ends it
+    model::HostAddresses witness_hosts;  // the addresses of the host names of etcd; they count in every copy
+
+    // Undoes all of the operator's commands. The record of the changes to this machine stays.
+    void forget_commands();
+    friend bool operator==(const Handoff&, const Handoff&) = default;
+};
+
+struct Machine {
+    std::string boot_id;              // differs after every boot
+    std::int64_t wall_offset_ns = 0;  // wall clock minus monotonic clock
+};
+[[nodiscard]] std::string print_handoff(const Handoff& handoff, const Machine& machine);
+
+struct Recovered {
+    Handoff handoff;
+    std::string damage;      // the first fault of the state directory's copy; empty: none
+    bool is_stored = false;  // the state directory has exactly `handoff`
+};
+// Reads every record that it can.
+[[nodiscard]] Recovered parse_handoff(std::string_view file, const Machine& machine);
+
+// The copies that a new lvsd finds. Absent: there is none.
+struct Copies {
+    std::optional<std::string> file, spare, warden;
+};
+[[nodiscard]] Recovered recover(const Copies& copies, const Machine& machine);
+
+}  // namespace lvs::director

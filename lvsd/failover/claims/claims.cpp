@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/failover/claims/claims.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "lvsd/base/messages.hpp"
+
+namespace lvs::director {
+namespace {
+
+constexpr Duration kMinClaimPause = std::chrono::seconds(1), kMaxClaimPause = std::chrono::seconds(8);
+constexpr Duration kLatestConfirmation = std::chrono::minutes(1);
+
+std::string claim_word(ClaimReason reason) {
+    return std::array{"master", "other-master", "confirm", "refresh"}.at(static_cast<std::size_t>(reason));
+}
+
+Family claiming_family(const model::VirtualRouter& router) {
+    return has_election(router, Family::ipv4) ? Family::ipv4 : Family::ipv6;
+}
+
+runner::Command claim_command(const model::VirtualRouter& router, const model::Config& config) {
+    std::vector<std::string> addresses;
+    for (const auto& each : router.addresses)
+        addresses.push_back(to_string(each.address));
+    runner::Command out;
+    out.argv = router.claim;
+    out.environment = {"LVSD_ROUTER=" + router.name, "LVSD_INTERFACE=" + router.interface,
+                       fmt::format("LVSD_ADDRESSES={}", fmt::join(addresses, " "))};
+    out.user = config.notify.user;
+    out.timeout = config.notify.timeout;
+    out.is_sandboxed = config.global.script_sandbox;
+    return out;
+}
+
+// The program's output may quote a token, so only the log gets it.
+events::Event claim_event(const std::string& router, ClaimReason reason, const runner::CommandEnd& end) {
+    const auto text = end.is_success() ? "has succeeded" : to_string(end);
+    auto out = events::daemon_event(ev::claim, end.is_success() ? Level::notice : Level::error,
+                                    fmt::format("the claim of {} {}", router, text), {{"router", router}});
+    out.subject = events::Subject::router;
+    out.object = router;
+    out.to = end.is_success() ? "claimed" : "failed";
+    out.reason = claim_word(reason);
+    if (!end.is_success() && !end.errors.empty()) out.log_message = out.message + ": " + end.errors;
+    return out;
+}
+
+}  // namespace
+
+void Claims::Claim::on_contest() {
+    needed = ClaimReason::other_master;
+    needs_confirmation = true;
+}
+
+Deadline Claims::Claim::next_run() const {
+    if (run) return std::nullopt;
+    if (needed) return ended + pause;
+    if (needs_confirmation) return ended + std::min(command.timeout, kLatestConfirmation);
+    if (refresh == Duration{}) return std::nullopt;
+    return ended + std::max(refresh, kMinClaimPause);
+}
+
+void Claims::on_event(const vrrp::Event& event) {
+    const auto& routers = engine_.config().routers;
+    const auto router = std::ranges::find(routers, event.router, &model::VirtualRouter::name);
+    if (router == routers.end() || router->claim.empty() || event.is_of_removed) return;
+    if (event.family != claiming_family(*router)) return;
+    if (event.kind == vrrp::Event::Kind::contest) claims_[event.router].on_contest();
+    if (event.kind != vrrp::Event::Kind::state || event.reason == vrrp::Reason::resumed) return;
+    auto& claim = claims_[event.router] = Claim();
+    claim.needs_confirmation = event.reason != vrrp::Reason::master_down;  // the former master has just been active
+}
+
+// A director that comes back may have been master meanwhile, even if it is none now.
+void Claims::on_partners(const heartbeat::Partners& partners) {
+    const auto before = std::exchange(absent_, {});
+    for (const auto& partner : partners.list)
+        if (partner.state == model::PeerState::gone) absent_.insert(partner.name);
+    if (std::ranges::includes(absent_, before)) return;
+    for (auto& [router, claim] : claims_)
+        claim.on_contest();
+}
+
+void Claims::on_end(Time now, const ClaimEnded& ended) {
+    const auto found = std::ranges::find_if(
+        claims_, [&ended](const auto& entry) { return entry.second.run && entry.second.run->id == ended.id; });
+    if (found == claims_.end()) return;
+    auto& [router, claim] = *found;
+    const auto reason = claim.run->reason;
+    const bool has_failed = !ended.end.is_success();
+    const bool had_failed = !claim.error.empty();
+    if (has_failed != had_failed || (!has_failed && reason != ClaimReason::refresh))
+        out_.emit(now, claim_event(router, reason, ended.end));
+    claim.run.reset();
+    claim.ended = now;
+    claim.error = has_failed ? "the program " + to_string(ended.end) : "";
+    if (has_failed && !claim.needed) claim.needed = reason;
+    const bool has_settled = !claim.needed && !claim.needs_confirmation;
+    claim.pause = has_settled ? Duration{} : std::clamp(2 * claim.pause, kMinClaimPause, kMaxClaimPause);
+}
+
+void Claims::begin(Claim& claim) {
+    const auto reason = claim.needed.value_or(claim.needs_confirmation ? ClaimReason::confirm : ClaimReason::refresh);
+    if (!claim.needed) claim.needs_confirmation = false;
+    claim.needed.reset();
+    claim.run = Run{ClaimId{++runs_}, reason, claim.command};
+    claim.run->command.environment.push_back("LVSD_REASON=" + claim_word(reason));
+}
+
+void Claims::derive(Time now) {
+    auto before = std::exchange(claims_, {});
+    if (out_.desired().routers.generation == 0) return;  // the roles may be those of the warden, and out of date
+    ClaimRuns runs;
+    std::uint32_t claimed = 0;
+    for (const auto& router : engine_.config().routers) {
+        if (router.claim.empty() || !engine_.is_master(router.name, claiming_family(router))) continue;
+        claims_.insert(before.extract(router.name));
+        auto& claim = claims_[router.name];
+        auto command = claim_command(router, engine_.config());
+        if (command != claim.command && !claim.needed) claim.needed = ClaimReason::master;
+        claim.command = std::move(command);
+        claim.refresh = router.claim_refresh;
+        if (has_come(claim.next_run(), now)) begin(claim);
+        if (claim.run) runs.emplace(claim.run->id, claim.run->command);
+        if (claim.ended != Time{} && claim.error.empty()) ++claimed;
+    }
+    own_.claims.set(std::move(runs));
+    own_.claimed.set(claimed);
+}
+
+Deadline Claims::deadline() const {
+    Deadline due;
+    for (const auto& [router, claim] : claims_)
+        due = earliest({due, claim.next_run()});
+    return due;
+}
+
+void Claims::describe(Readings& readings) const {
+    for (const auto& [router, claim] : claims_)
+        if (!claim.error.empty()) readings.problems.push_back({status::Cause::claim, claim.error, router});
+}
+
+}  // namespace lvs::director

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The `claim` programs of the virtual routers. A provider sends a floating address to the director that has asked last, so
+// the master must be the last one to ask. Pure. Owner: the director.
+//
+// - Only a master runs its program, and only one at a time. The program is killed when the role ends.
+// - Only a success that began after the last sign of another master counts.
+// - The provider may still work on a request of that other master. So one more run follows, a timeout later.
+// - A director can take the address and die unheard. `claim_refresh` repairs that.
+// - A new lvsd does not know what the warden has heard, so it claims again.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "lvsd/director/running_config.hpp"
+
+namespace lvs::director {
+
+enum class ClaimReason : std::uint8_t { master, other_master, confirm, refresh };
+
+class Claims final : public Part {
+public:
+    Claims(RunningConfig& config, Output& out, DesiredClaims& own) : engine_(config.engine()), out_(out), own_(own) {}
+
+    void on_event(const vrrp::Event& event);
+    void on_partners(const heartbeat::Partners& partners);
+    void on_end(Time now, const ClaimEnded& ended);
+    void derive(Time now);  // Desired::claims and Desired::claimed
+
+    [[nodiscard]] Deadline deadline() const override;
+    void describe(Readings& readings) const override;
+    [[nodiscard]] std::uint64_t generation() const override { return own_.claimed.generation; }
+
+private:
+    struct Run {
+        ClaimId id{};
+        ClaimReason reason{};
+        runner::Command command;
+    };
+    struct Claim {
+        runner::Command command{};  // without LVSD_REASON
+        Duration refresh{};
+        std::optional<ClaimReason> needed = ClaimReason::master;  // by facts that no run has covered
+        bool needs_confirmation = true;
+        std::optional<Run> run{};
+        Time ended{};         // the last run
+        Duration pause{};     // after it; it doubles until the claim has settled, because providers limit the rate
+        std::string error{};  // why the last run failed; empty: it did not
+
+        void on_contest();
+        [[nodiscard]] Deadline next_run() const;
+    };
+    void begin(Claim& claim);
+
+    const engine::Engine& engine_;
+    Output& out_;
+    DesiredClaims& own_;
+    std::map<std::string, Claim> claims_;  // by router; only masters have one
+    std::set<std::string> absent_;         // directors that the cluster link has lost
+    std::uint64_t runs_ = 0;
+};
+
+}  // namespace lvs::director

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Sends the ARP requests and neighbor solicitations of Neighbors. It has sockets only while a network is cut.
+// Thread: the loop.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+
+#include "lvsd/base/io/asio.hpp"
+#include "lvsd/director/desired.hpp"
+#include "lvsd/failover/routers/neighbors.hpp"
+#include "vrrp/io/arp_probe.hpp"
+
+namespace lvs::director {
+
+// Opens an ICMPv6 socket that receives the neighbor advertisements of one interface. It is not open on a machine without IPv6.
+[[nodiscard]] Fd open_neighbor_discovery(unsigned interface);
+
+class NeighborProber {
+public:
+    NeighborProber(asio::io_context& loop, std::function<void(Input)> handle)
+        : handle_(std::move(handle)), timer_(loop) {}
+    void reconcile(const NeighborProbes& probes);
+
+private:
+    struct Interface {
+        Neighbors neighbors;
+        unsigned index = 0;
+        Fd icmp;  // for IPv6
+    };
+    void run_round();
+    void receive_arp();
+
+    std::function<void(Input)> handle_;
+    asio::steady_timer timer_;
+    NeighborProbes probes_;
+    std::map<std::string, Interface> interfaces_;
+    vrrp::ArpProbeSocket arp_;
+};
+
+}  // namespace lvs::director

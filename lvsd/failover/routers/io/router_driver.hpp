@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The driver of the virtual routers. It owns the VRRP thread, gives it the results of the trackers that it cannot see
+// itself, and reports its events. It also finds addresses that another host uses, or that no interface has.
+//
+// Owner: the main loop. Thread: the loop.
+#pragma once
+
+#include "ipvs/io/heartbeat.hpp"
+#include "lvsd/base/io/timer.hpp"
+#include "lvsd/director/driver.hpp"
+#include "lvsd/director/io/callbacks.hpp"
+#include "lvsd/failover/routers/io/conflict_detector.hpp"
+#include "lvsd/failover/routers/io/neighbor_prober.hpp"
+#include "lvsd/failover/routers/io/stale_neighbors.hpp"
+#include "lvsd/failover/warden/io/handoff.hpp"
+#include "lvsd/status/snapshot/snapshot.hpp"
+#include "vrrp/io/io.hpp"
+
+namespace lvs::director {
+
+class RouterDriver final : public DriverOf<RouterEffect> {
+public:
+    // Returns the other directors, as the cluster link knows them now.
+    using ReadMembers = std::function<const std::vector<model::AdvertMember>&()>;
+
+    // `store` has the roles and the former warden, and outlives this object.
+    RouterDriver(asio::io_context& loop, warden::HandoffStore& store, ReadMembers read_members,
+                 const LoopCallbacks& callbacks);
+
+    // Starts the VRRP thread without routers, unless the former warden still runs them. Fails if the thread cannot start.
+    [[nodiscard]] Result<void> start(const model::Config& config);
+
+    void reconcile(const Desired& desired) override;
+    void perform(RouterEffect effect, const Desired& desired) override;
+    void stop(const Desired& desired) override;
+
+    // Looks for addresses of services that no interface has. Call it every second.
+    void poll();
+
+    // Lets our kernel module send the adverts for at most `lease` while lvsd is away, if that module is loaded.
+    void detect_module(Duration lease) { heartbeat_.detect(lease); }
+
+    void close() { conflicts_.stop(); }
+
+    [[nodiscard]] bool routers_run() const { return vrrp_.has_value(); }
+
+    // Returns the state of all routers, or nothing if the VRRP thread has not started. It waits for that thread.
+    [[nodiscard]] std::optional<vrrp::Snapshot> read_routers() const;
+
+    void add_problems(status::Problems& problems) const;
+    void add_readings(Readings& readings) const { readings.unassigned_address = &unassigned_; }
+
+private:
+    [[nodiscard]] Result<void> start_thread();
+    void configure(const model::Config& config);
+    void reconcile_serving(const Desired& desired);
+    void reconcile_routers(const RouterSettings& settings, const TrackerResults& results);
+    [[nodiscard]] Result<void> apply(const RouterSettings& settings, const TrackerResults& results);
+    void set_tracker_results(const RouterSettings& settings, const TrackerResults& results);
+    void set_grants(const std::optional<model::Grants>& grants);
+    void set_vetoes(const std::map<std::string, vrrp::Veto>& vetoes);
+    void set_members(const std::vector<model::AdvertMember>& members);
+    void command(const RouterCommand& command);
+    void send_garp(const std::string& router);
+
+    void watch_events();
+    void check_for_lost_events();
+    void read_roles();
+    void read_situations();
+    void read_grant_request();
+
+    warden::HandoffStore& store_;
+    ReadMembers read_members_;
+    LoopCallbacks callbacks_;
+    Applied applied_;
+
+    ipvs::Heartbeat heartbeat_;
+    std::optional<vrrp::VrrpService> vrrp_;
+    FdWatch events_;
+    std::uint64_t events_lost_ = 0;
+    Result<void> last_apply_;
+
+    std::optional<model::Grants> grants_;       // kept for a thread that starts later
+    std::vector<model::AdvertMember> members_;  // as the thread has got them
+    std::map<std::string, bool> was_good_;      // by tracker, as its last event said
+    bool has_witness_ = false;
+    bool reads_situations_ = false;  // from the first vetoes for these routers on
+
+    StaleNeighbors neighbors_;
+    ConflictDetector conflicts_;
+    NeighborProber prober_;
+    preflight::UnassignedAddresses unassigned_;
+};
+
+}  // namespace lvs::director

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Ends the connections of lvsd-proxy when their virtual address goes to another director (lvsd/proxy/move.hpp).
+//
+//   a planned move ─► draining ─► resetting ─► drained ─► gone ◄─ an unplanned loss
+//
+// The first two stages end with the last connection, or after a fixed time. So nothing can hold a move up for long.
+// Pure. Owner: VirtualRouters.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+
+#include "lvsd/director/output.hpp"
+#include "lvsd/proxy/move.hpp"
+
+namespace lvs::director {
+
+class Moves {
+public:
+    using Names = std::set<std::string>;  // virtual routers
+    static constexpr Duration kResetTime = std::chrono::milliseconds(300);
+
+    Moves(const engine::Engine& engine, Output& out, DesiredRouters& own) : engine_(engine), out_(out), own_(own) {}
+
+    void on_master(const std::string& router, Family family);
+    void on_loss(Time now, const std::string& router, Family family);
+    // `leaving`: the routers that wait to give up their addresses. The drain of any other one is called off.
+    void update(Time now, const Names& leaving, const proxy::OpenConnections& open);
+    // Also true for a backup, and for a router on whose addresses lvsd-proxy does not listen.
+    [[nodiscard]] bool are_drained(const Names& routers) const;
+    [[nodiscard]] Deadline deadline() const;
+    [[nodiscard]] std::uint64_t generation() const { return moves_.generation; }
+
+private:
+    enum class Stage : std::uint8_t { draining, resetting, drained, gone };
+    struct Move {
+        std::string router;
+        std::set<std::uint16_t> ports{};
+        Stage stage = Stage::draining;
+        Time until = Time::max();  // the stage ends then
+        friend bool operator==(const Move&, const Move&) = default;
+    };
+    using ByAddress = std::map<IpAddress, Move>;
+
+    [[nodiscard]] ByAddress proxied_addresses(const Names& routers) const;
+    [[nodiscard]] ByAddress held_addresses(const Names& routers) const;
+    void advance(Time now, const IpAddress& address, Move& move, const proxy::OpenConnections& open);
+
+    const engine::Engine& engine_;
+    Output& out_;
+    DesiredRouters& own_;
+    Versioned<ByAddress> moves_;
+};
+
+}  // namespace lvs::director

@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/failover/routers/router_groups.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "lvsd/balancing/engine/convert.hpp"
+#include "lvsd/base/hash.hpp"
+#include "lvsd/cluster/heartbeat/heartbeat.hpp"
+#include "vrrp/vrrp.hpp"
+
+namespace lvs::director {
+namespace {
+
+constexpr Duration kShortestLag = std::chrono::seconds(2);
+
+RouterGroup::Election election_in(const model::VirtualRouter& router, Family family) {
+    std::optional<IpAddress> lowest;
+    for (const auto* list : {&router.addresses, &router.excluded})
+        for (const auto& each : *list)
+            if (each.address.family() == family) lowest = std::min(each.address, lowest.value_or(each.address));
+    int best = router.priority.value();
+    for (const auto& track : router.track)
+        if (best != vrrp::kOwner && track.weight > 0) best = std::min<int>(best + track.weight, vrrp::kOwner - 1);
+    const auto vrid = static_cast<std::uint8_t>(router.vrid.value());
+    return {vrid,          heartbeat::router_id(vrid, lowest.value_or(IpAddress())),
+            router.name,   router.interface,
+            family,        best,
+            router.preempt};
+}
+
+std::vector<RouterGroup::Pool> group_pools_of(const model::VirtualService& service) {
+    const auto key = ipvs::to_string(std::ranges::min(engine::service_keys(service)));
+    if (service.runs_on(model::Planes::layer4)) return {{hash_of(key), service.name, 0}};
+
+    std::vector<RouterGroup::Pool> pools;
+    for (std::size_t i = 0; i < service.pools.size(); ++i)
+        pools.push_back({hash_of(key + " " + service.pools[i].name), service.name, i});
+    return pools;
+}
+
+model::Health health_in_pool(const engine::ServerStatus& server, std::size_t pool) {
+    using engine::ServerState;
+    if (server.is_sorry || server.deposed_by || server.role == engine::Role::other) return model::Health::down;
+    if (server.is_last_resort && !server.overrides.admin) return model::Health::up;
+    if (server.state == ServerState::starting) return model::Health::unknown;
+    if (server.state != ServerState::up && server.state != ServerState::standby) return model::Health::down;
+    const auto fault = server.failed_pools.find(pool);
+    return fault == server.failed_pools.end() ? model::Health::up : fault->second.health;
+}
+
+// Failed clients make the master check at once, so a backup can be a whole series of runs behind.
+Duration lag_of(const engine::ServerStatus& server, const engine::Engine& engine) {
+    auto out = kShortestLag;
+    for (const auto id : server.checks)
+        if (const auto* wanted = engine.check(id)) {
+            const auto& check = wanted->check;
+            const auto run = std::max(check.interval, check.timeout) + check.jitter;
+            out = std::max(out, run * std::max(check.rise, check.fall) + check.timeout);
+        }
+    return out;
+}
+
+// The health of its best server. The lag counts only if that is down.
+std::pair<model::Health, Duration> judge_pool(const RouterGroup::Pool& pool, const engine::Engine& engine) {
+    const auto* service = engine.service(pool.service);
+    if (service == nullptr) return {model::Health::unknown, {}};
+    const auto* members =
+        pool.position < service->pool_servers.size() ? &service->pool_servers[pool.position] : nullptr;
+    auto best = model::Health::down;
+    auto lag = kShortestLag;
+    for (std::size_t i = 0; i < (members != nullptr ? members->size() : service->servers.size()); ++i) {
+        const auto& server = service->servers[members != nullptr ? (*members)[i] : i];
+        const auto health = health_in_pool(server, pool.position);
+        if (health == model::Health::up) return {health, {}};
+        if (health == model::Health::unknown) best = health;
+        lag = std::max(lag, lag_of(server, engine));
+    }
+    return {best, lag};
+}
+
+}  // namespace
+
+ServiceRouters::ServiceRouters(const model::Config& config) {
+    for (const auto& router : config.routers) {
+        all_.push_back(router.name);
+        for (const auto* list : {&router.addresses, &router.excluded})
+            for (const auto& each : *list)
+                by_address_[each.address].insert(router.name);
+    }
+}
+
+std::vector<std::string> ServiceRouters::of(const model::VirtualService& service) const {
+    if (service.active == model::Active::master) return {service.router};
+
+    std::set<std::string> holders;
+    for (const auto& each : addresses_of(service)) {
+        const auto found = by_address_.find(each.address);
+        if (found != by_address_.end()) holders.insert(found->second.begin(), found->second.end());
+    }
+
+    // If no router has an address of the service, as with a firewall mark, any router may bring its clients.
+    if (holders.empty() && service.announce == model::Announce::never) return all_;
+    return {holders.begin(), holders.end()};
+}
+
+std::vector<RouterGroup> router_groups_of(const model::Config& config) {
+    std::vector<RouterGroup> out(config.sync_groups.size());
+    std::map<std::string, std::size_t> places;  // by router
+    for (std::size_t i = 0; i < out.size(); ++i)
+        for (const auto& name : config.sync_groups[i].routers)
+            places[name] = i;
+    for (const auto& router : config.routers) {
+        if (places.try_emplace(router.name, out.size()).second) out.emplace_back();
+        for (const auto family : {Family::ipv4, Family::ipv6})
+            if (has_election(router, family)) out[places[router.name]].elections.push_back(election_in(router, family));
+    }
+    const ServiceRouters routers(config);
+    for (const auto& service : config.services) {
+        const auto pools = group_pools_of(service);
+        std::set<std::size_t> groups;
+        for (const auto& name : routers.of(service))
+            if (const auto place = places.find(name); place != places.end()) groups.insert(place->second);
+        for (const auto group : groups)
+            std::ranges::copy(pools, std::back_inserter(out[group].pools));
+    }
+    std::erase_if(out, [](const RouterGroup& group) { return group.elections.empty(); });
+    std::multiset<std::uint64_t> ids;
+    for (auto& group : out) {
+        std::ranges::sort(group.elections, {}, [](const auto& each) { return std::pair(each.vrid, each.id); });
+        std::ranges::sort(group.pools, {}, &RouterGroup::Pool::id);
+        ids.insert(group.first().id);
+    }
+    std::erase_if(out, [&ids](const RouterGroup& group) {
+        return ids.count(group.first().id) > 1 ||
+               std::ranges::count(group.elections, int{vrrp::kOwner}, &RouterGroup::Election::best_priority) != 0;
+    });
+    return out;
+}
+
+PoolHealth pool_health_of(const RouterGroup& group, const engine::Engine& engine) {
+    PoolHealth out{.pools = 1};
+    for (std::size_t i = 0; i < group.pools.size(); ++i) {
+        out.pools = mixed(out.pools + group.pools[i].id) | 1U;
+        const auto [health, lag] = judge_pool(group.pools[i], engine);
+        if (health == model::Health::unknown) return {};
+        if (health == model::Health::up) continue;
+        const auto byte = i / 8 % heartbeat::kMaxUnserved;
+        if (out.unserved.size() <= byte) out.unserved.resize(byte + 1);
+        out.unserved[byte] = static_cast<char>(out.unserved[byte] | 1 << i % 8);
+        out.lags[i] = lag;
+    }
+    return out;
+}
+
+bool is_unserved(const std::string& unserved, std::size_t pool) {
+    const auto byte = pool / 8 % heartbeat::kMaxUnserved;
+    return byte < unserved.size() && (unserved[byte] & 1 << pool % 8) != 0;
+}
+
+}  // namespace lvs::director

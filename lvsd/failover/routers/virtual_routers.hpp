@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The virtual routers: their configuration, their roles, and the operator's holds and failovers. Pure. Owner: the director.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "lvsd/director/running_config.hpp"
+#include "lvsd/failover/routers/mastership.hpp"
+#include "lvsd/failover/routers/moves.hpp"
+
+namespace lvs::director {
+
+class VirtualRouters final : public Part {
+public:
+    VirtualRouters(RunningConfig& config, cluster::Replica& replica, Mastership& mastership, HandoffWriter& handoff,
+                   Output& out, DesiredRouters& own)
+        : config_(config), replica_(replica), mastership_(mastership), handoff_(handoff), out_(out), own_(own) {}
+
+    void on_event(Time now, const vrrp::Event& event);
+    void on_role(Time now, const RoleRead& role);
+    void on_sent(ConnectionsSent sent) { sent_.push_back(std::move(sent)); }
+    void on_phase(Time now, Phase phase) override;
+    void run(Time now, const Call& call, const dbus::OverrideRouter& command);
+    void finish_failovers(Time now, const Observed& observed);
+    // Drains the routers that are about to give up their role, and then carries out their commands and yields.
+    void update_moves(Time now, const Observed& observed, bool is_stopping);
+    [[nodiscard]] bool are_all_drained() const;
+    void derive(const Versioned<bool>& is_stale);  // as in ClusterAgent
+    void record_transitions();
+
+    [[nodiscard]] Deadline deadline() const override { return moves_.deadline(); }
+    [[nodiscard]] std::uint64_t generation() const override { return moves_.generation(); }
+    void describe(Readings& readings) const override;
+
+private:
+    struct Waiting {
+        RequestId id{};
+        dbus::OverrideRouter command;
+        std::string user;
+    };
+    void on_loss(Time now, const vrrp::Event& event);
+    void steer_drained(Time now, const Observed& observed);
+    void steer(Time now, const Waiting& request, const Observed& observed);
+    void record_holds();
+
+    RunningConfig& config_;
+    cluster::Replica& replica_;
+    Mastership& mastership_;
+    HandoffWriter& handoff_;
+    Output& out_;
+    DesiredRouters& own_;
+    engine::Engine& engine_ = config_.engine();
+    const Desired& desired_ = out_.desired();
+
+    Versioned<RoleRead> last_role_;
+    std::map<RequestId, Waiting> sending_;  // the failovers that wait for SendConnections
+    std::vector<ConnectionsSent> sent_;
+    std::deque<Waiting> waiting_;  // in order, so that a release does not overtake a hold
+    Moves::Names lost_;            // since they were master, their group has lost its role for more than a moment
+    Moves moves_{engine_, out_, own_};
+    LastSeen holds_, notified_, masters_, routers_;  // the sources of each
+};
+
+}  // namespace lvs::director

@@ -1,0 +1,273 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/failover/witness/witness_agent.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <algorithm>
+#include <utility>
+
+#include "lvsd/base/messages.hpp"
+
+namespace lvs::director {
+namespace {
+
+constexpr Duration kSessionClosing = std::chrono::milliseconds(200);
+constexpr Duration kLongestFailover = std::chrono::seconds(3);  // from the end of the election to the grant
+
+HostNames::Wanted host_names_of(const std::optional<model::Witness>& settings) {
+    HostNames::Wanted names;
+    if (!settings) return names;
+
+    for (const auto& url : settings->etcd) {
+        const auto host = model::parse_etcd_url(url).value_or(model::EtcdUrl{}).host;
+        if (host.empty() || IpAddress::parse(host)) continue;
+        for (const auto family : {Family::ipv4, Family::ipv6})
+            names.emplace(model::HostKey{host, family}, model::Resolve::follow);
+    }
+    return names;
+}
+
+std::string first_of(const std::vector<IpAddress>& addresses) {
+    const auto first = to_string(addresses.front());
+    return addresses.size() == 1 ? first : fmt::format("{} and {} more", first, addresses.size() - 1);
+}
+
+}  // namespace
+
+// ---- inputs -----------------------------------------------------------------------------------------------
+
+void WitnessAgent::on_grant_request(Time now, model::GrantRequest demand) {
+    if (!settings()) return;
+    ++inputs_;
+    if (arbiter_) return arbiter_->on_grant_request(now, std::move(demand));
+    arbiter_.emplace(now, replica_.id(), demand);
+    begun_ = now;
+}
+
+void WitnessAgent::on_partners(const heartbeat::Partners& partners) {
+    const auto is_master = [](const auto& entry) { return entry.second.is_master; };
+    const auto before = std::exchange(partners_, {});
+    for (const auto& partner : partners.list)
+        partners_[partner.id] = {partner.name, !partner.working.empty(),
+                                 std::ranges::any_of(partner.stances, is_master)};
+    if (partners_ != before) ++inputs_;
+}
+
+void WitnessAgent::on_ballot(Time now, const heartbeat::Ballot& ballot) {
+    if (!arbiter_) return;
+    ++inputs_;
+    last_ballots_[ballot.director] = now;
+    arbiter_->on_ballot(now, ballot, effects_);
+}
+
+void WitnessAgent::on_answer(const witness::Answer& answer) {
+    if (!arbiter_) return;
+    ++inputs_;
+    arbiter_->on_answer(answer);
+}
+
+void WitnessAgent::run(Time now, const Call& call, const dbus::Takeover& command) {
+    if (!arbiter_)
+        return out_.refuse(call.id, ErrorName::refused, "there is no witness, so a backup takes over by itself");
+    const auto addresses = unserved(now, {});
+    if (addresses.empty())
+        return out_.refuse(call.id, ErrorName::refused,
+                           "this director waits for no address that nobody serves; lvsctl routers shows the masters, "
+                           "and lvsctl switchover moves them");
+    if (!command.force)
+        return out_.refuse(call.id, ErrorName::guarded,
+                           fmt::format("another director may still have {}; make sure that the others are switched "
+                                       "off, and then add --force",
+                                       first_of(addresses)));
+    out_.emit(now, events::daemon_event(ev::override_changed, Level::notice, "this director: takeover",
+                                        {{"override", "takeover"}}));
+    handoff_.set(&Handoff::is_forced, true);
+    ++inputs_;
+    out_.add(Reply{call.id, {R"({"action":"takeover"})"}});
+}
+
+// ---- the step ---------------------------------------------------------------------------------------------
+
+Deadline WitnessAgent::deadline() const {
+    if (!arbiter_) return names_.deadline();
+    return updated_.is_behind(inputs_ + config_.reloads())
+               ? kAtOnce
+               : earliest({arbiter_->deadline(), next_expiry_, names_.deadline()});
+}
+
+// A name often lacks one family, and that is no fault. lvsd-witness reports a name that has no address at all.
+void WitnessAgent::on_resolved(Time now, const Resolved& resolved) {
+    std::vector<events::Event> unreported;
+    names_.on_answer(now, resolved.key, resolved.answer, unreported);
+}
+
+void WitnessAgent::update_names(Time now) {
+    if (named_.catch_up(config_.reloads())) {
+        const auto wanted = host_names_of(settings());
+        names_.configure(wanted);
+        for (const auto& [key, resolve] : wanted)
+            out_.add(LookUp{key});
+    }
+    for (auto& key : names_.take_due(now))
+        out_.add(LookUp{key});
+
+    constexpr std::size_t kMaxAddresses = 16;  // for each family
+    witness::HostAddresses hosts;
+    for (const auto& [key, records] : names_.known())
+        for (const auto& record : records | std::views::take(kMaxAddresses))
+            hosts[key.name].insert(record.address);
+    own_.witness_hosts.set(std::move(hosts));
+    handoff_.set(&Handoff::witness_hosts, names_.known());
+}
+
+void WitnessAgent::update(Time now) {
+    if (config_.reloads() == 0) return;
+    update_names(now);
+
+    if (arbiter_ && !has_come(deadline(), now)) return;
+    updated_.catch_up(inputs_ + config_.reloads());
+    configure(now);
+    if (arbiter_) arbiter_->update(now, effects_);
+    auto [ballots, request] = std::exchange(effects_, {});
+    for (auto& ballot : ballots)
+        out_.add(std::move(ballot));
+    if (request && replica_.is_clone())  // it could take the lease from the original's partner
+        on_answer({request->serial, std::unexpected("a clone does not use the witness")});
+    else if (request)
+        out_.add(*std::move(request));
+    find_expiring(now);
+    own_.grants.set(arbiter_ ? std::optional(arbiter_->grants()) : std::nullopt);
+    own_.can_get_grants.set(!arbiter_ || handoff_->is_forced || why_no_lease(now).empty() ||
+                            why_no_promise(now).empty());
+    show(now);
+}
+
+void WitnessAgent::configure(Time now) {
+    if (!settings()) {
+        arbiter_.reset();
+        handoff_.set(&Handoff::is_forced, false);
+    }
+    if (!arbiter_) return;
+    std::set<cluster::DirectorId> ids;
+    for (const auto& [id, other] : others())
+        ids.insert(id);
+    arbiter_->set_directors(std::move(ids));
+    arbiter_->configure(now, replica_.name(), settings()->ttl);
+    // The operator's word is about one outage.
+    const auto reasons = arbiter_->reasons(now);
+    const bool has_nothing_to_serve = arbiter_->grants().ends.empty() && unserved(now, {}).empty();
+    if (reasons.lease || reasons.promise || has_nothing_to_serve) handoff_.set(&Handoff::is_forced, false);
+    arbiter_->set_forced(handoff_->is_forced);
+}
+
+// It compares with the former grants, too, because lvsd may have slept through their end.
+void WitnessAgent::find_expiring(Time now) {
+    next_expiry_.reset();
+    if (!arbiter_) return expiring_.clear();
+    const auto& grants = arbiter_->grants();
+    witness::Addresses ending;
+    if (const auto& former = own_.grants.value)
+        for (const auto& [address, end] : former->ends)
+            if (std::max(end, grants.end_of(address)) <= now + kSessionClosing) ending.insert(address);
+    if (!ending.empty()) expired_ = now;
+    std::erase_if(expiring_, [&](const IpAddress& address) {
+        return grants.ends.contains(address) || now >= expired_ + witness::kRenewal;
+    });
+    expiring_.merge(ending);
+    for (const auto& [address, end] : grants.ends)
+        next_expiry_ = earliest({next_expiry_, if_after(now, end - kSessionClosing), end});
+}
+
+// ---- facts ------------------------------------------------------------------------------------------------
+
+std::map<cluster::DirectorId, WitnessAgent::Other> WitnessAgent::others() const {
+    auto out = partners_;
+    for (const auto& member : replica_.members())
+        out.try_emplace(member.id, Other{member.name});
+    out.erase(replica_.id());
+    return out;
+}
+
+std::string WitnessAgent::why_no_promise(Time now) const {
+    const auto all = others();
+    std::vector<std::string> silent;
+    for (const auto& [id, other] : all) {
+        // A master that claims nothing has no witness in its configuration, so it promises nothing either.
+        const bool votes = last_ballots_.contains(id) && now < last_ballots_.at(id) + witness::kRecent;
+        if (!other.answers || (other.is_master && !votes)) silent.push_back(other.name);
+    }
+    if (all.empty()) return "this director knows no other member";
+    return silent.empty() ? "" : fmt::format("no answer from {}", fmt::join(silent, ", "));
+}
+
+std::string WitnessAgent::why_no_lease(Time now) const {
+    const auto& lease = arbiter_->lease();
+    if (now >= std::max(begun_, lease.answered()) + witness::kRecent)
+        return lease.failure().empty() ? "etcd answers too slowly" : lease.failure();
+    if (lease.is_etcd_full()) return "etcd is full (alarm NOSPACE); compact and defragment it, then disarm the alarm";
+    if (lease.is_read_only()) return "lvsd's user in etcd may only read; grant its role `readwrite` for the prefix";
+    return {};
+}
+
+std::vector<IpAddress> WitnessAgent::unserved(Time now, Duration at_least) const {
+    std::vector<IpAddress> out;
+    for (const auto& [address, since] : arbiter_->waiting())
+        if (now >= since + at_least && !arbiter_->is_served_elsewhere(now, address)) out.push_back(address);
+    return out;
+}
+
+// ---- the status -------------------------------------------------------------------------------------------
+
+status::Problems WitnessAgent::find_problems(Time now) const {
+    using status::Cause;
+    status::Problems out;
+    const auto no_lease = why_no_lease(now);
+    const auto addresses = unserved(now, kLongestFailover);
+    if (!addresses.empty() && !no_lease.empty() && !handoff_->is_forced) {
+        const auto no_promise = why_no_promise(now);
+        const auto detail = fmt::format("{}; witness: {}", no_promise.empty() ? "no promise" : no_promise, no_lease);
+        out.push_back({Cause::no_lease, detail, first_of(addresses)});
+    }
+    if (handoff_->is_forced) out.push_back({Cause::takeover_forced});
+    add_error(out, Cause::witness_failed, no_lease);
+    if (replica_.key().empty()) out.push_back({Cause::witness_without_key});
+    if (!no_lease.empty()) return out;
+    // During a move, and for a ttl after a failure, a member's key may still have the address.
+    const auto members = others();
+    for (const auto& address : arbiter_->demanded()) {
+        const auto* holder = arbiter_->lease().holder_of(address);
+        const auto waiting = arbiter_->waiting().find(address);
+        const bool is_stuck = waiting != arbiter_->waiting().end() && now > waiting->second + 2 * settings()->ttl;
+        if (holder == nullptr || (members.contains(holder->director) && !is_stuck)) continue;
+        out.push_back({Cause::leased_elsewhere, holder->name, to_string(address)});
+        break;
+    }
+    return out;
+}
+
+void WitnessAgent::show(Time now) {
+    auto problems = arbiter_ ? find_problems(now) : status::Problems();
+    for (const auto& problem : problems) {
+        if (std::ranges::count(problems_.value, problem.cause, &status::Problem::cause) != 0) continue;
+        const auto alert = alert_of(problem, {});
+        out_.emit(now, events::daemon_event(ev::vrrp_problem, Level::warning, alert.summary + ": " + alert.detail));
+    }
+    if (arbiter_ && problems.empty() && !problems_.value.empty())
+        out_.emit(now, events::daemon_event(ev::vrrp_problem, Level::notice, "the witness works again"));
+    problems_.set(std::move(problems));
+    if (!arbiter_) return shown_.set({});
+    const auto reasons = arbiter_->reasons(now);
+    const auto answered = arbiter_->lease().answered();
+    shown_.set({.configured = true,
+                .reachable = answered != Time{} && now < answered + witness::kRecent,
+                .lease = reasons.lease,
+                .promise = reasons.promise,
+                .forced = handoff_->is_forced});
+}
+
+void WitnessAgent::describe(Readings& readings) const {
+    readings.problems.insert(readings.problems.end(), problems_.value.begin(), problems_.value.end());
+    readings.cluster.witness = shown_.value;
+}
+
+}  // namespace lvs::director

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Runs the witness::Arbiter while the configuration has [cluster.witness], and explains its state. Pure. Owner: the director.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+
+#include "lvsd/director/running_config.hpp"
+#include "lvsd/failover/witness/witness.hpp"
+
+namespace lvs::director {
+
+class WitnessAgent final : public Part {
+public:
+    WitnessAgent(RunningConfig& config, const cluster::Replica& replica, HandoffWriter& handoff, Output& out,
+                 DesiredWitness& own)
+        : config_(config), replica_(replica), handoff_(handoff), out_(out), own_(own) {}
+
+    void on_grant_request(Time now, model::GrantRequest demand);
+    void on_partners(const heartbeat::Partners& partners);
+    void on_ballot(Time now, const heartbeat::Ballot& ballot);
+    void on_answer(const witness::Answer& answer);
+    void on_resolved(Time now, const Resolved& resolved);
+    void run(Time now, const Call& call, const dbus::Takeover& command);
+    void update(Time now);
+
+    // The addresses whose grants are about to end, or just have. A reset of their sessions needs the address.
+    [[nodiscard]] const witness::Addresses& expiring() const { return expiring_; }
+
+    [[nodiscard]] Deadline deadline() const override;
+    void describe(Readings& readings) const override;
+    [[nodiscard]] std::uint64_t generation() const override {
+        return problems_.generation + shown_.generation + own_.can_get_grants.generation;
+    }
+
+private:
+    struct Other {
+        std::string name;
+        bool answers = false;  // on the cluster link
+        bool is_master = false;
+        friend bool operator==(const Other&, const Other&) = default;
+    };
+    [[nodiscard]] const std::optional<model::Witness>& settings() const {
+        return config_.engine().config().cluster.witness;
+    }
+    [[nodiscard]] std::map<cluster::DirectorId, Other> others() const;
+    [[nodiscard]] std::string why_no_promise(Time now) const;  // empty: all directors would give one
+    [[nodiscard]] std::string why_no_lease(Time now) const;    // empty: etcd answers
+    [[nodiscard]] std::vector<IpAddress> unserved(Time now, Duration at_least) const;
+    void configure(Time now);
+    void update_names(Time now);
+    void find_expiring(Time now);
+    [[nodiscard]] status::Problems find_problems(Time now) const;
+    void show(Time now);
+
+    RunningConfig& config_;
+    const cluster::Replica& replica_;
+    HandoffWriter& handoff_;
+    Output& out_;
+    DesiredWitness& own_;
+
+    HostNames names_{handoff_->witness_hosts};
+    LastSeen named_;  // the reloads
+    std::optional<witness::Arbiter> arbiter_;
+    Time begun_{};
+    witness::Effects effects_;
+    std::map<cluster::DirectorId, Other> partners_;
+    std::map<cluster::DirectorId, Time> last_ballots_;
+    std::uint64_t inputs_ = 0;
+    LastSeen updated_;
+    witness::Addresses expiring_;
+    Time expired_{};  // when the last one was found
+    Deadline next_expiry_;
+    Versioned<status::Problems> problems_;
+    Versioned<status::Witness> shown_;
+};
+
+}  // namespace lvs::director

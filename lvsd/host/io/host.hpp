@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Reads the facts of this machine that the kernel does not report by itself.
+#pragma once
+
+#include <sys/types.h>
+#include <functional>
+#include <vector>
+
+#include "ipvs/io/sysctls.hpp"
+#include "lvsd/director/input.hpp"
+
+namespace lvs::director {
+
+// Never loads the module, but keeps net.ipv4.tcp_early_demux at 0 if a service may use late binding. `has_entries`: the
+// engine uses late binding now. Returns true if the proxy's workers need new sockets.
+bool read_host(HostFacts& facts, const model::Config& config, bool has_entries, ipvs::Sysctls& sysctls);
+
+}  // namespace lvs::director

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The services that ProxyWriter wants lvsd-proxy to serve, and the effects that ProxyDriver performs.
+#pragma once
+
+#include <variant>
+#include "lvsd/director/input.hpp"
+#include "lvsd/director/versioned.hpp"
+
+namespace lvs::director {
+
+struct DesiredProxy {
+    Versioned<std::vector<proxy::Service>> proxy;  // Outbox::pools has its changes within a generation
+};
+
+// Kills the lvsd-proxy processes of a former lvsd that share no memory with this one.
+struct KillOrphanedProxies {};
+
+// Tries a request on a copy of one service of Desired::proxy. RequestTraced answers.
+struct TraceProxy {
+    RequestId id{};
+    dbus::TraceRequest request;
+};
+
+using ProxyEffect = std::variant<proxy::PoolChanges, KillOrphanedProxies, TraceProxy>;
+
+}  // namespace lvs::director

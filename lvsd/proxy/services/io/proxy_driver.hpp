@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The driver of lvsd-proxy: its workers, and the workers that former lvsd have left.
+//
+// Owner: the main loop. Thread: the loop.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "lvsd/director/driver.hpp"
+#include "lvsd/director/io/callbacks.hpp"
+#include "lvsd/director/io/run.hpp"
+#include "lvsd/proxy/io/manager.hpp"
+#include "lvsd/proxy/services/io/proxy_processes.hpp"
+#include "lvsd/status/problems.hpp"
+
+namespace lvs::director {
+
+class ProxyDriver final : public DriverOf<ProxyEffect> {
+public:
+    // `late` outlives this object.
+    ProxyDriver(asio::io_context& loop, const Options& options, const LateBinding& late,
+                const LoopCallbacks& callbacks);
+    void adopt(std::vector<Fd> listeners, std::vector<Process> former);  // from the handoff
+
+    void reconcile(const Desired& desired) override;
+    void perform(ProxyEffect effect, const Desired& desired) override;
+    void stop(const Desired& desired) override;
+
+    // Does the work that nothing announces, such as listening on a port that has become free. Call it every second.
+    void poll(const Desired& desired);
+
+    void add_problems(status::Problems& out) const;
+    [[nodiscard]] const std::vector<Process>& read_processes() { return processes_.update(manager_.pids()); }
+    [[nodiscard]] bool has_uncounted_former() const { return !manager_.counts_all_of(processes_.former()); }
+    [[nodiscard]] const ProxyTotals& totals() const { return totals_; }
+    [[nodiscard]] proxy::ProxyManager& manager() { return manager_; }
+
+private:
+    void configure(const std::vector<proxy::Service>& services);
+    void on_worker(bool up, const std::string& reason) const;
+    void on_refused(const std::string& service, const Error& why) const;
+
+    LoopCallbacks callbacks_;
+    bool is_stopped_ = false;
+    Applied applied_;
+    proxy::ProxyManager manager_;
+    ProxyTotals totals_;
+    ProxyProcesses processes_;
+};
+
+}  // namespace lvs::director

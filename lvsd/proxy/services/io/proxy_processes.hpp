@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Keeps the list of lvsd-proxy processes for the handoff, so that the next lvsd can find and kill them.
+#pragma once
+
+#include <sys/types.h>
+#include <functional>
+#include "lvsd/director/handoff/handoff.hpp"
+
+namespace lvs::director {
+
+// The lvsd-proxy processes of this lvsd, and those of former ones that still finish their connections.
+class ProxyProcesses {
+public:
+    void restore(std::vector<Process> former) { former_ = std::move(former); }
+    [[nodiscard]] const std::vector<Process>& update(const std::vector<pid_t>& own);  // returns all
+    [[nodiscard]] std::vector<std::uint32_t> former() const;                          // their pids
+    void kill_former(const std::function<bool(std::uint32_t pid)>& should_kill);
+
+private:
+    std::vector<Process> former_, all_;
+    std::vector<pid_t> own_;
+};
+
+}  // namespace lvs::director

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Describes the services that lvsd-proxy serves, with the servers that the engine currently uses.
+#pragma once
+
+#include <array>
+#include <vector>
+
+#include "lvsd/balancing/engine/engine.hpp"
+#include "lvsd/certificates/certificates.hpp"
+#include "lvsd/proxy/service.hpp"
+#include "lvsd/proxy/services/outliers.hpp"
+
+namespace lvs::director {
+
+[[nodiscard]] std::vector<proxy::Service> proxied_services(const engine::Engine& engine,
+                                                           const CertificateFiles& certificates,
+                                                           const Outliers& outliers = {});
+
+// Updates the changed pools in `services`, a result of proxied_services() for the same configuration. The work does not
+// depend on the number of other pools. Absent: more than servers has changed, so make the list anew.
+[[nodiscard]] std::optional<proxy::PoolChanges> update_pools(std::vector<proxy::Service>& services,
+                                                             const std::vector<engine::ChangedPools>& changed,
+                                                             const Outliers& outliers = {});
+
+// Fills in the routes and the traffic of such a service.
+void show_routes(const engine::ServiceStatus& status, const ProxyTotals& total_of, status::Service& out,
+                 const Outliers& outliers = {});
+
+// Whether the kernel can bind connections late.
+struct LateBinding {
+    std::uint16_t extension = 0;          // the netlink family of our module
+    bool is_known = false;                // the module supports late binding
+    std::array<bool, 2> is_forwarding{};  // IPv4 and IPv6
+    bool has_early_demux = false;         // net.ipv4.tcp_early_demux must be 0, and lvsd cannot set it
+
+    [[nodiscard]] engine::LateBindingSupport support(Family family) const;
+    [[nodiscard]] std::optional<status::LateBindingStatus> shown(const engine::ServiceStatus& status) const;
+    friend bool operator==(const LateBinding&, const LateBinding&) = default;
+};
+
+}  // namespace lvs::director

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Derives Desired::proxy and Outbox::pools. A verdict changes only the pools of its server. Pure. Owner: the director.
+#pragma once
+
+#include "lvsd/director/running_config.hpp"
+#include "lvsd/proxy/services/outliers.hpp"
+
+namespace lvs::director {
+
+class ProxyWriter final : public Part {
+public:
+    ProxyWriter(RunningConfig& config, const Tls& tls, const Outliers& outliers, Output& out, DesiredProxy& own)
+        : config_(config), tls_(tls), outliers_(outliers), out_(out), own_(own) {}
+
+    void on_phase(Time now, Phase phase) override;
+    void update();
+
+private:
+    RunningConfig& config_;
+    const Tls& tls_;
+    const Outliers& outliers_;
+    Output& out_;
+    DesiredProxy& own_;
+    engine::Engine& engine_ = config_.engine();
+    LastSeen services_, weights_;
+};
+
+}  // namespace lvs::director

@@ -1,0 +1,490 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/status/snapshot/snapshot.hpp"
+
+#include <fmt/format.h>
+
+#include <cerrno>
+#include <cstdlib>
+#include <map>
+
+#include "lvsd/balancing/health/check_command.hpp"
+#include "lvsd/status/snapshot/failing_services.hpp"
+#include "vrrp/describe.hpp"
+
+namespace lvs::director {
+namespace {
+
+// Converts monotonic times to wall-clock times with a fixed offset.
+struct Wall {
+    std::int64_t offset = 0;  // nanoseconds
+    status::WallTime operator()(Time time) const {
+        return time == Time{} ? status::WallTime{} : status::WallTime(time.time_since_epoch() + Duration(offset));
+    }
+};
+
+status::RouterState router_state(const vrrp::RouterStatus& status) {
+    if (status.waiting != vrrp::Waiting::none) return status::RouterState::fault;
+    switch (status.state) {
+        case vrrp::State::initialize:
+            return status::RouterState::initialize;
+        case vrrp::State::backup:
+            return status::RouterState::backup;
+        case vrrp::State::master:
+            return status::RouterState::master;
+    }
+    return status::RouterState::initialize;
+}
+
+status::RouterFault router_fault(vrrp::Waiting waiting) {
+    switch (waiting) {
+        case vrrp::Waiting::none:
+            return status::RouterFault::none;
+        case vrrp::Waiting::interface:
+            return status::RouterFault::interface;
+        case vrrp::Waiting::link:
+            return status::RouterFault::link;
+        case vrrp::Waiting::address:
+            return status::RouterFault::address;
+        case vrrp::Waiting::virtual_address:
+            return status::RouterFault::virtual_address;
+        case vrrp::Waiting::fault:
+            return status::RouterFault::tracker;
+    }
+    return status::RouterFault::none;
+}
+
+status::NamedCounters discards(const std::array<std::uint64_t, vrrp::kDiscards>& discarded) {
+    status::NamedCounters out;
+    for (std::size_t i = 0; i < vrrp::kDiscards; ++i)
+        if (discarded.at(i) != 0) out.emplace_back(vrrp::to_string(static_cast<vrrp::Discard>(i)), discarded.at(i));
+    std::sort(out.begin(), out.end());
+    return out;
+}
+
+// Empty if all interfaces of the router's addresses and routes work, and take the addresses.
+std::string device_fault(const vrrp::RouterStatus& status) {
+    if (status.refused != vrrp::Refused::none) return "lvsd cannot add a virtual address";
+    if (status.missing_device.empty()) return {};
+    return status.missing_device_exists ? fmt::format("interface {} is down or has no carrier", status.missing_device)
+                                        : "there is no interface " + status.missing_device;
+}
+
+// The reason for a router's state: the thing it waits for (in a fault, with the trackers that are down), or else the
+// cause of its last transition.
+std::string reason(const vrrp::RouterStatus& status) {
+    if (status.waiting == vrrp::Waiting::none) {
+        const auto why = status.since == Time{} ? std::string_view() : vrrp::to_string(status.reason);
+        if (device_fault(status).empty()) return std::string(why);
+        return fmt::format("{}; {}", why, device_fault(status));
+    }
+    std::string out(vrrp::to_string(status.waiting));
+    if (status.waiting != vrrp::Waiting::fault) return out;
+    std::string_view separator = ": ";
+    for (const auto& track : status.tracks) {
+        if (track.weight != 0 || track.health == model::Health::up) continue;
+        out.append(separator).append(track.tracker);
+        separator = ", ";
+    }
+    if (!status.missing_device.empty()) out.append(separator).append(device_fault(status));
+    return out;
+}
+
+// Why a router that became master for lack of adverts has discarded some. Empty: it has not, or is no such master.
+std::vector<std::string> discards_of_lone_master(const vrrp::RouterStatus& status) {
+    std::vector<std::string> out;
+    if (status.waiting != vrrp::Waiting::none || status.reason != vrrp::Reason::master_down || status.other) return out;
+    auto discarded = status.counters.discarded;
+    for (const auto harmless : {vrrp::Discard::not_running, vrrp::Discard::carp})
+        discarded.at(static_cast<std::size_t>(harmless)) = 0;
+    for (const auto& [why, count] : discards(discarded))
+        out.push_back(why);
+    return out;
+}
+
+// The same reason as a sentence.
+std::string explanation(const model::VirtualRouter& router, const vrrp::RouterStatus& status,
+                        const std::vector<status::RouterTracker>& trackers) {
+    for (const auto& [name, health, weight, why] : trackers)
+        if (status.waiting == vrrp::Waiting::fault && weight == 0 && health != "up")
+            return fmt::format("tracker {} is {}{}{}", name, health, why.empty() ? "" : ": ", why);
+    if (status.waiting == vrrp::Waiting::fault && !status.missing_device.empty()) return device_fault(status);
+    if (status.waiting != vrrp::Waiting::none) return vrrp::describe_waiting(status.waiting, &router);
+    auto why = status.since == Time{} ? "starting" : vrrp::explain(status.reason, status.other);
+    for (const auto& reason : discards_of_lone_master(status))
+        why += fmt::format("; adverts were discarded ({})", reason);
+    if (status.held && status.reason != vrrp::Reason::held) why += "; an operator holds it";
+    return device_fault(status).empty() ? why : why + "; " + device_fault(status);
+}
+
+using Faults = std::map<std::string, std::string>;
+
+void add_details(status::RouterInstance& out, const vrrp::RouterStatus& status, const Faults& faults, Wall wall) {
+    out.held = status.held;
+    out.preempt_suspended = status.preempt_suspended;
+    for (const auto& track : status.tracks) {
+        const auto fault = faults.find(track.tracker);
+        out.trackers.push_back({track.tracker, std::string(to_string(track.health)), track.weight,
+                                fault == faults.end() ? "" : fault->second});
+    }
+    for (const auto& peer : status.peers)
+        out.peers.push_back({peer.address, peer.priority, wall(peer.last_seen)});
+    out.late_adverts = status.late_adverts;
+    out.worst_lateness = status.latest_advert;
+    out.stalls = status.counters.stalls;
+    out.master_conflicts = status.counters.master_conflicts;
+    out.ignored = discards(status.counters.discarded);
+}
+
+// A missing interface has an alert of its own.
+status::Problems with_failures_of(const vrrp::Snapshot& known, status::Problems problems) {
+    for (const auto& router : known.routers)
+        for (const auto& failure : router.failures)
+            if (failure.error != ENODEV)
+                problems.push_back(
+                    {status::Cause::router_refused, fmt::format("{}: {}", router.name, vrrp::describe(failure))});
+    return problems;
+}
+
+status::VrrpStatus vrrp_status(const vrrp::Snapshot& known) {
+    status::VrrpStatus out;
+    out.realtime = known.realtime;
+    out.memory_locked = known.memory_locked;
+    out.wakeups = known.wakeups;
+    for (std::size_t i = 0; i < known.lateness.classes.size(); ++i)
+        if (i > 0 && vrrp::Lateness::kBounds.at(i - 1) >= std::chrono::milliseconds(5))
+            out.late_wakeups += known.lateness.classes.at(i);
+    out.worst_lateness = known.lateness.worst;
+    out.events_lost = known.events_lost;
+    out.ignored = discards(known.discarded);
+    return out;
+}
+
+status::RouterInstance instance(const model::VirtualRouter& router, const vrrp::RouterStatus& status,
+                                const Faults& faults, Wall wall) {
+    status::RouterInstance out;
+    out.family = status.family;
+    out.state = router_state(status);
+    out.fault = router_fault(status.waiting);
+    out.ignores_all_adverts = !discards_of_lone_master(status).empty();
+    out.reason = reason(status);
+    out.since = wall(status.since);
+    out.priority = router.priority.value();
+    out.effective_priority = status.priority.value();
+    out.advert_interval = router.advert_interval;
+    out.master_interval = status.interval;
+    out.master = status.state == vrrp::State::master ? status.source : status.master;
+    for (const auto* list : {&router.addresses, &router.excluded})
+        for (const auto& address : *list)
+            if (address.address.family() == status.family) out.addresses.push_back(address);
+    out.transitions = status.counters.became_master;
+    out.adverts_sent = status.counters.adverts_sent;
+    out.adverts_received = status.counters.adverts_received;
+    add_details(out, status, faults, wall);
+    out.explanation = explanation(router, status, out.trackers);
+    return out;
+}
+
+std::vector<status::Router> routers(const model::Config& config, const vrrp::Snapshot& vrrp, const Faults& faults,
+                                    Wall wall) {
+    std::map<std::string, std::vector<vrrp::RouterStatus>> known;
+    for (const auto& status : vrrp.routers)
+        known[status.name].push_back(status);
+    std::map<std::string, std::string> groups;
+    for (const auto& group : config.sync_groups)
+        for (const auto& member : group.routers)
+            groups[member] = group.name;
+    std::vector<status::Router> out;
+    for (const auto& router : config.routers) {
+        auto& shown = out.emplace_back();
+        shown.name = router.name;
+        shown.interface = router.interface;
+        shown.vrid = router.vrid.value();
+        shown.sync_group = groups[router.name];
+        for (const auto& status : known[router.name])
+            shown.instances.push_back(instance(router, status, faults, wall));
+    }
+    return out;
+}
+
+void add(ipvs::Counters& sum, const ipvs::Counters& more) {
+    sum.connections += more.connections;
+    sum.in_packets += more.in_packets;
+    sum.out_packets += more.out_packets;
+    sum.in_bytes += more.in_bytes;
+    sum.out_bytes += more.out_bytes;
+    sum.connection_rate += more.connection_rate;
+    sum.in_packet_rate += more.in_packet_rate;
+    sum.out_packet_rate += more.out_packet_rate;
+    sum.in_byte_rate += more.in_byte_rate;
+    sum.out_byte_rate += more.out_byte_rate;
+}
+
+status::Traffic traffic(const ipvs::Counters& c) {
+    return {c.connections,     c.in_packets,     c.out_packets,     c.in_bytes,     c.out_bytes,
+            c.connection_rate, c.in_packet_rate, c.out_packet_rate, c.in_byte_rate, c.out_byte_rate};
+}
+
+status::CheckState check_state(model::Health value) {
+    switch (value) {
+        case model::Health::unknown:
+            return status::CheckState::starting;
+        case model::Health::up:
+            return status::CheckState::up;
+        case model::Health::down:
+            return status::CheckState::down;
+    }
+    return status::CheckState::starting;
+}
+
+status::Check check(const engine::CheckWanted& wanted, const checkers::CheckInfo* info, Wall wall) {
+    status::Check out;
+    out.kind = wanted.check.kind;
+    out.target = to_string(wanted.target);
+    if (wanted.via_mark)
+        out.target += fmt::format(" to {}, mark {}", to_string(wanted.via_mark->server), wanted.via_mark->mark);
+    if (info == nullptr) return out;
+    out.state = check_state(info->last.state);
+    out.since = wall(info->last.at);
+    const bool has_run = info->status.at != Time{};
+    out.reason = has_run ? info->status.reason : info->last.reason;
+    out.latency = has_run ? info->status.latency : info->last.latency;
+    out.lag = info->status.lag;
+    out.last_run = wall(has_run ? info->status.at : info->last.at);
+    out.runs = info->status.runs;
+    out.failures = info->status.failures;
+    out.certificate_days = info->status.certificate_days;
+    if (info->last.weight_percent) out.weight_percent = *info->last.weight_percent;
+    out.output = info->output;
+    for (const auto& change : info->history)
+        out.history.push_back({wall(change.at), check_state(change.state), change.latency, change.reason});
+    return out;
+}
+
+std::vector<status::Override> overrides(const engine::Overrides& given, Wall wall, bool has_members) {
+    std::vector<status::Override> out;
+    if (const auto& admin = given.admin)
+        out.push_back({status::OverrideKind::draining, 0, admin->reason, wall(admin->expires.value_or(Time{})),
+                       wall(admin->deadline.value_or(Time{})), has_members && admin->order == 0});
+    if (const auto& weight = given.weight)
+        out.push_back({status::OverrideKind::weight,
+                       static_cast<std::uint32_t>(weight->weight.value()),
+                       weight->reason,
+                       wall(weight->expires.value_or(Time{})),
+                       {},
+                       has_members && weight->order == 0});
+    return out;
+}
+
+std::vector<std::string> absent_overrides(const engine::Engine& engine) {
+    std::vector<std::string> out;
+    for (const auto& [id, value] : engine.overrides())
+        if (!engine.has_server(id)) out.push_back(fmt::format("{}/{}", id.first, to_string(id.second)));
+    return out;
+}
+
+struct ModeOfPlane {
+    status::ServiceMode operator()(const model::IpvsPlane& /*plane*/) const { return status::ServiceMode::ipvs; }
+    status::ServiceMode operator()(const model::TcpPlane& /*plane*/) const { return status::ServiceMode::tcp; }
+    status::ServiceMode operator()(const model::TlsPlane& /*plane*/) const { return status::ServiceMode::tls; }
+    status::ServiceMode operator()(const model::HttpPlane& /*plane*/) const { return status::ServiceMode::http; }
+};
+
+class ServiceBuilder {
+public:
+    ServiceBuilder(const engine::Engine& engine, const Readings& readings)
+        : engine_(engine), readings_(readings), kernel_(readings.table), wall_{readings.wall_offset_ns} {}
+
+    status::Service operator()(const engine::ServiceStatus& status) const {
+        const auto& config = *status.config;
+        status::Service out;
+        out.name = config.name;
+        if (std::holds_alternative<Endpoint>(config.match)) {
+            out.addresses = addresses_of(config);
+            out.protocol = model::to_string(config.protocol);
+        } else {
+            out.fwmark = std::get<Fwmark>(config.match).value();
+        }
+        out.family = config.family;
+        out.mode = std::visit(ModeOfPlane{}, config.plane);
+        out.scheduler = config.scheduler;
+        out.forward = config.runs_on(model::Planes::proxy) && status.late != engine::Late::open
+                          ? "proxy"
+                          : model::to_string(forward_of(config));
+        out.state = status.state;
+        out.reason = status.reason;
+        out.is_leaving = status.is_leaving;
+        out.is_active = status.is_active;
+        out.since = wall_(status.since);
+        if (readings_.obstacles != nullptr && readings_.obstacles->contains(config.name)) {
+            const auto& obstacle = readings_.obstacles->at(config.name);
+            out.state = status::ServiceState::down;
+            out.reason = obstacle.text;
+            out.since = wall_(obstacle.since);
+        }
+        out.servers_up = status.servers_up;
+        out.quorum = config.quorum;
+        out.has_quorum = status.has_quorum;
+        out.servers_total = static_cast<std::uint32_t>(config.servers.size());
+        const auto entries = kernel_entries(status);
+        ipvs::Counters counters;
+        for (const auto* entry : entries)
+            add(counters, entry->second.counters);
+        out.traffic = traffic(counters);
+        const auto may_alert = [](const engine::ServerStatus& each) {
+            return each.role == engine::Role::primary || !each.obstacle.empty();
+        };
+        if (readings_.extent == Extent::summary && entries.empty() && std::ranges::none_of(status.servers, may_alert))
+            return out;
+        out.servers.reserve(status.servers.size());
+        for (const auto& server : status.servers)
+            add_server(out, server, entries);
+        for (std::size_t i = 0; i < out.servers.size() && !status.servers[i].is_leaving; ++i) {
+            const auto& server = status.servers[i].is_sorry ? *config.sorry_server : config.servers.at(i);
+            out.servers[i].name = server.name.empty() ? server.host : server.name;
+        }
+        return out;
+    }
+
+private:
+    using Entries = std::vector<const ipvs::Table::value_type*>;  // one for each address of the service
+
+    Entries kernel_entries(const engine::ServiceStatus& status) const {
+        Entries out;
+        if (kernel_ == nullptr) return out;
+        for (const auto& key : status.keys)
+            if (const auto found = kernel_->find(key); found != kernel_->end()) out.push_back(&*found);
+        return out;
+    }
+
+    void add_server(status::Service& service, const engine::ServerStatus& status, const Entries& entries) const {
+        auto& out = service.servers.emplace_back();
+        out.address = status.address;
+        out.is_sorry = status.is_sorry;
+        out.state = status.state;
+        out.reason = status.reason;
+        out.since = wall_(status.since);
+        if (readings_.has_former_proxy && service.mode != status::ServiceMode::ipvs &&
+            status.state == engine::ServerState::draining)
+            out.reason += "; a former lvsd-proxy still has connections, and they are not counted";
+        out.weight = static_cast<std::uint32_t>(status.weight);
+        out.effective_weight = static_cast<std::uint32_t>(status.effective_weight);
+        out.forward = service.forward == "proxy" ? service.forward : std::string(model::to_string(status.forward));
+        out.overrides = overrides(status.overrides, wall_, has_members_);
+        out.is_added = readings_.added != nullptr && !readings_.added->empty() && !status.is_sorry &&
+                       readings_.added->contains({service.name, status.address});
+        out.is_deposed = status.deposed_by && !status.is_leaving;
+        if (!status.is_leaving) out.obstacle = status.obstacle;
+        out.is_primary = status.role == engine::Role::primary && !status.is_leaving;
+        for (const auto id : status.checks) {
+            const auto* info = readings_.check_info ? readings_.check_info(id) : nullptr;
+            auto& shown = out.checks.emplace_back(check(*engine_.check(id), info, wall_));
+            const bool is_down =
+                shown.state == status::CheckState::down && info->last.advice != checkers::Advice::standby;
+            if (is_down || id == status.hindered_check)
+                shown.command = check_command(*engine_.check(id), {service.name, status.address}, out.checks.size(),
+                                              readings_.daemon.config.path);
+        }
+        ipvs::Counters counters;
+        for (const auto* entry : entries) {
+            const auto& dests = entry->second.dests;
+            const auto dest = dests.find(engine::dest_key(entry->first, status));
+            if (dest == dests.end()) continue;
+            out.active_connections += dest->second.active_connections;
+            out.inactive_connections += dest->second.inactive_connections;
+            out.upper_threshold = dest->second.settings.upper_threshold;
+            out.lower_threshold = dest->second.settings.lower_threshold;
+            add(counters, dest->second.counters);
+            out.source_port_exhausted += dest->second.source_port_exhausted;
+            if (readings_.failed_clients == nullptr) continue;
+            const auto failures = readings_.failed_clients->of(entry->first, dest->first);
+            out.unanswered += failures.unanswered;
+            out.last_source_port_exhausted =
+                std::max(out.last_source_port_exhausted, wall_(failures.last_source_port_exhausted));
+        }
+        out.traffic = traffic(counters);
+        service.active_connections += out.active_connections;
+        service.inactive_connections += out.inactive_connections;
+    }
+
+    const engine::Engine& engine_;
+    const Readings& readings_;
+    const ipvs::Table* kernel_;
+    Wall wall_;
+    bool has_members_ = !readings_.cluster.members().empty();
+};
+
+}  // namespace
+
+std::vector<status::Router> router_states(const model::Config& config, const vrrp::Snapshot& vrrp) {
+    return routers(config, vrrp, {}, {});
+}
+
+std::optional<std::string> interface_fault(const vrrp::Snapshot& vrrp) {
+    for (const auto& router : vrrp.routers)
+        if (const auto fault = device_fault(router); !fault.empty())
+            return fmt::format("virtual router {}: {}", router.name, fault);
+    return std::nullopt;
+}
+
+std::int64_t steady_offset(std::int64_t before_ns, std::int64_t measured_ns) {
+    constexpr std::int64_t kSet = 100'000'000;  // a smaller difference is clock drift
+    return std::abs(measured_ns - before_ns) < kSet ? before_ns : measured_ns;
+}
+
+status::Snapshot build_snapshot(const Readings& readings, const engine::Engine& engine, const LateBinding& late,
+                                const std::map<std::string, std::string>& announced) {
+    status::Snapshot out;
+    out.taken = readings.taken;
+    out.server_traffic = readings.server_traffic;
+    out.daemon = readings.daemon;
+    out.daemon.version = LVSD_VERSION;
+    out.cluster = readings.cluster;
+    out.daemon.ipvs.services = engine.desired().size() - engine.vias();
+    out.daemon.ipvs.via_entries = engine.vias();
+    for (const auto& [key, service] : engine.desired())
+        if (engine.via(key) == nullptr) out.daemon.ipvs.servers += service.dests.size();
+    const vrrp::Snapshot none;
+    const auto& vrrp = readings.vrrp ? *readings.vrrp : none;
+    if (readings.vrrp) out.daemon.vrrp = vrrp_status(vrrp);
+    out.routers = routers(engine.config(), vrrp, readings.faults, {readings.wall_offset_ns});
+    if (const auto fault = interface_fault(vrrp);
+        fault && out.daemon.self_check_fault == status::SelfCheckFault::none) {
+        out.daemon.self_check_fault = status::SelfCheckFault::interface;
+        out.daemon.self_check_error = *fault;
+    }
+    const Outliers no_outliers;
+    const ServiceBuilder build(engine, readings);
+    out.services.reserve(engine.config().services.size());
+    for (const auto* status : engine.service_list()) {
+        auto& service = out.services.emplace_back(build(*status));
+        const auto& config = *status->config;
+        service.is_persistent = config.persistence.has_value();
+        service.access = status::access_of(config.proxy.rules);
+        if (readings.extent == Extent::full && readings.proxy_totals && config.runs_on(model::Planes::proxy))
+            show_routes(*status, readings.proxy_totals, service,
+                        readings.outliers != nullptr ? *readings.outliers : no_outliers);
+        if (readings.unassigned_address != nullptr)
+            service.unassigned_address = readings.unassigned_address->of(config);
+        if (readings.fast_shares != nullptr) service.fast_path = readings.fast_shares->of(status->keys);
+        if (readings.maglev != nullptr) service.maglev = readings.maglev->of(status->keys);
+        if (readings.full_nat != nullptr && readings.full_nat->contains(config.name) &&
+            (config.runs_on(model::Planes::layer4) || status->late == engine::Late::open))
+            service.full_nat = readings.full_nat->at(config.name);
+        service.late_binding = late.shown(*status);
+        if (config.passive_check && config.runs_on(model::Planes::layer4) && out.daemon.ipvs.module == "stock")
+            service.reason += "; `passive_check` needs lvsd's IPVS module";
+        if (const auto found = announced.find(config.name); found != announced.end()) {
+            service.announced = found->second;
+            service.reason += "; " + found->second;
+        }
+    }
+    out.daemon.absent_overrides = absent_overrides(engine);
+    out.certificates = readings.certificates;
+    auto problems = with_failures_of(vrrp, readings.problems);
+    mark_failing_services(readings, engine, out, problems);
+    status::sum_up(out, problems, readings.host);
+    if (readings.extent == Extent::summary) std::erase_if(out.daemon.alerts, std::not_fn(status::is_local));
+    return out;
+}
+
+}  // namespace lvs::director

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Builds the state snapshot from the engine and the readings of the drivers.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+
+#include "checkers/wire.hpp"
+#include "lvsd/balancing/engine/engine.hpp"
+#include "lvsd/balancing/table/failed_clients.hpp"
+#include "lvsd/balancing/table/traffic.hpp"
+#include "lvsd/host/preflight/obstacles.hpp"
+#include "lvsd/host/preflight/preflight.hpp"
+#include "lvsd/proxy/services/proxied_services.hpp"
+#include "lvsd/status/alerts.hpp"
+#include "lvsd/status/status.hpp"
+#include "vrrp/status.hpp"
+
+namespace lvs::director {
+
+// A summary costs the same with 2 and with 5,000 routes. It has the facts for the other directors and for `systemctl status`.
+// It lacks the routes, their servers and traffic outside the kernel, and the alerts that other directors find themselves.
+enum class Extent : std::uint8_t { full, summary };
+
+// The facts that only the drivers know. A part that is null or absent does not run.
+struct Readings {
+    HostCommands host = kWithSystemd;
+    status::WallTime taken{};
+    std::int64_t wall_offset_ns = 0;  // wall clock minus monotonic, see steady_offset()
+    bool server_traffic = true;       // as in status::Snapshot
+    status::Daemon daemon{};          // the process, the checker, IPVS, and the configuration on disk
+    status::Cluster cluster{};
+    status::Problems problems{};
+    std::vector<status::Certificate> certificates{};
+    std::string export_failure{};                 // why the routes to announce could not be written
+    std::map<std::string, std::string> faults{};  // by tracker: the reason of its last result
+    std::optional<vrrp::Snapshot> vrrp{};
+    const ipvs::Table* table = nullptr;
+    const preflight::UnassignedAddresses* unassigned_address = nullptr;
+    const preflight::Obstacles* obstacles = nullptr;
+    const FastShares* fast_shares = nullptr;
+    const MaglevChecksums* maglev = nullptr;
+    const FailedClients* failed_clients = nullptr;
+    const std::map<std::string, status::FullNatStatus>* full_nat = nullptr;  // FullNat::shown
+    const std::set<engine::ServerId>* added = nullptr;                       // at run time
+    std::function<const checkers::CheckInfo*(model::CheckId)> check_info{};
+    ProxyTotals proxy_totals{};
+    const Outliers* outliers = nullptr;
+    std::set<Endpoint> without_listener{};        // lvsd cannot listen there
+    std::set<std::string> without_certificate{};  // services
+    bool is_proxy_down = false;
+    bool has_former_proxy = false;
+    bool lacks_ipvs = false;  // the cause of daemon.ipvs.last_error
+    Extent extent = Extent::full;
+};
+
+// Returns the previous clock offset, unless the wall clock was set. A newly measured offset differs slightly each time,
+// and would change every timestamp in every snapshot.
+[[nodiscard]] std::int64_t steady_offset(std::int64_t before_ns, std::int64_t measured_ns);
+
+// The routers alone, with monotonic times and without the reasons of their trackers.
+[[nodiscard]] std::vector<status::Router> router_states(const model::Config& config, const vrrp::Snapshot& vrrp);
+// Why the first such router cannot use one of its interfaces. Absent: all routers can.
+[[nodiscard]] std::optional<std::string> interface_fault(const vrrp::Snapshot& vrrp);
+
+// `announced`: by service, the state of its announcement.
+[[nodiscard]] status::Snapshot build_snapshot(const Readings& readings, const engine::Engine& engine,
+                                              const LateBinding& late = {},
+                                              const std::map<std::string, std::string>& announced = {});
+
+}  // namespace lvs::director
