@@ -73,6 +73,7 @@ nav:
       - split-brain.md
       - Performance: performance.md
       - Architecture: lvsd/ARCHITECTURE.md
+      - Glossary: lvsd/GLOSSARY.md
       - The two IPVS modules: ipvs/README.md
       - The fast path: ipvs/kmod/fastpath/README.md
   - Reference:

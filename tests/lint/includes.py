@@ -6,6 +6,9 @@ A part is one of the folders that MAY_INCLUDE names; a file belongs to the deepe
 code includes pure code only. An io/ may also include lvsd/base/io, and the io/ of the parts that its own part may
 include. Tests and tools may include what they like.
 
+The files of the namespace `director` count as the part `director`, in whichever room they lie. So a room's library cannot
+include the room's own part or driver.
+
   includes.py              checks the repository
   includes.py --self-test  plants violations into a small tree and sees that each is found
 """
@@ -47,10 +50,11 @@ MAY_INCLUDE["director"] = set(MAY_INCLUDE)
 MAY_INCLUDE["main.cpp"] = set(MAY_INCLUDE) | {"tools/run"}
 MAY_INCLUDE["tools/run"] = {"director", "host/preflight", "vrrp"}
 MAY_INCLUDE["tools/backup"] = {"checkers", "cluster/replication", "config", "director", "host/preflight"}
-MAY_INCLUDE["tools/ctl"] = {"cluster/timeline", "config", "ipvs", "proxy", "status"}
+MAY_INCLUDE["tools/ctl"] = {"cluster/timeline", "config", "ipvs", "status"}
 MAY_INCLUDE["tools/import"] = {"checkers", "config", "net", "proxy"}
 MAY_INCLUDE["tools/snmp"] = {"status", "tools/ctl"}
 ALL_IO = {"tools/ctl", "main.cpp"}  # parts without pure code, and so without an io/
+ITEMS = Path("lvsd/cluster/items.cpp")  # encodes the director's types in the namespace of the encoder
 MODULE = "ipvs/kmod/"  # has a lint of its own; every part may include its uapi/
 
 # Headers that pure code may not include: clocks, threads, entropy, files, sockets and the libraries that do I/O.
@@ -75,17 +79,23 @@ ONLY_IN = [(re.compile(r"toml"), "lvsd/config/parse*.cpp"), (re.compile(r".*\.pb
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]')
 
 
-def part_of(path: Path) -> str | None:
+def is_of_director(root: Path, path: Path) -> bool:
+    return path.suffix in CPP and (path == ITEMS or "namespace lvs::director" in read(root, path))
+
+
+def part_of(root: Path, path: Path) -> str | None:
     """None: the file is no C++ of the product."""
     if path.as_posix().startswith(MODULE) or path.parts[0] not in ("lvsd", "vrrp", "checkers", "ipvs"):
         return None
+    if is_of_director(root, path):
+        return "director"
     names = path.parts[1:] if path.parts[0] == "lvsd" else path.parts
     nested = "/".join(names[:2])
     return nested if nested in MAY_INCLUDE else names[0]
 
 
 def is_pure(path: Path) -> bool:
-    return "io" not in path.parts and part_of(path) not in ALL_IO
+    return "io" not in path.parts and not any(path.is_relative_to(Path("lvsd", part)) for part in ALL_IO)
 
 
 def check_local(root: Path, path: Path, include: Path) -> str | None:
@@ -93,7 +103,7 @@ def check_local(root: Path, path: Path, include: Path) -> str | None:
         return f'"{include}" is no file; name it from the top of the repository'
     if include.as_posix().startswith(MODULE + "uapi/"):
         return None
-    part, target = part_of(path), part_of(include)
+    part, target = part_of(root, path), part_of(root, include)
     if is_pure(path) and not is_pure(include):
         return f"{path.parent} is pure and may not include {include}"
     if target in MAY_INCLUDE[part] | {part, "base"} or (target in EVERYWHERE and part != "base"):
@@ -113,11 +123,11 @@ def check_system(path: Path, include: str) -> str | None:
 
 
 def check(root: Path) -> tuple[list[str], int]:
-    paths = [path for path in files(root) if path.suffix in CPP and part_of(path)]
+    paths = [path for path in files(root) if path.suffix in CPP and part_of(root, path)]
     problems = []
     for path in paths:
-        if part_of(path) not in MAY_INCLUDE:
-            problems.append(f"{path}: add the part {part_of(path)} to MAY_INCLUDE in tests/lint/includes.py")
+        if part_of(root, path) not in MAY_INCLUDE:
+            problems.append(f"{path}: add the part {part_of(root, path)} to MAY_INCLUDE in tests/lint/includes.py")
             continue
         for number, line in enumerate(read(root, path).splitlines(), 1):
             if match := INCLUDE.match(line):
@@ -133,8 +143,9 @@ GOOD_TREE = {
     "lvsd/config/parse.cpp": '#include <toml++/toml.h>\n#include "lvsd/base/base.hpp"\n',
     "lvsd/base/io/runtime.hpp": "#include <boost/asio.hpp>\n",
     "lvsd/balancing/engine/engine.cpp": '#include "ipvs/ipvs.hpp"\n',
-    "lvsd/failover/routers/io/routers.cpp": '#include "vrrp/io/io.hpp"\n',
-    "lvsd/status/snapshot/event_of.cpp": '#include "vrrp/vrrp.hpp"\n',
+    "lvsd/director/io/routers.cpp": '#include "vrrp/io/io.hpp"\n',
+    "lvsd/director/status/event_of.cpp": '#include "vrrp/vrrp.hpp"\n',
+    "lvsd/balancing/engine/part.hpp": '#include "vrrp/vrrp.hpp"\nnamespace lvs::director {}\n',
     "lvsd/main.cpp": '#include "vrrp/io/io.hpp"\n',
     "vrrp/vrrp.hpp": '#include "lvsd/config/model/model.hpp"\n',
     "vrrp/machine.cpp": '#include "vrrp/vrrp.hpp"\n',
@@ -156,7 +167,7 @@ PLANTED = [
     ('#include "ipvs/ipvs.hpp"\n', "vrrp/machine.cpp", "vrrp may not include ipvs"),
     ('#include "vrrp/vrrp.hpp"\n', "checkers/http/http.cpp", "checkers may not include vrrp"),
     ('#include "vrrp/io/io.hpp"\n', "vrrp/machine.cpp", "vrrp is pure"),
-    ('#include "vrrp/io/io.hpp"\n', "lvsd/status/snapshot/event_of.cpp", "status is pure"),
+    ('#include "vrrp/io/io.hpp"\n', "lvsd/director/status/event_of.cpp", "status is pure"),
     ('#include "lvsd/base/io/runtime.hpp"\n', "ipvs/ipvs.hpp", "ipvs is pure"),
     ('#include "ipvs/kmod/conn/conn.h"\n', "ipvs/ipvs.hpp", "ipvs may not include ipvs/kmod/conn"),
     ('#include "vrrp/vrrp.hpp"\n', "lvsd/config/parse.cpp", "config may not include vrrp"),
@@ -165,6 +176,7 @@ PLANTED = [
     ("#include <openssl/ssl.h>\n", "checkers/http/http.cpp", "checkers/http is pure"),
     ("#include <toml++/toml.h>\n", "lvsd/balancing/engine/engine.cpp", "only lvsd/config/parse*.cpp"),
     ("#include <lvsd/cluster/heartbeat/heartbeat.pb.h>\n", "vrrp/vrrp.hpp", "only *.cpp"),
+    ('#include "lvsd/balancing/engine/part.hpp"\n', "lvsd/balancing/engine/engine.cpp", "may not include director"),
     ("#include <string>\n", "lvsd/new/new.hpp", "add the part new"),
 ] + [
     (f"#include <{header}>\n", "vrrp/machine.cpp", "vrrp is pure")

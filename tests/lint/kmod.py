@@ -156,7 +156,7 @@ def check_headers(module: Module) -> list[str]:
 
 def check_names(module: Module) -> list[str]:
     return [
-        f"{FOLDER / name}: the verb in {function}() is vague; see the glossary in lvsd/ARCHITECTURE.md"
+        f"{FOLDER / name}: the verb in {function}() is vague; see lvsd/GLOSSARY.md"
         for name, functions in module.functions.items()
         for function in functions
         if VAGUE_VERBS & set(function.split("_"))

@@ -438,7 +438,7 @@ void VrrpThread::carry_out(Command& command) {
         case Command::Kind::grants:
             return set_grants(std::move(command.grants));
         case Command::Kind::demand:
-            return command.demand->set_value(demand());
+            return command.demand->set_value(grant_request());
         case Command::Kind::snapshot:
             return command.answer.set_value(snapshot());
         case Command::Kind::detach:

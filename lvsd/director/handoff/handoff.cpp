@@ -75,7 +75,7 @@ std::optional<std::string_view> take_record(std::string_view& rest) {
 
     const auto record = rest.substr(0, size);
     rest.remove_prefix(record.size());
-    return cluster::without_checksum(record);
+    return record.size() == size ? cluster::without_checksum(record) : std::nullopt;
 }
 
 // An encoded message is a sequence of fields, and each of them is a valid message by itself.

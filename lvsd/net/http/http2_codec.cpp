@@ -15,6 +15,8 @@
 
 // nghttp2 has it from 1.57 on, and some distributions have added it to older versions.
 extern "C" [[gnu::weak]] void nghttp2_option_set_stream_reset_rate_limit(nghttp2_option*, std::uint64_t, std::uint64_t);
+// It has this one from 1.61 on.
+extern "C" [[gnu::weak]] void nghttp2_option_set_max_continuations(nghttp2_option*, std::size_t);
 
 namespace lvs::http {
 namespace {
@@ -27,6 +29,7 @@ constexpr std::size_t kUploadWindow = 65535, kMaxUploadWindow = 4 << 20U, kUploa
 constexpr std::size_t kDownloadWindow = 128 * 1024;
 constexpr std::int32_t kConnectionWindow = 16 << 20U;
 constexpr std::size_t kMaxWaitingFrames = 400;
+constexpr std::size_t kMaxContinuations = 8;  // frames after one HEADERS; the default of nghttp2
 constexpr std::uint32_t kMaxServerStreams = 1000;
 
 std::string_view as_text(const std::uint8_t* bytes, std::size_t size) {
@@ -250,6 +253,9 @@ Http2Codec::Http2Codec(Role role, HeadLimits limits, std::uint32_t streams, bool
     // Its limit would also count expired deadlines. `unanswered_` replaces it.
     if (nghttp2_option_set_stream_reset_rate_limit != nullptr)
         nghttp2_option_set_stream_reset_rate_limit(options, UINT32_MAX, UINT32_MAX);
+    // It counts each read that has a part of such a frame's header (findings/nghttp2-split-continuation.sh).
+    if (nghttp2_option_set_max_continuations != nullptr)
+        nghttp2_option_set_max_continuations(options, kMaxContinuations * kFrameHeader);
     if (streams == 0) streams = kDefaultStreams;
     const auto create = is_server_ ? nghttp2_session_server_new3 : nghttp2_session_client_new3;
     LVS_ASSERT(create(&session_, callbacks, this, options, &allocator) == 0);

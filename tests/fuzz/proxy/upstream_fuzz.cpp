@@ -12,10 +12,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     auto& client = rig.connect();
     rig.send(client, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\n\r\nx");
     rig.send(*rig.servers.at(0), {reinterpret_cast<const char*>(data), size});
-    http::Http1Parser parser(http::Http1Parser::Reads::responses, {1U << 20U, 2000});
+    lvs::http::Http1Parser parser(lvs::http::Http1Parser::Reads::responses, {1U << 20U, 2000});
     for (std::string_view bytes = client.received; const auto message = parser.next(bytes);) {
-        LVS_ASSERT(!std::holds_alternative<http::Reset>(*message) && !parser.is_doubtful());
-        LVS_ASSERT(!std::holds_alternative<http::End>(*message) || bytes.empty());
+        LVS_ASSERT(!std::holds_alternative<lvs::http::Reset>(*message) && !parser.is_doubtful());
+        LVS_ASSERT(!std::holds_alternative<lvs::http::End>(*message) || bytes.empty());
     }
     return 0;
 }

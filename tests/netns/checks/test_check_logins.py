@@ -106,7 +106,7 @@ def test_postgres_with_tls_and_queries(folder, cluster):
         node,
         config(
             "10.77.0.11:5432",
-            'kind = "postgres"' + roles.password_in(node, SECRET),
+            'kind = "postgres", reveal_password = true' + roles.password_in(node, SECRET),
             offered="",
             off="tls = false",
             client=client,

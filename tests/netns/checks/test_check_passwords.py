@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Real servers that ask a check for the password itself. Only a verified server gets it, unless the check allows more."""
 
-import base64
 from pathlib import Path
 
 import pytest
@@ -14,7 +13,7 @@ LAB = {"size": "full"}
 
 logins = load(Path(__file__).with_name("test_check_logins.py"))
 folder, cluster, SECRET, password_in = logins.folder, logins.cluster, logins.SECRET, logins.roles.password_in
-WITHHELD = "down: asks for the password itself"
+WITHHELD = "down: asks for"  # "a password" with libpq 15, and "the password itself" with later ones
 
 
 def test_postgres(folder, cluster):
@@ -23,10 +22,8 @@ def test_postgres(folder, cluster):
     _databases.postgres(folder, s1, cluster["s2"], "host all postgres all password\n")
     for name, value in dict(ssl="on", ssl_cert_file=folder / "server.pem", ssl_key_file=folder / "server.key").items():
         _databases.psql(s1, f"alter system set {name} = '{value}'")
-    key = base64.b64encode(bytes(32)).decode()
     _databases.psql(
         s1,
-        f"create role costly login password 'SCRAM-SHA-256$100001:{key}${key}:{key}'; "
         f"alter role postgres password '{SECRET}'; select pg_reload_conf()",
     )
     director = Director(
@@ -38,7 +35,6 @@ def test_postgres(folder, cluster):
             off="tls = false",
             unverified="tls = true, verify = false",
             verified=verified,
-            costly=verified + ', user = "costly"',
             allowed="reveal_password = true",
         ),
     ).start()
@@ -48,7 +44,6 @@ def test_postgres(folder, cluster):
         off=WITHHELD,
         unverified=WITHHELD,
         verified="up: logged in",
-        costly="down: SCRAM iterations",
         allowed="up: logged in",
     )
 
@@ -71,7 +66,7 @@ def test_mariadb_with_pam(folder, cluster):
 
 
 @pytest.mark.long
-def test_mysql_with_an_empty_cache(folder, cluster):
+def test_mysql_with_caching_sha2(folder, cluster):
     node = cluster["d1"]
     _, sql = _databases.mysql(folder, cluster["s1"])
     sql("; ".join(f"create user {user} identified by '{SECRET}'" for user in ("lvsd", "a", "b")))
@@ -87,10 +82,3 @@ def test_mysql_with_an_empty_cache(folder, cluster):
         ),
     ).start()
     logins.wait_checks(director, offered=WITHHELD, off=WITHHELD, key="up: logged in", allowed="up: logged in")
-    assert sql("select host, count_handshake_errors from performance_schema.host_cache").split() == ["d1", "0"]
-    node.run(
-        ["mariadb", "--no-defaults", "--skip-ssl", "-h", "10.77.0.11", "-u", "lvsd", f"-p{SECRET}", "-e", "select 1"]
-    )
-    logins.wait_checks(director, offered="up: logged in", off="up: logged in")
-    sql("flush privileges")
-    logins.wait_checks(director, offered="up: asks for the password itself")

@@ -366,5 +366,6 @@ def test_a_file_holds_a_state_or_a_weight(cluster, tmp_path):
         becomes("up\n", "up", 100, ""),
     ]
     print("changes seen after", " ".join(f"{each:.2f}" for each in took), "s")
-    becomes("perhaps\n", "down", 0, "expected up, down, drain, maint or a percentage in the first line")
+    becomes("perhaps\n", "up", 100, "expected up, down, drain, maint, a number or a percentage in the first line")
+    becomes("0\n", "down", 0, "the file says 0")
     assert check_of(director, "web")["history"][-1]["state"] == "down"

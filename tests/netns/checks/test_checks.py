@@ -367,7 +367,7 @@ def test_files_that_cannot_be_used_are_named_with_their_place(make_cluster, tmp_
     for keys, words in (
         (f'ca = "{tmp_path}/none.pem"', "cannot be read: No such file or directory"),
         (f'ca = "{tmp_path}"', "cannot be read: it is not a regular file"),
-        (f'ca = "{tmp_path}/broken.pem"', "ca must be a PEM file with certificates"),
+        (f'ca = "{tmp_path}/broken.pem"', "no certificate in PEM format is in the file"),
         ('ca = "here.pem"', "expected the absolute path of a file"),
     ):
         status, text = verdict(keys)

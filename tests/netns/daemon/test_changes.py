@@ -132,7 +132,7 @@ def test_a_tracker_that_is_down_on_the_master_needs_force(rig):
     for wrong, why, right in [
         ('interface = "eht0"', "eht0 does not exist", 'interface = "eth0"'),
         ('interface = "lo"\naddress = "10.1.1.1"', "not have 10.1.1.1", 'interface = "lo"\naddress = "127.0.0.1"'),
-        ('file = "/absent"', "cannot be read", 'file = "/etc/passwd"'),
+        ('file = "/absent"', "there is no such file", 'file = "/etc/passwd"'),
         ('process = "absent"', "no process absent", 'process = "lvsd"'),
         ('route = "10.1.0.0/16"', "no usable route", 'route = "10.1.0.0/16"\ninvert = true'),
         (script("false"), "status 1", script("true")),

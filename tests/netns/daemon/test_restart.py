@@ -131,6 +131,10 @@ def test_the_priority_stays_until_the_trackers_have_reported(cluster):
     before = instance(director)["transitions"]
     gate.unlink()
     wait_resumed(director.restart())
+    assert instance(director)["trackers"][0]["state"] == "up"  # the former lvsd has left its result
+
+    director.config.write_text(director.config.read_text().replace("sleep 0.05", "sleep 0.06"))
+    wait_resumed(director.restart())
     assert instance(director)["trackers"][0]["state"] == "unknown" and holds(node)
     gate.touch()
     wait_for(lambda: instance(director)["trackers"][0]["state"] == "up", 10, "the tracker has reported")

@@ -245,9 +245,9 @@ def test_a_rule_holds_on_the_bus_and_on_the_socket(directory, make_cluster, mach
             "takeover --force",
         ):
             assert "polkit does not allow it" in lvsctl(way, words).stderr, (way, words)
-        for words in readers:
-            shown = lvsctl(way, words).stdout
-            assert "site" in shown and "sesame" not in shown
+        plan, trace = (lvsctl(way, words) for words in readers)
+        assert "site" in plan.stdout and "sesame" not in plan.stdout
+        assert "polkit does not allow it" in trace.stderr and not trace.stdout
         assert lvsctl(way, "drain site/127.0.0.1:8001 --wait").returncode == 0
         assert "root" in lvsctl(way, "cluster init").stderr and "root" in lvsctl(way, "apply", ULF).stderr
 

@@ -59,7 +59,7 @@ def test_a_file_is_watched_and_a_fault_says_goodbye(cluster, tmp_path):
         lambda: "web is in the FAULT state" in first.log() and "FAULT: a tracker" in first.log(), 10, "the log says so"
     )
     assert instance(first)["trackers"] == [
-        {"name": "ready", "state": "down", "weight": 0, "reason": "the file says down"}
+        {"name": "ready", "state": "down", "weight": 0, "reason": "the file says 'down'"}
     ]
     wait_for(lambda: "reason=priority-zero" in second.log(), 10, "it said goodbye")
     first.accept(first.config.read_text().replace(STEADY, "250ms"))

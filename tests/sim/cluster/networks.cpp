@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Two networks with one-way cuts, and the rules for directors that can still talk (addresses/mastership.hpp).
+// Two networks with one-way cuts, and the rules for directors that can still talk (routers/mastership.hpp).
 // run_cuts() gives a healthy cluster one fault at a time, so that it can say who must be master. Other histories mix the
 // cuts with all other faults. The replication link takes whichever network works.
 #include <algorithm>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/balancing/health/side_checks.hpp"
 
-#include "rig.hpp"
+#include "tests/unit/director/rig.hpp"
 
 namespace lvs::director {
 namespace {

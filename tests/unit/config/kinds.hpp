@@ -38,7 +38,7 @@ inline constexpr std::array kDnsKeys{
 };
 
 // A rule that a key table cannot express.
-inline Result<void> validate_http(const Params& params) {
+inline Result<void> validate_http(std::string_view /*kind*/, const Params& params) {
     if (param<std::string>(params, "path")->starts_with('?'))
         return fail(std::errc::invalid_argument, "path must not begin with `?`");
     return {};

@@ -47,10 +47,6 @@ TEST(Kinds, KeysAreNotThoseEveryCheckHas) {
 }
 
 // Keys of TLS count only with it.
-bool switches_tls_on(const KeySpec& key) {
-    return key.key == "tls" || key.key == "starttls";
-}
-
 // The other keys without which this one is an error.
 std::string companions_of(std::string_view kind, std::string_view key) {
     if (key == "max_lag" || key == "require_replication") return ", role = 'replica'";
@@ -68,7 +64,7 @@ TEST(Kinds, EveryExampleIsAccepted) {
             EXPECT_FALSE(key.doc.empty()) << kind.kind << " " << key.key;
             std::string keys = fmt::format("kind = '{}'", kind.kind) + companions_of(kind.kind, key.key);
             for (const auto& other : kind.keys)
-                if (other.required || other.key == key.key || switches_tls_on(other))
+                if (other.required || other.key == key.key || (other.key == "tls" && key.key != "starttls"))
                     keys += fmt::format(", {} = {}", other.key, other.example);
             if (key.type == ValueType::file && !key.key.ends_with("password_file"))
                 EXPECT_THAT(errors_of(check_with(keys)),
@@ -90,8 +86,9 @@ TEST(Kinds, AFaultIsReportedWhereTheKeyIs) {
     EXPECT_THAT(errors_of(check_with("kind = 'http', path = '/', body_regex = 'a(b'")),
                 testing::StartsWith("f:3:51: check in [virtual_service.s]: body_regex is not a valid "
                                     "regular expression: missing closing parenthesis at character 4"));
-    EXPECT_THAT(errors_of(check_with("kind = 'https', ca = '/broken.pem'")),
-                testing::StartsWith("f:3:32: check in [virtual_service.s]: ca must be a PEM file with certificates"));
+    EXPECT_THAT(
+        errors_of(check_with("kind = 'https', ca = '/broken.pem'")),
+        testing::StartsWith("f:3:32: check in [virtual_service.s]: `ca` is \"/broken.pem\", but no certificate"));
     EXPECT_EQ(errors_of(check_with("kind = 'https', ca = '/missing'")),
               "f:3:32: `ca` is \"/missing\", which cannot be read: No such file or directory\n");
     EXPECT_THAT(errors_of(check_with("kind = 'https', ca = 'relative.pem'")),

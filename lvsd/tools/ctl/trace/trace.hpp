@@ -70,8 +70,6 @@ struct Url {
     std::string host, target;
     std::uint16_t port = 0;
     std::string authority{};
-};  // "Name: value"
-std::optional<IpAddress> client{};
 };
 [[nodiscard]] std::optional<Url> parse_url(std::string_view text);  // "https://www.example.org/api/x?y"
 // Reads lvsd's answer to TraceRequest(). `others` gets all servers of the route, each with its share or with the reason

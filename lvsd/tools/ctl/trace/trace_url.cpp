@@ -8,7 +8,6 @@
 
 #include "lvsd/base/host.hpp"
 #include "lvsd/tools/ctl/cells.hpp"
-#include "lvsd/tools/ctl/change.hpp"
 #include "lvsd/tools/ctl/trace/trace.hpp"
 
 namespace lvs::ctl {
@@ -94,7 +93,7 @@ Traced trace_of_answer(std::string_view json, const Service& service) {
 
     Traced traced;
     for (const auto& step : answer.at("steps").as_array())
-        traced.why += (traced.why.empty() ? "" : "\n") + text_of(step);
+        traced.why += (traced.why.empty() ? "" : "\n") + printable(step.as_string());
 
     const std::string_view name = answer.at("route").as_string();
     const auto route = std::ranges::find(service.routes, name, &HttpRoute::name);

@@ -19,7 +19,8 @@ namespace {
 
 std::vector<std::string> string_literals() {
     std::set<std::string> out;
-    for (const auto* name : {"state/alerts.cpp", "state/problems.cpp", "state/overview.cpp", "ctl/doctor/doctor.cpp"}) {
+    for (const auto* name :
+         {"status/alerts.cpp", "status/problems.cpp", "status/overview.cpp", "tools/ctl/doctor/doctor.cpp"}) {
         std::ifstream file(std::string(LVSD_SOURCES "/") + name);
         EXPECT_TRUE(file) << name;
         for (std::string code, literal; std::getline(file, code, '"') && std::getline(file, literal, '"');)
