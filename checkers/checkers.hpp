@@ -74,11 +74,14 @@ struct CheckSpec : model::Check {
 
 // True if two checks differ only in their id and initial state. One run then serves both.
 [[nodiscard]] bool same_check(const CheckSpec& a, const CheckSpec& b);
+
 // A hash that is equal for checks that same_check() accepts, and the same in every process.
 [[nodiscard]] std::uint64_t identity(const CheckSpec& spec);
+
 // Finds errors that the key table does not rule out: an unknown kind, a timeout of zero, a line break in a path.
 [[nodiscard]] Result<void> validate(const CheckSpec& spec);
-// The same, but without the kind's own keys.
+
+// Finds the same errors as validate(), except for those in the kind and its own keys.
 [[nodiscard]] Result<void> validate_settings(const CheckSpec& spec);
 
 // The kinds of checks there are, with their keys, for the configuration and the manual.
@@ -92,6 +95,7 @@ enum class Outcome : std::uint8_t { ok, failed, unchecked };
 // Longest reason; longer ones are cut. A reason is printable ASCII.
 inline constexpr std::size_t kMaxReason = 200;
 
+// The result of one run.
 struct Verdict {
     Outcome outcome = Outcome::failed;
     std::string reason;
@@ -132,6 +136,8 @@ struct Goodbye {
     std::string close_notify{};  // With TLS, the alert that precedes the FIN.
 };
 
+// The protocol of one run, without input or output of its own. The driver reports each event, and the probe returns the
+// next step or the verdict.
 class Probe {
 public:
     Probe() = default;
@@ -141,13 +147,20 @@ public:
 
     virtual Step on_connected() = 0;
     virtual Step on_data(std::span<const std::uint8_t> bytes) = 0;
+
     // The peer has closed the connection, so the probe must decide now.
     virtual Verdict on_eof(const Progress& progress);
+
     // The transport failed; error_number is an errno.
     virtual Verdict on_error(int error_number, const Progress& progress);
+
     virtual Verdict on_deadline(const Progress& progress);
-    virtual Verdict on_command(const runner::CommandEnd& end);  // Transport::command
-    virtual Verdict on_file(const runner::WatchedFile& file);   // Transport::local; ignores rise and fall
+
+    // Judges the end of the plan's command, for Transport::command.
+    virtual Verdict on_command(const runner::CommandEnd& end);
+
+    // Judges the plan's fact, for Transport::local. The verdict counts at once, regardless of `rise` and `fall`.
+    virtual Verdict on_file(const runner::WatchedFile& file);
 
     // Returns the goodbye that the protocol allows at this point. It is the last call into a connected probe, and comes
     // however the run ends: with any verdict, or without one.
@@ -161,8 +174,8 @@ public:
 // the probe gets the outcome.
 enum class Transport : std::uint8_t { tcp, udp, icmp, command, local };
 
-// The facts of this host that a check of Transport::local can ask for. The probe gets each as a runner::WatchedFile, whose
-// error is 0 if the thing exists and ENOENT if it does not. The text of an error may say more.
+// The facts of this host that a check of Transport::local can ask for. The probe gets each as a runner::WatchedFile,
+// whose error is 0 if the thing exists and ENOENT if it does not. The text of an error may say more.
 struct LocalFile {
     std::string path;
 };
@@ -184,30 +197,40 @@ struct Voter {
     PlanPtr plan;
 };
 
+// The parsed keys of a check. It starts a Probe for each run.
 class Plan {
 public:
     Plan() = default;
     Plan(const Plan&) = delete;
     Plan& operator=(const Plan&) = delete;
     virtual ~Plan() = default;
+
     [[nodiscard]] virtual Transport transport() const { return Transport::tcp; }
+
     // True if a TCP connection ends with a reset, and not in order. `has_header`: it begins with a PROXY header.
     [[nodiscard]] virtual bool closes_by_reset(bool /*has_header*/) const { return false; }
-    // For Transport::command and Transport::local.
-    [[nodiscard]] virtual runner::Command command(const Endpoint& target) const;  // the caller sets the timeout
+
+    // Returns the command that a check of Transport::command runs. The caller sets its timeout.
+    [[nodiscard]] virtual runner::Command command(const Endpoint& target) const;
+
+    // Returns the fact that a check of Transport::local asks for.
     [[nodiscard]] virtual LocalFact fact() const { return {}; }
+
     // The plan outlives the probe. `seed` is for probes that need a number that an attacker cannot guess.
     [[nodiscard]] virtual std::unique_ptr<Probe> start(const Endpoint& target, std::uint64_t seed) const = 0;
 
     [[nodiscard]] virtual std::span<const Voter> voters() const { return {}; }
+
     // Joins the target's own verdict with the votes that have come so far. Returns nothing only to wait for more.
     [[nodiscard]] virtual std::optional<Verdict> count_votes(const Endpoint& target, const Verdict& own,
                                                              std::span<const Verdict> votes) const;
 };
 
+// Parses the keys of a check. Fails if the kind is unknown or a key is invalid.
 [[nodiscard]] Result<PlanPtr> make_plan(std::string_view kind, const Params& params);
 
-// Whether checks of this kind log in with a vendor's library. They have no Probe, and run in lvsd-dbchecker (sql/sql.hpp).
+// Whether checks of this kind log in with a vendor's library. They have no Probe, and run in lvsd-dbchecker
+// (sql/sql.hpp).
 [[nodiscard]] bool is_sql(std::string_view kind);
 
 // The errno by which the daemon refuses a socket because answers from the target, an address of this host, would be
@@ -220,15 +243,20 @@ inline constexpr int kAnswersAreRefused = 76;  // ENOTUNIQ
 
 // ---- health and schedule ----------------------------------------------------------------------------------
 
+// Counts results: `rise` successes in a row make the state up, and `fall` failures in a row make it down.
 class HealthCounter {
 public:
     HealthCounter(std::uint32_t rise, std::uint32_t fall, Health initial);
+
     // True when the state changed. From `unknown` the first result decides.
     bool on_result(bool ok);
+
     void reset(Health state) { *this = {rise_, fall_, state}; }
     [[nodiscard]] Health state() const { return state_; }
+
     // Results in a row that contradict the state.
     [[nodiscard]] std::uint32_t against() const { return against_; }
+
     // True if the state is unknown or the last result contradicts it.
     [[nodiscard]] bool is_settling() const { return state_ == Health::unknown || against_ != 0; }
 
@@ -248,9 +276,12 @@ private:
 class Assessment {
 public:
     Assessment(const CheckSpec& spec, Transport transport);
-    // True if one of the four has changed.
+
+    // Counts the verdict of a run. Returns true if the health, the weight, the advice or the finding has changed.
     bool on_verdict(Verdict verdict);
+
     [[nodiscard]] const HealthCounter& health() const { return health_; }
+
     // The last verdict, with the weight, advice and finding that count.
     [[nodiscard]] const Verdict& last() const { return last_; }
 
@@ -267,12 +298,15 @@ private:
     bool was_denied_ = false;  // that run failed
 };
 
+// The times at which a check starts: a fixed interval, with a phase and a jitter that follow from the seed.
 class Schedule {
 public:
     // `seed` is the check's identity. jitter is cut to interval / 4.
     Schedule(Duration interval, Duration jitter, std::uint64_t seed);
+
     // The first scheduled start after `time`.
     [[nodiscard]] Time next_after(Time time) const;
+
     // The start that follows one at `started`: at least half an interval later.
     [[nodiscard]] Time following(Time started) const { return next_after(started + interval_ / 2); }
 

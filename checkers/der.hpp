@@ -21,19 +21,20 @@ struct Element {
 // than four bytes. The content can be incomplete.
 [[nodiscard]] inline std::optional<Element> read_head(std::span<const std::uint8_t> bytes) {
     if (bytes.size() < 2) return std::nullopt;
-    Element out{.tag = bytes[0], .header = 2, .content = bytes[1]};
+
+    Element element{.tag = bytes[0], .header = 2, .content = bytes[1]};
     if (bytes[1] >= 0x80) {
         const std::size_t digits = bytes[1] & 0x7fU;
         if (digits > 4 || bytes.size() < 2 + digits) return std::nullopt;
-        out.header += digits;
-        out.content = 0;
+        element.header += digits;
+        element.content = 0;
         for (std::size_t i = 0; i < digits; ++i)
-            out.content = out.content << 8U | bytes[2 + i];
+            element.content = element.content << 8U | bytes[2 + i];
     }
-    return out;
+    return element;
 }
 
-// The same, but returns nothing if the content is incomplete.
+// Reads tag and length like read_head(), but also returns nothing if the content is incomplete.
 [[nodiscard]] inline std::optional<Element> read_element(std::span<const std::uint8_t> bytes) {
     const auto out = read_head(bytes);
     return out && out->content <= bytes.size() - out->header ? out : std::nullopt;

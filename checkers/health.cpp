@@ -11,9 +11,11 @@ namespace {
 // the check is down already: a Patroni that restarts beside a working primary first refuses, and then says 503 once.
 void count_standby(Verdict& verdict, bool is_first, HealthCounter& standby) {
     if (verdict.outcome == Outcome::ok && standby.state() == Health::up) return;
+
     const bool has_other_role = verdict.advice == Advice::standby;
     if (has_other_role && (is_first || verdict.finding.role != ReportedRole::not_primary)) standby.reset(Health::up);
     standby.on_result(has_other_role);
+
     if (!has_other_role || standby.state() == Health::up) return;
     verdict.advice = Advice::none;
     verdict.finding.condition = ServerCondition::unfit;
@@ -38,8 +40,10 @@ bool HealthCounter::on_result(bool ok) {
         against_ = 0;
         return false;
     }
+
     ++against_;
     if (state_ != Health::unknown && against_ < (ok ? rise_ : fall_)) return false;
+
     state_ = points_to;
     against_ = 0;
     return true;
@@ -69,6 +73,7 @@ bool Assessment::on_verdict(Verdict verdict) {
         return std::tuple(health_.state(), last_.weight_percent, last_.advice, last_.finding);
     };
     const auto before = result();
+
     if (verdict.outcome == Outcome::unchecked) {
         if (verdict.passes_at_first && health_.state() == Health::unknown) health_.reset(Health::up);
         verdict.weight_percent = last_.weight_percent;
@@ -81,6 +86,7 @@ bool Assessment::on_verdict(Verdict verdict) {
         else
             count(verdict);
     }
+
     last_ = std::move(verdict);
     return result() != before;
 }
@@ -90,6 +96,7 @@ void Assessment::count(Verdict& verdict) {
     count_standby(verdict, health_.state() == Health::unknown, standby_);
     health_.on_result(passed);
     if (has_left_group(verdict.finding)) health_.reset(Health::down);
+
     // The weight that the server asked for stays until the server asks for another or is down.
     if (!passed && health_.state() != Health::down) {
         verdict.weight_percent = last_.weight_percent;
@@ -97,6 +104,7 @@ void Assessment::count(Verdict& verdict) {
     }
     verdict.advice = settled_advice(verdict, health_, standby_);
     verdict.finding.condition = settled_condition(verdict);
+
     const bool has_failed = health_.state() == Health::down && verdict.advice != Advice::standby;
     if (passed || has_failed || verdict.finding.role != ReportedRole::unknown) {
         answer_ = verdict.finding;
@@ -117,9 +125,11 @@ ServerCondition Assessment::settled_condition(const Verdict& verdict) const {
     const auto found = verdict.finding.condition;
     if (is_obstacle(found)) return found;
     if (health_.state() == Health::up) return ServerCondition::fine;
+
     // A standby gets `fall` runs, too. But a new primary that fails, for example its `query`, must not seem ready.
     if (verdict.advice == Advice::standby && verdict.finding.role != ReportedRole::primary)
         return ServerCondition::fine;
+
     // Until `rise`, a success is news only if it names a role.
     if (verdict.outcome == Outcome::ok && verdict.finding.role == ReportedRole::unknown) return last_.finding.condition;
     if (found == ServerCondition::gone && present_.state() == Health::up) return ServerCondition::silent;

@@ -37,6 +37,7 @@ struct Layers {
     StartTls (*starttls)(const Params& params) = nullptr;  // null: the protocol has none
 };
 
+// A kind of check: its keys and documentation, the function that parses the keys, and the layers below it.
 struct Kind {
     KindSpec spec;  // kinds.cpp sets `validate`
     Result<PlanPtr> (*make_plan)(const Params& params);
@@ -62,7 +63,7 @@ extern const Kind kRoute;
 [[nodiscard]] const Kind& redis_kind();
 [[nodiscard]] std::span<const Kind> dialog_kinds();  // dialog_kinds.cpp
 
-// For KindSpec::speaks.
+// The KindSpec::speaks of a kind that always uses TCP.
 [[nodiscard]] inline std::string_view speaks_tcp(const Params& /*params*/) {
     return "tcp";
 }

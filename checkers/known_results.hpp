@@ -17,6 +17,7 @@ template <class One, class Other>
     return a.state == b.state && a.weight_percent == b.weight_percent && a.advice == b.advice;
 }
 
+// Returns whether the health, the weight, the advice or the finding has changed.
 template <class One, class Other>
 [[nodiscard]] bool is_news(const One& now, const Other& before) {
     return !is_same_result(now, before) || now.finding != before.finding;
@@ -30,6 +31,7 @@ public:
         note(by_question_, question_of(spec), found_out);
         if (goes) note(by_target_, target_of(spec), found_out);
     }
+
     // Returns the result that a new check starts with. Its state is `unknown` if there is none.
     [[nodiscard]] Transition find(const CheckSpec& spec) const {
         if (const auto same = by_question_.find(question_of(spec)); same != by_question_.end()) return same->second;

@@ -66,7 +66,8 @@ std::string without_echo(std::string_view response, std::string_view sent) {
     constexpr std::size_t kLongest = 256, kShortestPart = 4;
     response = response.substr(0, kLongest);
     const auto secrets = alphanumeric_words(sent);
-    std::string out;
+
+    std::string masked;
     const char* copied = response.data();
     for (const auto word : alphanumeric_words(response)) {
         const auto repeats = [word](std::string_view secret) {
@@ -74,10 +75,10 @@ std::string without_echo(std::string_view response, std::string_view sent) {
             return word.contains(secret) || secret.contains(word);
         };
         if (std::ranges::none_of(secrets, repeats)) continue;
-        out.append(copied, word.data()).append("***");
+        masked.append(copied, word.data()).append("***");
         copied = word.data() + word.size();
     }
-    return out.append(copied, response.data() + response.size());
+    return masked.append(copied, response.data() + response.size());
 }
 
 std::string excerpt(std::string_view text, std::size_t limit) {

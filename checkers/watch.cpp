@@ -61,6 +61,7 @@ Watch::Action Watch::on_end(Time now, bool was_refused) {
         hurried_ = now;
         return Action::run_check;
     }
+
     if (reconnects_ == kReconnects) return Action::none;
     ++reconnects_;
     opened_ = now;

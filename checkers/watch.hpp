@@ -3,8 +3,8 @@
 // `watch = true`: an idle connection that ends when the server's process dies. This decides when to connect; the driver
 // has the socket.
 //
-// The end of that connection proves nothing, because servers close idle ones. So the driver connects again. If the server
-// refuses that, the check runs at once. Only if this run fails, too, does the engine eject the server.
+// The end of that connection proves nothing, because servers close idle ones. So the driver connects again. If the
+// server refuses that, the check runs at once. Only if this run fails, too, does the engine eject the server.
 #pragma once
 
 #include "checkers/checkers.hpp"
@@ -24,7 +24,9 @@ inline constexpr KeySpec kWatchKey{
 
 // Fails if `watch` stands beside a key that needs a privileged socket.
 [[nodiscard]] Result<void> validate_watch(const Params& params);
-// Its probe sends nothing. The verdict is `failed` for a refusal, and `unchecked` for any other end.
+
+// Returns the plan of the idle connection. Its probe sends nothing. The verdict is `failed` for a refusal, and
+// `unchecked` for any other end.
 [[nodiscard]] PlanPtr idle_plan();
 
 class Watch {
@@ -33,13 +35,16 @@ public:
 
     // Between two runs. A dying process can still accept a connection, and some servers close each one at once.
     static constexpr int kReconnects = 3;
+
     // A firewall may forget the connection, and a rebooted server does not end it.
     static constexpr Duration kRenewal = std::chrono::minutes(2);
 
     // The check has run. `connect` replaces the present connection.
     [[nodiscard]] Action on_run(Time now, Outcome outcome, Health health);
+
     // The connection has ended, or could not be made.
     [[nodiscard]] Action on_end(Time now, bool was_refused);
+
     // The server has refused the last connection, and no run has passed since.
     [[nodiscard]] bool is_refused() const { return is_refused_; }
 

@@ -41,6 +41,7 @@ struct Transition {
     friend bool operator==(const Transition&, const Transition&) = default;
 };
 
+// The state of a check, and its last run.
 struct Status {
     CheckId id{};
     Health state = Health::unknown;
@@ -78,13 +79,15 @@ inline constexpr std::size_t kMaxEntries = 250;
 inline constexpr std::size_t kMaxAsks = 1024;    // in one message
 inline constexpr std::size_t kMaxSockets = 250;  // in one message; the kernel takes 253
 
-// Thousands of checks can name the same large file. So the message has each text once, and the checks have only its path.
+// Thousands of checks can name the same large file. So the message has each text once, and the checks have only its
+// path.
 struct Put {
     std::vector<CheckSpec> checks{};
     std::vector<FileText> files{};
 
     // Returns false, and adds nothing, if the message is full or has another text for one of the check's paths.
     [[nodiscard]] bool add(const CheckSpec& check);
+
     // Gives the checks of a decoded message the texts of their files.
     void link_files();
 
@@ -103,24 +106,28 @@ struct Sockets {
     std::vector<SocketAnswer> answers;
     friend bool operator==(const Sockets&, const Sockets&) = default;
 };
+
 // The result of a check's command.
 struct CommandDone {
     CheckId id{};
     runner::CommandEnd end;
     friend bool operator==(const CommandDone&, const CommandDone&) = default;
 };
+
 // The content of a check's file. Sent when the check asks for it and when the file changes.
 struct FileHolds {
     CheckId id{};
     runner::WatchedFile file;
     friend bool operator==(const FileHolds&, const FileHolds&) = default;
 };
+
 // Runs these checks at once, because their servers seem to fail. The worker reports the results without waiting for its
 // heartbeat.
 struct RunNow {
     std::vector<CheckId> ids;
     friend bool operator==(const RunNow&, const RunNow&) = default;
 };
+
 using ToWorker = std::variant<Put, Drop, Sockets, CommandDone, FileHolds, RunNow>;
 
 struct Changes {
@@ -131,7 +138,8 @@ struct Statuses {
     std::vector<Status> statuses;
     friend bool operator==(const Statuses&, const Statuses&) = default;
 };
-// Since the previous heartbeat, except for the gauges.
+
+// The load of a worker. All values but the gauges cover the time since the previous heartbeat.
 struct Heartbeat {
     Time at{};
     Duration lag_p50{};  // actual start - scheduled start
@@ -144,6 +152,7 @@ struct Heartbeat {
     LagCounts lag_counts{};        // by kLagBounds
     friend bool operator==(const Heartbeat&, const Heartbeat&) = default;
 };
+
 struct Ask {
     std::vector<CheckId> ids;
     friend bool operator==(const Ask&, const Ask&) = default;
@@ -155,8 +164,9 @@ using Protocol = WorkerProtocol<ToWorker, FromWorker, Rules>;
 
 // True if every text and list is short enough for a message. The encoders require this.
 [[nodiscard]] bool is_encodable(const CheckSpec& spec);
-// Encodes a spec without its initial weight and advice, and without the texts of its files. The bytes are the same in every
-// process.
+
+// Encodes a spec without its initial weight and advice, and without the texts of its files. The bytes are the same in
+// every process.
 [[nodiscard]] Datagram encode_spec(const CheckSpec& spec);
 
 }  // namespace lvs::checkers::wire

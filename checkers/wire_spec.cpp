@@ -67,6 +67,7 @@ struct ValueSize {
 bool is_encodable(const CheckSpec& spec) {
     if (spec.kind.size() > kMaxKind || spec.interface.size() > kMaxInterface || spec.params.size() > kMaxList)
         return false;
+
     std::size_t sum = 256;
     for (const auto& [key, value] : spec.params) {
         const auto size = std::visit(ValueSize{}, value);

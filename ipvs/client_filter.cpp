@@ -41,30 +41,32 @@ std::string chain_of(const ClientFilter& service, std::size_t number) {
 }  // namespace
 
 std::string nft_table(const std::vector<ClientFilter>& services) {
-    std::string out;
+    std::string chains;
     std::array<std::string, 3> rules;  // in the order in which IPVS looks for a service: mark, port, all ports
     for (std::size_t i = 0; i < services.size(); ++i) {
-        out += chain_of(services[i], i);
+        chains += chain_of(services[i], i);
         for (const auto& key : services[i].keys) {
-            const auto* service = std::get_if<AddressKey>(&key);
-            const std::size_t place = service == nullptr ? 0 : service->address.port != 0 ? 1 : 2;
+            std::size_t place = 0;
+            if (const auto* service = std::get_if<AddressKey>(&key)) place = service->address.port != 0 ? 1 : 2;
             rules[place] += fmt::format("{} goto service_{}\n", nft_match(key), i);
         }
     }
+
     return fmt::format(
-        "{}chain input {{\ntype filter hook input priority 90;\ntcp flags & (syn | ack) != syn accept\n{}}}\n", out,
+        "{}chain input {{\ntype filter hook input priority 90;\ntcp flags & (syn | ack) != syn accept\n{}}}\n", chains,
         fmt::join(rules, ""));
 }
 
 std::string block_table(const BlockedClients& blocked) {
-    std::string out = "chain blocked {\n";
+    std::string table = "chain blocked {\n";
     for (const auto& key : blocked.keys)
-        out += nft_match(key) + " drop\n";
-    out += "}\nchain input {\ntype filter hook input priority 89;\n";
+        table += nft_match(key) + " drop\n";
+
+    table += "}\nchain input {\ntype filter hook input priority 89;\n";
     for (const auto family : {Family::ipv4, Family::ipv6})
         if (const auto set = set_of(blocked.networks, family); !set.empty())
-            out += fmt::format("{} saddr {} goto blocked\n", word_of(family), set);
-    return out + "}\n";
+            table += fmt::format("{} saddr {} goto blocked\n", word_of(family), set);
+    return table + "}\n";
 }
 
 }  // namespace lvs::ipvs

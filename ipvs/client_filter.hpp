@@ -12,6 +12,7 @@ namespace lvs::ipvs {
 
 inline constexpr std::string_view kClientFilterTable = "inet lvsd_clients";
 
+// The networks whose clients may and may not reach one virtual service.
 struct ClientFilter {
     std::vector<ServiceKey> keys{};  // all belong to one service, so they have one family
     model::Networks allow{}, deny{};
@@ -24,11 +25,14 @@ struct ClientFilter {
 // `lvsctl block` has a second table, which drops the packets of open connections, too.
 inline constexpr std::string_view kBlockTable = "inet lvsd_blocks";
 
+// The networks that `lvsctl block` has blocked, and the services that they must not reach.
 struct BlockedClients {
     model::Networks networks{};
     std::vector<ServiceKey> keys{};  // the services in IPVS; empty: no table in nftables
     friend bool operator==(const BlockedClients&, const BlockedClients&) = default;
 };
-[[nodiscard]] std::string block_table(const BlockedClients& blocked);  // as nft_table()
+
+// Returns the content of that table, as nft(8) reads it.
+[[nodiscard]] std::string block_table(const BlockedClients& blocked);
 
 }  // namespace lvs::ipvs

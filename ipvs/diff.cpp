@@ -25,6 +25,7 @@ void diff_dests(const ServiceKey& key, const Dests& desired, const Dests& actual
         for (; have != actual.end() && (end == nullptr || have->first < *end); ++have)
             removals.push_back(on_dest(Verb::delete_dest, key, have->first));
     };
+
     for (const auto& [dest, want] : desired) {
         remove_before(&dest);
         if (have == actual.end() || have->first != dest) {
@@ -34,6 +35,7 @@ void diff_dests(const ServiceKey& key, const Dests& desired, const Dests& actual
         if (have->second.settings != want.settings) out.push_back(on_dest(Verb::set_dest, key, dest, want.settings));
         ++have;
     }
+
     remove_before(nullptr);
     out.insert(out.end(), removals.begin(), removals.end());
 }
@@ -60,8 +62,9 @@ std::size_t least_commands(const Table& desired, const Table& actual) {
 }  // namespace
 
 std::vector<Command> diff(const Table& desired, const Table& actual, const Owned& owned) {
-    std::vector<Command> out;
-    out.reserve(least_commands(desired, actual));
+    std::vector<Command> commands;
+    commands.reserve(least_commands(desired, actual));
+
     std::vector<Command> removals;
     auto have = actual.begin();
     auto ours = owned.begin();
@@ -73,18 +76,20 @@ std::vector<Command> diff(const Table& desired, const Table& actual, const Owned
             if (is_ours) removals.push_back(on_service(Verb::delete_service, have->first));
         }
     };
+
     for (const auto& [key, want] : desired) {
         remove_before(&key);
         if (have == actual.end() || have->first != key) {
-            add_service(key, want, out);
+            add_service(key, want, commands);
             continue;
         }
-        change_service(key, want, have->second, out);
+        change_service(key, want, have->second, commands);
         ++have;
     }
+
     remove_before(nullptr);
-    out.insert(out.end(), removals.begin(), removals.end());
-    return out;
+    commands.insert(commands.end(), removals.begin(), removals.end());
+    return commands;
 }
 
 }  // namespace lvs::ipvs

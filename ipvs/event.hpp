@@ -11,15 +11,20 @@
 
 namespace lvs::ipvs {
 
-struct TableRead {  // the kernel's table, or some services of it
+// Reports that the kernel's table was read: all of it if `whole`, otherwise some services.
+struct TableRead {
     Duration took{};
     bool whole = false;
 };
-struct GenerationRead {};  // the module was asked for its generation, instead of reading the table
+
+// Reports that the module was asked for its generation, in place of a read of the table.
+struct GenerationRead {};
+
 using ReconcileEvent = std::variant<Applied, Drifted, Failed, Recovered, Adopted, TableRead, GenerationRead>;
 
 inline constexpr std::string_view kSloppy = "sloppy_tcp", kConntrack = "conntrack";
 
+// The wanted values of the sysctls with these names in net.ipv4.vs.
 struct DesiredSysctls {
     bool expire_nodest_conn = true;
     bool expire_quiescent_template = true;
@@ -37,6 +42,8 @@ struct SysctlChange {
     std::string is;         // the configured value
     std::error_code error;
 };
+
+// Returns a sentence for the log. After an error it names the cure.
 [[nodiscard]] std::string describe(const SysctlChange& kept);
 
 }  // namespace lvs::ipvs

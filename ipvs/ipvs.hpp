@@ -44,9 +44,13 @@ struct FwmarkKey {
     friend auto operator<=>(const FwmarkKey&, const FwmarkKey&) = default;
 };
 using ServiceKey = std::variant<AddressKey, FwmarkKey>;
-[[nodiscard]] std::string to_string(const ServiceKey& key);  // "TCP 192.0.2.10:80", "FWM 7 IPv4"
-// Parses the output of to_string().
+
+// Returns a text such as "TCP 192.0.2.10:80" or "FWM 7 IPv4".
+[[nodiscard]] std::string to_string(const ServiceKey& key);
+
+// Parses the output of to_string(). Returns nothing for any other text.
 [[nodiscard]] std::optional<ServiceKey> parse_service_key(std::string_view text);
+
 [[nodiscard]] Family family_of(const ServiceKey& key);
 
 // Service flags, the uapi bits.
@@ -188,13 +192,18 @@ struct Command {
     DestSettings dest_settings;        // for add_dest, set_dest
     friend bool operator==(const Command&, const Command&) = default;
 };
+
+// Returns true if the command concerns a server, and false if it concerns a service.
 [[nodiscard]] bool is_dest_verb(Verb verb);
-// "add server 10.0.0.7:80 to TCP 192.0.2.10:80 (nat, weight 1)"
+
+// Returns a text such as "add server 10.0.0.7:80 to TCP 192.0.2.10:80 (nat, weight 1)".
 [[nodiscard]] std::string to_string(const Command& command);
 
 // The services that this lvsd or an earlier one has put into the kernel.
 using Owned = std::set<ServiceKey>;
 
+// Returns the commands that turn `actual` into `desired`. They delete only services in `owned`.
+//
 // The commands come in this order: a service is added before its servers. Within a service, additions come before
 // removals, so the service is never empty in between. Deletions of services come last and include their servers. lvsd
 // owns every service in `desired` from then on, even if the kernel already had it.
@@ -205,6 +214,7 @@ using Owned = std::set<ServiceKey>;
 // Applies a command to a table in memory as the kernel would, with the kernel's error numbers: EEXIST if the entry to
 // add exists, ESRCH without the service, ENOENT without the server. Tests check plans against it.
 [[nodiscard]] std::errc execute(const Command& command, Table& table);
+
 // Executes the commands in sequence. Any order works; the order of diff() is the fastest.
 void execute_all(const std::vector<Command>& commands, Table& table);
 

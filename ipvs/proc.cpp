@@ -45,10 +45,12 @@ std::optional<Endpoint> endpoint_of(std::string_view text) {
 std::optional<ConnectionRow> parse_connection(std::string_view line) {
     const auto fields = fields_of(line);
     if (fields.size() < 9) return std::nullopt;
+
     const auto client = joined(fields[1], fields[2]), service = joined(fields[3], fields[4]),
                server = joined(fields[5], fields[6]);
     const auto left = parse_number(fields[8]);
     if (!client || !service || !server || !left) return std::nullopt;
+
     return ConnectionRow{
         std::string(fields[0]), *client, *service, *server, std::string(fields[7]), static_cast<std::uint32_t>(*left),
         fields.size() > 9};
@@ -65,10 +67,12 @@ std::optional<ClientRow> parse_client(std::string_view line) {
         end = line.substr(at, size);
         at += size + 1;
     }
+
     const auto& [client, service, server] = ends;
     const bool has_server =
         !server.starts_with("00000000") && !server.starts_with("0000:0000:0000:0000:0000:0000:0000:0000");
     if (client.ends_with(" 0000") || !has_server) return std::nullopt;
+
     const auto address = address_of(client.substr(0, client.size() - 5));
     if (!address) return std::nullopt;
     return ClientRow{protocol, *address, service, line.substr(at).starts_with("ESTABLISHED")};

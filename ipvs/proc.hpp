@@ -20,6 +20,8 @@ struct ConnectionRow {
     bool has_call = false;   // persistence by a SIP call, not by the client
     friend bool operator==(const ConnectionRow&, const ConnectionRow&) = default;
 };
+
+// Parses a line of /proc/net/ip_vs_conn. Returns nothing for the heading, and for a malformed line.
 [[nodiscard]] std::optional<ConnectionRow> parse_connection(std::string_view line);
 
 // The client's side of such a row. It is cheap, because a table can have millions.
@@ -29,13 +31,20 @@ struct ClientRow {
     std::string_view service;  // for service_of()
     bool is_established = false;
 };
-// Absent also for a template, and for a connection that late binding has not given to a server.
+
+// Parses the same line; the result points into it. Returns nothing for a malformed line, for a template, and for a
+// connection that late binding has not given to a server.
 [[nodiscard]] std::optional<ClientRow> parse_client(std::string_view line);
+
 [[nodiscard]] std::optional<Endpoint> service_of(const ClientRow& row);
 
+// Splits a line at its spaces. No field is empty.
 [[nodiscard]] std::vector<std::string_view> fields_of(std::string_view line);
-[[nodiscard]] std::optional<Endpoint> endpoint_of(std::string_view text);  // "0A4D0064:0050"
 
+// Parses a hexadecimal address and port, such as "0A4D0064:0050".
+[[nodiscard]] std::optional<Endpoint> endpoint_of(std::string_view text);
+
+// Parses a hexadecimal number. Returns nothing if the text has anything else, or if the number does not fit.
 template <class T>
 std::optional<T> from_hex(std::string_view text) {
     T value = 0;

@@ -55,20 +55,28 @@ bool has_already(const Table& table, const ServiceKey& key, const std::optional<
 void Reconcile::set_desired(Time now, Table desired, Effects& out) {
     if (stopping_) return;
     desired_ = std::move(desired);
-    has_desired_ = has_new_keys_ = true;
-    if (state_ == State::idle) return take_up(now, scope_of_change(), out);
-    dirty_ = true;
-    settled_ = is_rest_right_ = false;
+    has_desired_ = true;
+    has_new_keys_ = true;
+
+    if (state_ == State::idle) {
+        take_up(now, scope_of_change(), out);
+    } else {
+        dirty_ = true;
+        settled_ = false;
+        is_rest_right_ = false;
+    }
 }
 
 void Reconcile::change_desired(Time now, std::map<ServiceKey, std::optional<Service>> changes, Effects& out) {
     // A draining service comes again after every read. That must not end the delay of a refused service.
     std::erase_if(changes, [this](const auto& change) { return has_already(desired_, change.first, change.second); });
     if (stopping_ || (changes.empty() && has_desired_)) return;
+
     for (const auto& [key, service] : changes) {
         refused_.erase(key);  // the service has changed, so try it again at once
         if (state_ != State::idle) renewed_.insert(key);
     }
+
     has_desired_ = true;
     auto scope = state_ == State::idle && is_known() ? Scope(services_changed(changes)) : Scope();
     for (auto& [key, service] : changes) {
@@ -79,9 +87,14 @@ void Reconcile::change_desired(Time now, std::map<ServiceKey, std::optional<Serv
             desired_.erase(key);
         has_new_keys_ |= desired_.size() > before;
     }
-    if (state_ == State::idle) return take_up(now, std::move(scope), out);
-    dirty_ = true;
-    settled_ = is_rest_right_ = false;
+
+    if (state_ == State::idle) {
+        take_up(now, std::move(scope), out);
+    } else {
+        dirty_ = true;
+        settled_ = false;
+        is_rest_right_ = false;
+    }
 }
 
 // Returns the services whose new settings differ from the kernel's table.
@@ -95,13 +108,21 @@ std::set<ServiceKey> Reconcile::services_changed(const std::map<ServiceKey, std:
 }
 
 void Reconcile::take_up(Time now, Scope scope, Effects& out) {
-    if (scope && scope->empty()) return own_desired(out);  // the kernel has it all already
+    if (scope && scope->empty()) {
+        own_desired(out);  // the kernel has it all already
+        return;
+    }
+
     is_rest_right_ = scope && is_settled();
     settled_ = false;
     if (scope) postponed_ = next_check_;  // frequent changes must not keep the whole table from being checked
-    if (scope && at_ && changed_.empty()) return begin_known(now, std::move(scope), out);
-    if (scope) scope->merge(changed_);
-    begin(now, std::move(scope), out);
+
+    if (scope && at_ && changed_.empty()) {
+        begin_known(now, std::move(scope), out);
+    } else {
+        if (scope) scope->merge(changed_);
+        begin(now, std::move(scope), out);
+    }
 }
 
 void Reconcile::reconcile_services(Time now, std::set<ServiceKey> keys, Effects& out) {
@@ -128,7 +149,8 @@ void Reconcile::stop(Time now, OnStop what, Effects& out) {
     if (stopping_) return;
     stopping_ = what;
     if (what == OnStop::remove) desired_.clear();
-    settled_ = is_rest_right_ = false;
+    settled_ = false;
+    is_rest_right_ = false;
     if (state_ == State::idle) finish_cycle(now, out);
 }
 
@@ -138,8 +160,10 @@ void Reconcile::on_read(Time now, Result<Table> table, std::optional<Generation>
         known_.clear();  // the known entries may no longer exist
         read_whole_ = false;
         lose_track();
-        return on_failure(now, table.error(), out);
+        on_failure(now, table.error(), out);
+        return;
     }
+
     if (!scope_) {
         at_ = generation;
         read_at_ = now;
@@ -148,7 +172,11 @@ void Reconcile::on_read(Time now, Result<Table> table, std::optional<Generation>
         must_check_again_ = true;
     }
     merge(std::move(*table));
-    state_ == State::reading ? decide(now, out) : verify(now, out);
+
+    if (state_ == State::reading)
+        decide(now, out);
+    else
+        verify(now, out);
 }
 
 void Reconcile::on_applied(Time now, ApplyReport report, Effects& out) {
@@ -156,18 +184,22 @@ void Reconcile::on_applied(Time now, ApplyReport report, Effects& out) {
     errors_ = std::move(report.errors);
     if (report.fatal) {
         lose_track();
-        return on_failure(now, std::move(report.fatal), out);
+        on_failure(now, std::move(report.fatal), out);
+        return;
     }
     if (report.stale) {  // another program changed the table first: read its change, then apply the rest
         ++stale_;
-        return begin(now, std::nullopt, out);
+        begin(now, std::nullopt, out);
+        return;
     }
+
     state_ = State::verifying;
     if (!report.generation) {
         if (report.lost > 0) scope_.reset();  // the effect of these commands is unknown, so read the whole table
         out.emplace_back(StartRead{scope_});
         return;
     }
+
     execute_all(report.commands, known_);
     at_ = report.generation;
     verify(now, out);
@@ -176,8 +208,10 @@ void Reconcile::on_applied(Time now, ApplyReport report, Effects& out) {
 void Reconcile::on_generation(Time now, const Result<std::optional<Generation>>& generation, Effects& out) {
     LVS_ASSERT(state_ == State::asking);
     const bool same = generation && *generation && *generation == at_;
-    if (same || stopping_) return finish_cycle(now, out);
-    begin(now, std::nullopt, out);
+    if (same || stopping_)
+        finish_cycle(now, out);
+    else
+        begin(now, std::nullopt, out);
 }
 
 void Reconcile::on_changes(Time now, const Changes& changes, Effects& out) {
@@ -188,6 +222,7 @@ void Reconcile::on_changes(Time now, const Changes& changes, Effects& out) {
             deferred_.changes.insert(deferred_.changes.end(), changes.changes.begin(), changes.changes.end());
         return;
     }
+
     take_changes(changes);
     if (must_check_again_)
         begin(now, std::nullopt, out);
@@ -198,9 +233,13 @@ void Reconcile::on_changes(Time now, const Changes& changes, Effects& out) {
 void Reconcile::advance(Time now, Effects& out) {
     const auto due = deadline();
     if (!due || now < *due) return;
-    if (is_read_due(now)) return begin(now, std::nullopt, out);
-    state_ = State::asking;
-    out.emplace_back(ReadGeneration{});
+
+    if (is_read_due(now)) {
+        begin(now, std::nullopt, out);
+    } else {
+        state_ = State::asking;
+        out.emplace_back(ReadGeneration{});
+    }
 }
 
 // True if the whole table must be read. Asking for the generation is not enough for counters: they change without it.
@@ -228,6 +267,7 @@ void Reconcile::begin(Time now, Scope scope, Effects& out) {
         must_check_again_ = false;
         lose_track();  // until it is read
     }
+
     scope_ = std::move(scope);
     began_ = now;
     commands_ = 0;
@@ -257,6 +297,7 @@ void Reconcile::take_changes(const Changes& changes) {
         lose_track();
         must_check_again_ = true;
     }
+
     for (const auto& change : changes.changes) {
         if (!at_ || change.generation <= *at_) continue;
         if (change.generation != *at_ + 1) {
@@ -266,6 +307,7 @@ void Reconcile::take_changes(const Changes& changes) {
         at_ = change.generation;
         if (change.key) changed_.insert(*change.key);
     }
+
     const bool has_changes = changes.lost || !changes.changes.empty();
     if (has_changes && !at_ && !has_failed_) must_check_again_ = true;
 }
@@ -298,13 +340,21 @@ void Reconcile::decide(Time now, Effects& out) {
     renewed_.clear();
     auto commands = differences();
     if (now < retry_at_) drop_refused(commands);
-    if (std::exchange(settled_, false)) {
+
+    // The kernel matched us at the last check. So another program has caused any difference.
+    if (settled_) {
         auto drift = commands;
         drop_refused(drift);
         if (!drift.empty()) out.emplace_back(Drifted{std::move(drift)});
     }
+    settled_ = false;
+
     if (now >= retry_at_) refused_.clear();
-    if (commands.empty()) return settle(now, out);
+    if (commands.empty()) {
+        settle(now, out);
+        return;
+    }
+
     own_desired(out);
     commands_ = commands.size();
     scope_ = services_of(commands);
@@ -335,8 +385,10 @@ void Reconcile::verify(Time now, Effects& out) {
         if (!renewed_.contains(error.command.service)) refused_.insert(error.command.service);
     if (dirty_ && errors_.empty()) {
         out.emplace_back(Applied{std::exchange(commands_, 0), now - began_});
-        return finish_cycle(now, out);
+        finish_cycle(now, out);
+        return;
     }
+
     auto rest = differences();
     drop_refused(rest);
     if (!errors_.empty()) {
@@ -344,7 +396,11 @@ void Reconcile::verify(Time now, Effects& out) {
         settled_ = rest.empty() && state_ == State::idle;
         return;
     }
-    if (rest.empty()) return settle(now, out);
+    if (rest.empty()) {
+        settle(now, out);
+        return;
+    }
+
     Error error{std::make_error_code(std::errc::io_error),
                 fmt::format("ipvs: {} of {} changes are not to be seen in the kernel, the first: {}", rest.size(),
                             commands_, to_string(rest.front()))};
@@ -355,8 +411,13 @@ void Reconcile::settle(Time now, Effects& out) {
     if (commands_ > 0) out.emplace_back(Applied{commands_, now - began_});
     stale_ = 0;
     settled_ = true;
-    if (!refused_.empty()) return finish_cycle(now, out);  // settled, except for the refused services
-    if (std::exchange(has_failed_, false)) out.emplace_back(Recovered{});
+    if (!refused_.empty()) {
+        finish_cycle(now, out);  // settled, except for the refused services
+        return;
+    }
+
+    if (has_failed_) out.emplace_back(Recovered{});
+    has_failed_ = false;
     retry_ = {};
     own_desired(out);
     if (owned_.size() != desired_.size()) owned_ = keys_of(desired_);
@@ -377,34 +438,48 @@ void Reconcile::on_failure(Time now, std::optional<Error> error, Effects& out) {
 void Reconcile::finish_cycle(Time now, Effects& out) {
     state_ = State::idle;
     is_rest_right_ = false;
+
     auto usual = now + (has_failed_ && refused_.empty() ? retry_ : options_.interval);
     if (!refused_.empty()) usual = std::min(usual, std::max(now, retry_at_));
     next_check_ = std::min(usual, std::exchange(postponed_, std::nullopt).value_or(usual));
-    if (stopping_ == OnStop::remove && !std::exchange(removing_, true)) {
+
+    if (stopping_ == OnStop::remove && !removing_) {
+        removing_ = true;
         dirty_ = false;
         refused_.clear();  // these services must go too, and there is no later attempt
-        return begin(now, owned_, out);
-    }
-    if (stopping_) {
+        begin(now, owned_, out);
+    } else if (stopping_) {
         state_ = State::stopped;
         out.emplace_back(Stopped{});
-        return;
+    } else {
+        begin_next(now, out);
     }
-    begin_next(now, out);
 }
 
 // Handles changes that arrived during the last cycle.
 void Reconcile::begin_next(Time now, Effects& out) {
     take_changes(std::exchange(deferred_, {}));
-    if (std::exchange(must_check_again_, false)) return begin(now, std::nullopt, out);
-    if (!std::exchange(dirty_, false)) return begin_changed(now, out);
+    if (must_check_again_) {
+        begin(now, std::nullopt, out);
+        return;
+    }
+    if (!dirty_) {
+        begin_changed(now, out);
+        return;
+    }
+
+    dirty_ = false;
     auto scope = scope_of_change();
-    if (scope && scope->empty()) return settle(now, out);
-    take_up(now, std::move(scope), out);
+    if (scope && scope->empty())
+        settle(now, out);
+    else
+        take_up(now, std::move(scope), out);
 }
 
 void Reconcile::own_desired(Effects& out) {
-    if (!std::exchange(has_new_keys_, false)) return;
+    if (!has_new_keys_) return;
+    has_new_keys_ = false;
+
     Adopted taken;  // known_ still shows these services as they were before our first change
     auto hint = owned_.begin();
     for (const auto& [key, service] : desired_) {

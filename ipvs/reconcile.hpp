@@ -19,9 +19,9 @@
 // cycle wait for the next one, so a burst of changes costs two cycles. Entries that are already correct are not
 // written.
 //
-// Ownership: a service is ours from the moment it is desired until it has gone from the kernel. The director passes this
-// list to the next lvsd (lvsd/director/handoff/handoff.hpp). That one keeps the services that are still desired and deletes
-// the others. It never changes services that are not in the list.
+// Ownership: a service is ours from the moment it is desired until it has gone from the kernel. The director passes
+// this list to the next lvsd (lvsd/director/handoff/handoff.hpp). That one keeps the services that are still desired
+// and deletes the others. It never changes services that are not in the list.
 //
 // Drift: after the kernel's table has matched the desired one, any later difference comes from another program. It is
 // reported and repaired.
@@ -136,36 +136,53 @@ public:
     // `owned`: the list that the previous run stored.
     Reconcile(ReconcileOptions options, Owned owned) : options_(options), owned_(std::move(owned)) {}
 
+    // Replaces the desired table, and applies the difference at once or after the running cycle. It does nothing after
+    // stop().
     void set_desired(Time now, Table desired, Effects& out);
+
+    // Sets the time between two checks of the whole table.
     void set_interval(Time now, Duration interval);
-    void reconcile_now(Time now, Effects& out);  // compare the whole table as soon as possible
+
+    // Compares the whole table as soon as possible.
+    void reconcile_now(Time now, Effects& out);
+
     // Reads and compares these services. Does nothing while a cycle runs.
     void reconcile_services(Time now, std::set<ServiceKey> keys, Effects& out);
+
     // Like set_desired(), but changes only the named services. An empty value removes the service.
     void change_desired(Time now, std::map<ServiceKey, std::optional<Service>> changes, Effects& out);
+
     // For the next minute, every periodic check reads the table, so that the counters are current.
     void want_counters(Time now) { counters_wanted_ = now; }
-    // Ends with Stopped after one attempt, successful or not.
+
+    // Removes our services if `what` says so. Ends with Stopped after one attempt, successful or not.
     void stop(Time now, OnStop what, Effects& out);
 
-    void on_read(Time now, Result<Table> table, std::optional<Generation> generation,
-                 Effects& out);  // answers StartRead
+    // These are the driver's answers to StartRead, StartApply and ReadGeneration.
+    void on_read(Time now, Result<Table> table, std::optional<Generation> generation, Effects& out);
     void on_read(Time now, Result<Table> table, Effects& out) { on_read(now, std::move(table), std::nullopt, out); }
-    void on_applied(Time now, ApplyReport report, Effects& out);  // answers StartApply
-    void on_generation(Time now, const Result<std::optional<Generation>>& generation,
-                       Effects& out);  // answers ReadGeneration
+    void on_applied(Time now, ApplyReport report, Effects& out);
+    void on_generation(Time now, const Result<std::optional<Generation>>& generation, Effects& out);
+
+    // Takes the module's reports of changes, including those of our own.
     void on_changes(Time now, const Changes& changes, Effects& out);
 
+    // Begins the periodic check if it is due.
     void advance(Time now, Effects& out);
+
+    // Returns when to call advance(). Absent: a cycle runs, there is no desired table yet, or the machine has stopped.
     [[nodiscard]] std::optional<Time> deadline() const;
 
     [[nodiscard]] const Table& table() const { return known_; }  // the kernel's, as last read
     [[nodiscard]] const Table& desired() const { return desired_; }
     [[nodiscard]] const Owned& owned() const { return owned_; }
+
     // True if the kernel's table matched the desired one at the last check.
     [[nodiscard]] bool is_settled() const { return settled_ && refused_.empty(); }
+
     // The services for which the kernel refused a command.
     [[nodiscard]] const std::set<ServiceKey>& refused() const { return refused_; }
+
     // The generation of table(), if it is known.
     [[nodiscard]] std::optional<Generation> generation() const { return at_; }
 

@@ -37,21 +37,22 @@ std::uint32_t number_in(std::span<const std::uint8_t> bytes) {
 std::vector<std::uint8_t> tcp_packet(const Endpoint& from, const Endpoint& to, std::uint32_t sequence,
                                      std::uint8_t flags) {
     constexpr std::uint8_t kTcp = 6, kHops = 64;
-    auto out = from.address.is_v4()
-                   ? std::vector<std::uint8_t>{0x45, 0, 0, 20 + kTcpHeader, 0, 0, 0x40, 0, kHops, kTcp, 0, 0}
-                   : std::vector<std::uint8_t>{0x60, 0, 0, 0, 0, kTcpHeader, kTcp, kHops};
-    const auto addresses = out.size();
+    auto packet = from.address.is_v4()
+                      ? std::vector<std::uint8_t>{0x45, 0, 0, 20 + kTcpHeader, 0, 0, 0x40, 0, kHops, kTcp, 0, 0}
+                      : std::vector<std::uint8_t>{0x60, 0, 0, 0, 0, kTcpHeader, kTcp, kHops};
+    const auto addresses = packet.size();
     for (const auto* address : {&from.address, &to.address})
-        std::ranges::copy(address->bytes(), std::back_inserter(out));
-    append_number(out, from.port, 2);
-    append_number(out, to.port, 2);
-    append_number(out, sequence, 4);
-    append_number(out, 0, 4);
-    append_number(out, 0x5000U | flags, 2);
-    append_number(out, flags == kAck ? 1024 : 0, 2);  // the window
-    append_number(out, internet_checksum(std::span(out).subspan(addresses), kTcp + kTcpHeader), 2);
-    append_number(out, 0, 2);
-    return out;
+        std::ranges::copy(address->bytes(), std::back_inserter(packet));
+
+    append_number(packet, from.port, 2);
+    append_number(packet, to.port, 2);
+    append_number(packet, sequence, 4);
+    append_number(packet, 0, 4);
+    append_number(packet, 0x5000U | flags, 2);
+    append_number(packet, flags == kAck ? 1024 : 0, 2);  // the window
+    append_number(packet, internet_checksum(std::span(packet).subspan(addresses), kTcp + kTcpHeader), 2);
+    append_number(packet, 0, 2);
+    return packet;
 }
 
 void tickle(const Endpoint& from, const Endpoint& to, std::vector<Segment>& out) {
@@ -74,6 +75,7 @@ bool SessionList::add(std::string_view line) {
     const auto row =
         line.contains(" ESTABLISHED ") || line.contains(" CLOSE_WAIT ") ? proc::parse_connection(line) : std::nullopt;
     if (!row || row->protocol != "TCP" || row->client.port == 0) return true;
+
     std::optional<Forward> forward;
     for (const auto& server : {row->server, Endpoint{row->server.address, 0}}) {
         if (const auto found = marked_.find(server); found != marked_.end()) forward = found->second;
@@ -82,6 +84,7 @@ bool SessionList::add(std::string_view line) {
                 found != departures_.end())
                 forward = found->second;
     }
+
     if (forward)
         sessions_.try_emplace({row->client, row->service},
                               TcpSession{row->client, row->service, row->server, *forward});
@@ -102,6 +105,7 @@ void SessionList::add_source(std::string_view line) {
 void SessionList::add_tracked_source(std::string_view line) {
     const auto fields = proc::fields_of(line);
     if (fields.size() < 3 || fields[2] != "tcp") return;
+
     const auto value_at = [&fields](std::size_t at) { return fields[at].substr(fields[at].find('=') + 1); };
     std::vector<Endpoint> ends;
     for (std::size_t at = 0; at + 3 < fields.size(); ++at) {
@@ -112,6 +116,7 @@ void SessionList::add_tracked_source(std::string_view line) {
             if (const auto end = parse_endpoint(fmt::format("{}:{}", host, value_at(field + 2)))) ends.push_back(*end);
         }
     }
+
     if (ends.size() == 4 && ends[3] != ends[0]) set_source(ends[0], ends[1], ends[2], ends[3]);
 }
 
@@ -147,31 +152,39 @@ void Resets::advance(Time now, std::vector<Segment>& out) {
     const auto list = std::ranges::find_if(
         lists_, [now](const List& each) { return each.started && *each.started + kRounds.at(each.round) <= now; });
     if (list == lists_.end()) return;
-    if (list->round + 1 == kRounds.size()) return static_cast<void>(lists_.erase(list));
+    if (list->round + 1 == kRounds.size()) {
+        lists_.erase(list);
+        return;
+    }
+
     for (const auto end = std::min(list->next + kAtOnce, list->sessions.size()); list->next < end; ++list->next) {
         const auto& session = list->sessions[list->next];
         if (!session.is_closed) tickle(session.service, session.client, out);
         if (session.source) tickle(*session.source, session.server, out);
     }
+
     if (list->next < list->sessions.size()) return;
     list->next = 0;
     ++list->round;
 }
 
-// If the client has sent data that the server lacks, the number is too high. The server then sends the client an ACK. With
-// direct routing that arrives, and the client's reset has the right number.
+// If the client has sent data that the server lacks, the number is too high. The server then sends the client an ACK.
+// With direct routing that arrives, and the client's reset has the right number.
 void Resets::on_segment(const IpAddress& sender, std::span<const std::uint8_t> tcp, std::vector<Segment>& out) {
     if (tcp.size() < kTcpHeader || (tcp[13] & kSyn) != 0) return;
     const Endpoint client{sender, static_cast<std::uint16_t>(number_in(tcp.first(2)))};
     const auto sequence = number_in(tcp.subspan(4, 4));
+
     for (auto& list : lists_)
         for (auto& session : std::ranges::equal_range(list.sessions, client, {}, &TcpSession::client)) {
             if (session.service.port != number_in(tcp.subspan(2, 2))) continue;
             session.is_closed |= (tcp[13] & kRst) != 0;
+
             const bool is_direct = session.forward == Forward::dr;
             if ((!is_direct && !is_nat(session.forward)) || session.source || session.resets == kMaxResets ||
                 session.server.address.family() != sender.family())
                 continue;
+
             ++session.resets;
             out.push_back({session.service.address, session.server.address,
                            tcp_packet(client, is_direct ? session.service : session.server, sequence, kRst)});

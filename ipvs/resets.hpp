@@ -2,9 +2,10 @@
 //
 // Resets both ends of TCP sessions that IPVS has forgotten, with either module. Pure.
 //
-// A reset needs the exact sequence number, which only the two ends know. So lvsd sends the client a "tickle": an ACK from
-// the virtual address with wrong numbers. The client answers with an ACK that has the right ones (RFC 9293, 3.10.7.4). IPVS
-// has no connection for it, so the director's own TCP answers with a reset. A tickle does no harm to a live session.
+// A reset needs the exact sequence number, which only the two ends know. So lvsd sends the client a "tickle": an ACK
+// from the virtual address with wrong numbers. The client answers with an ACK that has the right ones (RFC 9293,
+// 3.10.7.4). IPVS has no connection for it, so the director's own TCP answers with a reset.
+// A tickle does no harm to a live session.
 //
 //   the server's end
 //   NAT, direct routing   lvsd sees the client's segment, and sends the server a reset with its sequence number
@@ -41,11 +42,20 @@ public:
     static constexpr std::size_t kMax = 100'000;
 
     explicit SessionList(Departures departures);
-    [[nodiscard]] bool add(std::string_view line);   // false: the list is full
-    void add_source(std::string_view line);          // /proc/net/ip_vs_conn_fullnat, with our module
-    void add_tracked_source(std::string_view line);  // /proc/net/nf_conntrack, with the kernel's module
+
+    // Takes a line of /proc/net/ip_vs_conn. Returns false if the list is full.
+    [[nodiscard]] bool add(std::string_view line);
+
+    // Takes a line of /proc/net/ip_vs_conn_fullnat, which our module writes.
+    void add_source(std::string_view line);
+
+    // Takes a line of /proc/net/nf_conntrack, which has the sources with the kernel's module.
+    void add_tracked_source(std::string_view line);
+
     [[nodiscard]] bool empty() const { return sessions_.empty(); }
-    [[nodiscard]] std::vector<TcpSession> take();  // sorted by client
+
+    // Returns the sessions, sorted by client, and empties the list.
+    [[nodiscard]] std::vector<TcpSession> take();
 
 private:
     void set_source(const Endpoint& client, const Endpoint& service, const Endpoint& server, const Endpoint& source);
@@ -68,12 +78,22 @@ class Resets {
 public:
     static constexpr std::size_t kAtOnce = 128;  // sessions in one call of advance()
 
-    void add(std::vector<TcpSession> sessions);  // from SessionList; of more than 16 lists the oldest is dropped
-    void start(Time now);                        // the servers of all lists have left the table
+    // Adds the result of SessionList::take(). With more than 16 lists, the oldest is dropped.
+    void add(std::vector<TcpSession> sessions);
+
+    // Begins the tickles. Call it when the servers of all lists have left the table.
+    void start(Time now);
+
+    // Appends the tickles that are due.
     void advance(Time now, std::vector<Segment>& out);
-    // `tcp`: a segment that this host has received from `sender`, from its TCP header on. It may be cut.
+
+    // Appends the resets for the servers that a client's segment allows. `tcp` is a segment that this host has received
+    // from `sender`, from its TCP header on. It may be cut.
     void on_segment(const IpAddress& sender, std::span<const std::uint8_t> tcp, std::vector<Segment>& out);
+
+    // Returns when to call advance(), or nothing if no list has started.
     [[nodiscard]] std::optional<Time> deadline() const;
+
     [[nodiscard]] bool empty() const { return lists_.empty(); }
 
 private:

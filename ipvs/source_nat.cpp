@@ -79,9 +79,9 @@ std::map<std::string_view, std::set<std::string>> addresses_of(const SourceNat& 
     return out;
 }
 
-// If IPVS on a backup gives a local client to a local server, it keeps the route to the virtual address, and the packets
-// leave the host (findings/ipvs-local-client-server.sh). A change of the mark makes the kernel route them again.
-// With direct routing a packet keeps the virtual address, and must keep its route.
+// If IPVS on a backup gives a local client to a local server, it keeps the route to the virtual address, and the
+// packets leave the host (findings/ipvs-local-client-server.sh). A change of the mark makes the kernel route them
+// again. With direct routing a packet keeps the virtual address, and must keep its route.
 std::string reroute_chain(const SourceNat& desired) {
     std::string out = "chain output {\ntype route hook output priority -90;\n";
     for (const auto& [family, list] : addresses_of(desired))
@@ -133,18 +133,20 @@ std::string dispatch(const SourceNat& desired, NamedSets& named, auto chain_of, 
                          fields.types + " . " + nft_type(server.family())};
         rules[key].push_back(fmt::format("{} . {} : goto {}", values, to_string(server), chain_of(sources)));
     }
+
     for (const auto& service : desired.for_any_server) {
         const auto [fields, values] = match_of(service);
         last_rules[fields].push_back(values);
     }
-    std::string out;
+
+    std::string text;
     for (const auto& [fields, elements] : rules)
-        out += named.verdict_map(fields, elements) + "\n";
+        text += named.verdict_map(fields, elements) + "\n";
     for (const auto& [family, list] : addresses_of(desired))  // a backup may route packets to the master
-        out += fmt::format("{} daddr {{ {} }} return\n", family, fmt::join(list, ", "));
+        text += fmt::format("{} daddr {{ {} }} return\n", family, fmt::join(list, ", "));
     for (const auto& [fields, elements] : last_rules)
-        out += fmt::format("{} {}\n", named.set(fields, elements), for_any_server);
-    return out;
+        text += fmt::format("{} {}\n", named.set(fields, elements), for_any_server);
+    return text;
 }
 
 std::string nat_chains(const SourceNat& desired, NamedSets& named) {
@@ -180,6 +182,7 @@ std::string admission_chains(const SourceNat& desired, NamedSets& named) {
         return fmt::format("ct timeout {} {{ protocol udp; policy = {{ unreplied: {}, replied: {} }}; }}\n", name,
                            (brief + kRest).count(), (lasting + kRest).count());
     };
+
     std::set<std::string> policies{policy("usual", kAnswer, kStream)};
     std::string rules;
     for (const auto& [service, timeout] : desired.udp_timeouts) {
@@ -195,6 +198,7 @@ std::string admission_chains(const SourceNat& desired, NamedSets& named) {
         const auto [fields, values] = match_of(service);
         rules.insert(0, fmt::format("{} ct timeout set \"usual\" return\n", named.set(fields, {values})));
     }
+
     return fmt::format(R"({}chain admit {{
 tcp flags & (syn | ack | rst | fin) != syn reject with tcp reset
 ct label set {}
@@ -216,6 +220,7 @@ std::string invalid_chains(const SourceNat& desired) {
         if (protocol == Protocol::tcp)
             services[std::string(nft_family(at.address.family()))].push_back(
                 fmt::format("{} . {}", to_string(at.address), at.port));
+
     std::string marks, drops;
     for (const auto& [family, elements] : services) {
         marks += fmt::format("ct state invalid {} daddr . tcp dport {{ {} }} meta mark set {}\n", family,
@@ -223,6 +228,7 @@ std::string invalid_chains(const SourceNat& desired) {
         drops += fmt::format("meta mark {2} {0} daddr . tcp dport != {{ {1} }} fib saddr type != local drop\n", family,
                              fmt::join(elements, ", "), kInvalid);
     }
+
     return fmt::format(
         "chain mark_invalid {{\ntype filter hook input priority 95;\n{}}}\n"
         "chain drop_invalid {{\ntype filter hook output priority -300;\n{}}}\n",

@@ -7,8 +7,8 @@
 // A server knows a client only by its source port, and may remember it for longer than connection tracking does. So:
 //   TCP    Only a SYN gets a port, and only the handshake passes until the server has accepted it. The client keeps its
 //          own port if that is free, because a server in TIME_WAIT accepts the same client again.
-//   UDP    Ports are random. A port stays reserved for the answer, even if its entry is evicted. Clients with many flows
-//          share one half of the ports, and all others the other half.
+//   UDP    Ports are random. A port stays reserved for the answer, even if its entry is evicted. Clients with many
+//          flows share one half of the ports, and all others the other half.
 //   ICMP   A path MTU below 1,280 does not reach the server. The packets to that client lose the DF flag instead.
 #pragma once
 

@@ -37,6 +37,7 @@ SyncDaemons desired_sync(const model::Config& config, bool binds_late) {
     if (!wants_sync(config) || std::ranges::none_of(config.services, is_everywhere) ||
         std::ranges::any_of(config.services, is_mixed))
         return {};
+
     const auto router = std::ranges::min_element(config.routers, {}, &model::VirtualRouter::vrid);
     const std::uint32_t usual_id =
         config.routers.empty() ? (*config.announcing.table - 1) % 255 + 1 : router->vrid.value();
@@ -118,24 +119,27 @@ std::optional<PeerSettings> plan_peers(const std::optional<IpAddress>& own, cons
                                        const PeersState& actual) {
     if (others.channel == RemoteDirectors::Channel::off) return PeerSettings{};
     if (others.channel == RemoteDirectors::Channel::broken || !own) return std::nullopt;
-    PeerSettings out{.own = own, .key = others.key};
-    if (!out.key.empty()) out.shares = others.shares;  // else anybody could relay packets, or claim a port
-    const auto add = [&out](const IpAddress& peer) {
-        if (peer.family() == out.own->family() && peer != out.own && out.peers.size() < kMaxPeers)
-            out.peers.insert(peer);
+
+    PeerSettings settings{.own = own, .key = others.key};
+    if (!settings.key.empty()) settings.shares = others.shares;  // else anybody could relay packets, or claim a port
+
+    const auto add = [&settings](const IpAddress& peer) {
+        if (peer.family() == settings.own->family() && peer != settings.own && settings.peers.size() < kMaxPeers)
+            settings.peers.insert(peer);
     };
     std::ranges::for_each(others.present, add);
     for (const auto& [address, peer] : actual.peers)
         if (peer.is_up && (!others.key.empty() || others.is_new)) add(address);
     std::ranges::for_each(others.unicast, add);
+
     const auto is_up = [&actual](const IpAddress& peer) {
         return actual.peers.contains(peer) && actual.peers.at(peer).is_up;
     };
-    const bool all_answer = !out.peers.empty() && std::ranges::all_of(out.peers, is_up);
-    const bool was_needed = actual.own && actual.multicast && actual.has_key == !out.key.empty();
-    out.multicast =
-        !others.all_reachable_from(*own) || (out.key.empty() && !all_answer) || (was_needed && !others.is_complete);
-    return out;
+    const bool all_answer = !settings.peers.empty() && std::ranges::all_of(settings.peers, is_up);
+    const bool was_needed = actual.own && actual.multicast && actual.has_key == !settings.key.empty();
+    settings.multicast = !others.all_reachable_from(*own) || (settings.key.empty() && !all_answer) ||
+                         (was_needed && !others.is_complete);
+    return settings;
 }
 
 std::string why_unauthenticated(const std::optional<PeersState>& state, const RemoteDirectors& others) {

@@ -30,6 +30,7 @@ using SyncDaemons = std::map<SyncRole, SyncDaemon>;
 
 // True if the configuration implies other directors and does not turn synchronisation off.
 [[nodiscard]] bool wants_sync(const model::Config& config);
+
 // Returns both daemons or none. The directors of a cluster have the same virtual routers, so they derive the same id.
 // Returns none if a server has another IP family than its service, because the kernel then refuses the daemons.
 // `binds_late`: services with routes are in the kernel, too.
@@ -45,10 +46,12 @@ struct SyncPlan {
     std::optional<SyncDaemon> foreign;  // another program's daemon that blocks ours; lvsd leaves it alone
     friend bool operator==(const SyncPlan&, const SyncPlan&) = default;
 };
-// `ours` are the daemons that lvsd has started. A daemon that runs as desired is kept, even if lvsd did not start it.
-// With `is_stale` it is restarted.
+
+// Returns the steps that turn the `actual` daemons into the `desired` ones. `ours` are the daemons that lvsd has
+// started. A daemon that runs as desired is kept, even if lvsd did not start it. With `is_stale` it is restarted.
 [[nodiscard]] SyncPlan plan_sync(const SyncDaemons& desired, const SyncDaemons& actual, const SyncDaemons& ours,
                                  bool is_stale = false);
+
 // The kernel binds a daemon to the index of its interface, but lists it by name. If the interface is deleted and made
 // again, the new one lacks the group of the backup daemon. `igmp`: the text of /proc/net/igmp. `index`: that of the
 // interface with the daemon's name, or 0.
@@ -68,6 +71,7 @@ struct PortShares {
     std::map<IpAddress, std::uint32_t> ranks{};  // by peer
     friend bool operator==(const PortShares&, const PortShares&) = default;
 };
+
 // `others`: the ids of the other directors, with the address for unicast if it is known. Absent members of the cluster
 // must be among them. Then all directors get the same shares, whichever of them they hear.
 [[nodiscard]] PortShares port_shares(std::uint64_t own, std::map<std::uint64_t, std::optional<IpAddress>> others);
@@ -86,8 +90,10 @@ struct RemoteDirectors {
     bool is_complete = false;       // all directors have had time to report, and run the daemons
     bool is_new = false;            // this lvsd has just started, so a peer of the kernel may not have reported yet
     std::optional<PortShares> shares{};  // absent: no service has `shares_sources`
+
     // True if all other directors can receive unicast from this address.
     [[nodiscard]] bool all_reachable_from(const IpAddress& own) const;
+
     friend bool operator==(const RemoteDirectors&, const RemoteDirectors&) = default;
 };
 
@@ -110,23 +116,30 @@ struct PeersState {  // in the kernel
     bool has_key = false, multicast = true;
     std::map<IpAddress, PeerState> peers{};
 
-    [[nodiscard]] bool has(const PeerSettings& settings) const;  // the key's value is not compared
-    [[nodiscard]] std::optional<IpAddress> silent(const std::set<IpAddress>& of) const;  // a peer without a session
+    // Returns true if the kernel has these settings. The value of the key and the shares are not compared.
+    [[nodiscard]] bool has(const PeerSettings& settings) const;
+
+    // Returns one of these peers with which the kernel has no session, if there is one.
+    [[nodiscard]] std::optional<IpAddress> silent(const std::set<IpAddress>& of) const;
+
     // Returns the peer with the most connections, if all these peers have sent all their connections.
     [[nodiscard]] std::optional<PeerState> whole(const std::set<IpAddress>& of) const;
 };
 
 // `own`: this director's address on the daemons' interface. Returns nothing if the kernel's settings should stay.
 //
-// With a key, a peer stays while the kernel has a session with it. Without one, it stays only while it is in `others`, or
-// while this lvsd is new. So a restart of either lvsd does not interrupt synchronisation.
+// With a key, a peer stays while the kernel has a session with it. Without one, it stays only while it is in `others`,
+// or while this lvsd is new. So a restart of either lvsd does not interrupt synchronisation.
 // Multicast continues if a director needs it. Without a key, it also continues if no peer is known or a peer is silent.
 [[nodiscard]] std::optional<PeerSettings> plan_peers(const std::optional<IpAddress>& own, const RemoteDirectors& others,
                                                      const PeersState& actual);
+
 // Why the kernel accepts records without authentication; empty if it does not. `state` is absent with the kernel's own
 // module.
 [[nodiscard]] std::string why_unauthenticated(const std::optional<PeersState>& state, const RemoteDirectors& others);
-// "by unicast to 192.0.2.3, authenticated". Empty if there is nothing to report.
+
+// Returns how connections are sent, such as "by unicast to 192.0.2.3, authenticated". It is empty if there is nothing
+// to report.
 [[nodiscard]] std::string describe(const PeersState& state);
 
 }  // namespace lvs::ipvs

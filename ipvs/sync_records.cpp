@@ -21,7 +21,8 @@ void put_number(std::vector<std::uint8_t>& out, std::size_t value, unsigned size
 // A persistence template of a firewall mark shows the protocol "IP", which is 0.
 std::uint8_t protocol_number(std::string_view word) {
     if (word == "IP") return 0;
-    return std::to_underlying(word == "TCP" ? Protocol::tcp : word == "UDP" ? Protocol::udp : Protocol::sctp);
+    if (word == "TCP") return std::to_underlying(Protocol::tcp);
+    return std::to_underlying(word == "UDP" ? Protocol::udp : Protocol::sctp);
 }
 
 // Returns the kernel's number for the row's state, or nothing if the connection is opening or closing.
@@ -46,6 +47,7 @@ const Table::value_type* SyncRecords::service_of(const proc::ConnectionRow& row,
         const auto found = table_.find(key);
         return found == table_.end() ? nullptr : &*found;
     };
+
     const auto& [address, port] = row.service;
     if (protocol == 0) return find(FwmarkKey{address.family(), IpAddress::from_bytes(address.bytes().first(4)).v4()});
     if (const auto* exact = find(AddressKey{Protocol{protocol}, row.service})) return exact;
@@ -53,6 +55,7 @@ const Table::value_type* SyncRecords::service_of(const proc::ConnectionRow& row,
         if (const auto* wide = find(AddressKey{Protocol{protocol}, {address, other}});
             wide != nullptr && (wide->second.settings.flags & kPersistent) != 0)
             return wide;
+
     auto marked = marked_.find(row.server);
     if (marked == marked_.end()) marked = marked_.lower_bound({row.server.address, 0});  // add() compares the address
     return marked == marked_.end() ? nullptr : find(marked->second);
@@ -65,14 +68,21 @@ bool SyncRecords::add(const proc::ConnectionRow& row) {
     if (entry == nullptr || row.server.address.family() != row.client.address.family()) return false;
     const auto& [key, service] = *entry;
     if ((service.settings.flags & kLate) != 0) return false;  // a row does not show its sequence numbers
+
     const auto server = service.dests.lower_bound(DestKey{{row.server.address, 0}});
     const bool is_template = row.client.port == 0;
     if (server == service.dests.end() || server->first.address.address != row.server.address ||
         (is_template && (service.settings.flags & kPersistent) == 0))
         return false;
+
     const auto forward = server->second.settings.forward;
-    auto flags = forward == Forward::nat ? 0 : kNoOutput | (forward == Forward::tun ? kByTunnel : kByRouting);
-    flags |= is_template ? kTemplate : row.protocol == "UDP" ? kInactive : 0;
+    std::uint32_t flags = 0;
+    if (forward != Forward::nat) flags = kNoOutput | (forward == Forward::tun ? kByTunnel : kByRouting);
+    if (is_template)
+        flags |= kTemplate;
+    else if (row.protocol == "UDP")
+        flags |= kInactive;
+
     const auto* mark = std::get_if<FwmarkKey>(&key);
     put_number(records_, row.client.address.is_v4() ? 0 : 1, 1);
     put_number(records_, protocol, 1);
@@ -102,16 +112,18 @@ bool SyncRecords::is_full() const {
 }
 
 std::vector<std::uint8_t> SyncRecords::take() {
-    std::vector<std::uint8_t> out;
-    if (count_ == 0) return out;
-    put_number(out, id_, 2);
-    put_number(out, kSyncHeader + records_.size(), 2);
-    put_number(out, std::exchange(count_, 0), 1);
-    put_number(out, 1, 1);  // the version
-    put_number(out, 0, 2);
-    out.insert(out.end(), records_.begin(), records_.end());
+    std::vector<std::uint8_t> datagram;
+    if (count_ == 0) return datagram;
+
+    put_number(datagram, id_, 2);
+    put_number(datagram, kSyncHeader + records_.size(), 2);
+    put_number(datagram, std::exchange(count_, 0), 1);
+    put_number(datagram, 1, 1);  // the version
+    put_number(datagram, 0, 2);
+
+    datagram.insert(datagram.end(), records_.begin(), records_.end());
     records_.clear();
-    return out;
+    return datagram;
 }
 
 }  // namespace lvs::ipvs

@@ -16,11 +16,16 @@ class SyncRecords {
 public:
     // Only connections to the servers of `table` are included.
     SyncRecords(Table table, std::uint8_t id);
+
     // Returns false if it skips the row: the connection is opening or closing, belongs to a SIP call, uses late
     // binding, or has a server that is not in the table.
     bool add(const proc::ConnectionRow& row);
+
+    // Returns true if another record might not fit into the datagram.
     [[nodiscard]] bool is_full() const;
-    [[nodiscard]] std::vector<std::uint8_t> take();  // empty: there is no record
+
+    // Returns the datagram, and begins the next one. The result is empty if there is no record.
+    [[nodiscard]] std::vector<std::uint8_t> take();
 
 private:
     [[nodiscard]] const Table::value_type* service_of(const proc::ConnectionRow& row, std::uint8_t protocol) const;
@@ -44,8 +49,10 @@ struct Sampling {
     bool with_udp = false;               // our module does not send every UDP flow to its peers
     std::vector<std::uint32_t> among{};  // fingerprints; empty: any
 };
+
 // The lowest fingerprints of the connections that SyncRecords accepts, without templates.
 [[nodiscard]] Result<std::vector<std::uint32_t>> sample_connections(Table table, const Sampling& sampling);
+
 // Bit i is set if no connection has the fingerprint `samples[i]`. At most 16 samples.
 [[nodiscard]] Result<std::uint16_t> missing_connections(const std::vector<std::uint32_t>& samples);
 

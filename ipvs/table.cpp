@@ -82,6 +82,7 @@ std::errc execute_on_service(const Command& command, Table& table, Table::iterat
         at->second.settings = command.service_settings;
         return {};
     }
+
     if (!exists) return std::errc::no_such_process;
     if (command.verb == Verb::set_service)
         at->second.settings = command.service_settings;
@@ -98,6 +99,7 @@ std::errc execute_on_dest(const Command& command, std::map<DestKey, Dest>& dests
         dests.try_emplace(found, command.dest)->second.settings = command.dest_settings;
         return {};
     }
+
     if (!exists) return std::errc::no_such_file_or_directory;
     if (command.verb == Verb::set_dest)
         found->second.settings = command.dest_settings;

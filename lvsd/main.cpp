@@ -102,6 +102,7 @@ void declare(CLI::App& cli, Arguments& arguments) {
     cli.add_option("--exabgp", arguments.exabgp, "as a process of ExaBGP: tell it the addresses in this routing table")
         ->type_name("TABLE")
         ->check(CLI::Range(1U, UINT32_MAX).description(""));
+
     cli.add_option("--socket", options.socket_path, "create the private socket for lvsctl here")->capture_default_str();
     cli.add_option("--state-dir", options.state_dir, "directory for the state that survives a restart")
         ->capture_default_str();
@@ -111,6 +112,7 @@ void declare(CLI::App& cli, Arguments& arguments) {
     cli.add_option("--log-level", arguments.log_level, "log messages of this level and above")
         ->check(CLI::IsMember({"error", "warning", "notice", "info", "debug"}))
         ->capture_default_str();
+
     cli.set_version_flag("--version", "lvsd " LVSD_VERSION);
     cli.footer(
         "Examples:\n"
@@ -219,15 +221,18 @@ int run_with_config(const Arguments& arguments) {
         print_diagnostics(loaded);
         return kUsage;
     }
+
     const auto hints = loaded.config && arguments.check ? check_machine(arguments, loaded) : std::vector<std::string>();
     if (arguments.check && arguments.json) {
         print_check(arguments.options.config_path, loaded);
         return check_status(arguments, loaded);
     }
+
     print_diagnostics(loaded);
     if (!loaded.config && !arguments.check && !arguments.print_effective)
         lvs::director::report_failed_start(arguments.options);
     if (!loaded.config) return 1;
+
     if (arguments.print_effective) {
         fmt::print("{}", lvs::config::print_effective(*loaded.config, lvs::checkers::kinds()));
         return 0;
@@ -258,6 +263,7 @@ int run(const Arguments& arguments) {
     if (!arguments.print_interface.empty()) return print_interface(arguments.print_interface);
     if (arguments.clean_up) return lvs::director::clean_up(arguments.options);
     if (arguments.exabgp != 0) return lvs::announce::run_exabgp(arguments.exabgp);
+
     const bool is_daemon = !arguments.check && !arguments.print_effective && arguments.run_check.server.empty();
     if (is_daemon && (arguments.supervise || ::getpid() == 1))
         return lvs::director::supervise(arguments.options, [&arguments] { return run_with_config(arguments); });
@@ -275,7 +281,8 @@ int run_without_file(Arguments arguments) {
 }
 
 // Reading a large table allocates and frees a hundred megabytes. With these limits malloc keeps freed memory, so the
-// kernel does not fault it in again. Transparent huge pages would cost 2 MB for each thread; the children inherit their ban.
+// kernel does not fault it in again.
+// Transparent huge pages would cost 2 MB for each thread; the children inherit their ban.
 void tune_memory() {
     constexpr int kMiB = 1024 * 1024;
     ::mallopt(M_MMAP_THRESHOLD, 32 * kMiB);
@@ -290,6 +297,7 @@ int main(int argc, char** argv) {
     tune_memory();
     lvs::use_stderr_log();
     if (argc > 1 && std::string_view(argv[1]) == "--parent") return lvs::warden::run_warden({argv + 1, argv + argc});
+
     Arguments arguments;
     arguments.options.checker_path = find_program("lvsd-checker");
     arguments.options.runner_path = find_program("lvsd-runner");
@@ -299,6 +307,7 @@ int main(int argc, char** argv) {
     arguments.options.acme_path = find_program("lvsd-acme");
     arguments.options.witness_path = find_program("lvsd-witness");
     arguments.options.metrics_path = find_program("lvsd-metrics");
+
     CLI::App cli("lvsd: keeps virtual IP addresses available and balances their traffic over healthy real servers",
                  "lvsd");
     declare(cli, arguments);

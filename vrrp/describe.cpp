@@ -17,8 +17,7 @@ std::string describe_refusal(const Event& event, const model::VirtualRouter& rou
             if (event.received_version == 0) return "";
             return fmt::format(
                 "the sender speaks VRRP version {}, but {} has `version = {}`, so both directors can be master; use "
-                "the "
-                "same version: `version` in lvsd, `vrrp_version` in keepalived",
+                "the same version: `version` in lvsd, `vrrp_version` in keepalived",
                 event.received_version, here, router.version);
         case Discard::interval:
             if (event.received_interval == Duration{}) return "";
@@ -46,6 +45,7 @@ std::string describe_refusal(const Event& event, const model::VirtualRouter& rou
 std::string describe_problem(const Event& event, const model::VirtualRouter* router) {
     auto text = fmt::format("{}", to_string(event.problem));
     if (event.address) text += " " + to_string(*event.address);
+
     if (event.problem == Problem::discarded) {
         text += fmt::format(": {}", to_string(event.discard));
         const auto more = router == nullptr ? "" : describe_refusal(event, *router);
@@ -62,6 +62,7 @@ std::string describe_problem(const Event& event, const model::VirtualRouter* rou
                                            "takes over if it can",
                                            event.device);
     if (event.problem == Problem::heartbeat) text += ": the kernel module cannot send the adverts if lvsd stalls";
+
     if (event.error != 0) text += fmt::format(": {}", std::strerror(event.error));
     if (event.error == ENODEV && event.address && router != nullptr)
         for (const auto* list : {&router->addresses, &router->excluded})
@@ -97,8 +98,10 @@ std::string describe_waiting(Waiting waiting, const model::VirtualRouter* router
 
 std::string explain(Reason reason, const std::optional<PeerAdvert>& other) {
     using enum Reason;
-    // RFC 9568 6.4.2: a backup that preempts discards the master's adverts, until its timer says that the master is down.
+
+    // RFC 9568 6.4.2: a backup that preempts discards the master's adverts, until its master-down timer fires.
     if (reason == master_down && other && other->is_discarded) reason = lower_priority;
+
     const auto who = other ? to_string(other->address) : "the other director";
     const auto priority = other ? fmt::format(" ({})", other->priority) : "";
     switch (reason) {

@@ -10,15 +10,17 @@
 
 namespace lvs::vrrp {
 
-// A line for the log and the status: "master-down", "interface eth0 is missing".
+// A line for the log and the status: "master-down", "FAULT: interface eth0 does not exist".
 // `router`: the configuration of the event's router, if it is known.
 [[nodiscard]] std::string describe(const Event& event, const model::VirtualRouter* router = nullptr);
 
-// "FAULT: interface eth0 is down"
+// Says why a router does not run: "FAULT: interface eth0 is down". `router` is null if it is not known.
 [[nodiscard]] std::string describe_waiting(Waiting waiting, const model::VirtualRouter* router);
+
 // Why a virtual router changed its state, for people: "took over: 192.0.2.3 was silent for 330 ms".
 [[nodiscard]] std::string explain(Reason reason, const std::optional<PeerAdvert>& other);
-// "address-add 2001:db8::1: Permission denied"
+
+// Names a failure with its address and its error: "address-add 2001:db8::1: Permission denied".
 [[nodiscard]] std::string describe(const Failure& failure);
 
 }  // namespace lvs::vrrp

@@ -56,8 +56,12 @@ std::size_t encode_packet(const Advert& advert, const IpHeader& ip_header, std::
     const std::size_t header = v4 ? kIpv4 : kIpv6;
     const auto message = out.size() < header ? 0 : encode(advert, ip_header, out.subspan(header));
     if (message == 0) return 0;
+
     std::fill_n(out.begin(), header, std::uint8_t{0});
-    (v4 ? write_ipv4 : write_ipv6)(ip_header, message, out);
+    if (v4)
+        write_ipv4(ip_header, message, out);
+    else
+        write_ipv6(ip_header, message, out);
     return header + message;
 }
 

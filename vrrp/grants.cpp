@@ -40,24 +40,27 @@ GrantEnds ends_of(const model::Grants* grants, std::span<const IpAddress> needed
 }
 
 model::GrantRequest grant_request_of(std::span<const GrantRequester> requesters) {
-    model::GrantRequest out;
+    model::GrantRequest request;
     std::map<std::string, std::set<IpAddress>> groups;
     std::set<std::string> unready;
     for (const auto& [needed, group, is_master, is_ready, first_end] : requesters) {
+        const bool is_granted = first_end == lvs::Time::max() ? is_master : first_end != lvs::Time{};
         for (const auto& address : needed)
-            if (first_end == lvs::Time::max() ? is_master : first_end != lvs::Time{}) out.granted[address] = first_end;
+            if (is_granted) request.granted[address] = first_end;
+
         if (is_master)
-            out.of_masters.insert(needed.begin(), needed.end());
+            request.of_masters.insert(needed.begin(), needed.end());
         else if (!is_ready)
             unready.insert(group);
         else if (group.empty())
-            out.of_candidates.emplace_back(needed.begin(), needed.end());
+            request.of_candidates.emplace_back(needed.begin(), needed.end());
         else
             groups[group].insert(needed.begin(), needed.end());
     }
+
     for (auto& [group, addresses] : groups)
-        if (!unready.contains(group)) out.of_candidates.push_back(std::move(addresses));
-    return out;
+        if (!unready.contains(group)) request.of_candidates.push_back(std::move(addresses));
+    return request;
 }
 
 }  // namespace lvs::vrrp

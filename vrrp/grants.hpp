@@ -12,26 +12,37 @@
 
 namespace lvs::vrrp {
 
-// The address whose grant `address` needs. Every link may have the same link-local address, so such an address goes with
-// the router's lowest other one.
+// The address whose grant `address` needs. Every link may have the same link-local address, so such an address goes
+// with the router's lowest other one.
 [[nodiscard]] IpAddress granted_as(const model::VirtualRouter& router, const IpAddress& address);
+
+// Returns granted_as() for each address of the router in this family, including the excluded ones.
 [[nodiscard]] std::vector<IpAddress> needed_grants(const model::VirtualRouter& router, Family family);
 
-struct GrantEnds {  // both are Time::max() if no grant is needed
+// When the first and the last of a router's grants end, on the monotonic clock. A missing grant ends at Time{}. Both
+// are Time::max() if no grant is needed.
+struct GrantEnds {
     lvs::Time first = lvs::Time::max(), last = lvs::Time::max();
+
     // The end for the machine; absent: it keeps the one that it has. A takeover needs all grants. A master goes on with
     // some, because a reload may have just given it other addresses.
     [[nodiscard]] std::optional<lvs::Time> for_machine(State state) const;
 };
-// `grants`: null without a witness. It does not allocate.
+
+// Returns when the grants for the addresses `needed`, from needed_grants(), end. `grants` is null if the cluster has no
+// witness. It does not allocate, so the VRRP thread may call it.
 [[nodiscard]] GrantEnds ends_of(const model::Grants* grants, std::span<const IpAddress> needed);
 
-struct GrantRequester {  // one machine
+// The part of one machine in a request for grants.
+struct GrantRequester {
     std::vector<IpAddress> needed{};
     std::string group{};  // empty: it is in no sync group
     bool is_master = false, is_ready = false;
-    lvs::Time first_end = lvs::Time::max();  // as in GrantEnds
+    lvs::Time first_end = lvs::Time::max();  // when its first grant ends; Time{}: one is missing; max(): it needs none
 };
+
+// Asks for the addresses of the masters and of the ready backups. The backups of a sync group ask together, and only if
+// all of them are ready.
 [[nodiscard]] model::GrantRequest grant_request_of(std::span<const GrantRequester> requesters);
 
 }  // namespace lvs::vrrp

@@ -87,6 +87,7 @@ std::array<std::uint8_t, kNaSize> encode_na(const Mac& mac, const IpAddress& sou
     std::array<std::uint8_t, kNaSize> frame{};
     Writer out(frame);
     out.ethernet(kAllNodesMac, mac, 0x86dd);
+
     out.u16(0x6000);  // version 6
     out.u16(0);
     out.u16(32);  // payload length
@@ -94,6 +95,7 @@ std::array<std::uint8_t, kNaSize> encode_na(const Mac& mac, const IpAddress& sou
     out.u8(255);
     out.bytes(source.bytes());
     out.bytes(kAllNodes);
+
     out.u8(136);  // neighbour advertisement
     out.u8(0);
     out.u16(0);    // checksum, below
@@ -101,6 +103,7 @@ std::array<std::uint8_t, kNaSize> encode_na(const Mac& mac, const IpAddress& sou
     out.u8(0);
     out.u16(0);
     out.bytes(address.bytes());
+
     out.u8(2);  // target link-layer address
     out.u8(1);
     out.bytes(mac);

@@ -19,6 +19,7 @@ std::uint32_t Pacer::take(Time now, std::uint32_t wanted) {
         tokens_ += static_cast<std::uint32_t>(added);
         filled_ += Duration(added * kSecond / per_second_);
     }
+
     const auto taken = std::min(wanted, tokens_);
     tokens_ -= taken;
     return taken;

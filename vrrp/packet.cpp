@@ -93,6 +93,7 @@ std::expected<Advert, Discard> parse(const IpHeader& ip_header, Bytes message) {
     advert.family = ip_header.source.family();
     const std::size_t size = message_size(advert.version, advert.family, message[3]);
     if (message.size() < size) return std::unexpected(Discard::truncated);
+
     // keepalived 2.4 appends a signature. Its checksum covers that with IPv6, but not with IPv4.
     if (!checksum_good(ip_header, message.first(size), advert) && !checksum_good(ip_header, message, advert))
         return std::unexpected(Discard::checksum);
@@ -115,6 +116,7 @@ std::expected<Ipv4Packet, Discard> split_ipv4(Bytes packet) {
     const std::size_t header = (packet[0] & 0x0f) * 4U;
     const std::size_t total = static_cast<std::size_t>(packet[2] << 8 | packet[3]);
     if (header < 20 || total < header || packet.size() < total) return std::unexpected(Discard::truncated);
+
     Ipv4Packet result;
     result.ip_header.source = IpAddress::from_bytes(packet.subspan(12, 4));
     result.ip_header.destination = IpAddress::from_bytes(packet.subspan(16, 4));
@@ -127,6 +129,7 @@ std::size_t encode(const Advert& advert, const IpHeader& ip_header, std::span<st
     const std::size_t count = advert.addresses.size() / address_size(advert.family);
     const std::size_t size = message_size(advert.version, advert.family, count);
     if (count > kMaxAddresses || out.size() < size) return 0;
+
     out = out.first(size);
     std::fill(out.begin(), out.end(), std::uint8_t{0});
     out[0] = static_cast<std::uint8_t>(static_cast<unsigned>(advert.version) << 4 | kTypeAdvert);

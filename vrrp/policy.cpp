@@ -27,6 +27,7 @@ std::optional<Discard> refuse(const Policy& policy, const IpHeader& ip_header, c
     } else if (ip_header.destination.is_multicast() || find_peer(policy, ip_header.source) == nullptr) {
         return Discard::source;
     }
+
     if (advert.version != Version::v2) return std::nullopt;
     if (advert.authenticated != policy.password.has_value()) return Discard::authentication;
     if (policy.password && advert.password != *policy.password) return Discard::authentication;

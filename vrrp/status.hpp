@@ -56,6 +56,7 @@ struct RouterStatus {
 };
 
 inline constexpr std::size_t kMaxPeers = 16;
+
 // A histogram of how late the timers of the VRRP thread ran. It uses CLOCK_BOOTTIME, so a suspend counts.
 struct Lateness {
     static constexpr std::array<Duration, 7> kBounds{std::chrono::microseconds(100), std::chrono::milliseconds(1),

@@ -11,11 +11,13 @@ bool Tracker::update(Time now, bool good) {
         due_.reset();
         return false;
     }
+
     const auto delay = said == Health::up ? config_.up_delay : config_.down_delay;
     if (health_ != Health::unknown && delay > Duration(0)) {
         if (!due_) due_ = now + delay;
         return false;
     }
+
     due_.reset();
     health_ = said;
     return true;

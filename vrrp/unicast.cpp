@@ -12,6 +12,7 @@ bool Unicast::set_member(const IpAddress& address, std::optional<bool> needs_cop
         same->needs_copies = needs_copies.value_or(before);
         return same->needs_copies && !before;
     }
+
     if (count_ == kMaxMembers) {
         const auto oldest = std::ranges::min_element(known, {}, &Destination::needs_copies);
         std::rotate(oldest, oldest + 1, known.end());
@@ -34,12 +35,14 @@ bool Unicast::is_repeat(Time now, const IpHeader& ip_header, const Advert& adver
 void Unicast::note_advert(Time now, const IpHeader& ip_header, const Advert& advert) {
     const Last arrived{now, ip_header.source, advert.priority, ip_header.destination.is_multicast()};
     last_ = is_repeat(now, ip_header, advert) ? std::nullopt : std::optional(arrived);
+
     if (arrived.is_multicast) {
         last_multicast_ = arrived;
         has_multicast_ = true;
         if (owed_ != 0) --owed_;
         return;
     }
+
     // A copy can overtake its advert, so the advert before it counts, too.
     if (last_multicast_ && last_multicast_->source == arrived.source &&
         now - last_multicast_->time <= advert.interval * 3 / 2)

@@ -19,25 +19,31 @@ namespace lvs::vrrp {
 class Unicast {
 public:
     static constexpr std::size_t kMaxMembers = 8;
-    static constexpr std::uint8_t kProof =
-        20;  // after a loss, multicast works again when this many adverts have arrived
+
+    // After a loss, multicast counts as working again when this many adverts have arrived.
+    static constexpr std::uint8_t kProof = 20;
+
     struct Destination {
         IpAddress address;
         bool needs_copies = false;
     };
 
-    // If the list is full, a new member replaces the oldest one without copies, or else the oldest. True: it begins to
-    // get copies.
+    // Adds or updates a member, and returns true if it begins to get copies. Without `needs_copies` a known member
+    // stays as it is, and a new one gets none. If the list is full, a new member replaces the oldest one without
+    // copies, or else the oldest.
     bool set_member(const IpAddress& address, std::optional<bool> needs_copies);
     [[nodiscard]] std::span<const Destination> members() const { return {members_.data(), count_}; }
 
     // Whether a unicast advert from `source` counts. After a boot a backup knows no member yet, and must not become a
     // second master. So it accepts any host on the link, as it does by multicast, until a multicast advert arrives.
     [[nodiscard]] bool accepts(const IpAddress& source, State state) const;
+
     // Whether the same advert has just arrived the other way.
     [[nodiscard]] bool is_repeat(Time now, const IpHeader& ip_header, const Advert& advert) const;
+
     // Call it for each accepted or repeated advert, after the machine has handled it.
     void note_advert(Time now, const IpHeader& ip_header, const Advert& advert);
+
     void note_state_change() { has_multicast_ = false; }
     [[nodiscard]] model::Multicast multicast(State state) const;
 

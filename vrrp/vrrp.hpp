@@ -6,8 +6,10 @@
 //   Machine               one virtual router of one address family: the three states of RFC 9568 section 6.4. Inputs
 //                         and the time go in, effects come out. A router with IPv4 and IPv6 addresses is two
 //                         machines, for the RFC holds two elections.                                machine.cpp
+//                         The inputs and timers that the RFC does not have:                      extensions.cpp
+//   PreemptionPolicy      the rules that lvsd adds to Preempt_Mode                               preemption.cpp
 //   decide()              when the members of a sync group change state                          sync_group.cpp
-//   Tracker, evaluate()      how trackers change the priority or cause a fault                         tracker.cpp
+//   Tracker, evaluate()   how trackers change the priority or cause a fault                         tracker.cpp
 //   Pacer                 a token bucket for announcements                                            pacer.cpp
 //   parse(), encode()     adverts <-> bytes, all checks of section 7.1                               packet.cpp
 //   Policy, refuse()      peers and passwords: which senders a router accepts                        policy.cpp
@@ -34,19 +36,19 @@
 //     time, as after an advert of priority 0. RFC 9568 6.4.2 would discard such adverts, so the backup would wait
 //     for the master-down interval. The old master serves until then. A backup with a preempt delay, or without
 //     preemption, waits as configured.
-//   - After a partition, neighbours may have the MAC address of the master that loses. So the loser sends a last advert,
-//     which RFC 9568 6.4.3 does not have, and a master announces its addresses again when it hears another one. With
-//     a virtual MAC there is no last advert: it would draw that address to the loser's port of the switch.
+//   - After a partition, neighbours may have the MAC address of the master that loses. So the loser sends a last
+//     advert, which RFC 9568 6.4.3 does not have, and a master announces its addresses again when it hears another one.
+//     With a virtual MAC there is no last advert: it would draw that address to the loser's port of the switch.
 //   - A master with a penalty cannot serve, so a backup without one replaces it even without preemption, and without
 //     a preempt delay. The backup knows a penalty by a priority that falls to kMaxPenalizedPriority or below. With
 //     Config::expects_penalties every such priority counts, except after Failover.
 //   - Late: if a machine did not run for so long that another router has probably taken over, it listens first. A
 //     master steps down and listens for one interval plus skew. A backup listens for the same time. A driver must
 //     pass on all received packets before it calls advance().
-//   - Veto, Yield and TakeOver are not in the RFC. Directors with a key use them to agree on one master. Every veto ends
-//     by itself, and a machine that gets none of the three is plain VRRP.
-//   - With a witness, a backup that would take over is only Ready until it has a Grant, and a master steps down when its
-//     Grant ends. Such a backup cannot preempt by an advert, so it waits for the master to Yield.
+//   - Veto, Yield and TakeOver are not in the RFC. Directors with a key use them to agree on one master. Every veto
+//     ends by itself, and a machine that gets none of the three is plain VRRP.
+//   - With a witness, a backup that would take over is only Ready until it has a Grant, and a master steps down when
+//     its Grant ends. Such a backup cannot preempt by an advert, so it waits for the master to Yield.
 //   - Restart: role() is all that the next process needs. resume() takes the place of Start there. The other routers
 //     notice nothing, unless the master was silent for so long that it is late.
 //
@@ -192,9 +194,12 @@ struct Policy {
     std::optional<std::array<std::uint8_t, 8>> password;  // version 2, simple text authentication (RFC 2338 10.2)
     friend bool operator==(const Policy&, const Policy&) = default;
 };
+
 // The lowest TTL that parse() shall accept from this source.
 [[nodiscard]] std::uint8_t minimum_ttl(const Policy& policy, const IpAddress& source);
-// Returns the reason to discard the advert, or nothing if the policy accepts it. `may_be_copy`: Unicast::accepts().
+
+// Returns the reason to discard the advert, or nothing if the policy accepts it. With `may_be_copy` a router without
+// peers also accepts a unicast advert; Unicast::accepts() gives that value.
 [[nodiscard]] std::optional<Discard> refuse(const Policy& policy, const IpHeader& ip_header, const Advert& advert,
                                             bool may_be_copy = false);
 
@@ -207,12 +212,14 @@ inline constexpr std::size_t kNaSize = 86;
 
 // Gratuitous ARP request: sender and target protocol address are `address`. RFC 9568 6.4.1, RFC 5227 3.
 [[nodiscard]] std::array<std::uint8_t, kGarpSize> encode_garp(const Mac& mac, const IpAddress& address);
+
 // Unsolicited neighbour advertisement to all nodes: R set, S clear, O set. RFC 9568 6.4.1, RFC 4861 7.2.6.
 [[nodiscard]] std::array<std::uint8_t, kNaSize> encode_na(const Mac& mac, const IpAddress& source,
                                                           const IpAddress& address);
 
 // ARP probe for `address`: sender protocol address 0.0.0.0. Every host that has the address answers. RFC 5227 2.1.1.
 [[nodiscard]] std::array<std::uint8_t, kGarpSize> encode_arp_probe(const Mac& mac, const IpAddress& address);
+
 // A host's claim to an IPv4 address, from the sender fields of an ARP packet.
 struct ArpSender {
     IpAddress address;
@@ -220,14 +227,17 @@ struct ArpSender {
     bool is_reply = false;
     friend bool operator==(const ArpSender&, const ArpSender&) = default;
 };
+
 // Parses a whole Ethernet frame. Returns nothing if it is not an ARP packet or claims no address.
 [[nodiscard]] std::optional<ArpSender> parse_arp_sender(std::span<const std::uint8_t> frame);
 
 // Encodes an advert as a whole IP packet. Returns its size, or 0 if encode() fails.
 [[nodiscard]] std::size_t encode_packet(const Advert& advert, const IpHeader& ip_header, std::span<std::uint8_t> out);
-// encode_frame() encodes a multicast advert as a whole Ethernet frame, for routers that send from their virtual MAC. It
-// returns the size, or 0 if encode() fails.
+
 inline constexpr std::size_t kMaxAdvertFrame = 14 + 40 + kMaxAdvertSize;
+
+// Encodes a multicast advert as a whole Ethernet frame, for routers that send from their virtual MAC. Returns its size,
+// or 0 if the destination is no multicast address or encode() fails.
 [[nodiscard]] std::size_t encode_frame(const Mac& from, const Advert& advert, const IpHeader& ip_header,
                                        std::span<std::uint8_t> out);
 
@@ -242,6 +252,9 @@ struct Member {
     bool follows = false;  // a backup that heard a master
 };
 enum class Decision : std::uint8_t { none, promote, demote };
+
+// Returns `demote` if one member is master while another is stopped or follows. Returns `promote` if none is stopped or
+// follows, all are ready or master, and at least one is ready.
 [[nodiscard]] Decision decide(std::span<const Member> members);
 
 // ---- trackers ---------------------------------------------------------------------------------------------
@@ -258,9 +271,11 @@ public:
         friend bool operator==(const Config&, const Config&) = default;
     };
     explicit Tracker(const Config& config, Health health = Health::unknown) : config_(config), health_(health) {}
+
     // Each returns whether health() changed.
     [[nodiscard]] bool update(Time now, bool good);
     [[nodiscard]] bool advance(Time now);  // does nothing before deadline()
+
     [[nodiscard]] std::optional<Time> deadline() const { return due_; }
     [[nodiscard]] Health health() const { return health_; }
     [[nodiscard]] const Config& config() const { return config_; }
@@ -277,20 +292,24 @@ struct WeightedHealth {
     Health health = Health::unknown;
     std::int32_t weight = 0;
 };
+
+// The effect of all trackers on a router: the number to add to its priority, and whether it must stop.
 struct Verdict {
     std::int32_t adjust = 0;
     bool fault = false;
     friend bool operator==(const Verdict&, const Verdict&) = default;
 };
 [[nodiscard]] Verdict evaluate(std::span<const WeightedHealth> trackers);
+
 // The number to add to the priority of a director that can do only a part of its work. Priorities 1 to 254 become 1 to
 // 8 and keep their order. So a fully working director takes over. If there is none, the higher priority still wins.
 [[nodiscard]] constexpr std::int32_t priority_penalty(Priority priority) {
     return 1 + priority.value() / 32 - priority.value();
 }
 inline constexpr std::uint8_t kMaxPenalizedPriority = 8;  // the highest priority with a penalty
-// Adds the priority penalty to `verdict`. Positive weights do not make up for it. An owner cannot lower its priority, and one of
-// kMaxPenalizedPriority or less would not show the penalty. So these get a fault.
+
+// Adds the priority penalty to `verdict`. Positive weights do not make up for it. An owner cannot lower its priority,
+// and one of kMaxPenalizedPriority or less would not show the penalty. So these get a fault.
 [[nodiscard]] Verdict with_penalty(Verdict verdict, Priority priority);
 
 // How many virtual addresses of a router, or of a sync group, the kernel refuses.
@@ -298,6 +317,7 @@ enum class Refused : std::uint8_t { none, some, all };
 [[nodiscard]] constexpr Refused combine(Refused a, Refused b) {
     return a == b ? a : Refused::some;
 }
+
 // A director that can hold no address gets a fault. With some it gets a penalty, and serves them if no other one can.
 [[nodiscard]] Verdict with_refused(Verdict verdict, Priority priority, Refused refused);
 
@@ -307,9 +327,11 @@ enum class Refused : std::uint8_t { none, some, all };
 class Pacer {
 public:
     Pacer(std::uint32_t per_second, std::uint32_t burst) : per_second_(per_second), burst_(burst), tokens_(burst) {}
-    // Takes up to `wanted` tokens.
+
+    // Takes up to `wanted` tokens, and returns how many it took.
     [[nodiscard]] std::uint32_t take(Time now, std::uint32_t wanted);
     void give_back(std::uint32_t tokens) { tokens_ = std::min(burst_, tokens_ + tokens); }
+
     // The time at which `wanted` tokens (at most the burst) will be available.
     [[nodiscard]] Time ready_at(std::uint32_t wanted) const;
 
@@ -389,6 +411,7 @@ using Input = std::variant<Start, Stop, Received, SourceChanged, SetPriority, Ad
 
 inline constexpr Duration kRestartVeto = std::chrono::seconds(30);  // a veto goes on for this long after resume()
 
+// Whether a backup receives the adverts of a master.
 enum class Adverts : std::uint8_t {
     awaited,  // it is no backup, or has only just become one
     arrive,
@@ -486,57 +509,148 @@ struct Overrides {
     bool preempt_suspended = false;
 };
 
+// The reaction of a backup to an advert of lower priority than its own.
+enum class Preemption : std::uint8_t {
+    no,                 // it follows that master
+    after_master_down,  // it discards the advert, so its master-down timer expires
+    after_skew,         // it takes over after its skew time; RFC 9568 does not have this
+};
+
+// The facts and rules by which lvsd overrides Preempt_Mode of RFC 9568 and delays a takeover: the operator's commands,
+// penalties, the preempt delay, vetoes and grants. It is a private part of a Machine, which gives it the facts.
+struct PreemptionPolicy {
+    struct Priorities {
+        std::uint8_t own = 0;
+        std::uint8_t master = 0;               // in the advert that has just arrived
+        std::optional<std::uint8_t> previous;  // in the last followed advert; absent: we do not follow this master
+    };
+
+    // Decides about an advert whose priority is lower than ours, but not 0. It starts the preempt delay and the notice
+    // when they are due. An owner does not call it, because it discards every advert (RFC 9568 7.1).
+    [[nodiscard]] Preemption on_lower_advert(Time now, const Config& config, const Priorities& priorities);
+
+    // Cancels the preempt delay and the notice.
+    void forget_lower_master();
+
+    // Returns how long a backup with this skew time waits after an advert of priority 0.
+    [[nodiscard]] Duration wait_after_priority_zero(Duration skew) const;
+
+    [[nodiscard]] Time takeover_veto_end() const { return veto_since + veto.takeover; }
+    [[nodiscard]] Time preemption_veto_end() const { return veto_since + veto.preemption; }
+    [[nodiscard]] bool needs_grant() const { return grant_end != Time::max(); }
+    [[nodiscard]] bool is_granted(Time now) const { return now < grant_end; }
+
+    Overrides overrides;
+    Veto veto;
+    Time veto_since{};
+    Time grant_end = Time::max();      // Time::max(): no grant is needed
+    std::optional<Time> lower_since;   // the start of Config::preempt_delay
+    std::optional<Time> notice_since;  // the start of Veto::preempt_notice: since then the backup would preempt
+
+private:
+    [[nodiscard]] bool must_preempt(const Config& config, const Priorities& priorities) const;
+};
+
+// One virtual router of one address family. Each call appends its effects to `out`.
 class Machine {
 public:
     explicit Machine(const Config& config);
 
     void handle(Time now, const Input& input, Effects& out);
-    void announce_again(Time now);  // there may have been a second master
+
+    // Runs the timers that are due. It does nothing before deadline().
+    void advance(Time now, Effects& out);
+
+    // Makes a master announce its addresses again, because there may have been a second master.
+    void announce_again(Time now);
+
     // True if announce_again() has concerned this master since the last true; at most once per second.
     [[nodiscard]] bool take_contest(Time now);
-    void advance(Time now, Effects& out);  // does nothing before deadline()
+
     // Applies a reload. The state stays. A running timer changes only if its interval changed.
     void configure(Time now, const Config& config, Effects& out);
 
+    // Takes on the operator's commands from the machine that this one replaces. Call it before Start.
+    void inherit(Overrides former);
+
     // Replaces Start after a restart. `role` must be that of a master or a backup.
     void resume(Time now, const IpAddress& source, const Role& role, Effects& out);
+
     // Call it before the process ends. A master sends an advert, so the next process has three intervals to resume.
     void detach(Time now, Effects& out);
+
     [[nodiscard]] Role role() const;
+
     // True if this master has sent no advert for so long that a backup has probably taken over.
     [[nodiscard]] bool has_stalled(Time now) const;
+
     // Notes that the kernel module has repeated this master's advert without a gap, most recently at `sent`.
     void note_advert(Time sent) { last_sent_ = std::max(last_sent_, sent); }
 
+    // Returns when advance() must be called next, or nothing if no timer runs.
     [[nodiscard]] std::optional<Time> deadline() const;
+
     [[nodiscard]] State state() const { return state_; }
     [[nodiscard]] bool running() const { return running_; }  // between Start and Stop
-    [[nodiscard]] bool ready() const { return ready_; }
+    [[nodiscard]] bool ready() const { return ready_; }      // a backup that waits for Promote or for a Grant
     [[nodiscard]] Priority priority() const { return priority_; }
     [[nodiscard]] const Config& config() const { return config_; }
     [[nodiscard]] Duration master_interval() const { return master_interval_; }
     [[nodiscard]] const IpAddress& source() const { return source_; }
     [[nodiscard]] const std::optional<IpAddress>& master() const { return master_; }  // known only to a backup
     [[nodiscard]] Member member() const {
-        return {running_, state_, ready_ && last_ < grant_end_,
-                state_ == State::backup && (master_ || held_ || has_lost_grant_)};
+        return {running_, state_, ready_ && policy_.is_granted(last_),
+                state_ == State::backup && (master_ || held() || has_lost_grant_)};
     }
-    [[nodiscard]] bool held() const { return held_; }
-    // Since Failover, until it is master again.
-    [[nodiscard]] bool preempt_suspended() const { return preempt_suspended_; }
-    [[nodiscard]] Overrides overrides() const { return {held_, preempt_suspended_}; }
-    [[nodiscard]] Time grant_end() const { return grant_end_; }
-    [[nodiscard]] bool needs_grant() const { return grant_end_ != Time::max(); }
+
+    [[nodiscard]] Overrides overrides() const { return policy_.overrides; }
+    [[nodiscard]] bool held() const { return overrides().held; }
+
+    // True from Failover until Release, or until the router is master again.
+    [[nodiscard]] bool preempt_suspended() const { return overrides().preempt_suspended; }
+
+    [[nodiscard]] Time grant_end() const { return policy_.grant_end; }
+    [[nodiscard]] bool needs_grant() const { return policy_.needs_grant(); }
     [[nodiscard]] Situation situation() const;
-    [[nodiscard]] bool gets_vetoes() const { return gets_vetoes_; }  // only then do overdue adverts have a deadline()
-    void inherit(Overrides former);                                  // before Start
+
+    // True after the first Veto. Only then do overdue adverts have a deadline().
+    [[nodiscard]] bool gets_vetoes() const { return gets_vetoes_; }
+
     [[nodiscard]] const Counters& counters() const { return counters_; }
     void count(Discard discard) { ++counters_.discarded[static_cast<std::size_t>(discard)]; }
 
 private:
+    // The times at which the timers fire. Only those of the present state run.
+    struct Timers {
+        static constexpr Time kStopped = Time::max();
+        Time startup = kStopped;      // initialize: the end of Config::startup_delay
+        Time master_down = kStopped;  // backup, unless it is ready: Active_Down_Timer of RFC 9568 6.2
+        Time advert = kStopped;       // master: Adver_Timer of RFC 9568 6.2
+        Time announce = kStopped;     // master: the next announcement
+    };
+
+    // RFC 9568: machine.cpp
+    [[nodiscard]] bool is_owner() const { return priority_.value() == kOwner; }
+    [[nodiscard]] Duration skew() const;
+    [[nodiscard]] Duration master_down() const;
     void on(Time now, const Start& input, Effects& out);
+    void enter_election(Time now, Effects& out);
     void on(Time now, const Stop& input, Effects& out);
+    void on_master_down(Time now, Effects& out);
+    void receive_as_backup(Time now, const Received& input);
+    void start_skew_timer(Time now, Duration wait, Reason reason);
+    void follow(Time now, const Received& input);
+    void on_advert_due(Time now, Effects& out);
+    void receive_as_master(Time now, const Received& input, Effects& out);
+    void reply_to_lower(Time now, Effects& out);
+    void become_master(Time now, Reason reason, Effects& out);
+    void become_backup(Time now, Reason reason, Duration wait, Effects& out);
+    void become_initialize(Reason reason, Effects& out);
+    [[nodiscard]] std::optional<Discard> reason_to_discard(const Received& input) const;
     void on(Time now, const Received& input, Effects& out);
+    void send(Time now, std::uint8_t priority, Effects& out);
+
+    // The additions of lvsd: extensions.cpp
     void on(Time now, const SourceChanged& input, Effects& out);
     void on(Time now, const SetPriority& input, Effects& out);
     void on(Time now, const Adjust& input, Effects& out);
@@ -549,72 +663,53 @@ private:
     void on(Time now, const Yield& input, Effects& out);
     void on(Time now, const TakeOver& input, Effects& out);
     void on(Time now, const Grant& input, Effects& out);
+    [[nodiscard]] bool postpone_takeover(Time now);
+    void become_ready(Effects& out);
     void obey_grant(Time now, Effects& out);
     void expect_advert(Time now, Adverts adverts, Duration interval);
-    [[nodiscard]] bool waits_for_yield(Time now);
-
-    [[nodiscard]] bool acceptable(Time now, const Received& input);
-    void receive_as_backup(Time now, const Received& input);
-    void receive_as_master(Time now, const Received& input, Effects& out);
-    void follow(Time now, const Received& input);
-    [[nodiscard]] bool tolerates_lower(Time now);
-    [[nodiscard]] bool must_preempt(const Received& input) const;
-    void start_skew_timer(Time now, Reason reason);
     void listen_first(Time now, Effects& out);
     void note_contest(Time now);
-    void reply_to_lower(Time now, Effects& out);
-
-    void enter_election(Time now, Effects& out);
-    void on_master_down(Time now, Effects& out);
-    void on_advert_due(Time now, Effects& out);
     void on_announce_due(Time now, Effects& out);
-    void become_master(Time now, Reason reason, Effects& out);
-    void become_backup(Time now, Reason reason, Duration wait, Effects& out);
-    void become_initialize(Reason reason, Effects& out);
-    void send(Time now, std::uint8_t priority, Effects& out);
     void start_announcing(Time now, std::size_t step);
     [[nodiscard]] Duration announced_at(std::size_t step) const;
     [[nodiscard]] Priority effective_priority() const;
     [[nodiscard]] Duration wait_for_others() const;
-    [[nodiscard]] Duration skew() const;
-    [[nodiscard]] Duration master_down() const;
     [[nodiscard]] Duration regroup_delay() const;
 
+    // The parameters and the state of RFC 9568.
     Config config_;
-    std::int32_t adjust_ = 0;  // by trackers
-    Priority priority_;        // configured and adjusted
-    bool held_ = false;
-    bool preempt_suspended_ = false;
-    State state_ = State::initialize;
-    bool running_ = false;
-    bool ready_ = false;
+    Priority priority_;         // configured and adjusted
+    Duration master_interval_;  // Active_Adver_Interval
     IpAddress source_;
+    State state_ = State::initialize;
+    Timers timers_;
+
+    // The additions of lvsd.
+    PreemptionPolicy policy_;
+    Counters counters_;
+    Time last_{};              // `now` of the last handle(), advance() or resume()
+    std::int32_t adjust_ = 0;  // by trackers
+    bool running_ = false;
+    bool gets_vetoes_ = false;
+
+    // The additions for a backup.
     std::optional<IpAddress> master_;
-    Duration master_interval_;
-    std::uint8_t master_priority_ = 0;  // from the last advert of master_
-    std::optional<Time> timer_;         // initialize: start-up delay; backup: master down; master: next advert
-    std::optional<Time> announce_at_;   // master only
-    std::size_t announce_step_ = 0;     // the step announce_at_ belongs to
-    bool contested_ = false;            // a second master was heard since the last announcement
-    bool has_new_contest_ = false;      // and since the last take_contest()
-    Time next_contest_{};
-    Reason down_reason_ = Reason::master_down;
-    std::optional<Time> lower_since_;  // backup: since when a lower master is heard
+    std::uint8_t master_priority_ = 0;          // from the last advert of master_
+    Reason down_reason_ = Reason::master_down;  // the reason for a takeover when the master-down timer fires
+    bool ready_ = false;
+    bool is_vetoed_ = false;       // the master-down timer has expired, and now waits for the end of the veto
+    bool has_lost_grant_ = false;  // and it has not been ready since; its sync group steps down with it
+    Adverts adverts_ = Adverts::awaited;
+    Time overdue_at_{};
+
+    // The additions for a master.
     Time last_sent_{};
     Duration sent_interval_{};  // the interval in our last advert
     Time reply_after_{};
-    Time last_{};
-    Counters counters_;
-
-    bool gets_vetoes_ = false;
-    Veto veto_;
-    Time veto_since_{};
-    bool is_vetoed_ = false;  // backup: the master-down timer has expired, and timer_ waits for the end of the veto
-    Adverts adverts_ = Adverts::awaited;
-    Time overdue_at_{};
-    std::optional<Time> notice_since_;  // backup: since when it would preempt
-    Time grant_end_ = Time::max();
-    bool has_lost_grant_ = false;  // and it has not been ready since; its sync group steps down with it
+    std::size_t announce_step_ = 0;  // the step that Timers::announce belongs to
+    bool contested_ = false;         // a second master was heard since the last announcement
+    bool has_new_contest_ = false;   // and since the last take_contest()
+    Time next_contest_{};
 };
 
 // Whether a reload must stop the router and start it again. The new machine inherits the operator's hold and failover.

@@ -46,17 +46,18 @@ public:
           exchange_(plan.request, plan.host.empty() ? host_of(target, plan.request.is_encrypted ? 443 : 80) : plan.host,
                     true) {}
 
-    Step on_connected() override { return Step::send(output_ = exchange_.take_output()); }
+    Step on_connected() override { return send_output(); }
 
     Step on_data(std::span<const std::uint8_t> bytes) override {
         received_ += bytes.size();
         const bool valid = exchange_.feed(bytes);
+
         if (exchange_.has_header() && exchange_.status() != 200)
             return Step::done(Verdict::bad(fmt::format("expected HTTP status 200, got {}", exchange_.status())));
         if (exchange_.is_complete()) return Step::done(evaluate());
         if (!valid) return Step::done(Verdict::bad("not a valid HTTP/2 response: " + exchange_.error()));
         if (received_ > kMaxAnswer) return Step::done(Verdict::bad("more than 128 KiB without an end"));
-        return Step::send(output_ = exchange_.take_output());
+        return send_output();
     }
 
     Verdict on_eof(const Progress& progress) override {
@@ -67,6 +68,11 @@ public:
     Goodbye goodbye() override { return exchange_.goodbye(); }
 
 private:
+    Step send_output() {
+        output_ = exchange_.take_output();
+        return Step::send(output_);
+    }
+
     [[nodiscard]] std::string asked_for() const {
         return plan_.service.empty() ? "the server" : "service " + excerpt(plan_.service);
     }
@@ -86,6 +92,7 @@ private:
         if (name == "NOT_FOUND") return Verdict::bad(asked_for() + " is unknown to the server (NOT_FOUND)");
         if (name == "UNIMPLEMENTED")
             return Verdict::bad("the server does not offer the health protocol (UNIMPLEMENTED)");
+
         auto text = "the call failed: " + name;
         if (const auto message = exchange_.field("grpc-message"); !message.empty()) text += " " + excerpt(message);
         return Verdict::bad(text);

@@ -79,10 +79,11 @@ std::string encode_health_request(std::string_view service) {
         message += static_cast<char>(service.size() >= 0x80 ? service.size() >> 7U : service.size());
         message += service;
     }
-    std::string out(kPrefix, '\0');
-    out[3] = static_cast<char>(message.size() >> 8U);
-    out[4] = static_cast<char>(message.size() & 0xffU);
-    return out + message;
+
+    std::string prefix(kPrefix, '\0');
+    prefix[3] = static_cast<char>(message.size() >> 8U);
+    prefix[4] = static_cast<char>(message.size() & 0xffU);
+    return prefix + message;
 }
 
 Result<std::uint64_t> parse_health(std::span<const std::uint8_t> body) {
@@ -92,6 +93,7 @@ Result<std::uint64_t> parse_health(std::span<const std::uint8_t> body) {
     for (std::size_t i = 1; i < kPrefix; ++i)
         size = size << 8U | body[i];
     if (size != body.size() - kPrefix) return broken("more or less than one message");
+
     Reader in(body.subspan(kPrefix));
     std::uint64_t status = 0;  // the default is not sent
     while (!in.is_at_end()) {

@@ -14,9 +14,10 @@ namespace lvs::checkers::grpc {
 
 inline constexpr std::uint64_t kServing = 1;
 
-// HealthCheckRequest{service}; at most 255 bytes of name.
+// Returns the body of a request with a HealthCheckRequest for `service`. The name must have at most 255 bytes.
 [[nodiscard]] std::string encode_health_request(std::string_view service);
-// The serving status of a HealthCheckResponse, which is the whole body.
+
+// Returns the serving status in a HealthCheckResponse. Fails unless the body is exactly one uncompressed message.
 [[nodiscard]] Result<std::uint64_t> parse_health(std::span<const std::uint8_t> body);
 
 [[nodiscard]] std::string serving_name(std::uint64_t status);    // "NOT_SERVING"

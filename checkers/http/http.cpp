@@ -111,17 +111,19 @@ public:
           exchange_(plan.request, plan.names_target ? host_of(target, plan.request.is_encrypted ? 443 : 80) : plan.host,
                     plan.reads_body()) {}
 
-    Step on_connected() override { return Step::send(output_ = exchange_.take_output()); }
+    Step on_connected() override { return send_output(); }
 
     Step on_data(std::span<const std::uint8_t> bytes) override {
         received_ += bytes.size();
+
         // evaluate() comes first: errors after the part of the answer that decides do not matter.
         const bool valid = exchange_.feed(bytes);
         if (!valid && has_role_status()) finished_ = true;
         if (auto verdict = evaluate()) return Step::done(*std::move(verdict));
+
         if (!valid) return Step::done(Verdict::bad(not_http() + exchange_.error()));
         if (received_ > kMaxReceived) return Step::done(endless());
-        return Step::send(output_ = exchange_.take_output());
+        return send_output();
     }
 
     Verdict on_eof(const Progress& progress) override {
@@ -142,6 +144,11 @@ public:
     Goodbye goodbye() override { return exchange_.goodbye(); }
 
 private:
+    Step send_output() {
+        output_ = exchange_.take_output();
+        return Step::send(output_);
+    }
+
     // The status is enough for a verdict on the role, if the rest of the body does not come.
     [[nodiscard]] bool has_role_status() const {
         return plan_.role != Role::any && !plan_.wants_body() && exchange_.has_header();
@@ -156,6 +163,7 @@ private:
         auto verdict = evaluate_response();
         const bool names_role = verdict && (verdict->outcome == Outcome::ok || exchange_.status() == 503);
         if (!names_role || plan_.role == Role::any) return verdict;
+
         const bool may_be_json = exchange_.body().empty() || exchange_.body().starts_with('{');
         if (plan_.reads_body() && may_be_json && !finished_ && !exchange_.is_complete()) return std::nullopt;
         return evaluate_role(with_role(*std::move(verdict), plan_.role));
@@ -166,15 +174,19 @@ private:
         const auto patroni = answer.value_or(PatroniStatus{});
         const bool passes = verdict.outcome == Outcome::ok;
         auto& finding = verdict.finding;
+
         if (plan_.asks_manager.value_or(answer.has_value())) finding.source = RoleSource::manager;
         if (!passes && plan_.role == Role::primary) finding.role = ReportedRole::not_primary;
         if (patroni.is_stopped) return failed_despite(verdict, "Patroni says that PostgreSQL does not run");
+
         if (passes && plan_.role == Role::primary)
             finding.role = ReportedRole::primary;
         else if (passes || patroni.is_replica)
             finding.role = ReportedRole::replica;
-        if (!passes && patroni.is_replica && !patroni.is_excluded && plan_.role == Role::replica &&
-            plan_.request.path.contains("lag="))
+
+        const bool is_lagging = !passes && patroni.is_replica && !patroni.is_excluded && plan_.role == Role::replica &&
+                                plan_.request.path.contains("lag=");
+        if (is_lagging)
             return failed_despite(verdict, "Patroni says that the replica is too far behind", ServerCondition::lagging);
         return verdict;
     }
@@ -184,6 +196,7 @@ private:
         if (!is_accepted())
             return Verdict::bad(fmt::format("expected {}, got {}", plan_.accepted_text, exchange_.status()));
         if (!plan_.wants_body()) return Verdict::good(fmt::format("got {}", exchange_.status()));
+
         if (!text_found_) text_found_ = is_text_found();
         const bool is_end = finished_ || exchange_.is_complete();
         if (!is_end && (!text_found_ || plan_.body_regex)) return std::nullopt;
@@ -194,6 +207,7 @@ private:
     [[nodiscard]] Verdict evaluate_body() const {
         if (!text_found_) return Verdict::bad("expected the text of `body`, got " + shown_body());
         if (!plan_.body_regex) return Verdict::good(fmt::format("got {} with the expected text", exchange_.status()));
+
         switch (plan_.body_regex->search(exchange_.body())) {
             case Regex::Found::yes:
                 return Verdict::good(fmt::format("got {} with a matching body", exchange_.status()));
@@ -307,11 +321,13 @@ Result<void> read_expectations(const Params& params, HttpPlan& plan) {
         if (plan.role == Role::any) return fail(std::errc::invalid_argument, "cluster_manager needs role");
         plan.asks_manager = *asks;
     }
+
     plan.accepted = value_or<std::vector<StatusRange>>(params, "status", {StatusRange{}});
     plan.accepted_text = ranges_text(plan.accepted);
     plan.body = value_or<std::string>(params, "body", "");
     if (plan.accepted.empty()) return fail(std::errc::invalid_argument, "status must name at least one code");
     if (plan.body.size() > 4096) return fail(std::errc::invalid_argument, "body has at most 4096 bytes");
+
     if (const auto* pattern = param<std::string>(params, "body_regex")) {
         auto regex = Regex::compile(*pattern);
         if (!regex) return fail(std::errc::invalid_argument, "body_regex " + regex.error().context);

@@ -2,8 +2,8 @@
 //
 // One HTTP request on a new connection, and the beginning of its response. http.cpp and grpc.cpp judge the result.
 //
-// The response passes through the same parser as those that lvsd-proxy forwards (lvsd/net/http). So a check fails on exactly
-// the responses that the proxy would refuse, or, with Tolerance::end_user, on fewer.
+// The response passes through the same parser as those that lvsd-proxy forwards (lvsd/net/http). So a check fails on
+// exactly the responses that the proxy would refuse, or, with Tolerance::end_user, on fewer.
 #pragma once
 
 #include <memory>

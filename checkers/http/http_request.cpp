@@ -29,7 +29,7 @@ std::string host_of(const Endpoint& target, std::uint16_t default_port) {
 }
 
 Result<HeaderFields> read_header_fields(const std::vector<std::string>& lines) {
-    HeaderFields out;
+    HeaderFields fields;
     for (const auto& line : lines) {
         const auto colon = std::min(line.find(':'), line.size());
         const auto name = std::string_view(line).substr(0, colon);
@@ -40,9 +40,9 @@ Result<HeaderFields> read_header_fields(const std::vector<std::string>& lines) {
         if (std::ranges::any_of(kOwn, std::bind_front(http::is_same, name)))
             return fail(std::errc::invalid_argument, "headers: lvsd sets " + excerpt(name) + " itself; remove it" +
                                                          (http::is_same(name, "host") ? " and use the key host" : ""));
-        out.emplace_back(name, trimmed(value.substr(1)));
+        fields.emplace_back(name, trimmed(value.substr(1)));
     }
-    return out;
+    return fields;
 }
 
 bool has_field(const HeaderFields& fields, std::string_view name) {

@@ -12,13 +12,16 @@
 
 namespace lvs::checkers {
 
-// No control characters and, unless `spaces`, no spaces.
+// Returns whether the text has no control character. It may have spaces only if `spaces` is true.
 [[nodiscard]] bool is_plain(std::string_view text, bool spaces);
-// For the Host header; without the port when that is the default one.
+
+// Returns the target as a value of the header Host. It has no port if that is the default one.
 [[nodiscard]] std::string host_of(const Endpoint& target, std::uint16_t default_port);
-// Lines "Name: value". Fields that the exchange sets itself are refused.
+
+// Parses lines of the form "Name: value". Fails for any other line, and for a field that the exchange sets itself.
 [[nodiscard]] Result<HeaderFields> read_header_fields(const std::vector<std::string>& lines);
-// The case of the names does not matter.
+
+// Returns whether a field has this name. The case of the names does not matter.
 [[nodiscard]] bool has_field(const HeaderFields& fields, std::string_view name);
 
 }  // namespace lvs::checkers

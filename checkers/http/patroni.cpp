@@ -13,7 +13,9 @@ std::optional<PatroniStatus> read_patroni(std::string_view body) {
         const auto* found = find(path);
         return found != nullptr && *found == value;
     };
+
     if (find("/patroni") == nullptr || find("/state") == nullptr) return std::nullopt;
+
     // "unknown" means that Patroni's own query has failed, which also happens while PostgreSQL is only busy.
     return PatroniStatus{.is_stopped = !has("/state", "running") && !has("/state", "unknown"),
                          .is_replica = has("/state", "running") && has("/role", "replica"),

@@ -89,7 +89,9 @@ void WorkerClient::set_workers(unsigned count) {
 }
 
 void WorkerClient::set_user(const std::string& user) {
-    if (std::exchange(options_.user, user) != user) replace_workers();
+    if (user == options_.user) return;
+    options_.user = user;
+    replace_workers();
 }
 
 void WorkerClient::replace_workers() {
@@ -128,9 +130,16 @@ void WorkerClient::start() {
 void WorkerClient::reconcile_sql_worker() {
     const bool is_needed =
         std::ranges::any_of(slots_, [](const auto& slot) { return slot && is_sql(slot->spec.kind); });
-    if (std::exchange(needs_sql_, is_needed) == is_needed || !is_started_) return;
+    if (is_needed == needs_sql_) return;
+    needs_sql_ = is_needed;
+    if (!is_started_) return;
+
     auto& worker = *workers_.back();
-    if (is_needed) return worker.start();
+    if (is_needed) {
+        worker.start();
+        return;
+    }
+
     const bool was_missing = !worker.is_ready();
     worker.stop();
     if (was_missing) callbacks_.on_worker(true, "lvsd-dbchecker is no longer needed");
@@ -178,13 +187,17 @@ void WorkerClient::configure(const std::vector<CheckSpec>& specs) {
     }
     const auto fresh = missing.empty() ? Slots{} : add_slots(missing, wanted);
     LVS_ASSERT(wanted.size() == specs.size());  // every id once
+
     const auto before = std::exchange(slot_of_id_, wanted);
     release_unused(wanted);
     send_puts(fresh);
     reconcile_sql_worker();
+
+    // An id that is new to its slot learns the result that the slot has already.
     for (const auto& spec : specs) {
         const auto slot = slot_of_id_.find(spec.id);
         if (slot == slot_of_id_.end()) return;  // a callback has called configure() again
+
         const auto old = before.find(spec.id);
         auto change = slots_[slot->second]->info.last;
         change.id = spec.id;
@@ -199,9 +212,11 @@ WorkerClient::Slots WorkerClient::add_slots(const std::vector<const CheckSpec*>&
     std::vector<bool> stays(slots_.size());
     for (const auto& [id, number] : wanted)
         stays[number] = true;
+
     KnownResults known;
     for (std::size_t number = 0; number < slots_.size(); ++number)
         if (const auto& slot = slots_[number]) known.add(slot->spec, slot->info.last, !stays[number]);
+
     Slots fresh;
     for (const auto* spec : missing) {
         const auto twin = slot_of_.find(spec);
@@ -220,9 +235,11 @@ std::uint32_t WorkerClient::take_slot(const CheckSpec& spec, const Transition& i
     }
     const auto number = free_slots_.back();
     free_slots_.pop_back();
+
     auto slot = std::make_unique<Slot>();
     slot->spec = spec;
     slot->since = monotonic_now();
+
     auto& last = slot->info.last;
     last.is_assumed = inherited.state == Health::unknown;
     last.state = last.is_assumed ? spec.start : inherited.state;
@@ -231,6 +248,8 @@ std::uint32_t WorkerClient::take_slot(const CheckSpec& spec, const Transition& i
     last.finding = inherited.finding;
     last.reason = last.is_assumed ? "not checked yet" : "as before the change of the check";
     last.at = slot->since;
+
+    // The result that the former lvsd has saved takes precedence.
     if (const auto former = former_.empty() ? former_.end() : former_.find(identity(spec)); former != former_.end()) {
         const auto& [id, at, state, advice, percent, reason, mark, finding] = former->second;
         last = {.state = state,
@@ -240,8 +259,13 @@ std::uint32_t WorkerClient::take_slot(const CheckSpec& spec, const Transition& i
                 .reason = {reason.data(), ::strnlen(reason.data(), reason.size())},
                 .finding = mark == SavedResult::kHasFinding ? finding : Finding{}};
     }
-    if (memory_ != nullptr) slot->memory = &(*memory_->at(number) = {});
+
+    if (memory_ != nullptr) {
+        slot->memory = memory_->at(number);
+        *slot->memory = {};
+    }
     save_result(*slot);
+
     slot_of_[&slot->spec] = number;
     slots_[number] = std::move(slot);
     return number;
@@ -252,10 +276,12 @@ void WorkerClient::release_unused(const std::unordered_map<CheckId, std::uint32_
         if (slot) slot->users.clear();
     for (const auto& [id, number] : wanted)
         slots_[number]->users.push_back(id);
+
     std::vector<Place> dropped;
     for (std::uint32_t number = 0; number < slots_.size(); ++number) {
         auto& slot = slots_[number];
         if (!slot || !slot->users.empty()) continue;
+
         slot_of_.erase(&slot->spec);
         release_runner(*slot);
         if (slot->memory != nullptr) *slot->memory = {};
@@ -322,6 +348,7 @@ void WorkerClient::run_now(const std::vector<CheckId>& ids) {
         const auto place = place_of(found->second);
         messages[place.worker].ids.push_back(place.id);
     }
+
     for (std::size_t worker = 0; worker < workers_.size(); ++worker)
         if (!messages[worker].ids.empty()) workers_[worker]->send(messages[worker]);
 }
@@ -353,16 +380,19 @@ void WorkerClient::on_message(std::size_t worker, const wire::FromWorker& messag
 // Ignores the request if many earlier answers still wait to be sent to the worker.
 void WorkerClient::on_ask(std::size_t worker, const wire::Ask& ask) {
     if (workers_[worker]->unsent() > kMaxUnsentAnswers) return;
+
     wire::Sockets answer;
     std::vector<Fd> sockets;
     for (const auto id : ask.ids) {
         const auto number = slot_at({worker, id});
         auto* slot = number ? slots_[*number].get() : nullptr;
         if (!slot) continue;
+
         const auto transport = slot->transport();
         if (transport == Transport::command) run_command(*number, *slot);
         if (transport == Transport::local) send_fact(*number, *slot);
         if (!needs_privileged_socket(slot->spec, transport)) continue;
+
         if (const int error = callbacks_.refuse_socket ? callbacks_.refuse_socket(slot->spec) : 0; error != 0) {
             answer.answers.push_back({id, static_cast<std::uint16_t>(error)});
             continue;
@@ -370,6 +400,7 @@ void WorkerClient::on_ask(std::size_t worker, const wire::Ask& ask) {
         auto made = make_socket(slot->spec, transport);
         answer.answers.push_back({id, made ? std::uint16_t{0} : errno_of(made.error())});
         if (made) sockets.push_back(*std::move(made));
+
         if (answer.answers.size() < wire::kMaxSockets) continue;
         workers_[worker]->send(std::exchange(answer, {}), std::exchange(sockets, {}));
     }
@@ -461,6 +492,7 @@ void WorkerClient::take_change(Slot& slot, Transition change) {
     }
     info.last = change;
     save_result(slot);
+
     const auto users = slot.users;  // a callback may call configure()
     for (const auto id : users) {
         change.id = id;
@@ -486,8 +518,11 @@ void WorkerClient::on_status(std::size_t worker, Status status) {
     const auto wire_id = status.id;
     auto* slot = slot_from(worker, wire_id, status.at);
     if (!slot) return;
+
     slot->info.status = status;
     if (slot->info.last.is_assumed || is_news(status, slot->info.last)) confirm(*slot, status);
+
+    // A callback of confirm() may have called configure().
     slot = slot_from(worker, wire_id, status.at);
     if (!slot || !callbacks_.on_status) return;
     const auto users = slot->users;

@@ -83,26 +83,38 @@ public:
     // The runner runs the commands and watches the files of checks. Without it, such checks stay unchecked. The runner
     // must outlive this object, or be replaced by nullptr before it is destroyed.
     void use_runner(runner::Runner* runner);
+
     void set_script_sandbox(bool is_on) { has_script_sandbox_ = is_on; }  // for the next commands
+
     // Call it before the first configure(). Checks that are configured before forget_former() start with the health
     // that `memory` has now. `memory` must outlive this object.
     void use_memory(Results& memory);
     void forget_former() { former_ = {}; }
+
     void start();
+
     // Sets the complete list of checks. Every spec must be valid (validate()), and every id must be unique.
     void configure(const std::vector<CheckSpec>& specs);
+
     // Runs these checks at once, outside of their schedule. Unknown ids are ignored.
     void run_now(const std::vector<CheckId>& ids);
+
     // Ends the workers at once. find() still works.
     void stop();
 
+    // Returns the results of a check, or null if no check has this id.
     [[nodiscard]] const CheckInfo* find(CheckId id) const;
+
     // Change the number of workers or their user, and restart them. The checks keep their health, history and schedule.
     void set_workers(unsigned count);
     void set_user(const std::string& user);
+
+    // Returns how many workers should run, including lvsd-dbchecker if it is needed.
     [[nodiscard]] unsigned workers() const { return options_.workers + (needs_sql_ ? 1 : 0); }
+
     // True if no lvsd-checker runs, or if lvsd-dbchecker is needed and keeps failing.
     [[nodiscard]] bool lacks_worker() const;
+
     [[nodiscard]] std::size_t checks_run() const { return slot_of_.size(); }  // after merging
     [[nodiscard]] unsigned ready() const;                                     // workers that run and have said hello
     [[nodiscard]] std::vector<pid_t> pids() const;

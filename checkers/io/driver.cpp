@@ -49,7 +49,8 @@ Duration missed_in(Duration pause) {
 constexpr std::uint32_t kSlotMask = 0xff'ffff;
 static_assert(wire::kMaxChecks <= kSlotMask);
 constexpr std::uint8_t kWatchedPart = 0xff;  // RunSource::watched_socket()
-// After the end of such a socket, the next run begins at least this long after the last. A server may end every connection.
+// After the end of such a socket, the next run begins at least this long after the last. A server may end every
+// connection.
 constexpr Duration kShortestRepeat = std::chrono::milliseconds(200);
 
 std::uint64_t tag_of(std::uint32_t slot, std::uint32_t run, std::uint8_t part) {
@@ -178,9 +179,11 @@ Result<PlanPtr> Driver::plan_of(const CheckSpec& spec) {
     std::pair key(spec.kind, spec.params);
     if (const auto known = plans_.find(key); known != plans_.end())
         if (auto shared = known->second.lock()) return shared;
+
     auto plan = make_plan(spec.kind, spec.params);
     if (!plan) return plan;
     plans_[std::move(key)] = *plan;
+
     if (plans_.size() > sweep_plans_at_) {
         std::erase_if(plans_, [](const auto& entry) { return entry.second.expired(); });
         sweep_plans_at_ = 2 * plans_.size() + 64;
@@ -195,11 +198,13 @@ Result<void> Driver::put(const CheckSpec& spec, Time now) {
         return fail(std::errc::invalid_argument, "this worker runs no check of kind " + spec.kind);
     auto plan = plan_of(spec);
     if (!plan) return std::unexpected(plan.error());
+
     drop(spec.id);
     const auto slot = static_cast<std::uint32_t>(spec.id);
     if (slot >= checks_.size()) checks_.resize(slot + std::size_t{1});
     checks_[slot] = std::make_unique<Check>(spec, *std::move(plan));
     ++configured_;
+
     auto& check = *checks_[slot];
     if (make_source_) check.source = make_source_(spec, check.plan, closer_);
     check.due = first_start(check, now);
@@ -248,7 +253,9 @@ void Driver::ask(Check& check, Time now) {
 
 void Driver::give(CheckId id, Fd socket, Time now) {
     auto* check = find(id);
-    if (!check || !check->privileged || !std::exchange(check->privileged->is_asked, false)) return;
+    if (!check || !check->privileged || !check->privileged->is_asked) return;
+    check->privileged->is_asked = false;
+
     if (check->privileged->is_late)
         start(*check, now, std::move(socket));
     else
@@ -257,9 +264,12 @@ void Driver::give(CheckId id, Fd socket, Time now) {
 
 void Driver::refuse(CheckId id, int error_number, Time now) {
     auto* check = find(id);
-    if (!check || !check->privileged || !std::exchange(check->privileged->is_asked, false)) return;
+    if (!check || !check->privileged || !check->privileged->is_asked) return;
+    check->privileged->is_asked = false;
+
     check->started = std::max(check->due, now);
     conclude(*check, Verdict::skipped(no_socket(error_number)), now);
+
     if (error_number != EAGAIN) return;
     check->due = std::min(check->due, now + std::max(kAskAgain, check->interval / 4));
     timers_.set(static_cast<std::uint32_t>(id), std::max(now, check->due - kAskAhead));
@@ -286,6 +296,7 @@ void Driver::begin(Check& check, Time now) {
     check.missed_before = missed_;
     check.graces = 0;
     check.run_number = ++run_number_;
+
     const auto seed = mixed(secret_ + check.run_number);
     if (check.source)
         check.run = check.source->start();
@@ -300,11 +311,13 @@ void Driver::start(Check& check, Time now, Fd made) {
     check.lag = std::max(Duration{}, now - check.due);
     counters_.lag.add(now - check.due);
     begin(check, now);
+
     if (has_no_socket(check.plan->transport())) {
         timers_.set(static_cast<std::uint32_t>(check.id), now + check.timeout + kRunnerMargin);
         on_ask_(check.id);
         return;
     }
+
     if (auto verdict = check.run->open(check.target, check.binding.get(), std::move(made))) {
         finish(check, *std::move(verdict), now);
         return;
@@ -319,12 +332,14 @@ void Driver::finish(Check& check, Verdict verdict, Time now) {
     check.run.reset();
     --running_;
     check.latency = now - check.started;
+
     if (const int fd = check.source ? check.source->watched_socket() : -1; fd >= 0) {
         epoll_event event{.events = EPOLLRDHUP | EPOLLONESHOT, .data = {}};
         event.data.u64 = tag_of(static_cast<std::uint32_t>(check.id), check.run_number, kWatchedPart);
         if (epoll_ctl(epoll_.get(), EPOLL_CTL_MOD, fd, &event) != 0)
             static_cast<void>(epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, fd, &event));
     }
+
     conclude(check, std::move(verdict), now);
 }
 
@@ -334,8 +349,10 @@ void Driver::conclude(Check& check, Verdict verdict, Time now) {
     ++check.runs;
     if (verdict.outcome == Outcome::unchecked) ++counters_.unchecked;
     if (verdict.outcome == Outcome::failed) ++check.failures;
+
     const bool has_changed = check.result.on_verdict(std::move(verdict));
     arm(check, now);
+
     if (check.urgency == Check::Urgency::next_run) {
         check.urgency = Check::Urgency::none;
         urgent_.push_back(check.id);
@@ -343,6 +360,7 @@ void Driver::conclude(Check& check, Verdict verdict, Time now) {
         check.urgency = Check::Urgency::next_run;
         hurry(check, now);
     }
+
     if (check.idle)
         carry_out(check, check.idle->watch.on_run(now, check.result.last().outcome, check.result.health().state()),
                   now);
@@ -352,12 +370,13 @@ void Driver::conclude(Check& check, Verdict verdict, Time now) {
 void Driver::carry_out(Check& check, Watch::Action action, Time now) {
     if (action == Watch::Action::run_check) run_now(check.id, now);
     if (action != Watch::Action::connect) return;
+
     auto& idle = *check.idle;
     idle.run_number = ++run_number_;
     idle.connection = std::make_unique<SocketRun>(idle_plan(), check.target, 0, *closer_);
     if (const auto verdict = idle.connection->open(check.target, check.binding.get(), {}))
-        return end_idle(check, *verdict, now);
-    if (!add_to_epoll(epoll_, *idle.connection, check.id, idle.run_number))
+        end_idle(check, *verdict, now);
+    else if (!add_to_epoll(epoll_, *idle.connection, check.id, idle.run_number))
         end_idle(check, Verdict::skipped("no memory"), now);
 }
 
@@ -398,13 +417,16 @@ void Driver::poll(Time until) {
     // Whole milliseconds, rounded up: starts that are close together share a wakeup.
     const auto wait = std::chrono::ceil<std::chrono::milliseconds>(
         std::clamp<Duration>(next - monotonic_now(), Duration::zero(), longest));
+
     std::array<epoll_event, 256> events;
     const auto count =
         epoll_wait(epoll_.get(), events.data(), static_cast<int>(events.size()), static_cast<int>(wait.count()));
     record_poll(monotonic_now());
+
     for (int i = 0; i < count; ++i)
         on_event(events.at(static_cast<std::size_t>(i)).data.u64, events.at(static_cast<std::size_t>(i)).events);
     if (closer_due <= polled_) closer_->advance(polled_);
+
     for (int i = 0; i < kStartsPerPoll; ++i) {
         const auto now = monotonic_now();
         const auto slot = timers_.pop(now);
@@ -440,6 +462,7 @@ void Driver::on_event(std::uint64_t tag, std::uint32_t events) {
         closer_->advance(polled_);
         return;
     }
+
     // An event of a run that has ended is stale.
     auto* check = find(CheckId{static_cast<std::uint32_t>(tag) & kSlotMask});
     if (check && check->idle && check->idle->connection && check->idle->run_number == tag >> 32U) {
@@ -448,10 +471,12 @@ void Driver::on_event(std::uint64_t tag, std::uint32_t events) {
         return;
     }
     if (!check || check->run_number != tag >> 32U) return;
+
     const auto part = static_cast<std::uint8_t>(tag >> 24U);
     if (part == kWatchedPart && !check->run)
         hurry(*check, std::min(check->due, std::max(polled_, check->started + kShortestRepeat)));
     if (part == kWatchedPart || !check->run) return;
+
     check->last_event = polled_;
     if (auto verdict = check->run->on_event(part, events)) finish(*check, *std::move(verdict), monotonic_now());
 }
@@ -474,7 +499,8 @@ void Driver::on_timer(std::uint32_t slot, Time now) {
         start(check, now, std::move(check.privileged->socket));
     } else if (!check.privileged->is_asked) {
         ask(check, now);
-    } else if (!std::exchange(check.privileged->is_late, true)) {
+    } else if (!check.privileged->is_late) {
+        check.privileged->is_late = true;
         timers_.set(slot, now + check.timeout);
     } else {
         check.started = now;
@@ -497,7 +523,9 @@ Transition Driver::transition(CheckId id) const {
 
 std::optional<Status> Driver::take_status(CheckId id) {
     auto* check = find(id);
-    if (!check || !std::exchange(check->has_news, false)) return std::nullopt;
+    if (!check || !check->has_news) return std::nullopt;
+    check->has_news = false;
+
     return Status{.id = id,
                   .state = check->result.health().state(),
                   .outcome = check->result.last().outcome,

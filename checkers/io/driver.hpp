@@ -40,8 +40,8 @@ public:
     };
 
     // on_change: the check's state or weight has changed. on_ask: the check needs a socket from the daemon, or the
-    // result of its command or file. Answer with give(), refuse() or deliver(). Both callbacks may call only the driver's
-    // queries. With `make_source` the driver runs the SQL checks, and without it all others.
+    // result of its command or file. Answer with give(), refuse() or deliver(). Both callbacks may call only the
+    // driver's queries. With `make_source` the driver runs the SQL checks, and without it all others.
     explicit Driver(std::function<void(CheckId)> on_change, std::function<void(CheckId)> on_ask = {},
                     MakeRunSource make_source = {});
     ~Driver();
@@ -53,6 +53,7 @@ public:
     // Adds a check or replaces the one with this id, which starts over. Ids are below wire::kMaxChecks.
     [[nodiscard]] Result<void> put(const CheckSpec& spec, Time now);
     void drop(CheckId id);
+
     // Starts a run at once. If a run is under way, the new one starts after it, because the old one began too early to
     // count. When the new run has ended, take_urgent() returns the id.
     void run_now(CheckId id, Time now);
@@ -70,6 +71,7 @@ public:
 
     // Waits for the next events and timers, at most until `until`, and handles them.
     void poll(Time until);
+
     // Drops all checks, and waits until their connections have ended: at most Closer::kLingerTime.
     void stop();
 
@@ -78,9 +80,11 @@ public:
     [[nodiscard]] std::uint32_t configured() const { return configured_; }
     [[nodiscard]] std::uint32_t running() const { return running_; }
     [[nodiscard]] Transition transition(CheckId id) const;  // asserts has(id)
+
     // Returns the status if the check has run since the last call.
     [[nodiscard]] std::optional<Status> take_status(CheckId id);
-    // Since the last call.
+
+    // Returns the counts since the last call.
     [[nodiscard]] Counters take_counters() { return std::exchange(counters_, {}); }
 
 private:

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Looks for processes and routes, for the checks of Transport::local. Each kind has a thread, because a search can take long.
+// Looks for processes and routes, for the checks of Transport::local. Each kind has a thread, because a search can take
+// long.
 // Owner: a WorkerClient. Thread: the loop's.
 #pragma once
 

@@ -19,7 +19,9 @@ namespace {
 Fd open_socket(Family family, Transport transport) {
     const bool v4 = family == Family::ipv4;
     const int icmp = v4 ? static_cast<int>(IPPROTO_ICMP) : static_cast<int>(IPPROTO_ICMPV6);
-    const int type = transport == Transport::tcp ? SOCK_STREAM : transport == Transport::udp ? SOCK_DGRAM : SOCK_RAW;
+    int type = SOCK_RAW;
+    if (transport == Transport::tcp) type = SOCK_STREAM;
+    if (transport == Transport::udp) type = SOCK_DGRAM;
     const int protocol = transport == Transport::icmp ? icmp : 0;
     return Fd(socket(v4 ? AF_INET : AF_INET6, type | SOCK_NONBLOCK | SOCK_CLOEXEC, protocol));
 }
@@ -49,6 +51,7 @@ bool bind_in_turn(int fd, const IpAddress& source) {
         std::uint32_t random = 0;
         return getrandom(&random, sizeof random, GRND_NONBLOCK) == sizeof random ? random % kPorts : 0;
     }();
+
     for (std::uint32_t i = 0; i < kTries; ++i) {
         turn = (turn + 1) % kPorts;
         const auto address = socket_address({source, static_cast<std::uint16_t>(kFirst + turn)});
@@ -64,9 +67,11 @@ std::optional<IpAddress> source_towards(const IpAddress& server) {
     const Fd fd(socket(server.is_v4() ? AF_INET : AF_INET6, SOCK_DGRAM | SOCK_CLOEXEC, 0));
     const auto address = socket_address({server, 9});
     if (!fd || connect(fd.get(), address.get(), address.size) != 0) return std::nullopt;
+
     SocketAddress own;
     own.size = sizeof own.storage;
     if (getsockname(fd.get(), reinterpret_cast<sockaddr*>(&own.storage), &own.size) != 0) return std::nullopt;
+
     if (server.is_v4()) {
         const auto& in = reinterpret_cast<const sockaddr_in&>(own.storage);
         return IpAddress::from_bytes({reinterpret_cast<const std::uint8_t*>(&in.sin_addr), 4});
@@ -79,17 +84,20 @@ Result<Fd> make_socket(const CheckSpec& spec, Transport transport) {
     const auto family = spec.target.address.family();
     auto fd = open_socket(family, transport);
     if (!fd) return fail_errno(errno, "socket");
+
     if (transport == Transport::icmp && !close_icmp_ears(fd.get(), family)) return fail_errno(errno, "ICMP filter");
     if (spec.fwmark && !set_option(fd.get(), SOL_SOCKET, SO_MARK, spec.fwmark->value()))
         return fail_errno(errno, "SO_MARK");
     if (!spec.interface.empty() && setsockopt(fd.get(), SOL_SOCKET, SO_BINDTODEVICE, spec.interface.data(),
                                               static_cast<socklen_t>(spec.interface.size())) != 0)
         return fail_errno(errno, "SO_BINDTODEVICE");
+
     // If the target is an address of this host, as a virtual address may be, the kernel would also take it as source.
-    if (spec.via_server && !spec.source && spec.via_server->family() == family)
-        if (const auto source = source_towards(*spec.via_server);
-            source && !(transport == Transport::udp ? bind_in_turn : bind_source)(fd.get(), *source))
-            return fail_errno(errno, "bind to the source");
+    if (spec.via_server && !spec.source && spec.via_server->family() == family) {
+        const auto source = source_towards(*spec.via_server);
+        const auto bind_to = transport == Transport::udp ? bind_in_turn : bind_source;
+        if (source && !bind_to(fd.get(), *source)) return fail_errno(errno, "bind to the source");
+    }
     return fd;
 }
 

@@ -13,6 +13,8 @@ namespace lvs::checkers {
 // The source address that the routing table gives for `target`. For an address of this host, it is `target` itself.
 [[nodiscard]] std::optional<IpAddress> source_towards(const IpAddress& target);
 
+// Returns a non-blocking socket for one run, with the mark and the device of the check. It is not connected yet.
+// The error has the errno of the system call that failed.
 [[nodiscard]] Result<Fd> make_socket(const CheckSpec& spec, Transport transport);
 
 }  // namespace lvs::checkers

@@ -97,20 +97,23 @@ Verdict SocketRun::with_condition(Verdict verdict, ServerCondition if_present) c
 std::optional<Verdict> SocketRun::open(const Endpoint& target, const Binding* binding, Fd made) {
     const auto transport = plan_->transport();
     const int type = transport == Transport::tcp ? SOCK_STREAM : SOCK_DGRAM;
-    fd_ = made ? std::move(made)
-               : Fd(socket(target.address.is_v4() ? AF_INET : AF_INET6, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+    const int family = target.address.is_v4() ? AF_INET : AF_INET6;
+    fd_ = made ? std::move(made) : Fd(socket(family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
     if (!fd_) return failed(errno);
     if (transport == Transport::udp && !enable_error_queue(fd(), target.address.family())) return failed(errno);
     if (binding && binding->source && !bind_source(fd(), *binding->source))
         return Verdict::skipped("not checked: cannot bind to the source: " + std::generic_category().message(errno));
+
     const bool is_icmp = transport == Transport::icmp;
     const auto address = socket_address({target.address, is_icmp ? std::uint16_t{0} : target.port});
     if (connect(fd(), address.get(), address.size) != 0 && errno != EINPROGRESS) return failed(errno);
+
     if (transport == Transport::tcp) {
         if (binding) unsent_ = header_of(binding->header, fd(), target);
         ends_in_order_ = !plan_->closes_by_reset(!unsent_.empty());
         if (!ends_in_order_) set_option(fd(), SOL_SOCKET, SO_LINGER, linger{.l_onoff = 1, .l_linger = 0});
     }
+
     has_ip_header_ = is_icmp && target.address.is_v4();
     if (is_icmp && !open_icmp_ears(fd(), target.address.family())) return failed(errno);
     return std::nullopt;
@@ -128,6 +131,7 @@ std::optional<Verdict> SocketRun::on_event(std::uint8_t /*part*/, std::uint32_t 
     } else if ((epoll_events & EPOLLOUT) != 0) {
         flush();
     }
+
     constexpr std::uint32_t kEnding = EPOLLRDHUP | EPOLLHUP | EPOLLERR;
     if ((epoll_events & (EPOLLIN | kEnding)) != 0) return read_all((epoll_events & kEnding) != 0);
     return std::nullopt;
@@ -139,6 +143,7 @@ std::optional<Verdict> SocketRun::finish_connecting() {
     // take() sends nothing if the output is empty, but a UDP probe may want an empty datagram.
     if (plan_->transport() == Transport::udp && step.output.empty() && !step.verdict)
         static_cast<void>(send(fd(), "", 0, MSG_NOSIGNAL));
+
     // A PROXY header leaves in one segment with the first output, or alone.
     auto verdict = take(std::move(step));
     flush();
@@ -176,10 +181,12 @@ std::optional<Verdict> SocketRun::read_all(bool is_ending) {
         if (size < 0 && (errno == EAGAIN || errno == EINTR)) return std::nullopt;
         if (size < 0) return failed(errno);
         if (size == 0 && plan_->transport() == Transport::tcp) return probe_->on_eof(progress());
+
         received_ += static_cast<std::uint64_t>(size);
         const auto bytes = payload({buffer.data(), static_cast<std::size_t>(size)});
         if (auto verdict = take(probe_->on_data(bytes))) return verdict;
         if (received_ > kMaxReceived) return Verdict::bad("more than 1 MiB without an end");
+
         // After a short read, a TCP socket is empty. epoll reports any later data.
         const bool is_empty = plan_->transport() == Transport::tcp && static_cast<std::size_t>(size) < buffer.size();
         if (is_empty && !is_ending) return std::nullopt;

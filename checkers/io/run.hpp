@@ -36,9 +36,11 @@ public:
 
     // Opens the socket, or takes `made`, and begins to connect. Returns a verdict if this fails at once.
     [[nodiscard]] virtual std::optional<Verdict> open(const Endpoint& target, const Binding* binding, Fd made) = 0;
+
     // Each part has a descriptor, or -1. It is to be watched edge-triggered, for input and output.
     [[nodiscard]] virtual std::uint8_t parts() const { return 1; }
     [[nodiscard]] virtual int descriptor(std::uint8_t part) const = 0;
+
     [[nodiscard]] virtual std::optional<Verdict> on_event(std::uint8_t part, std::uint32_t epoll_events) = 0;
     [[nodiscard]] virtual Verdict on_deadline(Duration timeout) = 0;
 };
@@ -48,7 +50,8 @@ class RunSource {
 public:
     virtual ~RunSource() = default;
     [[nodiscard]] virtual std::unique_ptr<Run> start() = 0;
-    // Between two runs: a connection whose end makes the check run at once, or -1.
+
+    // Returns a connection whose end makes the check run at once. It is -1 during a run, or if there is none.
     [[nodiscard]] virtual int watched_socket() const = 0;
 };
 using MakeRunSource = std::function<std::unique_ptr<RunSource>(const CheckSpec&, PlanPtr, std::shared_ptr<Closer>)>;

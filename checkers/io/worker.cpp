@@ -73,7 +73,10 @@ void Checker::handle(wire::ToWorker& message, std::vector<Fd>& sockets) {
         put->link_files();
         for (const auto& spec : put->checks) {
             changes_.erase(spec.id);
-            if (auto added = driver_.put(spec, now); !added) return give_up(added.error());
+            if (auto added = driver_.put(spec, now); !added) {
+                give_up(added.error());
+                return;
+            }
         }
     } else if (const auto* drop = std::get_if<wire::Drop>(&message)) {
         for (const auto id : drop->ids) {
@@ -122,6 +125,7 @@ bool Checker::send_asks(Time now) {
 void Checker::send_heartbeat(Time now) {
     next_heartbeat_ = now + kHeartbeatInterval;
     if (link_full_) return;  // the queued messages show the daemon that the worker is alive
+
     const auto counters = driver_.take_counters();
     const wire::Heartbeat heartbeat{.at = now,
                                     .lag_p50 = counters.lag.quantile(0.5),
@@ -133,6 +137,7 @@ void Checker::send_heartbeat(Time now) {
                                     .running = driver_.running(),
                                     .lag_counts = counters.lag.counts()};
     static_cast<void>(send(heartbeat));
+
     trim_memory(now);
     statuses_due_ = std::min(kStatusesPerHeartbeat, driver_.slots());
 }

@@ -18,8 +18,10 @@ inline constexpr std::uint32_t kWorkerFiles = 262'144;
 class Checker {
 public:
     explicit Checker(MakeRunSource make_source = {});
+
     // Opens the driver and says hello. Call it before the sandbox closes.
     [[nodiscard]] Result<void> open();
+
     // Runs until the daemon closes the link, which is not an error.
     [[nodiscard]] Result<void> run();
 

@@ -28,6 +28,7 @@ bool read_word(std::string_view word, Answer& answer) {
             return true;
         }
     }
+
     if (word == "up" || word == "ready") {
         answer.healthy = true;
     } else if (word == "drain") {
@@ -59,15 +60,18 @@ Verdict evaluate_agent_reply(std::string_view line, std::string_view who, std::s
     const auto answer = read_answer(line);
     const auto shown = excerpt(without_echo(line, sent));
     const auto said = fmt::format("{} says {}", who, shown);
+
     if (answer.advice != Advice::none) {  // the operator wants this, so it is no failure
         auto verdict = Verdict::good(said);
         verdict.weight_percent = std::uint16_t{0};
         verdict.advice = answer.advice;
         return verdict;
     }
+
     if (answer.healthy == false) return Verdict::bad(said);
     if (!answer.healthy && !answer.weight)
         return Verdict::bad("expected up, down, drain, maint or a percentage, got " + shown);
+
     auto verdict = Verdict::good(said);
     verdict.weight_percent = answer.weight;
     return verdict;

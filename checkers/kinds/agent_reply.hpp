@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Evaluates a line in which an agent, a script or a file gives the state of a server, as for HAProxy's agent checks: up or
-// ready; down, fail, failed or stopped; drain; maint; a percentage of the configured weight, as in "75%". A line can
+// Evaluates a line in which an agent, a script or a file gives the state of a server, as for HAProxy's agent checks: up
+// or ready; down, fail, failed or stopped; drain; maint; a percentage of the configured weight, as in "75%". A line can
 // combine several words, separated by spaces, tabs and commas. Text after '#' is ignored.
 #pragma once
 

@@ -19,17 +19,18 @@ Verdict with_role(Verdict verdict, Role role) {
 Result<Account> account_in(const Params& params, std::string default_user, const std::string& prefix) {
     constexpr std::size_t kMaxUser = 80, kMaxPassword = 256;
     const bool needs_user = !default_user.empty();
-    Account out{value_or(params, prefix + "user", std::move(default_user)), "", role_in(params)};
-    if ((needs_user && out.user.empty()) || out.user.size() > kMaxUser || out.user.contains('\0'))
+    Account account{value_or(params, prefix + "user", std::move(default_user)), "", role_in(params)};
+    if ((needs_user && account.user.empty()) || account.user.size() > kMaxUser || account.user.contains('\0'))
         return fail(std::errc::invalid_argument, prefix + "user must be the name of an account");
+
     const auto* file = param<FileText>(params, prefix + "password_file");
-    if (file == nullptr) return out;
-    if (file->text) out.password = file->text->substr(0, file->text->find_last_not_of("\r\n") + 1);
-    if (out.password.empty() || out.password.size() > kMaxPassword || out.password.contains('\n') ||
-        out.password.contains('\0'))
+    if (file == nullptr) return account;
+    if (file->text) account.password = file->text->substr(0, file->text->find_last_not_of("\r\n") + 1);
+    if (account.password.empty() || account.password.size() > kMaxPassword || account.password.contains('\n') ||
+        account.password.contains('\0'))
         return fail(std::errc::invalid_argument,
                     prefix + "password_file must have one line: a password of 1 to 256 bytes");
-    return out;
+    return account;
 }
 
 Verdict role_verdict(bool is_primary, Role wanted, bool is_exclusive) {

@@ -38,16 +38,19 @@ struct Account {
     std::string password;  // empty: there is none
     Role role = Role::any;
 };
+
 // Reads the keys `user` and `password_file`, each behind `prefix`.
 [[nodiscard]] Result<Account> account_in(const Params& params, std::string default_user,
                                          const std::string& prefix = "");
 
 // The verdict on a server that has said its role. `is_exclusive`: only one server can be the primary.
 [[nodiscard]] Verdict role_verdict(bool is_primary, Role wanted, bool is_exclusive = true);
+
 // A failure with the role that `verdict` has found.
 [[nodiscard]] Verdict failed_despite(const Verdict& verdict, std::string why,
                                      ServerCondition condition = ServerCondition::unfit);
-// `passed`, with the condition and the reason of `obstacle` added.
+
+// Returns `passed`, with the condition and the reason of `obstacle` added.
 [[nodiscard]] Verdict passed_despite(Verdict passed, const Verdict& obstacle);
 
 inline constexpr KeySpec kMaxLagKey{
@@ -66,14 +69,18 @@ inline constexpr KeySpec kRequireReplicationKey{
     .example = "false",
     .otherwise = "true"};
 
+// The demands of the keys `require_replication` and `max_lag` on a replica.
 struct ReplicaRules {
     bool must_replicate = false;
     std::optional<Duration> max_lag{};
 
     [[nodiscard]] bool is_empty() const { return !must_replicate && !max_lag; }
+
     // `verdict` has passed the server as a replica. `lag`: in seconds; absent if the server does not know it.
     [[nodiscard]] Verdict apply(Verdict verdict, bool replicates, std::optional<std::uint64_t> lag) const;
 };
+
+// Reads `require_replication` and `max_lag`. Fails if one of them is set, and the role is not "replica".
 [[nodiscard]] Result<ReplicaRules> replica_rules_in(const Params& params);
 
 }  // namespace lvs::checkers

@@ -23,11 +23,15 @@ private:
         line_ = message;
         const auto rule = std::ranges::find_if(
             dialog_.rules, [this](const Rule& each) { return each.step == step_ && line_.starts_with(each.begins); });
-        if (rule == dialog_.rules.end()) return conclude(Verdict::bad(mismatch()));
-        if (rule->then == Then::is_healthy)
-            return conclude(Verdict::good(std::string(rule->says.empty() ? dialog_.healthy : rule->says)));
-        send(rule->send);
-        if (rule->then == Then::go_on) ++step_;
+
+        if (rule == dialog_.rules.end()) {
+            conclude(Verdict::bad(mismatch()));
+        } else if (rule->then == Then::is_healthy) {
+            conclude(Verdict::good(std::string(rule->says.empty() ? dialog_.healthy : rule->says)));
+        } else {
+            send(rule->send);
+            if (rule->then == Then::go_on) ++step_;
+        }
     }
 
     [[nodiscard]] std::string mismatch() const override {
@@ -56,11 +60,13 @@ Step Conversation::on_data(std::span<const std::uint8_t> bytes) {
     received_ += bytes.size();
     pending_ += as_text(bytes);
     output_.clear();
+
     while (const auto message = read_(pending_)) {
         has_message_ = true;
         on_message(*message);
         if (verdict_) return Step::done(*verdict_);
     }
+
     if (received_ > kMaxAnswers) return Step::done(Verdict::bad("more than 64 KiB without the expected response"));
     return Step::send(output_);
 }

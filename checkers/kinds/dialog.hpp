@@ -24,12 +24,13 @@ namespace lvs::checkers {
 // the bytes are not a message of the protocol, the line is "bytes " followed by these bytes.
 using Reader = std::optional<std::string> (*)(std::string& pending);
 
-// dialog_messages.cpp
+// The readers of the protocols (dialog_messages.cpp).
 [[nodiscard]] std::optional<std::string> read_line(std::string& pending);
 [[nodiscard]] std::optional<std::string> read_ssh(std::string& pending);   // a line, or "packet"
 [[nodiscard]] std::optional<std::string> read_ldap(std::string& pending);  // "result 0 TEXT"
 [[nodiscard]] std::optional<std::string> read_mqtt(std::string& pending);  // "connack 0"
-// For readers.
+
+// The helpers of these readers.
 inline constexpr std::size_t kMaxDialogMessage = 16384;  // a longer message does not belong to the protocol
 [[nodiscard]] std::size_t byte_at(std::string_view text, std::size_t at);  // 0 behind the end
 [[nodiscard]] std::string take(std::string& pending, std::size_t count);
@@ -47,7 +48,9 @@ public:
 protected:
     // `goodbye` is a literal that makes the server close the connection. It is empty if the protocol has none.
     Conversation(Reader read, std::string_view goodbye) : read_(read), goodbye_(goodbye) {}
+
     virtual void on_message(const std::string& message) = 0;
+
     // Compares the last message with the expected one: "expected 'ok', got 'error 1045'".
     [[nodiscard]] virtual std::string mismatch() const = 0;
 

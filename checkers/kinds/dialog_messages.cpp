@@ -20,10 +20,12 @@ std::string describe_ldap(std::span<const std::uint8_t> content) {
     const auto response = id ? read_element(content.subspan(id->size())) : std::nullopt;
     if (!response) return "message";
     if (response->tag != kBindResponse) return fmt::format("message {}", response->tag);
+
     auto rest = content.subspan(id->size() + response->header, response->content);
     const auto code = read_element(rest);
     if (!code || code->content != 1) return "message";
     const auto number = rest[code->header];
+
     rest = rest.subspan(code->size());
     const auto name = read_element(rest);
     const auto text = name ? read_element(rest.subspan(name->size())) : std::nullopt;
@@ -68,10 +70,12 @@ std::optional<std::string> read_ldap(std::string& pending) {
     constexpr char kSequence = 0x30;
     if (pending.empty()) return std::nullopt;
     if (pending.front() != kSequence) return take_all(pending);
+
     const auto head = read_head(as_bytes(pending));
     if (!head) return pending.size() < 6 ? std::nullopt : std::optional(take_all(pending));
     if (head->content > kMaxDialogMessage) return take_all(pending);
     if (pending.size() < head->size()) return std::nullopt;
+
     const auto message = take(pending, head->size());
     return describe_ldap(as_bytes(message).subspan(head->header));
 }

@@ -75,6 +75,7 @@ public:
 
     Step on_data(std::span<const std::uint8_t> bytes) override {
         if (!plan_.over_tcp) return on_message(bytes);
+
         stream_.insert(stream_.end(), bytes.begin(), bytes.end());
         while (stream_.size() >= 2) {
             const auto size = static_cast<std::size_t>(stream_[0] << 8U | stream_[1]);
@@ -116,6 +117,7 @@ private:
             return Verdict::bad(
                 fmt::format("expected {}, got {}", dns::rcode_name(plan_.rcode), dns::rcode_name(answer.rcode)));
         if (plan_.answer.empty()) return Verdict::good("got " + dns::rcode_name(answer.rcode));
+
         const auto& records = answer.records;
         if (std::find(records.begin(), records.end(), plan_.answer) != records.end())
             return Verdict::good("got " + excerpt(plan_.answer));
@@ -154,8 +156,10 @@ Result<PlanPtr> make_dns(const Params& params) {
     if (!type || !rcode) return fail(std::errc::invalid_argument, "unknown DNS type or rcode");
     plan->type = *type;
     plan->rcode = *rcode;
+
     plan->over_tcp = value_or<std::string>(params, "protocol", "udp") == "tcp";
     if (uses_tls(params) && !plan->over_tcp) return fail(std::errc::invalid_argument, "tls needs protocol = \"tcp\"");
+
     plan->answer = usual_form(value_or<std::string>(params, "answer", ""), *type);
     if (plan->name.empty() || !dns::encode_query(0, plan->name, plan->type))
         return fail(std::errc::invalid_argument, "name must be a domain name, got " + excerpt(plan->name));

@@ -55,15 +55,17 @@ std::optional<std::string> joined(View data, std::string_view separator) {
 // "10 mail.example.org": `count` numbers of 16 bits, and a name in lower case without a final dot.
 std::optional<std::string> numbers_and_name(const ns_msg& message, View data, std::size_t count) {
     if (data.size() <= count * NS_INT16SZ) return std::nullopt;
-    std::string out;
+
+    std::string numbers;
     for (std::size_t i = 0; i < count; ++i)
-        out += fmt::format("{} ", ns_get16(&data[i * NS_INT16SZ]));
+        numbers += fmt::format("{} ", ns_get16(&data[i * NS_INT16SZ]));
+
     std::array<std::uint8_t, NS_MAXCDNAME> name{};
     if (ns_name_unpack(ns_msg_base(message), ns_msg_end(message), &data[count * NS_INT16SZ], name.data(), name.size()) <
         0)
         return std::nullopt;
     std::ranges::transform(name, name.begin(), lower_case);
-    return out + joined(name, ".").value_or("");
+    return numbers + joined(name, ".").value_or("");
 }
 
 std::optional<std::string> text_of(const ns_msg& message, RecordType type, View data) {
@@ -97,12 +99,13 @@ std::vector<std::uint8_t> whole_answers(View bytes, std::size_t end) {
         if (size < 0) break;
         end += static_cast<std::size_t>(size);
     }
+
     header.ancount = htons(count);
     header.nscount = 0;
     header.arcount = 0;
-    std::vector<std::uint8_t> out(bytes.data(), bytes.data() + end);
-    std::memcpy(out.data(), &header, sizeof header);
-    return out;
+    std::vector<std::uint8_t> message(bytes.data(), bytes.data() + end);
+    std::memcpy(message.data(), &header, sizeof header);
+    return message;
 }
 
 // Appends the answers that have the asked type. Returns how many answers it could read, of any type.
@@ -111,6 +114,7 @@ int read_records(View bytes, std::vector<std::string>& records) {
     ns_rr record{};
     if (ns_initparse(bytes.data(), static_cast<int>(bytes.size()), &message) != 0) return 0;
     if (ns_parserr(&message, ns_s_qd, 0, &record) != 0) return 0;
+
     const auto asked = record.type;
     int count = 0;
     for (; ns_parserr(&message, ns_s_an, count, &record) == 0; ++count) {
@@ -144,27 +148,32 @@ std::optional<std::vector<std::uint8_t>> encode_query(std::uint16_t id, std::str
     header.id = htons(id);
     header.rd = 1;
     header.qdcount = htons(1);
-    std::array<std::uint8_t, NS_HFIXEDSZ + NS_MAXCDNAME + NS_QFIXEDSZ> out{};
-    std::memcpy(out.data(), &header, sizeof header);
-    const int size = ns_name_compress(std::string(name).c_str(), &out[NS_HFIXEDSZ], NS_MAXCDNAME, nullptr, nullptr);
+    std::array<std::uint8_t, NS_HFIXEDSZ + NS_MAXCDNAME + NS_QFIXEDSZ> query{};
+    std::memcpy(query.data(), &header, sizeof header);
+
+    const int size = ns_name_compress(std::string(name).c_str(), &query[NS_HFIXEDSZ], NS_MAXCDNAME, nullptr, nullptr);
     if (size < 0) return std::nullopt;
-    auto* const rest = out.data() + NS_HFIXEDSZ + size;
+
+    auto* const rest = query.data() + NS_HFIXEDSZ + size;
     ns_put16(static_cast<unsigned>(type), rest);
     ns_put16(ns_c_in, rest + NS_INT16SZ);
-    return std::vector<std::uint8_t>(out.data(), rest + NS_QFIXEDSZ);
+    return std::vector<std::uint8_t>(query.data(), rest + NS_QFIXEDSZ);
 }
 
 Parsed parse_answer(View bytes, View query) {
     if (bytes.size() < NS_HFIXEDSZ || query.size() < NS_HFIXEDSZ) return {Match::broken, {}};
     const auto header = header_of(bytes);
     if (header.id != header_of(query).id || header.qr == 0) return {Match::other, {}};
+
     Answer answer{.is_truncated = header.tc != 0, .rcode = static_cast<std::uint8_t>(header.rcode), .records = {}};
     if (header.qdcount == 0 && answer.rcode != 0) return {Match::answer, answer};  // a refusal may lack the question
+
     const int size = ns_skiprr(bytes.data() + NS_HFIXEDSZ, bytes.data() + bytes.size(), ns_s_qd, 1);
     if (ntohs(header.qdcount) != 1 || size < 0) return {Match::broken, {}};
     const auto question = bytes.subspan(NS_HFIXEDSZ, static_cast<std::size_t>(size));
     if (!std::ranges::equal(question, query.subspan(NS_HFIXEDSZ), {}, lower_case, lower_case))
         return {Match::other, {}};
+
     const int count = read_records(whole_answers(bytes, query.size()), answer.records);
     if (count < ntohs(header.ancount)) {
         if (count < kMaxRecords && !answer.is_truncated) return {Match::broken, {}};

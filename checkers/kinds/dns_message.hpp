@@ -43,6 +43,7 @@ struct Parsed {
     Match match = Match::broken;
     Answer answer;
 };
+
 // `query` is the result of encode_query(). Match::other: the message answers another question or has another id.
 [[nodiscard]] Parsed parse_answer(std::span<const std::uint8_t> bytes, std::span<const std::uint8_t> query);
 

@@ -49,19 +49,20 @@ std::span<const std::uint8_t> quoted_echo(Family family, std::span<const std::ui
 }  // namespace
 
 std::string encode_echo(Family family, std::uint64_t token, std::size_t size) {
-    std::string out(kHeader + std::max(size, kToken), '\0');
-    out[0] = static_cast<char>(types_of(family).request);
-    out[4] = static_cast<char>(token >> 56U);  // the identifier; a ping socket puts its own
-    out[5] = static_cast<char>(token >> 48U & 0xffU);
-    out[7] = 1;  // the sequence number
+    std::string message(kHeader + std::max(size, kToken), '\0');
+    message[0] = static_cast<char>(types_of(family).request);
+    message[4] = static_cast<char>(token >> 56U);  // the identifier; a ping socket puts its own
+    message[5] = static_cast<char>(token >> 48U & 0xffU);
+    message[7] = 1;  // the sequence number
     for (std::size_t i = 0; i < kToken; ++i)
-        out[kHeader + i] = static_cast<char>(token >> (8U * i) & 0xffU);
+        message[kHeader + i] = static_cast<char>(token >> (8U * i) & 0xffU);
+
     if (family == Family::ipv4) {
-        const auto sum = internet_checksum(as_bytes(out), 0);
-        out[2] = static_cast<char>(sum >> 8U);
-        out[3] = static_cast<char>(sum & 0xffU);
+        const auto sum = internet_checksum(as_bytes(message), 0);
+        message[2] = static_cast<char>(sum >> 8U);
+        message[3] = static_cast<char>(sum & 0xffU);
     }
-    return out;
+    return message;
 }
 
 Parsed parse(Family family, std::span<const std::uint8_t> bytes, std::uint64_t token) {

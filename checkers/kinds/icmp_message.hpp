@@ -24,6 +24,7 @@ struct Parsed {
     std::uint8_t type = 0;
     std::uint8_t code = 0;
 };
+
 // Parses a message from a ping socket or a raw socket. A raw IPv4 socket puts the IPv4 header in front.
 [[nodiscard]] Parsed parse(Family family, std::span<const std::uint8_t> bytes, std::uint64_t token);
 

@@ -14,6 +14,7 @@ public:
     static constexpr std::size_t kMaxLine = 1024;
 
     void add(std::string_view bytes) { pending_ += bytes; }
+
     // The next whole line without its end (LF or CR LF).
     [[nodiscard]] std::optional<std::string> next() {
         const auto end = pending_.find('\n');
@@ -23,10 +24,13 @@ public:
         if (line.ends_with('\r')) line.pop_back();
         return line;
     }
+
     // True if the next line exceeds kMaxLine. next() then returns no more lines.
     [[nodiscard]] bool is_too_long() const { return pending_.size() > kMaxLine && pending_.find('\n') > kMaxLine; }
+
     // Returns the bytes after the last complete line.
     [[nodiscard]] const std::string& rest() const { return pending_; }
+
     void clear() { pending_.clear(); }
 
 private:

@@ -42,49 +42,71 @@ private:
     enum class Stage : std::uint8_t { ping, role, replicas, port, link, lag };
 
     void on_line(const std::string& line) override {
-        if (stage_ == Stage::ping) return on_pong(line);
-        if (line.starts_with('-')) return refuse(line);
-        if (line.starts_with('$')) return;  // the size of the next line
-        if (stage_ == Stage::role && !line.starts_with('*')) return on_role(line);
-        if (stage_ == Stage::replicas && line.starts_with('*'))
-            return on_replicas(parse_number(line.substr(1)).value_or(0));
-        if (stage_ == Stage::link) return on_link(line == "connected");
-        if (stage_ == Stage::port && line.starts_with(':') && parse_number(line.substr(1))) stage_ = Stage::link;
         constexpr std::string_view kLag = "master_last_io_seconds_ago:";
-        if (stage_ == Stage::lag && line.starts_with(kLag))
+        if (stage_ == Stage::ping) {
+            on_pong(line);
+        } else if (line.starts_with('-')) {
+            refuse(line);
+        } else if (line.starts_with('$')) {
+            // This is only the size of the next line.
+        } else if (stage_ == Stage::role && !line.starts_with('*')) {
+            on_role(line);
+        } else if (stage_ == Stage::replicas && line.starts_with('*')) {
+            on_replicas(parse_number(line.substr(1)).value_or(0));
+        } else if (stage_ == Stage::link) {
+            on_link(line == "connected");
+        } else if (stage_ == Stage::port && line.starts_with(':') && parse_number(line.substr(1))) {
+            stage_ = Stage::link;
+        } else if (stage_ == Stage::lag && line.starts_with(kLag)) {
             conclude(plan_.replica.apply(role_, true, parse_number(line.substr(kLag.size()))));
+        }
     }
 
     void on_pong(const std::string& line) {
         const bool needs_role = account_.role != Role::any;
-        if (line.starts_with("-NOAUTH"))
-            return conclude(needs_role ? Verdict::bad("asks for a password; add `password_file` to the check",
-                                                      ServerCondition::login_refused)
-                                       : Verdict::good("answered, asks for a password"));
-        if (line.starts_with("-MASTERDOWN") && account_.role == Role::primary) return on_role("slave");
-        if (!line.starts_with("+PONG")) return refuse(line);
-        if (!needs_role) return conclude(Verdict::good("answered PING"));
-        stage_ = Stage::role;
-        ask("ROLE\r\n", "master or slave");
+        if (line.starts_with("-NOAUTH")) {
+            conclude(needs_role ? Verdict::bad("asks for a password; add `password_file` to the check",
+                                               ServerCondition::login_refused)
+                                : Verdict::good("answered, asks for a password"));
+        } else if (line.starts_with("-MASTERDOWN") && account_.role == Role::primary) {
+            on_role("slave");
+        } else if (!line.starts_with("+PONG")) {
+            refuse(line);
+        } else if (!needs_role) {
+            conclude(Verdict::good("answered PING"));
+        } else {
+            stage_ = Stage::role;
+            ask("ROLE\r\n", "master or slave");
+        }
     }
 
     void on_role(const std::string& line) {
-        if (line != "master" && line != "slave") return refuse(line);
+        if (line != "master" && line != "slave") {
+            refuse(line);
+            return;
+        }
+
         role_ = role_verdict(line == "master", account_.role);
         if (role_.outcome != Outcome::ok || (plan_.min_replicas == 0 && plan_.replica.is_empty()))
-            return conclude(role_);
-        stage_ = line == "master" ? Stage::replicas : Stage::port;
+            conclude(role_);
+        else
+            stage_ = line == "master" ? Stage::replicas : Stage::port;
     }
 
     void on_replicas(std::uint64_t count) {
-        if (count >= plan_.min_replicas) return conclude(role_);
-        conclude(failed_despite(
-            role_, fmt::format("is primary with {} replicas, expected at least {}", count, plan_.min_replicas)));
+        if (count >= plan_.min_replicas)
+            conclude(role_);
+        else
+            conclude(failed_despite(
+                role_, fmt::format("is primary with {} replicas, expected at least {}", count, plan_.min_replicas)));
     }
 
     void on_link(bool is_connected) {
-        if (!is_connected || !plan_.replica.max_lag)
-            return conclude(plan_.replica.apply(role_, is_connected, std::nullopt));
+        if (!is_connected || !plan_.replica.max_lag) {
+            conclude(plan_.replica.apply(role_, is_connected, std::nullopt));
+            return;
+        }
+
         stage_ = Stage::lag;
         ask("INFO replication\r\n", "master_last_io_seconds_ago");
     }
@@ -106,6 +128,7 @@ Result<PlanPtr> make_redis(const Params& params) {
     if (account->role != Role::primary)
         if (auto unused = refuse_keys(params, {"min_replicas", "sentinels"}, "needs role = \"primary\""); !unused)
             return std::unexpected(unused.error());
+
     auto plan = std::make_shared<RedisPlan>();
     plan->account = *std::move(account);
     plan->replica = *replica;
@@ -166,10 +189,17 @@ void RedisConversation::ask(std::string_view command, std::string_view expected)
 
 void RedisConversation::on_message(const std::string& line) {
     got_ = line;
-    if (after_login_.empty()) return on_line(line);
+    if (after_login_.empty()) {
+        on_line(line);
+        return;
+    }
+
     // The text of an error can repeat a part of the command, and so of the password.
     got_ = line.substr(0, line.find(' '));
-    line == "+OK" ? send(std::exchange(after_login_, {})) : refuse(line);
+    if (line == "+OK")
+        send(std::exchange(after_login_, {}));
+    else
+        refuse(line);
 }
 
 void RedisConversation::refuse(const std::string& line) {

@@ -10,6 +10,7 @@
 
 namespace lvs::checkers {
 
+// Encodes a command as an array of bulk strings.
 [[nodiscard]] std::string redis_command(std::initializer_list<std::string_view> words);
 
 // Sends AUTH if there is an account, and then the first command. No reason quotes the password.
@@ -18,8 +19,14 @@ protected:
     // `expected` describes the answer for reasons, and is a literal.
     RedisConversation(const Account& account, std::string command, std::string_view expected,
                       std::string_view goodbye = {});
+
+    // Sends a further command. `expected` describes its answer, and is a literal.
     void ask(std::string_view command, std::string_view expected);
+
+    // Gets each line of the server, except for the answer to AUTH.
     virtual void on_line(const std::string& line) = 0;
+
+    // Ends the run as failed, because `line` is not the expected answer.
     void refuse(const std::string& line);
 
     const Account& account_;
@@ -34,7 +41,8 @@ private:
 };
 
 [[nodiscard]] std::span<const KeySpec> sentinel_keys();
-// `server`, with the Sentinels as its voters if the check has any.
+
+// Returns the plan `server`, with the Sentinels as its voters if the check has any. Fails if their keys are invalid.
 [[nodiscard]] Result<PlanPtr> with_sentinels(PlanPtr server, const Params& params);
 
 }  // namespace lvs::checkers

@@ -93,6 +93,7 @@ public:
             return verdict;
         }
         if (end.number != 0) return Verdict::bad("the script " + to_string(end) + said(end));
+
         const auto line = first_line(end.output);
         if (plan_.weight == Source::output && !line.empty()) return evaluate_first_line(line);
         return Verdict::good("the script succeeded" + said(end));

@@ -51,15 +51,24 @@ public:
 
 private:
     void on_line(const std::string& line) override {
-        if (line == "*-1") return conclude(Verdict::bad("does not know `master_name`"));
+        if (line == "*-1") {
+            conclude(Verdict::bad("does not know `master_name`"));
+            return;
+        }
         if (line == "*2" || line.starts_with('$')) return;
+
         if (!address_) {
             address_ = IpAddress::parse(line);
             if (!address_) refuse(line);
             return;
         }
+
         const auto port = parse_number(line);
-        if (!port || *port > UINT16_MAX) return refuse(line);
+        if (!port || *port > UINT16_MAX) {
+            refuse(line);
+            return;
+        }
+
         auto vote = Verdict::good("names a primary");
         vote.named_primary = Endpoint{*address_, static_cast<std::uint16_t>(*port)};
         conclude(std::move(vote));
@@ -98,6 +107,7 @@ struct MonitoredPlan final : Plan {
     [[nodiscard]] std::optional<Verdict> count_votes(const Endpoint& target, const Verdict& own,
                                                      std::span<const Verdict> votes) const override {
         if (own.outcome != Outcome::ok && !is_obstacle(own.finding.condition)) return own;
+
         std::string why = "they disagree";
         for (const auto& vote : votes) {
             const auto equal =
@@ -107,24 +117,25 @@ struct MonitoredPlan final : Plan {
             else if (2 * equal > sentinels.size())
                 return with_majority(own, target, *vote.named_primary);
         }
+
         if (votes.size() < sentinels.size()) return std::nullopt;
         return Verdict::bad("no majority of the Sentinels names a primary: " + why, ServerCondition::no_majority);
     }
 };
 
 Result<std::vector<Voter>> sentinels_in(const Params& params, const PlanPtr& question) {
-    std::vector<Voter> out;
+    std::vector<Voter> voters;
     for (const auto& text : value_or<std::vector<std::string>>(params, "sentinels", {})) {
         auto endpoint = parse_endpoint(text);
         if (const auto address = IpAddress::parse(text)) endpoint = Endpoint{*address, kSentinelPort};
         if (!endpoint)
             return fail(std::errc::invalid_argument,
                         fmt::format("sentinels has {}; expected an address such as 192.0.2.11:26379", excerpt(text)));
-        if (std::ranges::count(out, *endpoint, &Voter::address) != 0)
+        if (std::ranges::count(voters, *endpoint, &Voter::address) != 0)
             return fail(std::errc::invalid_argument, fmt::format("sentinels has {} twice; remove one", excerpt(text)));
-        out.push_back({*endpoint, question});
+        voters.push_back({*endpoint, question});
     }
-    return out;
+    return voters;
 }
 
 }  // namespace
@@ -149,10 +160,12 @@ Result<PlanPtr> with_sentinels(PlanPtr server, const Params& params) {
     plain->name = value_or<std::string>(params, "master_name", "");
     if (plain->name.empty())
         return fail(std::errc::invalid_argument, "sentinels needs master_name, as in `sentinel monitor`");
+
     auto question = uses_tls(params) ? with_tls(std::move(plain), params, {}) : Result<PlanPtr>(std::move(plain));
     if (!question) return question;
     auto sentinels = sentinels_in(params, *question);
     if (!sentinels) return std::unexpected(sentinels.error());
+
     auto plan = std::make_shared<MonitoredPlan>();
     plan->server = std::move(server);
     plan->sentinels = *std::move(sentinels);

@@ -29,6 +29,7 @@ bool has_code(std::string_view line) {
 SmtpReplies::Result SmtpReplies::add(std::string_view bytes) {
     received_ += bytes.size();
     lines_.add(bytes);
+
     while (const auto line = lines_.next()) {
         if (!has_code(*line)) return refuse("expected an SMTP reply, got " + excerpt(*line));
         if (line->size() > 4 && ::strncasecmp(line->c_str() + 4, "STARTTLS", 8) == 0) offers_tls_ = true;
@@ -36,6 +37,7 @@ SmtpReplies::Result SmtpReplies::add(std::string_view bytes) {
         last_ = *line;
         return Result::complete;
     }
+
     if (lines_.is_too_long() || received_ > kMaxReply) return refuse("an SMTP reply without an end");
     return Result::incomplete;
 }
@@ -109,17 +111,20 @@ private:
 
     Step greet(std::string_view word, State next) {
         state_ = next;
-        return Step::send(output_ = fmt::format("{} {}\r\n", word, plan_.name));
+        output_ = fmt::format("{} {}\r\n", word, plan_.name);
+        return Step::send(output_);
     }
 
     Step on_greeted(std::string_view word) {
         if (auto wrong = expect("250", fmt::format("to {}", word))) return *std::move(wrong);
+
         if (plan_.asks_for_tls && !replies_.offers_tls())
             return Step::done(Verdict::bad("the server does not offer STARTTLS"));
         if (plan_.asks_for_tls) {
             state_ = State::said_starttls;
             return Step::send("STARTTLS\r\n");
         }
+
         return Step::done(
             Verdict::good(fmt::format("greeted and answered {}{}", word, plan_.greeted ? " inside TLS" : "")));
     }

@@ -67,14 +67,17 @@ public:
 
     Step on_data(std::span<const std::uint8_t> bytes) override {
         if (plan_.expect.empty()) return Step::done(Verdict::good("connected, answered"));
+
         const auto searched = seen_.size() < plan_.expect.size() ? 0 : seen_.size() - plan_.expect.size() + 1;
         seen_ += as_text(bytes.first(std::min(bytes.size(), kMaxSearched - seen_.size())));
+
         const auto role = plan_.role;
         if (seen_.find(plan_.expect, searched) != std::string::npos) {
             auto verdict = with_role(Verdict::good("got the expected text"), role);
             if (role == Role::primary) verdict.finding.role = ReportedRole::primary;
             return Step::done(std::move(verdict));
         }
+
         if (role == Role::primary && seen_.contains("role:slave")) return Step::done(role_verdict(false, role));
         if (seen_.size() == kMaxSearched) return Step::done(Verdict::bad(wrong_answer("in the first 16 KiB")));
         return Step::wait();

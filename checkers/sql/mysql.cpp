@@ -89,9 +89,11 @@ private:
         if (!variables) return std::unexpected(variables.error());
         if (only_logs_in) return Verdict::good("logged in");
         if (variable(*variables, "read_only").empty()) return Verdict::bad("has no variable read_only");
+
         if (galera) return ask_galera(connection, *variables);
         if (group.value_or(!variable(*variables, "group_replication_group_name").empty()))
             return ask_group(connection, *variables);
+
         auto verdict = role_verdict(variable(*variables, "read_only") == "OFF", wanted);
         if (verdict.outcome != Outcome::ok || replica_.is_empty()) return verdict;
         return ask_replica(connection, verdict, variable(*variables, "version").contains("MariaDB"));
@@ -105,10 +107,12 @@ private:
         if (!state) return Verdict::bad("is no Galera node");
         if (variable(variables, "wsrep_reject_queries").starts_with("ALL"))
             return Verdict::bad("has wsrep_reject_queries");
+
         auto verdict = Verdict::good("is synced");
         if (login.account.role != Role::any)
             verdict = role_verdict(variable(variables, "read_only") == "OFF", login.account.role, false);
         if (*state == kSynced) return verdict;
+
         const auto why = fmt::format("is not synced: wsrep_local_state is {}", *state);
         const bool can_serve =
             verdict.outcome == Outcome::ok && variable(variables, "wsrep_sst_donor_rejects_queries") != "ON";
@@ -120,24 +124,28 @@ private:
     [[nodiscard]] sql::Answer<Verdict> ask_group(sql::Connection& connection, const sql::Rows& variables) const {
         const auto members = connection.query(kMembersQuery);
         if (!members) return std::unexpected(members.error());
+
         const auto all = members->values.size();
         std::size_t own = all, reached = 0;
         for (std::size_t row = 0; row < all; ++row) {
             if (members->at(row, 0) == "1") own = row;
             if (members->at(row, 1) == "ONLINE" || members->at(row, 1) == "RECOVERING") ++reached;
         }
+
         if (own == all) return outside_group("is in no replication group");
         if (members->at(own, 1) != "ONLINE")
             return outside_group(fmt::format("is {} in its replication group", excerpt(members->at(own, 1))));
         if (2 * reached <= all)
             return outside_group(fmt::format("reaches only {} of the {} members of its group", reached, all));
         if (login.account.role == Role::any) return Verdict::good("is online in its group");
+
         // A new primary stays read-only until it has applied the writes of the former one.
         const bool is_primary = members->at(own, 2) == "PRIMARY" && variable(variables, "read_only") == "OFF";
         auto verdict = role_verdict(is_primary, login.account.role,
                                     variable(variables, "group_replication_single_primary_mode") != "OFF");
         verdict.finding.source = RoleSource::manager;
         if (verdict.outcome != Outcome::ok || !replica_.max_lag) return verdict;
+
         const auto lag = connection.query(kGroupLagQuery);
         if (!lag) return std::unexpected(lag.error());
         return replica_.apply(std::move(verdict), true, parse_number(lag->at(0, 0)));
@@ -151,6 +159,7 @@ private:
         if (!sources && !replica_.max_lag && condition_of(sources.error()) == ServerCondition::login_refused)
             return passed_despite(verdict, verdict_of(sources.error()));
         if (!sources) return std::unexpected(sources.error());
+
         if (sources->values.empty()) return replica_.apply(verdict, false, std::nullopt);
         for (std::size_t row = 0; row < sources->values.size(); ++row) {
             const auto value = [&](std::string_view name, std::string_view former_name) {
@@ -204,6 +213,7 @@ Result<PlanPtr> make_mysql(const Params& params) {
     plan->galera = value_or<bool>(params, "galera", false);
     if (const auto* group = param<bool>(params, "group_replication")) plan->group = *group;
     plan->demands_group = plan->group.value_or(false);
+
     auto valid = refuse_keys(params, {"interface", "fwmark", "via"},
                              "is not possible, because MariaDB Connector/C opens the socket; remove it");
     if (valid && plan->galera)

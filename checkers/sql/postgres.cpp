@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// postgres: logs in, and asks for the role with a query. The parameter in_hot_standby would save the query, but PgBouncer
-// repeats an old value. Source: "PostgreSQL Error Codes" in its manual.
+// postgres: logs in, and asks for the role with a query. The parameter in_hot_standby would save the query, but
+// PgBouncer repeats an old value. Source: "PostgreSQL Error Codes" in its manual.
 #include "checkers/sql/sql.hpp"
 
 namespace lvs::checkers {
@@ -32,8 +32,9 @@ constexpr std::array kPostgresKeys{KeySpec{.key = "user",
 constexpr std::array kPostgresServers{
     ServerNote{"PostgreSQL", "1 line in the log", "A check of kind postgres costs none if pg_hba.conf allows it."}};
 
-// Whether the replica replicates, and its lag in seconds. An account without rights sees the row of the WAL receiver, but
-// not its columns. A connected replica that has replayed all it got has no lag, however old the last transaction is.
+// Whether the replica replicates, and its lag in seconds. An account without rights sees the row of the WAL receiver,
+// but not its columns. A connected replica that has replayed all it got has no lag, however old the last transaction
+// is.
 constexpr const char* kReplicationQuery =
     "select receives and not pg_is_wal_replay_paused(), "
     "case when receives and pg_last_wal_receive_lsn() <= pg_last_wal_replay_lsn() then 0 else greatest(0, "
@@ -47,9 +48,11 @@ class PostgresPlan final : public sql::SqlPlan {
             connection.query(wanted == Role::any ? "select 1" : "select pg_catalog.pg_is_in_recovery()");
         if (!recovery) return std::unexpected(recovery.error());
         if (wanted == Role::any) return Verdict::good("logged in");
+
         if (recovery->at(0, 0) != "t" && recovery->at(0, 0) != "f") return Verdict::bad("does not say its role");
         auto verdict = role_verdict(recovery->at(0, 0) == "f", wanted);
         if (verdict.outcome != Outcome::ok || replica_.is_empty()) return verdict;
+
         const auto state = connection.query(kReplicationQuery);
         if (!state) return std::unexpected(state.error());
         return replica_.apply(std::move(verdict), state->at(0, 0) == "t", parse_number(state->at(0, 1)));

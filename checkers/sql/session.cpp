@@ -10,8 +10,10 @@ Verdict Session::run(Time now) {
     // A server may end an idle connection. Only a new login shows whether that is a fault.
     if (connection_ && now - last_login_ < kLoginInterval)
         if (auto verdict = examine(); connection_) return verdict;
+
     if (now - last_login_ >= pause_) log_in(now, was_connected);
     if (!connection_) return refusal_.value();
+
     auto verdict = examine();
     if (!connection_ && refusal_) return *refusal_;
     if (!plan_.stays_connected) connection_.reset();
@@ -23,11 +25,13 @@ void Session::log_in(Time now, bool was_connected) {
     last_login_ = now;
     const bool is_counted = !fresh && fresh.error().kind == Failure::Kind::broken_off;
     pause_ = is_counted ? std::clamp<Duration>(2 * pause_, std::chrono::seconds(1), kLongestPause) : Duration::zero();
+
     if (fresh) {
         connection_ = *std::move(fresh);
         refusal_.reset();
         return;
     }
+
     refusal_ = plan_.verdict_of(fresh.error());
     // A member that stops has left its group. While its process ends, its port can still accept a connection.
     const auto kind = fresh.error().kind;
@@ -44,6 +48,7 @@ Verdict Session::examine() {
         // A connection keeps the rights that it had at its login, so the refusal of a new one is the later news.
         return refusal_ && is_obstacle(failed.finding.condition) ? *refusal_ : failed;
     }
+
     is_member_ = plan_.demands_group || verdict->finding.source == RoleSource::manager;
     if (!refusal_ || verdict->outcome != Outcome::ok) return *std::move(verdict);
     return passed_despite(*std::move(verdict),

@@ -66,11 +66,13 @@ Result<void> read_tls(const Params& params, Login& login) {
             return fail(std::errc::invalid_argument, "verify needs tls = true");
         return refuse_tls_keys(params, "tls = true");
     }
+
     if (const auto valid = with_tls(nullptr, params, {}); !valid) return std::unexpected(valid.error());
     login.tls = value_or<bool>(params, "verify", true) ? TlsMode::verified : TlsMode::required;
     login.server_name = value_or<std::string>(params, "server_name", "");
     if (login.server_name.find_first_of(",/@ ") != std::string::npos)
         return fail(std::errc::invalid_argument, "server_name must be a host name");
+
     login.ca = text_in(params, "ca");
     login.certificate = text_in(params, "certificate");
     login.key = params.contains("key") ? text_in(params, "key") : login.certificate;
@@ -104,14 +106,17 @@ Result<void> SqlPlan::read(const Params& params, std::string default_user, std::
     login.database = value_or(params, "database", std::move(default_database));
     if (login.database.contains('\0'))
         return fail(std::errc::invalid_argument, "database must be the name of a database");
+
     const auto replica = replica_rules_in(params);
     if (!replica) return std::unexpected(replica.error());
     replica_ = *replica;
     stays_connected = value_or<bool>(params, "keep_connection", true);
+
     query_ = value_or<std::string>(params, "query", "");
     if (query_.contains('\0')) return fail(std::errc::invalid_argument, "query must not have a NUL byte");
     if (const auto* text = param<std::string>(params, "expect")) expect_ = *text;
     if (expect_ && query_.empty()) return fail(std::errc::invalid_argument, "expect needs query");
+
     if (auto valid = read_tls(params, login); !valid) return valid;
     const bool is_trusted = login.tls == TlsMode::verified || value_or<bool>(params, "get_server_public_key", false);
     login.hides_password = !login.account.password.empty() && !value_or<bool>(params, "reveal_password", is_trusted);
@@ -122,6 +127,7 @@ Answer<Verdict> SqlPlan::examine(Connection& connection, Duration timeout) const
     auto verdict = ask_role(connection);
     if (!verdict || query_.empty()) return verdict;
     if (verdict->outcome != Outcome::ok && verdict->finding.condition != ServerCondition::donor) return verdict;
+
     const auto rows = connection.query_within(query_, timeout);
     if (!rows) {
         auto failure = rows.error();
@@ -129,6 +135,7 @@ Answer<Verdict> SqlPlan::examine(Connection& connection, Duration timeout) const
             failure.text = "in `query`: " + without_echo(without_password(failure.text), query_);
         return std::unexpected(std::move(failure));
     }
+
     if (!expect_) return verdict;
     if (rows->values.empty()) return failed_despite(*verdict, "expected the text of `expect`, got no row");
     if (rows->at(0, 0) == *expect_) return verdict;
@@ -154,6 +161,7 @@ Verdict SqlPlan::verdict_of(const Failure& failure) const {
         case Failure::Kind::error:
             break;
     }
+
     auto verdict = Verdict::bad(fmt::format("error {} {}", failure.code, text), condition_of(failure));
     if (verdict.finding.condition == ServerCondition::full && !has_question()) verdict.outcome = Outcome::ok;
     return verdict;

@@ -54,8 +54,10 @@ class Connection {
 public:
     virtual ~Connection() = default;
     [[nodiscard]] virtual Answer<Rows> query(const std::string& text) = 0;
+
     // Asks the server to cancel the query after `limit`.
     [[nodiscard]] virtual Answer<Rows> query_within(const std::string& text, Duration limit) = 0;
+
     [[nodiscard]] virtual int socket() const = 0;
 };
 using ConnectionPtr = std::unique_ptr<Connection>;
@@ -73,13 +75,19 @@ struct Login {
 
 class SqlPlan : public Plan {
 public:
+    // Reads the keys that both kinds have. Fails if one of them is invalid.
     [[nodiscard]] Result<void> read(const Params& params, std::string default_user, std::string default_database);
+
+    // Returns null, because an SQL check has a Session in place of a probe.
     [[nodiscard]] std::unique_ptr<Probe> start(const Endpoint& /*target*/, std::uint64_t /*seed*/) const final {
         return nullptr;
     }
 
     // Asks for the role, and then runs the check's own query.
     [[nodiscard]] Answer<Verdict> examine(Connection& connection, Duration timeout) const;
+
+    // Returns the verdict on a failed login or query. A full server, or one that asks for a password, passes if the
+    // check has no question.
     [[nodiscard]] Verdict verdict_of(const Failure& failure) const;
 
     Login login;
@@ -89,6 +97,7 @@ public:
 protected:
     [[nodiscard]] virtual Answer<Verdict> ask_role(Connection& connection) const = 0;
     [[nodiscard]] virtual ServerCondition condition_of(const Failure& error) const = 0;
+
     // False if a living server is all that the check wants.
     [[nodiscard]] virtual bool has_question() const { return login.account.role != Role::any || !query_.empty(); }
 
@@ -101,7 +110,7 @@ private:
     std::optional<std::string> expect_;
 };
 
-// `own`, followed by the keys that both kinds have.
+// Returns `own`, followed by the keys that both kinds have.
 [[nodiscard]] std::vector<KeySpec> with_common_keys(std::span<const KeySpec> own);
 
 class Session {
@@ -109,14 +118,19 @@ public:
     // An open connection does not show whether the server takes new ones, and it delays PostgreSQL's smart shutdown.
     // So the session logs in again after this time. If an obstacle prevents that, it goes on with the old connection.
     static constexpr Duration kLoginInterval = std::chrono::seconds(10);
+
     // The pause after a login that was broken off begins with a second, and doubles up to this.
     static constexpr Duration kLongestPause = std::chrono::hours(1);
+
     using LogIn = std::function<Answer<ConnectionPtr>()>;
 
     // The plan outlives the session.
     Session(const SqlPlan& plan, Duration timeout, LogIn log_in)
         : plan_(plan), timeout_(timeout), log_in_(std::move(log_in)) {}
+
+    // Runs the check once, and logs in first if that is due. It blocks.
     [[nodiscard]] Verdict run(Time now);
+
     // A member of a replication group can restart between two runs, and then takes writes outside its group. The end of
     // this connection shows that in time. -1: there is none to watch.
     [[nodiscard]] int watched_socket() const { return connection_ && is_member_ ? connection_->socket() : -1; }

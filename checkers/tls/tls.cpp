@@ -124,11 +124,13 @@ public:
           connection_(SSL_new(plan.context.get())),
           inner_(plan.inner ? plan.inner->start(target, seed) : nullptr) {
         LVS_ASSERT(connection_);
+
         from_server_ = BIO_new(BIO_s_mem());
         to_server_ = BIO_new(BIO_s_mem());
         LVS_ASSERT(from_server_ && to_server_);
         BIO_set_mem_eof_return(from_server_, -1);
         SSL_set_bio(connection_.get(), from_server_, to_server_);  // the connection owns them
+
         SSL_set_connect_state(connection_.get());
         SSL_set_app_data(connection_.get(), this);
         set_name();
@@ -139,6 +141,7 @@ public:
         if (!plan_.resume) return;
         if ((offered_ || at_most_1_2_) && !shaken_) plan_.sessions.forget(target_);
         if (!trusted_ || !not_after_) return;
+
         // A broken connection ends without close_notify. Without this call, OpenSSL would not resume its session.
         SSL_set_shutdown(connection_.get(), SSL_SENT_SHUTDOWN | SSL_RECEIVED_SHUTDOWN);
         if (SSL_session_reused(connection_.get()) != 1 && !at_most_1_2_) {
@@ -197,8 +200,8 @@ public:
 private:
     void set_name() {
         const auto name = plan_.name.empty() ? to_string(target_.address) : plan_.name;
-        static_cast<void>(
-            tls::set_server_name(connection_.get(), name, plan_.verifies_name));  // with_tls() has tried it
+        // with_tls() has validated the name.
+        static_cast<void>(tls::set_server_name(connection_.get(), name, plan_.verifies_name));
 
         // With IPVS the clients judge the certificate, and some accept a name such as "w*.example.org".
         if (!plan_.is_proxied) SSL_set_hostflags(connection_.get(), 0);
@@ -212,11 +215,13 @@ private:
             if (is_first_with_1_2() || (at_most_1_2_ && is_refused_version())) return not_with_1_2();
             return Verdict::bad(why_not_shaken());
         }
+
         shaken_ = true;
         not_after_ = end_of(SSL_get0_peer_certificate(connection_.get()));
         if (auto failure = evaluate_certificate()) return with_days(*std::move(failure));
         if (auto failure = evaluate_protocol()) return with_days(*std::move(failure));
         trusted_ = true;
+
         if (!inner_)
             return with_days(Verdict::good(fmt::format("{} handshake done", SSL_get_version(connection_.get()))));
         if (auto verdict = apply(inner_->on_connected())) return verdict;
@@ -266,6 +271,7 @@ private:
             if (result != X509_V_OK)
                 return Verdict::bad(std::string("certificate not trusted: ") + X509_verify_cert_error_string(result));
         }
+
         if (days < plan_.min_days)
             return Verdict::bad(
                 fmt::format("certificate expires in {}, expected at least {}", count_days(days), plan_.min_days));
@@ -292,6 +298,7 @@ private:
                 if (error == SSL_ERROR_ZERO_RETURN) return with_days(inner_->on_eof(inside({true, 0, {}})));
                 return with_days(Verdict::bad("TLS broken off: " + last_tls_error()));
             }
+
             received_ += static_cast<std::uint64_t>(size);
             if (auto verdict = apply(inner_->on_data(std::span(plain).first(static_cast<std::size_t>(size)))))
                 return verdict;
@@ -345,8 +352,8 @@ std::unique_ptr<Probe> TlsPlan::start(const Endpoint& target, std::uint64_t seed
     return std::make_unique<TlsProbe>(*this, target, seed);
 }
 
-// Processors have instructions for SHA-256, and that saves a tenth of the cost of a resumed handshake. The other default
-// ciphers follow. OpenSSL ignores the word DEFAULT unless it is the first in the list.
+// Processors have instructions for SHA-256, and that saves a tenth of the cost of a resumed handshake. The other
+// default ciphers follow. OpenSSL ignores the word DEFAULT unless it is the first in the list.
 void prefer_cheap_ciphers(SSL_CTX* context) {
     LVS_ASSERT(SSL_CTX_set_cipher_list(context, "ECDHE+AES128+AESGCM:ALL:!COMPLEMENTOFDEFAULT:!eNULL") == 1);
     LVS_ASSERT(SSL_CTX_set_ciphersuites(

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// TLS and STARTTLS, as layers below the probe of any kind. OpenSSL works on memory buffers, so a probe still handles only
-// bytes. The files of a check mean the same as those of lvsd-proxy (lvsd/net/tls).
+// TLS and STARTTLS, as layers below the probe of any kind. OpenSSL works on memory buffers, so a probe still handles
+// only bytes. The files of a check mean the same as those of lvsd-proxy (lvsd/net/tls).
 //
 // Certificates are verified unless `verify = false` is set. The check trusts the configured authorities or else the
 // system's, and expects the server's name or else its address. It evaluates the result after the handshake and before
@@ -24,7 +24,8 @@ extern const KeySpec kStartTlsKey;
 // Fails if a file or a name cannot be used; the error begins with its key.
 [[nodiscard]] Result<PlanPtr> with_tls(PlanPtr inner, const Params& params, const TlsUse& use);
 
-// Does the same for a protocol that begins in plain text.
+// Returns a plan that runs `halves.before` in plain text, and `halves.inside` after a handshake. Fails like with_tls(),
+// and if the check also has `tls = true`.
 [[nodiscard]] Result<PlanPtr> with_starttls(StartTls halves, const Params& params, const TlsUse& use);
 
 // For a check without TLS: fails if one of its settings is there all the same. The error asks for `wanted`.

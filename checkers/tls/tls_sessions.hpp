@@ -32,10 +32,13 @@ public:
         bool at_most_1_2 = false;  // offer no later version
     };
     [[nodiscard]] Start next(const Endpoint& server, std::time_t now);
+
     // Call it after a full handshake with all versions. `session` can be null. `seed` varies the expiry time.
     void put_new(const Endpoint& server, SSL_SESSION* session, std::time_t now, std::uint64_t seed);
+
     // Call it after any other handshake. It replaces the session but keeps the expiry time.
     void renew(const Endpoint& server, SSL_SESSION* session);
+
     void refuse_1_2(const Endpoint& server);  // the server does not speak TLS 1.2
     void forget(const Endpoint& server);      // the next handshake is a full one with all versions
     [[nodiscard]] std::size_t size() const { return entries_.size(); }

@@ -39,7 +39,11 @@ private:
     };
 
     void begin() {
-        if (report_.fatal) return finish();
+        if (report_.fatal) {
+            finish();
+            return;
+        }
+
         if (session_.has_extension()) {
             make_steps();
             if (job_.commands.size() > kLargeJob) session_.stop_listening();
@@ -93,6 +97,7 @@ private:
     void next_batch() {
         codec::Bytes bytes;
         bytes.reserve(batch_bytes_ + batch_bytes_ / 8);
+
         in_batch_ = 0;
         while (next_step_ + in_batch_ < steps_.size() && bytes.size() < batch_bytes_) {
             const auto before = bytes.size();
@@ -106,7 +111,11 @@ private:
             }
             ++in_batch_;
         }
-        in_batch_ == 0 ? proceed() : send(std::move(bytes));
+
+        if (in_batch_ == 0)
+            proceed();
+        else
+            send(std::move(bytes));
     }
 
     void send(codec::Bytes bytes) {
@@ -119,7 +128,10 @@ private:
                 self->answer_ = codec::parse_extension(message);
             },
             [self = shared_from_this()](const Result<void>& result) {
-                result ? self->batch_is_done() : self->batch_failed(result.error());
+                if (result)
+                    self->batch_is_done();
+                else
+                    self->batch_failed(result.error());
             });
     }
 
@@ -133,33 +145,35 @@ private:
     void batch_failed(const Error& error) {
         if (error.code.value() == ESTALE) {
             report_.stale = true;
-            return finish();
-        }
-        if (is_lost(error)) {
+            finish();
+        } else if (is_lost(error)) {
             report_.lost += commands_in_batch();
             job_.expect.reset();
             next_step_ += in_batch_;
-            return next_batch();
-        }
-        if (error.code == std::errc::operation_not_permitted || (!answer_.step && is_absent(error))) {
+            next_batch();
+        } else if (error.code == std::errc::operation_not_permitted || (!answer_.step && is_absent(error))) {
             session_.forget_family();  // the module may have gone
             report_.fatal = explain(error);
-            return finish();
+            finish();
+        } else {
+            drop_bad_steps();
+            next_batch();
         }
-        drop_bad_steps();
-        next_batch();
     }
 
     // Moves the refused step to the single commands. If the module names no step, or after too many refusals, moves all
     // remaining steps.
     void drop_bad_steps() {
         const auto begin = steps_.begin() + static_cast<std::ptrdiff_t>(next_step_);
-        if (answer_.step && *answer_.step < in_batch_ && ++bad_steps_ <= kMaxBadSteps) {
+        const bool names_a_step = answer_.step && *answer_.step < in_batch_;
+        if (names_a_step) ++bad_steps_;
+        if (names_a_step && bad_steps_ <= kMaxBadSteps) {
             const auto bad = begin + *answer_.step;
             go_singly(*bad);
             steps_.erase(bad);
             return;
         }
+
         for (auto step = begin; step != steps_.end(); ++step)
             go_singly(*step);
         steps_.erase(begin, steps_.end());
@@ -189,23 +203,25 @@ private:
             {},
             [self = shared_from_this(), index](const Result<void>& result) {
                 --self->open_;
-                result ? self->succeeded() : self->failed(index, result.error());
+                if (result)
+                    ++self->report_.done;
+                else
+                    self->failed(index, result.error());
                 self->proceed();
             });
     }
-
-    void succeeded() { ++report_.done; }
 
     void failed(std::size_t index, const Error& error) {
         auto& command = job_.commands[index];
         const bool adds = command.verb == Verb::add_service || command.verb == Verb::add_dest;
         const bool deletes = command.verb == Verb::delete_service || command.verb == Verb::delete_dest;
+
         if (adds && error.code == std::errc::file_exists) {
             command.verb = command.verb == Verb::add_service ? Verb::set_service : Verb::set_dest;
-            return submit(index);
-        }
-        if (deletes && is_absent(error)) return succeeded();
-        if (is_dest_verb(command.verb) && refused_.contains(command.service)) {
+            submit(index);
+        } else if (deletes && is_absent(error)) {
+            ++report_.done;
+        } else if (is_dest_verb(command.verb) && refused_.contains(command.service)) {
             ++report_.skipped;
         } else if (is_lost(error)) {
             ++report_.lost;
@@ -234,10 +250,18 @@ private:
 
     // Listens for changes before it asks for the generation, so no change after that generation is missed.
     void confirm() {
-        if (!session_.has_extension()) return finish();
+        if (!session_.has_extension()) {
+            finish();
+            return;
+        }
+
         session_.listen();
         const bool exact = job_.expect && singles_.empty() && !report_.fatal && report_.lost == 0;
-        if (!exact) return finish();
+        if (!exact) {
+            finish();
+            return;
+        }
+
         answer_ = {};
         session_.ask_extension(
             codec::encode_get_generation,

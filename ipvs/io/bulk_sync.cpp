@@ -19,12 +19,14 @@ Result<Fd> open_sync_socket(const std::string& interface) {
     const ip_mreqn by{
         .imr_multiaddr = {}, .imr_address = {}, .imr_ifindex = static_cast<int>(interface_index(interface))};
     const int off = 0;
-    Fd out(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
-    if (!out || by.imr_ifindex == 0 || ::setsockopt(out.get(), IPPROTO_IP, IP_MULTICAST_IF, &by, sizeof by) != 0 ||
-        ::setsockopt(out.get(), IPPROTO_IP, IP_MULTICAST_LOOP, &off, sizeof off) != 0 ||
-        ::connect(out.get(), group.get(), group.size) != 0)
+
+    Fd socket(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+    if (!socket || by.imr_ifindex == 0 ||
+        ::setsockopt(socket.get(), IPPROTO_IP, IP_MULTICAST_IF, &by, sizeof by) != 0 ||
+        ::setsockopt(socket.get(), IPPROTO_IP, IP_MULTICAST_LOOP, &off, sizeof off) != 0 ||
+        ::connect(socket.get(), group.get(), group.size) != 0)
         return fail_errno(errno, "send connections on " + interface);
-    return out;
+    return socket;
 }
 
 // Calls `visit` for each connection, until it returns false.
@@ -43,20 +45,24 @@ Result<std::uint32_t> sync_all(Table table, const std::optional<SyncDaemon>& to)
     constexpr std::uint32_t kBurst = 1024;  // records; the socket of the kernel's own daemon holds about 3,000
     const auto socket = to ? open_sync_socket(to->interface) : Fd();
     if (!socket) return std::unexpected(socket.error());
+
     SyncRecords records(std::move(table), static_cast<std::uint8_t>(to ? to->id : 0));
     const auto flush = [&] {
         const auto bytes = records.take();
         return !to || bytes.empty() || ::send(socket->get(), bytes.data(), bytes.size(), 0) >= 0;
     };
+
     std::uint32_t count = 0;
     int error = 0;
     const auto read = each_connection([&](const proc::ConnectionRow& row) {
         if (!records.add(row)) return true;
-        if (++count % kBurst == 0 && to) std::this_thread::sleep_for(std::chrono::milliseconds(1));
+        ++count;
+        if (count % kBurst == 0 && to) std::this_thread::sleep_for(std::chrono::milliseconds(1));
         if (records.is_full() && !flush()) error = errno;
         return error == 0;
     });
     if (!read) return std::unexpected(read.error());
+
     if (error == 0 && !flush()) error = errno;
     if (error != 0) return fail_errno(error, "send connections on " + to->interface);
     return count;
@@ -68,11 +74,13 @@ Result<std::vector<std::uint32_t>> sample_connections(Table table, const Samplin
     const auto read = each_connection([&](const proc::ConnectionRow& row) {
         if (row.client.port == 0 || (row.protocol == "UDP" && !sampling.with_udp) || !records.add(row)) return true;
         if (records.is_full()) (void)records.take();
+
         const auto fingerprint = fingerprint_of(row);
         if (sampling.among.empty() || std::ranges::count(sampling.among, fingerprint) != 0) lowest.insert(fingerprint);
         if (lowest.size() > sampling.max) lowest.erase(std::prev(lowest.end()));
         return true;
     });
+
     if (!read) return std::unexpected(read.error());
     return std::vector(lowest.begin(), lowest.end());
 }

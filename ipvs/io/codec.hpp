@@ -61,12 +61,20 @@ struct Timeouts {
     std::uint32_t tcp_seconds = 0, tcp_fin_seconds = 0, udp_seconds = 0;
 };
 
+// Returns a service without its servers. Fails with bad_message if the message has no key.
 [[nodiscard]] Result<std::pair<ServiceKey, Service>> parse_service(const Message& message);
+
+// Returns a server. It has `service_family` unless the message names a family. Fails with bad_message if the message
+// has no address or no port.
 [[nodiscard]] Result<std::pair<DestKey, Dest>> parse_dest(const Message& message, Family service_family);
+
 [[nodiscard]] Result<Info> parse_info(const Message& message);
 [[nodiscard]] Result<Timeouts> parse_timeouts(const Message& message);
-// Returns nothing for a message of another type.
+
+// Returns a running synchronisation daemon, or nothing for a message of another type.
 [[nodiscard]] std::optional<std::pair<SyncRole, SyncDaemon>> parse_sync(const Message& message);
+
+// A family of generic netlink, as nlctrl describes it.
 struct GenericFamily {
     std::uint16_t id = 0;
     // The numbers of its multicast groups "events" and "health"; 0: it has none.
@@ -74,7 +82,10 @@ struct GenericFamily {
     std::uint32_t health = 0;
     std::uint32_t version = 0;
 };
+
+// Parses the answer to encode_resolve(). Fails with bad_message if it lacks the number of the family.
 [[nodiscard]] Result<GenericFamily> parse_family(const Message& message);
+
 // Parses a message of nlctrl's group. Returns the number of an IPVS family that was registered, or nothing.
 [[nodiscard]] std::optional<std::uint16_t> parse_new_family(const Message& message);
 
@@ -86,15 +97,24 @@ inline constexpr std::uint32_t kFamilyNews = 0x10;  // the multicast group of nl
 void encode_get_generation(const Header& header, Bytes& out);
 void encode_get_limits(const Header& header, Bytes& out);
 [[nodiscard]] std::optional<Limits> parse_limits(const Message& message);
-void encode_get_fast(const Header& header, Bytes& out);                     // answered by a dump
-[[nodiscard]] std::optional<FastPaths> parse_fast(const Message& message);  // one service
+void encode_get_fast(const Header& header, Bytes& out);  // answered by a dump
+
+// Returns the fast path of one service, or nothing if the message names no service.
+[[nodiscard]] std::optional<FastPaths> parse_fast(const Message& message);
+
 void encode_get_peers(const Header& header, Bytes& out);
-[[nodiscard]] std::optional<PeersState> parse_peers(const Message& message);  // nothing: the module has no unicast
+
+// Returns nothing if the module cannot synchronise by unicast.
+[[nodiscard]] std::optional<PeersState> parse_peers(const Message& message);
+
 void encode_set_peers(const Header& header, const PeerSettings& settings, Bytes& out);
+
 // Each appends one step of a batch. The module applies a step completely or not at all.
 void append_service(const ServiceKey& key, const Service& service, Bytes& steps);
 void append_addition(std::span<const Command> commands, Bytes& steps);  // add_service, then its add_dests
 void append_removal(const ServiceKey& key, Bytes& steps);
+
+// Appends a request with these steps. With `expect`, it fails with ESTALE if the table has another generation.
 void encode_batch(const Header& header, std::optional<Generation> expect, std::span<const std::uint8_t> steps,
                   Bytes& out);
 
@@ -103,8 +123,10 @@ struct ExtensionAnswer {
     std::optional<std::uint32_t> step;  // the step that made the batch fail
 };
 [[nodiscard]] ExtensionAnswer parse_extension(const Message& message);
+
 // Parses a report of a table change by any program, including lvsd. Returns nothing for other messages.
 [[nodiscard]] std::optional<Change> parse_change(const Message& message);
+
 // Parses a report that a connection to a server failed. Returns nothing for other messages.
 [[nodiscard]] std::optional<FailureReport> parse_failure(const Message& message);
 

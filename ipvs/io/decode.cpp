@@ -25,18 +25,19 @@ Counters parse_counters(const nlattr* wide, const nlattr* narrow) {
         if (const auto v = stats.number<std::uint64_t>(type)) return *v;
         return stats.number<std::uint32_t>(type).value_or(0);
     };
-    Counters out;
-    out.connections = value(IPVS_STATS_ATTR_CONNS);
-    out.in_packets = value(IPVS_STATS_ATTR_INPKTS);
-    out.out_packets = value(IPVS_STATS_ATTR_OUTPKTS);
-    out.in_bytes = value(IPVS_STATS_ATTR_INBYTES);
-    out.out_bytes = value(IPVS_STATS_ATTR_OUTBYTES);
-    out.connection_rate = value(IPVS_STATS_ATTR_CPS);
-    out.in_packet_rate = value(IPVS_STATS_ATTR_INPPS);
-    out.out_packet_rate = value(IPVS_STATS_ATTR_OUTPPS);
-    out.in_byte_rate = value(IPVS_STATS_ATTR_INBPS);
-    out.out_byte_rate = value(IPVS_STATS_ATTR_OUTBPS);
-    return out;
+
+    Counters counters;
+    counters.connections = value(IPVS_STATS_ATTR_CONNS);
+    counters.in_packets = value(IPVS_STATS_ATTR_INPKTS);
+    counters.out_packets = value(IPVS_STATS_ATTR_OUTPKTS);
+    counters.in_bytes = value(IPVS_STATS_ATTR_INBYTES);
+    counters.out_bytes = value(IPVS_STATS_ATTR_OUTBYTES);
+    counters.connection_rate = value(IPVS_STATS_ATTR_CPS);
+    counters.in_packet_rate = value(IPVS_STATS_ATTR_INPPS);
+    counters.out_packet_rate = value(IPVS_STATS_ATTR_OUTPPS);
+    counters.in_byte_rate = value(IPVS_STATS_ATTR_INBPS);
+    counters.out_byte_rate = value(IPVS_STATS_ATTR_OUTBPS);
+    return counters;
 }
 
 ServiceSettings parse_settings(const ServiceNest& nest, Family family) {
@@ -51,26 +52,30 @@ ServiceSettings parse_settings(const ServiceNest& nest, Family family) {
 }
 
 DestSettings parse_dest_settings(const DestNest& nest, Family family) {
-    DestSettings out;
+    DestSettings settings;
     const auto method = nest.number<std::uint32_t>(IPVS_DEST_ATTR_FWD_METHOD).value_or(0);
-    out.forward = static_cast<Forward>(method & IP_VS_CONN_F_FWD_MASK);
-    out.weight = nest.number<std::int32_t>(IPVS_DEST_ATTR_WEIGHT).value_or(0);
-    out.upper_threshold = nest.number<std::uint32_t>(IPVS_DEST_ATTR_U_THRESH).value_or(0);
-    out.lower_threshold = nest.number<std::uint32_t>(IPVS_DEST_ATTR_L_THRESH).value_or(0);
-    out.tunnel.type = static_cast<model::TunnelType>(nest.number<std::uint8_t>(IPVS_DEST_ATTR_TUN_TYPE).value_or(0));
-    out.tunnel.port = ntohs(nest.number<std::uint16_t>(IPVS_DEST_ATTR_TUN_PORT).value_or(0));
-    out.tunnel.checksum =
+    settings.forward = static_cast<Forward>(method & IP_VS_CONN_F_FWD_MASK);
+    settings.weight = nest.number<std::int32_t>(IPVS_DEST_ATTR_WEIGHT).value_or(0);
+    settings.upper_threshold = nest.number<std::uint32_t>(IPVS_DEST_ATTR_U_THRESH).value_or(0);
+    settings.lower_threshold = nest.number<std::uint32_t>(IPVS_DEST_ATTR_L_THRESH).value_or(0);
+
+    settings.tunnel.type =
+        static_cast<model::TunnelType>(nest.number<std::uint8_t>(IPVS_DEST_ATTR_TUN_TYPE).value_or(0));
+    settings.tunnel.port = ntohs(nest.number<std::uint16_t>(IPVS_DEST_ATTR_TUN_PORT).value_or(0));
+    settings.tunnel.checksum =
         static_cast<model::TunnelChecksum>(nest.number<std::uint16_t>(IPVS_DEST_ATTR_TUN_FLAGS).value_or(0));
+
     if (const auto* sources = nest.get(LVSD_IPVS_DEST_ATTR_SOURCES)) {
         const std::size_t size = family == Family::ipv4 ? 4 : 16;
         std::span rest(static_cast<const std::uint8_t*>(nla_data(sources)), static_cast<std::size_t>(nla_len(sources)));
         for (; rest.size() >= size; rest = rest.subspan(size))
-            out.sources.push_back(IpAddress::from_bytes(rest.first(size)));
+            settings.sources.push_back(IpAddress::from_bytes(rest.first(size)));
     }
+
     if (const auto version = nest.number<std::uint32_t>(LVSD_IPVS_DEST_ATTR_PROXY); version.value_or(0) != 0)
-        out.proxy_protocol = version == 1U ? model::ProxyProtocol::v1 : model::ProxyProtocol::v2;
-    out.idle_seconds = nest.number<std::uint32_t>(LVSD_IPVS_DEST_ATTR_IDLE_TIMEOUT).value_or(0);
-    return out;
+        settings.proxy_protocol = version == 1U ? model::ProxyProtocol::v1 : model::ProxyProtocol::v2;
+    settings.idle_seconds = nest.number<std::uint32_t>(LVSD_IPVS_DEST_ATTR_IDLE_TIMEOUT).value_or(0);
+    return settings;
 }
 
 // The kernel's error text follows the echoed request. With NLM_F_CAPPED, only the request's header is echoed.
@@ -106,21 +111,23 @@ std::optional<Message> next_message(std::span<const std::uint8_t>& rest) {
     if (bytes.size() < sizeof header) return std::nullopt;
     std::memcpy(&header, bytes.data(), sizeof header);
     if (header.nlmsg_len < sizeof header || header.nlmsg_len > bytes.size()) return std::nullopt;
+
     rest = bytes.subspan(std::min<std::size_t>(bytes.size(), NLMSG_ALIGN(header.nlmsg_len)));
     const auto payload = bytes.subspan(sizeof header, header.nlmsg_len - sizeof header);
-    Message out;
-    out.sequence = header.nlmsg_seq;
-    out.family = header.nlmsg_type;
-    out.interrupted = (header.nlmsg_flags & NLM_F_DUMP_INTR) != 0;
+
+    Message message;
+    message.sequence = header.nlmsg_seq;
+    message.family = header.nlmsg_type;
+    message.interrupted = (header.nlmsg_flags & NLM_F_DUMP_INTR) != 0;
     if (header.nlmsg_type == NLMSG_ERROR || header.nlmsg_type == NLMSG_DONE) {
         const bool done = header.nlmsg_type == NLMSG_DONE;
-        out.kind = done ? Message::Kind::done : Message::Kind::status;
-        out.error = parse_errno(payload);
-        if (!done) out.text = extended_text(header, payload);
+        message.kind = done ? Message::Kind::done : Message::Kind::status;
+        message.error = parse_errno(payload);
+        if (!done) message.text = extended_text(header, payload);
     } else {
-        fill_data(out, payload);
+        fill_data(message, payload);
     }
-    return out;
+    return message;
 }
 
 Result<std::pair<ServiceKey, Service>> parse_service(const Message& message) {
@@ -142,6 +149,7 @@ Result<std::pair<DestKey, Dest>> parse_dest(const Message& message, Family servi
     const auto address = nest.address(IPVS_DEST_ATTR_ADDR, family);
     const auto port = nest.number<std::uint16_t>(IPVS_DEST_ATTR_PORT);
     if (!address || !port) return fail(std::errc::bad_message, "ipvs: a server in the kernel's answer has no key");
+
     Dest dest;
     dest.settings = parse_dest_settings(nest, family);
     dest.source_port_exhausted = nest.number<std::uint64_t>(LVSD_IPVS_DEST_ATTR_NO_PORT).value_or(0);

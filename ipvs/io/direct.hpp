@@ -13,14 +13,19 @@ namespace lvs::ipvs {
 
 // Opens a socket for such requests. It has no extended acks, because reading their texts would allocate memory.
 [[nodiscard]] netlink::Socket open_plain_socket(int receive_queue = 1 << 20);
-// Our IPVS module is loaded, and not the kernel's own.
+
+// Returns true if our IPVS module is loaded, and not the kernel's own.
 [[nodiscard]] bool is_our_module();
+
 // Why the kernel has refused our module, as lvsd-ipvs(8) has noted it. Empty: it has not.
 [[nodiscard]] std::string module_refusal();
+
 // The number of the netlink family LVSD_IPVS; 0: our module is not loaded. This never loads it.
 [[nodiscard]] std::uint16_t find_extension();
+
 // The version of that family; 0: our module is not loaded, or the request failed.
 [[nodiscard]] std::uint32_t extension_version();
+
 // Opens a socket on which the module asks for the server of a connection (late binding). Returns an empty Fd if the
 // module does not support late binding or is not loaded.
 [[nodiscard]] Fd join_late_binding(std::uint16_t extension);

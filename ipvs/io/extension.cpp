@@ -82,30 +82,34 @@ void encode_get_peers(const Header& header, Bytes& out) {
 std::optional<PeersState> parse_peers(const Message& message) {
     const Extension top(message.attributes);
     if (top.get(LVSD_IPVS_ATTR_SYNC_FORGED) == nullptr) return std::nullopt;
-    PeersState out{.own = any_address(top, LVSD_IPVS_ATTR_OWN_ADDRESS),
-                   .has_key = top.get(LVSD_IPVS_ATTR_HAS_KEY) != nullptr,
-                   .multicast = top.get(LVSD_IPVS_ATTR_MULTICAST) != nullptr};
+
+    PeersState state{.own = any_address(top, LVSD_IPVS_ATTR_OWN_ADDRESS),
+                     .has_key = top.get(LVSD_IPVS_ATTR_HAS_KEY) != nullptr,
+                     .multicast = top.get(LVSD_IPVS_ATTR_MULTICAST) != nullptr};
+
     int rest = static_cast<int>(message.attributes.size());
     for (const auto* each = reinterpret_cast<const nlattr*>(message.attributes.data()); nla_ok(each, rest) != 0;
          each = nla_next(each, &rest)) {
         if (nla_type(each) != LVSD_IPVS_ATTR_PEER) continue;
         const Extension peer(each);
         if (const auto address = any_address(peer, LVSD_IPVS_ATTR_PEER_ADDRESS))
-            out.peers[*address] = {.is_up = peer.get(LVSD_IPVS_ATTR_PEER_UP) != nullptr,
-                                   .is_whole = peer.get(LVSD_IPVS_ATTR_PEER_WHOLE) != nullptr,
-                                   .there = peer.number<std::uint32_t>(LVSD_IPVS_ATTR_PEER_THERE).value_or(0),
-                                   .here = peer.number<std::uint32_t>(LVSD_IPVS_ATTR_PEER_HERE).value_or(0)};
+            state.peers[*address] = {.is_up = peer.get(LVSD_IPVS_ATTR_PEER_UP) != nullptr,
+                                     .is_whole = peer.get(LVSD_IPVS_ATTR_PEER_WHOLE) != nullptr,
+                                     .there = peer.number<std::uint32_t>(LVSD_IPVS_ATTR_PEER_THERE).value_or(0),
+                                     .here = peer.number<std::uint32_t>(LVSD_IPVS_ATTR_PEER_HERE).value_or(0)};
     }
-    return out;
+    return state;
 }
 
 void encode_set_peers(const Header& header, const PeerSettings& settings, Bytes& out) {
     put_request(header, LVSD_IPVS_CMD_SET_PEERS, LVSD_IPVS_GENL_VERSION, NLM_F_ACK, out, [&settings](Bytes& to) {
         if (!settings.own) return;
+
         Writer writer(to);
         writer.bytes(LVSD_IPVS_ATTR_OWN_ADDRESS, settings.own->bytes().data(), settings.own->bytes().size());
         if (!settings.key.empty()) writer.bytes(LVSD_IPVS_ATTR_KEY, settings.key.data(), settings.key.size());
         if (settings.multicast) writer.bytes(LVSD_IPVS_ATTR_MULTICAST, "", 0);
+
         const auto& shares = settings.shares;
         if (shares) {
             writer.u32(LVSD_IPVS_ATTR_SHARES, shares->count);
@@ -167,12 +171,14 @@ std::optional<Change> parse_change(const Message& message) {
 
 std::optional<FailureReport> parse_failure(const Message& message) {
     if (message.kind != Message::Kind::data || message.command != LVSD_IPVS_CMD_HEALTH) return std::nullopt;
+
     const Extension top(message.attributes);
     const Attributes<IPVS_DEST_ATTR_MAX> server(top.get(LVSD_IPVS_ATTR_SERVER));
     const auto server_family = family_from(server.number<std::uint16_t>(IPVS_DEST_ATTR_ADDR_FAMILY));
     const auto reason = top.number<std::uint32_t>(LVSD_IPVS_ATTR_REASON).value_or(0);
     if (!server_family || reason < LVSD_IPVS_REASON_REFUSED || reason > LVSD_IPVS_REASON_UNREACHABLE)
         return std::nullopt;
+
     const auto key = service_of(top);
     const auto address = server.address(IPVS_DEST_ATTR_ADDR, *server_family);
     const auto port = server.number<std::uint16_t>(IPVS_DEST_ATTR_PORT);

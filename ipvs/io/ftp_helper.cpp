@@ -35,9 +35,11 @@ std::string helper_failure(std::string_view listed, const std::vector<std::uint1
     if (served.empty())
         return "IPVS has no FTP helper, and FTP works without data connections only: load the module ip_vs_ftp of the "
                "IPVS that is loaded";
+
     const auto lacks = [&served](std::uint16_t port) { return std::ranges::find(served, port) == served.end(); };
     const auto lacking = std::ranges::find_if(ports, lacks);
     if (lacking == ports.end()) return {};
+
     auto wanted = served;
     std::ranges::copy_if(ports, std::back_inserter(wanted), lacks);
     std::ranges::sort(wanted);
@@ -62,6 +64,7 @@ void FtpHelper::reconcile(const std::vector<std::uint16_t>& ports, std::function
         reported_.clear();
         return;
     }
+
     is_loading_ = true;
     load_([this, alive = std::weak_ptr(alive_), ports, report = std::move(report)] {
         if (alive.expired()) return;

@@ -25,6 +25,7 @@ namespace lvs::ipvs {
 
 class FtpHelper {
 public:
+    // Loads the module, and calls `done` when the attempt has ended.
     using Load = std::function<void(std::function<void()> done)>;
 
     explicit FtpHelper(asio::io_context& loop, std::string list = "/proc/net/ip_vs_app");
@@ -32,7 +33,9 @@ public:
 
     // Call it after IPVS is loaded, and then periodically. It passes a lasting error to `report` only once.
     void reconcile(const std::vector<std::uint16_t>& ports, std::function<void(const std::string&)> report);
-    [[nodiscard]] const std::string& failure() const { return reported_; }  // empty: the last reconcile() worked
+
+    // Returns the error of the last reconcile(). It is empty if that has worked.
+    [[nodiscard]] const std::string& failure() const { return reported_; }
 
 private:
     [[nodiscard]] std::string read_failure(const std::vector<std::uint16_t>& ports) const;

@@ -27,6 +27,7 @@ template <class Write>
 Heartbeat::Answer Heartbeat::ask(std::uint8_t command, const model::HeartbeatKey& key, Write write_more) {
     auto family = family_.load();
     if (family == 0) return {};
+
     request_.clear();
     codec::put_request({.family = family}, command, LVSD_IPVS_GENL_VERSION, 0, request_, [&](codec::Bytes& bytes) {
         codec::Writer out(bytes);
@@ -34,12 +35,14 @@ Heartbeat::Answer Heartbeat::ask(std::uint8_t command, const model::HeartbeatKey
         out.u32(LVSD_IPVS_ATTR_BEAT_ROUTER, key.vrid + (key.family == Family::ipv6 ? LVSD_IPVS_BEAT_IPV6 : 0U));
         write_more(out);
     });
+
     Answer answer;
     answer.error = exchange_now(socket_, request_, [&answer](const codec::Message& message) {
         const codec::Attributes<LVSD_IPVS_ATTR_END - 1> attributes(message.attributes);
         if (const auto age = attributes.number<std::int64_t>(LVSD_IPVS_ATTR_BEAT_AGE)) answer.age = Duration(*age);
     });
     if (answer.error != ENOENT && answer.error != EOPNOTSUPP) return answer;
+
     family_.compare_exchange_strong(family, 0);  // the module was unloaded, or is too old to have a heartbeat
     return {};
 }

@@ -21,14 +21,17 @@ pid_t spawn_modprobe(const char* name) {
     posix_spawnattr_init(&attributes);
     for (const int fd : {0, 1, 2})
         posix_spawn_file_actions_addopen(&files, fd, "/dev/null", O_RDWR, 0);
+
     sigset_t none{};  // the loop may have blocked signals; a child starts with none blocked
     sigemptyset(&none);
     posix_spawnattr_setsigmask(&attributes, &none);
     posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
+
     std::array<std::string, 4> words{"modprobe", "-q", "--", name};
     std::array<char*, 5> argv{words[0].data(), words[1].data(), words[2].data(), words[3].data(), nullptr};
     std::array<char, 35> path{"PATH=/usr/sbin:/usr/bin:/sbin:/bin"};
     std::array<char*, 2> environment{path.data(), nullptr};
+
     pid_t pid = -1;
     if (posix_spawn(&pid, "/sbin/modprobe", &files, &attributes, argv.data(), environment.data()) != 0) pid = -1;
     posix_spawnattr_destroy(&attributes);
@@ -51,6 +54,7 @@ void run_modprobe(asio::io_context& loop, const char* name, std::function<void()
         asio::post(loop, std::move(done));
         return;
     }
+
     auto ended = std::make_shared<asio::posix::stream_descriptor>(loop, fd);  // owned by its own handler
     ended->async_wait(asio::posix::stream_descriptor::wait_read,
                       [ended, pid, done = std::move(done)](error_code error) {

@@ -23,9 +23,14 @@ public:
         table_.clear();
         failure_.reset();
         generation_.reset();
+
         session_.with_family([self = shared_from_this()](const Result<void>& found) {
-            if (!found) return self->finish(std::unexpected(found.error()));
-            self->session_.has_extension() ? self->read_generation() : self->read_table();
+            if (!found)
+                self->finish(std::unexpected(found.error()));
+            else if (self->session_.has_extension())
+                self->read_generation();
+            else
+                self->read_table();
         });
     }
 
@@ -33,7 +38,12 @@ private:
     using Step = void (Read::*)(const ServiceKey&);
     using Then = void (Read::*)();
 
-    void read_table() { scope_ ? read_named() : read_all(); }
+    void read_table() {
+        if (scope_)
+            read_named();
+        else
+            read_all();
+    }
 
     // Asks before reading, so the table that is read is at least as new as this generation.
     void read_generation() {
@@ -44,7 +54,10 @@ private:
             },
             [self = shared_from_this()](const Result<void>& result) {
                 self->note(result);
-                self->failure_ ? self->conclude() : self->read_table();
+                if (self->failure_)
+                    self->conclude();
+                else
+                    self->read_table();
             });
     }
 
@@ -78,14 +91,20 @@ private:
     }
 
     void conclude() {
-        if (!failure_) return finish(std::move(table_));
+        if (!failure_) {
+            finish(std::move(table_));
+            return;
+        }
+
         const bool unknown_family = failure_->code == std::errc::no_such_file_or_directory;
         if (unknown_family) session_.forget_family();
         const bool again = unknown_family || failure_->code == std::errc::interrupted ||
                            failure_->code == std::errc::no_buffer_space ||
                            failure_->code == std::errc::device_or_resource_busy;
-        if (again && attempt_ < kAttempts) return run();
-        finish(std::unexpected(explain(*failure_)));
+        if (again && attempt_ < kAttempts)
+            run();
+        else
+            finish(std::unexpected(explain(*failure_)));
     }
 
     // Runs `step` for every key, with a limited number of requests in flight, and then calls `then`. After a failure it
@@ -177,8 +196,10 @@ public:
 
     void run() override {
         session_.with_family([self = this->shared_from_this()](const Result<void>& found) {
-            if (!found) return self->finish(std::unexpected(found.error()));
-            self->ask();
+            if (found)
+                self->ask();
+            else
+                self->finish(std::unexpected(found.error()));
         });
     }
 
@@ -190,11 +211,19 @@ private:
             [self = this->shared_from_this()](const Result<void>& result) { self->on_done(result); });
     }
     void on_done(const Result<void>& result) {
-        if (result) return finish(std::move(answer_));
+        if (result) {
+            finish(std::move(answer_));
+            return;
+        }
+
         const bool unknown_family = result.error().code == std::errc::no_such_file_or_directory;
         if (unknown_family) session_.forget_family();
-        if (unknown_family && !std::exchange(tried_again_, true)) return run();
-        finish(std::unexpected(explain(result.error())));
+        if (unknown_family && !tried_again_) {
+            tried_again_ = true;
+            run();
+        } else {
+            finish(std::unexpected(explain(result.error())));
+        }
     }
     void finish(Result<T> result) {
         const auto self = this->shared_from_this();
@@ -222,9 +251,12 @@ public:
 
     void run() override {
         session_.with_family([self = this->shared_from_this()](const Result<void>& found) {
-            if (!found) return self->finish(std::unexpected(found.error()));
-            if (!self->session_.has_extension()) return self->finish(std::optional<T>());
-            self->ask();
+            if (!found)
+                self->finish(std::unexpected(found.error()));
+            else if (self->session_.has_extension())
+                self->ask();
+            else
+                self->finish(std::optional<T>());
         });
     }
 
@@ -243,7 +275,11 @@ private:
         if (!answer_) answer_ = std::move(part);
     }
     void on_done(const Result<void>& result) {
-        if (result) return finish(answer_);
+        if (result) {
+            finish(answer_);
+            return;
+        }
+
         // The module may have changed, so resolve the family again. EOPNOTSUPP only means that our module is older.
         if (result.error().code != std::errc::operation_not_supported) session_.forget_family();
         finish(std::optional<T>());

@@ -10,8 +10,8 @@
 // Files: encode.cpp, decode.cpp and extension.cpp are the messages (codec.hpp), transport.cpp and watch.cpp the
 // sockets, session.cpp the families and the queue of operations, netlink.cpp and apply.cpp the operations. Operations
 // run one after the other, so a read never sees half of an apply. reconciler.cpp is the Reconciler, sysctls.cpp the
-// sysctls of IPVS, ftp_helper.cpp its FTP helper, sync_commands.cpp and sync_daemons.cpp its synchronisation daemons, and
-// sync_peers.cpp their peers. bulk_sync.cpp sends all connections to other directors, modprobe.cpp loads modules,
+// sysctls of IPVS, ftp_helper.cpp its FTP helper, sync_commands.cpp and sync_daemons.cpp its synchronisation daemons,
+// and sync_peers.cpp their peers. bulk_sync.cpp sends all connections to other directors, modprobe.cpp loads modules,
 // heartbeat.cpp gives our module the VRRP adverts, and direct.cpp sends synchronous requests to our module.
 // nft_table.cpp keeps the tables in nftables for full NAT, `allow` and `deny`.
 //
@@ -49,29 +49,40 @@ public:
     Kernel& operator=(const Kernel&) = delete;
     ~Kernel() override;
 
+    // Reads the whole table.
     void read(std::function<void(Result<Table>)> handler);
+
     // With a scope, reads only the named services. The result omits services that do not exist.
     void read(Scope scope, ReadHandler handler) override;
+
     // If an entry to add exists already, its settings are changed. If an entry to delete is gone, the deletion counts
     // as done. With our module, whole services are written in atomic batches. A refused entry does not block the
     // others: it is retried alone, so that the error names its key.
     void apply(Job job, ApplyHandler handler) override;
+
     void generation(GenerationHandler handler) override;
     void watch(ChangesHandler handler) override;
+
     // Calls the handler when our module reports that clients could not connect to a server.
     void watch_failures(std::function<void(const std::vector<FailureReport>&)> handler);
 
     void info(std::function<void(Result<codec::Info>)> handler);
-    // The result is absent if the module does not report limits, like the kernel's own.
+
+    // For these two, the result is absent if the module does not know the request, like the kernel's own.
     void limits(std::function<void(Result<std::optional<Limits>>)> handler);
     void fast_paths(std::function<void(Result<std::optional<FastPaths>>)> handler);
+
     void timeouts(std::function<void(Result<codec::Timeouts>)> handler);
 
     void sync_daemons(std::function<void(Result<SyncDaemons>)> handler);
+
     // Carries out the steps up to the first that fails.
     void change_sync(std::vector<SyncStep> steps, std::function<void(const Result<void>&)> handler);
+
     // The result is absent if the module has no unicast synchronisation, like the kernel's own.
     void sync_peers(std::function<void(Result<std::optional<PeersState>>)> handler);
+
+    // Gives our module its peers. With the kernel's own module it does nothing, and succeeds.
     void set_sync_peers(PeerSettings settings, std::function<void(const Result<void>&)> handler);
 
     void close();

@@ -18,7 +18,10 @@ constexpr Duration kRetry = std::chrono::seconds(2);
 // Packets change the named sets, so the output has neither their elements nor the comments that count them.
 Result<std::string> nft(const std::string& script) {
     auto text = run_program({"/usr/sbin/nft", "--terse", "-f", "-"}, script, kNftTimeout);
-    for (std::size_t at = 0; text && (at = text->find("\t# count ", at)) != std::string::npos;)
+    if (!text) return text;
+
+    constexpr std::string_view kCount = "\t# count ";
+    for (auto at = text->find(kCount); at != std::string::npos; at = text->find(kCount, at))
         text->erase(at, text->find('\n', at) - at);
     return text;
 }
@@ -42,23 +45,26 @@ void NftTable::reconcile(const std::optional<std::string>& content, bool has_rul
     may_exist_ |= content.has_value();
     if (!may_exist_) return;
     has_rules_ = has_rules;
+
     if (content && !changes_.is_open() &&
         changes_.open({.protocol = NETLINK_NETFILTER, .groups = {NFNLGRP_NFTABLES}})) {
-        error_code ignored;
-        readable_.assign(::fcntl(changes_.fd(), F_DUPFD_CLOEXEC, 0), ignored);
+        (void)readable_.open(Fd(::fcntl(changes_.fd(), F_DUPFD_CLOEXEC, 0)));
         watch();
     }
-    if (auto script = removal() + (content ? fmt::format("table {} {{\n{}}}\n", name(), *content) : "");
-        script != script_) {
-        script_ = std::move(script);
-        listing_.reset();
-        if (!is_busy_) run();
-        if (has_rules && patience != Duration{}) (void)worker_.wait(patience);
-    }
+
+    auto script = removal() + (content ? fmt::format("table {} {{\n{}}}\n", name(), *content) : "");
+    if (script == script_) return;
+
+    script_ = std::move(script);
+    listing_.reset();
+    if (!is_busy_) run();
+    if (has_rules && patience != Duration{}) (void)worker_.wait(patience);
 }
 
 void NftTable::remove() {
-    if (!std::exchange(may_exist_, false)) return;
+    if (!may_exist_) return;
+    may_exist_ = false;
+
     worker_.run([script = removal()] { return nft(script); }, [](const Result<std::string>&) {});
     (void)worker_.wait(std::chrono::seconds(2));
 }
@@ -78,15 +84,22 @@ void NftTable::run() {
 
 void NftTable::on_done(Outcome outcome) {
     is_busy_ = false;
-    if (outcome.script != script_) return run();
+    if (outcome.script != script_) {
+        run();
+        return;
+    }
     if (script_ == removal()) may_exist_ = false;
+
     const auto& listing = outcome.listing;
     const auto error = listing || !has_rules_
                            ? ""
                            : fmt::format("{} needs nftables: {}", identity_.purpose, to_string(listing.error()));
     const bool was_settled = is_settled();
     listing_ = listing ? std::optional(*listing) : std::nullopt;
-    if (std::exchange(error_, error) != error)
+    const bool is_other_error = error != error_;
+    error_ = error;
+
+    if (is_other_error)
         report_(News::other_error);
     else if (listing && (outcome.is_repair || !was_settled))
         report_(outcome.is_repair ? News::repaired : News::written);
@@ -94,20 +107,19 @@ void NftTable::on_done(Outcome outcome) {
 }
 
 void NftTable::run_soon(Duration pause) {
-    if (std::exchange(is_pausing_, true)) return;
-    pause_.expires_after(pause);
-    pause_.async_wait([this](error_code error) {
-        if (error) return;
-        is_pausing_ = false;
-        is_busy_ ? run_soon(kPause) : run();
+    if (pause_.is_pending()) return;
+    pause_.start(pause, [this] {
+        if (is_busy_)
+            run_soon(kPause);
+        else
+            run();
     });
 }
 
 // The content of a notification does not matter, and neither does a lost one.
 void NftTable::watch() {
     constexpr int kAtOnce = 64;
-    readable_.async_wait(asio::posix::stream_descriptor::wait_read, [this](error_code error) {
-        if (error) return;
+    readable_.await_readable([this] {
         (void)changes_.read(kAtOnce, [](nlmsghdr&) {});
         run_soon(kPause);
         watch();

@@ -10,6 +10,7 @@
 
 #include "lvsd/base/io/blocking_worker.hpp"
 #include "lvsd/base/io/netlink.hpp"
+#include "lvsd/base/io/timer.hpp"
 
 namespace lvs::ipvs {
 
@@ -21,15 +22,22 @@ public:
         std::string_view name;     // with its family; static text
         std::string_view purpose;  // the subject of "needs nftables"; static text
     };
+
     // `may_exist`: a former lvsd may have left the table.
     NftTable(asio::io_context& loop, Identity identity, bool may_exist, Report report);
 
     // `content` is absent for no table. While there never was one, this does nothing and needs no nft.
     // `has_rules`: clients depend on it. The call waits up to `patience` for a change to be written.
     void reconcile(const std::optional<std::string>& content, bool has_rules, Duration patience = {});
+
     [[nodiscard]] std::string_view name() const { return identity_.name; }
-    void remove();  // for a stop; waits up to two seconds
+
+    // Deletes the table when lvsd stops. It waits up to two seconds.
+    void remove();
+
+    // Returns false while clients depend on rules that nft has not written yet.
     [[nodiscard]] bool is_settled() const { return !has_rules_ || listing_.has_value(); }
+
     // Why the table is not as desired. Empty: it is, or nft still runs.
     [[nodiscard]] const std::string& error() const { return error_; }
 
@@ -50,13 +58,13 @@ private:
     Report report_;
     BlockingWorker worker_;
     netlink::Socket changes_;
-    asio::posix::stream_descriptor readable_;
-    asio::steady_timer pause_;
+    FdWatch readable_;
+    Timer pause_;
     bool may_exist_;
     bool has_rules_ = false;              // without rules, a failure of nft harms no client
     std::string script_;                  // as desired
     std::optional<std::string> listing_;  // the table as nft listed it after `script_`
-    bool is_busy_ = false, is_pausing_ = false;
+    bool is_busy_ = false;
     std::string error_;
 };
 

@@ -44,6 +44,7 @@ public:
         const auto* data = static_cast<const char*>(nla_data(found));
         return {data, strnlen(data, static_cast<std::size_t>(nla_len(found)))};
     }
+
     // The kernel sends 16 bytes for either family; 4 are accepted for IPv4.
     [[nodiscard]] std::optional<IpAddress> address(int type, Family family) const {
         const auto* found = get(type);
@@ -69,6 +70,7 @@ inline std::optional<Family> family_from(std::optional<std::uint16_t> number) {
     return std::nullopt;
 }
 
+// Returns the firewall mark of the service if it has one, and otherwise its address. Absent: it has neither.
 inline std::optional<ServiceKey> parse_key(const ServiceNest& nest, Family family) {
     if (const auto mark = nest.number<std::uint32_t>(IPVS_SVC_ATTR_FWMARK)) return FwmarkKey{family, *mark};
     const auto protocol = nest.number<std::uint16_t>(IPVS_SVC_ATTR_PROTOCOL);

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "ipvs/io/reconciler.hpp"
 
-#include <algorithm>
 #include <utility>
 
 #include "lvsd/base/io/runtime.hpp"
@@ -69,7 +68,9 @@ void Reconciler::perform(Effects effects) {
 }
 
 void Reconciler::carry_out() {
-    if (std::exchange(is_carrying_out_, true)) return;
+    if (is_carrying_out_) return;
+
+    is_carrying_out_ = true;
     while (!effects_.empty()) {
         auto effect = std::move(effects_.front());
         effects_.pop_front();
@@ -96,6 +97,7 @@ void Reconciler::read(const StartRead& effect) {
         const auto self = weak.lock();
         if (!self) return;
         if (table) (*self)->events_(TableRead{monotonic_now() - begun, !scope});
+
         Effects effects;
         // A kernel without IPVS has an empty table. After any other error the table is unknown.
         const bool is_missing = !table && table.error().code == std::errc::protocol_not_supported;
@@ -133,13 +135,11 @@ void Reconciler::arm() {
         timer_.cancel();
         return;
     }
-    timer_.expires_after(std::max(Duration{}, *due - monotonic_now()));
-    timer_.async_wait([weak = std::weak_ptr(self_)](const error_code& error) {
-        const auto self = weak.lock();
-        if (!self || error) return;
+
+    timer_.start(*due - monotonic_now(), [this] {
         Effects effects;
-        (*self)->machine_.advance(monotonic_now(), effects);
-        (*self)->perform(std::move(effects));
+        machine_.advance(monotonic_now(), effects);
+        perform(std::move(effects));
     });
 }
 

@@ -3,8 +3,8 @@
 // Drives Reconcile (reconcile.hpp) on the daemon's loop: carries out its effects, arms its timer, and reports events to
 // main. Part of lvs_ipvs_io.
 //
-// Owner: main, which also owns the port; it outlives this object. Thread: the loop. The event handler is called from the
-// loop or from inside the calls below. It may call this object but must not destroy it.
+// Owner: main, which also owns the port; it outlives this object. Thread: the loop. The event handler is called from
+// the loop or from inside the calls below. It may call this object but must not destroy it.
 #pragma once
 
 #include <deque>
@@ -15,8 +15,8 @@
 
 #include "ipvs/event.hpp"
 #include "ipvs/reconcile.hpp"
-#include "lvsd/base/io/asio.hpp"
 #include "lvsd/base/io/runtime.hpp"
+#include "lvsd/base/io/timer.hpp"
 
 namespace lvs::ipvs {
 
@@ -29,15 +29,18 @@ public:
     Reconciler(const Reconciler&) = delete;
     Reconciler& operator=(const Reconciler&) = delete;
 
+    // Reconcile (reconcile.hpp) describes these six inputs.
     void set_desired(Table desired);
     void set_interval(Duration interval);
     void change_desired(std::map<ServiceKey, std::optional<Service>> changes);
     void reconcile_now();
     void want_counters() { machine_.want_counters(monotonic_now()); }
     void reconcile_services(std::set<ServiceKey> keys);
+
     // Called whenever (part of) the kernel's table was read; the counters of table() are current only in that scope.
     // A kernel without IPVS counts as an empty table, so that drains end.
     void on_table(std::function<void(const Scope&)> handler) { on_table_ = std::move(handler); }
+
     // Calls `done` after the attempt to remove our services, or at once if they are kept.
     void stop(OnStop what, std::function<void()> done);
 
@@ -60,7 +63,7 @@ private:
     KernelPort& kernel_;
     Events events_;
     Reconcile machine_;
-    asio::steady_timer timer_;
+    Timer timer_;
     std::function<void()> stopped_;
     std::function<void(const Scope&)> on_table_;
     std::deque<Effect> effects_;  // to be carried out, in order

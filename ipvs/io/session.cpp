@@ -28,6 +28,7 @@ Error explain(const Command& command, const Error& error) {
     const bool no_scheduler = !is_dest_verb(command.verb) && error.code == std::errc::no_such_file_or_directory;
     const bool is_mixed = is_dest_verb(command.verb) && error.code == std::errc::invalid_argument &&
                           command.dest.address.address.family() != family_of(command.service);
+
     std::string hint;
     if (no_scheduler)
         hint = fmt::format(": the kernel has no scheduler \"{0}\" (modprobe ip_vs_{0})",
@@ -36,6 +37,7 @@ Error explain(const Command& command, const Error& error) {
         hint =
             ": the kernel takes no server of another IP family while a synchronisation daemon runs (ipvsadm -L "
             "--daemon)";
+
     const auto words = error.context == "netlink" ? std::string() : ": " + error.context;
     return {error.code, fmt::format("ipvs: {}{}{}", to_string(command), words, hint)};
 }
@@ -99,7 +101,11 @@ void Session::ask_family(std::function<std::uint16_t()> number, Encoder encode, 
 // ---- which module this is -------------------------------------------------------------------------------
 
 void Session::with_family(DoneHandler then) {
-    if (is_resolved_) return then({});
+    if (is_resolved_) {
+        then({});
+        return;
+    }
+
     watch_->open();  // before asking, so that no exchange of the module is missed
     resolve(std::move(then));
 }
@@ -118,22 +124,25 @@ void Session::resolve(DoneHandler then) {
 void Session::on_resolved(const Result<void>& result, const DoneHandler& then) {
     if (result && family_ != 0) {
         tried_modprobe_ = false;  // should the module go away later, we may try again
-        return resolve_extension(then);
+        resolve_extension(then);
+    } else if (!result && result.error().code != std::errc::no_such_file_or_directory) {
+        then(std::unexpected(explain(result.error())));
+    } else if (!load_module_ || tried_modprobe_) {
+        then(std::unexpected(explain_missing()));
+    } else {
+        try_modprobe(then);
     }
-    if (!result && result.error().code != std::errc::no_such_file_or_directory)
-        return then(std::unexpected(explain(result.error())));
-    if (!load_module_ || tried_modprobe_) return then(std::unexpected(explain_missing()));
-    try_modprobe(then);
 }
 
 // Looks for the extension of our module. The kernel's own module does not have it; that is no error.
 void Session::resolve_extension(const DoneHandler& then) {
-    const auto encode = [](const codec::Header& header, codec::Bytes& out) {
-        codec::encode_resolve(header.sequence, codec::kExtension, out);
-    };
     extension_ = {};
     watch_->leave_changes();
     watch_->leave_failures();
+
+    const auto encode = [](const codec::Header& header, codec::Bytes& out) {
+        codec::encode_resolve(header.sequence, codec::kExtension, out);
+    };
     const auto on_message = [this](const codec::Message& message) {
         extension_ = codec::parse_family(message).value_or(codec::GenericFamily{});
     };

@@ -34,19 +34,24 @@ public:
     void next();
     void close();
 
-    // Calls `then` at once when the family is known.
+    // Finds the numbers of the families, and then calls `then`. If they are known, it does so at once.
     void with_family(DoneHandler then);
+
     void forget_family() { is_resolved_ = false; }  // the next operation asks again
+
     // Valid after with_family(). True if the kernel has our module.
     [[nodiscard]] bool has_extension() const { return extension_.id != 0; }
 
     // Sets the handler for changes of the table, including our own. Only our module reports them.
     void watch(ChangesHandler handler) { on_changes_ = std::move(handler); }
+
     // Sets the handler for servers that fail connections. Only our module reports them.
     void watch_failures(FailuresHandler handler) { on_failures_ = std::move(handler); }
+
     void listen();          // has no effect when it listens already
     void stop_listening();  // used while lvsd makes many changes itself
 
+    // These two send a request to the family "IPVS" and to "LVSD_IPVS". `on_message` may be empty.
     void ask(Encoder encode, MessageHandler on_message, DoneHandler on_done, bool is_dump = false);
     void ask_extension(Encoder encode, MessageHandler on_message, DoneHandler on_done, bool is_dump = false);
     [[nodiscard]] std::size_t window() const { return transport_->window(); }

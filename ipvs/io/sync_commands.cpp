@@ -14,7 +14,11 @@ public:
 
     void run() override {
         session_.with_family([self = shared_from_this()](const Result<void>& found) {
-            if (!found) return self->finish(found);
+            if (!found) {
+                self->finish(found);
+                return;
+            }
+
             self->session_.ask(
                 codec::encode_get_sync,
                 [self](const codec::Message& message) {
@@ -28,8 +32,10 @@ private:
     void finish(const Result<void>& result) {
         const auto self = shared_from_this();
         session_.next();
-        if (!result) return handler_(std::unexpected(explain(result.error())));
-        handler_(std::move(daemons_));
+        if (result)
+            handler_(std::move(daemons_));
+        else
+            handler_(std::unexpected(explain(result.error())));
     }
 
     Session& session_;
@@ -49,7 +55,11 @@ public:
 
 private:
     void on_done(const Result<void>& result) {
-        if (!result || next_ == steps_.size()) return finish(result);
+        if (!result || next_ == steps_.size()) {
+            finish(result);
+            return;
+        }
+
         const auto& step = steps_[next_++];
         session_.ask([&step](const codec::Header& header, codec::Bytes& out) { codec::encode_sync(header, step, out); },
                      [](const codec::Message&) {},
@@ -58,8 +68,10 @@ private:
     void finish(const Result<void>& result) {
         const auto self = shared_from_this();
         session_.next();
-        if (!result) return handler_(std::unexpected(explain(result.error())));
-        handler_({});
+        if (result)
+            handler_({});
+        else
+            handler_(std::unexpected(explain(result.error())));
     }
 
     Session& session_;
@@ -75,7 +87,11 @@ public:
 
     void run() override {
         session_.with_family([self = shared_from_this()](const Result<void>& found) {
-            if (!found || !self->session_.has_extension()) return self->finish(found);
+            if (!found || !self->session_.has_extension()) {
+                self->finish(found);
+                return;
+            }
+
             self->session_.ask_extension(
                 [self](const codec::Header& header, codec::Bytes& out) {
                     codec::encode_set_peers(header, self->settings_, out);

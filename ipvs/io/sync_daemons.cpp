@@ -27,7 +27,12 @@ void SyncDaemonReconciler::reconcile(SyncDaemons desired) {
         again_ |= is_new;
         return;
     }
-    if (desired_.empty() && ours_.empty()) return finish({});  // the kernel may lack IPVS, so do not ask it
+
+    if (desired_.empty() && ours_.empty()) {
+        finish({});  // the kernel may lack IPVS, so do not ask it
+        return;
+    }
+
     is_busy_ = true;
     read_kernel(true);
 }
@@ -39,37 +44,46 @@ void SyncDaemonReconciler::read_kernel(bool may_change) {
 }
 
 void SyncDaemonReconciler::on_read(const Result<SyncDaemons>& actual, bool may_change) {
-    if (!actual)
-        return finish(fmt::format("the synchronisation daemons cannot be read: {}", to_string(actual.error())));
+    if (!actual) {
+        finish(fmt::format("the synchronisation daemons cannot be read: {}", to_string(actual.error())));
+        return;
+    }
+
+    const bool is_stale = may_change && (is_stale_ || (*actual == desired_ && is_orphaned(*actual)));
+    if (may_change) is_stale_ = false;
+
     const auto before = std::exchange(running_, {});
-    const bool is_stale =
-        may_change && (std::exchange(is_stale_, false) || (*actual == desired_ && is_orphaned(*actual)));
     for (const auto& [role, daemon] : *actual)
         if (const auto at = desired_.find(role); at != desired_.end() && at->second == daemon && !is_stale)
             running_.emplace(role, daemon);
     if (running_ != before && on_change_) on_change_();
+
     auto plan = plan_sync(desired_, *actual, ours_, is_stale);
     if (may_change && !plan.steps.empty()) {
         refusal_.clear();
         // Record the daemons as ours first, because they may start even if the answer is lost.
         for (const auto& step : plan.steps)
             if (step.start) ours_.insert_or_assign(step.role, *step.start);
-        return kernel_.change_sync(std::move(plan.steps), [self = std::weak_ptr(self_)](const Result<void>& done) {
+        kernel_.change_sync(std::move(plan.steps), [self = std::weak_ptr(self_)](const Result<void>& done) {
             const auto alive = self.lock();
             if (!alive) return;
             if (!done) (*alive)->refusal_ = to_string(done.error());
             (*alive)->read_kernel(false);
         });
+        return;
     }
+
     ours_ = running_;
     if (plan.foreign)
-        return finish(fmt::format(
+        finish(fmt::format(
             "a synchronisation daemon that lvsd did not start runs on {} with id {}, and is left alone. Stop it "
             "with `ipvsadm --stop-daemon master` and `backup`, or set `connections = false` in [sync]",
             plan.foreign->interface, plan.foreign->id));
-    if (plan.steps.empty()) return finish({});
-    finish(fmt::format("connections are not sent to the other director: {}",
-                       refusal_.empty() ? "another program changes the synchronisation daemons" : refusal_));
+    else if (plan.steps.empty())
+        finish({});
+    else
+        finish(fmt::format("connections are not sent to the other director: {}",
+                           refusal_.empty() ? "another program changes the synchronisation daemons" : refusal_));
 }
 
 void SyncDaemonReconciler::finish(std::string failure) {
@@ -78,7 +92,11 @@ void SyncDaemonReconciler::finish(std::string failure) {
         failure_ = std::move(failure);
         report_(failure_);
     }
-    if (std::exchange(again_, false)) reconcile(SyncDaemons(desired_));
+
+    if (again_) {
+        again_ = false;
+        reconcile(SyncDaemons(desired_));
+    }
 }
 
 }  // namespace lvs::ipvs

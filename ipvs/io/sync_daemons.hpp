@@ -23,18 +23,27 @@ public:
     SyncDaemonReconciler(const SyncDaemonReconciler&) = delete;
     SyncDaemonReconciler& operator=(const SyncDaemonReconciler&) = delete;
 
-    // The daemons of the former lvsd. Call it before the first reconcile().
+    // Takes over the daemons of the former lvsd. Call it before the first reconcile().
     void restore(SyncDaemons daemons) { ours_ = std::move(daemons); }
-    // Call it when the configuration has changed, and again from time to time.
+
+    // Starts and stops daemons until these run. Call it after a change of the configuration, and from time to time.
     void reconcile(SyncDaemons desired);
+
     // The next reconcile() restarts the daemons. It does that by itself if their interface was deleted.
-    void mark_stale() { is_stale_ = again_ = true; }
-    // Called when running() has changed.
+    void mark_stale() {
+        is_stale_ = true;
+        again_ = true;
+    }
+
+    // Sets the handler that is called when running() has changed.
     void on_change(std::function<void()> handler) { on_change_ = std::move(handler); }
+
     // Stops the daemons that lvsd has started.
     void stop() { reconcile({}); }
+
     // The daemons that this lvsd or a former one has started, and that may still run.
     [[nodiscard]] const SyncDaemons& ours() const { return ours_; }
+
     // The daemons that run as desired.
     [[nodiscard]] const SyncDaemons& running() const { return running_; }
 

@@ -13,6 +13,7 @@
 
 #include "ipvs/io/netlink.hpp"
 #include "ipvs/sync.hpp"
+#include "lvsd/base/io/timer.hpp"
 
 namespace lvs::ipvs {
 
@@ -33,17 +34,24 @@ public:
     SyncPeerReconciler(const SyncPeerReconciler&) = delete;
     SyncPeerReconciler& operator=(const SyncPeerReconciler&) = delete;
 
-    // Both daemons run on `interface`; it is empty if they do not run. Also call this when RemoteDirectors may have changed.
+    // Both daemons run on `interface`; it is empty if they do not run.
+    // Also call this when RemoteDirectors may have changed.
     void reconcile(std::string interface);
+
     // Calls the handler once, when all present peers have sent all their connections. The argument is the peer with the
     // most connections. An empty handler cancels a waiting one. Returns true if a handler was waiting.
     bool when_synced(std::function<void(const PeerState&)> handler);
 
-    [[nodiscard]] bool is_ready() const { return is_ready_; }  // the daemons run, and address() is known
+    // Returns true if the daemons run, and address() is known.
+    [[nodiscard]] bool is_ready() const { return is_ready_; }
+
     // The address on which this director receives unicast, if it does.
     [[nodiscard]] const std::optional<IpAddress>& address() const { return address_; }
-    // why_unauthenticated() for the kernel's state. Empty while the daemons do not run.
+
+    // Returns why the kernel accepts records without authentication. It is empty if the kernel does not, and while the
+    // daemons do not run.
     [[nodiscard]] const std::string& auth_warning() const { return auth_warning_; }
+
     // True if the module itself sends all connections to every director that is present.
     [[nodiscard]] bool reaches_all() const { return address_ && others_.all_reachable_from(*address_); }
 
@@ -56,7 +64,7 @@ private:
 
     Kernel& kernel_;
     Callbacks callbacks_;
-    asio::steady_timer timer_;
+    Timer timer_;
     std::string interface_;
     RemoteDirectors others_;
     std::optional<IpAddress> found_, address_;

@@ -13,17 +13,18 @@
 namespace lvs::ipvs {
 
 std::vector<SysctlChange> Sysctls::reconcile(const DesiredSysctls& wanted) {
-    std::vector<SysctlChange> out;
+    std::vector<SysctlChange> changes;
     failure_.clear();
-    reconcile("expire_nodest_conn", wanted.expire_nodest_conn, out);
-    reconcile("expire_quiescent_template", wanted.expire_quiescent_template, out);
-    if (wanted.conntrack) reconcile(kConntrack, true, out);
+    reconcile("expire_nodest_conn", wanted.expire_nodest_conn, changes);
+    reconcile("expire_quiescent_template", wanted.expire_quiescent_template, changes);
+    if (wanted.conntrack) reconcile(kConntrack, true, changes);
+
     if (wanted.sloppy_tcp) {
-        reconcile(kSloppy, true, out);
+        reconcile(kSloppy, true, changes);
     } else if (const auto found = found_.extract(std::string(kSloppy))) {
-        (void)write(kSloppy, found.mapped());  // as in restore()
+        (void)write(kSloppy, found.mapped());  // reconcile() has already reported a setting that cannot be written
     }
-    return out;
+    return changes;
 }
 
 void Sysctls::reconcile(std::string_view name, bool wanted, std::vector<SysctlChange>& out) {
@@ -35,6 +36,7 @@ void Sysctls::reconcile(std::string_view name, bool wanted, std::vector<SysctlCh
     } else {
         kept.error = found.error().code;
     }
+
     if (kept.error && name != kEarlyDemux) failure_ = describe(kept);
     const auto before = std::exchange(errors_[name], kept.error);
     if (kept.was != kept.is && (!kept.error || kept.error != before)) out.push_back(std::move(kept));

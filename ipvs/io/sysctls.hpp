@@ -4,7 +4,8 @@
 // connections of a server that is removed or has weight 0. The third, sloppy_tcp, lets an active director take over the
 // connections of another. Full NAT with the kernel's module needs conntrack. Part of lvs_ipvs_io.
 //
-// The sysctls exist only while the IPVS module is loaded. Call reconcile() after it was loaded, and again from time to time.
+// The sysctls exist only while the IPVS module is loaded.
+// Call reconcile() after it was loaded, and again from time to time.
 #pragma once
 
 #include <map>
@@ -23,16 +24,23 @@ public:
 
     // Reads the sysctls and writes any that differ from the configuration. A lasting error is reported once.
     [[nodiscard]] std::vector<SysctlChange> reconcile(const DesiredSysctls& wanted);
-    [[nodiscard]] const std::string& failure() const { return failure_; }  // empty: the last reconcile() worked
+
+    // Returns the error of the last reconcile(). It is empty if that has worked.
+    [[nodiscard]] const std::string& failure() const { return failure_; }
+
     // The kernel's own module sends a sync record for every packet of a persistent service unless sync_refresh_period
     // is set. If that sysctl is 0, this function sets it and returns the change.
     [[nodiscard]] std::optional<SysctlChange> set_sync_refresh_period();
-    // With net.ipv4.tcp_early_demux, the kernel drops a server's packet for a transparent socket before our module sees it
-    // (ipvs/kmod/late/divert.c). The sysctl also covers IPv6. Returns false if it stays on.
+
+    // With net.ipv4.tcp_early_demux, the kernel drops a server's packet for a transparent socket before our module sees
+    // it (ipvs/kmod/late/divert.c). The sysctl also covers IPv6. Returns false if it stays on.
     [[nodiscard]] bool turn_off_early_demux();
-    // Restores the values that the first reconcile() found. Call it before the IPVS table is emptied: expire_nodest_conn
-    // would end the connections of the removed servers. Without it they continue when lvsd adds the servers again.
+
+    // Restores the values that the first reconcile() found. Call it before the IPVS table is emptied:
+    // expire_nodest_conn would end the connections of the removed servers.
+    // Without it they continue when lvsd adds the servers again.
     void restore();
+
     // The values for restore(). inherit() takes those of the former lvsd; call it before the first reconcile().
     [[nodiscard]] const SysctlValues& found() const { return found_; }
     void inherit(SysctlValues found) { found_ = std::move(found); }

@@ -47,6 +47,7 @@ void Transport::schedule_pump() {
 // Writes and reads until there is no more work, or kMessagesPerTurn messages are handled.
 void Transport::pump() {
     if (closed_) return;
+
     pump_scheduled_ = true;  // the loop below also sends the requests that handlers add
     std::size_t budget = kMessagesPerTurn;
     while (budget > 0 && !closed_) {
@@ -56,6 +57,7 @@ void Transport::pump() {
         budget -= std::min(budget, std::max<std::size_t>(handled, 1));
     }
     pump_scheduled_ = false;
+
     if (closed_) return;
     if (in_flight_.empty()) {
         timer_.cancel();
@@ -68,17 +70,14 @@ void Transport::pump() {
 
 bool Transport::ensure_open() {
     if (socket_.is_open()) return true;
-    const auto opened =
-        options_.open ? netlink_.adopt(options_.open(), request_options()) : netlink_.open(request_options());
-    if (opened)
-        socket_.assign(netlink_.fd());
-    else
-        reset(opened.error());
+    auto opened = options_.open ? netlink_.adopt(options_.open(), request_options()) : netlink_.open(request_options());
+    if (opened) opened = socket_.borrow(netlink_.fd());
+    if (!opened) reset(opened.error());
     return opened.has_value();
 }
 
 void Transport::close_socket() {
-    socket_.release();
+    socket_.close();
     netlink_.release();
 }
 
@@ -94,9 +93,12 @@ std::size_t Transport::take_from_queue(codec::Bytes& out) {
     const auto deadline = std::chrono::steady_clock::now() + options_.timeout;
     const auto is_dump = [](const auto& entry) { return entry.second.request.is_dump; };
     bool dumping = std::any_of(in_flight_.begin(), in_flight_.end(), is_dump);
+
     std::size_t taken = 0;
     while (!queue_.empty() && in_flight_.size() < options_.window) {
-        if (queue_.front().is_dump && std::exchange(dumping, dumping || queue_.front().is_dump)) break;
+        if (dumping && queue_.front().is_dump) break;  // a socket runs one dump at a time
+        dumping |= queue_.front().is_dump;
+
         const auto sequence = next_sequence_++;
         if (next_sequence_ == 0) next_sequence_ = 1;  // 0 is the sequence number of notifications
         queue_.front().encode(sequence, out);
@@ -134,12 +136,14 @@ std::optional<netlink::View> Transport::receive() {
 void Transport::handle(const codec::Message& message) {
     const auto found = in_flight_.find(message.sequence);
     if (found == in_flight_.end()) return;  // an answer to an abandoned request
+
     auto& [sequence, flight] = *found;
     flight.interrupted = flight.interrupted || message.interrupted;
     if (message.kind == codec::Message::Kind::data) {
         if (flight.request.on_message) flight.request.on_message(message);
         return;
     }
+
     if (message.error != 0) {
         finish(sequence, fail_errno(message.error, message.text.empty() ? "netlink" : message.text));
     } else if (flight.interrupted) {
@@ -164,26 +168,22 @@ void Transport::reset(const Error& error) {
             if (!closed_ && request.on_done) request.on_done(std::unexpected(error));
         return;
     }
+
     for (const auto& [sequence, flight] : failed)
         if (!closed_ && flight.request.on_done) flight.request.on_done(std::unexpected(error));
 }
 
 void Transport::await_input() {
-    if (waiting_) return;
-    waiting_ = true;
-    socket_.async_wait(asio::posix::stream_descriptor::wait_read, [weak = weak_from_this()](error_code) {
-        const auto self = weak.lock();
-        if (!self) return;
-        self->waiting_ = false;
-        self->pump();  // also after a reset: then there is a new socket to wait for
+    socket_.await_readable([this] {
+        const auto self = shared_from_this();
+        pump();
     });
 }
 
 void Transport::await_deadline() {
-    timer_.expires_at(in_flight_.begin()->second.deadline);
-    timer_.async_wait([weak = weak_from_this()](error_code error) {
-        const auto self = weak.lock();
-        if (self && !error) self->on_deadline();
+    timer_.start(in_flight_.begin()->second.deadline - std::chrono::steady_clock::now(), [this] {
+        const auto self = shared_from_this();
+        on_deadline();
     });
 }
 

@@ -19,8 +19,8 @@
 #include <memory>
 
 #include "ipvs/io/codec.hpp"
-#include "lvsd/base/io/asio.hpp"
 #include "lvsd/base/io/netlink.hpp"
+#include "lvsd/base/io/timer.hpp"
 
 namespace lvs::ipvs {
 
@@ -31,7 +31,7 @@ struct Request {
     bool is_dump = false;
 };
 
-// Two owners: Kernel, and the handlers in flight, which hold it weakly.
+// Session owns it by a shared pointer, so that it stays alive while one of its handlers runs.
 class Transport : public std::enable_shared_from_this<Transport> {
 public:
     struct Options {
@@ -71,13 +71,12 @@ private:
     asio::io_context& loop_;
     Options options_;
     netlink::Socket netlink_;
-    asio::posix::stream_descriptor socket_;  // waits for netlink_, which owns the descriptor
-    asio::steady_timer timer_;
+    FdWatch socket_;  // waits for netlink_, which owns the descriptor
+    Timer timer_;
     std::deque<Request> queue_;
     std::map<std::uint32_t, InFlight> in_flight_;  // by sequence number, so oldest first
     std::uint32_t next_sequence_ = 1;
     bool pump_scheduled_ = false;
-    bool waiting_ = false;
     bool closed_ = false;
 };
 

@@ -18,8 +18,7 @@ void Watch::open() {
     const netlink::Options options{
         .protocol = NETLINK_GENERIC, .groups = {codec::kFamilyNews}, .receive_queue = kEventQueue};
     const auto opened = open_ ? netlink_.adopt(open_(), options) : netlink_.open(options);
-    if (!opened) return;  // without the socket, lvsd only polls the IPVS table
-    socket_.assign(netlink_.fd());
+    if (!opened || !socket_.borrow(netlink_.fd())) return;  // without the socket, lvsd only polls the IPVS table
     await();
 }
 
@@ -37,15 +36,16 @@ void Watch::leave(std::uint32_t& membership) {
 
 void Watch::close() {
     handler_ = nullptr;
-    changes_ = failures_ = 0;
-    socket_.release();
+    changes_ = 0;
+    failures_ = 0;
+    socket_.close();
     netlink_.release();
 }
 
 void Watch::await() {
-    socket_.async_wait(asio::posix::stream_descriptor::wait_read, [weak = weak_from_this()](error_code error) {
-        const auto self = weak.lock();
-        if (self && !error) self->read();
+    socket_.await_readable([this] {
+        const auto self = shared_from_this();
+        read();
     });
 }
 
@@ -54,7 +54,7 @@ void Watch::read() {
     const auto take_message = [this, &news](nlmsghdr& message) { take(netlink::view_of(message), news); };
     news.lost = netlink_.read(kReadsPerTurn, take_message).lost;
     if (const auto handler = handler_) handler(news);
-    if (socket_.is_open()) await();
+    await();
 }
 
 void Watch::take(std::span<const std::uint8_t> bytes, News& news) const {

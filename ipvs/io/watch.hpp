@@ -14,11 +14,12 @@
 
 #include "ipvs/io/codec.hpp"
 #include "ipvs/reconcile.hpp"
-#include "lvsd/base/io/asio.hpp"
 #include "lvsd/base/io/netlink.hpp"
+#include "lvsd/base/io/timer.hpp"
 
 namespace lvs::ipvs {
 
+// The messages that have arrived since the last call of the handler. `lost`: the kernel has dropped some.
 struct News {
     bool lost = false;
     std::vector<std::uint16_t> families;  // the ids of newly registered IPVS families
@@ -26,7 +27,7 @@ struct News {
     std::vector<FailureReport> failures;
 };
 
-// Two owners: Session, and the handler in flight, which holds it weakly.
+// Session owns it by a shared pointer, so that it stays alive while its handler runs.
 class Watch : public std::enable_shared_from_this<Watch> {
 public:
     using Open = std::function<Result<int>()>;
@@ -35,11 +36,13 @@ public:
 
     void on_news(std::function<void(const News&)> handler) { handler_ = std::move(handler); }
     void open();
-    // Repeated calls have no effect.
+
+    // These four join and leave the multicast groups of our module. Repeated calls have no effect.
     void join_changes(std::uint32_t group) { join(changes_, group); }
     void join_failures(std::uint32_t group) { join(failures_, group); }
     void leave_changes() { leave(changes_); }
     void leave_failures() { leave(failures_); }
+
     void close();
 
 private:
@@ -52,9 +55,9 @@ private:
     Open open_;
     std::function<void(const News&)> handler_;
     netlink::Socket netlink_;
-    asio::posix::stream_descriptor socket_;  // waits for netlink_, which owns the descriptor
-    std::uint32_t changes_ = 0;              // the multicast group; 0: not joined
-    std::uint32_t failures_ = 0;             // the multicast group; 0: not joined
+    FdWatch socket_;              // waits for netlink_, which owns the descriptor
+    std::uint32_t changes_ = 0;   // the multicast group; 0: not joined
+    std::uint32_t failures_ = 0;  // the multicast group; 0: not joined
 };
 
 }  // namespace lvs::ipvs

@@ -20,12 +20,14 @@ namespace lvs::ipvs::codec {
 class Writer {
 public:
     explicit Writer(Bytes& out) : out_(out) {}
+
     // Begins a nested attribute. Attributes written until end() are inside it.
     [[nodiscard]] std::size_t begin(int type) {
         const auto at = out_.size();
         put(type, nullptr, 0);
         return at;
     }
+
     void end(std::size_t nest) {
         const auto length = out_.size() - nest;
         LVS_ASSERT(length <= UINT16_MAX);
@@ -60,8 +62,10 @@ void put_request(const Header& header, std::uint8_t command, std::uint8_t versio
     genlmsghdr generic{};
     generic.cmd = command;
     generic.version = version;
+
     out.resize(at + NLMSG_HDRLEN + GENL_HDRLEN);
     write(out);
+
     head.nlmsg_len = static_cast<std::uint32_t>(out.size() - at);
     std::memcpy(out.data() + at, &head, sizeof head);
     std::memcpy(out.data() + at + NLMSG_HDRLEN, &generic, sizeof generic);
@@ -112,6 +116,7 @@ inline void put_dest_settings(Writer& out, const DestSettings& settings) {
     out.u32(IPVS_DEST_ATTR_WEIGHT, static_cast<std::uint32_t>(settings.weight));
     out.u32(IPVS_DEST_ATTR_U_THRESH, settings.upper_threshold);
     out.u32(IPVS_DEST_ATTR_L_THRESH, settings.lower_threshold);
+
     Bytes sources;
     for (const auto& source : settings.sources)
         sources.insert(sources.end(), source.bytes().begin(), source.bytes().end());
@@ -119,6 +124,7 @@ inline void put_dest_settings(Writer& out, const DestSettings& settings) {
     if (settings.proxy_protocol != model::ProxyProtocol::off)
         out.u32(LVSD_IPVS_DEST_ATTR_PROXY, settings.proxy_protocol == model::ProxyProtocol::v1 ? 1 : 2);
     if (settings.idle_seconds != 0) out.u32(LVSD_IPVS_DEST_ATTR_IDLE_TIMEOUT, settings.idle_seconds);
+
     if (settings.tunnel == model::Tunnel{}) return;  // the default needs no attributes
     out.u8(IPVS_DEST_ATTR_TUN_TYPE, static_cast<std::uint8_t>(settings.tunnel.type));
     out.u16(IPVS_DEST_ATTR_TUN_PORT, htons(settings.tunnel.port));

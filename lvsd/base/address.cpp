@@ -17,21 +17,23 @@ namespace {
 
 // Accepts the same addresses as inet_pton(3), but faster, because a table can have tens of thousands.
 std::optional<std::uint32_t> parse_v4(std::string_view text) {
-    std::uint32_t out = 0;
+    std::uint32_t address = 0;
     for (int part = 0; part < 4; ++part) {
         if (part != 0) {
             if (!text.starts_with('.')) return std::nullopt;
             text.remove_prefix(1);
         }
+
         std::uint32_t value = 0;
         std::size_t digits = 0;
         for (; digits < text.size() && digits < 3 && text[digits] >= '0' && text[digits] <= '9'; ++digits)
             value = value * 10 + static_cast<std::uint32_t>(text[digits] - '0');
         if (digits == 0 || value > 255 || (digits > 1 && text[0] == '0')) return std::nullopt;
+
         text.remove_prefix(digits);
-        out = out << 8U | value;
+        address = address << 8U | value;
     }
-    return text.empty() ? std::optional(out) : std::nullopt;
+    return text.empty() ? std::optional(address) : std::nullopt;
 }
 
 }  // namespace
@@ -41,15 +43,17 @@ std::optional<IpAddress> IpAddress::parse(std::string_view text) {
         const auto v4 = parse_v4(text);
         return v4 ? std::optional(from_v4(*v4)) : std::nullopt;
     }
+
     // inet_pton() needs a terminated string. A text longer than the longest address is not an address.
     std::array<char, INET6_ADDRSTRLEN + 1> buffer{};
     if (text.empty() || text.size() >= buffer.size()) return std::nullopt;
     if (text.find('\0') != std::string_view::npos) return std::nullopt;
     std::copy(text.begin(), text.end(), buffer.begin());
-    IpAddress out;
-    out.family_ = Family::ipv6;
-    if (inet_pton(AF_INET6, buffer.data(), out.bytes_.data()) != 1) return std::nullopt;
-    return out;
+
+    IpAddress address;
+    address.family_ = Family::ipv6;
+    if (inet_pton(AF_INET6, buffer.data(), address.bytes_.data()) != 1) return std::nullopt;
+    return address;
 }
 
 IpAddress IpAddress::from_v4(std::uint32_t host_order) {
@@ -126,9 +130,11 @@ std::string to_string(const Prefix& prefix) {
 std::optional<Endpoint> parse_endpoint(std::string_view text) {
     const auto colon = text.rfind(':');
     if (colon == std::string_view::npos) return std::nullopt;
+
     auto host = text.substr(0, colon);
     const bool bracketed = host.size() >= 2 && host.front() == '[' && host.back() == ']';
     if (bracketed) host = host.substr(1, host.size() - 2);
+
     const auto address = IpAddress::parse(host);
     const auto port = parse_number(text.substr(colon + 1));
     if (!address || !port || *port > 65535 || bracketed != address->is_v6()) return std::nullopt;

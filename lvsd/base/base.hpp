@@ -46,12 +46,16 @@ struct Clock {  // deliberately without now()
 using Duration = Clock::duration;
 using Time = Clock::time_point;
 
-// "100ms", "2s", "1m30s", "250us". Units: ns us ms s m h d. A bare number is an error: it has no unit.
+// Parses a text such as "100ms", "1.5s" or "1m30s". The units are d, h, m, s, ms, us and ns, and the larger ones come
+// first. Returns nothing for any other text, also for a number without a unit.
 [[nodiscard]] std::optional<Duration> parse_duration(std::string_view text);
-// The shortest exact form: 1500 ms -> "1.5s", 90 s -> "1m30s".
+
+// Returns the shortest exact form: "1.5s" for 1500 ms, and "1m30s" for 90 s.
 [[nodiscard]] std::string to_string(Duration value);
-// For sentences: "500 ms", "1.5 s", "2 s".
+
+// Returns the form for sentences, which may be rounded: "500 ms", "1.5 s", "2 s".
 [[nodiscard]] std::string in_words(Duration value);
+
 // Rounds up, so that a wait does not end early.
 [[nodiscard]] inline int milliseconds_of(Duration span) {
     return static_cast<int>(std::chrono::ceil<std::chrono::milliseconds>(span).count());
@@ -69,11 +73,14 @@ using Result = std::expected<T, Error>;
 
 [[nodiscard]] std::unexpected<Error> fail(std::errc code, std::string context);
 [[nodiscard]] std::unexpected<Error> fail_errno(int error_number, std::string context);
+
 // Prepends the caller's operation to the context of `inner`.
 [[nodiscard]] std::unexpected<Error> fail_in(std::string_view context, const Error& inner);
+
 [[nodiscard]] std::string to_string(const Error& error);  // "context: No such file or directory"
 
-// True: this machine has no descriptor, memory or local port left. The peer did not cause the error.
+// Returns true if the errno says that this machine has no descriptor, memory or local port left. The peer did not cause
+// such an error.
 [[nodiscard]] bool is_shortage(int error_number);
 
 [[noreturn]] void assertion_failed(const char* expression, const char* file, int line);
@@ -92,6 +99,7 @@ public:
     constexpr IpAddress() = default;  // 0.0.0.0
     [[nodiscard]] static std::optional<IpAddress> parse(std::string_view text);
     [[nodiscard]] static IpAddress from_v4(std::uint32_t host_order);
+
     // Takes 4 or 16 bytes in network order.
     [[nodiscard]] static IpAddress from_bytes(std::span<const std::uint8_t> bytes);
 
@@ -151,6 +159,7 @@ struct Endpoint {
 
 // Parses an unsigned decimal number. The text must contain nothing else.
 [[nodiscard]] std::optional<std::uint64_t> parse_number(std::string_view text);
+
 // The lines without their line feeds. The last line needs none.
 [[nodiscard]] std::vector<std::string_view> lines_of(std::string_view text);
 

@@ -35,6 +35,7 @@ std::optional<std::string> plain_literal(std::string_view text) {
 
 std::optional<std::string> normalise_host(std::string_view text) {
     if (text.starts_with('[')) return plain_literal(text);
+
     if (const auto colon = text.find(':'); colon != std::string_view::npos) {
         if (colon == 0 || !is_port(text.substr(colon + 1))) return std::nullopt;
         text = text.substr(0, colon);
@@ -44,12 +45,13 @@ std::optional<std::string> normalise_host(std::string_view text) {
         if (text.empty()) return std::nullopt;
     }
     if (text.size() > kMaxHost) return std::nullopt;
-    std::string out(text);
-    for (char& c : out)
+
+    std::string host(text);
+    for (char& c : host)
         if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-    const bool is_good = std::ranges::all_of(out, is_name_char) && !out.starts_with('.') && !out.ends_with('.') &&
-                         out.find("..") == std::string::npos;
-    return is_good ? std::optional(std::move(out)) : std::nullopt;
+    const bool is_good = std::ranges::all_of(host, is_name_char) && !host.starts_with('.') && !host.ends_with('.') &&
+                         host.find("..") == std::string::npos;
+    return is_good ? std::optional(std::move(host)) : std::nullopt;
 }
 
 std::optional<std::string> normalise_pattern(std::string_view text) {

@@ -16,7 +16,8 @@ inline constexpr std::size_t kMaxHost = 253;
 // neither a host name nor an address.
 [[nodiscard]] std::optional<std::string> normalise_host(std::string_view text);
 
-// As above, for a route: "*.example.org" stands for every name that ends with ".example.org". A port is an error.
+// Normalises the host of a route, where "*.example.org" stands for every name that ends with ".example.org". Returns
+// nothing if the text is empty or no host, or if a name has a port.
 [[nodiscard]] std::optional<std::string> normalise_pattern(std::string_view text);
 
 // The wildcard name of a certificate that covers `host`. It stands for one label (RFC 6125 6.4.3), so "www.example.org"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The commands that alerts and errors recommend for lvsd's own service. A container has none of systemd's, so each has plain
-// words in its place. The writer of a sentence picks the member; no finished text is ever searched.
+// The commands that alerts and errors recommend for lvsd's own service. A container has none of systemd's, so each has
+// plain words in its place. The writer of a sentence picks the member; no finished text is ever searched.
 #pragma once
 
 #include <string_view>

@@ -114,17 +114,19 @@ std::string sentence(std::string_view message, std::span<const Field> fields) {
         const auto found = std::ranges::find(fields, key, &Field::key);
         return found == fields.end() ? std::string_view() : found->value;
     };
-    std::string out(message);
+
+    std::string text(message);
     for (const auto* key : {"service", "router"})
         if (!value_of(key).empty() && !has_word(message, value_of(key)))
-            out += fmt::format(" ({} {})", key, value_of(key));
+            text += fmt::format(" ({} {})", key, value_of(key));
     for (const auto* key : {"version", "runs", "waiting"})
-        if (!value_of(key).empty()) out += fmt::format(" ({} {})", key, value_of(key));
-    if (value_of("family") == "ipv6") out += " (IPv6)";
+        if (!value_of(key).empty()) text += fmt::format(" ({} {})", key, value_of(key));
+    if (value_of("family") == "ipv6") text += " (IPv6)";
+
     const auto* why = value_of("explanation").empty() ? "reason" : "explanation";
     for (const auto* key : {why, "changes", "command", "output"})
-        if (!out.contains(value_of(key))) out += fmt::format(": {}", value_of(key));
-    return out;
+        if (!text.contains(value_of(key))) text += fmt::format(": {}", value_of(key));
+    return text;
 }
 
 std::string format_line(Level level, const EventId& id, std::string_view message, std::span<const Field> fields) {

@@ -108,26 +108,29 @@ std::vector<std::string> next_readings(const std::string& path) {
     merged.erase(std::unique(merged.begin(), merged.end(), [](char a, char b) { return a == '/' && b == '/'; }),
                  merged.end());
     std::ranges::replace(with_slashes, '\\', '/');
-    std::vector out{merged, with_slashes, without_dots(path, false)};
+    std::vector readings{merged, with_slashes, without_dots(path, false)};
+
     if (path.starts_with("//")) {  // a parser of URLs takes the first segment for a host
         const auto end = path.find('/', path.find_first_not_of('/'));
-        out.push_back(end == path.npos ? "/" : path.substr(end));
+        readings.push_back(end == path.npos ? "/" : path.substr(end));
     }
+
     if (path.contains(';')) {
-        auto& bare = out.emplace_back();
+        auto& bare = readings.emplace_back();
         for (std::string_view rest = path; !rest.empty();) {
             const auto segment = take_segment(rest);
             bare.append(1, '/').append(segment.substr(0, segment.find(';')));
         }
-        out.push_back(path.substr(0, path.find(';')));
+        readings.push_back(path.substr(0, path.find(';')));
     }
-    if (!path.contains('%')) return out;
-    out.push_back(decoded_if(path, [](char c) { return c == '.'; }));
-    out.push_back(decoded_if(path, is_unreserved));
-    out.push_back(decoded_if(path, [](char c) { return may_be_written(c) && c != '/'; }));
-    out.push_back(decoded_if(path, may_be_written));
-    out.push_back(fully_decoded(path));
-    return out;
+
+    if (!path.contains('%')) return readings;
+    readings.push_back(decoded_if(path, [](char c) { return c == '.'; }));
+    readings.push_back(decoded_if(path, is_unreserved));
+    readings.push_back(decoded_if(path, [](char c) { return may_be_written(c) && c != '/'; }));
+    readings.push_back(decoded_if(path, may_be_written));
+    readings.push_back(fully_decoded(path));
+    return readings;
 }
 
 }  // namespace
@@ -135,12 +138,15 @@ std::vector<std::string> next_readings(const std::string& path) {
 bool is_plain_path(std::string_view path) {
     constexpr unsigned kOdd = 1, kOddAfterSlash = 2, kSlash = 4;
     static constexpr auto kKinds = [] {
-        std::array<std::uint8_t, 256> out{};
-        out['%'] = out['\\'] = out[';'] = kOdd;
-        out['.'] = kOddAfterSlash;
-        out['/'] = kOddAfterSlash | kSlash;
-        return out;
+        std::array<std::uint8_t, 256> kinds{};
+        kinds['%'] = kOdd;
+        kinds['\\'] = kOdd;
+        kinds[';'] = kOdd;
+        kinds['.'] = kOddAfterSlash;
+        kinds['/'] = kOddAfterSlash | kSlash;
+        return kinds;
     }();
+
     unsigned odd = kOdd;
     for (const char c : path) {
         const unsigned kind = kKinds[static_cast<std::uint8_t>(c)];

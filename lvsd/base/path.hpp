@@ -11,7 +11,7 @@
 
 namespace lvs {
 
-// True: the path is normal, and has no other readings. Most paths are so, and this test is cheap.
+// Returns true only if the path is normal and has no other readings. Most paths are so, and this test is cheap.
 [[nodiscard]] bool is_plain_path(std::string_view path);
 
 // Decodes unreserved characters and removes dot segments (RFC 3986 6.2.2). Other escapes, such as %2F, stay as they
@@ -29,7 +29,9 @@ namespace lvs {
 // remove dot segments and so on in any order, or not at all. Empty: they are too many, or the path has %00 or %uXXXX.
 [[nodiscard]] std::vector<std::string> all_readings(std::string_view path);
 
+// Returns true if a segment of the path is "." or "..". Escapes are not decoded.
 [[nodiscard]] bool has_dot_segment(std::string_view path);
+
 // A name or a value of a query, without escapes and with a space for "+". An invalid escape stays.
 [[nodiscard]] std::string decode_query(std::string_view text);
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Copies between our structs and the classes that protoc generates, so that no header needs a generated one.
-// LVS_PROTO_FIELDS(Struct, member...) pairs each member with the field of the same name. It does not compile if the list
-// or the message lacks a member.
+// LVS_PROTO_FIELDS(Struct, member...) pairs each member with the field of the same name. It does not compile if the
+// list or the message lacks a member.
 //
 //   member                 field (proto2)
 //   bool, integer, enum    a number. One that does not fit makes the message invalid; an enum may get an unknown value
@@ -40,7 +40,8 @@ namespace lvs::protobuf {
 
 inline constexpr Duration kLongestSpan{INT64_MAX / 2};  // the sum of two does not overflow
 
-// write(value, field) fills the field. take(field, value) moves all that it knows out of the field; false: it is invalid.
+// write(value, field) fills the field.
+// take(field, value) moves all that it knows out of the field, and returns false if the field is invalid.
 template <class T>
 struct Mapping;
 

@@ -8,8 +8,8 @@
 //                 <-- report        one datagram
 //                 <-- heartbeat     unless reports show that the worker lives
 //
-// io/worker.hpp is lvsd's end, and io/daemon_link.hpp is the worker's. An attacker may control a worker, so the decoder of
-// reports trusts nothing (codec.hpp). Pure.
+// io/worker.hpp is lvsd's end, and io/daemon_link.hpp is the worker's. An attacker may control a worker, so the decoder
+// of reports trusts nothing (codec.hpp). Pure.
 #pragma once
 
 #include <cstdint>
@@ -23,8 +23,9 @@ namespace lvs {
 
 using Datagram = std::vector<std::uint8_t>;
 
-// The messages of one kind of worker. Both types are variants, and `Rules` are those of codec.hpp, which also defines the
-// functions. A protocol with large messages instantiates them in one source file, and declares them `extern` elsewhere.
+// The messages of one kind of worker. Both types are variants, and `Rules` are those of codec.hpp, which also defines
+// the functions. A protocol with large messages instantiates them in one source file, and declares them `extern`
+// elsewhere.
 template <class CommandType, class ReportType, class Rules>
 struct WorkerProtocol {
     using Command = CommandType;

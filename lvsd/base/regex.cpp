@@ -61,16 +61,19 @@ void Regex::Free::operator()(void* code) const {
 Result<Regex> Regex::compile(std::string_view pattern, Options options) {
     if (pattern.size() > kMaxPattern)
         return fail(std::errc::invalid_argument, fmt::format("has at most {} bytes", kMaxPattern));
+
     const std::unique_ptr<pcre2_compile_context, Freer<pcre2_compile_context_free>> context(
         pcre2_compile_context_create(nullptr));
     LVS_ASSERT(context);
     pcre2_set_parens_nest_limit(context.get(), kMaxNesting);
+
     int error = 0;
     std::size_t where = 0;
     const std::uint32_t flags = PCRE2_NEVER_UTF | PCRE2_NEVER_UCP | (options.ignores_case ? PCRE2_CASELESS : 0) |
                                 (options.is_metered ? PCRE2_AUTO_CALLOUT : 0);
     auto* code = pcre2_compile(units(pattern), pattern.size(), flags, &error, &where, context.get());
     if (code) return Regex(code);
+
     std::array<PCRE2_UCHAR, 128> text{};
     pcre2_get_error_message(error, text.data(), text.size());
     return fail(std::errc::invalid_argument, fmt::format("is not a valid regular expression: {} at character {}",
@@ -81,10 +84,12 @@ Regex::Found Regex::search(std::string_view text, Groups* groups) const {
     const std::unique_ptr<pcre2_match_data, Freer<pcre2_match_data_free>> data(
         pcre2_match_data_create(groups == nullptr ? 1 : static_cast<std::uint32_t>(groups->size()), nullptr));
     LVS_ASSERT(data);
+
     Meter meter{kMaxSteps / 4 + kStepsPerByte * text.size()};
     pcre2_set_callout(limits(), on_step, &meter);
     const int found = pcre2_match(as_code(code_.get()), units(text), text.size(), 0, 0, data.get(), limits());
     if (found < 0) return found == PCRE2_ERROR_NOMATCH ? Found::no : Found::too_costly;
+
     const auto* ends = pcre2_get_ovector_pointer(data.get());
     for (std::size_t i = 0; groups != nullptr && i < groups->size(); ++i) {
         const bool is_set = (found == 0 || i < static_cast<std::size_t>(found)) && ends[2 * i] < ends[2 * i + 1];

@@ -30,7 +30,11 @@ public:
     // The error says at which character (from 1) the pattern is wrong.
     [[nodiscard]] static Result<Regex> compile(std::string_view pattern, Options options);
     [[nodiscard]] static Result<Regex> compile(std::string_view pattern) { return compile(pattern, {}); }
+
+    // Searches the whole text. The result is `too_costly` if the search exceeds a limit. After a match it fills
+    // `groups`, unless that is null; a group that has not matched is empty.
     [[nodiscard]] Found search(std::string_view text, Groups* groups = nullptr) const;
+
     [[nodiscard]] std::size_t group_count() const;
 
 private:

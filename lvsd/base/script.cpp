@@ -92,6 +92,7 @@ public:
                 line.pop_back();
                 continue;
             }
+
             for (const auto command : split_commands(line, ";&"))
                 read_command(path, number, command);
             line.clear();
@@ -126,6 +127,7 @@ private:
         const auto has = [&words](std::string_view list) {
             return std::ranges::any_of(words, [list](auto word) { return is_listed(last_name(word), list); });
         };
+
         if (has("lvsd lvsd.service")) return "";
         if (has("restart try-restart"))
             return "restarts keepalived, which has no effect on lvsd; write `lvsctl failover ROUTER`";
@@ -147,6 +149,7 @@ private:
         };
         if (!command.contains("xargs") && !command.contains("sudo"))
             words.erase(std::ranges::find_if(words, is_message), words.end());
+
         const bool takes_pattern = command.contains("pkill ") || command.contains("pgrep ");
         const auto is_target = [this, takes_pattern](std::string_view word) {
             const bool is_beginning = word.starts_with("keep") && std::string_view("keepalived").starts_with(word);
@@ -161,6 +164,7 @@ private:
                 faults.push_back({ScriptFault::Kind::needs_keepalived, fmt::format("{} {}", subject, remedy)});
             if (!remedy.empty()) return;
         }
+
         const auto folder = path.substr(0, path.rfind('/') + 1);
         for (std::size_t i = 0; i < words.size(); ++i) {
             if (!words[i].contains('/') || means_keepalived(words[i])) continue;
@@ -326,6 +330,7 @@ private:
 
 std::vector<ScriptFault> script_faults(const std::vector<std::string>& argv, const ReadScript& read) {
     if (argv.empty()) return {};
+
     ScriptReader reader(read);
     const auto program = argv.size() > 1 && argv[0] == "/usr/bin/env" ? locate_program(argv[1], read) : argv[0];
     if (const auto text = read(program)) {
@@ -333,6 +338,7 @@ std::vector<ScriptFault> script_faults(const std::vector<std::string>& argv, con
             reader.faults.push_back({ScriptFault::Kind::cannot_start,
                                      fmt::format("{}:1: the script cannot start, because {}", program, why)});
     }
+
     reader.read_text("", is_shell_command(argv) ? argv[2] : fmt::format("{}", fmt::join(argv, " ")));
     if (last_name(program) != "keepalived") reader.read_file(program, true);
     return reader.faults;

@@ -22,14 +22,16 @@ struct ScriptFault {
     std::string text;  // "PATH:LINE: the fault; the remedy". It quotes no command, because that can have a secret.
 };
 
-// Examines a command, its script, and the scripts that these name: at most 64 files. A missing program is no fault here.
+// Examines a command, its script, and the scripts that these name: at most 64 files.
+// A missing program is no fault here.
 [[nodiscard]] std::vector<ScriptFault> script_faults(const std::vector<std::string>& argv, const ReadScript& read);
+
 // The absolute paths of the programs that `sh -c` or keepalived-notify starts for this command.
 [[nodiscard]] std::vector<std::string> wrapped_programs(const std::vector<std::string>& argv);
 
-// Returns the files whose code a command runs, as far as its words show them: the program, the interpreter in its #! line,
-// and the script or program that it gives to a shell, an interpreter, or a wrapper such as env(1). The programs that a
-// script starts are not among them.
+// Returns the files whose code a command runs, as far as its words show them: the program, the interpreter in its #!
+// line, and the script or program that it gives to a shell, an interpreter, or a wrapper such as env(1). The programs
+// that a script starts are not among them.
 [[nodiscard]] std::set<std::string> code_files(const std::vector<std::string>& argv, const ReadScript& read);
 
 }  // namespace lvs

@@ -39,6 +39,7 @@ inline constexpr std::size_t kMaxCompared = 64;  // bounds the cost of edit_dist
 template <class Words>
 [[nodiscard]] std::string suggest(std::string_view written, const Words& candidates, char quote = '`') {
     if (written.size() > kMaxCompared) return {};
+
     std::size_t best = written.size() <= 4 ? 1 : 1 + written.size() / 4;  // farther away is no typo
     std::string_view nearest;
     for (const auto& candidate : candidates) {

@@ -73,23 +73,25 @@ std::optional<Duration> parse_duration(std::string_view text) {
 
 std::string to_string(Duration value) {
     if (value == Duration::zero()) return "0s";
-    std::string out = value < Duration::zero() ? "-" : "";
+    std::string text = value < Duration::zero() ? "-" : "";
     auto left = value.count();
     if (left < 0) left = -left;
+
     constexpr std::int64_t kSecond = 1'000'000'000;
     if (left > kSecond && left < 60 * kSecond && left % 1'000'000 == 0) {  // 1.5s reads better than 1s500ms
         auto seconds = fmt::format("{}.{:03}", left / kSecond, left % kSecond / 1'000'000);
         while (seconds.back() == '0')
             seconds.pop_back();
         if (seconds.back() == '.') seconds.pop_back();
-        return out + seconds + "s";
+        return text + seconds + "s";
     }
+
     for (const auto& unit : kUnits) {
         if (left < unit.nanoseconds) continue;
-        out += fmt::format("{}{}", left / unit.nanoseconds, unit.name);
+        text += fmt::format("{}{}", left / unit.nanoseconds, unit.name);
         left %= unit.nanoseconds;
     }
-    return out;
+    return text;
 }
 
 std::string in_words(Duration value) {

@@ -93,6 +93,7 @@ void AcmeOrders::read(Time now, const cluster::ReplicatedSet& set, const TlsFact
     const auto former = hosts_;
     for (auto& [name, host] : hosts_)
         host = {.served = {}, .newest = {}, .attempt = {}, .seen_due = host.seen_due, .asked = host.asked};
+
     const auto date = [](const AcmeCertificate& each) { return std::pair(each.info.begins, each.info.expires); };
     const auto merit = [&](const AcmeCertificate& each) {
         return std::tuple(is_valid_at(each.info, wall_), each.directory == settings_.directory, date(each));
@@ -104,11 +105,13 @@ void AcmeOrders::read(Time now, const cluster::ReplicatedSet& set, const TlsFact
         if (item.value.directory != settings_.directory) continue;
         if (!host.newest || date(item.value) > date(host.newest->value)) host.newest = item;
     }
+
     // A director with a wrong clock may have replaced a valid certificate with an invalid one.
     for (const auto& [name, host] : former) {
         const bool was_valid = host.served && is_valid_at(host.served->value.info, wall_);
         if (was_valid && text_of(name) && !has_valid(name)) hosts_.at(name).served = host.served;
     }
+
     const auto progress = [](const AcmeAttempt& each) { return std::pair(each.number, !each.is_running); };
     for (const auto& item : set.all<AcmeAttempt>()) {
         if (!hosts_.contains(item.value.host)) continue;
@@ -117,9 +120,11 @@ void AcmeOrders::read(Time now, const cluster::ReplicatedSet& set, const TlsFact
         if (!has_settings(item.value)) continue;
         if (!host.attempt || progress(item.value) > progress(host.attempt->value)) host.attempt = item;
     }
+
     account_key_.clear();
     for (const auto& item : set.all<AcmeAccount>())
         if (item.value.directory == settings_.directory) account_key_ = item.value.key;
+
     challenges_.clear();
     for (const auto& item : set.all<AcmeChallenge>())
         challenges_["/.well-known/acme-challenge/" + item.value.challenge.token] = item.value.challenge.authorization;
@@ -131,12 +136,14 @@ void AcmeOrders::erase_unused(Time now, cluster::ReplicatedSet& set) const {
     std::int64_t confirmed = 0;
     for (const auto& item : set.all<AcmeCertificate>())
         confirmed = std::max(confirmed, item.value.info.begins);
+
     set.erase_if<AcmeCertificate>([&](const auto& item) {
         if (item.value.info.expires >= std::min(wall_, confirmed)) return false;
         const auto found = hosts_.find(item.value.host);
         if (found != hosts_.end() && found->second.newest && found->second.newest->id == item.id) return false;
         return item.blob != text_of(item.value.host);
     });
+
     set.erase_if<AcmeAttempt>([now](const auto& item) { return now - item.added > acme::kLongestRetryAfter; });
     set.erase_if<AcmeChallenge>([now](const auto& item) { return now - item.added > kAbandoned; });
 }
@@ -152,6 +159,7 @@ void AcmeOrders::schedule(Time now, Host& host) const {
         const auto earliest = host.newest->added + std::clamp<Duration>(span_of(third), seconds(1), hours(36));
         host.due = std::max(now + span_of(info.expires - third - wall_), earliest);
     }
+
     if (!host.attempt || host.is_claimed) return;
     PauseFacts facts{.has_reloaded = reloaded_ > host.attempt->added};
     if (host.served) {
@@ -166,11 +174,13 @@ void AcmeOrders::schedule(Time now, Host& host) const {
 bool AcmeOrders::has_room(Time now, const std::string& host) const {
     const auto is_claimed = [](const auto& entry) { return entry.second.is_claimed; };
     if (account_key_.empty()) return own_.empty() && std::ranges::none_of(hosts_, is_claimed);
+
     const bool uses_dns = model::uses_dns_challenge(settings_, host);
     // A domain and its wildcard have the same TXT record.
     const auto twin = hosts_.find(host.starts_with("*.") ? host.substr(2) : "*." + host);
     if (twin != hosts_.end() && uses_dns && model::uses_dns_challenge(settings_, twin->first))
         if (is_claimed(*twin) || own_.contains(twin->first)) return false;
+
     std::size_t all = 0, fresh = 0;
     for (const auto& [name, own] : own_) {
         if (model::uses_dns_challenge(settings_, name) != uses_dns) continue;
@@ -189,23 +199,27 @@ void AcmeOrders::claim(Time now, cluster::ReplicatedSet& set, const TlsFacts& fa
         return host.is_claimed && host.attempt && now < host.attempt->added + kFreshOrder;
     };
     const bool stands_by = !facts.is_master && std::ranges::any_of(hosts_, is_fresh);
+
     std::optional<AcmeAttempt> next;
     for (auto& [name, host] : hosts_) {
         if (host.due > now) deadline_ = std::min(deadline_, host.due);
         const bool is_open = can_order && host.due <= now && !host.is_claimed && !own_.contains(name);
         host.seen_due = is_open ? std::min(host.seen_due, now) : Time::max();
         if (!is_open) continue;
+
         if (stands_by && !host.attempt) host.seen_due = now;
         const auto last = host.attempt ? host.attempt->value : AcmeAttempt{"", name, 0, 0};
         const auto turn = last.is_running ? kMasterFirst : std::min(host.pause / 4, kMasterFirst);
         auto begins = host.seen_due + (facts.is_master ? Duration{} : turn);
         if (!last.is_running && last.director == facts.id && !facts.connected.empty()) begins += 2 * turn;
+
         if (begins > now)
             deadline_ = std::min(deadline_, begins);
         else if ((!next || last.number + 1 < next->number) && has_room(now, name))
             next = {settings_.directory, name,           facts.id,      last.number + 1, true,
                     last.failure,        last.transient, settings_hash_};
     }
+
     if (!next) return;
     own_.emplace(next->host,
                  Own{.claim = set.add(now, *next), .attempt = *next, .begun = now, .proceeds = now + kSharingLimit});
@@ -224,6 +238,7 @@ AcmeJob AcmeOrders::make_job(const std::string& host) {
 bool AcmeOrders::may_proceed(Time now, Own& own, const TlsFacts& facts) {
     auto& proceeds = own.proceeds;
     if (!proceeds) return false;
+
     if (facts.is_shared) proceeds = std::min(*proceeds, now + kToWorkers);
     if (*proceeds <= now) {
         proceeds.reset();
@@ -237,17 +252,20 @@ std::optional<acme::Report> AcmeOrders::take_reports(Time now, Own& own, cluster
     const auto& host = own.attempt.host;
     for (const auto& report : std::exchange(own.reports, {})) {
         if (std::holds_alternative<acme::Failed>(report)) return report;
+
         if (const auto* account = std::get_if<acme::Account>(&report)) {
             const auto closed = std::exchange(own.job->order.account_key, account->key);
             set.erase_if<AcmeAccount>([&closed](const auto& item) { return item.value.key == closed; });
             set.add(now, AcmeAccount{own.attempt.directory, account->key});
         }
+
         if (const auto* challenge = std::get_if<acme::Challenge>(&report)) {
             if (++own.challenges > kMaxChallenges) return acme::Failed{"the CA sent too many challenges"};
             set.add(now, AcmeChallenge{host, *challenge});
             own.proceeds = now + kSharingLimit;
             deadline_ = now;  // the next facts say whether it has arrived
         }
+
         const auto* issued = std::get_if<acme::Issued>(&report);
         if (issued == nullptr) continue;
         if (issued->info.names != std::vector{host}) return acme::Failed{"the CA sent a certificate for another host"};
@@ -255,6 +273,7 @@ std::optional<acme::Report> AcmeOrders::take_reports(Time now, Own& own, cluster
             return acme::Failed{"the CA sent a certificate that has expired; check both clocks"};
         return report;
     }
+
     if (now < own.begun + kLongestOrder) return std::nullopt;
     return acme::Failed{fmt::format("the order took more than {} minutes", kLongestOrder.count())};
 }
@@ -281,12 +300,14 @@ bool AcmeOrders::advance(Time now, Own& own, cluster::ReplicatedSet& set, const 
         return competes && item.id < own.claim && is_claim_of_other(now, item, facts);
     };
     // The claim is gone if another director has ended an order for this host, and after renew() or a join.
-    if (!hosts_.contains(attempt.host) || !has_settings(attempt) ||
-        std::ranges::count(attempts, own.claim, &cluster::Item<AcmeAttempt>::id) == 0 ||
-        (!own.job && std::ranges::any_of(attempts, is_earlier))) {
+    const bool must_give_up = !hosts_.contains(attempt.host) || !has_settings(attempt) ||
+                              std::ranges::count(attempts, own.claim, &cluster::Item<AcmeAttempt>::id) == 0 ||
+                              (!own.job && std::ranges::any_of(attempts, is_earlier));
+    if (must_give_up) {
         set.erase(own.claim);
         return false;
     }
+
     if (may_proceed(now, own, facts)) {
         if (!own.job) {
             own.job = make_job(attempt.host);
@@ -297,16 +318,19 @@ bool AcmeOrders::advance(Time now, Own& own, cluster::ReplicatedSet& set, const 
         }
         own.job->approved = own.challenges;
     }
+
     const auto end = take_reports(now, own, set);
     if (!end) {
         deadline_ = std::min(deadline_, own.begun + (now < own.begun + kFreshOrder ? kFreshOrder : kLongestOrder));
         return true;
     }
+
     set.erase_if<AcmeChallenge>([&](const auto& item) { return item.value.host == attempt.host; });
     if (const auto* issued = std::get_if<acme::Issued>(&*end)) {
         take_issued(now, *issued, set, facts);
         return false;
     }
+
     set.erase_if<AcmeAttempt>(
         [&](const auto& item) { return item.value.host == attempt.host && has_settings(item.value); });
     attempt.is_running = false;
@@ -322,8 +346,8 @@ bool AcmeOrders::advance(Time now, Own& own, cluster::ReplicatedSet& set, const 
 
 // ---- renewal information ----------------------------------------------------------------------------------
 
-// The master asks for one host at a time, also after a start or a reload. A failure changes nothing. It does not ask about
-// a certificate that has just come, so a CA that always says "now" causes no loop.
+// The master asks for one host at a time, also after a start or a reload. A failure changes nothing. It does not ask
+// about a certificate that has just come, so a CA that always says "now" causes no loop.
 void AcmeOrders::inquire(Time now, cluster::ReplicatedSet& set, const TlsFacts& facts) {
     if (inquiry_) {
         const auto& order = inquiry_->job.order;
@@ -331,10 +355,12 @@ void AcmeOrders::inquire(Time now, cluster::ReplicatedSet& set, const TlsFacts& 
         const bool is_current =
             found != hosts_.end() && found->second.newest && found->second.newest->blob->text == order.certificate;
         if (is_current && !inquiry_->report && found->second.asked > now - kLongestOrder) return;
+
         const auto* advice = inquiry_->report ? std::get_if<acme::Advice>(&*inquiry_->report) : nullptr;
         if (is_current && advice != nullptr && advice->renew_from <= wall_) mark_as_due(set, order.host);
         inquiry_.reset();
     }
+
     if (!facts.is_settled || !facts.is_serving || !facts.is_master) return;
     for (auto& [name, host] : hosts_) {
         if (!host.newest || host.due <= now || host.attempt) {
@@ -349,7 +375,8 @@ void AcmeOrders::inquire(Time now, cluster::ReplicatedSet& set, const TlsFacts& 
 
 // ---- each update ------------------------------------------------------------------------------------------
 
-// A renewal may fail for some minutes without an alert. But it is an alert for any reason when half of its time has passed.
+// A renewal may fail for some minutes without an alert. But it is an alert for any reason when half of its time has
+// passed.
 void AcmeOrders::describe(Time now) {
     shown_.clear();
     failure_.clear();
@@ -357,6 +384,7 @@ void AcmeOrders::describe(Time now) {
         auto& shown = shown_.emplace_back(status::Certificate{.names = {name}});
         shown.is_ordering = host.is_claimed || own_.contains(name);
         if (host.due > now) shown.next_order = wall_time_of(wall_ + std::chrono::ceil<seconds>(host.due - now).count());
+
         std::string fault;
         if (host.attempt) {
             const auto& last = host.attempt->value;
@@ -365,6 +393,7 @@ void AcmeOrders::describe(Time now) {
                 last.number >= kAttemptsBeforeAlert || last.number - last.transient >= kRefusalsBeforeAlert;
             if (!host.served || persists) fault = shown.error;
         }
+
         if (host.served) {
             const auto& info = host.served->value.info;
             shown.issuer = info.issuer;
@@ -375,6 +404,7 @@ void AcmeOrders::describe(Time now) {
                 fault = fmt::format("its certificate {}{}{}", info.expires < wall_ ? "has expired" : "expires soon",
                                     shown.error.empty() ? "" : "; ", shown.error);
         }
+
         if (failure_.empty() && !fault.empty()) failure_ = name + ": " + fault;
     }
 }
@@ -383,14 +413,18 @@ void AcmeOrders::update(Time now, std::int64_t wall, cluster::ReplicatedSet& set
                         std::vector<events::Event>& events) {
     deadline_ = Time::max();
     wall_ = wall;
+
     // The pauses of the former settings must not return with them.
-    if (const auto former = std::exchange(former_hash_, settings_hash_); former != 0 && former != settings_hash_)
+    const auto former = std::exchange(former_hash_, settings_hash_);
+    if (former != 0 && former != settings_hash_)
         set.erase_if<AcmeAttempt>([former](const auto& item) {
             return !item.value.is_running && (item.value.settings == former || item.value.settings == 0);
         });
+
     if (!own_.empty()) read(now, set, facts);
     for (auto own = own_.begin(); own != own_.end();)
         own = advance(now, own->second, set, facts, events) ? std::next(own) : own_.erase(own);
+
     // An order of a former lvsd has ended with it. The other directors cannot know that.
     for (auto& item : set.all<AcmeAttempt>()) {
         const auto own = own_.find(item.value.host);
@@ -400,12 +434,14 @@ void AcmeOrders::update(Time now, std::int64_t wall, cluster::ReplicatedSet& set
         item.value.director = 0;
         set.add(item.added, item.value);
     }
+
     read(now, set, facts);
     if (facts.is_settled) erase_unused(now, set);
     for (auto& [name, host] : hosts_)
         if (!own_.contains(name)) schedule(now, host);
     claim(now, set, facts);
     inquire(now, set, facts);
+
     jobs_.clear();
     for (const auto& [name, own] : own_)
         if (own.job) jobs_.push_back(*own.job);

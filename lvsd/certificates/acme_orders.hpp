@@ -5,13 +5,14 @@
 //
 //   due ─► claimed ─► running ─► a certificate, or a failed attempt
 //
-// All state is in the replicated set, so another director or the next lvsd goes on. An attempt is added before it begins.
-// It is a claim: no connected director orders that host, and of two simultaneous claims the one with the lower id stays.
-// It also counts towards the backoff if its director dies. A backup leaves an order to the master for a minute, and
-// directors take turns after a failure. A challenge is on all connected directors before the CA hears of it.
+// All state is in the replicated set, so another director or the next lvsd goes on. An attempt is added before it
+// begins. It is a claim: no connected director orders that host, and of two simultaneous claims the one with the lower
+// id stays. It also counts towards the backoff if its director dies. A backup leaves an order to the master for a
+// minute, and directors take turns after a failure. A challenge is on all connected directors before the CA hears of
+// it.
 //
-// A certificate is due after two thirds of its life, or when the operator or the CA's renewal information says so. Orders of
-// different hosts run side by side, once there is an account.
+// A certificate is due after two thirds of its life, or when the operator or the CA's renewal information says so.
+// Orders of different hosts run side by side, once there is an account.
 #pragma once
 
 #include <map>
@@ -27,11 +28,14 @@
 
 namespace lvs::director {
 
+// The account of the cluster at the CA with this directory URL. `key` is its private key, as PEM.
 struct AcmeAccount {
     static constexpr cluster::Kind kKind = cluster::Kind::acme_account;
     std::string directory, key;
     cluster::UnknownFields unknown{};
 };
+
+// An order that runs or has failed. While it runs, it is its director's claim on the host.
 struct AcmeAttempt {
     static constexpr cluster::Kind kKind = cluster::Kind::acme_order;
     std::string directory, host;
@@ -43,13 +47,17 @@ struct AcmeAttempt {
     std::uint64_t settings = 0;   // a hash of [acme]; 0: not known
     cluster::UnknownFields unknown{};
 };
+
+// A challenge of the type http-01, which every director answers.
 struct AcmeChallenge {
     static constexpr cluster::Kind kKind = cluster::Kind::acme_challenge;
     std::string host;
     acme::Challenge challenge;
     cluster::UnknownFields unknown{};
 };
-struct AcmeCertificate {  // its blob has the text
+
+// A certificate that a CA has issued. The blob of its item has the text.
+struct AcmeCertificate {
     static constexpr cluster::Kind kKind = cluster::Kind::acme_certificate;
     std::string directory, host, director_name;
     tls::CertificateInfo info;
@@ -57,12 +65,14 @@ struct AcmeCertificate {  // its blob has the text
     cluster::UnknownFields unknown{};
 };
 
-struct AcmeJob {  // for the driver
+// An order or an inquiry, for which the driver runs one lvsd-acme.
+struct AcmeJob {
     std::uint64_t serial = 0;
     acme::Order order{};
     std::string ca_file{};
     std::uint32_t approved = 0;  // how many challenges may proceed
 };
+
 struct AcmeReported {
     std::uint64_t serial = 0;  // names the job
     acme::Report report;
@@ -73,22 +83,28 @@ struct PauseFacts {
     Duration life{};            // that of the host's certificate; 0: it has none
     Duration left{};            // from the attempt to its expiry; negative: it had expired
 };
-// From this attempt to the next one (acme_pauses.cpp).
+
+// Returns the pause from this attempt to the next one (acme_pauses.cpp).
 [[nodiscard]] Duration pause_after(const AcmeAttempt& attempt, const PauseFacts& facts);
 
 class AcmeOrders {
 public:
-    // The hook, the validation and the signing get ten minutes each. uacme doubles its pauses, and so asks after 315 s and
-    // then after 635 s.
+    // The hook, the validation and the signing get ten minutes each. uacme doubles its pauses, and so asks after 315 s
+    // and then after 635 s.
     static constexpr std::chrono::minutes kLongestOrder{35};
 
     void configure(const model::Acme& settings, std::set<std::string> hosts);
     void on_reload(Time now) { reloaded_ = now; }  // the operator may have repaired something
+
     // Makes the certificate due, and ends the pause or the order of this host.
     void renew(cluster::ReplicatedSet& set, const std::string& host) const;
+
     void on_report(AcmeReported reported);
+
+    // Advances this director's orders, and claims one that is due. `wall` is in seconds since 1970.
     void update(Time now, std::int64_t wall, cluster::ReplicatedSet& set, const TlsFacts& facts,
                 std::vector<events::Event>& events);
+
     [[nodiscard]] Time deadline() const { return deadline_; }
 
     [[nodiscard]] const std::vector<AcmeJob>& jobs() const { return jobs_; }
@@ -96,6 +112,8 @@ public:
     [[nodiscard]] cluster::Blob text_of(const std::string& host) const;  // null: it has no certificate
     [[nodiscard]] bool has_valid(const std::string& host) const;
     [[nodiscard]] const std::vector<status::Certificate>& shown() const { return shown_; }
+
+    // Returns "HOST: FAULT" for the first host whose fault needs an alert. It is empty if there is none.
     [[nodiscard]] const std::string& failure() const { return failure_; }
 
 private:

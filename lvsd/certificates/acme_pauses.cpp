@@ -25,7 +25,8 @@ Duration pause_after(const AcmeAttempt& attempt, const PauseFacts& facts) {
     const auto demanded = attempt.is_running ? Duration::zero() : attempt.failure.retry_after;
     if (facts.life == Duration::zero()) return std::max(pause, demanded);
 
-    // The attempts are densest around the expiry. No certificate of Let's Encrypt is so short that this breaks its limit.
+    // The attempts are densest around the expiry. No certificate of Let's Encrypt is so short that this breaks its
+    // limit.
     const auto least = std::clamp<Duration>(facts.life / 200, kShortest, is_transient ? 1min : kWithinLimits);
     const auto longest = std::max(std::chrono::abs(facts.left) / 4, least);
     const bool would_expire = facts.left > Duration::zero() && demanded >= facts.left;

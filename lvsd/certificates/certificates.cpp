@@ -74,6 +74,7 @@ void CertificateFiles::configure(const model::Config& config) {
         for (const auto& pattern : service.certificates)
             if (!is_key_file(pattern) || std::ranges::all_of(service.certificates, is_key_file))
                 patterns_.insert(pattern);
+
     hosts_.clear();
     for (const auto& service : config.services) {
         if (service.certificates.empty()) continue;
@@ -116,6 +117,7 @@ void CertificateFiles::update_faults() {
         if (paths.empty())
             add(pattern, is_key_file(pattern) ? "this is the name of a key; name the file of the certificate"
                                               : "there is no such file; one director of a cluster must have it");
+
     for (const auto& [path, file] : files_)
         add(path, file.fault.empty() ? expiry_fault(file.info.expires - now_) : file.fault);
     for (const auto& [path, name] : gone_)
@@ -124,14 +126,14 @@ void CertificateFiles::update_faults() {
 
 std::set<std::string> CertificateFiles::names(const model::VirtualService& service, Validity validity) const {
     constexpr std::int64_t kWeek = std::int64_t{7} * 86400;
-    std::set<std::string> out;
+    std::set<std::string> valid_names;
     for (const auto& path : usable_paths(service)) {
         const auto& info = files_.at(path).info;
         const auto margin = validity == Validity::lasting ? std::min((info.expires - info.begins) / 10, kWeek) : 0;
         if (is_valid_at(info, now_) && is_valid_at(info, now_ + margin))
-            out.insert(info.names.begin(), info.names.end());
+            valid_names.insert(info.names.begin(), info.names.end());
     }
-    return out;
+    return valid_names;
 }
 
 std::vector<std::string> CertificateFiles::usable_paths(const model::VirtualService& service) const {
@@ -150,6 +152,7 @@ std::vector<tls::CertificateText> CertificateFiles::texts(const model::VirtualSe
     for (const auto& path : usable_paths(service))
         for (const auto& name : all.emplace_back(&files_.at(path))->info.names)
             by_name[name].push_back(all.back());
+
     const auto yields = [this](const File* file, const std::vector<const File*>& others) {
         return std::ranges::any_of(others, [&](const File* other) {
             return !std::ranges::includes(file->holders, other->holders) && grade_of(*file) < grade_of(*other);
@@ -157,20 +160,21 @@ std::vector<tls::CertificateText> CertificateFiles::texts(const model::VirtualSe
     };
     const auto first = std::ranges::find_if(all, [&](const File* file) { return !yields(file, all); });
     if (first != all.end()) std::rotate(all.begin(), first, first + 1);
-    std::vector<tls::CertificateText> out;
+
+    std::vector<tls::CertificateText> served_texts;
     for (const auto* file : all) {
         auto served = file->info.names;
         std::erase_if(served, [&](const std::string& name) {
             return yields(file, by_name[name]) || yields(file, by_name[wildcard_of(name)]);
         });
-        out.push_back({file->text, std::move(served)});
+        served_texts.push_back({file->text, std::move(served)});
     }
-    return out;
+    return served_texts;
 }
 
 // This follows the choice of lvsd-proxy (proxy/io/certificate.hpp). The name "" stands for the default certificates.
 std::set<std::string> CertificateFiles::shadowed(const model::Config& config) const {
-    std::set<std::string> out;
+    std::set<std::string> warnings;
     for (const auto& service : config.services) {
         const auto paths = usable_paths(service);
         std::map<std::string, std::size_t> counts;
@@ -179,6 +183,7 @@ std::set<std::string> CertificateFiles::shadowed(const model::Config& config) co
             const auto& file = files_.at(path);
             auto names = file.info.names;
             if (std::ranges::is_permutation(names, files_.at(paths.front()).info.names)) names.emplace_back();
+
             std::string why = "it has no host name, and is not the first file";
             bool is_used = file.info.expires < now_;  // it has a fault of its own then
             for (const auto& name : names) {
@@ -190,11 +195,12 @@ std::set<std::string> CertificateFiles::shadowed(const model::Config& config) co
                     why = first->second + " comes first, and has the same name and type of key";
                 }
             }
+
             if (!is_used)
-                out.insert(fmt::format("certificate {}: no client of {} gets it: {}", path, service.name, why));
+                warnings.insert(fmt::format("certificate {}: no client of {} gets it: {}", path, service.name, why));
         }
     }
-    return out;
+    return warnings;
 }
 
 bool CertificateFiles::is_removed(const std::string& path) const {
@@ -230,6 +236,7 @@ std::vector<std::string> CertificateFiles::names_without(const CertificateFiles&
         any.insert(file.info.names.begin(), file.info.names.end());
         if (is_valid(file)) valid.insert(file.info.names.begin(), file.info.names.end());
     }
+
     for (const auto& [path, file] : files_) {
         const auto& has = is_valid(file) ? valid : any;
         for (const auto& name : file.info.names)
@@ -256,22 +263,24 @@ std::vector<config::Diagnostic> lost_certificates(const model::Config& before, c
                                                   const model::Config& next, const CertificateFiles& next_files,
                                                   const std::string& path) {
     const auto known = files_before.services_without(before);
-    std::vector<config::Diagnostic> out;
+    std::vector<config::Diagnostic> errors;
     for (const auto& name : next_files.services_without(next))
         if (!known.contains(name))
-            out.push_back(config::public_error(
+            errors.push_back(config::public_error(
                 path, fmt::format("[virtual_service.{}] would have no usable certificate; `certificates` must "
                                   "name a file with a valid certificate and its key",
                                   name)));
+
     const auto was_unusable = files_before.unusable();
     for (const auto& file : next_files.unusable())
         if (!was_unusable.contains(file))
-            out.push_back(config::public_error(
+            errors.push_back(config::public_error(
                 path, fmt::format("{} is not usable; repair it, or remove it from `certificates`", file)));
-    if (!out.empty())
+
+    if (!errors.empty())
         for (const auto& fault : next_files.faults())
-            out.push_back(config::public_error(path, fault));
-    return out;
+            errors.push_back(config::public_error(path, fault));
+    return errors;
 }
 
 }  // namespace lvs::director

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The certificate files of the services, as lvsd last read them. If a file becomes unusable, lvsd keeps its last usable
-// text. io/drivers/certificates.hpp reads the files, and tls/shared_files.hpp adds those of other directors.
+// text. io/certificate_reader.hpp reads the files, and shared_files.hpp adds those of other directors.
 #pragma once
 
 #include <map>
@@ -15,10 +15,12 @@
 
 namespace lvs::director {
 
-[[nodiscard]] status::WallTime wall_time_of(std::int64_t seconds);  // since 1970
+// Converts seconds since 1970. A time before 1970 or after the year 2262 becomes that limit.
+[[nodiscard]] status::WallTime wall_time_of(std::int64_t seconds);
 
 // Where the private key is if the file of the certificate has none, in the order of the search.
 [[nodiscard]] std::vector<std::string> key_files_of(const std::string& path);
+
 // Removes the key files from the matches of a pattern, and certbot's parts of a fullchain.pem.
 [[nodiscard]] std::vector<std::string> without_key_files(const std::vector<std::string>& paths);
 
@@ -51,36 +53,50 @@ public:
         bool is_self_signed = false;
         std::set<std::uint64_t> holders{};  // the directors with a file that has `text`; only SharedFiles sets them
     };
+
     CertificateFiles() = default;
-    // As if these files had been read.
+
+    // Makes the state that a read of these files would leave.
     CertificateFiles(const model::Config& config, std::map<std::string, File> files);
 
     // Takes the file patterns from `certificates` of all services.
     void configure(const model::Config& config);
+
     [[nodiscard]] bool is_empty() const { return patterns_.empty(); }
+
     // The usable texts of a service, in the order of its patterns and then by name. No file takes a name, or the first
     // place, from one of a higher grade whose director lacks it.
     [[nodiscard]] std::vector<tls::CertificateText> texts(const model::VirtualService& service) const;
-    // The host names in the valid ones. A lasting one also has a week left, or a tenth of its life.
+
+    // names() returns the host names in the service's valid certificates. With `lasting`, a certificate counts only if
+    // it also has a week left, or a tenth of its life.
     enum class Validity : std::uint8_t { present, lasting };
     [[nodiscard]] std::set<std::string> names(const model::VirtualService& service, Validity validity) const;
+
     [[nodiscard]] const std::map<std::string, File>& files() const { return files_; }  // by path
+
     // The names of the services that end TLS and had no certificate, or only expired ones, at the last read. A service
     // with `acme` is never among them.
     [[nodiscard]] std::set<std::string> services_without(const model::Config& config) const;
+
     // The host names that have a certificate here, and none in `next`. An invalid one is no successor of a valid one.
     [[nodiscard]] std::vector<std::string> names_without(const CertificateFiles& next) const;
-    // "certificate PATH: ..." for each file that no client would get, because other files come first.
+
+    // Returns "certificate PATH: ..." for each file that no client would get, because other files come first.
     [[nodiscard]] std::set<std::string> shadowed(const model::Config& config) const;
+
+    // Returns whether the last read has found this text in the file, and no fault.
     [[nodiscard]] bool is_on_disk(const std::string& path, const std::string& text) const;
+
     // The files that exist, but have never had a usable text.
     [[nodiscard]] std::set<std::string> unusable() const;
-    // Why another director may serve TLS better, or empty: a service has no certificate, or a file has been unusable since
-    // the first read. A file that appears later does not count, because somebody may be copying it.
+
+    // Why another director may serve TLS better, or empty: a service has no certificate, or a file has been unusable
+    // since the first read. A file that appears later does not count, because somebody may be copying it.
     [[nodiscard]] std::string error(const model::Config& config) const;
-    [[nodiscard]] const std::set<std::string>& faults() const {
-        return faults_;
-    }  // "certificate PATH: ...", at the last read
+
+    // Returns "certificate PATH: ..." for each fault at the last read.
+    [[nodiscard]] const std::set<std::string>& faults() const { return faults_; }
 
 private:
     friend class CertificateReader;
@@ -103,8 +119,8 @@ private:
 };
 
 // The errors of a reload from `before` to `next`: one for each service that would lose its certificate or come without
-// one, and for each unusable file that it would add. Faults that exist already do not count, so that a first start can be
-// followed by other changes.
+// one, and for each unusable file that it would add. Faults that exist already do not count, so that a first start can
+// be followed by other changes.
 [[nodiscard]] std::vector<config::Diagnostic> lost_certificates(const model::Config& before,
                                                                 const CertificateFiles& files_before,
                                                                 const model::Config& next,

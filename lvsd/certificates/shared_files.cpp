@@ -86,10 +86,12 @@ bool SharedFiles::is_superseded(const Item& orphan, const Paths& paths, const Tl
     const auto has_file = [&facts](const Item& item) {
         return !item.value.is_removed && !is_orphan(item.value, facts);
     };
+
     // A copy of equal rank may be overwritten at the same moment, and then each director would rely on the other.
     const auto least_rank = lost.overwritten_on == 0 ? lost.rank : lost.rank + 1;
     for (const auto& item : paths.at(lost.path))
         if (has_file(item) && item.blob->hash == orphan.blob->hash && item.value.rank >= least_rank) return true;
+
     const auto patterns = local.patterns_of(lost.path);
     if (patterns.empty()) return false;
     const auto is_successor = [&](const SharedFile& file) {
@@ -101,6 +103,7 @@ bool SharedFiles::is_superseded(const Item& orphan, const Paths& paths, const Tl
         // A rebuilt director may bring a new certificate from its CA, which has no rank yet.
         return file.rank > lost.rank || (file.rank == 0 && is_newer && !file.is_self_signed);
     };
+
     auto open = lost.info.names;
     for (const auto& [path, items] : paths)
         for (const auto& item : items) {
@@ -115,6 +118,7 @@ SharedFiles::Items SharedFiles::with_own(Items items, const TlsFacts& facts, con
                                          const std::string& path) const {
     const auto& file = local.files_.at(path);
     if (file.text.empty()) return items;
+
     const auto own = std::ranges::find(items, facts.id, [](const Item& item) { return item.value.owner; });
     if (own != items.end() && own->blob->text == file.text) {
         if (own->value.is_removed != local.is_removed(path) || own->value.is_self_signed != file.is_self_signed)
@@ -123,6 +127,7 @@ SharedFiles::Items SharedFiles::with_own(Items items, const TlsFacts& facts, con
         own->value.is_self_signed = file.is_self_signed;
         return items;
     }
+
     const auto is_known = [this](const std::string& pattern) { return known_patterns_.contains(pattern); };
     const bool has_appeared = !known_paths_.contains(path) && std::ranges::any_of(local.patterns_of(path), is_known);
     Item next{{},
@@ -130,10 +135,12 @@ SharedFiles::Items SharedFiles::with_own(Items items, const TlsFacts& facts, con
               {path, facts.id, facts.name, 0, file.info, local.is_removed(path), file.is_self_signed},
               cluster::make_blob(file.text)};
     const bool is_alone = facts.members && facts.members->empty();
+
     if (own != items.end() && is_downgrade(local, own->value, next.value)) {
         *own = {{}, {}, as_orphan(own->value), own->blob};
         own->value.overwritten_on = facts.id;
     }
+
     next.value.rank = rank_among(items, next, own != items.end() || has_appeared || is_alone);
     if (own != items.end() && own->value.owner == facts.id) items.erase(own);
     items.push_back(std::move(next));
@@ -160,11 +167,13 @@ void SharedFiles::mark_lost_files(cluster::ReplicatedSet& set, const TlsFacts& f
     for (auto item : set.all<SharedFile>()) {
         auto& file = item.value;
         if (file.owner != facts.id || !item.blob) continue;
+
         // A file from a backup is no renewal of the one that this director had.
         const bool is_replaced = facts.is_restored && !local.is_on_disk(file.path, item.blob->text);
         const bool is_lost =
             has_begun_ ? !known.contains(item.id) : is_replaced || local.patterns_of(file.path).empty();
         const bool is_missing = !has_begun_ && !local.files_.contains(file.path);
+
         if (is_lost || is_missing) {
             file.is_removed = true;
             set.erase(item.id);
@@ -174,16 +183,17 @@ void SharedFiles::mark_lost_files(cluster::ReplicatedSet& set, const TlsFacts& f
     }
 }
 
-void SharedFiles::use(CertificateFiles& out, const Item& item) {
+void SharedFiles::use(CertificateFiles& files, const Item& item) {
     const auto& path = item.value.path;
-    for (const auto& pattern : out.patterns_of(path)) {
-        auto& paths = out.found_[pattern];
+    for (const auto& pattern : files.patterns_of(path)) {
+        auto& paths = files.found_[pattern];
         if (!std::ranges::binary_search(paths, path) && std::ranges::count(paths, path) == 0)  // mostly sorted
             paths.insert(std::ranges::find_if(paths, [&path](const std::string& each) { return each > path; }), path);
-        out.files_[path];
+        files.files_[path];
     }
-    const auto found = out.files_.find(path);
-    if (found == out.files_.end()) return;
+
+    const auto found = files.files_.find(path);
+    if (found == files.files_.end()) return;
     auto& file = found->second;
     file = {file.stamp, item.blob->text, item.value.info, file.fault, false, item.value.owner_name};
     file.is_self_signed = item.value.is_self_signed;
@@ -191,7 +201,7 @@ void SharedFiles::use(CertificateFiles& out, const Item& item) {
 }
 
 // `items` are those of one path, and not empty.
-void SharedFiles::use_best(CertificateFiles& out, const Items& items, const TlsFacts& facts,
+void SharedFiles::use_best(CertificateFiles& files, const Items& items, const TlsFacts& facts,
                            const CertificateFiles& local) {
     const auto best = std::ranges::max(items, {}, [&local](const Item& item) {
         const auto& each = item.value;
@@ -202,16 +212,18 @@ void SharedFiles::use_best(CertificateFiles& out, const Items& items, const TlsF
     auto copies = items;
     std::erase_if(copies,
                   [&](const Item& item) { return item.value.is_removed || item.blob->hash != best.blob->hash; });
-    use(out, best.value.is_removed && !copies.empty() ? copies.front() : best);
-    if (!out.files_.contains(path)) return;
-    auto& file = out.files_.at(path);
+    use(files, best.value.is_removed && !copies.empty() ? copies.front() : best);
+    if (!files.files_.contains(path)) return;
+
+    auto& file = files.files_.at(path);
     for (const auto& copy : copies)
         file.holders.insert(copy.value.owner);
     if (local.is_removed(path) && !copies.empty()) {
         file.fault.clear();
-        out.gone_.erase(path);
+        files.gone_.erase(path);
     }
     if (!file.fault.empty()) return;
+
     const auto is_orphaned = [&facts](const Item& item) { return is_orphan(item.value, facts); };
     const bool is_lost = is_orphaned(best) && std::ranges::all_of(copies, is_orphaned);
     const SharedFile* unused = nullptr;  // this director's file, or else that of another one
@@ -219,14 +231,16 @@ void SharedFiles::use_best(CertificateFiles& out, const Items& items, const TlsF
         if (!item.value.is_removed && !is_orphaned(item) && item.blob->hash != best.blob->hash &&
             (unused == nullptr || item.value.owner == facts.id))
             unused = &item.value;
+
     // A stale copy is no fault. A file that the operator may expect to be in use is one.
     const auto why = unused != nullptr && unused->owner == facts.id ? why_unused(local, *unused, best.value) : "";
     const bool is_needed = !file.info.names.empty() && (local.hosts_.empty() || local.count_hosts(file.info) != 0);
     if (why.empty() && !(is_lost && is_needed)) return;
+
     if (!is_lost)
         file.fault = why + "; lvsd uses the one from " + file.director + ". Put the right file on all directors";
     else if (unused == nullptr)
-        out.gone_.emplace(path, file.info.names.front());
+        files.gone_.emplace(path, file.info.names.front());
     else
         file.fault = (why.empty() ? "the file on " + unused->owner_name + " has an older or worse certificate" : why) +
                      advice_on_orphan(best.value, grade_of(local, *unused) != Grade::invalid);
@@ -247,9 +261,10 @@ std::string SharedFiles::uncovered_name(const CertificateFiles& files, const Tls
 
 CertificateFiles SharedFiles::merged(Paths paths, const TlsFacts& facts, const CertificateFiles& local,
                                      MissingFiles missing) const {
-    auto out = local;
+    auto files = local;
     for (const auto& [path, file] : local.files_)
         paths[path] = with_own(std::move(paths[path]), facts, local, path);
+
     Items removed;
     for (const auto& [path, items] : paths) {
         Items usable;
@@ -261,8 +276,9 @@ CertificateFiles SharedFiles::merged(Paths paths, const TlsFacts& facts, const C
                 usable.push_back(item);
             }
         }
-        if (!usable.empty()) use_best(out, usable, facts, local);
+        if (!usable.empty()) use_best(files, usable, facts, local);
     }
+
     // The same guards as in CertificateReader, for files that were removed while lvsd did not run.
     const auto has_no_file = [&local](const std::string& pattern) {
         return !local.found_.contains(pattern) || local.found_.at(pattern).empty();
@@ -270,14 +286,15 @@ CertificateFiles SharedFiles::merged(Paths paths, const TlsFacts& facts, const C
     for (const auto& item : removed) {
         const auto& path = item.value.path;
         const auto patterns = local.patterns_of(path);
-        const auto name = uncovered_name(out, facts, item.value);
+        const auto name = uncovered_name(files, facts, item.value);
         if (patterns.empty() || name.empty()) continue;
         if (missing != MissingFiles::retain && std::ranges::none_of(patterns, has_no_file)) continue;
-        use_best(out, paths.at(path), facts, local);
-        out.gone_.emplace(path, name);
+        use_best(files, paths.at(path), facts, local);
+        files.gone_.emplace(path, name);
     }
-    out.update_faults();
-    return out;
+
+    files.update_faults();
+    return files;
 }
 
 CertificateFiles SharedFiles::preview(const cluster::ReplicatedSet& set, const TlsFacts& facts,
@@ -304,6 +321,7 @@ void SharedFiles::erase_unused(Time now, cluster::ReplicatedSet& set, const TlsF
         if (!item.blob) return false;  // a member may still have it
         if (file.owner != facts.id) return is_orphan(file, facts) && is_superseded(item, paths, facts, local);
         if (local.files_.contains(file.path) || in_use_.gone_.contains(file.path)) return false;
+
         auto until = local.patterns_of(file.path).empty() ? now + kUnusedLife : now;
         if (const auto found = spared_.find(file.path); found != spared_.end()) until = found->second;
         if (until > now) spared.emplace(file.path, until);
@@ -329,6 +347,7 @@ void SharedFiles::update(Time now, std::int64_t wall, cluster::ReplicatedSet& se
     mark_lost_files(set, facts, local);
     if (facts.is_settled) publish(now, set, facts, local, {});  // a rank must exceed those of the other directors
     if (missing_ == MissingFiles::remove_also_overwritten) erase_overwritten(set, facts, local);
+
     auto next = merged(by_path(set), facts, local, has_begun_ ? missing_ : MissingFiles::retain);
     // A director with a wrong clock may have replaced a valid item with an invalid one.
     for (auto& [path, file] : next.files_) {
@@ -341,9 +360,11 @@ void SharedFiles::update(Time now, std::int64_t wall, cluster::ReplicatedSet& se
             " has expired, or is not valid yet; lvsd uses the former certificate until it restarts. Check the clocks";
         next.update_faults();
     }
+
     in_use_ = std::move(next);
     missing_ = MissingFiles::retain;
     has_begun_ = true;
+
     if (!facts.is_settled) return;
     known_patterns_ = local.patterns_;
     known_paths_.clear();

@@ -2,18 +2,18 @@
 //
 // Shares the files of `certificates` among the directors. Nothing is written to their paths.
 //
-// Each director has one item for each usable file of its own. For each path the item with the best merit counts: the hosts
-// that it covers, and its Grade. Among equals the highest rank counts. A file that changes or appears while its director
-// knows of the path gets a rank above all others. So a stale copy on another director stays unused, also after restarts.
-// If one of several directors meets a path for the first time, as after a join, its file ranks last.
+// Each director has one item for each usable file of its own. For each path the item with the best merit counts: the
+// hosts that it covers, and its Grade. Among equals the highest rank counts. A file that changes or appears while its
+// director knows of the path gets a rank above all others. So a stale copy on another director stays unused, also after
+// restarts. If one of several directors meets a path for the first time, as after a join, its file ranks last.
 //
-// The item of a removed file is erased, unless a host name has no other certificate that is as good; then it stays until a
-// reload. An item that the configuration no longer names stays for an hour, because other directors may reload earlier or
-// later. A removed file is no fault while another director has the text in use on its disk.
+// The item of a removed file is erased, unless a host name has no other certificate that is as good; then it stays
+// until a reload. An item that the configuration no longer names stays for an hour, because other directors may reload
+// earlier or later. A removed file is no fault while another director has the text in use on its disk.
 //
-// An orphan is an item whose file is lost, although nobody has removed it: its director was rebuilt, restored or removed,
-// or a worse certificate has overwritten it. It serves while it is valid. A successor erases it; no clock does. A forced
-// reload erases it only on the director where it was overwritten.
+// An orphan is an item whose file is lost, although nobody has removed it: its director was rebuilt, restored or
+// removed, or a worse certificate has overwritten it. It serves while it is valid. A successor erases it; no clock
+// does. A forced reload erases it only on the director where it was overwritten.
 #pragma once
 
 #include <tuple>
@@ -24,7 +24,8 @@
 
 namespace lvs::director {
 
-struct SharedFile {  // its blob has the text
+// One director's certificate file, as an item of the replicated set. The blob of the item has the text.
+struct SharedFile {
     static constexpr cluster::Kind kKind = cluster::Kind::certificate;
     static constexpr std::uint64_t kNobody = UINT64_MAX;  // an `owner`
     std::string path;
@@ -46,14 +47,20 @@ public:
     static constexpr Duration kUnusedLife = std::chrono::hours(1);
 
     void on_reload(MissingFiles missing) { missing_ = missing; }
-    // `local`: the files of the configuration in force.
+
+    // Shares this director's files, and chooses the files to use. `local` has the files of the configuration in force.
+    // `wall` is in seconds since 1970.
     void update(Time now, std::int64_t wall, cluster::ReplicatedSet& set, const TlsFacts& facts,
                 CertificateFiles local);
+
     // Shares the files of a configuration that is not in force yet.
     void offer(Time now, cluster::ReplicatedSet& set, const TlsFacts& facts, const CertificateFiles& candidate);
+
     // The files that would be in use after a reload.
     [[nodiscard]] CertificateFiles preview(const cluster::ReplicatedSet& set, const TlsFacts& facts,
                                            CertificateFiles candidate, MissingFiles missing) const;
+
+    // Returns the files that the last update() has chosen, from all directors.
     [[nodiscard]] const CertificateFiles& in_use() const { return in_use_; }
 
 private:
@@ -82,8 +89,8 @@ private:
     void erase_unused(Time now, cluster::ReplicatedSet& set, const TlsFacts& facts, const CertificateFiles& local);
     [[nodiscard]] CertificateFiles merged(Paths paths, const TlsFacts& facts, const CertificateFiles& local,
                                           MissingFiles missing) const;
-    static void use(CertificateFiles& out, const Item& item);
-    static void use_best(CertificateFiles& out, const Items& items, const TlsFacts& facts,
+    static void use(CertificateFiles& files, const Item& item);
+    static void use_best(CertificateFiles& files, const Items& items, const TlsFacts& facts,
                          const CertificateFiles& local);
     // A name for which no reachable director has a file that is as good; empty: there is none.
     [[nodiscard]] static std::string uncovered_name(const CertificateFiles& files, const TlsFacts& facts,

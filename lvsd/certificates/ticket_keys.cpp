@@ -34,6 +34,7 @@ void TicketKeys::update(Time now, cluster::ReplicatedSet& set, const TlsFacts& f
     // After a boot the ages come from the wall clock, until a member has corrected them.
     if (facts.is_settled) set.erase_if<TicketKey>([now](const auto& key) { return has_expired(now, key); });
     auto keys = newest_first(now, set);
+
     std::map<cluster::ItemId, Time> shared;
     for (const auto& key : keys)
         shared[key.id] = facts.is_shared ? now : shared_.try_emplace(key.id, now + kLongestSharing).first->second;
@@ -42,12 +43,16 @@ void TicketKeys::update(Time now, cluster::ReplicatedSet& set, const TlsFacts& f
 
     const bool revokes = key_generation_ != facts.key_generation && !keys.empty();
     key_generation_ = facts.key_generation;
+
     const bool is_first = std::ranges::all_of(facts.connected, [&facts](std::uint64_t id) { return facts.id < id; });
     const auto rotation = is_first ? kRotation : kRotation + kRotationDelay;
-    if (revokes || (is_needed && (keys.empty() || (facts.is_settled && now - keys.front().added >= rotation)))) {
+    const bool needs_new_key =
+        revokes || (is_needed && (keys.empty() || (facts.is_settled && now - keys.front().added >= rotation)));
+    if (needs_new_key) {
         const auto id = set.add(now, TicketKey{next_secret(), keys.empty() ? 1 : keys.front().value.rank + 1, revokes});
         if (facts.connected.empty()) shared_[id] = now;
     }
+
     for (const auto& key : keys)
         if (key.value.revokes && is_shared(key))
             set.erase_if<TicketKey>([&key](const auto& each) { return each.value.rank < key.value.rank; });

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The keys of TLS session tickets. Every director accepts all keys of the set, and encrypts with the newest one that the
-// others have, too. So two directors may add a key at the same time, or during a partition.
+// The keys of TLS session tickets. Every director accepts all keys of the set, and encrypts with the newest one that
+// the others have, too. So two directors may add a key at the same time, or during a partition.
 //
-// A key encrypts for an hour. Its tickets last two hours, and after four it is erased. When the key of the cluster changes,
-// a new ticket key revokes the former ones, because a removed member knows them.
+// A key encrypts for an hour. Its tickets last two hours, and after four it is erased. When the key of the cluster
+// changes, a new ticket key revokes the former ones, because a removed member knows them.
 #pragma once
 
 #include <map>
@@ -27,8 +27,11 @@ public:
     static constexpr Duration kRotation = std::chrono::hours(1), kLife = std::chrono::hours(4);
 
     explicit TicketKeys(std::string seed) : seed_(std::move(seed)) {}  // secret random bytes
+
+    // Erases the keys that have expired or are revoked, and adds one when it is due.
     // `is_needed`: a service of this director ends TLS.
     void update(Time now, cluster::ReplicatedSet& set, const TlsFacts& facts, bool is_needed);
+
     [[nodiscard]] const std::vector<std::string>& secrets() const { return secrets_; }  // the first one encrypts
 
 private:

@@ -57,14 +57,16 @@ std::uint64_t served_names(const model::Config& config, const CertificateFiles& 
 
 // Listens on port 80 where no service of the configuration does. It redirects the hosts that have port 443.
 proxy::Service challenge_service(const model::Config& config) {
-    proxy::Service out;
-    out.name = "port 80";  // no service of the configuration has a space in its name
-    out.is_optional = true;
+    proxy::Service port_80;
+    port_80.name = "port 80";  // no service of the configuration has a space in its name
+    port_80.is_optional = true;
+
     std::vector<Endpoint> taken;
     for (const auto& service : config.services)
         for (const auto& address : addresses_of(service))
             if (address.port == model::kChallengePort && service.protocol == model::Protocol::tcp)
                 taken.push_back(address);
+
     std::set<std::string> hosts;
     for (const auto& service : config.services) {
         for (const auto& address : model::challenge_addresses(config.acme, service)) {
@@ -73,17 +75,19 @@ proxy::Service challenge_service(const model::Config& config) {
             };
             if (std::ranges::any_of(taken, covers)) continue;
             taken.push_back(address);
-            out.addresses.push_back(address);
+            port_80.addresses.push_back(address);
         }
+
         if (service.acme && std::ranges::count(addresses_of(service), kHttpsPort, &Endpoint::port) != 0)
             for (const auto& route : service.routes)
                 for (auto& host : host_patterns(route.match))
                     hosts.insert(std::move(host));
     }
+
     for (const auto& host : hosts)
-        out.routes.push_back({.match = {host.empty() ? std::vector<std::string>() : std::vector{host}},
-                              .action = model::Redirect{"https"}});
-    return out;
+        port_80.routes.push_back({.match = {host.empty() ? std::vector<std::string>() : std::vector{host}},
+                                  .action = model::Redirect{"https"}});
+    return port_80;
 }
 
 events::Event renewal_event(const status::Certificate& certificate, bool is_first) {
@@ -133,22 +137,27 @@ bool Tls::update(Time now, std::int64_t wall, cluster::ReplicatedSet& set, TlsFa
     const bool has_facts = facts != facts_;
     facts_ = std::move(facts);
     if (now < deadline_ && seen_ == tls_generation(set) && !(has_facts && is_used_)) return false;
+
     const auto before = set.generation();
     const bool ends_tls = std::ranges::any_of(config.services, &model::VirtualService::ends_tls);
     files_.update(now, wall, set, facts_, local);
+
     std::set<std::string> hosts;
     for (const auto& service : config.services)
         for (auto& host : uncovered_hosts(config.acme, service, files(), CertificateFiles::Validity::lasting))
             hosts.insert(std::move(host));
     orders_.configure(config.acme, std::move(hosts));
     orders_.update(now, wall, set, facts_, events);
+
     tickets_.update(now, set, facts_, ends_tls);
     describe(events);
+
     auto served = served_names(config, files());
     for (const auto& service : config.services)
         for (const auto& host : hosts_served_by_acme(config.acme, service))
             served = mixed(served + hash_of(service.name + ' ' + host));
     served_.set(served);
+
     seen_ = tls_generation(set);
     const bool was_used = std::exchange(is_used_, ends_tls || seen_ != 0);
     deadline_ = is_used_ ? std::min(orders_.deadline(), now + until_next_date(set, wall)) : Time::max();
@@ -168,6 +177,7 @@ void Tls::describe(std::vector<events::Event>& events) {
             former != texts_.value.end() && former->second != file.text && !file.text.empty())
             events.push_back(renewal_event(shown.back(), former->second.empty()));
     }
+
     for (const auto& each : orders_.shown()) {
         shown.push_back(each);
         const auto blob = orders_.text_of(each.names.front());
@@ -176,11 +186,13 @@ void Tls::describe(std::vector<events::Event>& events) {
             former != texts_.value.end() && blob && former->second != blob->text)
             events.push_back(renewal_event(each, former->second.empty()));
     }
+
     // A file that is missing here may be about to arrive.
     const auto& faults = facts_.is_settled ? files().faults() : faults_.value;
     for (const auto& fault : faults)
         if (!faults_.value.contains(fault))
             events.push_back(events::daemon_event(ev::certificate_failed, Level::error, fault));
+
     faults_.set(faults);
     texts_.set(std::move(texts));
     challenges_.set(orders_.challenges());
@@ -214,9 +226,11 @@ std::vector<std::string> Tls::hosts_served_by_acme(const model::Acme& acme,
 
 std::vector<proxy::Service> Tls::complete(std::vector<proxy::Service> services, const model::Config& config) const {
     if (std::ranges::none_of(config.services, &model::VirtualService::acme)) return services;
+
     for (const auto& each : config.services) {
         const auto service = each.acme ? std::ranges::find(services, each.name, &proxy::Service::name) : services.end();
         if (service == services.end()) continue;
+
         const auto hosts = hosts_served_by_acme(config.acme, each);
         auto& texts = service->tls.certificates;
         const auto is_taken = [&hosts](const std::string& name) { return std::ranges::count(hosts, name) != 0; };
@@ -227,6 +241,7 @@ std::vector<proxy::Service> Tls::complete(std::vector<proxy::Service> services, 
         for (const auto& host : hosts)
             texts.push_back({orders_.text_of(host)->text, {host}});
     }
+
     if (auto own = challenge_service(config); !own.addresses.empty()) services.push_back(std::move(own));
     for (auto& service : services)
         if (service.mode == proxy::Mode::http && !service.is_encrypted) service.challenges = challenges_.value;

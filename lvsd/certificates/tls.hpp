@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The secrets with which lvsd-proxy ends TLS. They are items of the cluster's replicated set, so all directors have them,
-// and they outlive a restart.
+// The secrets with which lvsd-proxy ends TLS. They are items of the cluster's replicated set, so all directors have
+// them, and they outlive a restart.
 //
 //   shared_files.hpp   the files of `certificates` on all directors
 //   acme_orders.hpp    certificates by ACME, and the answers to challenges
@@ -26,27 +26,37 @@ public:
     void on_reload(Time now, MissingFiles missing = MissingFiles::remove);  // also for the first configuration
     void on_files() { deadline_ = Time{}; }                                 // the local files have changed
     void on_report(AcmeReported reported);
+
     // Orders the certificate of this host again, or all for "". Returns the hosts; empty: ACME has no such host.
     std::vector<std::string> renew(cluster::ReplicatedSet& set, const std::string& name);
+
     // Shares the files of a configuration before the other directors plan it.
     void offer(Time now, cluster::ReplicatedSet& set, const CertificateFiles& candidate);
-    // Cheap unless something has changed. Returns whether the status may be different now.
+
+    // Updates the files, the orders and the ticket keys. It is cheap unless something has changed. `wall` is in seconds
+    // since 1970. Returns whether the status may be different now.
     bool update(Time now, std::int64_t wall, cluster::ReplicatedSet& set, TlsFacts facts, const model::Config& config,
                 const CertificateFiles& local, std::vector<events::Event>& events);
+
     [[nodiscard]] Time deadline() const { return deadline_; }
 
     [[nodiscard]] const CertificateFiles& files() const { return files_.in_use(); }
+
+    // Returns the files that would be in use after a reload that has read `candidate`.
     [[nodiscard]] CertificateFiles preview(const cluster::ReplicatedSet& set, const CertificateFiles& candidate,
                                            MissingFiles missing = MissingFiles::remove) const {
         return files_.preview(set, facts_, candidate, missing);
     }
+
     // Adds certificates and challenges to the services, and a service for port 80 if the CA needs one.
     [[nodiscard]] std::vector<proxy::Service> complete(std::vector<proxy::Service> services,
                                                        const model::Config& config) const;
+
     // Rises when files() or complete() change.
     [[nodiscard]] std::uint64_t generation() const {
         return texts_.generation + served_.generation + challenges_.generation + faults_.generation;
     }
+
     [[nodiscard]] const std::vector<std::string>& ticket_secrets() const { return tickets_.secrets(); }
     [[nodiscard]] const std::vector<AcmeJob>& jobs() const { return orders_.jobs(); }
     [[nodiscard]] const TlsFacts& facts() const { return facts_; }

@@ -29,14 +29,20 @@ CertificateFiles TlsAgent::preview(const CertificateFiles& candidate, MissingFil
 }
 
 void TlsAgent::run(Time now, const Call& call, const dbus::RenewCertificates& command) {
-    if (!tls_.facts().reaches_master())
-        return out_.refuse(call.id, ErrorName::unreachable,
-                           "this director is no master and reaches no other member; run the command on the master");
+    if (!tls_.facts().reaches_master()) {
+        out_.refuse(call.id, ErrorName::unreachable,
+                    "this director is no master and reaches no other member; run the command on the master");
+        return;
+    }
+
     const auto hosts = tls_.renew(cluster_.replica().shared(), command.host);
-    if (hosts.empty())
-        return out_.refuse(call.id, ErrorName::invalid_argument,
-                           "lvsd orders no certificate" + (command.host.empty() ? "" : " for " + command.host) +
-                               "; `lvsctl certificates` lists those by ACME. To renew a file, replace it");
+    if (hosts.empty()) {
+        out_.refuse(call.id, ErrorName::invalid_argument,
+                    "lvsd orders no certificate" + (command.host.empty() ? "" : " for " + command.host) +
+                        "; `lvsctl certificates` lists those by ACME. To renew a file, replace it");
+        return;
+    }
+
     out_.emit(
         now, events::daemon_event(ev::cluster, Level::notice,
                                   "a renewal is requested for " + (command.host.empty() ? "all hosts" : command.host)));
@@ -51,6 +57,7 @@ void TlsAgent::update(Time now, const Observed& observed, bool has_rollout) {
     const bool is_any_master =
         !config.acme.accept_terms || config.routers.empty() || std::ranges::any_of(config.routers, is_master);
     const bool is_applying = has_rollout || cluster_.is_writing(now);
+
     TlsFacts facts{.id = replica.id(),
                    .name = replica.name(),
                    .connected = replica.connected(),
@@ -64,8 +71,10 @@ void TlsAgent::update(Time now, const Observed& observed, bool has_rollout) {
     facts.members.emplace();
     for (const auto& member : replica.members())
         facts.members->insert(member.id);
+
     std::vector<events::Event> events;
     if (!tls_.update(now, observed.wall_seconds, replica.shared(), std::move(facts), config, local_, events)) return;
+
     out_.emit(now, std::move(events));
     own_.ticket_secrets.set(tls_.ticket_secrets());
     updated_.replace(now);

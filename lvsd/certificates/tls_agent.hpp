@@ -20,9 +20,13 @@ public:
     void on_read(CertificatesRead read);
     void on_report(AcmeReported reported) { tls_.on_report(std::move(reported)); }
     void on_reload(Time now, MissingFiles missing) { tls_.on_reload(now, missing); }
-    void offer(Time now, const CertificateFiles& candidate);  // before the other directors plan its configuration
+
+    // Shares the files of a configuration before the other directors plan it.
+    void offer(Time now, const CertificateFiles& candidate);
+
     // The files that would be in use after a reload.
     [[nodiscard]] CertificateFiles preview(const CertificateFiles& candidate, MissingFiles missing) const;
+
     void run(Time now, const Call& call, const dbus::RenewCertificates& command);
     void update(Time now, const Observed& observed, bool has_rollout);
 

@@ -29,29 +29,33 @@ std::set<std::string> addresses_in(const model::Config& config) {
 
 cluster::ClientAddresses client_addresses_in(const model::Config& config) {
     constexpr int kOwnerPriority = 255;
-    cluster::ClientAddresses out;
+    cluster::ClientAddresses clients;
     for (const auto& router : config.routers)
         for (const auto* list : {&router.addresses, &router.excluded})
             for (const auto& entry : *list)
-                (router.priority.value() == kOwnerPriority ? out.maybe_own : out.virtual_only).insert(entry.address);
+                (router.priority.value() == kOwnerPriority ? clients.maybe_own : clients.virtual_only)
+                    .insert(entry.address);
+
     for (const auto& service : config.services)
         for (const auto& endpoint : addresses_of(service))
-            out.maybe_own.insert(endpoint.address);
+            clients.maybe_own.insert(endpoint.address);
+
     for (const auto& peer : config.cluster.peers)
-        out.maybe_own.erase(*IpAddress::parse(peer));
-    return out;
+        clients.maybe_own.erase(*IpAddress::parse(peer));
+    return clients;
 }
 
 std::uint32_t parent_number(const cluster::History& history, const cluster::History::Entry& child) {
-    std::uint32_t out = 0;
+    std::uint32_t number = 0;
     const auto& lineage = child.revision.lineage;
     for (const auto* each = history.entries().data(); each != &child; ++each) {
         const auto found = std::ranges::find(lineage, each->files->hash, &cluster::Ancestor::files);
-        if (found != lineage.end() &&
-            (found == lineage.begin() ? each + 1 == &child : found->depth == lineage[1].depth))
-            out = each->revision.number;
+        if (found == lineage.end()) continue;
+
+        const bool is_parent = found == lineage.begin() ? each + 1 == &child : found->depth == lineage[1].depth;
+        if (is_parent) number = each->revision.number;
     }
-    return out;
+    return number;
 }
 
 std::string fork_text(const cluster::Fork& fork) {
@@ -70,11 +74,14 @@ ClusterAgent::ClusterAgent(Time now, Start& start, Files& files)
     auto store = std::exchange(start.store, {});
     const cluster::Owner self{start.machine, start.id, !start.config.files.key.value_or("").empty()};
     if (cluster::is_clone(store, self, start.addresses)) replica_.mark_as_clone();
+
     replica_.restore(cluster::Topic::shared, store.taken, store.shared);
     history_ = cluster::History(std::move(store.history), store.disk);
+
     const auto& handoff = start.former.handoff;
     if (const auto state = cluster::decode<cluster::SetState>(handoff.orders))
         replica_.restore(cluster::Topic::overrides, std::min(handoff.orders_taken, now), *state);
+
     store_.owner = store.owner;
     store_.derived = {replica_.shared().generation(), history_.generation()};
     if (!start.store_damage.empty()) store_.retry = now;  // writes the missing files
@@ -106,6 +113,7 @@ void ClusterAgent::on_event(Time now, const cluster::LinkEvent& event) {
 void ClusterAgent::update(Time now, std::vector<cluster::Neighbor> neighbors, Effects& out) {
     replica_.set_neighbors(std::move(neighbors));
     replica_.update(now);
+
     for (const auto member : replica_.take_newcomers()) {
         history_.offer(now, replica_.shared(), member);
         const auto members = replica_.members();
@@ -115,6 +123,7 @@ void ClusterAgent::update(Time now, std::vector<cluster::Neighbor> neighbors, Ef
                                           fmt::format("{} ({}) has joined", found->name, to_string(found->address))),
                      now});
     }
+
     const auto* before = history_.head(now);
     const auto former = before != nullptr ? before->files->hash : 0;
     update_history(now);
@@ -137,10 +146,12 @@ void ClusterAgent::report_forks(Time now, Effects& out) {
 void ClusterAgent::update_staleness(Time now) {
     const auto* head = history_.head(now);
     if (head != nullptr && runs_head(now)) last_run_ = head->revision.id;
+
     has_met_member_ |= std::ranges::any_of(members_.value, &cluster::MemberStatus::is_connected);
     const bool is_unsure = !has_met_member_ && !members_.value.empty();
     const bool lacks_head = head == nullptr || (head->revision.id != last_run_ && !members_.value.empty());
     const bool lacks_fork = std::ranges::any_of(branches_.forks(), &cluster::Fork::is_missing);
+
     is_behind_ = lacks_head || lacks_fork || replica_.is_clone();
     is_stale_.set(is_unsure || is_behind_);
 }
@@ -151,6 +162,7 @@ void ClusterAgent::update_history(Time now) {
                           history_.entries().empty() ? 0 : history_.head(now)->revision.id};
     };
     if (history_read_.value == sources()) return;
+
     branches_.update(now);
     replica_.set_configurations(history_.hashes());
     history_read_.replace(sources());
@@ -159,9 +171,11 @@ void ClusterAgent::update_history(Time now) {
 void ClusterAgent::flush(Time now, bool has_rollout, DesiredCluster& desired, Effects& out) {
     for (auto& command : replica_.flush(now))
         out.emplace_back(std::move(command));
+
     members_.set(replica_.members());
     report_forks(now, out);
     update_staleness(now);
+
     ClusterSettings settings{.key = replica_.channel_key(), .link = replica_.link(), .removed = replica_.removed()};
     settings.link.clients = client_addresses_;
     settings.shares_ports = shares_ports_;
@@ -170,8 +184,12 @@ void ClusterAgent::flush(Time now, bool has_rollout, DesiredCluster& desired, Ef
         settings.member_ids.insert(member.id);
         if (!member.address.is_link_local()) settings.members.push_back(member.address);
     }
-    if (!settings_.value.key.empty() && !settings.key.empty() && settings_.value.key != settings.key)
+
+    const bool has_new_key =
+        !settings_.value.key.empty() && !settings.key.empty() && settings_.value.key != settings.key;
+    if (has_new_key)
         out.emplace_back(Emit{events::daemon_event(ev::cluster, Level::notice, "the cluster has a new key"), now});
+
     settings_.set(std::move(settings));
     if (desired.cluster.generation != settings_.generation) desired.cluster = settings_;
     desired.files_written = files_written_;
@@ -181,14 +199,17 @@ void ClusterAgent::flush(Time now, bool has_rollout, DesiredCluster& desired, Ef
 
 void ClusterAgent::derive_store(Time now, bool is_running, DesiredCluster& desired) {
     last_step_ = now;
+
     // A clone must still be one after a restart, until its disk has the key of a join or a new one.
     if (is_running && !replica_.is_clone() && replica_.is_key_written()) {
         const cluster::Owner self{machine_, replica_.id(), !replica_.key().empty()};
         if (store_.owner != self) store_.retry = now;
         store_.owner = self;
     }
+
     const std::pair sources{replica_.shared().generation(), history_.generation()};
     if (store_.derived == sources && !has_come(store_.retry, now)) return;
+
     store_.derived = sources;
     if (store_.open.empty()) store_.since = now;
     store_.retry.reset();
@@ -205,7 +226,6 @@ void ClusterAgent::on_stored(Time now, const ClusterStored& stored) {
     store_.failure.set(stored.error);
 }
 
-// Also true if the state directory refuses it, or does not answer.
 bool ClusterAgent::is_history_stored(Time now) const {
     return store_.derived.second == history_.generation() &&
            (store_.open.empty() || now >= store_.since + kStoreTimeout);
@@ -245,13 +265,17 @@ ClusterAgent::Next ClusterAgent::follow_head(Time now, Effects& out) {
         behind_.set({});
         follow_again_.reset();
     }
+
     if (writing_ || write_key(now, out)) return Next::wait;
     if (is_done) return Next::any_reload;
+
     const auto* head = history_.head(now);
     const std::pair attempt{head->revision.id, runs_head(now)};
-    const bool is_retry = std::exchange(attempt_, attempt) == attempt && follow_again_.has_value();
+    const bool is_retry = attempt_ == attempt && follow_again_.has_value();
+    attempt_ = attempt;
     if (!is_retry) follow_again_.reset();
     if (follow_again_ > now) return Next::any_reload;
+
     if (!runs_head(now)) {
         const auto& last = history_.entries().back();
         if (last.has_lapsed(now) && last.files->hash == files_.bundle->hash && !is_retry)
@@ -262,7 +286,9 @@ ClusterAgent::Next ClusterAgent::follow_head(Time now, Effects& out) {
                                 to_string(last.revision.confirm_within), head->revision.number)),
                 now});
         return Next::load_head;
-    } else if (head->lapses() && history_.disk().proposed == 0) {
+    }
+
+    if (head->lapses() && history_.disk().proposed == 0) {
         history_.propose(head->files->hash);  // it has missed the rollout, and the files may lapse before a restart
     } else if (head->lapses() && !store_failure().empty()) {
         fall_behind(now, "cannot write unconfirmed files, because a restart would keep them: " + store_failure(), out);
@@ -294,6 +320,7 @@ void ClusterAgent::on_written(Time now, const FilesWritten& written, Effects& ou
     replaced_ = written.notes;
     for (const auto& note : replaced_)
         out.emplace_back(Emit{events::daemon_event(ev::reload, Level::warning, note), now});
+
     if (!written.error.empty() && writing && !writing->entry) {
         const auto why = "cannot " + written.error;
         if (why != key_failure())
@@ -343,11 +370,13 @@ void ClusterAgent::describe(Readings& readings) const {
     const auto wall = [&readings](Time time) { return wall_time_in(readings, time); };
     auto& cluster = readings.cluster;
     auto& problems = readings.problems;
+
     cluster.replicates = settings_.value.link.port != 0;
     for (const auto& member : members_.value) {
         add_member(cluster, member);
         if (member.is_cut_off) problems.push_back(problem_of(member, files_.cluster.port));
     }
+
     const auto* head = history_.head(last_step_);
     for (const auto& entry : history_.entries()) {
         const auto& revision = entry.revision;
@@ -356,19 +385,23 @@ void ClusterAgent::describe(Readings& readings) const {
                                    entry.lapses() ? wall(*entry.lapses()) : status::WallTime{},
                                    parent_number(history_, entry)});
     }
+
     if (replica_.is_clone()) problems.push_back({status::Cause::clone});
     for (const auto& fork : branches_.forks())
         problems.push_back({status::Cause::config_fork, fork_text(fork), fork.member});
     if (is_stale_.value)
         readings.daemon.notes.emplace_back(
             "this director does not preempt, because a member may have a newer configuration");
+
     add_error(problems, status::Cause::config_behind, key_failure());
     const bool has_lost_key = files_.cluster.channel && !files_.key && replica_.key().empty();
     add_error(problems, status::Cause::config_behind, has_lost_key ? to_string(files_.key.error()) : behind_.value);
+
     if (settings_.value.is_applying) {  // the files follow in a moment
         readings.daemon.config.changed = {};
         readings.daemon.config.changed_error.clear();
     }
+
     // A disk that refuses the handoff, too, is one problem.
     if (std::ranges::count(problems, status::Cause::state_not_stored, &status::Problem::cause) == 0)
         add_error(problems, status::Cause::state_not_stored, store_failure());

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The director as a member of its cluster. It owns the replica and the history (lvsd/cluster/replication), has them stored, and has the
-// head of the history and the cluster's key written to their files. Pure. Owner: the director.
+// The director as a member of its cluster. It owns the replica and the history (lvsd/cluster/replication), has them
+// stored, and has the head of the history and the cluster's key written to their files. Pure. Owner: the director.
 #pragma once
 
 #include "lvsd/cluster/replication/branches.hpp"
@@ -15,26 +15,41 @@ class ClusterAgent final : public Part {
 public:
     // Takes the store out of `start`. `files` are those in force; the agent puts a key there once it is written.
     ClusterAgent(Time now, Start& start, Files& files);
-    void configure(Time now);  // `files` have changed
+
+    // Gives the replica the name, the key and the peers of `files`. Call it when they have changed.
+    void configure(Time now);
+
+    // Records the addresses of the routers and services in force. Call it before the first flush().
     void set_addresses(const model::Config& config);
+
     void set_shares_ports(bool shares) { shares_ports_ = shares; }
 
     void on_event(Time now, const cluster::LinkEvent& event);
     void on_stored(Time now, const ClusterStored& stored);
     void on_written(Time now, const FilesWritten& written, Effects& out);
 
-    // In each step: update() takes the news of the other members, and flush() sends ours. `has_rollout`: a reload is part
-    // of one, or loads the head. derive_store() also runs while lvsd starts or stops.
+    // Takes the news of the other members. Call it early in each step.
     void update(Time now, std::vector<cluster::Neighbor> neighbors, Effects& out);
-    void update_history(Time now);  // after a change of the shared set within a step
+
+    // Compares the history with those of the members. Call it after a change of the shared set within a step.
+    void update_history(Time now);
+
+    // Sends our news to the members, and derives the settings of the links. Call it late in each step.
+    // `has_rollout`: a reload is part of a rollout, or loads the head.
     void flush(Time now, bool has_rollout, DesiredCluster& desired, Effects& out);
+
+    // Derives the content of the state directory. It also runs while lvsd starts or stops.
     void derive_store(Time now, bool is_running, DesiredCluster& desired);
 
     enum class Next : std::uint8_t { any_reload, load_head, wait };
+
+    // Works toward the head of the history being in force and on the disk, and returns which reload may come next.
     // Call it between two reloads, because a reload must not read files that are about to change.
     [[nodiscard]] Next follow_head(Time now, Effects& out);
-    void fall_behind(Time now, std::string why,
-                     Effects& out);  // the head cannot be loaded or written; it tries again later
+
+    // Records why the head cannot be loaded or written. follow_head() tries again later.
+    void fall_behind(Time now, std::string why, Effects& out);
+
     // The next write may replace files with these hashes without a warning.
     void set_replaceable(std::vector<std::uint64_t> texts) { replaceable_ = std::move(texts); }
 
@@ -47,22 +62,38 @@ public:
     [[nodiscard]] const std::string& name_in(const model::Cluster& config) const {
         return config.name.empty() ? host_name_ : config.name;
     }
-    // The store has come from a backup, perhaps of another member, and this lvsd has not written it yet.
+
+    // Returns true if the store has come from a backup, perhaps of another member, and this lvsd has not written it.
     [[nodiscard]] bool is_restored() const { return store_.owner == cluster::Owner::of_backup(); }
+
+    // Returns true if the files in force are those of the head, or if the history is empty.
     [[nodiscard]] bool runs_head(Time now) const;
-    [[nodiscard]] bool has_caught_up(Time now) const;  // with the other members, as far as it can
-    // A member has a newer configuration than the one in force, or may have one. The routers then do not preempt.
+
+    // Returns true once the replica has settled, and the head is in force or has failed to load.
+    [[nodiscard]] bool has_caught_up(Time now) const;
+
+    // True if a member has a newer configuration than the one in force, or may have one. The routers then do not
+    // preempt.
     [[nodiscard]] const Versioned<bool>& is_stale() const { return is_stale_; }
-    // It is stale for another reason than that it has met no member since its start.
+
+    // Returns true if it is stale for another reason than that it has met no member since its start.
     [[nodiscard]] bool is_behind() const { return is_behind_; }
+
     [[nodiscard]] std::size_t other_members() const { return members_.value.size(); }
-    [[nodiscard]] bool is_writing(Time now) const;  // files, or it is about to
+
+    // Returns true while it writes the key or the files of the head, or is about to write these files.
+    [[nodiscard]] bool is_writing(Time now) const;
+
+    // Returns true if the state directory has the history, has refused it, or has not answered in time.
     [[nodiscard]] bool is_history_stored(Time now) const;
+
     [[nodiscard]] const std::string& store_failure() const { return store_.failure.value; }  // empty: none
     [[nodiscard]] const std::string& key_failure() const { return key_failure_.value; }      // empty: none
     [[nodiscard]] const std::string& why_behind() const { return behind_.value; }            // empty: it is not
     [[nodiscard]] const std::vector<std::string>& replaced() const { return replaced_; }  // the notes of the last write
-    [[nodiscard]] std::vector<std::string> unknown_directors(const Files& files) const;   // sentences
+
+    // Returns a sentence for each director that `files` name and that is no member.
+    [[nodiscard]] std::vector<std::string> unknown_directors(const Files& files) const;
 
     [[nodiscard]] Deadline deadline() const override;
     [[nodiscard]] Deadline deadline_in_any_phase() const override;
@@ -92,7 +123,7 @@ private:
 
     Files& files_;
     const std::string host_name_;
-    const std::uint64_t machine_;  // as in cluster::Owner
+    const std::uint64_t machine_;  // a hash of the machine's identifiers
     cluster::Replica replica_;
     Versioned<std::vector<cluster::MemberStatus>> members_;  // as the status shows them
     Versioned<ClusterSettings> settings_;
@@ -110,7 +141,7 @@ private:
     Time last_step_{};
 
     std::optional<Writing> writing_;
-    std::uint64_t files_written_ = 0;  // as in Desired
+    std::uint64_t files_written_ = 0;  // for DesiredCluster::files_written
     Versioned<std::string> behind_, key_failure_;
     std::optional<Time> follow_again_, write_key_again_;
     std::pair<cluster::RevisionId, bool> attempt_{};  // the head that it follows, and whether that is in force

@@ -52,7 +52,7 @@ const char* drain_state(const cluster::Counted& counted) {
     return counted.is_draining ? "draining" : "drained";
 }
 
-// By name. `entry` may be null.
+// Returns the files of a configuration by name; none if `entry` is null.
 std::map<std::string, cluster::Bundle::File> files_in(const cluster::History::Entry* entry) {
     std::map<std::string, cluster::Bundle::File> out;
     if (const auto bundle = entry != nullptr ? cluster::decode<cluster::Bundle>(entry->files->text) : std::nullopt)
@@ -65,17 +65,19 @@ json::array changed_files(const cluster::History::Entry* former, const cluster::
     auto before = files_in(former), after = files_in(&entry);
     for (const auto& [name, file] : before)
         after.try_emplace(name);
-    json::array out;
+
+    json::array changes;
     for (const auto& [name, file] : after) {
         const auto& old = before[name];
         if (old.text == file.text) continue;
+
         const bool is_hidden = old.is_private || file.is_private;
-        out.push_back({{"name", name},
-                       {"hidden", is_hidden},
-                       {"old", is_hidden ? "" : old.text},
-                       {"new", is_hidden ? "" : file.text}});
+        changes.push_back({{"name", name},
+                           {"hidden", is_hidden},
+                           {"old", is_hidden ? "" : old.text},
+                           {"new", is_hidden ? "" : file.text}});
     }
-    return out;
+    return changes;
 }
 
 }  // namespace
@@ -99,17 +101,22 @@ bool ClusterRequests::require_key(RequestId id, Effects& out) const {
 void ClusterRequests::run(Time now, RequestId id, const dbus::ClusterInit& command, const model::Config& config,
                           const cluster::InterfaceAddresses& addresses, Effects& out) {
     if (!require_cluster(id, out)) return;
+
     const auto listening = cluster::link_addresses(addresses, agent_.client_addresses());
     const auto own = best_address(config, listening);
     const auto via = with_port(command.address.empty() && own ? to_string(*own) : command.address, files_.cluster.port);
-    if (!via)
-        return add_refusal(out, id, ErrorName::invalid_argument,
-                           "expected an address of this director that the new one can reach; give --address");
-    if (cluster::has_address(addresses, via->address) && !cluster::has_address(listening, via->address))
-        return add_refusal(
-            out, id, ErrorName::invalid_argument,
-            to_string(via->address) +
-                " is for clients, so the replication link does not listen on it; give another --address");
+    if (!via) {
+        add_refusal(out, id, ErrorName::invalid_argument,
+                    "expected an address of this director that the new one can reach; give --address");
+        return;
+    }
+    if (cluster::has_address(addresses, via->address) && !cluster::has_address(listening, via->address)) {
+        add_refusal(out, id, ErrorName::invalid_argument,
+                    to_string(via->address) +
+                        " is for clients, so the replication link does not listen on it; give another --address");
+        return;
+    }
+
     add_cluster_event(out, now, "a new director is invited");
     const bool is_new = replica_.key().empty() || replica_.is_clone();
     const json::object answer{
@@ -122,11 +129,15 @@ void ClusterRequests::run(Time now, RequestId id, const dbus::ClusterInit& comma
 
 void ClusterRequests::run(Time now, RequestId id, const dbus::ClusterJoin& command, Effects& out) {
     if (!require_cluster(id, out)) return;
+
     const auto via = with_port(command.address, model::Cluster().port);
-    if (!via)
-        return add_refusal(
+    if (!via) {
+        add_refusal(
             out, id, ErrorName::invalid_argument,
             fmt::format("{} is no address; copy the line that lvsctl cluster init has printed", command.address));
+        return;
+    }
+
     add_cluster_event(out, now, "asking to join the cluster of " + to_string(*via));
     replica_.join(*via, command.token, command.force ? cluster::Holdings() : holdings());
     waiting_.push_back({id, now + 60s, AwaitJoin{}});
@@ -134,33 +145,38 @@ void ClusterRequests::run(Time now, RequestId id, const dbus::ClusterJoin& comma
 
 // The only configuration of a new director is no history, and the join makes a copy of its files.
 cluster::Holdings ClusterRequests::holdings() const {
-    cluster::Holdings out{.addresses = {replica_.addresses().begin(), replica_.addresses().end()}};
-    if (history_.entries().size() > 1 || !replica_.members().empty()) out.configurations = history_.hashes();
+    cluster::Holdings own{.addresses = {replica_.addresses().begin(), replica_.addresses().end()}};
+    if (history_.entries().size() > 1 || !replica_.members().empty()) own.configurations = history_.hashes();
     for (const auto& [id, payload] : replica_.set(cluster::Topic::overrides).state({}).items)
-        out.overrides.push_back(id);
+        own.overrides.push_back(id);
+
     for (const auto& item : replica_.shared().all<AcmeCertificate>())
-        out.private_keys.push_back(item.id);
+        own.private_keys.push_back(item.id);
     for (const auto& item : replica_.shared().all<SharedFile>())
         if (item.blob && !files_.certificates.is_on_disk(item.value.path, item.blob->text))
-            out.private_keys.push_back(item.id);
-    return out;
+            own.private_keys.push_back(item.id);
+    return own;
 }
 
 // A removed director still has the key, so it gets none of the next.
 void ClusterRequests::run(Time now, RequestId id, const dbus::ClusterRemove& command, Effects& out) {
     if (!require_key(id, out)) return;
+
     const auto members = replica_.members();
     const auto is_named = [&command](const cluster::Member& each) {
         return each.name == command.member || IpAddress::parse(command.member) == each.address;
     };
-    if (const auto count = std::ranges::count_if(members, is_named); count != 1)
-        return add_refusal(out, id, ErrorName::invalid_argument,
-                           count != 0
-                               ? fmt::format("several members are called {}; give the address", command.member)
+    if (const auto count = std::ranges::count_if(members, is_named); count != 1) {
+        add_refusal(out, id, ErrorName::invalid_argument,
+                    count != 0 ? fmt::format("several members are called {}; give the address", command.member)
                                : fmt::format("no other member is called {}; see lvsctl cluster", command.member));
+        return;
+    }
+
     const auto found = std::ranges::find_if(members, is_named);
     add_cluster_event(out, now, found->name + " is removed");
     replica_.remove(now, found->id);
+
     const json::object answer{{"action", "remove"}};
     waiting_.push_back(
         {id, now + 10s,
@@ -169,21 +185,28 @@ void ClusterRequests::run(Time now, RequestId id, const dbus::ClusterRemove& com
 
 void ClusterRequests::run(Time now, RequestId id, const dbus::ClusterRekey&, Effects& out) {
     if (!require_key(id, out)) return;
-    if (const auto absent = absent_names(replica_.members()); !absent.empty())
-        return add_refusal(out, id, ErrorName::unreachable,
-                           absent + " cannot be reached, and would be locked out; nothing was changed");
+    if (const auto absent = absent_names(replica_.members()); !absent.empty()) {
+        add_refusal(out, id, ErrorName::unreachable,
+                    absent + " cannot be reached, and would be locked out; nothing was changed");
+        return;
+    }
+
     add_cluster_event(out, now, "a new key is requested");
     const json::object answer{{"action", "rekey"}};
     waiting_.push_back({id, now + 10s, AwaitKey{replica_.change_key(now), json::serialize(answer)}});
 }
 
 void ClusterRequests::run(Time now, RequestId id, const dbus::Confirm&, Effects& out) {
-    if (!history_.confirm(now, replica_.shared()))
-        return add_refusal(out, id, ErrorName::invalid_argument,
-                           "no configuration waits for a confirmation; see lvsctl history");
+    if (!history_.confirm(now, replica_.shared())) {
+        add_refusal(out, id, ErrorName::invalid_argument,
+                    "no configuration waits for a confirmation; see lvsctl history");
+        return;
+    }
+
     const auto number = history_.head(now)->revision.number;
     out.emplace_back(Emit{
         events::daemon_event(ev::reload, Level::notice, fmt::format("configuration {} is confirmed", number)), now});
+
     agent_.update_history(now);
     waiting_.push_back({id, now + 3s,
                         AwaitArrival{cluster::Topic::shared, replica_.shared().version(),
@@ -192,12 +215,16 @@ void ClusterRequests::run(Time now, RequestId id, const dbus::Confirm&, Effects&
 
 void ClusterRequests::run(Time now, RequestId id, const dbus::ReadRevision& command, Effects& out) const {
     const auto* entry = history_.find(now, command.number);
-    if (entry == nullptr)
-        return add_refusal(out, id, ErrorName::invalid_argument,
-                           fmt::format("the history has no configuration {}; see lvsctl history", command.number));
+    if (entry == nullptr) {
+        add_refusal(out, id, ErrorName::invalid_argument,
+                    fmt::format("the history has no configuration {}; see lvsctl history", command.number));
+        return;
+    }
+
     const cluster::History::Entry* former = nullptr;
     for (const auto* each = history_.entries().data(); each != entry; ++each)
         if (!each->has_lapsed(entry->applied)) former = each;
+
     const json::object answer{{"number", entry->revision.number},
                               {"previous", former != nullptr ? former->revision.number : 0},
                               {"files", changed_files(former, *entry)}};
@@ -262,14 +289,16 @@ std::optional<dbus::Answer> ClusterRequests::answer_to(Time, const AwaitArrival&
     const auto has_stored = [&](cluster::DirectorId id) { return replica_.has_stored(id, what.topic, what.version); };
     if (!is_late && !(has_stored(replica_.id()) && std::ranges::all_of(replica_.connected(), has_stored)))
         return std::nullopt;
-    auto out = json::parse(status::to_utf8(what.answer)).as_object();
+
+    auto answer = json::parse(status::to_utf8(what.answer)).as_object();
     json::array directors{{{"name", replica_.name()}, {"arrived", true}}};
     for (const auto& member : replica_.members())
         directors.push_back(
             {{"name", member.name}, {"arrived", replica_.has_seen(member.id, what.topic, what.version)}});
-    out["stored"] = has_stored(replica_.id());
-    out["directors"] = std::move(directors);
-    return dbus::Answer{json::serialize(out)};
+
+    answer["stored"] = has_stored(replica_.id());
+    answer["directors"] = std::move(directors);
+    return dbus::Answer{json::serialize(answer)};
 }
 
 std::optional<dbus::Answer> ClusterRequests::answer_to(Time now, const AwaitCounts& what, bool is_late) const {
@@ -292,13 +321,16 @@ std::optional<dbus::Answer> ClusterRequests::answer_to(Time now, const AwaitCoun
 
 std::optional<dbus::Answer> ClusterRequests::answer_to(Time, const AwaitKey& what, bool is_late) const {
     const auto absent = absent_names(replica_.members());
-    if (replica_.key() == what.key && replica_.is_key_written() && (replica_.is_shared_everywhere() || is_late))
+    const bool has_new_key = replica_.key() == what.key;
+    if (has_new_key && replica_.is_key_written() && (replica_.is_shared_everywhere() || is_late))
         return dbus::Answer{what.answer};
-    if (replica_.key() == what.key && !agent_.key_failure().empty())
+
+    if (has_new_key && !agent_.key_failure().empty())
         return refuse(ErrorName::refused, what.done + agent_.key_failure());
-    if (replica_.key() != what.key && !absent.empty())
+    if (!has_new_key && !absent.empty())
         return refuse(ErrorName::unreachable,
                       what.done + "the key changes only when " + absent + " is back, or is removed, too");
+
     if (!is_late) return std::nullopt;
     return refuse(ErrorName::refused,
                   what.done +
@@ -319,18 +351,22 @@ std::optional<dbus::Answer> ClusterRequests::answer_to(Time now, const AwaitJoin
                       fmt::format("{}: {}; lvsd must run there with the key that lvsctl cluster init makes, "
                                   "and its firewall must accept this TCP port",
                                   to_string(via), failure));
+
     const auto& why = agent_.key_failure().empty() ? agent_.why_behind() : agent_.key_failure();
     if (has_key && !why.empty()) return refuse(ErrorName::refused, "this director has the key, but " + why);
-    if (has_key && history_.head(now) != nullptr && agent_.runs_head(now) && history_.is_written(now) &&
-        agent_.is_history_stored(now)) {
+
+    const bool has_joined = has_key && history_.head(now) != nullptr && agent_.runs_head(now) &&
+                            history_.is_written(now) && agent_.is_history_stored(now);
+    if (has_joined) {
         json::array members;
         for (const auto& member : replica_.members())
             if (member.is_connected) members.emplace_back(member.name);
-        const json::object out{{"members", std::move(members)},
-                               {"revision", history_.head(now)->revision.number},
-                               {"notes", json::array(agent_.replaced().begin(), agent_.replaced().end())}};
-        return dbus::Answer{json::serialize(out)};
+        const json::object answer{{"members", std::move(members)},
+                                  {"revision", history_.head(now)->revision.number},
+                                  {"notes", json::array(agent_.replaced().begin(), agent_.replaced().end())}};
+        return dbus::Answer{json::serialize(answer)};
     }
+
     if (!is_late) return std::nullopt;
     return refuse(ErrorName::unreachable,
                   has_key ? "this director has the key, but the configuration has not arrived; see lvsctl cluster"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The operator's commands to the cluster as a whole, and all replies that wait for other members (lvsd/api/dbus/api.md).
-// Each request gets exactly one Reply, at once or from update(). Pure. Owner: the director.
+// The operator's commands to the cluster as a whole, and all replies that wait for other members
+// (lvsd/api/dbus/api.md). Each request gets exactly one Reply, at once or from update(). Pure. Owner: the director.
 #pragma once
 
 #include "lvsd/cluster/cluster_agent.hpp"
@@ -24,14 +24,22 @@ public:
 
     // Replies once the connected members have stored the overrides as they are now. `answer` is a JSON object.
     void await_overrides(Time now, RequestId id, std::string answer);
-    // The same, but not before nftables has taken or refused the blocks here. Its driver limits that time.
+
+    // Replies like await_overrides(), but not before nftables has taken or refused the blocks here. Its driver limits
+    // that time.
     void await_blocks(Time now, RequestId id, std::string answer);
+
     // Asks the connected members, and replies with their counts and `own`.
     void await_counts(Time now, RequestId id, const dbus::CountConnections& command, const cluster::Counted& own);
+
     void on_counted(cluster::DirectorId from, const cluster::Counted& counted);
 
+    // Sends the replies that are complete or overdue. `is_writing_blocks` holds back those of await_blocks().
     void update(Time now, bool is_writing_blocks, Effects& out);
-    void answer_all(Time now, Effects& out);  // lvsd stops
+
+    // Sends all replies that wait, as if they were overdue. Call it when lvsd stops.
+    void answer_all(Time now, Effects& out);
+
     [[nodiscard]] std::optional<Time> deadline() const;
 
 private:
@@ -61,7 +69,7 @@ private:
     [[nodiscard]] bool require_key(RequestId id, Effects& out) const;
     [[nodiscard]] cluster::Holdings holdings() const;
     [[nodiscard]] bool is_held(const Waiting& reply) const { return reply.needs_blocks && is_writing_blocks_; }
-    // Absent: it waits on.
+    // Each returns the answer, or nothing if the reply must wait on. `is_late`: its deadline has come.
     [[nodiscard]] std::optional<dbus::Answer> answer_to(Time now, const AwaitArrival& what, bool is_late) const;
     [[nodiscard]] std::optional<dbus::Answer> answer_to(Time now, const AwaitCounts& what, bool is_late) const;
     [[nodiscard]] std::optional<dbus::Answer> answer_to(Time now, const AwaitKey& what, bool is_late) const;

@@ -92,16 +92,20 @@ std::string role_words(const Peer& peer) {
 std::string summary_of(const Peer& peer, const heartbeat::Report& own) {
     if (peer.state == PeerState::gone) return peer.name + " is gone";
     if (peer.state == PeerState::stopped) return fmt::format("lvsd on {} was stopped", peer.name);
-    auto out = peer.name;
+
+    auto summary = peer.name;
     if (peer.routers != 0 || peer.membership == status::Membership::none)
-        out += fmt::format(" {}, {},", role_words(peer), peer.ready ? "ready" : "NOT READY: " + peer.not_ready_reason);
+        summary +=
+            fmt::format(" {}, {},", role_words(peer), peer.ready ? "ready" : "NOT READY: " + peer.not_ready_reason);
     if (peer.membership != status::Membership::none)
-        out += fmt::format(" {},", status::membership_text(peer.membership, peer.announces));
-    out += fmt::format(" {} configuration", peer.same_config ? "same" : "another");
+        summary += fmt::format(" {},", status::membership_text(peer.membership, peer.announces));
+
+    summary += fmt::format(" {} configuration", peer.same_config ? "same" : "another");
     if (peer.same_config && (peer.servers_up != own.servers_up || peer.servers_total != own.servers_total))
-        out += fmt::format(", sees {} of {} servers up (here {})", peer.servers_up, peer.servers_total, own.servers_up);
-    if (peer.version != own.version) out += fmt::format(", lvsd {}", peer.version);
-    return out;
+        summary +=
+            fmt::format(", sees {} of {} servers up (here {})", peer.servers_up, peer.servers_total, own.servers_up);
+    if (peer.version != own.version) summary += fmt::format(", lvsd {}", peer.version);
+    return summary;
 }
 
 template <class T, class Text>
@@ -118,48 +122,57 @@ Peer peer_of(const heartbeat::Member& member, const ClusterView& view) {
                               : status::WallTime(time.time_since_epoch() + Duration(view.wall_offset_ns));
     };
     const auto& said = member.last_report;
-    Peer out;
-    out.id = said.id;
-    out.name = said.name;
-    out.state = member.state;
-    out.since = wall(member.since);
-    out.last_seen = wall(member.last_seen);
-    out.version = said.version;
-    out.routers = said.routers;
-    out.masters = said.masters;
-    out.claims = said.claims;
-    out.claimed = said.claimed;
-    out.not_ready_reason = said.not_ready_reason;
-    out.alert = said.alert;
-    if (said.conn_sync.is_on && out.state == PeerState::present) out.connections = said.connections;
+
+    Peer peer;
+    peer.id = said.id;
+    peer.name = said.name;
+    peer.state = member.state;
+    peer.since = wall(member.since);
+    peer.last_seen = wall(member.last_seen);
+
+    peer.version = said.version;
+    peer.routers = said.routers;
+    peer.masters = said.masters;
+    peer.claims = said.claims;
+    peer.claimed = said.claimed;
+    peer.not_ready_reason = said.not_ready_reason;
+    peer.alert = said.alert;
+
+    if (said.conn_sync.is_on && peer.state == PeerState::present) peer.connections = said.connections;
     if (said.config_time != Duration{})
-        out.clock_ahead =
+        peer.clock_ahead =
             std::chrono::round<std::chrono::seconds>(said.config_time - wall(member.config_since).time_since_epoch());
-    out.ready = out.state == PeerState::present && said.not_ready_reason.empty();
-    out.servers_up = said.servers_up;
-    out.servers_total = said.servers_total;
+    peer.ready = peer.state == PeerState::present && said.not_ready_reason.empty();
+    peer.servers_up = said.servers_up;
+    peer.servers_total = said.servers_total;
+
     // The hash is 0 while a director reports none, as during an apply.
-    out.same_config = !member.differs || said.config == 0 || view.own.config == 0 || said.config == view.own.config;
-    out.membership = said.announcing.membership;
-    out.is_announcing = said.announcing.is_announcing;
-    out.announces = said.announcing.addresses;
+    peer.same_config = !member.differs || said.config == 0 || view.own.config == 0 || said.config == view.own.config;
+
+    peer.membership = said.announcing.membership;
+    peer.is_announcing = said.announcing.is_announcing;
+    peer.announces = said.announcing.addresses;
     const auto tables = std::minmax(said.announcing.tables, view.own.announcing.tables);
-    out.same_tables = tables.first == 0 || tables.first == tables.second;
-    if (!out.same_config) out.config_newer = member.config_since - view.config_since;
+    peer.same_tables = tables.first == 0 || tables.first == tables.second;
+
+    if (!peer.same_config) peer.config_newer = member.config_since - view.config_since;
     for (const auto& router : view.routers)
         for (const auto& instance : router.instances)
             if (std::ranges::find(member.contested, id_of(router, instance)) != member.contested.end())
-                if (out.contested.empty() || out.contested.back() != router.name) out.contested.push_back(router.name);
+                if (peer.contested.empty() || peer.contested.back() != router.name)
+                    peer.contested.push_back(router.name);
+
     for (const auto& path : member.paths)
-        out.paths.push_back({path.address, path.interface, wall(path.last_seen),
-                             path.answered != Time{} && view.now - path.answered <= heartbeat::kSilence});
-    return out;
+        peer.paths.push_back({path.address, path.interface, wall(path.last_seen),
+                              path.answered != Time{} && view.now - path.answered <= heartbeat::kSilence});
+    return peer;
 }
 
 std::string two_masters(const Peer& peer, const ClusterView& view) {
     std::vector<std::string> hear;
     for (const auto& path : peer.paths)
         if (path.is_mutual && std::ranges::find(hear, path.interface) == hear.end()) hear.push_back(path.interface);
+
     const auto same = [](const std::string& text) { return text; };
     std::vector<std::string> deaf;
     for (const auto& router : view.routers)
@@ -167,6 +180,7 @@ std::string two_masters(const Peer& peer, const ClusterView& view) {
             std::ranges::find(hear, router.interface) == hear.end() &&
             std::ranges::find(deaf, router.interface) == deaf.end())
             deaf.push_back(router.interface);
+
     if (hear.empty())
         return fmt::format("TWO MASTERS: {} hears {}, but {} does not hear {}", view.own.name, peer.name, peer.name,
                            view.own.name);
@@ -191,20 +205,21 @@ std::uint32_t tables_of(const status::Snapshot& snapshot) {
 }
 
 std::vector<heartbeat::OwnRouter> own_routers_of(const model::Config& config, const vrrp::Snapshot& vrrp) {
-    std::map<std::pair<std::string_view, Family>, IpAddress> lowest;  // as in id_of()
+    std::map<std::pair<std::string_view, Family>, IpAddress> lowest;  // by router and family, for router_id()
     for (const auto& router : config.routers)
         for (const auto* list : {&router.addresses, &router.excluded})
             for (const auto& each : *list) {
                 auto& known = lowest.try_emplace({router.name, each.address.family()}, each.address).first->second;
                 known = std::min(known, each.address);
             }
-    std::vector<heartbeat::OwnRouter> out;
+
+    std::vector<heartbeat::OwnRouter> routers;
     for (const auto& router : vrrp.routers)
         if (router.source && router.multicast)
-            out.push_back({heartbeat::router_id(router.vrid.value(), lowest[{router.name, router.family}]), router.name,
-                           router.interface, *router.source, *router.multicast, router.master,
-                           router.situation.adverts == vrrp::Adverts::overdue});
-    return out;
+            routers.push_back({heartbeat::router_id(router.vrid.value(), lowest[{router.name, router.family}]),
+                               router.name, router.interface, *router.source, *router.multicast, router.master,
+                               router.situation.adverts == vrrp::Adverts::overdue});
+    return routers;
 }
 
 }  // namespace
@@ -212,29 +227,33 @@ std::vector<heartbeat::OwnRouter> own_routers_of(const model::Config& config, co
 OwnState own_state_of(const Desired& desired, const vrrp::Snapshot& vrrp, bool has_ipvs,
                       const std::string& ipvs_error) {
     const auto& config = *desired.config;
-    OwnState out{.routers = router_states(config, vrrp), .senders = own_routers_of(config, vrrp)};
+    OwnState own{.routers = router_states(config, vrrp), .senders = own_routers_of(config, vrrp)};
+
     const auto self_check = desired.trackers.value.find(kBalancing);
     if (desired.kernel.value.is_used && !config.services.empty() && !has_ipvs)
-        out.fault = ipvs_error.empty() ? "IPVS is not available" : "IPVS: " + ipvs_error;
+        own.fault = ipvs_error.empty() ? "IPVS is not available" : "IPVS: " + ipvs_error;
     else if (self_check != desired.trackers.value.end() && !self_check->second.good)
-        out.fault = self_check->second.why;
+        own.fault = self_check->second.why;
     else if (!desired.can_get_grants.value)
-        out.fault = "it reaches neither the witness nor all directors";
+        own.fault = "it reaches neither the witness nor all directors";
     else
-        out.fault = interface_fault(vrrp);
+        own.fault = interface_fault(vrrp);
+
     for (const auto& router : config.routers)
-        if (!router.claim.empty()) ++out.claims;
-    out.claimed = desired.claimed.value;
-    if (!config.announcing.table) return out;
+        if (!router.claim.empty()) ++own.claims;
+    own.claimed = desired.claimed.value;
+
+    if (!config.announcing.table) return own;
     const auto& exports = desired.exports.value;
-    out.membership = exports.table == 0 ? heartbeat::Membership::starting : exports.membership;
-    out.announces = announce::summary_of(exports.levels);
-    out.is_announcing = announce::has_announced(exports.levels);
-    return out;
+    own.membership = exports.table == 0 ? heartbeat::Membership::starting : exports.membership;
+    own.announces = announce::summary_of(exports.levels);
+    own.is_announcing = announce::has_announced(exports.levels);
+    return own;
 }
 
 void fill_report(heartbeat::Report& report, const OwnState& own) {
-    report.routers = report.masters = 0;
+    report.routers = 0;
+    report.masters = 0;
     report.roles.clear();
     for (const auto& router : own.routers)
         for (const auto& instance : router.instances) {
@@ -243,6 +262,7 @@ void fill_report(heartbeat::Report& report, const OwnState& own) {
             ++report.routers;
             report.masters += role == heartbeat::RouterRole::master ? 1 : 0;
         }
+
     report.not_ready_reason = not_ready_reason_of(own);
     report.claims = own.claims;
     report.claimed = own.claimed;
@@ -276,10 +296,13 @@ std::string unicast_note(const vrrp::Snapshot& vrrp) {
     std::vector<std::string> names, interfaces;
     for (const auto& router : vrrp.routers) {
         const bool is_master = router.state == vrrp::State::master;
-        if (is_master ? !router.sends_copies : router.multicast != model::Multicast::dropped) continue;
+        const bool uses_unicast = is_master ? router.sends_copies : router.multicast == model::Multicast::dropped;
+        if (!uses_unicast) continue;
+
         if (names.empty() || names.back() != router.name) names.push_back(router.name);
         if (std::ranges::count(interfaces, router.interface) == 0) interfaces.push_back(router.interface);
     }
+
     if (names.empty()) return {};
     return fmt::format("adverts of {}{} go by unicast, because multicast does not arrive on {}", names.front(),
                        names.size() == 1 ? "" : fmt::format(" and {} more", names.size() - 1),
@@ -287,34 +310,36 @@ std::string unicast_note(const vrrp::Snapshot& vrrp) {
 }
 
 std::vector<heartbeat::Link> links_of(const model::Config& config) {
-    std::vector<heartbeat::Link> out;
+    std::vector<heartbeat::Link> links;
     for (const auto& router : config.routers)
         for (const auto* list : {&router.addresses, &router.excluded})
             for (const auto& address : *list) {
                 const auto& interface = address.device.empty() ? router.interface : address.device;
-                if (std::ranges::find(out, interface, &heartbeat::Link::interface) == out.end())
-                    out.push_back({interface, address.address.family()});
+                if (std::ranges::find(links, interface, &heartbeat::Link::interface) == links.end())
+                    links.push_back({interface, address.address.family()});
             }
+
     const auto& sync = config.sync.interface;
-    if (!sync.empty() && std::ranges::count(out, sync, &heartbeat::Link::interface) == 0)
-        out.push_back({sync, out.empty() ? Family::ipv4 : out.front().family});
-    return out;
+    if (!sync.empty() && std::ranges::count(links, sync, &heartbeat::Link::interface) == 0)
+        links.push_back({sync, links.empty() ? Family::ipv4 : links.front().family});
+    return links;
 }
 
 std::vector<std::uint64_t> cluster_ids_of(const model::Config& config) {
-    std::vector<std::uint64_t> out;
+    std::vector<std::uint64_t> ids;
     for (const auto& router : config.routers) {
         const auto vrid = static_cast<std::uint8_t>(router.vrid.value());
-        if (router.addresses.empty()) out.push_back(heartbeat::router_id(vrid, IpAddress()));
+        if (router.addresses.empty()) ids.push_back(heartbeat::router_id(vrid, IpAddress()));
         for (const auto* list : {&router.addresses, &router.excluded})
             for (const auto& address : *list)
-                out.push_back(heartbeat::router_id(vrid, address.address));
+                ids.push_back(heartbeat::router_id(vrid, address.address));
     }
+
     for (const auto& service : config.services)
         if (service.announce != model::Announce::never)
             for (const auto& [address, port] : addresses_of(service))
-                out.push_back(heartbeat::announced_id(address));
-    return out;
+                ids.push_back(heartbeat::announced_id(address));
+    return ids;
 }
 
 std::optional<bool> faces_clients(const model::Config& config, const std::string& interface) {
@@ -330,6 +355,7 @@ std::optional<bool> faces_clients(const model::Config& config, const std::string
         }
     }
     if (is_known) return false;
+
     // Nobody has chosen the default interface for its safety.
     const auto first = std::ranges::min_element(config.routers, {}, &model::VirtualRouter::vrid);
     if (first != config.routers.end() && first->interface == interface) return true;
@@ -337,17 +363,18 @@ std::optional<bool> faces_clients(const model::Config& config, const std::string
 }
 
 ipvs::RemoteDirectors remote_directors_of(const std::vector<heartbeat::Member>& members, Time now, Duration lease) {
-    ipvs::RemoteDirectors out{.channel = ipvs::RemoteDirectors::Channel::on, .is_complete = true};
+    ipvs::RemoteDirectors directors{.channel = ipvs::RemoteDirectors::Channel::on, .is_complete = true};
     for (const auto& member : members) {
         const bool is_present = member.state == PeerState::present;
         if (!is_present && now - member.last_seen > lease + heartbeat::kSilence) continue;
+
         const auto& unicast = member.last_report.unicast;
-        if (unicast) out.unicast.insert(*unicast);
-        if (unicast && is_present) out.present.insert(*unicast);
-        out.has_multicast |= member.last_report.conn_sync.is_on && !unicast;
-        out.is_complete &= member.last_report.conn_sync.is_on;
+        if (unicast) directors.unicast.insert(*unicast);
+        if (unicast && is_present) directors.present.insert(*unicast);
+        directors.has_multicast |= member.last_report.conn_sync.is_on && !unicast;
+        directors.is_complete &= member.last_report.conn_sync.is_on;
     }
-    return out;
+    return directors;
 }
 
 std::vector<cluster::Neighbor> neighbors_of(const std::vector<heartbeat::Member>& members) {
@@ -362,18 +389,20 @@ std::vector<cluster::Neighbor> neighbors_of(const std::vector<heartbeat::Member>
 }
 
 std::vector<Peer> peers_of(const std::vector<heartbeat::Member>& members, const ClusterView& view) {
-    std::vector<Peer> out;
+    std::vector<Peer> peers;
     for (const auto& member : members) {
         auto peer = peer_of(member, view);
-        const bool is_taken = peer.name == view.own.name || std::ranges::find(out, peer.name, &Peer::name) != out.end();
+        const bool is_taken =
+            peer.name == view.own.name || std::ranges::find(peers, peer.name, &Peer::name) != peers.end();
         const auto address = to_string(member.paths.front().address);
         if (peer.name.empty()) peer.name = address;
         if (is_taken) peer.name += fmt::format(" ({})", address);
+
         if (member.difference) peer.difference = words_of(*member.difference, view.own.name, peer.name);
         peer.summary = summary_of(peer, view.own);
-        out.push_back(std::move(peer));
+        peers.push_back(std::move(peer));
     }
-    return out;
+    return peers;
 }
 
 status::Problems problems_of(const std::vector<Peer>& peers, const ClusterView& view) {
@@ -406,39 +435,40 @@ status::Problem problem_of(const cluster::MemberStatus& member, std::uint16_t po
 }
 
 std::optional<events::Event> event_of(Notice::Kind kind, const Peer& peer, const ClusterView& view) {
-    events::Event out;
-    out.subject = events::Subject::peer;
-    out.object = peer.name;
+    events::Event event;
+    event.subject = events::Subject::peer;
+    event.object = peer.name;
+
     switch (kind) {
         case Notice::Kind::changed:
             return std::nullopt;
         case Notice::Kind::present:
         case Notice::Kind::gone:
         case Notice::Kind::stopped:
-            out.id = &ev::peer_state;
-            out.level = kind == Notice::Kind::gone ? Level::warning : Level::notice;
-            out.message = kind == Notice::Kind::present ? peer.name + " is reachable" : peer.summary;
-            out.to = status::to_string(peer.state);
+            event.id = &ev::peer_state;
+            event.level = kind == Notice::Kind::gone ? Level::warning : Level::notice;
+            event.message = kind == Notice::Kind::present ? peer.name + " is reachable" : peer.summary;
+            event.to = status::to_string(peer.state);
             break;
         case Notice::Kind::contested:
         case Notice::Kind::settled:
-            out.id = &ev::two_masters;
-            out.level = kind == Notice::Kind::contested ? Level::error : Level::notice;
-            out.message = kind == Notice::Kind::contested
-                              ? two_masters(peer, view)
-                              : fmt::format("{} and {} are no longer both master", view.own.name, peer.name);
-            out.to = kind == Notice::Kind::contested ? "contested" : "settled";
+            event.id = &ev::two_masters;
+            event.level = kind == Notice::Kind::contested ? Level::error : Level::notice;
+            event.message = kind == Notice::Kind::contested
+                                ? two_masters(peer, view)
+                                : fmt::format("{} and {} are no longer both master", view.own.name, peer.name);
+            event.to = kind == Notice::Kind::contested ? "contested" : "settled";
             break;
         case Notice::Kind::differs:
         case Notice::Kind::agrees:
-            out.id = &ev::peer_config;
-            out.level = kind == Notice::Kind::differs ? Level::warning : Level::notice;
-            out.message =
+            event.id = &ev::peer_config;
+            event.level = kind == Notice::Kind::differs ? Level::warning : Level::notice;
+            event.message =
                 kind == Notice::Kind::differs ? other_config(peer) : peer.name + " has the same configuration";
-            out.to = kind == Notice::Kind::differs ? "different" : "same";
+            event.to = kind == Notice::Kind::differs ? "different" : "same";
             break;
     }
-    return out;
+    return event;
 }
 
 std::shared_ptr<const heartbeat::ConfigDigest> digest_of(const model::Config& config) {

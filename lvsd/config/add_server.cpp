@@ -28,6 +28,7 @@ Result<void> validate_added(VirtualService service, const RealServer& server, st
     const Table keys{{"late_binding", kServer, {kServer, {}}}};
     service.servers.clear();
     service.sorry_server.reset();
+
     Draft draft;
     auto& only = draft.services.emplace_back();
     only.service = std::move(service);
@@ -36,6 +37,7 @@ Result<void> validate_added(VirtualService service, const RealServer& server, st
     only.servers.push_back({server, kServer, std::vector<CheckDraft>(), true, true});
     for (const auto& check : server.checks)
         only.servers.front().checks->push_back({check, kServer});
+
     Report report("");
     validate_services(draft, kinds, report);
     validate_full_nat(draft, report);
@@ -50,7 +52,8 @@ Result<std::vector<Pool*>> pools_for(VirtualService& service, std::string_view n
         if (name.empty()) return {};
         return refuse_server(fmt::format("{} has no routes; leave out `--route`", service.name));
     }
-    std::vector<Pool*> out;
+
+    std::vector<Pool*> pools;
     std::string names;
     for (auto& route : service.routes) {
         if (!takes_servers(route)) continue;
@@ -58,17 +61,19 @@ Result<std::vector<Pool*>> pools_for(VirtualService& service, std::string_view n
         if (!name.empty() && name != name_of(route)) continue;
         if (!name.empty() && route.number != 0)  // after a reload, that number may mean another route
             return refuse_server(fmt::format("route {} has only a number; give it a `name` in the file", name));
-        out.push_back(&service.pools[std::get<ToPool>(route.action).pool]);
+        pools.push_back(&service.pools[std::get<ToPool>(route.action).pool]);
     }
+
     if (names.empty()) return refuse_server(fmt::format("no route of {} takes servers", service.name));
-    if (out.empty())
+    if (pools.empty())
         return refuse_server(
             fmt::format("{} has no route {} with servers; give `--route` with one of {}", service.name, name, names));
+
     const auto reference = [](const PoolServer& each) { return ServerReference(each.host, each); };
     const auto is_like_first = [&](const Pool* pool) {
-        return std::ranges::is_permutation(pool->servers, out.front()->servers, {}, reference, reference);
+        return std::ranges::is_permutation(pool->servers, pools.front()->servers, {}, reference, reference);
     };
-    if (std::ranges::all_of(out, is_like_first)) return out;
+    if (std::ranges::all_of(pools, is_like_first)) return pools;
     return refuse_server(
         fmt::format("the routes of {} have different servers; give `--route` with one of {}", service.name, names));
 }
@@ -90,12 +95,14 @@ void join_pools(VirtualService& service, std::span<Pool* const> pools, const End
     auto& server =
         *std::ranges::find_if(service.servers, [&](const auto& each) { return is_it(each.host, each.address); });
     const auto former = std::exchange(server.checks, {});
+
     std::vector<PoolServer*> uses;
     for (auto& pool : service.pools) {
         if (std::ranges::count(pools, &pool) != 0) pool.servers.emplace_back(address).checks = pool.checks;
         for (auto& each : pool.servers)
             if (is_it(each.host, each)) uses.push_back(&each);
     }
+
     for (auto* use : uses) {
         if (!use->checks) use->checks = former;
         for (const auto& check : *use->checks)
@@ -103,6 +110,7 @@ void join_pools(VirtualService& service, std::span<Pool* const> pools, const End
     }
     for (auto* use : uses)
         if (use->checks == server.checks) use->checks.reset();
+
     settle_route_weights(service);
     order_by_pools(service);
 }
@@ -136,6 +144,7 @@ Result<void> add_server(VirtualService& service, const Endpoint& address, std::o
     auto server = is_new ? settings : *known;
     server.address = address;
     server.weight = weight.value_or(server.weight);
+
     const auto& list_key = *std::ranges::find(model::service_members().keys(), "servers", &KeySpec::key);
     const auto count = pools->empty() ? service.servers.size() : pools->front()->servers.size();
     const bool is_listed =
@@ -149,9 +158,11 @@ Result<void> add_server(VirtualService& service, const Endpoint& address, std::o
         return refuse_server(fmt::format("{} has {} servers, and cannot have more", service.name, count));
     if (!pools->empty() && address.port == 0)
         return refuse_server("a server of a route cannot have port 0, expected a port from 1 to 65535");
+
     if (auto valid = validate_added(service, server, kinds); !valid) return valid;
-    if (address.address.family() != service.family &&
-        !service.runs_on(kind_of(resolve_plane(service, {.has_other_family = true}))))
+    const bool changes_plane = address.address.family() != service.family &&
+                               !service.runs_on(kind_of(resolve_plane(service, {.has_other_family = true})));
+    if (changes_plane)
         return refuse_server(
             fmt::format("a server of another IP version moves {} from IPVS to lvsd-proxy, which cuts its connections; "
                         "add it in the file",

@@ -32,25 +32,29 @@ public:
 private:
     ServiceDraft read_service(const std::string& name, const Value& value) {
         where_ = fmt::format("[virtual_service.{}]", name);
-        ServiceDraft out;
-        out.service.name = name;
-        out.fields = read_object(&out.service, model::service_members(), value, where_, report_);
-        check_command(out.fields, "notify", out.service.notify, report_);
-        read_match(out);
-        if (!out.fields.given("persistence_prefix") || out.fields.is_wrong("persistence_prefix"))
-            out.service.persistence_prefix = out.service.family == Family::ipv4 ? 32 : 128;
-        settle(out.service.tunnel);
-        if (out.fields.given("routes") && !out.fields.given("scheduler")) out.service.scheduler = Pool().scheduler;
-        RouteValues(out.fields, files_, report_).read(out.service);
-        const bool has_address = std::holds_alternative<Endpoint>(out.service.match);
-        checks_.follow(has_address ? to_string(out.service.protocol) : "");
-        out.checks = checks_.read(out.fields, where_).value_or(std::vector<CheckDraft>{});
-        read_servers(out);
-        out.service.plane = plane_of(out);
-        if (out.service.runs_on(Planes::tcp) && !out.fields.given("stream_timeout"))
-            out.service.proxy.stream_timeout = {};
-        take_group(out, groups_, report_);
-        return out;
+        ServiceDraft draft;
+        draft.service.name = name;
+        draft.fields = read_object(&draft.service, model::service_members(), value, where_, report_);
+        check_command(draft.fields, "notify", draft.service.notify, report_);
+
+        read_match(draft);
+        if (!draft.fields.given("persistence_prefix") || draft.fields.is_wrong("persistence_prefix"))
+            draft.service.persistence_prefix = draft.service.family == Family::ipv4 ? 32 : 128;
+        settle(draft.service.tunnel);
+        if (draft.fields.given("routes") && !draft.fields.given("scheduler"))
+            draft.service.scheduler = Pool().scheduler;
+        RouteValues(draft.fields, files_, report_).read(draft.service);
+
+        const bool has_address = std::holds_alternative<Endpoint>(draft.service.match);
+        checks_.follow(has_address ? to_string(draft.service.protocol) : "");
+        draft.checks = checks_.read(draft.fields, where_).value_or(std::vector<CheckDraft>{});
+        read_servers(draft);
+
+        draft.service.plane = plane_of(draft);
+        if (draft.service.runs_on(Planes::tcp) && !draft.fields.given("stream_timeout"))
+            draft.service.proxy.stream_timeout = {};
+        take_group(draft, groups_, report_);
+        return draft;
     }
 
     static DataPlane plane_of(const ServiceDraft& draft) {
@@ -74,6 +78,7 @@ private:
         const bool many = fields.given("addresses");
         const bool address = one || many;
         const bool mark = fields.given("fwmark");
+
         if (!address && !mark) report_.add(fields.place, where_ + " needs one of `address`, `addresses` and `fwmark`");
         if (address && mark)
             report_.add(fields.place_of("fwmark"),
@@ -82,10 +87,12 @@ private:
             report_.add(fields.place_of("addresses"),
                         "`address` and `addresses` cannot be used together; remove one of them");
         if (address == mark || (one && many)) return;
+
         const auto misplaced = address ? "family" : "protocol";
         if (fields.given(misplaced))
             report_.add(fields.place_of(misplaced),
                         fmt::format("`{}` works with `{}` only; remove it", misplaced, address ? "fwmark" : "address"));
+
         if (const auto* endpoint = fields.get<Endpoint>("address")) {
             out.service.match = *endpoint;
             out.service.family = endpoint->address.family();
@@ -113,8 +120,9 @@ private:
         for (const auto& item : std::get<List>(find(*out.fields.table, "addresses")->value.data)) {
             const auto& text = std::get<std::string>(item.data);
             const auto range = read_range(text, kMaxAddresses - all.size());
-            if (!range || (!all.empty() && !range->front().address.is_unspecified() &&
-                           range->front().address.family() != all.front().address.family())) {
+            const bool mixes_families = range && !all.empty() && !range->front().address.is_unspecified() &&
+                                        range->front().address.family() != all.front().address.family();
+            if (!range || mixes_families) {
                 report_.add(
                     item.place,
                     fmt::format("`addresses` contains {}, expected an address with port or a range such as "
@@ -124,6 +132,7 @@ private:
             }
             all.insert(all.end(), range->begin(), range->end());
         }
+
         out.service.match = all.front();
         out.service.family = all.front().address.family();
         out.service.more.assign(all.begin() + 1, all.end());
@@ -149,13 +158,16 @@ private:
         defaults.upper_threshold = static_cast<std::uint32_t>(out.fields.get_or("upper_threshold", std::int64_t{0}));
         defaults.lower_threshold = static_cast<std::uint32_t>(out.fields.get_or("lower_threshold", std::int64_t{0}));
         short_server_.forward_known = !out.fields.is_wrong("forward");
+
         if (const auto* sorry = find(*out.fields.table, "sorry_server"))
             out.sorry_server = read_server(sorry->value, out);
         if (out.sorry_server && out.sorry_server->server.is_srv)
             report_.add(out.sorry_server->place,
                         "`sorry_server` is one server, so it cannot have `srv`; write `address`");
+
         out.added_servers = read_added_servers(*out.fields.table);
         read_routes(out);
+
         const auto* list = servers_in(*out.fields.table);
         if (list == nullptr) return;
         out.servers.reserve(list->size());
@@ -164,25 +176,28 @@ private:
     }
 
     ServerDraft read_added_servers(const Table& service) {
-        auto out = short_server_;
+        auto draft = short_server_;
         const auto* entry = find(service, "added_servers");
-        if (entry == nullptr) return out;
+        if (entry == nullptr) return draft;
+
         const auto* table = std::get_if<Table>(&entry->value.data);
         if (table == nullptr || find(*table, "address") != nullptr || find(*table, "srv") != nullptr) {
             report_.add(
                 entry->value.place,
                 fmt::format("`added_servers` {}, expected {}", table ? "has an address" : "is " + show(entry->value),
                             expectation(spec_of(model::service_members().keys(), "added_servers"))));
-            return out;
+            return draft;
         }
+
+        // A server needs an `address`, so the table is read with a placeholder.
         auto server = entry->value;
         std::get<Table>(server.data).push_back({"address", server.place, {server.place, std::string("0.0.0.0")}});
         const auto name = fmt::format("server in {}", where_);
-        const auto fields = read_object(&out.server, model::server_members(), server, name, report_);
-        settle(out.server.tunnel);
-        out.keys = plane_keys(model::server_members(), fields);
-        out.checks = checks_.read(fields, name);
-        return out;
+        const auto fields = read_object(&draft.server, model::server_members(), server, name, report_);
+        settle(draft.server.tunnel);
+        draft.keys = plane_keys(model::server_members(), fields);
+        draft.checks = checks_.read(fields, name);
+        return draft;
     }
 
     // Null: there are none, or no valid list.
@@ -207,18 +222,22 @@ private:
             RouteValues(fields, files_, report_).read(entry);
             if (const auto* name = fields.get<std::string>("group"); name != nullptr && groups_.contains(*name))
                 entry.pool.group = groups_.at(*name);
+
             auto checks = checks_.read(fields, where);
             const auto header = entry.route.settings.proxy_protocol;
             if (header && !checks && !out.checks.empty()) checks = out.checks;
             if (header && checks) inherit_proxy_protocol(*checks, *header, checks_.kinds());
             if (checks) entry.pool.checks = checks_in(*checks);
-            const List none, *list = servers_in(*fields.table);
+
+            const List none;
+            const auto* list = servers_in(*fields.table);
             for (const auto& item : list != nullptr ? *list : none)
                 if (auto server = read_server(item, out)) {
                     if (!server->checks) server->checks = checks;
                     if (header && server->checks) inherit_proxy_protocol(*server->checks, *header, checks_.kinds());
                     add_server(out, entry.pool, std::move(*server), report_);
                 }
+
             add_route(out.service, std::move(entry));
             out.routes.push_back(std::move(fields));
         });
@@ -226,15 +245,17 @@ private:
     }
 
     std::optional<ServerDraft> read_server(const Value& value, const ServiceDraft& service) {
-        ServerDraft out;
+        ServerDraft draft;
         if (const auto* table = std::get_if<Table>(&value.data); table != nullptr && find(*table, "srv") != nullptr)
             return read_srv(value, service);
         if (const auto* named = name_in(value)) return read_named(value, *named, service);
+
         if (std::holds_alternative<std::string>(value.data)) {  // the short form: only the address
-            out = short_server_;
-            out.place = value.place;
-            fill_address(out, read_value(spec_of(model::server_members().keys(), "address"), value, report_), service);
-            return out;
+            draft = short_server_;
+            draft.place = value.place;
+            fill_address(draft, read_value(spec_of(model::server_members().keys(), "address"), value, report_),
+                         service);
+            return draft;
         }
         if (!std::holds_alternative<Table>(value.data)) {
             report_.add(value.place,
@@ -242,17 +263,19 @@ private:
                                     expectation(spec_of(model::service_members().keys(), "sorry_server"))));
             return std::nullopt;
         }
+
         const auto name = fmt::format("server in {}", where_);
-        out = short_server_;
-        const auto fields = read_object(&out.server, model::server_members(), value, name, report_);
-        settle(out.server.tunnel);
-        out.keys = plane_keys(model::server_members(), fields);
-        out.place = fields.place_of("address");
-        if (fields.given("forward")) out.forward_known = !fields.is_wrong("forward");
+        draft = short_server_;
+        const auto fields = read_object(&draft.server, model::server_members(), value, name, report_);
+        settle(draft.server.tunnel);
+        draft.keys = plane_keys(model::server_members(), fields);
+        draft.place = fields.place_of("address");
+        if (fields.given("forward")) draft.forward_known = !fields.is_wrong("forward");
+
         const auto address = fields.values.find("address");
-        fill_address(out, address != fields.values.end() ? std::optional(address->second) : std::nullopt, service);
-        out.checks = checks_.read(fields, name);
-        return out;
+        fill_address(draft, address != fields.values.end() ? std::optional(address->second) : std::nullopt, service);
+        draft.checks = checks_.read(fields, name);
+        return draft;
     }
 
     // The address of a server whose name is to be looked up; null: it has none.
@@ -268,14 +291,16 @@ private:
         const auto host = *parse_host_name(text);
         const auto nowhere = service.service.family == Family::ipv4 ? IpAddress() : *IpAddress::parse("::");
         const auto address = host.port ? to_string(Endpoint{nowhere, *host.port}) : to_string(nowhere);
+
         Value numeric = value;
         if (auto* table = std::get_if<Table>(&numeric.data))
             std::ranges::find(*table, "address", &Entry::key)->value.data = address;
         else
             numeric.data = address;
-        auto out = read_server(numeric, service);
-        if (out) out->server.host = host.name;
-        return out;
+
+        auto draft = read_server(numeric, service);
+        if (draft) draft->server.host = host.name;
+        return draft;
     }
 
     // Reads a server that has `srv`, with port 1 in place of those of the records.
@@ -284,19 +309,21 @@ private:
         auto& entry = *std::ranges::find(table, "srv", &Entry::key);
         const auto name = read_value(spec_of(model::server_members().keys(), "srv"), entry.value, report_);
         if (!name) return std::nullopt;
+
         for (const auto key : {"address", "weight", "cookie"})
             if (const auto* other = find(table, key)) {
                 report_.add(other->place,
                             fmt::format("`srv` and `{}` cannot be used together; remove one of them", key));
                 return std::nullopt;
             }
+
         entry.key = "address";
         entry.value.data = std::string(service.service.family == Family::ipv4 ? "0.0.0.0:1" : "[::]:1");
-        auto out = read_server(value, service);
-        auto& server = out.value().server;
+        auto draft = read_server(value, service);
+        auto& server = draft.value().server;
         server.host = std::get<std::string>(*name);
         server.is_srv = true;
-        return out;
+        return draft;
     }
 
     static void fill_address(ServerDraft& out, const std::optional<ParamValue>& address, const ServiceDraft& service) {
@@ -328,6 +355,7 @@ void read_group_checks(const Value& root, std::span<const KindSpec> kinds, const
     const auto* section = find(std::get<Table>(root.data), "server_group");
     const auto* groups = section != nullptr ? std::get_if<Table>(&section->value.data) : nullptr;
     if (groups == nullptr) return;
+
     NamedFiles files(read_file);
     CheckBuilder checks(kinds, files, report);
     for (const auto& each : *groups) {
@@ -370,13 +398,17 @@ void build_singleton(const Entry& entry, Config& out, const ReadFile& read_file,
     each_singleton([&](std::string_view name, const Members& members, auto member) {
         known.push_back(name);
         if (name != entry.key) return;
-        if (!std::holds_alternative<Table>(entry.value.data))
-            return report.add(entry.value.place, fmt::format("`{}` is {}, expected a table", name, show(entry.value)));
+        if (!std::holds_alternative<Table>(entry.value.data)) {
+            report.add(entry.value.place, fmt::format("`{}` is {}, expected a table", name, show(entry.value)));
+            return;
+        }
+
         const auto fields = read_object(&(out.*member), members, entry.value, fmt::format("[{}]", name), report);
         NamedFiles files(read_file);
         RouteValues(fields, files, report).read_files(members, &(out.*member));
         settle_section(out.*member, fields, report);
     });
+
     known.insert(known.end(), {"virtual_router", "virtual_service", "sync_group", "tracker", "server_group",
                                "service_defaults", "include", "director"});
     if (std::ranges::find(known, std::string_view(entry.key)) != known.end()) return;
@@ -399,15 +431,19 @@ void build_cluster(const Entry& entry, const ReadFile& read_file, Draft& out, Re
 template <class T, class BuildOne>
 void build_named(const Entry& section, std::vector<T>& out, Report& report, BuildOne build_one) {
     const auto* objects = std::get_if<Table>(&section.value.data);
-    if (objects == nullptr)
-        return report.add(section.value.place, fmt::format("`{}` is {}, expected tables [{}.NAME]", section.key,
-                                                           show(section.value), section.key));
+    if (objects == nullptr) {
+        report.add(section.value.place,
+                   fmt::format("`{}` is {}, expected tables [{}.NAME]", section.key, show(section.value), section.key));
+        return;
+    }
+
     out.reserve(objects->size());
     for (const auto& entry : *objects) {
         const bool good_name = !entry.key.empty() && entry.key.size() <= kMaxName && consists_of(entry.key, kNameChars);
         if (!good_name)
             report.add(entry.place, fmt::format("{} is not a valid name, expected 1 to {} characters from [{}]",
                                                 in_quotes(entry.key), kMaxName, kNameChars));
+
         if (std::holds_alternative<Table>(entry.value.data))
             out.push_back(build_one(entry.key, entry.value, report));
         else
@@ -429,33 +465,35 @@ RealServer inherited_from(const VirtualService& service) {
 }
 
 Draft build(const Value& root, std::span<const KindSpec> kinds, const ReadFile& read_file, Report& report) {
-    Draft out;
+    Draft draft;
     for (const auto& entry : std::get<Table>(root.data)) {
         if (entry.key == "virtual_router") {
-            build_named(entry, out.routers, report, build_router);
+            build_named(entry, draft.routers, report, build_router);
         } else if (entry.key == "virtual_service") {
             ServiceBuilder builder(kinds, read_file, read_groups(root), report);
-            build_named(entry, out.services, report, [&builder](const std::string& name, const Value& value, Report&) {
-                return builder.build(name, value);
-            });
+            build_named(entry, draft.services, report,
+                        [&builder](const std::string& name, const Value& value, Report&) {
+                            return builder.build(name, value);
+                        });
         } else if (entry.key == "sync_group") {
-            build_named(entry, out.sync_groups, report, build_sync_group);
+            build_named(entry, draft.sync_groups, report, build_sync_group);
         } else if (entry.key == "tracker") {
-            build_named(entry, out.trackers, report, [&](const std::string& name, const Value& value, Report&) {
+            build_named(entry, draft.trackers, report, [&](const std::string& name, const Value& value, Report&) {
                 return build_tracker(name, value, kinds, read_file, report);
             });
         } else if (entry.key == "cluster") {
-            build_cluster(entry, read_file, out, report);
+            build_cluster(entry, read_file, draft, report);
         } else if (entry.key == "unsafe_import") {
             report.add(entry.place,
                        "the import could not translate a protection, so this file may admit more than the original; "
                        "resolve each comment with UNSAFE, then remove `unsafe_import`");
         } else {
-            build_singleton(entry, out.config, read_file, report);
+            build_singleton(entry, draft.config, read_file, report);
         }
     }
+
     read_group_checks(root, kinds, read_file, report);
-    return out;
+    return draft;
 }
 
 namespace {
@@ -472,6 +510,7 @@ VirtualService plain(ServiceDraft&& draft) {
     for (auto& server : draft.servers)
         service.servers.push_back(plain(std::move(server), checks));
     if (draft.sorry_server) service.sorry_server = plain(std::move(*draft.sorry_server), {});
+
     settle_route_checks(service, checks);
     settle_route_weights(service);
     merge_pools(service);
@@ -482,17 +521,18 @@ VirtualService plain(ServiceDraft&& draft) {
 }  // namespace
 
 Config finish(Draft&& draft) {
-    Config out = std::move(draft.config);
+    Config config = std::move(draft.config);
     for (auto& router : draft.routers)
-        out.routers.push_back(std::move(router.router));
+        config.routers.push_back(std::move(router.router));
     for (auto& group : draft.sync_groups)
-        out.sync_groups.push_back(std::move(group.group));
+        config.sync_groups.push_back(std::move(group.group));
     for (auto& tracker : draft.trackers)
-        out.trackers.push_back(std::move(tracker.tracker));
-    out.services.reserve(draft.services.size());
+        config.trackers.push_back(std::move(tracker.tracker));
+
+    config.services.reserve(draft.services.size());
     for (auto& service : draft.services)
-        out.services.push_back(plain(std::move(service)));
-    return out;
+        config.services.push_back(plain(std::move(service)));
+    return config;
 }
 
 }  // namespace lvs::config

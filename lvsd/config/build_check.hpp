@@ -12,10 +12,12 @@
 
 namespace lvs::config {
 
+// Returns the row with this name, which must exist.
 inline const KeySpec& spec_of(std::span<const KeySpec> keys, std::string_view name) {
     return *std::ranges::find(keys, name, &KeySpec::key);
 }
 
+// Reads the checks of services, routes, servers, groups and trackers, and reports their errors.
 class CheckBuilder {
 public:
     CheckBuilder(std::span<const KindSpec> kinds, NamedFiles& files, Report& report)
@@ -36,28 +38,30 @@ public:
         if (one && many)
             report_.add(std::max(one->place, many->place),
                         "`check` and `checks` cannot be used together; remove one of them");
+
         if (many) return read_list(many->value, where);
         if (!one) return std::nullopt;
-        std::vector<CheckDraft> out;
-        add(one->value, where, out);
-        return out;
+        std::vector<CheckDraft> drafts;
+        add(one->value, where, drafts);
+        return drafts;
     }
 
     [[nodiscard]] std::span<const KindSpec> kinds() const { return kinds_; }
 
 private:
     std::vector<CheckDraft> read_list(const Value& value, std::string_view where) {
-        std::vector<CheckDraft> out;
+        std::vector<CheckDraft> drafts;
         const auto& spec = spec_of(model::service_members().keys(), "checks");
         const auto* list = std::get_if<List>(&value.data);
         if (!list || list->size() > static_cast<std::size_t>(spec.max)) {
             report_.add(value.place, fmt::format("`checks` {}, expected {}",
                                                  list ? "has too many items" : "is " + show(value), expectation(spec)));
-            return out;
+            return drafts;
         }
+
         for (const auto& item : *list)
-            add(item, where, out);
-        return out;
+            add(item, where, drafts);
+        return drafts;
     }
 
     void add(const Value& value, std::string_view where, std::vector<CheckDraft>& out) {
@@ -84,21 +88,24 @@ private:
             (void)read_fields(common_part(value), name, model::check_members().keys(), report_);
             return std::nullopt;
         }
+
         const auto errors_before = report_.count();
         const auto& spec = kinds_[*kind];
-        CheckDraft out{{}, value.place};
+        CheckDraft draft{{}, value.place};
         auto fields =
-            read_object(&out.check, model::check_members(), value, name, report_, {spec.keys, &defaults_[*kind]});
+            read_object(&draft.check, model::check_members(), value, name, report_, {spec.keys, &defaults_[*kind]});
         files_.read(fields, report_);
         const bool complete = report_.count() == errors_before;
-        check_times(out.check, fields);
+
+        check_times(draft.check, fields);
         if (!spec.has_socket) check_no_socket(fields, spec);
-        out.check.params = std::exchange(fields.values, {});
-        follow_service(spec.keys, out.check.params);
+
+        draft.check.params = std::exchange(fields.values, {});
+        follow_service(spec.keys, draft.check.params);
         if (complete && spec.validate)
-            if (const auto valid = spec.validate(spec.kind, with_socket_keys(out.check)); !valid)
+            if (const auto valid = spec.validate(spec.kind, with_socket_keys(draft.check)); !valid)
                 report_.add_once(place_of_fault(fields, valid.error().context), {name, ": " + valid.error().context});
-        return out;
+        return draft;
     }
 
     // A kind whose library opens the socket cannot honour all of these keys.
@@ -172,6 +179,7 @@ private:
                         fmt::format("`{}` is {}{}, expected at most {}", key, to_string(value),
                                     given ? "" : " by default", fmt::format(fmt::runtime(what), to_string(max))));
         };
+
         at_most("fast_interval", check.fast_interval, check.interval, "the `interval` of {}");
         at_most("jitter", check.jitter, check.interval / 4, "{}, which is a quarter of the `interval`");
     }

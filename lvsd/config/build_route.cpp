@@ -67,16 +67,21 @@ void RouteValues::read_page(std::size_t item, Rules& rules, int also) {
     const auto place = place_of(kKey, item);
     const auto [number, test, source] = parse_condition(rules.error_pages[item], ':');
     const auto status = static_cast<int>(std::min<std::uint64_t>(parse_number(number).value_or(0), 1000));
-    if (test != Condition::Test::equals || status < 400 || status > 599)
-        return report_.add(place, fmt::format("`{}` contains {}, expected a status from 400 to 599 and its page, such "
-                                              "as \"503: /etc/lvsd/503.html\"",
-                                              kKey, in_quotes(rules.error_pages[item])));
-    if (std::ranges::count(rules.pages, status, &ErrorPage::error) != 0)
-        return report_.add(place, fmt::format("`{}` has status {} twice; remove one", kKey, status));
+    if (test != Condition::Test::equals || status < 400 || status > 599) {
+        report_.add(place, fmt::format("`{}` contains {}, expected a status from 400 to 599 and its page, such "
+                                       "as \"503: /etc/lvsd/503.html\"",
+                                       kKey, in_quotes(rules.error_pages[item])));
+        return;
+    }
+    if (std::ranges::count(rules.pages, status, &ErrorPage::error) != 0) {
+        report_.add(place, fmt::format("`{}` has status {} twice; remove one", kKey, status));
+        return;
+    }
     if (also != kAnyStatus && status != also && std::ranges::count(kOwnErrors, status) == 0)
         report_.warn(place, fmt::format("lvsd-proxy never responds with status {} here, and does not replace the "
                                         "responses of servers; remove this page",
                                         status));
+
     const bool is_file = source.starts_with('/');
     const auto text = is_file ? files_.read(kKey, source, place, report_) : std::make_shared<const std::string>(source);
     if (!text) return;
@@ -129,28 +134,40 @@ std::vector<Check> checks_in(const std::vector<CheckDraft>& drafts) {
 void add_server(ServiceDraft& service, Pool& pool, ServerDraft&& server, Report& report) {
     PoolServer own(server.server.address, server.server.host);
     const auto address = written_address(server.server);
-    if (server.address_known && own.port == 0)
-        return report.add(server.place,
-                          "a server of a route cannot have port 0, expected a port from 1 to 65535 or none");
+    if (server.address_known && own.port == 0) {
+        report.add(server.place, "a server of a route cannot have port 0, expected a port from 1 to 65535 or none");
+        return;
+    }
+
     if (server.checks) own.checks = checks_in(*server.checks);
     own.weight = server.server.weight;
     own.upper_threshold = server.server.upper_threshold;
+
     const auto [at, is_new] = service.route_servers.try_emplace({own.host, own}, service.servers.size());
     if (is_new) {
         service.servers.push_back(std::move(server));
-        return pool.servers.push_back(std::move(own));
+        pool.servers.push_back(std::move(own));
+        return;
     }
+
     auto& known = service.servers[at->second];
     if (std::ranges::any_of(pool.servers,
-                            [&](const auto& each) { return each.endpoint() == own && each.host == own.host; }))
-        return report.add(server.place, fmt::format("server {} is twice in this route; remove one", address));
-    server.server.weight = known.server.weight = std::max(known.server.weight, *own.weight);
-    server.server.upper_threshold = known.server.upper_threshold =
-        std::max(known.server.upper_threshold, *own.upper_threshold);
-    if (known.server != server.server)
-        return report.add(server.place,
-                          fmt::format("server {} has other settings on {}; write it the same in every route", address,
-                                      report.where(known.place, server.place)));
+                            [&](const auto& each) { return each.endpoint() == own && each.host == own.host; })) {
+        report.add(server.place, fmt::format("server {} is twice in this route; remove one", address));
+        return;
+    }
+
+    // Routes may differ in the weight and the limit, and the service has the highest values. The rest must be equal.
+    known.server.weight = std::max(known.server.weight, *own.weight);
+    known.server.upper_threshold = std::max(known.server.upper_threshold, *own.upper_threshold);
+    server.server.weight = known.server.weight;
+    server.server.upper_threshold = known.server.upper_threshold;
+    if (known.server != server.server) {
+        report.add(server.place, fmt::format("server {} has other settings on {}; write it the same in every route",
+                                             address, report.where(known.place, server.place)));
+        return;
+    }
+
     if (known.checks || server.checks) {
         if (!known.checks) known.checks = service.checks;
         for (const auto& each : server.checks.value_or(service.checks))
@@ -169,6 +186,7 @@ void number_routes(std::vector<HttpRoute>& routes) {
         const auto next = static_cast<std::uint32_t>(numbers.size() + 1);
         route.number = numbers.try_emplace({route.match.headers, route.match.query}, next).first->second;
     }
+
     for (auto& route : routes)
         if (route.number != 0 && by_name.at(name_of(route.match)).size() == 1) route.number = 0;
 }
@@ -196,6 +214,7 @@ void settle_route_weights(VirtualService& service) {
             if (each.weight != whole.weight) weighed_apart.emplace(each.host, each.endpoint());
             if (each.upper_threshold != whole.upper_threshold) limited_apart.emplace(each.host, each.endpoint());
         }
+
     for (auto& pool : service.pools)
         for (auto& each : pool.servers) {
             if (!weighed_apart.contains({each.host, each})) each.weight.reset();

@@ -50,6 +50,7 @@ private:
             return true;
         };
         const auto take_all = [](auto&, const Fields&) { return true; };
+
         read("addresses", router.addresses, out_.address_places, take_address);
         read("excluded_addresses", router.excluded, out_.excluded_places, take_address);
         read("peers", router.peers, out_.peer_places, take_all);
@@ -58,8 +59,10 @@ private:
              [this](Route& route, const Fields& fields) { return take_destination(route, fields); });
         read("rules", router.rules, out_.rule_places, [](Rule& rule, const Fields& fields) {
             const auto& shown = rule.from ? rule.from : rule.to;
-            if (shown || fields.get_or("family", std::string()) == "ipv6")
-                rule.family = shown ? shown->address.family() : Family::ipv6;
+            if (shown)
+                rule.family = shown->address.family();
+            else if (fields.get_or("family", std::string()) == "ipv6")
+                rule.family = Family::ipv6;
             return true;
         });
     }
@@ -106,6 +109,7 @@ void check_keys_of_kind(const TrackerDraft& draft, Report& report) {
                    fmt::format("`{}` has no effect with `{}`; {}", key, to_string(draft.tracker.kind),
                                is_of_check ? "move it into the check" : "remove it"));
     };
+
     only("address", {Kind::interface});
     only("interval", {Kind::script, Kind::process, Kind::route});
     only("table", {Kind::route});
@@ -123,14 +127,18 @@ void read_kind(TrackerDraft& out, std::string_view where, Report& report) {
         ++given;
         out.tracker.kind = kind;
     }
-    if (given != 1)
-        return report.add(fields.place, fmt::format("{} has {} of the keys `interface`, `file`, `process`, `script`, "
-                                                    "`check`, `route`, `service` and `router`, expected exactly one",
-                                                    where, given));
+    if (given != 1) {
+        report.add(fields.place, fmt::format("{} has {} of the keys `interface`, `file`, `process`, `script`, "
+                                             "`check`, `route`, `service` and `router`, expected exactly one",
+                                             where, given));
+        return;
+    }
+
     out.kind_known = fields.values.contains(to_string(out.tracker.kind));
     out.tracker.target = fields.get_or(to_string(out.tracker.kind), std::string());
     out.tracker.script = fields.get_or("script", std::vector<std::string>());
     check_keys_of_kind(out, report);
+
     const auto& tracker = out.tracker;
     if (!out.kind_known) return;
     const bool relative = (tracker.kind == Tracker::Kind::file && !tracker.target.starts_with('/')) ||
@@ -189,15 +197,16 @@ SyncGroupDraft build_sync_group(const std::string& name, const Value& value, Rep
 
 TrackerDraft build_tracker(const std::string& name, const Value& value, std::span<const KindSpec> kinds,
                            const ReadFile& read_file, Report& report) {
-    TrackerDraft out;
+    TrackerDraft draft;
     const auto where = fmt::format("[tracker.{}]", name);
-    auto& tracker = out.tracker;
+    auto& tracker = draft.tracker;
     tracker.name = name;
-    out.fields = read_object(&tracker, model::tracker_members(), value, where, report);
-    read_kind(out, where, report);
-    if (tracker.kind == Tracker::Kind::route && out.kind_known) read_tracked_route(out, report);
-    if (tracker.kind == Tracker::Kind::check) read_tracked_check(out, where, kinds, read_file, report);
-    return out;
+    draft.fields = read_object(&tracker, model::tracker_members(), value, where, report);
+
+    read_kind(draft, where, report);
+    if (tracker.kind == Tracker::Kind::route && draft.kind_known) read_tracked_route(draft, report);
+    if (tracker.kind == Tracker::Kind::check) read_tracked_check(draft, where, kinds, read_file, report);
+    return draft;
 }
 
 }  // namespace lvs::config

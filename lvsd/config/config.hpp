@@ -41,10 +41,14 @@ struct Diagnostic {
     model::HostFault host_fault = model::HostFault::none;
     friend auto operator<=>(const Diagnostic&, const Diagnostic&) = default;
 };
-[[nodiscard]] std::string to_string(const Diagnostic& diagnostic);  // "file:line:column: message"
-// The same, but a reader who may not see the message gets only its place.
+
+// Returns "file:line:column: message", or "file: message" for an error of the file as a whole.
+[[nodiscard]] std::string to_string(const Diagnostic& diagnostic);
+
+// Returns the text of to_string(), but a reader who may not see the message gets only its place.
 [[nodiscard]] std::string text_for(Audience reader, const Diagnostic& diagnostic);
-// An error of a file as a whole. The message must have no value of a secret key.
+
+// Returns an error of a file as a whole that everybody may read. The message must have no value of a secret key.
 [[nodiscard]] Diagnostic public_error(std::string file, std::string message);
 
 // The files a configuration was read from. While they are unchanged, they need not be read again.
@@ -55,24 +59,33 @@ struct Sources {
         bool is_named = false;  // a check names it
     };
     std::vector<File> files;  // the main file first
-    std::vector<std::pair<std::string, std::vector<std::string>>>
-        patterns;                                 // patterns of `include`, with the files they matched
-    std::string director{};                       // as load() got it
+    // The patterns of `include`, each with the files that it has matched.
+    std::vector<std::pair<std::string, std::vector<std::string>>> patterns;
+    std::string director{};                       // the argument of load()
     std::vector<std::string> written_patterns{};  // the same patterns, as the main file has them
     std::set<std::string> named_directors{};      // by `preferred` and [director.NAME]
 };
+
 // Whether a name in `preferred` or [director.NAME] means the director with this name or host name.
 [[nodiscard]] bool names_director(std::string_view written, std::string_view director);
-[[nodiscard]] std::vector<std::string> files_matching(const std::string& pattern);  // sorted
+
+// Returns the paths that match a shell pattern, sorted.
+[[nodiscard]] std::vector<std::string> files_matching(const std::string& pattern);
+
 // The patterns of `include` in the text of a main file, as it has them. Empty also if the text is no valid TOML.
 [[nodiscard]] std::vector<std::string> included_patterns(std::string_view text);
-// These two also read a pipe, and stop one byte after kMaxFileSize. The context of an error is its whole reason. The
-// operator names the main file on the command line, so only an included one needs the rule of resolved_path.hpp.
+
+// Reads the main file. It also reads a pipe, and stops one byte after kMaxFileSize. The context of an error is its
+// whole reason. The operator names this file on the command line, so the rule of resolved_path.hpp does not apply.
 [[nodiscard]] Result<std::string> read_main_file(const std::string& path);
+
+// Reads an included file like read_main_file(), but by the rule of resolved_path.hpp.
 [[nodiscard]] Result<std::string> read_included_file(const std::string& path);
+
 // Whether the mode of the file or of a folder above it keeps other users out. False if it does not exist.
 [[nodiscard]] bool is_restricted(const std::string& path);
-// True: load() would read the same texts again.
+
+// Whether load() would read the same texts again.
 [[nodiscard]] bool is_current(const Sources& sources);
 
 struct Loaded {
@@ -91,10 +104,12 @@ using ReadFile = std::function<Result<std::string>(const std::string& path)>;
 [[nodiscard]] Loaded parse(std::string_view text, std::string_view file, std::span<const KindSpec> kinds,
                            const ReadFile& read_file = {}, std::string_view director = {});
 
+// The texts of files, by path.
+using Texts = std::map<std::string, std::string>;
+
 // Reads the file, the files it includes and the files that its checks name, then does the same as parse(). A file that
 // cannot be read is one error. So is an `include` without wildcards that matches no file.
 // With `instead`, these texts take the place of the disk; only a file that a check names may still come from there.
-using Texts = std::map<std::string, std::string>;  // by path
 [[nodiscard]] Loaded load(const std::string& path, std::span<const KindSpec> kinds, std::string_view director = {},
                           const Texts* instead = nullptr);
 
@@ -103,8 +118,8 @@ using Texts = std::map<std::string, std::string>;  // by path
 // with servers, if they have the same ones. With `kinds` it also refuses a server without a port whose check needs one.
 //
 // The server has the settings of VirtualService::added_servers. That is absent if they are those of the service, with
-// the checks that all its servers share. So pass a service with all servers of the file: start from it again to remove one.
-// A server that another route has keeps its settings.
+// the checks that all its servers share. So pass a service with all servers of the file: start from it again to remove
+// one. A server that another route has keeps its settings.
 [[nodiscard]] Result<void> add_server(VirtualService& service, const Endpoint& address, std::optional<Weight> weight,
                                       std::string_view route, std::span<const KindSpec> kinds = {});
 
@@ -118,6 +133,7 @@ struct Comment {
     std::string key;
     std::string text;  // print_brief() wraps it
 };
+
 // The configuration as a person would write it: without defaults, and in the short forms. parse(print_brief(c)) == c.
 [[nodiscard]] std::string print_brief(const Config& config, std::span<const KindSpec> kinds,
                                       std::span<const Comment> comments = {});
@@ -140,9 +156,12 @@ struct Changes {
     }
     friend bool operator==(const Changes&, const Changes&) = default;
 };
+
+// The value of a new part whose keys all have their defaults.
+inline constexpr std::string_view kOnlyDefaults = "{}";
+
 // A key that has another value, or a part that comes or goes. Values are written as in the file, or are kHidden.
 // The value of a new part is an inline table of its keys that differ from their defaults.
-inline constexpr std::string_view kOnlyDefaults = "{}";
 struct KeyChange {
     std::string part;  // "global", "server 10.0.0.1:80", "check", "route example.org/"; empty: the object itself
     std::string key;   // empty: the part as a whole
@@ -152,19 +171,26 @@ struct KeyChange {
     bool needs_restart = false;
 };
 [[nodiscard]] std::string to_string(const KeyChange& change);  // "check: port: 80 -> 8080"
-// `before` is null for a new object. `kinds` has the defaults of the checks. `reader` is admins or everybody.
+
+// Returns the keys of a router or a service that differ. `before` is null for a new object. `kinds` has the defaults of
+// the checks. `reader` is admins or everybody; a value that it may not see becomes kHidden.
 [[nodiscard]] std::vector<KeyChange> changed_keys(const VirtualRouter* before, const VirtualRouter& after,
                                                   std::span<const KindSpec> kinds, Audience reader);
 [[nodiscard]] std::vector<KeyChange> changed_keys(const VirtualService* before, const VirtualService& after,
                                                   std::span<const KindSpec> kinds, Audience reader);
-// The same for everything but the routers and the services.
+
+// Returns the keys that differ outside of the routers and the services.
 [[nodiscard]] std::vector<KeyChange> changed_keys(const Config& before, const Config& after, Audience reader);
+
 // Calls take(object, key, text) for every setting that should be the same on all directors of a cluster and is not the
 // default: ("service www", "scheduler", "\"mh\""). It also calls take() once with an empty key for each named object.
 // The settings of a server have its service as `object`. `key` points to a literal.
 using TakeSetting = std::function<void(std::string_view object, std::string_view key, std::string_view text)>;
 void each_shared_setting(const Config& config, std::span<const KindSpec> kinds, const TakeSetting& take);
+
+// Compares the objects of two configurations by their names.
 [[nodiscard]] Changes diff(const Config& before, const Config& after);
+
 [[nodiscard]] std::string to_string(const Changes& changes);  // one line for the log: "services: +a -b ~c"
 
 // The tables behind the parser; the manual and the schema are made from them.
@@ -176,8 +202,10 @@ struct Section {
     std::string_view title = {};    // for a value of a key: "A server"; empty: it is a table of the file
 };
 [[nodiscard]] std::span<const Section> sections();
+
 // JSON Schema (draft 2020-12) for editors and CI: keys, types, ranges, defaults; not the cross checks.
 [[nodiscard]] std::string json_schema(std::span<const KindSpec> kinds);
+
 // lvsd.toml(5) in roff.
 [[nodiscard]] std::string manual(std::span<const KindSpec> kinds);
 

@@ -20,19 +20,20 @@ std::unordered_map<std::string_view, const T*> by_name(const std::vector<T>& obj
 
 template <class T>
 NameChanges diff_named(const std::vector<T>& before, const std::vector<T>& after) {
-    NameChanges out;
+    NameChanges changes;
     const auto old_by_name = by_name(before);
     const auto new_by_name = by_name(after);
+
     for (const auto& object : before)
-        if (!new_by_name.contains(object.name)) out.removed.push_back(object.name);
+        if (!new_by_name.contains(object.name)) changes.removed.push_back(object.name);
     for (const auto& object : after) {
         const auto old = old_by_name.find(object.name);
         if (old == old_by_name.end())
-            out.added.push_back(object.name);
+            changes.added.push_back(object.name);
         else if (!(*old->second == object))
-            out.changed.push_back(object.name);
+            changes.changed.push_back(object.name);
     }
-    return out;
+    return changes;
 }
 
 constexpr std::size_t kMaxNamed = 20;  // keeps the log line readable
@@ -40,6 +41,7 @@ constexpr std::size_t kMaxNamed = 20;  // keeps the log line readable
 void append(std::string& out, std::string_view what, const NameChanges& changes) {
     if (changes.empty()) return;
     out += fmt::format("{}{}:", out.empty() ? "" : "; ", what);
+
     std::size_t count = 0;
     const auto append_names = [&out, &count](char sign, const std::vector<std::string>& names) {
         for (const auto& name : names)
@@ -55,6 +57,7 @@ void compare_part(std::vector<KeyChange>& out, const std::string& part, const st
                   const std::map<std::string, Setting>& after, Audience reader) {
     auto all = before;
     all.insert(after.begin(), after.end());
+
     for (const auto& [key, setting] : all) {
         const auto text_in = [&name = key](const auto& settings) {
             return settings.contains(name) ? settings.at(name).text : std::string();
@@ -62,6 +65,7 @@ void compare_part(std::vector<KeyChange>& out, const std::string& part, const st
         KeyChange change{
             part, key, text_in(before), text_in(after), setting.impact, setting.is_local, setting.needs_restart};
         if (change.before == change.after) continue;
+
         for (auto* text : {&change.before, &change.after})
             if (reader > setting.audience && !text->empty()) *text = kHidden;
         out.push_back(std::move(change));
@@ -86,26 +90,27 @@ std::string table_text(const std::map<std::string, Setting>& settings, Audience 
 template <class T>
 std::vector<KeyChange> compare_flat(const T* old_object, const T& new_object, std::span<const KindSpec> kinds,
                                     Audience reader) {
-    std::vector<KeyChange> out;
+    std::vector<KeyChange> changes;
     FlatSettings before;
     if (old_object != nullptr) {
         before = flat_settings(*old_object, kinds, Style::full);
         auto after = flat_settings(new_object, kinds, Style::full);
         for (const auto& [part, settings] : before)
             if (const auto found = after.extract(part))
-                compare_part(out, part, settings.keys, found.mapped().keys, reader);
+                compare_part(changes, part, settings.keys, found.mapped().keys, reader);
             else
-                out.push_back({.part = part, .key = "", .before = part, .after = "", .impact = settings.impact});
-        if (after.empty()) return out;
+                changes.push_back({.part = part, .key = "", .before = part, .after = "", .impact = settings.impact});
+        if (after.empty()) return changes;
     }
+
     for (const auto& [part, settings] : flat_settings(new_object, kinds, Style::brief))
         if (!before.contains(part))
-            out.push_back({.part = part,
-                           .key = "",
-                           .before = "",
-                           .after = table_text(settings.keys, reader),
-                           .impact = settings.impact});
-    return out;
+            changes.push_back({.part = part,
+                               .key = "",
+                               .before = "",
+                               .after = table_text(settings.keys, reader),
+                               .impact = settings.impact});
+    return changes;
 }
 
 // Finds the keys that name the same files as before, with another content. It skips the values that `after` inherits.
@@ -121,9 +126,11 @@ void compare_files(std::vector<KeyChange>& out, const std::string& part, const M
 
 void compare_files(std::vector<KeyChange>& out, const VirtualService& before, const VirtualService& after) {
     compare_files(out, "", model::service_members(), &before, &after, model::service_members().defaults());
+
     std::map<std::string, const HttpRoute*> former;
     for (const auto& route : before.routes)
         former.emplace(name_of(route), &route);
+
     const auto usual = default_route(after);
     for (const auto& route : after.routes) {
         const auto found = former.find(name_of(route));
@@ -140,6 +147,7 @@ VirtualService without_repeated_checks(VirtualService service) {
     for (const auto& pool : service.pools)
         for (const auto& each : pool.servers)
             pools.emplace(ServerReference(each.host, each.endpoint()), &pool);
+
     for (auto& server : service.servers) {
         const auto found = pools.find({server.host, server.address});
         if (found != pools.end() && found->second->checks == server.checks) server.checks.clear();

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// One file for all directors: puts [director.NAME] and `preferred` into the tables that they change. Copied entries keep
-// their place, so an error is reported in [director.NAME].
+// One file for all directors: puts [director.NAME] and `preferred` into the tables that they change. Copied entries
+// keep their place, so an error is reported in [director.NAME].
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -96,6 +96,7 @@ public:
         if (const auto* names = find(entries, "interfaces")) apply_interfaces(*names);
         for (const auto& entry : entries)
             if (has_key(director_keys(), entry.key)) apply_to_routers(entry);
+
         for (const auto& entry : entries) {
             const auto table = std::ranges::find(local_sections(), entry.key, &LocalSection::name);
             if (table != local_sections().end())
@@ -128,7 +129,11 @@ private:
         if (!is_table(table)) return;
         if (value_in(file_, kind.name) == nullptr) put(file_, {table.key, table.place, {table.place, Table{}}});
         auto& shared = *value_in(file_, kind.name);
-        if (!kind.is_named) return apply_keys(table, shared, *kind.members, table.key);
+        if (!kind.is_named) {
+            apply_keys(table, shared, *kind.members, table.key);
+            return;
+        }
+
         for (const auto& each : entries_in(&table.value)) {
             const auto header = fmt::format("{}.{}", kind.name, toml_header(each.key));
             if (!is_table(each)) continue;
@@ -159,12 +164,19 @@ private:
     }
 
     void refuse_in_section(const Entry& entry) {
-        if (has_key(model::router_members().keys(), entry.key)) return refuse_shared(entry, "to [virtual_router.NAME]");
+        if (has_key(model::router_members().keys(), entry.key)) {
+            refuse_shared(entry, "to [virtual_router.NAME]");
+            return;
+        }
+
         const auto is_it = [&entry](const Section& each) {
             return each.name.substr(0, each.name.find('.')) == entry.key;
         };
-        if (std::holds_alternative<Table>(entry.value.data) && std::ranges::any_of(sections(), is_it))
-            return refuse_shared(entry, fmt::format("out of [{}]", where_));
+        if (std::holds_alternative<Table>(entry.value.data) && std::ranges::any_of(sections(), is_it)) {
+            refuse_shared(entry, fmt::format("out of [{}]", where_));
+            return;
+        }
+
         std::vector<std::string_view> more{"interfaces"};
         for (const auto& table : local_sections())
             more.push_back(table.name);
@@ -193,11 +205,13 @@ void apply_preferred(Value& file, std::string_view director, Report& report) {
     for (auto& router : entries_in(value_in(file, "virtual_router"))) {
         const auto* preferred = value_in(router.value, "preferred");
         if (preferred == nullptr) continue;
+
         const Value usual{preferred->place, std::int64_t{VirtualRouter{}.priority.value()}};
         const auto* written = value_in(router.value, "priority");
         const auto& [place, data] = written != nullptr ? *written : usual;
         const auto* priority = std::get_if<std::int64_t>(&data);
         if (priority == nullptr || *priority < 1 || *priority > kHighestPriority + 1) continue;  // build() reports it
+
         if (*priority >= kHighestPriority)
             report.add(place, fmt::format("`priority` is {}, expected less than {}, so that `preferred` can raise it",
                                           *priority, kHighestPriority));
@@ -209,22 +223,24 @@ void apply_preferred(Value& file, std::string_view director, Report& report) {
 Table take_directors(Value& file, Report& report) {
     auto* value = value_in(file, "director");
     if (value == nullptr) return {};
-    Table out;
+
+    Table directors;
     if (auto* table = std::get_if<Table>(&value->data))
-        out = std::move(*table);
+        directors = std::move(*table);
     else
         report.add(value->place, fmt::format("`director` is {}, expected tables [director.NAME]", show(*value)));
     std::erase_if(std::get<Table>(file.data), [](const Entry& entry) { return entry.key == "director"; });
-    if (out.size() > kMaxDirectors) {
-        report.add(out[kMaxDirectors].place,
-                   fmt::format("there are {} directors, expected at most {}", out.size(), kMaxDirectors));
-        out.resize(kMaxDirectors);
+
+    if (directors.size() > kMaxDirectors) {
+        report.add(directors[kMaxDirectors].place,
+                   fmt::format("there are {} directors, expected at most {}", directors.size(), kMaxDirectors));
+        directors.resize(kMaxDirectors);
     }
-    for (const auto& entry : out)
+    for (const auto& entry : directors)
         if (entry.key.empty() || entry.key.size() > kMaxName || !consists_of(entry.key, kNameChars))
             report.add(entry.place, fmt::format("{} is not a valid name, expected 1 to {} characters from [{}]",
                                                 in_quotes(entry.key), kMaxName, kNameChars));
-    return out;
+    return directors;
 }
 
 OtherDirector other_director(const Entry& section, const Value& file, Report& report) {
@@ -279,6 +295,7 @@ void hide_interface_names(VirtualRouter& router) {
     const auto hide = [](std::string& name) {
         if (!name.empty()) name.replace(0, name.find(':'), kSomeInterface);
     };
+
     for (auto* list : {&router.addresses, &router.excluded})
         for (auto& address : *list) {
             hide(address.device);
@@ -299,9 +316,11 @@ std::vector<OtherDirector> choose_director(Value& file, std::string_view name, R
     const std::string director(written.empty() ? name : written);
     const auto* own = find(directors, director);
     if (own == nullptr) own = find(directors, director.substr(0, director.find('.')));
+
     std::vector<OtherDirector> others;
     for (const auto& section : directors)
         if (&section != own) others.push_back(other_director(section, file, report));
+
     if (own != nullptr) DirectorSection(*own, file, report).apply();
     apply_preferred(file, director, report);
     if (own == nullptr && !directors.empty() && !director.empty())

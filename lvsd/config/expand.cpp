@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Merges several files into one value, and puts groups and defaults into the services that use them. Copied entries keep
-// their place, so an error in a group is reported in the group. In a service at layer 7, `servers` becomes a route.
+// Merges several files into one value, and puts groups and defaults into the services that use them. Copied entries
+// keep their place, so an error in a group is reported in the group. In a service at layer 7, `servers` becomes a
+// route.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -43,7 +44,8 @@ bool has_default_route(const Table& service, const Value* defaults) {
     if (!has_own("servers") && !has_own("groups")) return false;
     if (has("routes") || has_own("host")) return true;
 
-    // TLS means HTTPS, unless `forward` asks for layer 4. Inherited TLS does not, because the service may be a database.
+    // TLS means HTTPS, unless `forward` asks for layer 4. Inherited TLS does not, because the service may be a
+    // database.
     const auto* acme = find(service, "acme");
     const auto* wants_acme = acme != nullptr ? std::get_if<bool>(&acme->value.data) : nullptr;
     const bool ends_tls = has_own("certificates") || (wants_acme != nullptr && *wants_acme);
@@ -148,15 +150,21 @@ private:
     void join(Table& out, Entry entry) {
         const auto there = std::ranges::find(out, entry.key, &Entry::key);
         const bool per_file = entry.key == "include" || entry.key == "service_defaults";
-        if (there == out.end()) return out.push_back(std::move(entry));
+        if (there == out.end()) {
+            out.push_back(std::move(entry));
+            return;
+        }
         if (per_file) return;
+
         auto* known = std::get_if<Table>(&there->value.data);
         auto* more = std::get_if<Table>(&entry.value.data);
         if (known == nullptr || more == nullptr) return;
+
         auto& names = names_[entry.key];
         if (names.empty())
             for (const auto& each : *known)
                 names.emplace(each.key, each.place);
+
         for (auto& each : *more) {
             const auto [at, fresh] = names.emplace(each.key, each.place);
             if (fresh)
@@ -268,8 +276,9 @@ private:
         if (groups == nullptr || !std::holds_alternative<List>(groups->value.data)) return;
         const auto names = std::get<List>(groups->value.data);
         if (names.size() == 1)
-            return copy_keys(service, names.front(), {"scheduler", "persistence", "check", "checks"});
-        check_several_groups(names);
+            copy_keys(service, names.front(), {"scheduler", "persistence", "check", "checks"});
+        else
+            check_several_groups(names);
     }
 
     void check_several_groups(const List& names) {
@@ -302,6 +311,7 @@ private:
             const auto* more = list != nullptr ? std::get_if<List>(&list->value.data) : nullptr;
             if (more != nullptr) servers.insert(servers.end(), more->begin(), more->end());
         }
+
         const auto there = std::ranges::find(owner, std::string_view("servers"), &Entry::key);
         if (there == owner.end()) {
             owner.push_back({"servers", place, {place, std::move(servers)}});
@@ -340,6 +350,7 @@ std::optional<std::vector<Endpoint>> parse_endpoint_range(std::string_view text,
     auto hosts = text.substr(0, colon);
     const auto ports = text.substr(colon + 1);
     if (hosts.starts_with('[') && hosts.ends_with(']')) hosts = hosts.substr(1, hosts.size() - 2);
+
     const auto split = [](std::string_view range) {
         const auto dash = range.find('-');
         return std::pair(range.substr(0, dash), dash == std::string_view::npos ? range : range.substr(dash + 1));
@@ -351,14 +362,15 @@ std::optional<std::vector<Endpoint>> parse_endpoint_range(std::string_view text,
     if (!first || !last || !low || !high || *high > 65535 || *low > *high) return std::nullopt;
     if (first->family() != last->family() || *last < *first) return std::nullopt;
     if (first->is_v6() != text.starts_with('[')) return std::nullopt;
-    std::vector<Endpoint> out;
+
+    std::vector<Endpoint> endpoints;
     for (std::uint32_t i = 0;; ++i) {
         const auto address = plus(*first, i);
         for (auto port = *low; port <= *high; ++port) {
-            if (out.size() == max) return std::nullopt;
-            out.push_back({address, static_cast<std::uint16_t>(port)});
+            if (endpoints.size() == max) return std::nullopt;
+            endpoints.push_back({address, static_cast<std::uint16_t>(port)});
         }
-        if (address == *last) return out;
+        if (address == *last) return endpoints;
     }
 }
 

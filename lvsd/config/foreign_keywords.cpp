@@ -186,10 +186,12 @@ std::string suggest_value(std::string_view word, std::span<const std::string_vie
     std::string small(word);
     std::ranges::transform(small, small.begin(),
                            [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; });
+
     const auto known = std::ranges::find(kValues, small, &Word::first);
     for (const auto candidate : {std::string_view(small), known == kValues.end() ? std::string_view() : known->second})
         if (!candidate.empty() && std::ranges::find(choices, candidate) != choices.end())
             return fmt::format(", did you mean \"{}\"?", candidate);
+
     if (small == "https" && std::ranges::count(choices, std::string_view("http1")) != 0)
         return "; for TLS to the servers, add `server_tls = true`";
     if (small.starts_with("http") && std::ranges::count(choices, std::string_view("sctp")) != 0)

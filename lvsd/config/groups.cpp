@@ -21,6 +21,7 @@ void warn_of_unshared_limits(const Draft& draft, Report& report) {
     for (const auto& each : draft.services)
         for (const auto& name : group_names(each))
             ++users[name];
+
     const auto has_limit = [](const ServerDraft& each) { return each.server.upper_threshold != 0; };
     for (const auto& each : draft.services) {
         if (!each.service.runs_on(Planes::ipvs) || std::ranges::none_of(each.servers, has_limit)) continue;
@@ -36,27 +37,30 @@ void warn_of_unshared_limits(const Draft& draft, Report& report) {
 }  // namespace
 
 ServerGroups read_groups(const Value& root) {
-    ServerGroups out;
+    ServerGroups by_name;
     const auto* section = find(std::get<Table>(root.data), "server_group");
     const auto* groups = section != nullptr ? std::get_if<Table>(&section->value.data) : nullptr;
-    if (groups == nullptr) return out;
+    if (groups == nullptr) return by_name;
+
     Report ignored("");
     for (const auto& each : *groups) {
         if (!std::holds_alternative<Table>(each.value.data)) continue;
-        auto& group = out[each.key];
+        auto& group = by_name[each.key];
         group.name = each.key;
         static_cast<void>(read_object(&group, model::group_members(), each.value, "", ignored));
     }
-    return out;
+    return by_name;
 }
 
 void take_group(ServiceDraft& draft, const ServerGroups& groups, Report& report) {
     const auto* names = draft.fields.get<std::vector<std::string>>("groups");
     if (names == nullptr || names->size() != 1 || !groups.contains(names->front())) return;
+
     const auto& group = groups.at(names->front());
     if (group.persistence && group.persistence != draft.service.persistence)
         report.add(draft.fields.place_of("persistence"),
                    fmt::format("[server_group.{}] has another `persistence`; remove one of them", group.name));
+
     if (draft.service.runs_on(Planes::proxy))
         draft.service.group = group;
     else if (group.persistence || group.queue_timeout)
@@ -69,6 +73,7 @@ void take_group(ServiceDraft& draft, const ServerGroups& groups, Report& report)
 // A client has one entry for the group. A user that lacks the server in it would replace it.
 void validate_groups(const Draft& draft, Report& report) {
     warn_of_unshared_limits(draft, report);
+
     using Servers = std::set<ServerReference>;
     std::map<std::pair<std::string, Family>, std::pair<Servers, Place>> first_users;
     for (const auto& each : draft.services) {
@@ -80,12 +85,14 @@ void validate_groups(const Draft& draft, Report& report) {
                                           "write all servers into the group, each with its port",
                                           group.name, report.where(first.second, place)));
         };
+
         if (service.group.persistence) {
             Servers servers;
             for (const auto& server : each.servers)
                 servers.emplace(server.server.host, server.server.address);
             compare(service.group, servers, each.fields.place_of("groups"));
         }
+
         for (std::size_t i = 0; i < each.routes.size(); ++i) {
             const auto* pool = pool_of(service, service.routes[i]);
             if (pool == nullptr || !pool->group.persistence) continue;

@@ -228,8 +228,10 @@ std::string entries(std::span<const KeySpec> keys) {
 // "`a`, `b` and `c`"
 std::string names_of(std::span<const KeySpec> keys) {
     std::string out;
-    for (std::size_t i = 0; i < keys.size(); ++i)
-        out += fmt::format("{}`{}`", i == 0 ? "" : i + 1 < keys.size() ? ", " : " and ", keys[i].key);
+    for (std::size_t i = 0; i < keys.size(); ++i) {
+        if (i != 0) out += i + 1 < keys.size() ? ", " : " and ";
+        out += fmt::format("`{}`", keys[i].key);
+    }
     return out;
 }
 

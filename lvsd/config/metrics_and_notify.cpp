@@ -34,6 +34,7 @@ void settle_section(Metrics& out, const Fields& fields, Report& report) {
     if (listen == nullptr && out.has_page)
         report.add(fields.place_of("page"), R"(`page` needs `listen`; add one, such as listen = "127.0.0.1:9107")");
     if (listen == nullptr) return;
+
     if (const auto endpoint = parse_endpoint(*listen); endpoint && endpoint->port != 0)
         out.listen = *endpoint;
     else if (listen->starts_with('/') && listen->find('\0') == std::string::npos)

@@ -47,13 +47,14 @@ Table convert_table(toml::table&& table, std::uint32_t file) {
     for (auto at = table.begin(); at != table.end(); ++at)
         order.emplace_back(place_of(at->first.source(), file), at);
     std::ranges::sort(order, {}, &decltype(order)::value_type::first);
-    Table out;
-    out.reserve(order.size());
+
+    Table entries;
+    entries.reserve(order.size());
     for (const auto& [place, at] : order) {
-        out.push_back({std::string(at->first.str()), place, convert(at->second, file)});
+        entries.push_back({std::string(at->first.str()), place, convert(at->second, file)});
         table.erase(at);
     }
-    return out;
+    return entries;
 }
 
 Value convert(toml::node& node, std::uint32_t file) {
@@ -73,6 +74,7 @@ std::string explain(std::string_view description) {
     constexpr std::string_view kPrefix = "Error while parsing ";
     constexpr std::string_view kTwice = "cannot redefine existing ";
     if (description.starts_with(kPrefix)) description.remove_prefix(kPrefix.size());
+
     if (const auto twice = description.find(kTwice); twice != std::string_view::npos) {
         const auto rest = description.substr(twice + kTwice.size());
         const auto first = rest.find('\'');
@@ -80,14 +82,15 @@ std::string explain(std::string_view description) {
         if (first != std::string_view::npos && last > first)
             return fmt::format("`{}` is defined twice", rest.substr(first + 1, last - first - 1));
     }
-    std::string out = fmt::format("not valid TOML: {}", description);
+
+    std::string message = fmt::format("not valid TOML: {}", description);
     if (description.starts_with("inline table") && (description.ends_with("'\\n'") || description.ends_with("'\\r'")))
-        return out +
+        return message +
                " ({ ... } must be on one line; write a long one as a section, such as [[virtual_service.NAME.routes]])";
     for (const std::string_view what :
          {"boolean", "decimal integer", "floating-point", "time", "date", "value: could not"})
-        if (description.starts_with(what)) return out + " (put text, addresses and durations in quotes)";
-    return out;
+        if (description.starts_with(what)) return message + " (put text, addresses and durations in quotes)";
+    return message;
 }
 
 std::string_view without_bom(std::string_view text) {
@@ -113,16 +116,18 @@ Loaded conclude(std::vector<Value> files, std::span<const KindSpec> kinds, const
     auto whole = expand(std::move(files), report);
     auto named = named_directors(whole);
     const auto others = choose_director(whole, director, report);
+
     auto draft = build(whole, kinds, read_file, report);
     find_routers(draft);
     choose_on_failure(draft);
     validate(draft, kinds, report);
     for (const auto& other : others)
         check_other(other, draft, kinds, read_file, report);
-    Loaded out{std::nullopt, report.take(), report.take_warnings(), {}};
-    out.sources.named_directors = std::move(named);
-    if (out.diagnostics.empty()) out.config = finish(std::move(draft));
-    return out;
+
+    Loaded loaded{std::nullopt, report.take(), report.take_warnings(), {}};
+    loaded.sources.named_directors = std::move(named);
+    if (loaded.diagnostics.empty()) loaded.config = finish(std::move(draft));
+    return loaded;
 }
 
 // ---- files ------------------------------------------------------------------------------------------------
@@ -149,17 +154,19 @@ public:
         add_toml_file(path_, "", 0);
         if (!files_.empty()) follow_includes();
         if (files_.empty()) return {std::nullopt, report_.take(), {}, {}};
+
         const auto read_named = [this](const std::string& path) {
             auto text = is_given(path) ? instead_->at(path) : read_named_file(path);
             if (text) sources_.files.push_back({path, *text, path, true});
             return text;
         };
-        auto out = conclude(std::move(files_), kinds_, read_named, director, report_);
+        auto loaded = conclude(std::move(files_), kinds_, read_named, director, report_);
         // lvsd-acme reads this file itself, and reports its errors. As a source it gets to the other directors.
-        if (out.config && !out.config->acme.ca_file.empty()) (void)read_named(out.config->acme.ca_file);
-        sources_.named_directors = std::move(out.sources.named_directors);
-        out.sources = std::move(sources_);
-        return out;
+        if (loaded.config && !loaded.config->acme.ca_file.empty()) (void)read_named(loaded.config->acme.ca_file);
+
+        sources_.named_directors = std::move(loaded.sources.named_directors);
+        loaded.sources = std::move(sources_);
+        return loaded;
     }
 
 private:
@@ -170,10 +177,15 @@ private:
     void add_toml_file(const std::string& path, const std::string& name, std::uint32_t number) {
         const auto read_text = name.empty() ? read_main_file : read_included_file;
         auto text = is_given(path) ? instead_->at(path) : read_text(path);
-        if (!text) return report_.add({0, 0, number}, unreadable(text.error()), Audience::everybody);
+        if (!text) {
+            report_.add({0, 0, number}, unreadable(text.error()), Audience::everybody);
+            return;
+        }
+
         auto value = read_toml(*text, report_, number);
         sources_.files.push_back({path, std::move(*text), name});
         if (!value) return;
+
         if (const auto* entry = find(std::get<Table>(value->data), "include"); entry != nullptr && number != 0)
             report_.add(entry->place, "an included file cannot include other files; remove `include`");
         files_.push_back(std::move(*value));
@@ -182,6 +194,7 @@ private:
     void follow_includes() {
         const auto* entry = find(std::get<Table>(files_.front().data), "include");
         if (entry == nullptr) return;
+
         const auto slash = path_.rfind('/');
         const auto folder = slash == std::string::npos ? std::string() : path_.substr(0, slash + 1);
         const auto place = entry->value.place;
@@ -190,6 +203,7 @@ private:
             auto matches = instead_ != nullptr ? texts_matching(pattern, *instead_) : files_matching(pattern);
             const auto& found = sources_.patterns.emplace_back(pattern, std::move(matches)).second;
             sources_.written_patterns.push_back(written);
+
             const bool has_wildcard = pattern.find_first_of("*?[") != std::string::npos;
             if (found.empty() && !has_wildcard)
                 report_.add(place, fmt::format("included file {} does not exist", in_quotes(pattern)));
@@ -217,6 +231,7 @@ std::optional<Value> read_toml(std::string_view text, Report& report, std::uint3
         report.add({error->place.line, error->place.column, file}, error->message);
         return std::nullopt;
     }
+
     auto parsed = toml::parse(text);
     if (!parsed) {
         report.add(place_of(parsed.error().source(), file), explain(parsed.error().description()));

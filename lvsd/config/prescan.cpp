@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Limits the texts that toml++ gets: keys have few parts, and only strings and comments have characters beyond ASCII. The
-// scan only has to be right up to the first syntax error, because toml++ stops there.
+// Limits the texts that toml++ gets: keys have few parts, and only strings and comments have characters beyond ASCII.
+// The scan only has to be right up to the first syntax error, because toml++ stops there.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -69,20 +69,27 @@ private:
         const std::string triple(3, quote);
         const bool multi = text_.substr(at_, 3) == triple;
         advance(multi ? 3 : 1);
+
         bool is_escaped = false;
         bool is_continued = false;  // a backslash has ended a line, and no plain character has followed
         for (; at_ < text_.size(); ++at_) {
             const char c = text_[at_];
             if (!multi && c == '\n') return;  // not valid TOML
-            if (multi && (is_escaped || is_continued) && !is_ascii(c))
-                return refuse(
+            if (multi && (is_escaped || is_continued) && !is_ascii(c)) {
+                refuse(
                     "expected an ASCII character after the backslash; remove it, or break the line at another place");
+                return;
+            }
+
             if (is_escaped) {
                 is_escaped = false;
                 is_continued = is_continued || is_one_of(c, kSpace);
                 if (is_continued && (c == 'u' || c == 'U')) advance(c == 'u' ? 4 : 8);
             } else if (c == quote) {
-                if (!multi || text_.substr(at_, 3) == triple) return close(quote, multi);
+                if (!multi || text_.substr(at_, 3) == triple) {
+                    close(quote, multi);
+                    return;
+                }
             } else if (c == '\\' && quote == '"') {
                 is_escaped = true;
             } else if (!is_one_of(c, kSpace)) {

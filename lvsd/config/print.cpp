@@ -67,27 +67,30 @@ using Plain = std::function<std::string(std::string_view key)>;
 // it is left out while it has its default.
 Settings values_of(const Members& members, const void* object, const void* defaults, const Plain& plain,
                    Style style = Style::full, bool is_shared = false, const VirtualService* service = nullptr) {
-    Settings out;
+    Settings settings;
     for (const auto& key : members.keys()) {
         const auto& access = members.access(key);
         if (access.local && is_shared) continue;
         if (access.get == nullptr) {
-            if (auto text = plain(key.key); !text.empty()) out.emplace_back(key.key, std::move(text));
+            if (auto text = plain(key.key); !text.empty()) settings.emplace_back(key.key, std::move(text));
             continue;
         }
+
         if (access.matters != nullptr && !access.matters(object)) continue;
         const auto value = access.get(object);
         if (!value || is_absent(key, *value)) continue;
+
         const bool is_unused = service != nullptr && !access.scope.includes(*service);
         const bool is_brief = access.brief || is_unused || (style == Style::brief && !key.required);
         if (is_brief && value == access.get(defaults)) continue;
+
         const auto* list = key.may_be_single ? std::get_if<std::vector<std::string>>(&*value) : nullptr;
         if (list != nullptr && list->size() == 1)
-            out.emplace_back(key.key, toml_text(list->front()));
+            settings.emplace_back(key.key, toml_text(list->front()));
         else
-            out.emplace_back(key.key, std::visit(ValuePrinter{}, *value));
+            settings.emplace_back(key.key, std::visit(ValuePrinter{}, *value));
     }
-    return out;
+    return settings;
 }
 
 std::string none(std::string_view /*key*/) {
@@ -104,6 +107,7 @@ void each_shared(std::string_view name, const Members& members, const void* obje
             if (const auto text = plain(key.key); !text.empty() && text != "[]") take(name, key.key, text);
             continue;
         }
+
         if (access.matters != nullptr && !access.matters(object)) continue;
         const auto value = access.get(object);
         if (value && value != access.get(defaults)) take(name, key.key, std::visit(ValuePrinter{}, *value));
@@ -120,6 +124,7 @@ void each_user(std::string_view name, const VirtualService& service, const TakeS
     add(service.proxy.rules.basic_auth.file);
     for (const auto& route : service.routes)
         add(route.rules.basic_auth.file);
+
     for (const auto& [path, text] : files) {
         const auto users = model::parse_users(text);
         for (const auto& [user, hash] : users.hashes)
@@ -144,6 +149,7 @@ void each_network_file(std::string_view name, const VirtualService& service, con
         add("deny", rules.deny);
         add("rate_limit_except", rules.rate_limit.except);
     };
+
     add_rules(service.proxy.rules);
     add("trusted_proxies", service.proxy.trusted_proxies);
     for (const auto& route : service.routes) {
@@ -161,17 +167,23 @@ std::string inline_table(const Settings& values) {
 
 // "10.0.0.1/24 dev eth1": as each_item() reads it. Nothing if the values do not fit into a string.
 std::optional<std::string> in_words(const ItemSpec& spec, const Settings& values) {
-    std::string out;
+    std::string line;
     for (const auto& [key, text] : values) {
         const bool is_text = text.starts_with('"');
         const auto word = is_text ? text.substr(1, text.size() - 2) : text;
         if (word.empty() || word.find_first_of(" \t\\") != std::string::npos) return std::nullopt;
         const bool is_keyword = std::ranges::find(spec.keys(), word, &KeySpec::key) != spec.keys().end();
-        if (key == spec.main && (!out.empty() || is_keyword)) return std::nullopt;
-        out += out.empty() ? "" : " ";
-        out += key == spec.main ? word : text == "true" ? std::string(key) : fmt::format("{} {}", key, word);
+        if (key == spec.main && (!line.empty() || is_keyword)) return std::nullopt;
+
+        line += line.empty() ? "" : " ";
+        if (key == spec.main)
+            line += word;
+        else if (text == "true")
+            line += key;
+        else
+            line += fmt::format("{} {}", key, word);
     }
-    return '"' + out + '"';
+    return '"' + line + '"';
 }
 
 std::string item(std::string_view section, const void* object, Style style, const Plain& plain = none) {
@@ -209,6 +221,7 @@ std::string list_of_router(const VirtualRouter& router, std::string_view key, St
         if (items.empty() && style == Style::brief) return std::string();
         return toml_list(items, [&](const auto& one) { return print(one, style); });
     };
+
     if (key == "preferred") return {};  // it is part of the priority
     if (key == "addresses")
         return toml_list(router.addresses, [&](const auto& one) { return print_address(one, style); });
@@ -269,6 +282,7 @@ public:
             if (name == "cluster" && config.cluster.witness)
                 section({name, "witness"}, model::witness_members(), &*config.cluster.witness);
         });
+
         for (const auto& router : config.routers)
             section({"virtual_router", router.name}, settings_in(router, style_));
         for (const auto& group : config.sync_groups)
@@ -276,9 +290,12 @@ public:
         for (const auto& tracker : config.trackers)
             section({"tracker", tracker.name}, model::tracker_members(), &tracker,
                     [this, &tracker](std::string_view key) { return part_of_tracker(tracker, key); });
+
         print_groups(config);
         for (const auto& service : config.services)
             print(service);
+
+        // A comment whose table is not printed goes at the top of the file.
         std::string head;
         for (std::size_t i = 0; i < comments_.size(); ++i)
             if (!reported_[i]) head += comment_lines(comments_[i].text);
@@ -293,29 +310,30 @@ public:
     }
 
     FlatSettings flat(const VirtualService& service) {
-        FlatSettings out;
+        FlatSettings parts;
         const auto defaults = defaults_for(service);
         const auto match = [&](std::string_view key) {
-            return key.starts_with("address") || key == "fwmark" || key == "family" || key == "groups"
-                       ? part_of_service(service, key)
-                       : "";
+            const bool is_listed = key.starts_with("address") || key == "fwmark" || key == "family" || key == "groups";
+            return is_listed ? part_of_service(service, key) : "";
         };
-        add_flat(out, "", model::service_members(), &service, match, &defaults);
+        add_flat(parts, "", model::service_members(), &service, match, &defaults);
+
         const auto inherited = inherited_from(service);
         const bool shared = share_checks(service);
-        if (shared) add_flat(out, "", service.servers.front().checks);
+        if (shared) add_flat(parts, "", service.servers.front().checks);
         const auto add_server = [&](const std::string& part, const RealServer& server, bool with_checks) {
-            add_flat(out, part, model::server_members(), &server, none, &inherited);
-            if (with_checks) add_flat(out, " of " + part, server.checks);
+            add_flat(parts, part, model::server_members(), &server, none, &inherited);
+            if (with_checks) add_flat(parts, " of " + part, server.checks);
         };
         for (const auto& server : service.servers)
             add_server("server " + written_address(server), server, !shared);
         if (const auto& sorry = service.sorry_server) {
             const auto part = "sorry server " + written_address(*sorry);
             add_server(part, *sorry, true);
-            out[part].impact = Impact::visible;
+            parts[part].impact = Impact::visible;
         }
         if (service.added_servers) add_server("servers of `lvsctl server add`", *service.added_servers, true);
+
         const auto servers = servers_by_reference(service);
         const auto usual = default_route(service);
         for (const auto& route : service.routes) {
@@ -330,8 +348,9 @@ public:
                 if (key == "group" && !pool.group.name.empty()) return toml_text(pool.group.name);
                 return key == "servers" ? toml_list(pool.servers, written) : "";
             };
-            add_flat(out, part, model::http_route_members(), &entry, plain, &usual);
-            if (pool.checks) add_flat(out, " of " + part, *pool.checks);
+            add_flat(parts, part, model::http_route_members(), &entry, plain, &usual);
+            if (pool.checks) add_flat(parts, " of " + part, *pool.checks);
+
             for (const auto& each : pool.servers) {
                 if (!each.weight && !each.upper_threshold) continue;
                 auto own = inherited;
@@ -341,23 +360,25 @@ public:
                            false);
             }
         }
+
         for (const auto& [name, group] : groups_of(service))
-            add_flat(out, "group " + name, model::group_members(), group);
-        return out;
+            add_flat(parts, "group " + name, model::group_members(), group);
+        return parts;
     }
 
     FlatSettings flat(const Config& config) {
-        FlatSettings out;
+        FlatSettings parts;
         const Plain listen = [&config](std::string_view /*key*/) { return listen_of(config.metrics); };
         each_singleton([&](std::string_view name, const Members& members, auto member) {
-            add_flat(out, std::string(name), members, &(config.*member), name == "metrics" ? listen : Plain(none));
+            add_flat(parts, std::string(name), members, &(config.*member), name == "metrics" ? listen : Plain(none));
         });
-        if (config.cluster.witness) add_flat(out, "witness", model::witness_members(), &*config.cluster.witness);
+        if (config.cluster.witness) add_flat(parts, "witness", model::witness_members(), &*config.cluster.witness);
+
         for (const auto& group : config.sync_groups)
-            add_flat(out, "sync group " + group.name, model::sync_group_members(), &group);
+            add_flat(parts, "sync group " + group.name, model::sync_group_members(), &group);
         for (const auto& tracker : config.trackers)
-            add_flat(out, tracker);
-        return out;
+            add_flat(parts, tracker);
+        return parts;
     }
 
     void each_shared_setting(const Config& config, const TakeSetting& take) {
@@ -367,8 +388,10 @@ public:
             take(name, "", "");
             each_shared(name, members, object, members.defaults(), plain, take);
         };
+
         each("global", model::global_members(), &config.global, none);
         if (config.cluster.witness) each("witness", model::witness_members(), &*config.cluster.witness, none);
+
         for (auto router : config.routers) {
             hide_interface_names(router);
             each("router " + router.name, model::router_members(), &router,
@@ -381,6 +404,7 @@ public:
             each("tracker " + tracker.name, model::tracker_members(), &tracker,
                  [this, &tracker](std::string_view key) { return part_of_tracker(tracker, key); });
         }
+
         for (const auto& service : config.services) {
             const auto name = "service " + service.name;
             const auto plain = [this, &service](std::string_view key) {
@@ -388,6 +412,7 @@ public:
             };
             VirtualService defaults;
             defaults.scheduler = defaults_for(service).scheduler;
+
             take(name, "", "");
             each_shared(name, model::service_members(), &service, &defaults, plain, take);
             each_server(name, service, take);
@@ -418,6 +443,7 @@ private:
         for (std::size_t i = 0; i < checks.size(); ++i) {
             const auto part = (i == 0 ? "check" : fmt::format("check {}", i + 1)) + whose;
             add_flat(out, part, model::check_members(), &checks[i]);
+
             const auto kind = std::ranges::find(kinds_, std::string_view(checks[i].kind), &KindSpec::kind);
             const auto rows = kind != kinds_.end() ? kind->keys : std::span<const KeySpec>();
             const auto defaults = is_brief() ? defaults_of(rows) : Params();
@@ -437,6 +463,7 @@ private:
         add_flat(out, part, model::tracker_members(), &tracker,
                  [&tracker](std::string_view key) { return target_of(tracker, key); });
         if (tracker.kind != Tracker::Kind::check) return;
+
         add_flat(out, " of " + part, std::vector{tracker.check});
         auto& check = out["check of " + part];
         check.impact = model::tracker_members().impact();
@@ -453,6 +480,7 @@ private:
         for (const auto& server : service.servers) {
             const auto address = server.host.empty() ? to_string(server.address) : written_address(server);
             take(name, "servers", address);
+
             const auto defaults = inherited_from(service);
             each_shared(
                 name, model::server_members(), &server, &defaults,
@@ -478,7 +506,8 @@ private:
         for (std::size_t i = 0; i < comments_.size(); ++i) {
             const auto& [of, at, text] = comments_[i];
             const bool has_key = std::ranges::any_of(settings, [&at](const auto& one) { return one.first == at; });
-            if (reported_[i] || of != table || (has_key ? at != key : !key.empty())) continue;
+            const bool belongs_here = has_key ? at == key : key.empty();
+            if (reported_[i] || of != table || !belongs_here) continue;
             reported_[i] = true;
             out_ += comment_lines(text);
         }
@@ -488,6 +517,7 @@ private:
         const auto name = header.with(std::string(header.name));
         const bool is_commented = std::ranges::find(comments_, name, &Comment::table) != comments_.end();
         if (is_brief() && settings.empty() && !is_commented) return;
+
         out_ += out_.empty() ? "" : "\n";
         comment(name, "", settings);
         out_ += fmt::format("[{}]\n", header.with(header.name.empty() ? "" : toml_header(header.name)));
@@ -525,6 +555,7 @@ private:
             if (!service.group.name.empty()) add_user(service.group, {{"servers", servers_of(service)}});
             each_route(service, [this](const ServerGroup& group, const Settings& values) { add_user(group, values); });
         }
+
         for (const auto& [name, group] : groups) {
             const auto& common = in_groups_.at(name);
             const auto plain = [&common](std::string_view key) -> std::string {
@@ -572,6 +603,7 @@ private:
             return toml_text_of(std::get<Endpoint>(service.match));
         if (key == "addresses" && !service.more.empty())
             return toml_list(addresses_of(service), toml_text_of<Endpoint>);
+
         if (key.starts_with("check") && share_checks(service)) return checks_of(service.servers.front().checks, key);
         if (key == "groups" && !service.group.name.empty()) return fmt::format("[{}]", toml_text(service.group.name));
         if (key == "routes" && service.runs_on(Planes::layer7)) return routes_of(service);
@@ -607,6 +639,7 @@ private:
         const bool shared = share_checks(service);
         const auto servers = servers_by_reference(service);
         const auto defaults = default_route(service);
+
         for (const auto& route : service.routes) {
             const auto entry = entry_of(service, route);
             const auto& pool = entry.pool;
@@ -615,14 +648,15 @@ private:
                 whole.weight = each.weight.value_or(whole.weight);
                 whole.upper_threshold = each.upper_threshold.value_or(whole.upper_threshold);
                 const auto& checks = each.checks ? *each.checks : whole.checks;
-                return server(service, whole, (pool.checks ? checks != *pool.checks : !shared) ? &checks : nullptr,
-                              pool.checks.has_value());
+                const bool has_own_checks = pool.checks ? checks != *pool.checks : !shared;
+                return server(service, whole, has_own_checks ? &checks : nullptr, pool.checks.has_value());
             };
             const auto plain = [&](std::string_view key) -> std::string {
                 if (key.starts_with("check")) return pool.checks ? checks_of(*pool.checks, key, true) : "";
                 if (key == "group" && !pool.group.name.empty()) return toml_text(pool.group.name);
                 return key == "servers" && takes_servers(route) ? toml_list(pool.servers, print) : "";
             };
+
             take(pool.group, values_of(model::http_route_members(), &entry, &defaults, plain, style_, is_shared_));
         }
     }
@@ -648,6 +682,7 @@ private:
             if (key == (server.is_srv ? "srv" : "address")) return toml_text(written_address(server));
             return key.starts_with("check") && checks != nullptr ? checks_of(*checks, key, overrides) : "";
         };
+
         auto values = values_of(model::server_members(), &server, &defaults, plain, style_, false,
                                 is_shared_ ? nullptr : &service);
         std::erase_if(values, [&server](const auto& each) { return server.is_srv && each.first == "weight"; });
@@ -659,6 +694,7 @@ private:
         const bool is_single = is_brief() && checks.size() == 1;
         if (key == "check") return is_single ? print(checks.front()) : "";
         if (key != "checks" || is_single || (is_brief() && checks.empty() && !overrides)) return {};
+
         auto line = toml_list(checks, [this](const Check& check) { return print(check); });
         if (!is_brief() || line.size() < kWidth) return line;
         std::string out = "[\n";
@@ -670,6 +706,7 @@ private:
     std::string print(const Check& check) {
         auto values =
             values_of(model::check_members(), &check, model::check_members().defaults(), none, style_, is_shared_);
+
         const auto kind = std::ranges::find(kinds_, std::string_view(check.kind), &KindSpec::kind);
         LVS_ASSERT(kind != kinds_.end());
         const auto defaults = is_brief() ? defaults_of(kind->keys) : Params();

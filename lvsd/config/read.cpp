@@ -20,10 +20,6 @@ bool is_structural(ValueType type) {
            type == ValueType::checks || type == ValueType::items || type == ValueType::server_settings;
 }
 
-bool has_range(const KeySpec& key) {
-    return key.min != 0 || key.max != 0;
-}
-
 bool in_range(const KeySpec& key, std::int64_t value) {
     return !has_range(key) || (value >= key.min && value <= key.max);
 }
@@ -176,32 +172,34 @@ std::optional<ParamValue> read_list(const KeySpec& key, Count count, const Value
         report.add(value.place, fmt::format("`{}` {}, expected {}", key.key, found, expectation(key)));
         return std::nullopt;
     }
-    std::vector<T> out;
+
+    std::vector<T> items;
     for (const auto& item : *list) {
         if (auto read = read_one(item))
-            out.push_back(std::move(*read));
+            items.push_back(std::move(*read));
         else
             report_error(key, item, report, "contains");
     }
-    if (out.size() != list->size()) return std::nullopt;
-    return out;
+    if (items.size() != list->size()) return std::nullopt;
+    return items;
 }
 
 std::optional<ParamValue> read_strings(const KeySpec& key, const Value& value, Report& report) {
     if (key.may_be_single && std::holds_alternative<std::string>(value.data))
         return read_strings(key, {value.place, List{value}}, report);
+
     std::vector<std::string_view> seen;
-    return read_list<std::string>(key, count_of(key), value, report,
-                                  [&](const Value& item) -> std::optional<std::string> {
-                                      const auto* text = std::get_if<std::string>(&item.data);
-                                      if (!text || text->size() > kMaxString) return std::nullopt;
-                                      if (key.choices.empty()) return *text;
-                                      if (std::ranges::find(key.choices, *text) == key.choices.end())
-                                          return std::nullopt;
-                                      if (std::ranges::find(seen, *text) != seen.end()) return std::nullopt;
-                                      seen.push_back(*text);
-                                      return *text;
-                                  });
+    const auto read_one = [&](const Value& item) -> std::optional<std::string> {
+        const auto* text = std::get_if<std::string>(&item.data);
+        if (!text || text->size() > kMaxString) return std::nullopt;
+        if (key.choices.empty()) return *text;
+
+        if (std::ranges::find(key.choices, *text) == key.choices.end()) return std::nullopt;
+        if (std::ranges::find(seen, *text) != seen.end()) return std::nullopt;
+        seen.push_back(*text);
+        return *text;
+    };
+    return read_list<std::string>(key, count_of(key), value, report, read_one);
 }
 
 std::optional<ParamValue> read_prefixes(const KeySpec& key, const Value& value, Report& report) {
@@ -282,7 +280,11 @@ ParamValue fallback_of(const KeySpec& key) {
 }
 
 void complain_unknown(const Entry& entry, std::string_view where, std::span<const KeySpec> keys, Report& report) {
-    if (report.full()) return report.add(entry.place, "");  // skip the search for similar names, which is slow
+    if (report.full()) {  // skip the search for similar names, which is slow
+        report.add(entry.place, "");
+        return;
+    }
+
     std::vector<std::string_view> names;
     for (const auto& key : keys)
         names.push_back(key.key);
@@ -290,6 +292,7 @@ void complain_unknown(const Entry& entry, std::string_view where, std::span<cons
     const bool is_plain = translate(entry.key).empty() && suggest(entry.key, names, '`').empty();
     if (is_plain && std::holds_alternative<Table>(entry.value.data))
         hint += "; put a name that contains a dot in quotes";
+
     // A word that is nearly a key is no secret.
     report.add_once(entry.place, {std::string(where), fmt::format(" has an unknown key `{}`", entry.key), hint},
                     is_plain ? Audience::admins : Audience::everybody);
@@ -409,8 +412,12 @@ private:
         const auto* key = find_key(keys_, entry.key);
         const auto* access = key != nullptr && members_ != nullptr ? &members_->access(*key) : nullptr;
         if (key == nullptr) key = find_key(more_.keys, entry.key);
-        if (key == nullptr) return complain_unknown(entry, where_, all_keys(), report_);
+        if (key == nullptr) {
+            complain_unknown(entry, where_, all_keys(), report_);
+            return;
+        }
         if (is_structural(key->type)) return;
+
         auto read = read_value(*key, entry.value, report_);
         if (!read) {
             out_.wrong.push_back(key->key);

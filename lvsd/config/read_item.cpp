@@ -22,6 +22,7 @@ public:
         std::size_t at = 0;
         if (!words.empty() && read_type(words.front())) ++at;
         if (at < words.size() && !spec_.main.empty() && !find_key(words[at])) add(spec_.main, words[at++]);
+
         while (at < words.size()) {
             const auto* key = find_key(words[at]);
             if (key == nullptr) return unknown(words[at]);
@@ -93,12 +94,15 @@ void each_item(const Fields& owner, const KeySpec& key, std::string_view where, 
                const std::function<void(const Value& table, std::string_view where)>& take) {
     const auto* entry = owner.table ? find(*owner.table, key.key) : nullptr;
     if (entry == nullptr) return;
+
     const auto* list = std::get_if<List>(&entry->value.data);
     const auto count = list ? static_cast<std::int64_t>(list->size()) : -1;
     if (count < key.min || count > key.max) {
         const auto found = list ? fmt::format("has {} items", count) : "is " + show(entry->value);
-        return report.add(entry->value.place, fmt::format("`{}` {}, expected {}", key.key, found, expectation(key)));
+        report.add(entry->value.place, fmt::format("`{}` {}, expected {}", key.key, found, expectation(key)));
+        return;
     }
+
     const auto& spec = item_spec(key.items);
     const auto name = fmt::format("{} in {}", spec.section, where);
     for (const auto& item : *list) {

@@ -62,19 +62,20 @@ const Entry* find(const Table& table, std::string_view key) {
 }
 
 std::string in_quotes(std::string_view text) {
-    std::string out = "\"";
+    std::string quoted = "\"";
     const bool cut = text.size() > kMaxShown;
     for (const char c : text.substr(0, kMaxShown)) {
         if (static_cast<unsigned char>(c) < 0x20 || c == 0x7f)
-            out += fmt::format("\\x{:02x}", static_cast<unsigned>(c));
+            quoted += fmt::format("\\x{:02x}", static_cast<unsigned>(c));
         else
-            out += c;
+            quoted += c;
     }
+
     // Never end inside a UTF-8 sequence.
     if (cut)
-        while (!out.empty() && (static_cast<unsigned char>(out.back()) & 0x80U) != 0)
-            out.pop_back();
-    return out + (cut ? "...\"" : "\"");
+        while (!quoted.empty() && (static_cast<unsigned char>(quoted.back()) & 0x80U) != 0)
+            quoted.pop_back();
+    return quoted + (cut ? "...\"" : "\"");
 }
 
 std::string show(const Value& value) {

@@ -189,6 +189,7 @@ Schema check_of(const KindSpec& kind) {
     std::vector<KeySpec> keys;
     for (const auto& key : rows.keys())
         if (kind.has_socket || rows.access(key).scope.needs != Needs::socket) keys.push_back(key);
+
     for (auto& key : keys)
         if (key.key == "kind") {
             key.type = ValueType::choice;
@@ -212,11 +213,13 @@ Schema check_schema(std::span<const KindSpec> kinds) {
         const auto form = check_of(kind);
         for (const auto& key : form.at("properties").as_object())
             keys.emplace(key.key(), with_member("description", key.value().at("description")));
+
         auto has_kind = requiring("kind");
         has_kind["type"] = "object";
         has_kind["properties"] = with_member("kind", with_member("enum", text_array({&kind.kind, 1})));
         forms.push_back(Schema{{"if", has_kind}, {"then", form}});
     }
+
     keys["kind"] = with_member("enum", names);
     auto table = requiring("kind");
     table["properties"] = std::move(keys);
@@ -244,25 +247,27 @@ Schema server_settings_schema() {
 }
 
 Schema top_properties() {
-    auto out = properties(top_keys());
-    const auto add = [&out](std::string_view name, std::span<const KeySpec> keys) {
-        out[name] = object(doc_of(name), keys);
+    auto tables = properties(top_keys());
+    const auto add = [&tables](std::string_view name, std::span<const KeySpec> keys) {
+        tables[name] = object(doc_of(name), keys);
     };
-    const auto add_named = [&out](const std::string& name, std::span<const KeySpec> keys) {
-        out[name] = named(object(doc_of(name + ".NAME"), keys));
+    const auto add_named = [&tables](const std::string& name, std::span<const KeySpec> keys) {
+        tables[name] = named(object(doc_of(name + ".NAME"), keys));
     };
+
     each_singleton(
         [&add](std::string_view name, const Members& members, auto /*member*/) { add(name, members.keys()); });
-    auto& in_cluster = out["cluster"].at("properties").as_object();
+    auto& in_cluster = tables["cluster"].at("properties").as_object();
     in_cluster["witness"] = object(doc_of("cluster.witness"), model::witness_members().keys());
+
     add_named("virtual_router", model::router_members().keys());
     add_named("virtual_service", model::service_members().keys());
     add_named("server_group", group_keys());
     add("service_defaults", model::service_members().keys());
     add_named("sync_group", model::sync_group_members().keys());
     add_named("tracker", model::tracker_members().keys());
-    out["director"] = director_schema();
-    return out;
+    tables["director"] = director_schema();
+    return tables;
 }
 
 Schema definitions(std::span<const KindSpec> kinds) {

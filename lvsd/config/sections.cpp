@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The sections of lvsd.toml, and the few keys that belong to no member of the model. The other keys are in lvsd/config/model.
+// The sections of lvsd.toml, and the few keys that belong to no member of the model. The other keys are in
+// lvsd/config/model.
 #include <array>
 
 #include "lvsd/config/value.hpp"

@@ -34,12 +34,14 @@ public:
         check_passive(draft);
         check_policy(draft);
         check_answers(draft);
+
         const auto* endpoint = std::get_if<Endpoint>(&draft.service.match);
         const bool protocol_known = !draft.fields.is_wrong("protocol");
         if (draft.service.one_packet && endpoint && protocol_known && draft.service.protocol != Protocol::udp)
             report_.add(draft.fields.place_of("one_packet"),
                         fmt::format("`one_packet` needs `protocol = \"udp\"`, but `protocol` is \"{}\"",
                                     to_string(draft.service.protocol)));
+
         validate_plane(draft, report_);
         check_servers(draft);
     }
@@ -61,11 +63,13 @@ private:
     void check_match(const ServiceDraft& draft) {
         const auto& service = draft.service;
         if (!draft.match_known) return;
+
         const auto* endpoint = std::get_if<Endpoint>(&service.match);
         const auto place = draft.fields.place_of(endpoint ? "address" : "fwmark");
         if (endpoint) check_address(draft, *endpoint, place_of_address(draft));
         for (const auto& address : service.more)
             check_address(draft, address, place_of_address(draft));
+
         if (draft.fields.is_wrong("protocol")) return;
         check_unique(draft, service, place);
         for (const auto& address : service.more) {
@@ -86,6 +90,7 @@ private:
         if (endpoint.address.is_multicast())
             report_.add(place, fmt::format("{} cannot be the address of a service, expected a unicast address",
                                            to_string(endpoint.address)));
+
         if (endpoint.port == 0 && is_proxied)
             report_.add(place, "lvsd-proxy cannot listen on every port; choose a port, or a range in `addresses`");
         else if (endpoint.port == 0 && !draft.fields.given("persistence"))
@@ -109,6 +114,7 @@ private:
             report_.add(fields.place_of("quorum_hysteresis"),
                         fmt::format("`quorum_hysteresis` is {}, expected less than the `quorum` of {}",
                                     service.quorum_hysteresis, service.quorum));
+
         if (fields.given("router") && service.active == Active::always)
             report_.add(fields.place_of("router"),
                         "`router` has no effect without `active = \"master\"`; add that or remove `router`");
@@ -141,6 +147,7 @@ private:
 
     void check_flags(const ServiceDraft& draft) {
         if (draft.fields.is_wrong("scheduler")) return;
+
         std::map<std::string_view, std::string_view> seen;
         for (const auto& flag : draft.service.scheduler_flags) {
             const auto place = draft.fields.place_of("scheduler_flags");
@@ -150,8 +157,10 @@ private:
             if (!general && owner != draft.service.scheduler)
                 report_.add(place, fmt::format("flag \"{}\" belongs to scheduler \"{}\", expected a flag of \"{}\"",
                                                flag, owner, draft.service.scheduler));
-            const auto what = std::string_view(flag).substr(dash + 1);
-            const auto bit = what == "1" ? "fallback" : what == "2" ? "port" : what;
+
+            auto bit = std::string_view(flag).substr(dash + 1);
+            if (bit == "1") bit = "fallback";
+            if (bit == "2") bit = "port";
             const auto [at, fresh] = seen.try_emplace(bit, flag);
             if (!fresh)
                 report_.add(place,
@@ -161,11 +170,13 @@ private:
 
     void check_fallback(const ServiceDraft& draft) {
         if (!draft.fields.given("fallback") || draft.fields.is_wrong("scheduler")) return;
+
         const auto& service = draft.service;
         const auto place = draft.fields.place_of("fallback");
         if (!assigns_clients(service))
             report_.add(place,
                         fmt::format("`fallback` has no effect on scheduler \"{}\"; remove it", service.scheduler));
+
         for (const auto& flag : service.scheduler_flags)
             if (!service.fallback && has_fallback_flag(service) && (flag == "flag-1" || flag.ends_with("-fallback")))
                 report_.add(place, fmt::format("`fallback = false` contradicts \"{}\" in `scheduler_flags`; remove one "
@@ -178,31 +189,35 @@ private:
     void check_on_failure(const ServiceDraft& draft) {
         const auto& service = draft.service;
         const bool is_udp = std::holds_alternative<Endpoint>(service.match) && has_flows(service);
-        if (is_udp && !global_.expire_nodest_conn && !std::exchange(warned_of_nodest_, true))
+        if (is_udp && !global_.expire_nodest_conn && !warned_of_nodest_) {
+            warned_of_nodest_ = true;
             report_.warn(draft.fields.place,
                          "with `expire_nodest_conn = false` in [global], UDP clients of a server that fails get no "
                          "response until they have been silent for some minutes; remove that setting");
+        }
+
         if (!draft.fields.given("on_failure") || service.on_failure != OnFailure::weight0) return;
         const auto place = draft.fields.place_of("on_failure");
         switch (harm_of_weight0(service, global_.expire_quiescent_template)) {
             case ZeroHarm::refuses_clients:
-                return report_.warn(place,
-                                    "scheduler \"dh\" refuses the clients of a server with weight 0; remove "
-                                    "`on_failure` or choose \"remove\"");
+                report_.warn(place,
+                             "scheduler \"dh\" refuses the clients of a server with weight 0; remove "
+                             "`on_failure` or choose \"remove\"");
+                break;
             case ZeroHarm::keeps_flows:
                 if (is_udp)
                     report_.warn(place,
                                  "a UDP client that keeps its port stays with a failed server while that has weight 0; "
                                  "remove `on_failure` or choose \"remove\"");
-                return;
+                break;
             case ZeroHarm::keeps_persistent_ones:
-                return report_.warn(
-                    place,
-                    "with `expire_quiescent_template = false` in [global], persistent clients stay with "
-                    "a failed server while that has weight 0; remove `on_failure` or choose "
-                    "\"remove\"");
+                report_.warn(place,
+                             "with `expire_quiescent_template = false` in [global], persistent clients stay with "
+                             "a failed server while that has weight 0; remove `on_failure` or choose "
+                             "\"remove\"");
+                break;
             case ZeroHarm::none:
-                return;
+                break;
         }
     }
 
@@ -222,17 +237,19 @@ private:
         const auto& service = draft.service;
         const auto* servers = draft.fields.table ? find(*draft.fields.table, "servers") : nullptr;
         const auto* list = servers ? std::get_if<List>(&servers->value.data) : nullptr;
-        if (service.runs_on(Planes::layer4) && !draft.sorry_server &&
-            (servers == nullptr || (list != nullptr && list->empty())))
+        const bool has_no_servers = servers == nullptr || (list != nullptr && list->empty());
+        if (service.runs_on(Planes::layer4) && !draft.sorry_server && has_no_servers)
             report_.warn(
                 draft.fields.place,
                 fmt::format("[virtual_service.{}] has no servers, so its clients get no response; add `servers`",
                             service.name));
+
         const auto has_nat = [](const ServerDraft& each) { return each.server.forward == Forward::nat; };
         if (service.one_packet && service.persistence_engine.empty() && std::ranges::any_of(draft.servers, has_nat))
             report_.warn(draft.fields.place_of("one_packet"),
                          "with `one_packet` and NAT, IPVS forgets the client before the server answers, "
                          "so clients get no response; remove `one_packet`, or set `forward` to \"dr\" or \"tun\"");
+
         if (!draft.match_known || !std::holds_alternative<Endpoint>(service.match) || service.protocol != Protocol::tcp)
             return;
         check_speech(draft.checks);
@@ -268,21 +285,25 @@ private:
 
     void check_server(const ServiceDraft& draft, const ServerDraft& server, Seen& seen) {
         if (!server.address_known) return;
+
         const auto& address = server.server.address;
         const auto place = server.place;
         const auto [at, fresh] = seen.try_emplace({server.server.host, address}, place);
         if (!fresh)
             report_.add(place, fmt::format("server {} is already on {}; a service can have it only once",
                                            written_address(server.server), report_.where(at->second, place)));
+
         const bool is_unusable = address.address.is_unspecified() || address.address.is_multicast();
         if (server.server.host.empty() && is_unusable)
             report_.add(place,
                         fmt::format("{} cannot be a server, expected a unicast address", to_string(address.address)));
+
         if (server.forward_known && draft.service.runs_on(Planes::ipvs))
             check_forward(draft.service, server.server, place);
         if (server.checks && address.port == 0) check_ports(*server.checks);
         check_sources(address.address, server.checks ? *server.checks : draft.checks);
         check_limits(server.server, place);
+
         for (const auto& each : server.server.name_servers)
             if (!model::parse_name_server(each))
                 report_.add(
@@ -314,28 +335,35 @@ private:
     }
 
     void check_forward(const VirtualService& service, const RealServer& server, Place place) {
-        if (server.forward == Forward::proxy)
-            return report_.add(place,
-                               "`forward = \"proxy\"` works only for a whole service; set it there, or remove it");
-        if (server.is_srv && !is_nat(server.forward))
-            return report_.add(
+        if (server.forward == Forward::proxy) {
+            report_.add(place, "`forward = \"proxy\"` works only for a whole service; set it there, or remove it");
+            return;
+        }
+        if (server.is_srv && !is_nat(server.forward)) {
+            report_.add(
                 place,
                 fmt::format(
                     "`srv` gives ports, but forward \"{}\" cannot change the port; write a host name in `address`",
                     to_string(server.forward)));
+            return;
+        }
+
         const auto family = server.address.address.family();
         if (family != service.family && server.forward != Forward::tun && server.forward != Forward::fullnat)
             report_.add(place, fmt::format("server {} is {}, but its service is {}, expected an {} address, or "
                                            "\"fullnat\" or \"tun\" as `forward`",
                                            to_string(server.address), to_string(family), to_string(service.family),
                                            to_string(service.family)));
+
         const auto* endpoint = std::get_if<Endpoint>(&service.match);
         const std::uint16_t expected = endpoint ? endpoint->port : std::uint16_t{0};
         const auto port = server.address.port;
-        if (!is_nat(server.forward) && has_other_port(service, port) && !server.follows_port)
-            return report_.add(place, fmt::format("forward \"{}\" cannot change the port to {}, expected an address "
-                                                  "without port",
-                                                  to_string(server.forward), port));
+        if (!is_nat(server.forward) && has_other_port(service, port) && !server.follows_port) {
+            report_.add(place, fmt::format("forward \"{}\" cannot change the port to {}, expected an address "
+                                           "without port",
+                                           to_string(server.forward), port));
+            return;
+        }
         if (!is_nat(server.forward) && port != expected)
             report_.add(
                 place,
@@ -370,9 +398,11 @@ void check_followers(const Draft& draft, Report& report) {
     std::map<std::string_view, const VirtualRouter*> routers;
     for (const auto& router : draft.routers)
         routers.emplace(router.router.name, &router.router);
+
     for (const auto& each : draft.services) {
         const auto& service = each.service;
         if (service.active != Active::master || !each.match_known) continue;
+
         const auto found = routers.find(service.router);
         if (service.router.empty()) {
             report.add(
@@ -405,9 +435,11 @@ void check_announced(const Draft& draft, Report& report) {
 void check_metrics_port(const Draft& draft, Report& report) {
     const auto* metrics = std::get_if<Endpoint>(&draft.config.metrics.listen);
     if (metrics == nullptr) return;
+
     for (const auto& each : draft.services) {
         const auto& plane = each.service.plane;
-        if (kind_of(with_stock_module(plane)) == Planes::ipvs && !is_ipvs_optional(plane)) continue;
+        const bool is_always_ipvs = kind_of(with_stock_module(plane)) == Planes::ipvs && !is_ipvs_optional(plane);
+        if (is_always_ipvs) continue;
         for (const auto& address : addresses_of(each.service))
             if (model::overlap(address, *metrics))
                 report.add(each.fields.place_of(each.fields.given("address") ? "address" : "addresses"),
@@ -418,12 +450,12 @@ void check_metrics_port(const Draft& draft, Report& report) {
 
 }  // namespace
 
-// A service with `active = "master"` and no `router` follows the router that has its address.
 void find_routers(Draft& draft) {
     std::map<IpAddress, std::string_view> holders;
     for (const auto& router : draft.routers)
         for (const auto& prefix : router.router.addresses)
             holders.emplace(prefix.address, router.router.name);
+
     for (auto& each : draft.services) {
         auto& service = each.service;
         const auto* endpoint = std::get_if<Endpoint>(&service.match);
@@ -461,6 +493,7 @@ void validate(const Draft& draft, std::span<const KindSpec> kinds, Report& repor
     validate_groups(draft, report);
     validate_via(draft, kinds, report);
     validate_load(draft, kinds, report);
+
     for (const auto& service : draft.services)
         validate_key_scopes(service, report);
 }

@@ -15,10 +15,13 @@ void check_acme_hosts(const model::Acme& acme, const ServiceDraft& draft, Report
     const auto place = draft.fields.place_of("acme");
     if (!acme.accept_terms)
         report.add(place, "`acme` needs `accept_terms = true` in [acme]; read the terms of the certificate authority");
-    if (model::acme_hosts(acme, service).empty())
-        return report.add(place,
-                          "`acme` needs a `host` such as \"www.example.org\", beside `servers` or in a route; a "
-                          "wildcard also needs `dns_hook` in [acme]");
+    if (model::acme_hosts(acme, service).empty()) {
+        report.add(place,
+                   "`acme` needs a `host` such as \"www.example.org\", beside `servers` or in a route; a "
+                   "wildcard also needs `dns_hook` in [acme]");
+        return;
+    }
+
     for (std::size_t i = 0; i < draft.routes.size() && service.certificates.empty(); ++i)
         for (const auto& host : host_patterns(service.routes[i].match))
             if (!host.empty() && !model::can_order(acme, host))
@@ -34,6 +37,7 @@ void check_challenge_port(const Draft& draft, const ServiceDraft& own, Report& r
     const auto is_wanted = [&wanted](const Endpoint& address) {
         return std::ranges::any_of(wanted, [&](const Endpoint& each) { return model::overlap(each, address); });
     };
+
     for (const auto& each : draft.services) {
         const auto& other = each.service;
         const bool answers =
@@ -55,6 +59,7 @@ void check_account_binding(const model::Acme& acme, const Fields& fields, Report
     if (acme.eab_key_id.contains(':'))
         report.add(fields.place_of("eab_key_id"),
                    "`eab_key_id` has a colon, expected only the identifier; put the key into `eab_key_file`");
+
     const auto key = model::eab_key(acme);
     if (acme.eab_key_file.text && (key.empty() || key.size() > kLongestKey || !consists_of(key, "A-Za-z0-9_-")))
         report.add(fields.place_of("eab_key_file"),
@@ -72,6 +77,7 @@ void settle_section(model::Acme& out, const Fields& fields, Report& report) {
     if (!out.ca_file.empty() && !out.ca_file.starts_with('/'))
         report.add(fields.place_of("ca_file"),
                    fmt::format("`ca_file` is {}, expected the absolute path of a file", in_quotes(out.ca_file)));
+
     if (out.challenge == "dns-01" && out.dns_hook.empty())
         report.add(fields.place_of("challenge"), "`challenge = \"dns-01\"` needs `dns_hook`; add it");
     if (!out.proxy.empty() && !out.proxy.starts_with("http://") && !out.proxy.starts_with("https://"))

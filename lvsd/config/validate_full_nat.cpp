@@ -14,6 +14,7 @@ namespace {
 void check_source_addresses(const ServiceDraft& draft, const model::MovingAddresses& moving, Report& report) {
     const auto* entry = find(*draft.fields.table, "source_addresses");
     if (entry == nullptr || draft.fields.is_wrong("source_addresses") || !draft.match_known) return;
+
     const auto together = moving.of(draft.service);
     std::set<IpAddress> seen;
     for (const auto& item : std::get<List>(entry->value.data)) {
@@ -22,8 +23,10 @@ void check_source_addresses(const ServiceDraft& draft, const model::MovingAddres
         const auto refuse = [&](std::string_view why) {
             report.add(item.place, fmt::format("`source_addresses` contains {}{}", in_quotes(text), why));
         };
-        if (!address || address->family() != draft.service.family || address->is_unspecified() ||
-            address->is_multicast() || address->is_loopback() || address->is_link_local())
+
+        const bool is_usable = address && address->family() == draft.service.family && !address->is_unspecified() &&
+                               !address->is_multicast() && !address->is_loopback() && !address->is_link_local();
+        if (!is_usable)
             refuse(fmt::format(", expected a unicast {} address of the director, without a length",
                                to_string(draft.service.family)));
         else if (!seen.insert(*address).second)
@@ -41,6 +44,7 @@ void check_full_nat(const ServiceDraft& draft, Report& report) {
     const bool is_whole = forward_of(service) == Forward::fullnat;
     const bool has_header =
         is_whole && service.runs_on(Planes::layer4) && service.proxy.proxy_protocol != model::ProxyProtocol::off;
+
     // Where IPVS cannot serve the service, lvsd-proxy must be able to.
     const bool suits_proxy = model::suits_proxy(service);
     if (has_header && draft.match_known && !suits_proxy)
@@ -51,12 +55,14 @@ void check_full_nat(const ServiceDraft& draft, Report& report) {
         report.add(fields.place_of("proxy_protocol_in_kernel"),
                    "`proxy_protocol_in_kernel` needs `forward = \"fullnat\"`, `proxy_protocol` and no `routes`; change "
                    "the service, or remove it");
+
     bool is_used = is_whole;
     const auto check = [&](const ServerDraft& each) {
         if (!each.address_known || !each.forward_known) return;
         const bool is_full = each.server.forward == Forward::fullnat;
         const auto name = to_string(each.server.address);
         is_used |= is_full;
+
         if (kernel_header_of(service.plane) != ProxyProtocol::off && !is_full)
             report.add(each.place, fmt::format("server {} would get no PROXY header; remove its `forward`", name));
         if ((is_full || is_whole) && each.server.address.address.family() != service.family &&
@@ -68,6 +74,7 @@ void check_full_nat(const ServiceDraft& draft, Report& report) {
     };
     std::ranges::for_each(draft.servers, check);
     if (draft.sorry_server) check(*draft.sorry_server);
+
     if (is_used && service.protocol == Protocol::sctp)
         report.add(fields.place_of("protocol"),
                    "full NAT works with TCP and UDP only; set `forward` to \"nat\", \"dr\" or \"tun\"");
@@ -87,6 +94,7 @@ void validate_full_nat(const Draft& draft, Report& report) {
     for (const auto& each : draft.sync_groups)
         routers.sync_groups.push_back(each.group);
     const model::MovingAddresses moving(routers);
+
     for (const auto& service : draft.services) {
         check_full_nat(service, report);
         check_source_addresses(service, moving, report);

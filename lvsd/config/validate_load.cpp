@@ -41,13 +41,17 @@ private:
     void add(const KindSpec& kind, const CheckDraft& draft, const Endpoint& target) {
         if (draft.check.kind == "tcp" && !kind.not_tcp.empty() && reported_.insert(draft.place).second)
             report_.warn(draft.place, fmt::format("a check of kind \"tcp\" on port {}: {}", target.port, kind.not_tcp));
+
         if (kind.min_interval == Duration{} || draft.check.interval <= Duration{}) return;
         // Equal checks run once, whichever services have them.
         if (!runs_.emplace(target, draft.check).second) return;
+
         auto& load = loads_[{target.address, kind.kind}];
         load.per_second += 1e9 / static_cast<double>(draft.check.interval.count());
         const auto max = 1e9 / static_cast<double>(kind.min_interval.count());
-        if (load.per_second <= max * 1.001 || std::exchange(load.is_reported, true)) return;
+        if (load.per_second <= max * 1.001 || load.is_reported) return;
+
+        load.is_reported = true;
         report_.warn(draft.place,
                      fmt::format("the checks of {} connect to its {} server more often than once in {}: {}",
                                  to_string(target.address), kind.kind, to_string(kind.min_interval), kind.too_often));

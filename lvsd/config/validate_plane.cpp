@@ -35,6 +35,7 @@ std::string misplaced_key(const GivenKey& key, const DataPlane& plane) {
     const auto advice = scope.advice.empty() ? "" : fmt::format(" ({})", scope.advice);
     if (!scope.is_strict)
         return fmt::format("`{}` has no effect {}{}; remove it", key.name, std::visit(PlanePhrase{}, plane), advice);
+
     if (!intersect(scope.planes, Planes::layer7))
         return fmt::format("`{}` and `routes` cannot be used together{}; remove one of them", key.name, advice);
     if (kind_of(plane) == Planes::tls)
@@ -53,6 +54,7 @@ void check_scopes(const std::vector<GivenKey>& keys, const VirtualService& servi
         if (key.scope->includes(service)) continue;
         // A fallback is not what the file has asked for, so there a default gets its warning, too.
         if (!key.scope->is_strict && may_skip(key) && fallback_of(service.plane) == Fallback::none) continue;
+
         if (key.scope->is_strict && key.is_inherited)
             report.add(key.place, fmt::format("[virtual_service.{}] inherits `{}`, which does not work {}; move it "
                                               "into the services that need it",
@@ -71,6 +73,7 @@ void check_scopes(const ServiceDraft& draft, const VirtualService& service, Repo
         check_scopes(server.keys, service, report);
     if (draft.sorry_server) check_scopes(draft.sorry_server->keys, service, report);
     check_scopes(draft.added_servers.keys, service, report);
+
     for (std::size_t i = 0; i < draft.routes.size(); ++i) {
         const auto& route = draft.routes[i];
         const bool is_like_first = service.routes[i].match.passes_tls() == service.routes.front().match.passes_tls();
@@ -98,7 +101,8 @@ public:
         const bool is_certain = plane.fallback != Fallback::stock_module;
         check_scheduler(is_certain);
         check_via(is_asked);
-        if (!is_certain) return;                                // the service has passed the rules of IPVS
+        if (!is_certain) return;  // the service has passed the rules of IPVS
+
         if (is_asked) check_listener("`forward = \"proxy\"`");  // validate_full_nat() does it for a fallback
         if (!is_asked && fields.given("idle_timeout") && fields.given("stream_timeout"))
             report_.add(fields.place_of("idle_timeout"),
@@ -128,6 +132,7 @@ private:
             else if (each.forward_known && tunnel != service.tunnel && tunnel != Tunnel{})
                 report_.warn(each.place, message);
         };
+
         std::ranges::for_each(draft_.servers, check);
         if (draft_.sorry_server) check(*draft_.sorry_server);
         is_used |= draft_.added_servers.server.forward == Forward::tun;
@@ -162,6 +167,7 @@ private:
 
     void check_scheduler(bool is_strict) {
         if (std::ranges::count(kProxySchedulers, draft_.service.scheduler) != 0) return;
+
         const auto place = draft_.fields.place_of("scheduler");
         const auto name = in_quotes(draft_.service.scheduler);
         const auto known = listed(kProxySchedulers, '"');
@@ -187,11 +193,13 @@ private:
                     report_.warn(each.place, message);
             }
         };
+
         check(draft_.checks);
         for (const auto& server : draft_.servers)
             if (server.checks) check(*server.checks);
         if (draft_.sorry_server && draft_.sorry_server->checks) check(*draft_.sorry_server->checks);
         if (draft_.added_servers.checks) check(*draft_.added_servers.checks);
+
         const auto& service = draft_.service;
         for (std::size_t i = 0; i < draft_.routes.size(); ++i) {
             const auto* pool = pool_of(service, service.routes[i]);
@@ -212,6 +220,7 @@ private:
         if (draft.forward_known && server.forward != forward_of(draft_.service))
             report_.add(draft.place, fmt::format("a server cannot have `forward = \"{}\"` {}; remove it",
                                                  to_string(server.forward), here_));
+
         if (!draft.address_known || addresses_.empty()) return;
         if (server.address.port == 0 && addresses_.front().port != 0)
             report_.add(draft.place, "a server cannot have port 0, expected a port from 1 to 65535 or none");
@@ -247,12 +256,14 @@ private:
             if (draft_.fields.given(key) && !is_inherited(key) && !service.ends_tls())
                 report_.warn(draft_.fields.place_of(key),
                              fmt::format("`{}` has no effect without `certificates` or `acme`; remove it", key));
+
         if (draft_.fields.given("client_ca") && !service.ends_tls())
             report_.add(draft_.fields.place_of("client_ca"),
                         "`client_ca` needs `certificates` or `acme`; add one of them, or remove it");
         if (draft_.fields.given("client_certificate") && !draft_.fields.given("client_ca"))
             report_.add(draft_.fields.place_of("client_certificate"),
                         "`client_certificate` needs `client_ca`; add that, or remove it");
+
         for (const auto& file : service.certificates)
             if (!file.starts_with('/'))
                 report_.add(place,
@@ -266,6 +277,7 @@ private:
             report_.add(place, fmt::format("`access_log_file` is {}, expected an absolute path", in_quotes(file)));
         if (!file.empty() && proxy.access_log == model::AccessLog::off)
             report_.add(place, "`access_log_file` needs `access_log`; add `access_log = \"text\"`");
+
         const auto is_other = [this](const Endpoint& each) { return each.address.family() != draft_.service.family; };
         if (proxy.transparent && std::ranges::any_of(addresses_, is_other))
             report_.add(

@@ -33,6 +33,7 @@ std::string_view header_fault(std::string_view text, bool has_value, bool may_be
     std::string name(text.substr(0, text.find(':')));
     for (char& c : name)
         c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+
     if (!is_header_name(name) || text.contains(':') != has_value)
         return has_value ? "expected \"Name: value\"" : "expected the name of a header";
     if (text.size() > kMaxHeader || std::ranges::any_of(text, [](unsigned char c) { return c < 0x20 || c == 0x7f; }))
@@ -49,6 +50,7 @@ std::string path_fault(const std::string& path, bool is_prefix, bool merges_slas
                            toml_text(path.substr(0, path.find('*'))));
     if (path.contains('?') || path.contains('#')) return "which can never match; a path has no query, so use `query`";
     if (!is_visible(path)) return "which can never match; write spaces and other characters as escapes such as %20";
+
     auto normal = normalise_path(is_prefix ? path + 'x' : path, merges_slashes);
     if (!normal) return "which can never match, because lvsd-proxy refuses such a path";
     if (is_prefix) normal->pop_back();
@@ -59,6 +61,7 @@ std::string path_fault(const std::string& path, bool is_prefix, bool merges_slas
 // can do that.
 bool shadows(const RouteMatch& wide, const RouteMatch& narrow, bool is_earlier) {
     if (wide.priority < narrow.priority || !includes(wide, narrow)) return false;
+
     const auto best = [](const RouteMatch& match, auto choose) {
         std::vector<Precedence> all;
         for (const auto& host : host_patterns(match))
@@ -85,9 +88,11 @@ public:
         check_basic_auth(rules.basic_auth);
         check_compression(settings.compression);
         check_server_tls(settings.tls);
+
         if (!parse_request_key(settings.hash_by) && fields_.given("hash_by")) refuse_key("hash_by", settings.hash_by);
         if (scheduler != "sh" && scheduler != "mh" && &rules != &service_.proxy.rules)
             needs("hash_by", "`scheduler = \"mh\"`");
+
         if (service_.tls.client_ca.path.empty() && rules.needs_client_certificate)
             needs("require_client_certificate", "`client_ca` in the service");
         if (!rules.allow.sorted.empty() && rules.deny.contains(rules.allow))
@@ -99,9 +104,12 @@ public:
     void check_route(const HttpRoute& route) {
         groups_ = 0;
         check_servers_up(route.match);
-        if (route.match.passes_tls()) return check_passed(route);
-        check_match(route.match);
-        check_action(route);
+        if (!route.match.passes_tls()) {
+            check_match(route.match);
+            check_action(route);
+        } else if (!fields_.given("servers")) {
+            report_.add(fields_.place, "this route needs `servers` or `group`");
+        }
         check_shared(route.rules, route.settings, scheduler_of(route));
     }
 
@@ -132,7 +140,11 @@ private:
     // `groups`: how many the regular expression of this key has.
     void check_template(std::string_view key, std::string_view text, std::size_t groups = 0) {
         const auto parsed = parse_template(text);
-        if (!parsed) return refuse(key, fmt::format("`{}` has {}, {}", key, in_quotes(text), parsed.error().context));
+        if (!parsed) {
+            refuse(key, fmt::format("`{}` has {}, {}", key, in_quotes(text), parsed.error().context));
+            return;
+        }
+
         if (parsed->has(Variable::server) && !key.contains("response"))
             refuse(key, fmt::format("`{}` has ${{server}}, which only the headers of a response can have", key));
         if (parsed->has(Variable::response_header) && !key.contains("response"))
@@ -140,10 +152,13 @@ private:
                                     key));
         if (parsed->reads_request_headers() && key == "rewrite")
             refuse(key, "`rewrite` cannot have a header, because a client could then choose any path; remove it");
+
         for (const auto& part : parsed->parts) {
-            if (part.variable > Variable::group && part.variable != Variable::none && !is_header_name(part.name))
+            const bool names_header = part.variable > Variable::group && part.variable != Variable::none;
+            if (names_header && !is_header_name(part.name))
                 refuse(key, fmt::format("`{}` has {} in a variable, expected the name of a header", key,
                                         in_quotes(part.name)));
+
             if (part.group > groups && key.starts_with("replace_"))
                 refuse(key, fmt::format("`{}` has ${{{}}}, but its expression has fewer groups", key, part.group));
             else if (part.group > groups)
@@ -151,6 +166,8 @@ private:
                        fmt::format("`{}` has ${{{}}}, which needs `rewrite` or `redirect`, and a `path_regex` with "
                                    "that many groups",
                                    key, part.group));
+
+            // Other programs write a group as $1 or \1.
             for (std::size_t i = 1; i < part.text.size() && groups != 0; ++i)
                 if (consists_of(part.text.substr(i - 1, 1), "$\\") && consists_of(part.text.substr(i, 1), "1-9"))
                     refuse(key, fmt::format("`{}` has {}; write ${{{}}} for a group", key, part.text.substr(i - 1, 2),
@@ -167,6 +184,7 @@ private:
                 else
                     check_template(key, text);
             }
+
         for (const auto& text : rules.replace)
             check_replacement(fmt::format("replace_{}", suffix), text);
     }
@@ -176,8 +194,10 @@ private:
         const auto fault = rule && is_header_name(rule->name)
                                ? header_fault(rule->name + ": " + rule->value, true, true)
                                : "expected \"Name ~ regular expression => value\"";
-        if (!fault.empty()) return refuse(key, fmt::format("`{}` contains {}, {}", key, in_quotes(text), fault));
-        check_template(key, rule->value, check_regex(key, rule->regex));
+        if (fault.empty())
+            check_template(key, rule->value, check_regex(key, rule->regex));
+        else
+            refuse(key, fmt::format("`{}` contains {}, {}", key, in_quotes(text), fault));
     }
 
     // A bad line in the file locks out its user, but does not stop lvsd. No message shows a line.
@@ -185,11 +205,13 @@ private:
         if (!auth.is_given()) needs("basic_auth_realm", "`basic_auth`");
         if (!consists_of(auth.realm, " -~") || auth.realm.contains('"') || auth.realm.contains('\\'))
             refuse("basic_auth_realm", "`basic_auth_realm` must be ASCII without quotes and backslashes; change it");
+
         for (std::size_t i = 0; i < auth.users.size(); ++i)
             if (parse_users(auth.users[i]).hashes.size() != 1)
                 refuse(
                     "basic_auth_users",
                     fmt::format("item {} of `basic_auth_users` is invalid, expected a line of `htpasswd -nB`", i + 1));
+
         if (!auth.file.text) return;
         const auto users = parse_users(*auth.file.text);
         if (!users.bad_lines.empty())
@@ -207,6 +229,7 @@ private:
         for (const auto key : {"compress_types", "compress_level", "compress_min_size"})
             if (!is_used && fields_.given(key))
                 warn(key, fmt::format("`{}` has no effect without `compress = true`; add that, or remove it", key));
+
         for (const auto& type : compression.types)
             if (fields_.given("compress_types") && type != "*" &&
                 (type.empty() || type.contains('*') || !is_visible(type)))
@@ -237,6 +260,7 @@ private:
                                              "24h, such as \"100/10s\" or \"5/s\"",
                                              in_quotes(limit.rate), Rate::kMaxRequests));
         if (!parse_request_key(limit.by)) refuse_key("rate_limit_by", limit.by);
+
         if (fields_.given("rate_limit")) return;
         needs("rate_limit_by", "`rate_limit`");
         needs("rate_limit_zone", "`rate_limit`");
@@ -249,17 +273,13 @@ private:
         if (tls.certificate.path.empty()) needs("server_client_key", "`server_client_certificate`");
         if (tls.verify == Verify::none && fields_.given("server_ca"))
             warn("server_ca", "`server_ca` has no effect with `server_verify = \"none\"`; remove one of them");
+
         const bool is_name =
             tls.name == "${host}" ? service_.runs_on(Planes::layer7) : normalise_host(tls.name) == tls.name;
         if (fields_.given("server_name") && !is_name && !IpAddress::parse(tls.name))
             refuse("server_name", fmt::format("`server_name` is {}, expected a host name in lower case, or with "
                                               "`routes` \"${{host}}\"",
                                               in_quotes(tls.name)));
-    }
-
-    void check_passed(const HttpRoute& route) {
-        if (!fields_.given("servers")) report_.add(fields_.place, "this route needs `servers` or `group`");
-        check_shared(route.rules, route.settings, scheduler_of(route));
     }
 
     void check_paths(std::string_view key, const std::vector<std::string>& paths) {
@@ -281,8 +301,9 @@ private:
     void check_conditions(std::string_view key, const std::vector<std::string>& items, char equals) {
         for (const auto& item : items) {
             const auto condition = parse_condition(item, equals);
-            if (equals == ':' ? !is_header_name(condition.name)
-                              : condition.name.empty() || condition.name.contains(' '))
+            const bool has_valid_name = equals == ':' ? is_header_name(condition.name)
+                                                      : !condition.name.empty() && !condition.name.contains(' ');
+            if (!has_valid_name)
                 refuse(key, fmt::format(R"(`{}` has {}, expected "name", "name{}value" or "name ~ expression")", key,
                                         in_quotes(item), equals == ':' ? ": " : "="));
             if (condition.test == Condition::Test::regex) check_regex(key, condition.value);
@@ -293,6 +314,7 @@ private:
         check_paths("path", match.paths);
         check_paths("path_exact", match.exact_paths);
         check_paths("path_prefix", match.prefixes);
+
         for (const auto& suffix : match.suffixes)
             if (suffix.empty() || suffix.contains('*') || suffix.contains('?') || !is_visible(suffix))
                 warn("path_suffix", fmt::format("`path_suffix` is {}, expected the end of a path such as \".php\"",
@@ -303,6 +325,7 @@ private:
         };
         if (!match.suffixes.empty() && !match.ignores_case && std::ranges::all_of(path_patterns(match), lacks_suffix))
             warn("path_suffix", "this route can never match, because its path does not end with `path_suffix`");
+
         if (!match.regex.empty()) groups_ = check_regex("path_regex", match.regex);
         for (const auto& method : match.methods)
             if (method.empty() || !consists_of(method, "A-Z_-"))
@@ -320,10 +343,12 @@ private:
             refuse("rewrite", "`strip_prefix` and `rewrite` cannot be used together; remove one of them");
         if (route.path.strips_prefix && paths.front().text.empty() && paths.size() == 1)
             needs("strip_prefix", "`path` or `path_prefix`");
+
         if (rewrite.empty()) return;
         check_template("rewrite", rewrite, groups_);
         if (!is_visible(rewrite) || rewrite.contains('#') || (!rewrite.starts_with('/') && !rewrite.starts_with("${")))
             refuse("rewrite", fmt::format("`rewrite` is {}, expected a path such as \"/v2/\"", in_quotes(rewrite)));
+
         const bool is_partial = route.match.regex.empty() && !rewrite.contains("${path}");
         if (is_partial && !rewrite.ends_with('/') && !paths.front().is_exact && route.match.prefixes.empty())
             warn("rewrite", "`rewrite` replaces a prefix that ends with a slash, so it should end with one, too");
@@ -335,6 +360,7 @@ private:
         const auto count =
             std::ranges::count(std::array{fields_.given(ToPool::kKey), fields_.given(Actions::kKey)...}, true);
         if (count == 1) return;
+
         const auto others =
             fmt::format("{} and `{}`", listed(std::span(keys).first(keys.size() - 1), '`'), keys.back());
         report_.add(fields_.place,
@@ -365,6 +391,7 @@ private:
         if (action.status >= 304 && action.status <= 306)
             refuse("redirect_status",
                    fmt::format("`redirect_status` is {}, expected 301, 302, 303, 307 or 308", action.status));
+
         const auto& url = action.url;
         if (url.empty() || url == "https") return;
         check_template("redirect", url, groups_);
@@ -397,6 +424,7 @@ void warn_of_shadows(const ServiceDraft& draft, Report& report) {
     for (std::size_t i = 0; i < routes.size(); ++i)
         for (auto& host : host_patterns(routes[i].match))
             by_host[std::move(host)].push_back(i);
+
     const auto is_simple = [](const RouteMatch& match) {
         return match.paths.size() == 1 && match.paths.front() != "/" && count_conditions(match) == 0 &&
                match.hosts.size() <= 1 && match.exact_paths.empty() && match.prefixes.empty() && !match.ignores_case;
@@ -411,6 +439,8 @@ void warn_of_shadows(const ServiceDraft& draft, Report& report) {
             return !(wide.priority == own.priority && is_simple(wide) && is_simple(own)) &&
                    name_of(routes[other]) != name_of(routes[i]) && shadows(wide, own, other < i);
         };
+
+        // Try the host, then its wildcards from the longest to the shortest, and last the routes for any host.
         for (auto host = host_patterns(own).front(); budget != 0;) {
             const auto& others = by_host[host];
             if (const auto found = std::ranges::find_if(others, is_in_front); found != others.end()) {
@@ -419,6 +449,7 @@ void warn_of_shadows(const ServiceDraft& draft, Report& report) {
                                         report.where(draft.routes[*found].place, draft.routes[i].place)));
                 break;
             }
+
             if (host.empty()) break;
             const auto dot = host.find('.', host.starts_with('*') ? 2 : 0);
             host = dot == host.npos ? "" : '*' + host.substr(dot);
@@ -440,6 +471,7 @@ void warn_of_detours(const ServiceDraft& draft, Report& report) {
     const auto access_of = [](const Rules& rules) {
         return std::tie(rules.allow, rules.deny, rules.rate_limit, rules.needs_client_certificate, rules.basic_auth);
     };
+
     std::set<std::string> named;
     std::vector<std::size_t> guards;
     for (std::size_t i = 0; i < routes.size(); ++i) {
@@ -447,6 +479,7 @@ void warn_of_detours(const ServiceDraft& draft, Report& report) {
             named.insert(path.text);
         if (routes[i].rules.may_refuse() && guards.size() < 100) guards.push_back(i);
     }
+
     for (std::size_t i = 0; i < routes.size(); ++i)
         for (const auto other : guards) {
             const auto &open = routes[i], &guarded = routes[other];
@@ -455,6 +488,7 @@ void warn_of_detours(const ServiceDraft& draft, Report& report) {
             if (detour.empty() || named.contains(detour) || access_of(open.rules) == access_of(guarded.rules) ||
                 open.match.hosts != guarded.match.hosts || guarded.path.is_given())
                 continue;
+
             const auto& servers = route_servers(draft.service, open);
             if (std::ranges::find_first_of(servers, route_servers(draft.service, guarded)) == servers.end()) continue;
             report.warn(
@@ -472,6 +506,7 @@ void warn_of_unguarded_hosts(const ServiceDraft& draft, Report& report) {
         return route.rules.filters_clients() || route.rules.needs_client_certificate ||
                route.rules.basic_auth.is_given() || fixed_status(route.action) >= 400;
     };
+
     std::set<std::pair<Endpoint, std::string>> of_any_host;            // servers, by address and host name
     std::set<std::pair<std::vector<std::string>, std::string>> named;  // hosts and path
     std::vector<std::size_t> guards;
@@ -485,6 +520,7 @@ void warn_of_unguarded_hosts(const ServiceDraft& draft, Report& report) {
         if (refuses(routes[i]) && !path_patterns(match).front().text.empty() && guards.size() < 100)
             guards.push_back(i);
     }
+
     for (const auto guard : guards) {
         const auto& guarded = routes[guard];
         const auto path = path_patterns(guarded.match).front().text;
@@ -501,6 +537,7 @@ void warn_of_unguarded_hosts(const ServiceDraft& draft, Report& report) {
             for_all_hosts.exact_host = false;
             return includes(for_all_hosts, guarded.match);
         });
+
         if (open != routes.end())
             report.warn(draft.routes[guard].place,
                         fmt::format("this route does not guard {} of {}, because a route for a host wins against one "
@@ -544,10 +581,14 @@ void warn_of_wrong_scheme(const ServiceDraft& draft, Report& report) {
     if (address == nullptr || address->port != kHttpsPort || draft.routes.empty() || service.runs_on(Planes::tls) ||
         !service.proxy.trusted_proxies.written.empty())
         return;
-    if (!service.ends_tls())
-        return report.warn(draft.routes.front().place,
-                           "these routes speak plain HTTP on port 443, so no HTTPS client gets a response; add "
-                           "`certificates` or `acme`, or pass TLS through with `sni`");
+
+    if (!service.ends_tls()) {
+        report.warn(draft.routes.front().place,
+                    "these routes speak plain HTTP on port 443, so no HTTPS client gets a response; add "
+                    "`certificates` or `acme`, or pass TLS through with `sni`");
+        return;
+    }
+
     for (std::size_t i = 0; i < draft.routes.size(); ++i) {
         const auto& route = draft.routes[i];
         const auto* redirect = std::get_if<Redirect>(&service.routes[i].action);
@@ -565,6 +606,7 @@ void validate_route_keys(const ServiceDraft& draft, Report& report) {
     const auto& service = draft.service;
     KeyRules(service, draft.fields, report)
         .check_shared(service.proxy.rules, service.route_settings, service.scheduler);
+
     std::map<std::string, Place> names;
     for (std::size_t i = 0; i < draft.routes.size(); ++i) {
         const auto& route = service.routes[i];
@@ -580,6 +622,7 @@ void validate_route_keys(const ServiceDraft& draft, Report& report) {
                                    route.name.empty() ? "is for the same requests; put the servers into one route"
                                                       : "has the same `name`; rename one"));
     }
+
     warn_of_other_protocol(draft, report);
     warn_of_wrong_scheme(draft, report);
     warn_of_plain_http_to_tls_port(draft, report);

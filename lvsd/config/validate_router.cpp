@@ -29,6 +29,7 @@ public:
             check_family(draft, draft.router.excluded[i].address.family(), "an excluded address",
                          draft.excluded_places.at(i));
         }
+
         check_source(draft, "source4", draft.router.source4, Family::ipv4);
         check_source(draft, "source6", draft.router.source6, Family::ipv6);
         check_version(draft);
@@ -37,6 +38,7 @@ public:
         check_weights(draft);
         check_schedule(draft);
         check_peers(draft);
+
         for (std::size_t i = 0; i < draft.router.routes.size(); ++i)
             check_route(draft, draft.router.routes[i], draft.route_places.at(i));
         for (std::size_t i = 0; i < draft.router.rules.size(); ++i)
@@ -48,11 +50,13 @@ private:
         const auto& router = draft.router;
         if (!draft.fields.given("vrid") || draft.fields.is_wrong("vrid") || router.interface.empty()) return;
         if (!draft.addresses_known && router.addresses.empty()) return;
+
         for (const auto family : {Family::ipv4, Family::ipv6}) {
             if (!has_election(router, family)) continue;
             const auto [at, fresh] =
                 vrids_.try_emplace(std::tuple(std::string_view(router.interface), router.vrid, family), &draft);
             if (fresh) continue;
+
             report_.add(
                 draft.fields.place_of("vrid"),
                 fmt::format("`vrid` {} for {} on {} is already used by [virtual_router.{}] ({}); choose another one",
@@ -73,6 +77,7 @@ private:
                          fmt::format("{} is the {} address of this network, and no client can connect to it; choose "
                                      "another one",
                                      to_string(prefix), whose));
+
         const auto& device = prefix.device.empty() ? draft.router.interface : prefix.device;
         if (!prefix.label.empty() && address.is_v6())
             report_.add(place, "`label` works with IPv4 addresses only; remove it");
@@ -80,6 +85,7 @@ private:
             report_.add(place, fmt::format("`label` is {}, expected a label that begins with {}",
                                            in_quotes(prefix.label), in_quotes(device)));
         if (prefix.dad && address.is_v4()) report_.add(place, "`dad` works with IPv6 addresses only; remove it");
+
         // A link-local address means something else on every interface.
         const std::string_view scope = address.is_link_local() ? std::string_view(device) : "";
         const auto [at, fresh] = addresses_.try_emplace(std::pair(address, scope), &draft);
@@ -95,7 +101,8 @@ private:
         if (prefix.address.is_v6() || prefix.length > 30) return {};
         const auto hosts = 0xffffffffU >> prefix.length;
         const auto host = prefix.address.v4() & hosts;
-        return host == 0 ? "first" : host == hosts ? "broadcast" : "";
+        if (host == 0) return "first";
+        return host == hosts ? "broadcast" : "";
     }
 
     // Each family has an election of its own, so every peer, route and rule needs a virtual address of its family.
@@ -110,9 +117,9 @@ private:
         if (!source) return;
         const auto place = draft.fields.place_of(key);
         if (source->family() != family || source->is_unspecified() || source->is_multicast())
-            return report_.add(place, fmt::format("`{}` is {}, expected a unicast {} address", key, to_string(*source),
-                                                  to_string(family)));
-        if (draft.addresses_known && !has_election(draft.router, family))
+            report_.add(place, fmt::format("`{}` is {}, expected a unicast {} address", key, to_string(*source),
+                                           to_string(family)));
+        else if (draft.addresses_known && !has_election(draft.router, family))
             report_.add(place, fmt::format("`{}` has no effect without an {} address in `addresses`; remove it", key,
                                            to_string(family)));
     }
@@ -121,12 +128,14 @@ private:
         const auto& router = draft.router;
         const auto& fields = draft.fields;
         if (fields.is_wrong("version")) return;
+
         if (router.version == 3) {
             if (fields.given("password"))
                 report_.add(fields.place_of("password"),
                             "VRRP version 3 has no passwords; remove `password` or set `version = 2`");
             return;
         }
+
         const auto place = fields.place_of("version");
         if (!password_of(router.password))
             report_.add(fields.place_of("password"),
@@ -149,6 +158,7 @@ private:
         if (!router.preempt && fields.given("preempt_delay"))
             report_.add(fields.place_of("preempt_delay"),
                         "`preempt_delay` has no effect with `preempt = false`; remove it");
+
         if (router.priority.value() != 255) return;
         if (!router.preempt)
             report_.add(fields.place_of("preempt"),
@@ -168,6 +178,7 @@ private:
     void check_device(const RouterDraft& draft) {
         const auto& router = draft.router;
         if (router.virtual_mac_dev.empty()) return;
+
         const auto place = draft.fields.place_of("virtual_mac_dev");
         if (!router.virtual_mac)
             report_.add(place, "`virtual_mac_dev` has no effect without `virtual_mac = true`; remove it");
@@ -221,12 +232,14 @@ private:
             if (*address && (*address)->family() != family)
                 report_.add(place, fmt::format("{} is {}, but {} is not; use addresses of one family", what,
                                                to_string(family), to_string(**address)));
+
         const bool leads = route.via || !route.device.empty() || route.onlink;
         if (route.type != RouteType::unicast && leads)
             report_.add(place, fmt::format("a route of type \"{}\" has no next hop; remove `via`, `dev` and `onlink`",
                                            to_string(route.type)));
         if (route.onlink && !route.via && route.type == RouteType::unicast)
             report_.add(place, "`onlink` has no effect without `via`; remove it");
+
         const auto key = std::tuple(route.to, route.table, route.metric);
         if (!routes_.insert(key).second)
             report_.add(place, fmt::format("{} is listed twice; remove one or change its `table` or `metric`", what));
@@ -296,6 +309,7 @@ private:
                 unknown(place, "virtual_router", name, names_of(routers_));
                 continue;
             }
+
             const auto [at, fresh] = grouped_.emplace(name, draft.group.name);
             if (!fresh)
                 report_.add(
@@ -339,6 +353,7 @@ private:
                 if (tracker == trackers_.end() || tracker->second->tracker.kind != Tracker::Kind::router) continue;
                 needs[router.router.name].insert(tracker->second->tracker.target);
             }
+
         for (const auto& router : draft_.routers)
             if (reaches(needs, router.router.name))
                 report_.add(

@@ -28,11 +28,13 @@ void check_select_one(const ServiceDraft& draft, const Draft& whole, Report& rep
             fields.place_of("select"),
             "`select = \"one\"` cannot close sessions with `expire_nodest_conn = false` in [global]; remove that "
             "setting");
+
     for (const auto& [key, is_set] :
          {std::pair("slow_start", service.slow_start > Duration{}), std::pair("passive_check", service.passive_check)})
         if (is_set)
             report.warn(fields.place_of(key),
                         fmt::format("`{}` has no effect with `select = \"one\"`; remove it", key));
+
     const auto is_unchecked = [&draft](const ServerDraft& each) {
         return (each.checks ? *each.checks : draft.checks).empty();
     };
@@ -62,10 +64,12 @@ void check_headers(const ServiceDraft& service, const std::vector<CheckDraft>& c
                    std::set<Place>& reported, Report& report) {
     for (const auto& [check, place] : checks) {
         if (check.proxy_protocol.value_or(ProxyProtocol::off) == ProxyProtocol::off) continue;
+
         const auto kind = std::ranges::find(kinds, std::string_view(check.kind), &KindSpec::kind);
         const bool is_tcp = kind != kinds.end() && kind->speaks != nullptr && kind->speaks(check.params) == "tcp";
         const bool has_header = check.via == Via::service && service.service.proxy.proxy_protocol != ProxyProtocol::off;
         if ((is_tcp && !has_header) || !reported.insert(place).second) continue;
+
         report.add(place, is_tcp
                               ? "with `via = \"service\"` the service adds the PROXY header; remove `proxy_protocol` "
                                 "from the check"
@@ -78,15 +82,20 @@ void check_headers(const ServiceDraft& service, const std::vector<CheckDraft>& c
 void validate_select(const Draft& draft, Report& report) {
     std::size_t count = 0;
     for (const auto& each : draft.services) {
-        if (each.service.select == Select::one) check_select_one(each, draft, report);
-        if (each.service.select != Select::one) check_select_all(each, report);
-        if (each.service.select == Select::one && ++count == model::kMaxChoices + 1)
-            report.add(each.fields.place_of("select"),
-                       fmt::format("more than {} services have `select = \"one\"`; use other directors for the rest",
-                                   model::kMaxChoices));
-        if (each.service.select != Select::one && each.service.failback && !each.fields.is_wrong("select"))
-            report.add(each.fields.place_of("failback"),
-                       "`failback` has no effect without `select = \"one\"`; add that or remove `failback`");
+        if (each.service.select == Select::one) {
+            check_select_one(each, draft, report);
+            ++count;
+            if (count == model::kMaxChoices + 1)
+                report.add(
+                    each.fields.place_of("select"),
+                    fmt::format("more than {} services have `select = \"one\"`; use other directors for the rest",
+                                model::kMaxChoices));
+        } else {
+            check_select_all(each, report);
+            if (each.service.failback && !each.fields.is_wrong("select"))
+                report.add(each.fields.place_of("failback"),
+                           "`failback` has no effect without `select = \"one\"`; add that or remove `failback`");
+        }
     }
 }
 

@@ -24,6 +24,7 @@ public:
             if (service.sorry_server && service.sorry_server->checks)
                 check_server(service, *service.sorry_server, *service.sorry_server->checks);
         }
+
         if (!first_) return;
         if (servers_ > kMaxVia)
             report_.add(*first_, fmt::format("{} servers are checked through their services, expected at most {}",
@@ -60,11 +61,15 @@ private:
             report_.add(draft.place,
                         fmt::format("`{}` and `via = \"service\"` cannot be used together; remove one of them",
                                     check.fwmark ? "fwmark" : "interface"));
+
         if (!service.match_known) return;
-        if (!std::holds_alternative<Endpoint>(service.service.match))
-            return report_.add(draft.place,
-                               "`via = \"service\"` needs a service with an `address`; a `fwmark` does not say where "
-                               "clients connect to");
+        if (!std::holds_alternative<Endpoint>(service.service.match)) {
+            report_.add(draft.place,
+                        "`via = \"service\"` needs a service with an `address`; a `fwmark` does not say where "
+                        "clients connect to");
+            return;
+        }
+
         const auto kind = std::ranges::find(kinds_, std::string_view(check.kind), &KindSpec::kind);
         if (kind == kinds_.end()) return;
         const auto protocol = to_string(service.service.protocol);

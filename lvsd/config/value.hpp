@@ -55,7 +55,9 @@ struct Entry {
 
 // The value as a message shows it: "text", 42, a list.
 [[nodiscard]] std::string show(const Value& value);
-[[nodiscard]] std::string in_quotes(std::string_view text);  // shortened, control characters escaped
+
+// Returns the text in double quotes, for a message. It is shortened, and its control characters are escaped.
+[[nodiscard]] std::string in_quotes(std::string_view text);
 
 // `"a", "b"` with the given quote character.
 [[nodiscard]] std::string listed(std::span<const std::string_view> names, char quote);
@@ -65,13 +67,19 @@ class Report {
 public:
     static constexpr std::size_t kMaxDiagnostics = 1000;
     explicit Report(std::string_view file) : files_{std::string(file)} {}
+
     // Registers a file. Returns its number for Place::file.
     std::uint32_t add_file(std::string_view file);
+
     // "line 7", or "line 7 of FILE" when `from` is in another file.
     [[nodiscard]] std::string where(Place place, Place from) const;
+
     // New messages end with this text. It does not count in the search for duplicates.
     void set_suffix(std::string suffix) { suffix_ = std::move(suffix); }
+
+    // Reports an error. The same message at the same place is listed only once.
     void add(Place place, std::string message, Audience audience = Audience::admins);
+
     // An error in defaults or in a group is found once for each user. Only `fault` identifies it.
     struct Parts {
         std::string table, fault, hint{};  // the message is all three
@@ -79,7 +87,10 @@ public:
     void add_once(Place place, const Parts& message, Audience audience = Audience::admins);
     [[nodiscard]] bool has_error_at(Place place) const;
     void warn(Place place, std::string message);
+
+    // Returns the number of errors so far, including the repeated ones and those beyond kMaxDiagnostics.
     [[nodiscard]] std::size_t count() const { return diagnostics_.size() + suppressed_ + repeated_; }
+
     [[nodiscard]] bool full() const { return diagnostics_.size() >= kMaxDiagnostics; }
     [[nodiscard]] std::vector<Diagnostic> take();  // by file, line, column
     [[nodiscard]] std::vector<Diagnostic> take_warnings() { return sorted(warnings_); }
@@ -107,10 +118,11 @@ struct ScanError {
     Place place;
     std::string message;
 };
+
 // Finds the first key with more than kMaxKeyParts parts, or the first misplaced character that is not ASCII.
 [[nodiscard]] std::optional<ScanError> prescan(std::string_view text);
 
-// Returns nothing after it has reported an error.
+// Parses the text of one file, whose number for Place::file is `file`. Returns nothing after it has reported an error.
 [[nodiscard]] std::optional<Value> read_toml(std::string_view text, Report& report, std::uint32_t file = 0);
 
 // ---- a table read by its key table ------------------------------------------------------------------------
@@ -138,19 +150,26 @@ struct Fields {
 
 // The default values of all keys that have one.
 [[nodiscard]] Params defaults_of(std::span<const KeySpec> keys);
-// `where` names the table in messages: "[virtual_router.web]". Structural keys are accepted but not read.
+
+// Reads a table by its keys, and reports unknown, missing and invalid ones. Structural keys are accepted but not read.
+// `where` names the table in messages: "[virtual_router.web]".
 [[nodiscard]] Fields read_fields(const Value& value, std::string_view where, std::span<const KeySpec> keys,
                                  Report& report);
-// Like read_fields(), but stores the value of a key with a member in `object`. `object` must have the type that
-// `members` describes. `more`: further keys without members, and their defaults.
+
+// Further keys without members, and their defaults.
 struct MoreKeys {
     std::span<const KeySpec> keys;
     const Params* defaults = nullptr;
 };
+
+// Like read_fields(), but stores the value of a key with a member in `object`. `object` must have the type that
+// `members` describes.
 [[nodiscard]] Fields read_object(void* object, const Members& members, const Value& value, std::string_view where,
                                  Report& report, MoreKeys more = {});
+
 // Reads one value by the rules of its key, which must not be structural. Returns nothing after reporting an error.
 [[nodiscard]] std::optional<ParamValue> read_value(const KeySpec& key, const Value& value, Report& report);
+
 // An item in a list of ValueType::items is a table or a string. The string has the value of the main key, then further
 // keys with their values ("198.51.100.0/24 via 192.0.2.1 table 100").
 struct ItemSpec {
@@ -163,14 +182,20 @@ struct ItemSpec {
 };
 [[nodiscard]] std::span<const ItemSpec> item_specs();
 [[nodiscard]] const ItemSpec& item_spec(std::string_view section);
+
 // Calls take(table, where) for each item of `key`. Strings are turned into tables first.
 void each_item(const Fields& owner, const KeySpec& key, std::string_view where, Report& report,
                const std::function<void(const Value& table, std::string_view where)>& take);
-// "an integer from 1 to 255": for messages and the manual.
+
+// Returns the values that a key accepts, for messages and the manual: "an integer from 1 to 255".
 [[nodiscard]] std::string expectation(const KeySpec& key);
+
 [[nodiscard]] bool has_range(const KeySpec& key);
-// Defaults of the list types are written "a, b".
+
+// Splits the default of a list type, which is written "a, b".
 [[nodiscard]] std::vector<std::string_view> split_list(std::string_view text);
+
+// Whether every character of `text` is in `chars`, which may have ranges: "A-Za-z0-9._-". True for an empty text.
 [[nodiscard]] bool consists_of(std::string_view text, std::string_view chars);
 
 // ---- the key tables (sections.cpp); most are those of lvsd/config/model/keys.hpp ------------------------------
@@ -211,7 +236,10 @@ struct OtherDirector {
     std::string name;
     Value file;  // as that director reads it; without the services, unless its section changes them
 };
-[[nodiscard]] std::set<std::string> named_directors(const Value& file);  // as in Sources
+
+// Returns the names in `preferred` and in [director.NAME].
+[[nodiscard]] std::set<std::string> named_directors(const Value& file);
+
 // Removes [director.NAME] from the result of expand(), and applies the settings of this director. Returns the others.
 [[nodiscard]] std::vector<OtherDirector> choose_director(Value& file, std::string_view name, Report& report);
 
@@ -246,6 +274,7 @@ struct GivenKey {
     Place place;
     bool is_inherited = false;
 };
+
 // The keys of this table that apply only to some data planes.
 [[nodiscard]] std::vector<GivenKey> plane_keys(const Members& members, const Fields& fields);
 
@@ -265,8 +294,8 @@ struct ServiceDraft {
     bool match_known = false;
     std::vector<CheckDraft> checks;  // for servers without their own
     std::vector<Fields> routes;      // parallel to service.routes
-    std::vector<std::shared_ptr<const Value>>
-        route_tables;                                      // `routes` point here; a route in words has none in the file
+    // `routes` point here, because a route in words has no table in the file.
+    std::vector<std::shared_ptr<const Value>> route_tables;
     std::map<ServerReference, std::size_t> route_servers;  // indices into `servers`
     std::vector<ServerDraft> servers;
     std::optional<ServerDraft> sorry_server;
@@ -297,74 +326,98 @@ struct Draft {
     Fields witness{};
 };
 
-// build_router.cpp, validate_router.cpp
+// ---- from values to drafts (build*.cpp, groups.cpp, witness.cpp) ------------------------------------------
+
 [[nodiscard]] RouterDraft build_router(const std::string& name, const Value& value, Report& report);
 [[nodiscard]] SyncGroupDraft build_sync_group(const std::string& name, const Value& value, Report& report);
 [[nodiscard]] TrackerDraft build_tracker(const std::string& name, const Value& value, std::span<const KindSpec> kinds,
                                          const ReadFile& read_file, Report& report);
-void validate_routers(const Draft& draft, Report& report);
-// witness.cpp
 void build_witness(const Value& value, const ReadFile& read_file, Draft& out, Report& report);
-void validate_witness(const Draft& draft, Report& report);
-// validate_via.cpp
-void validate_via(const Draft& draft, std::span<const KindSpec> kinds, Report& report);
-// validate_plane.cpp
-// The table of the service without the defaults that its data plane would refuse. Null: there are none.
+
+// Returns the table of the service without the defaults that its data plane would refuse, or null if there are none.
 [[nodiscard]] std::shared_ptr<const Value> without_foreign_defaults(const ServiceDraft& draft);
-void validate_key_scopes(const ServiceDraft& draft, Report& report);  // call it after all other rules
-void validate_plane(const ServiceDraft& draft, Report& report);
-// validate_route.cpp
-void validate_route_keys(const ServiceDraft& draft, Report& report);
-// build_route.cpp. Adds a server to a pool, and to the service unless another pool has already added it.
+
+// Adds a server to a pool, and to the service unless another pool has already added it.
 void add_server(ServiceDraft& service, Pool& pool, ServerDraft&& server, Report& report);
+
 void number_routes(std::vector<HttpRoute>& routes);  // sets HttpRoute::number
+
 // Leaves PoolServer::checks only where they differ from those of the server. Call it when the servers are complete.
 void settle_route_checks(VirtualService& service, const std::vector<Check>& of_service);
-// Likewise for the weight and the limit, which stay in all pools of a server if they differ in one.
+
+// Sets PoolServer::weight in all pools of a server if it differs from the server's in one, and clears it otherwise.
+// It does the same with PoolServer::upper_threshold.
 void settle_route_weights(VirtualService& service);
+
 // Gives the `proxy_protocol` of a route to the checks that connect to the server's own address and port.
 void inherit_proxy_protocol(std::vector<CheckDraft>& checks, ProxyProtocol version, std::span<const KindSpec> kinds);
+
 [[nodiscard]] std::vector<Check> checks_in(const std::vector<CheckDraft>& drafts);
+
+// Returns the server that each entry of a pool refers to. The result is empty for a service without routes.
 [[nodiscard]] std::map<ServerReference, const RealServer*> servers_by_reference(const VirtualService& service);
-// groups.cpp
+
 using ServerGroups = std::map<std::string, ServerGroup, std::less<>>;
-[[nodiscard]] ServerGroups read_groups(const Value& root);                         // expand() has reported their errors
-void take_group(ServiceDraft& draft, const ServerGroups& groups, Report& report);  // for `groups`
-void validate_groups(const Draft& draft, Report& report);
-// validate_acme.cpp
+[[nodiscard]] ServerGroups read_groups(const Value& root);  // expand() has reported their errors
+
+// Gives a service in lvsd-proxy the settings of its group, if `groups` names exactly one.
+void take_group(ServiceDraft& draft, const ServerGroups& groups, Report& report);
+
+// Checks the rules of [acme] that its rows cannot express.
 void settle_section(model::Acme& out, const Fields& fields, Report& report);
+
+// ---- the parts of validate() (validate_*.cpp, groups.cpp, witness.cpp) ------------------------------------
+
+void validate_routers(const Draft& draft, Report& report);
+void validate_witness(const Draft& draft, Report& report);
+void validate_via(const Draft& draft, std::span<const KindSpec> kinds, Report& report);
+void validate_key_scopes(const ServiceDraft& draft, Report& report);  // call it after all other rules
+void validate_plane(const ServiceDraft& draft, Report& report);
+void validate_route_keys(const ServiceDraft& draft, Report& report);
+void validate_groups(const Draft& draft, Report& report);
 void validate_acme(const Draft& draft, Report& report);
-// validate_select.cpp
 void validate_select(const Draft& draft, Report& report);
 void validate_check_headers(const Draft& draft, std::span<const KindSpec> kinds, Report& report);
-// validate_full_nat.cpp
 void validate_full_nat(const Draft& draft, Report& report);
-// validate_load.cpp
 void validate_load(const Draft& draft, std::span<const KindSpec> kinds, Report& report);
+
+// ---- helpers, and the steps of parse() --------------------------------------------------------------------
+
 [[nodiscard]] std::string toml_text(std::string_view value);  // a TOML basic string
 template <class T>
 [[nodiscard]] std::string toml_text_of(const T& value) {
     return toml_text(to_string(value));
 }
 [[nodiscard]] std::string toml_header(std::string_view name);  // a name in a table header: bare where TOML allows it
+
 // Returns the end of the message about an unknown key in a table with these `keys`. It names another key only for a
 // reason, such as a typing error or the word of another program. Otherwise it points to the manual.
 [[nodiscard]] std::string hint_for_key(std::string_view written, std::span<const std::string_view> keys);
+
 using ForeignWord = std::pair<std::string_view, std::string_view>;  // theirs, ours
 [[nodiscard]] std::span<const ForeignWord> foreign_words();
-// "; `lb_algo` of other programs is `scheduler` here", if this is one of foreign_words(); else nothing.
+
+// Returns a hint such as "; `lb_algo` of other programs is `scheduler` here". It is empty unless the word is one of
+// foreign_words().
 [[nodiscard]] std::string translate(std::string_view word);
-// The same for a value of a key with these choices: ", did you mean "nat"?" for "masq". Otherwise as suggest().
+
+// Returns a hint for a wrong value of a key with these choices: ", did you mean "nat"?" for "masq". For a word that no
+// other program has, it returns the result of suggest().
 [[nodiscard]] std::string suggest_value(std::string_view word, std::span<const std::string_view> choices);
+
 // Merges the files into one value, and puts groups and defaults into the services that use them.
 // The main file comes first.
 [[nodiscard]] Value expand(std::vector<Value> files, Report& report);
+
 // "192.0.2.10-192.0.2.13:80", "[2001:db8::1]:80-82". Nothing if the text is invalid or has more than `max` endpoints.
 [[nodiscard]] std::optional<std::vector<Endpoint>> parse_endpoint_range(std::string_view text, std::size_t max);
+
 // Returns "0.0.0.0:80" for ":80" and "*:80", which mean all addresses of both families. Returns nothing for a text that
 // names an address. It does not check the port.
 [[nodiscard]] std::optional<std::string> as_ipv4_wildcard(std::string_view text);
+
 inline constexpr std::size_t kMaxAddresses = 4096;  // per service
+
 // "web-1.example.org:80" or the name alone. A text that looks like a mistyped IPv4 address is no host name.
 struct HostName {
     std::string name;
@@ -372,20 +425,34 @@ struct HostName {
 };
 [[nodiscard]] std::optional<HostName> parse_host_name(std::string_view text);
 [[nodiscard]] std::string written_address(const RealServer& server);  // as the file has it: "10.0.0.1:80", "web-1:80"
+
 // Checks the argv of a program: the first item must be an absolute path.
 void check_command(const Fields& fields, std::string_view key, const std::vector<std::string>& command, Report& report);
 
-// A server with the settings that it inherits from its service. The thresholds are missing: a service does not keep them.
+// Returns a server with the settings that it inherits from its service. The thresholds are missing, because a service
+// does not store them.
 [[nodiscard]] RealServer inherited_from(const VirtualService& service);
-// add_server.cpp: sets VirtualService::added_servers, after the servers.
+
+// Sets VirtualService::added_servers, or clears it if `settings` are the usual ones. Call it after the servers are set.
 void set_added_servers(VirtualService& service, RealServer settings);
+
 [[nodiscard]] bool share_checks(const VirtualService& service);  // it has servers, and all have the same checks
+
+// Reads the objects of the file, and checks each one alone. It goes on after an error.
 [[nodiscard]] Draft build(const Value& root, std::span<const KindSpec> kinds, const ReadFile& read_file,
                           Report& report);
+
+// Gives each service with `active = "master"` and no `router` the router that has its address.
 void find_routers(Draft& draft);
+
+// Gives each service without `on_failure` the default from usual_on_failure().
 void choose_on_failure(Draft& draft);
+
 void settle_section(Metrics& out, const Fields& fields, Report& report);  // reads `listen`
+
+// Checks the rules about several keys or several objects.
 void validate(const Draft& draft, std::span<const KindSpec> kinds, Report& report);
+
 void validate_services(const Draft& draft, std::span<const KindSpec> kinds, Report& report);  // a part of validate()
 [[nodiscard]] Config finish(Draft&& draft);  // the draft must have no errors
 
@@ -400,7 +467,8 @@ public:
     explicit NamedFiles(const ReadFile& read_file) : read_file_(read_file) {}
     void read(Fields& fields, Report& report);
     using Text = std::shared_ptr<const std::string>;  // shared by the FileText values
-    // Null after it has reported an error about `key`. `max` is in bytes.
+
+    // Returns the text of the file, or null after it has reported an error about `key`. `max` is in bytes.
     [[nodiscard]] Text read(std::string_view key, const std::string& path, Place place, Report& report,
                             std::size_t max = kMaxNamedFile);
 
@@ -432,6 +500,7 @@ private:
 };
 
 [[nodiscard]] std::vector<std::string> texts_matching(const std::string& pattern, const Texts& texts);  // their paths
+
 // The ReadFile that load() uses.
 [[nodiscard]] Result<std::string> read_named_file(const std::string& path);
 

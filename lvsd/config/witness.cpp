@@ -38,6 +38,7 @@ void check_etcd_credentials(const Witness& witness, const Fields& fields, Report
     needs("key", "certificate");
     needs("user", "password_file");
     needs("password_file", "user");
+
     const auto password = etcd_password(witness);
     if (witness.password_file.text && (password.empty() || password.size() > kMaxPassword || password.contains('\n')))
         report.add(fields.place_of("password_file"),
@@ -69,6 +70,7 @@ void check_link_local_twins(const Draft& draft, Report& report) {
         for (const auto* list : {&router.addresses, &router.excluded})
             for (const auto& entry : *list) {
                 if (!entry.address.is_link_local() || (entry.address.is_v6() && has_global6)) continue;
+
                 const auto& owner = owners.try_emplace(entry.address, router.name).first->second;
                 if (moving_with(draft, owner) == moving_with(draft, router.name)) continue;
                 report.add(each.fields.place_of("addresses"),
@@ -88,11 +90,15 @@ bool is_address_of(const VirtualRouter& router, const std::string& etcd) {
 }  // namespace
 
 void build_witness(const Value& value, const ReadFile& read_file, Draft& out, Report& report) {
-    if (!std::holds_alternative<Table>(value.data))
-        return report.add(value.place, fmt::format("`witness` is {}, expected a table [cluster.witness]", show(value)));
+    if (!std::holds_alternative<Table>(value.data)) {
+        report.add(value.place, fmt::format("`witness` is {}, expected a table [cluster.witness]", show(value)));
+        return;
+    }
+
     auto& witness = out.config.cluster.witness.emplace();
     out.witness = read_object(&witness, witness_members(), value, "[cluster.witness]", report);
     const auto& fields = out.witness;
+
     NamedFiles files(read_file);
     const auto read = [&](std::string_view key, FileText& file) {
         if (!file.path.empty())
@@ -103,6 +109,7 @@ void build_witness(const Value& value, const ReadFile& read_file, Draft& out, Re
     read("certificate", witness.certificate);
     read("key", witness.key);
     read("password_file", witness.password_file);
+
     check_etcd_urls(witness, fields, report);
     check_etcd_credentials(witness, fields, report);
     if (!witness.prefix.ends_with('/'))
@@ -113,15 +120,18 @@ void build_witness(const Value& value, const ReadFile& read_file, Draft& out, Re
 void validate_witness(const Draft& draft, Report& report) {
     const auto& cluster = draft.config.cluster;
     if (!cluster.witness) return;
+
     if (!cluster.channel)
         report.add(draft.witness.place, "a witness needs the cluster link; remove `channel = false` from [cluster]");
     check_link_local_twins(draft, report);
+
     std::size_t count = 0;
     for (const auto& each : draft.routers)
         count += each.router.addresses.size() + each.router.excluded.size();
     if (count > model::kMaxGrants)
         report.add(draft.witness.place, fmt::format("the routers have {} addresses, expected at most {} with a witness",
                                                     count, model::kMaxGrants));
+
     for (const auto& each : draft.routers) {
         const auto& router = each.router;
         if (router.priority == Priority::of(255))

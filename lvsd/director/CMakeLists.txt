@@ -52,11 +52,11 @@ lvs_apart(../director/handoff/handoff.cpp ../cluster/items.cpp)
 
 find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json)
 lvs_library(lvs_director ${parts})
-target_link_libraries(lvs_director PUBLIC lvs_acme lvs_config lvs_engine lvs_status lvs_metrics lvs_heartbeat lvs_checkers lvs_proxy
-    lvs_cluster lvs_vrrp lvs_runner lvs_names lvs_announce lvs_preflight lvs_warden lvs_witness
+target_link_libraries(lvs_director PUBLIC lvs_acme lvs_config lvs_engine lvs_status lvs_metrics lvs_heartbeat
+    lvs_checkers lvs_proxy lvs_cluster lvs_vrrp lvs_runner lvs_names lvs_announce lvs_preflight lvs_warden lvs_witness
     lvs_firewall PRIVATE lvs_protobuf Boost::json)
 
 lvs_library(lvs_director_io ${drivers})
-target_link_libraries(lvs_director_io PUBLIC lvs_director lvs_metrics_io lvs_timeline lvs_dbus lvs_runtime lvs_heartbeat_io
-    lvs_checkers_client lvs_proxy_client lvs_proxy_tls lvs_vrrp_io lvs_ipvs_io lvs_firewall_io lvs_cluster_io lvs_witness_client
-    PRIVATE Boost::json)
+target_link_libraries(lvs_director_io PUBLIC lvs_director lvs_metrics_io lvs_timeline lvs_dbus lvs_runtime
+    lvs_heartbeat_io lvs_checkers_client lvs_proxy_client lvs_proxy_tls lvs_vrrp_io lvs_ipvs_io lvs_firewall_io
+    lvs_cluster_io lvs_witness_client PRIVATE Boost::json)

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The output of the director (director.hpp). Desired is a state: a driver compares it with the system, and applies the
-// difference. An Effect happens once. Each subject declares its share of both in its own folder, and this file only joins them.
+// difference. An Effect happens once. Each subject declares its share of both in its own folder, and this file only
+// joins them.
 #pragma once
 
 #include <boost/mp11/list.hpp>
@@ -44,7 +45,8 @@ struct Desired : DesiredPhase,
         return is_ending() ? ending.detaches && routers.generation != 0 : phase >= Phase::taking_over;
     }
 
-    // Returns true if a handoff that the state directory refuses goes to the runtime directory. A stop leaves nothing there.
+    // Returns true if a handoff that the state directory refuses goes to the runtime directory. A stop leaves nothing
+    // there.
     [[nodiscard]] bool allows_spare() const { return !is_ending() || ending.is_restart; }
 
     // Returns true while the service manager should know lvsd as ready.

@@ -105,7 +105,7 @@ void Director::route(Time now, Input& input) {
             claims_.on_partners(partners);
             mastership_.on_partners(std::move(partners));
         },
-        [&](model::GrantRequest& demand) { witness_.on_grant_request(now, std::move(demand)); },
+        [&](model::GrantRequest& request) { witness_.on_grant_request(now, std::move(request)); },
         [&](heartbeat::Ballot& ballot) { witness_.on_ballot(now, ballot); },
         [&](witness::Answer& answer) { witness_.on_answer(answer); },
         [&](ConnectionsSent& sent) { routers_.on_sent(std::move(sent)); },
@@ -124,13 +124,16 @@ void Director::route(Time now, Input& input) {
 
 Outbox Director::step(Time now, const Observed& observed) {
     stepped_.catch_up(status_generation() + internal_inputs_);
+
     // A stop is decided first, while `observed` still describes all that was desired.
     const bool must_drain = lifecycle_.is_stop_requested() && desired().is_serving() && !routers_.are_all_drained();
     const auto stop = lifecycle_.next_phase_to_stop(now, observed, routes_.announcer().membership(), must_drain);
     if (stop) enter(now, *stop, observed);
+
     if (desired().phase == Phase::reading) lifecycle_.read_kernel(now, *start_.config.loaded.config);
     if (desired().is_running()) update(now, observed);
     if (!stop) advance_phase(now, observed);  // the drivers must see every phase
+
     derive(now, observed);
     return out_.take(now, status_generation());
 }
@@ -139,6 +142,7 @@ Outbox Director::step(Time now, const Observed& observed) {
 void Director::update(Time now, const Observed& observed) {
     const auto resolutions = config_.resolutions();
     if (has_come(engine_.deadline(), now)) engine_.advance(now, out_.changes());
+
     cluster_.update(now, observed.neighbors, out_.effects());
     config_.read_added_servers();
     timeline_.update();
@@ -147,21 +151,25 @@ void Director::update(Time now, const Observed& observed) {
         reloader_.on_message(now, envelope);
         commands_.on_message(now, envelope);
     }
+
     config_.update(now);
     blocks_.update(now);
     routers_.finish_failovers(now, observed);
     commands_.update(now, observed);
     const bool is_withdrawn = routes_.announcer().membership() != heartbeat::Membership::leaving;
     routers_.update_moves(now, observed, desired().phase == Phase::leaving && is_withdrawn);
+
     reloader_.update(now, observed);
     witness_.update(now);
+
     config_.update_orders(now);
     config_.begin_lookups(now);
     poller_.update(now, observed);
     config_.update_choices(now, observed);
     tls_.update(now, observed, reloader_.has_rollout());
-    // After a new configuration the servers wait for one step. By then the checker has reported the health that it knows
-    // already, and the sync daemons that would refuse a server have been told to stop.
+
+    // After a new configuration the servers wait for one step. By then the checker has reported the health that it
+    // knows already, and the sync daemons that would refuse a server have been told to stop.
     if (config_.resolutions() == resolutions) {
         proxy_.update();
         table_.update(now, observed, witness_.expiring());
@@ -191,11 +199,13 @@ void Director::derive(Time now, const Observed& observed) {
         cluster_.update_history(now);
         commands_.send_replies(now, observed);
         cluster_.flush(now, reloader_.has_rollout(), desired_, out_.effects());
+
         config_.derive();
         table_.derive();
         blocks_.derive(now);
         health_.derive(now, observed);
         routes_.derive(now, observed);
+
         claims_.derive(now);  // first, so that it begins one step after the routers
         routers_.derive(cluster_.is_stale());
         mastership_.set_stale(cluster_.is_stale().value);
@@ -203,9 +213,11 @@ void Director::derive(Time now, const Observed& observed) {
         mastership_.set_other_members(cluster_.other_members());
         mastership_.derive(now);
     }
+
     reloader_.derive();
     cluster_.derive_store(now, desired_.is_running(), desired_);
     if (desired().phase == Phase::reading) return;
+
     table_.record(observed);
     config_.record();
     routers_.record_transitions();

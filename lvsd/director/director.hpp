@@ -35,9 +35,11 @@ public:
     Director& operator=(const Director&) = delete;
 
     void handle(Time now, Input input);
-    // Call it when deadline() has come, and when `observed` may have changed. Pass desired() to the drivers, then carry
-    // out the effects. Once lvsd is ending, carry out the effects first.
+
+    // Derives all consequences of the facts. Call it when deadline() has come, and when `observed` may have changed.
+    // Pass desired() to the drivers, then carry out the effects. Once lvsd is ending, carry out the effects first.
     [[nodiscard]] Outbox step(Time now, const Observed& observed);
+
     [[nodiscard]] std::optional<Time> deadline() const;
     [[nodiscard]] bool is_due() const { return deadline() == kAtOnce; }
 

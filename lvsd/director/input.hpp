@@ -43,7 +43,7 @@ struct Files {
     CertificateFiles certificates;
     cluster::Blob bundle = cluster::make_blob({});  // the sources as a cluster::Bundle
     std::vector<std::uint64_t> texts{};             // the hashes of its files
-    std::vector<std::uint64_t> restricted{};        // as in cluster::Revision
+    std::vector<std::uint64_t> restricted{};        // the hashes of the files that not everybody can read
 };
 
 enum class RequestId : std::uint64_t {};  // chosen by the caller of the director
@@ -137,7 +137,7 @@ struct RoutersRead {  // after every change, once Desired::vetoes has a generati
 };
 struct ReachRead {  // answers Desired::probes, and comes again after every change
     std::map<std::string, heartbeat::Reach> interfaces;
-    std::map<std::string, std::vector<IpAddress>> hints;  // by interface, as in heartbeat::Stance
+    std::map<std::string, std::vector<IpAddress>> hints;  // by interface: neighbors that a backup could probe
     friend bool operator==(const ReachRead&, const ReachRead&) = default;
 };
 struct Stored {  // the state directory has the handoff with this serial number, or refused it

@@ -25,13 +25,16 @@ void Lifecycle::read_kernel(Time now, const model::Config& config) {
         for (const auto& [key, resolve] : host_names_in(config))
             out_.add(LookUp{key});
     }
+
     if (host_.is_probe_answered()) {
         host_.end_probe();
         reading_ = Reading::names;
     }
+
     if (reading_ == Reading::names) {
         if (!handoff_->owned.empty() && now < phase_ends_ && config_.names().is_waiting_for_address()) return;
         phase_ends_ = Time::max();
+
         // A read would load the module, and the kernel may lack it.
         const bool reads = config_.would_use_ipvs(config) || host_.facts().late.is_known ||
                            asks_for_late_binding(config) || !handoff_->owned.empty();
@@ -69,6 +72,7 @@ std::optional<Phase> Lifecycle::next_phase_to_stop(Time now, const Observed& obs
     if (desired_.phase == Phase::leaving)
         return membership == heartbeat::Membership::leaving || must_drain ? std::nullopt
                                                                           : std::optional(Phase::stopping);
+
     if (!has_served_ || can_detach(observed)) return Phase::stopping;
     if (stop_->signal == Signal::restart && observed.is_warden_starting && now < stop_->warden_deadline)
         return std::nullopt;
@@ -80,6 +84,7 @@ std::optional<Phase> Lifecycle::next_phase(Time now, const Observed& observed, P
     const bool needs_connections =
         !resumes_ && !desired_.kernel.value.sync_daemons.empty() && observed.ipvs_error.empty();
     const auto if_so = [](bool condition, Phase next) { return condition ? std::optional(next) : std::nullopt; };
+
     switch (desired_.phase) {
         case Phase::reading:
             return if_so(reading_ == Reading::done, Phase::preparing);
@@ -104,6 +109,7 @@ void Lifecycle::enter(Time now, Phase phase, const Observed& observed) {
     LVS_ASSERT(phase > desired_.phase);
     own_.phase = phase;
     phase_ends_ = Time::max();
+
     if (phase == Phase::preparing || phase == Phase::catching_up) {
         phase_ends_ = now + kRouterHold;
     } else if (phase == Phase::taking_over) {

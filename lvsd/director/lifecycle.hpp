@@ -15,11 +15,10 @@ inline constexpr Duration kRouterHold = std::chrono::seconds(10);
 
 class Lifecycle final : public Part {
 public:
-    struct Progress {            // as the other parts report it
-        bool has_table = false;  // the kernel has the engine's table, or cannot take it
-        bool may_preempt =
-            false;               // this director agrees with the others, and has closed the sessions of former servers
-        bool is_stored = false;  // nothing waits for the state directory
+    struct Progress {              // as the other parts report it
+        bool has_table = false;    // the kernel has the engine's table, or cannot take it
+        bool may_preempt = false;  // it agrees with the other directors, and has closed the sessions of former servers
+        bool is_stored = false;    // nothing waits for the state directory
     };
 
     Lifecycle(const Start& start, RunningConfig& config, HostMonitor& host, HandoffWriter& handoff, Output& out,
@@ -32,14 +31,20 @@ public:
           has_former_warden_(start.has_warden),
           resumes_(start.resumes) {}
 
-    void read_kernel(Time now, const model::Config& config);  // in the phase `reading`, with the first configuration
+    // Asks for the facts that the first configuration needs. Call it in each step of the phase `reading`.
+    void read_kernel(Time now, const model::Config& config);
+
     void on_table(const ipvs::Table& table);
     void request_stop(Time now, Signal signal);  // only the first signal counts
 
-    // Absent: the phase stays. `must_drain`: lvsd-proxy may have clients on a virtual address.
+    // Returns the phase to which a requested stop leads now; absent if the phase stays.
+    // `must_drain`: lvsd-proxy may have clients on a virtual address.
     [[nodiscard]] std::optional<Phase> next_phase_to_stop(Time now, const Observed& observed,
                                                           heartbeat::Membership membership, bool must_drain) const;
+
+    // Returns the next phase if the present one has done its work or used up its time; otherwise nothing.
     [[nodiscard]] std::optional<Phase> next_phase(Time now, const Observed& observed, Progress progress) const;
+
     void enter(Time now, Phase phase, const Observed& observed);
 
     [[nodiscard]] bool is_stop_requested() const { return stop_.has_value(); }
@@ -67,7 +72,8 @@ private:
     engine::Engine& engine_ = config_.engine();
     const Desired& desired_ = out_.desired();
 
-    const bool has_former_warden_, resumes_;  // as in Start
+    const bool has_former_warden_;  // the former lvsd's warden waits for this one
+    const bool resumes_;            // that warden has roles to resume
     Reading reading_ = Reading::begin;
     Time phase_ends_ = Time::max();
     std::optional<Stop> stop_;

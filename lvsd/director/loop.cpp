@@ -19,8 +19,8 @@ void offer(Kind& effect, DriverOf<Effects>& driver, const Desired& desired) {
 Loop::Loop(Director& director, Drivers drivers)
     : director_(director), desired_(director.desired()), drivers_(drivers) {}
 
-// The table and the listening sockets follow one step after their configuration and its checks. No caller may come between
-// these steps, or it would see a service as up that refuses its clients.
+// The table and the listening sockets follow one step after their configuration and its checks. No caller may come
+// between these steps, or it would see a service as up that refuses its clients.
 std::optional<Time> Loop::turn() {
     const auto generation = [this] { return desired_.config_generation + desired_.checks.generation; };
 

@@ -17,12 +17,14 @@ events::Event by_user(events::Event event, const std::string& user) {
 void Output::emit_changes() {
     if (changes_.empty()) return;
     transitions_.mark(changes_);
+
     std::set<IpAddress> returned;
     for (const auto& change : changes_)
         if (const auto* server = std::get_if<engine::ServerChanged>(&change);
             server && server->from == engine::ServerState::down)
             returned.insert(server->server.address);
     outbox_.effects.emplace_back(EmitChanges{std::exchange(changes_, {})});
+
     if (returned.empty()) return;
     const auto has_returned = [&returned](const Prefix& network) {
         return std::ranges::any_of(returned, [&network](const IpAddress& each) { return contains(network, each); });

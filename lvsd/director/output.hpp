@@ -22,7 +22,10 @@ public:
     [[nodiscard]] const Desired& desired() const { return desired_; }
 
     [[nodiscard]] engine::Changes& changes() { return changes_; }  // for the engine; they come before the next effect
+
+    // Returns the effects of this step, to add more. It first appends the effects of the engine's changes so far.
     [[nodiscard]] Effects& effects();
+
     [[nodiscard]] Transitions& transitions() { return transitions_; }
     void add(Effect effect) { effects().push_back(std::move(effect)); }
     void emit(Time now, events::Event event) { add(Emit{std::move(event), now}); }

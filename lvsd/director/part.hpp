@@ -28,7 +28,7 @@ inline constexpr Time kAtOnce{};
     return due == Time::max() ? std::nullopt : Deadline(due);
 }
 
-// For a deadline that stays set although a step has seen it.
+// Returns `deadline` only if it is after `last_step`. It is for a deadline that stays set although a step has seen it.
 [[nodiscard]] inline Deadline if_after(Time last_step, Deadline deadline) {
     return deadline > last_step ? deadline : std::nullopt;
 }
@@ -60,7 +60,7 @@ public:
 struct Call {  // the circumstances of a command
     RequestId id;
     const Observed& observed;
-    const cluster::InterfaceAddresses& addresses;  // as in Request
+    const cluster::InterfaceAddresses& addresses;  // this machine's; only for dbus::ClusterInit
     const dbus::Caller& caller;
 };
 
@@ -80,7 +80,7 @@ struct Start {
     std::string tls_seed{};  // 32 others, which Tls takes away
     cluster::Store store{};
     std::string store_damage{};  // why `store` is incomplete; empty: it is whole
-    std::uint64_t machine = 0;   // as in cluster::Owner
+    std::uint64_t machine = 0;   // a hash of the machine's identifiers
     cluster::InterfaceAddresses addresses{};
 };
 

@@ -9,8 +9,8 @@ namespace lvs::director {
 
 //   reading ─► preparing ─► catching_up ─► taking_over ─► serving ─► leaving ─► stopping ─► finishing ─► exited
 //
-// Phases only go forward. catching_up and leaving are skipped if there is nothing to wait for, and a stop can come in any
-// phase.
+// Phases only go forward. catching_up and leaving are skipped if there is nothing to wait for, and a stop can come in
+// any phase.
 enum class Phase : std::uint8_t {
     reading,      // the first read of the kernel's table; commands are refused
     preparing,    // servers are checked and IPVS is filled; the virtual routers are held back

@@ -23,11 +23,13 @@ RunningConfig::RunningConfig(Time now, const Start& start, engine::Engine& engin
     own_.files = &files_;
     own_.warden.set(warden::warden_config_of(*start.config.loaded.config));
     names_.configure(host_names_in(*start.config.loaded.config));
+
     auto overrides = handoff_->overrides;
     orders_.restore(overrides, handoff_->passed_over);
     read_added_servers();
     engine_.restore(handoff_->services, std::move(overrides), handoff_->owned);
     if (start.has_warden) out_.transitions().restore(handoff_->notified);
+
     auto choices = handoff_->choices;
     for (auto& known : choices)
         known.is_in_doubt |= !start.has_warden;  // the disk can have any age
@@ -40,9 +42,11 @@ void RunningConfig::commit(Time now, ConfigLoaded& candidate, const LookupAnswer
     const auto& config = candidate.is_same ? written() : *candidate.loaded.config;
     files_ = std::move(candidate.files);
     cluster_.configure(now);
+
     if (!is_first) names_.configure(host_names_in(config));  // the first lookups have begun already
     for (const auto& [key, answer] : answers)
         if (answer) on_resolved(now, key, *answer);
+
     if (candidate.is_same) {
         resolve_if_outdated(now);
     } else {
@@ -50,6 +54,7 @@ void RunningConfig::commit(Time now, ConfigLoaded& candidate, const LookupAnswer
         written_ = needs_resolution(config) ? candidate.loaded.config : std::nullopt;
         resolve(now, std::move(*candidate.loaded.config), true);
     }
+
     loaded_.replace(now);
     if (is_first) {
         engine_.resume(now, handoff_->timers, out_.changes());
@@ -99,6 +104,7 @@ void RunningConfig::resolve(Time now, model::Config config, bool is_reload) {
     config = with_addresses(std::move(config), names_.known(), &next.name_conflicts);
     next.full_nat = resolve_full_nat(config, host_.facts().full_nat, proxied());
     cluster_.set_shares_ports(std::ranges::any_of(config.services, &model::VirtualService::shares_sources));
+
     if (!engine_.overrides().empty())
         orders_.before_configure(reloads() == 0 ? handoff_->services : engine_.known_services());
     engine_.configure(now, std::move(config), out_.changes());
@@ -106,8 +112,10 @@ void RunningConfig::resolve(Time now, model::Config config, bool is_reload) {
     orders_.after_configure();
     primaries_.after_configure(now, is_reload);
     choices_.configure(engine_.config());
+
     // The table waits a step, and by then servers with a new address have their paths.
     if (!next.full_nat.shown.empty()) out_.add(ReadHost{&engine_.config(), engine_.binds_late()});
+
     next.needs_ipvs = engine_.config().uses(model::Planes::ipvs);
     next.needs_proxy = engine_.config().uses(model::Planes::proxy);
     resolution_.replace(std::move(next));
@@ -139,6 +147,7 @@ void RunningConfig::on_resolved(Time now, const model::HostKey& key, const runne
 void RunningConfig::read_added_servers() {
     const auto& set = cluster_.replica().overrides();
     if (!added_read_.catch_up(set.generation<AddedServer>())) return;
+
     added_ = set.all<AddedServer>();
     std::vector<AddedServer> values;
     for (const auto& item : added_)
@@ -190,6 +199,7 @@ void RunningConfig::derive() {
 void RunningConfig::record() {
     handoff_.set(&Handoff::passed_over, orders_.passed_over());
     if (reloads() == 0) return;
+
     const bool has_other_servers = recorded_resolution_.catch_up(resolutions());
     const bool has_other_states = recorded_.catch_up(generation() + engine_.generation());
     if (has_other_states || handoff_.is_modified()) {
@@ -200,11 +210,13 @@ void RunningConfig::record() {
             handoff_.set(&Handoff::services,
                          needs_services ? engine_.known_services() : std::vector<engine::KnownService>());
     }
+
     if (has_other_servers) {
         handoff_.set(&Handoff::proxied, resolution().full_nat.proxied);
         handoff_.set(&Handoff::hosts, names_.known());
         handoff_.set(&Handoff::former_addresses, former_addresses_.all());
     }
+
     // Not at every start of a slow start: that would cost a verdict the whole text of the handoff.
     if (has_other_servers || out_.desired().phase == Phase::stopping) handoff_.set(&Handoff::timers, engine_.timers());
 }
@@ -218,10 +230,12 @@ void RunningConfig::describe(Readings& readings) const {
     daemon.config.path = path_;
     daemon.config.generation = reloads();
     daemon.config.loaded = wall_time_in(readings, loaded_.value);
+
     for (const auto& failure : names_.failures())
         readings.problems.push_back({status::Cause::lookup, failure});
     for (const auto& conflict : resolution().name_conflicts)
         readings.problems.push_back({status::Cause::name_conflict, conflict});
+
     std::ranges::copy(resolution().full_nat.notes, std::back_inserter(daemon.notes));
     std::ranges::copy(resolution().additions.notes, std::back_inserter(daemon.notes));
     readings.full_nat = &resolution().full_nat.shown;

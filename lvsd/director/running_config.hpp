@@ -39,16 +39,23 @@ public:
 
     // Takes the configuration and the files out of `candidate`.
     void commit(Time now, ConfigLoaded& candidate, const LookupAnswers& answers);
-    // The copy that the engine would get for `config`. Absent: `config` itself.
+
+    // Returns the copy that the engine would get for `config`; absent if that is `config` itself.
     [[nodiscard]] std::optional<model::Config> preview(Time now, const model::Config& config,
                                                        const model::HostAddresses& addresses) const;
+
     // Whether this host can give a service of `config`, as it is written, to IPVS.
     [[nodiscard]] bool would_use_ipvs(const model::Config& config) const;
 
     void on_resolved(Time now, const model::HostKey& key, const runner::CommandEnd& answer);
     void read_added_servers();  // from the replicated set
+
+    // Gives the engine a new copy if one of its sources has changed.
     void resolve_if_outdated(Time now);
-    void update(Time now);  // the same, and it lets former addresses go; it waits for the end of a probe
+
+    // Does the work of resolve_if_outdated(), and lets needless former addresses go. It waits for the end of a probe.
+    void update(Time now);
+
     void update_orders(Time now);
     void update_choices(Time now, const Observed& observed);
     void begin_lookups(Time now);

@@ -11,7 +11,9 @@ class HostMonitor final : public Part {
 public:
     HostMonitor(engine::Engine& engine, Output& out) : engine_(engine), out_(out) {}
 
-    void read();  // for the running configuration; does nothing during a probe
+    // Asks the driver for the facts that the running configuration needs. It does nothing during a probe.
+    void read();
+
     void on_facts(Time now, HostFacts next);
 
     // A probe reads the facts for a configuration that is about to run. `config` must be valid until the next step.
@@ -21,8 +23,10 @@ public:
     [[nodiscard]] bool is_probe_answered() const { return probe_ == Probe::answered; }
 
     [[nodiscard]] const HostFacts& facts() const { return facts_.value; }
+
     // Rises with the facts that resolve_full_nat() takes.
     [[nodiscard]] std::uint64_t network_generation() const { return network_.generation; }
+
     [[nodiscard]] std::uint64_t generation() const override { return facts_.generation; }
 
 private:

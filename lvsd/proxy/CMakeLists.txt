@@ -16,7 +16,8 @@ target_link_libraries(lvs_proxy_tls PUBLIC lvs_tls)
 lvs_library(lvs_proxy_log io/log_writer.cpp)
 target_link_libraries(lvs_proxy_log PUBLIC lvs_base Threads::Threads)
 
-add_executable(lvsd-proxy io/address_watch.cpp io/main.cpp io/password_thread.cpp io/worker.cpp io/worker_link.cpp io/worker_sockets.cpp)
+add_executable(lvsd-proxy io/address_watch.cpp io/main.cpp io/password_thread.cpp
+    io/worker.cpp io/worker_link.cpp io/worker_sockets.cpp)
 target_link_libraries(lvsd-proxy PRIVATE lvs_proxy lvs_proxy_log lvs_proxy_tls lvs_sandbox PkgConfig::CRYPT)
 install(TARGETS lvsd-proxy DESTINATION ${LVSD_LIBEXECDIR})
 

@@ -23,13 +23,15 @@ std::string access_line(AccessLog format, std::string_view service, std::string_
     const double ms = std::chrono::duration<double, std::milli>(now - access.since).count();
     const auto server = access.server ? to_string(*access.server) : "";
     if (format == AccessLog::json)
-        return fmt::format(
-            R"({{"service":{},"client":"{}",{}"method":{},"host":{},"target":{},"status":{},"bytes":{},"ms":{:.3f},"server":"{}"{}{}}})"
-            "\n",
-            in_quotes(service), client, access.to.empty() ? "" : fmt::format(R"("to":"{}",)", access.to),
-            in_quotes(access.method), in_quotes(access.host), in_quotes(access.target), access.status, access.bytes, ms,
-            server, access.id.empty() ? "" : R"(,"request_id":)" + in_quotes(access.id),
-            access.reason.empty() ? "" : R"(,"reason":)" + in_quotes(access.reason));
+        return fmt::format(R"({{"service":{},"client":"{}",{}"method":{},"host":{},"target":{},"status":{},"bytes":{},)"
+                           R"("ms":{:.3f},"server":"{}"{}{}}})"
+                           "\n",
+                           in_quotes(service), client, access.to.empty() ? "" : fmt::format(R"("to":"{}",)", access.to),
+                           in_quotes(access.method), in_quotes(access.host), in_quotes(access.target), access.status,
+                           access.bytes, ms, server,
+                           access.id.empty() ? "" : R"(,"request_id":)" + in_quotes(access.id),
+                           access.reason.empty() ? "" : R"(,"reason":)" + in_quotes(access.reason));
+
     const auto request =
         access.method.empty() ? access.host : fmt::format("{} {}{}", access.method, access.host, access.target);
     return fmt::format("{}: {}{}{} {} {} {} bytes in {:.1f} ms{}{}{}{}{}{}\n", service, client,
@@ -53,6 +55,7 @@ void Timestamps::add_to(std::string& line, AccessLog format, Duration since_1970
         for_text_ = text + ' ';
         for_json_ = fmt::format(R"("time":"{}",)", text);
     }
+
     if (format == AccessLog::json)
         line.insert(1, for_json_);
     else

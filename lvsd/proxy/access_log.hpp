@@ -13,6 +13,7 @@ namespace lvs::proxy {
 
 using model::AccessLog;
 
+// The facts that the log has about one request, or about one connection that is passed through.
 struct Access {
     std::string method{}, host{}, target{};  // empty if the log is off or the request was unreadable
     int status = 0;                          // 0: the client got no answer, or TLS was passed through
@@ -25,14 +26,15 @@ struct Access {
     std::string id{};                  // ${request_id}, if a header of the route has it
 };
 
-// The result ends with a newline.
+// Returns the line for an access that has ended at `now`. The line ends with a newline.
 [[nodiscard]] std::string access_line(AccessLog format, std::string_view service, std::string_view client,
                                       const Access& access, Time now);
 
 // Puts the time of day into the lines of a file, as in RFC 3339: "2026-03-01T02:59:07.250Z".
 class Timestamps {
 public:
-    void add_to(std::string& line, AccessLog format, Duration since_1970);  // `line` is from access_line()
+    // Inserts the time into `line`, which must be a result of access_line() for the same format.
+    void add_to(std::string& line, AccessLog format, Duration since_1970);
 
 private:
     std::int64_t milliseconds_ = -1;  // the time in the two texts

@@ -47,14 +47,14 @@ bool has_streams(const Connection& connection) {
 
 // A copy, because each stream may end while it is handled.
 std::vector<Exchange*> streams_of(Connection& connection) {
-    std::vector<Exchange*> out;
+    std::vector<Exchange*> streams;
     if (connection.is_client)
         for (auto& [id, exchange] : static_cast<ClientConnection&>(connection).streams)
-            out.push_back(&exchange);
+            streams.push_back(&exchange);
     else
         for (auto& [id, exchange] : static_cast<ServerConnection&>(connection).streams)
-            out.push_back(exchange);
-    return out;
+            streams.push_back(exchange);
+    return streams;
 }
 
 // Null: the stream has no server.
@@ -100,6 +100,7 @@ ClientConnection& Balancer::accept(std::shared_ptr<ServiceState> service, const 
     client.listener = listener;
     client.origin.is_encrypted = is_encrypted;
     on_proxy_header(client, from, local);
+
     client.flow.opened = 1;
     ++clients_;
     ++client.service->clients;
@@ -120,6 +121,7 @@ bool Balancer::admit(ClientConnection& client) {
     const auto& address = client.origin.source.address;
     const bool is_counted = settings.max_client_connections != 0 && !settings.trusted_proxies.contains(address) &&
                             !settings.rules.rate_limit.except.contains(address);
+
     Access access{.since = now_};
     const bool is_blocked = memory_->blocks.contains(address);
     const bool is_denied = is_blocked || (config.mode != Mode::http && !settings.rules.admits(address));
@@ -130,6 +132,7 @@ bool Balancer::admit(ClientConnection& client) {
         access.reason = "the client exceeds max_client_connections";
     else
         return true;
+
     client.load.add(is_denied ? Rejection::denied : Rejection::limited);
     if (settings.access_log != AccessLog::off)
         records_.emplace_back(client.service, client.config, client.origin.address, std::move(access));
@@ -152,21 +155,29 @@ void Balancer::on_received(Connection& connection, std::string_view bytes) {
     if (connection.is_client) {
         auto& client = static_cast<ClientConnection&>(connection);
         client.flow.in_bytes += bytes.size();
-        if (!std::exchange(client.has_spoken, true) && client.config->mode == Mode::http &&
-            !client.origin.is_encrypted && bytes.starts_with("PRI * HTTP/2.0") && client.config->settings.speaks_http2)
-            on_open(client, true);
+        if (!client.has_spoken) {
+            client.has_spoken = true;
+            // Without TLS, only the preface shows that a client speaks HTTP/2 (RFC 9113 3.3).
+            const bool has_preface =
+                client.config->mode == Mode::http && !client.origin.is_encrypted && bytes.starts_with("PRI * HTTP/2.0");
+            if (has_preface && client.config->settings.speaks_http2) on_open(client, true);
+        }
         renew_config(client);
     } else {
         auto& server = static_cast<ServerConnection&>(connection);
-        if (server.was_idle && server.output().total_sent() == server.sent_before && !server.codec->is_multiplexed())
-            return lose(server, {Loss::Read::nothing, true, "the server sent bytes before the request"});
+        if (server.was_idle && server.output().total_sent() == server.sent_before && !server.codec->is_multiplexed()) {
+            lose(server, {Loss::Read::nothing, true, "the server sent bytes before the request"});
+            return;
+        }
         server.was_idle = false;
         server.silent_since.reset();
     }
+
     const auto limit = connection.codec->stream_limit();
     if (connection.unread.empty()) decode(connection, bytes);
     if (!connection.is_client && connection.codec->stream_limit() != limit)
         stream_limits_[static_cast<ServerConnection&>(connection).address] = connection.codec->stream_limit();
+
     connection.unread.append(bytes);
     update(connection);
     wake(connection);
@@ -176,15 +187,17 @@ void Balancer::on_input_end(Connection& connection, std::size_t unacknowledged) 
     connection.has_input_ended = true;
     if (connection.is_client) on_hangup(connection);
     decode_unread(connection);
+
     if (!connection.is_client && connection.codec->state() == State::closed) {
         const auto& server = static_cast<ServerConnection&>(connection);
         const auto sent = server.output().total_sent() - server.sent_before;
         const bool is_partial = (unacknowledged != 0 || !server.output().is_empty()) && !server.was_shared;
-        using enum Loss::Read;
-        const auto read = unacknowledged >= sent ? nothing : is_partial ? not_all : perhaps_all;
+        auto read = Loss::Read::nothing;
+        if (unacknowledged < sent) read = is_partial ? Loss::Read::not_all : Loss::Read::perhaps_all;
         if (const auto* only = only_stream(server); only == nullptr || !only->stream.is_flushing())
             lose(connection, {read, server.was_idle, "the server closed the connection"});
     }
+
     update(connection);
     wake(connection);
 }
@@ -215,7 +228,10 @@ void Balancer::lose(Connection& connection, const Loss& loss) {
     force(connection,
           connection.is_client && static_cast<ClientConnection&>(connection).is_tcp() ? Ending::reset : Ending::close);
     for (auto* exchange : streams_of(connection)) {
-        connection.is_client ? exchange->stream.on_client_lost() : exchange->stream.on_server_lost(loss);
+        if (connection.is_client)
+            exchange->stream.on_client_lost();
+        else
+            exchange->stream.on_server_lost(loss);
         update(*exchange);
     }
 }
@@ -232,9 +248,11 @@ void Balancer::remove(Connection& connection) {
         auto& client = static_cast<ClientConnection&>(connection);
         while (!client.servers.empty())
             force(*client.servers.back(), Ending::close);
+
         client.flow.closed = 1;
         count_connection(client);
         client.service->counts[kWholeService].flow.add(client.flow);
+
         --clients_;
         --client.service->clients;
         publish_clients(*client.service);
@@ -242,6 +260,7 @@ void Balancer::remove(Connection& connection) {
     } else {
         --static_cast<ServerConnection&>(connection).opener->servers;
     }
+
     if (connection.is_ready) std::erase(ready_, &connection);
     const auto index = connection.index;
     all_.back()->index = index;
@@ -260,14 +279,18 @@ Connection* Balancer::next_ready() {
 }
 
 void Balancer::wake(Connection& connection) {
-    if (!std::exchange(connection.is_ready, true)) ready_.push_back(&connection);
+    if (connection.is_ready) return;
+    connection.is_ready = true;
+    ready_.push_back(&connection);
 }
 
 void Balancer::advance(Connection& connection) {
     if (connection.forced != Ending::none) return;
+
     if (connection.has_hung_up)
         if (auto* only = only_stream(connection); only != nullptr && only->delay != Exchange::Delay::none)
             on_abandoned(*only);
+
     if (!connection.unread.empty() || connection.has_input_ended || connection.codec->is_multiplexed()) {
         connection.codec->flush();
         decode_unread(connection);
@@ -277,11 +300,13 @@ void Balancer::advance(Connection& connection) {
 
 bool Balancer::wants_input(Connection& connection) {
     if (connection.forced != Ending::none || connection.has_input_ended || !connection.unread.empty()) return false;
+
     auto* exchange = only_stream(connection);
     if (exchange == nullptr) return connection.codec->wants_input();
     if (connection.is_client && !exchange->stream.request().expects_data()) return true;
     // The end of a reused connection should be seen before the request is written.
     if (!connection.is_client && exchange->server->was_idle) return true;
+
     auto* to = other_side(*exchange, connection);
     if (has_room(*exchange, to)) return true;
     if (to != nullptr) block(*exchange, *to);
@@ -332,9 +357,13 @@ void Balancer::decode(Connection& connection, std::string_view& bytes) {
             return;
         auto event = connection.codec->decode(bytes, connection.has_input_ended);
         if (!event) break;
-        connection.is_client ? on_event(static_cast<ClientConnection&>(connection), *std::move(event))
-                             : on_event(static_cast<ServerConnection&>(connection), *std::move(event));
+
+        if (connection.is_client)
+            on_event(static_cast<ClientConnection&>(connection), *std::move(event));
+        else
+            on_event(static_cast<ServerConnection&>(connection), *std::move(event));
     }
+
     if (!connection.feeds_compressor) return;
     connection.feeds_compressor = false;
     for (auto* exchange : streams_of(connection))
@@ -356,10 +385,15 @@ void Balancer::on_event(ClientConnection& client, http::Event&& event) {
         const auto* reset = std::get_if<http::Reset>(&event.message);
         const bool opens = reset != nullptr ? reset->status != 0 : http::head_of(event.message) != nullptr;
         if (!opens || event.stream <= client.last_stream) return;
-        const bool is_first = std::exchange(client.last_stream, event.stream) == 0;
+        const bool is_first = client.last_stream == 0;
+        client.last_stream = event.stream;
+
         // Each stream may need a socket to a server. `max_clients_` reserves only one such socket for two clients.
-        if (!client.streams.empty() && streams_ >= std::min(max_clients_ - clients_, kMaxStreamsOfAll))
-            return client.codec->send(event.stream, http::Reset{http::ErrorCode::refused_stream});
+        if (!client.streams.empty() && streams_ >= std::min(max_clients_ - clients_, kMaxStreamsOfAll)) {
+            client.codec->send(event.stream, http::Reset{http::ErrorCode::refused_stream});
+            return;
+        }
+
         renew_config(client);
         found = client.streams
                     .try_emplace(event.stream, client, client.config, client.origin, *memory_,
@@ -369,14 +403,19 @@ void Balancer::on_event(ClientConnection& client, http::Event&& event) {
         if (is_multiplexed) ++streams_;
         client.was_in_head = false;
     }
+
     auto& exchange = found->second;
     const bool is_data = std::holds_alternative<http::Data>(event.message);
     exchange.flow.in_bytes += size_of(event.message);
     if (exchange.asked && is_data) exchange.asked = now_;  // the time of an upload is not the server's
     exchange.stream.on_request(now_, std::move(event.message));
+
     if (is_data && is_multiplexed && exchange.server != nullptr) {
         if (!has_room(exchange, exchange.server)) exchange.server->codec->flush();
-        has_room(exchange, exchange.server) ? client.codec->grant(event.stream) : block(exchange, *exchange.server);
+        if (has_room(exchange, exchange.server))
+            client.codec->grant(event.stream);
+        else
+            block(exchange, *exchange.server);
     }
     update(exchange);
 }
@@ -384,6 +423,7 @@ void Balancer::on_event(ClientConnection& client, http::Event&& event) {
 void Balancer::on_event(ServerConnection& server, http::Event&& event) {
     const auto found = server.streams.find(event.stream);
     if (found == server.streams.end()) return;
+
     auto& exchange = *found->second;
     const bool is_data = std::holds_alternative<http::Data>(event.message);
     exchange.flow.out_bytes += size_of(event.message);
@@ -392,10 +432,15 @@ void Balancer::on_event(ServerConnection& server, http::Event&& event) {
         count_response(exchange, head->status);
     exchange.stream.on_response(now_, std::move(event.message));
     if (exchange.stream.may_compress()) server.feeds_compressor = true;
+
     // A large body is framed at once, so that has_room() sees it. A small one may share its frame with the End.
     if (is_data && !has_room(exchange, &exchange.client)) exchange.client.codec->flush();
-    if (is_data && server.codec->is_multiplexed())
-        has_room(exchange, &exchange.client) ? server.codec->grant(event.stream) : block(exchange, exchange.client);
+    if (is_data && server.codec->is_multiplexed()) {
+        if (has_room(exchange, &exchange.client))
+            server.codec->grant(event.stream);
+        else
+            block(exchange, exchange.client);
+    }
     update(exchange);
 }
 
@@ -406,29 +451,43 @@ void Balancer::update(Exchange& exchange) {
     if (stream.needs_server() && !exchange.queued && !serve(exchange, now_)) enqueue(exchange, now_);
     if (exchange.server != nullptr) wake(*exchange.server);
     wake(exchange.client);
-    if (stream.is_over()) return finish(exchange);
-    if (!stream.is_flushing()) return;
-    block(exchange, *exchange.server);
-    block(exchange, exchange.client);
+
+    if (stream.is_over()) {
+        finish(exchange);
+    } else if (stream.is_flushing()) {
+        block(exchange, *exchange.server);
+        block(exchange, exchange.client);
+    }
 }
 
 // Draws the consequences from the state of a codec.
 void Balancer::update(Connection& connection) {
     if (connection.forced != Ending::none) return;
     connection.codec->flush();
+
     if (connection.codec->state() >= State::lingering)
         for (auto* exchange : streams_of(connection)) {
             auto& stream = exchange->stream;
             if (stream.is_flushing() || stream.is_over()) continue;
-            connection.is_client
-                ? stream.on_client_lost()
-                : stream.on_server_lost({.reason = "the connection to the server was closed or broken"});
+            if (connection.is_client)
+                stream.on_client_lost();
+            else
+                stream.on_server_lost({.reason = "the connection to the server was closed or broken"});
             update(*exchange);
         }
     unblock(connection);
-    if (!connection.is_client) return relist(static_cast<ServerConnection&>(connection));
+
+    if (!connection.is_client) {
+        relist(static_cast<ServerConnection&>(connection));
+        return;
+    }
+
+    // `header_timeout` counts from the first byte of a head.
     auto& client = static_cast<ClientConnection&>(connection);
-    if (client.codec->is_in_head() && !std::exchange(client.was_in_head, true)) client.since = now_;
+    if (client.codec->is_in_head() && !client.was_in_head) {
+        client.was_in_head = true;
+        client.since = now_;
+    }
 }
 
 void Balancer::finish(Exchange& exchange) {
@@ -442,8 +501,10 @@ void Balancer::finish(Exchange& exchange) {
     }
     if (exchange.hold != Exchange::Hold::none) release(exchange);
     if (exchange.awaits_client) std::erase(client.blocked, &exchange);
+
     count_request(exchange);
     record(exchange);
+
     if (client.codec->is_multiplexed()) {
         --streams_;
         const auto& access = exchange.stream.access();
@@ -457,6 +518,7 @@ void Balancer::record(const Exchange& exchange) {
     const auto& client = exchange.client;
     const auto& stream = exchange.stream;
     const auto& access = stream.access();
+
     if (client.config->mode != Mode::http && stream.attempts().has_reached_nobody())
         ++client.service->counts[kWholeService].failures[RequestFailure::connect];
     if (access.route != 0) {
@@ -466,41 +528,50 @@ void Balancer::record(const Exchange& exchange) {
         counts.duration.observe(now_ - access.since);
         if (client.config->mode == Mode::http && (status == 0 || status >= 500)) ++counts.failures[stream.failure()];
     }
+
     const bool is_on = client.config->settings.access_log != AccessLog::off;
     const bool is_own_error = access.status >= 502 && access.status <= 504 && !access.reason.empty();
     if (!is_on && !is_own_error) return;
-    auto& out = records_.emplace_back(client.service, client.config, stream.request().sender().text(), access).access;
-    out.method = stream.request().head().method;
-    out.host = stream.request().head().host;
+
+    auto& logged =
+        records_.emplace_back(client.service, client.config, stream.request().sender().text(), access).access;
+    logged.method = stream.request().head().method;
+    logged.host = stream.request().head().host;
     const auto target = stream.request().written_target();
-    out.target = is_on ? target : target.substr(0, target.find('?'));  // a query can hold secrets
-    if (access.route != 0 && stream.route().has_request_id) out.id = request_id(stream.request().number());
-    if (client.is_tcp() || client.listener != client.local) out.to = to_string(client.origin.destination);
+    logged.target = is_on ? target : target.substr(0, target.find('?'));  // a query can hold secrets
+    if (access.route != 0 && stream.route().has_request_id) logged.id = request_id(stream.request().number());
+    if (client.is_tcp() || client.listener != client.local) logged.to = to_string(client.origin.destination);
 }
 
 // ---- flow control -------------------------------------------------------------------------------------------
 
 void Balancer::block(Exchange& exchange, Connection& on) {
-    if (!std::exchange(on.is_client ? exchange.awaits_client : exchange.awaits_server, true))
-        on.blocked.push_back(&exchange);
+    bool& is_blocked = on.is_client ? exchange.awaits_client : exchange.awaits_server;
+    if (is_blocked) return;
+    is_blocked = true;
+    on.blocked.push_back(&exchange);
 }
 
 // The sources go to the front of the ready list. So they read before the streams that have just filled the connection.
 void Balancer::unblock(Connection& connection) {
     if (connection.blocked.empty()) return;
+
     const auto blocked = std::exchange(connection.blocked, {});
     for (auto* exchange : blocked | std::views::reverse) {
         if (!exchange->stream.is_over() && (exchange->stream.is_flushing() || !has_room(*exchange, &connection))) {
             connection.blocked.push_back(exchange);
             continue;
         }
+
         (connection.is_client ? exchange->awaits_client : exchange->awaits_server) = false;
         auto* source = other_side(*exchange, connection);
         if (exchange->stream.is_over()) {
             update(*exchange);
         } else if (source != nullptr) {
             source->codec->grant(connection.is_client ? exchange->server_stream : exchange->stream.client().id);
-            if (!std::exchange(source->is_ready, true)) ready_.push_front(source);
+            if (source->is_ready) continue;
+            source->is_ready = true;
+            ready_.push_front(source);
         }
     }
     std::ranges::reverse(connection.blocked);
@@ -521,16 +592,21 @@ void Balancer::on_second() {
         auto& connection = *all_[i];
         if (connection.forced != Ending::none) continue;
         on_progress(connection);
-        connection.is_client ? on_second(static_cast<ClientConnection&>(connection))
-                             : on_second(static_cast<ServerConnection&>(connection));
+        if (connection.is_client)
+            on_second(static_cast<ClientConnection&>(connection));
+        else
+            on_second(static_cast<ServerConnection&>(connection));
     }
+
     memory_->heaviest[row_].on_second(now_);
 }
 
 // A peer that takes bytes is slow but alive.
 void Balancer::on_progress(Connection& connection) {
     const auto progress = connection.codec->progress();
-    if (std::exchange(connection.seen_progress, progress) == progress) return;
+    if (connection.seen_progress == progress) return;
+    connection.seen_progress = progress;
+
     if (connection.is_client && !static_cast<ClientConnection&>(connection).was_in_head) connection.since = now_;
     for (auto* exchange : connection.blocked)
         exchange->stream.on_progress(now_);
@@ -539,13 +615,18 @@ void Balancer::on_progress(Connection& connection) {
 }
 
 void Balancer::on_second(ClientConnection& client) {
-    if (end_ && now_ >= *end_ && (!client.is_tcp() || now_ - kNoSuccessor >= memory_->renewed.load()))
-        return lose(client, {});
+    // A TCP connection outlasts the drain as long as a later lvsd renews the SharedMemory.
+    if (end_ && now_ >= *end_ && (!client.is_tcp() || now_ - kNoSuccessor >= memory_->renewed.load())) {
+        lose(client, {});
+        return;
+    }
+
     renew_config(client);
     client.codec->allow_resets(kEarlyResetsPerSecond);
     auto& service = *client.service;
     count_connection(client);
     if (client.flow != Flow{}) service.counts[kWholeService].flow.add(std::exchange(client.flow, {}));
+
     for (auto* exchange : streams_of(client)) {
         count(*exchange);
         if (exchange->asked) count_upload(*exchange, exchange->stream.awaits_upload());
@@ -555,12 +636,15 @@ void Balancer::on_second(ClientConnection& client) {
         exchange->stream.on_time(now_);
         if (exchange->stream.is_over()) update(*exchange);
     }
+
     const bool is_removed = !client.is_tcp() && (!std::ranges::binary_search(service.addresses, client.listener) ||
                                                  client.tls_policy != service.tls_policy);
     const bool drains = end_ || is_removed || service.config != client.config;
     if (drains) client.codec->drain();
     const auto state = client.codec->state();
     if ((drains && client.codec->is_multiplexed()) || state == State::aborted) wake(client);
+
+    // A stream has timeouts of its own. The following ones are for a connection without streams.
     if (!client.streams.empty()) return;
     const auto& settings = client.config->settings;
     const bool is_idle = state == State::open && !client.was_in_head && client.output().is_empty();
@@ -570,12 +654,17 @@ void Balancer::on_second(ClientConnection& client) {
     if (state != State::open) timeout = std::max(idle, kMinLinger);
     if (is_removed && is_idle && !client.codec->is_multiplexed()) timeout = kIdleAfterRemoval;
     if (now_ - client.since < timeout) return;
-    if (state == State::aborted) return force(client, Ending::reset);
-    if (state != State::open || !client.is_open || !client.output().is_empty()) return lose(client, {});
-    client.codec->time_out();
-    client.since = now_;
-    decode_unread(client);
-    wake(client);
+
+    if (state == State::aborted) {
+        force(client, Ending::reset);
+    } else if (state != State::open || !client.is_open || !client.output().is_empty()) {
+        lose(client, {});
+    } else {
+        client.codec->time_out();
+        client.since = now_;
+        decode_unread(client);
+        wake(client);
+    }
 }
 
 }  // namespace lvs::proxy

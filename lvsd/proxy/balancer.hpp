@@ -10,10 +10,10 @@
 // PROXY protocol header, its address, or leftovers. An idle connection closes by age only, so a burst finds its
 // connections again. An HTTP/2 server gets as many streams on one connection as it allows.
 //
-// Overload. A request waits in the queue of its pool if the servers are at their limit, or if it needs a file from lvsd.
-// It is dropped if its client closes meanwhile. The oldest request is served first, and in an overload the newest (overload.hpp).
-// A service gets a new descriptor only while it has less than a multiple of
-// the free ones (Choudhury and Hahne, "Dynamic queue length thresholds"), so some are always left for the others.
+// Overload. A request waits in the queue of its pool if the servers are at their limit, or if it needs a file from
+// lvsd. It is dropped if its client closes meanwhile. The oldest request is served first, and in an overload the newest
+// (overload.hpp). A service gets a new descriptor only while it has less than a multiple of the free ones (Choudhury
+// and Hahne, "Dynamic queue length thresholds"), so some are always left for the others.
 // Several full services would leave almost none, so each service also has a reserved minimum.
 //
 // Flow control. A side is read only while the other side has room. Streams that wait for room get it in turn.
@@ -34,6 +34,7 @@ namespace lvs::proxy {
 class Balancer {
 public:
     using Ending = Connection::Ending;
+
     // An ended stream that belongs into a log.
     struct Record {
         std::shared_ptr<ServiceState> service;
@@ -42,82 +43,148 @@ public:
         Access access;
     };
 
-    // `max_clients`: clients, and further streams of HTTP/2, need descriptors for servers. `row`: see SharedMemory.
-    // `random` makes the ids of its requests differ from those of other workers.
+    // `row` is this worker's row in `memory`. `max_clients` limits the clients and the further streams of HTTP/2,
+    // because both need descriptors for servers. `random` makes the ids of requests differ from those of other workers.
     Balancer(SharedMemory& memory, std::size_t row, std::size_t max_clients, std::uint64_t random = 0);
-    void set_time(Time now) { now_ = now; }     // for the following calls
-    void set_service_count(std::size_t count);  // reserves descriptors for each one
+
+    // Sets the time for the following calls.
+    void set_time(Time now) { now_ = now; }
+
+    // Reserves a minimum of descriptors for each of so many services.
+    void set_service_count(std::size_t count);
 
     // ---- connections; each one exists until remove()
+
+    // Returns true if the service's share of the descriptors allows one more client.
     [[nodiscard]] bool has_room_for_client(const ServiceState& service) const;
-    // For `max_connections`. reserve_client() counts one more client in the SharedMemory; false: it must wait. Call
-    // publish_clients() if it does not come, and after a new configuration.
+
+    // Counts one more client for `max_connections` in the SharedMemory. Returns false if the client must wait.
     [[nodiscard]] bool reserve_client(ServiceState& service);
+
+    // Writes the service's true number of clients to the SharedMemory. Call it if a reserved client does not come, and
+    // after a new configuration.
     void publish_clients(ServiceState& service);
-    // The service lacks descriptors. Closes idle servers and its oldest idle clients, at most once a second.
+
+    // Closes idle servers and the service's oldest idle clients, at most once a second. Call it if the service lacks
+    // descriptors.
     void make_room(ServiceState& service);
+
+    // Adds a client. It has connected to `local`, which differs from `listener` if the service listens on all
+    // addresses.
     ClientConnection& accept(std::shared_ptr<ServiceState> service, const Endpoint& from, const Endpoint& local,
                              const Endpoint& listener, bool is_encrypted);
+
+    // Replaces the addresses of the client's Origin by those of its PROXY protocol header.
     static void on_proxy_header(ClientConnection& client, const Endpoint& from, const Endpoint& to);
-    // Call it when the client's address is known, before TLS begins. False: the connection ends.
+
+    // Checks the blocks and limits for a new client. Returns false if the connection ends. Call it when the client's
+    // address is known, before TLS begins.
     [[nodiscard]] bool admit(ClientConnection& client);
-    // After the PROXY header and the TLS handshake. `subject` is that of the client's certificate.
+
+    // The PROXY header and the TLS handshake are done. `subject` is that of the client's certificate, if it has one.
     void on_open(ClientConnection& client, bool speaks_http2, std::optional<std::string> subject = {});
+
     void on_connected(ServerConnection& server);
     void on_received(Connection& connection, std::string_view bytes);
+
     // The peer has closed its side. It had not acknowledged the last `unacknowledged` bytes by then; 0 if unknown.
     void on_input_end(Connection& connection, std::size_t unacknowledged);
+
     // A client has closed its side. The driver knows that even while it does not read.
     static void on_hangup(Connection& client) { client.has_hung_up = true; }
-    // `is_reset`: the peer sent a TCP reset, as a server does that closes with unread bytes. `reason` is static text.
+
+    // The connection has failed. `reason` is static text.
+    // `is_reset`: the peer sent a TCP reset, as a server does that closes with unread bytes.
     void on_failed(Connection& connection, std::string_view reason, bool is_reset);
+
     // The server has acknowledged nothing for `silence`, although TCP has sent bytes again. It may have lost power.
     void on_unacknowledged(ServerConnection& server, Duration silence);
+
     void on_sent(Connection& connection, std::size_t size);
-    void remove(Connection& connection);  // after Ending::close or Ending::reset
+
+    // Destroys the connection. Call it after Ending::close or Ending::reset.
+    void remove(Connection& connection);
 
     // ---- what to do
-    // A connection that may have something to read, to write or to end; null: none. A server without a socket needs one.
+
+    // Returns the next connection that may have something to read, to write or to end, or null. A server without a
+    // socket needs one.
     [[nodiscard]] Connection* next_ready();
+
     [[nodiscard]] std::size_t ready_count() const { return ready_.size(); }
+
+    // Adds the connection to the list for next_ready(), unless it is there already.
     void wake(Connection& connection);
-    void advance(Connection& connection);  // call it before the following three, and before writing the output
+
+    // Decodes the input that has waited, and updates the streams. Call it before wants_input(), ending() and
+    // splice_target(), and before writing the output.
+    void advance(Connection& connection);
+
     [[nodiscard]] bool wants_input(Connection& connection);
     [[nodiscard]] static Ending ending(const Connection& connection);
-    // The connection that takes the next `size` input bytes of `from` unchanged; null: none.
+
+    // Returns the connection that takes the next input bytes of `from` unchanged, or null. Sets `size` to their number.
     [[nodiscard]] static Connection* splice_target(const Connection& from, std::uint64_t& size);
-    static void await_target(Connection& from);           // wakes `from` when the target has sent some of its output
-    void on_spliced(Connection& from, std::size_t size);  // they are now Output::piped of the target
+
+    // Wakes `from` when its splice_target() has sent some of its output.
+    static void await_target(Connection& from);
+
+    // The driver has moved `size` bytes of `from` into a pipe. They are now Output::piped of the target.
+    void on_spliced(Connection& from, std::size_t size);
+
     [[nodiscard]] std::vector<Record> take_records() { return std::exchange(records_, {}); }
 
     // ---- time
-    void on_second();        // timeouts, counters, and the effects of reloads on open connections
-    void apply_deadlines();  // call it before the events of each turn, so no byte reaches a server after its deadline
-    void apply_blocks() {    // likewise
+
+    // Applies the timeouts, updates the counters, and applies reloads to open connections.
+    void on_second();
+
+    // Ends the TCP connections whose server has reached its deadline. Call it before the events of each turn, so no
+    // byte reaches a server after its deadline.
+    void apply_deadlines();
+
+    // Ends the connections and streams of newly blocked clients. Call it before the events of each turn.
+    void apply_blocks() {
         if (seen_blocks_ != memory_->blocks.generation()) cut_blocked_clients();
     }
-    // Call it every millisecond while requests wait, because other workers do not signal that a server has room again.
+
+    // Gives servers to waiting requests. Call it every millisecond while has_queue(), because other workers do not
+    // signal that a server has room again.
     void serve_queue();
+
     [[nodiscard]] bool has_queue() const { return !waiting_.empty() || !retries_.empty() || has_logins(); }
+
     // Each connection closes after its next response. At `end`, the rest is cut; Mode::tcp only if no lvsd follows.
     void drain(Time end) { end_ = end; }
+
     void close_idle_servers();
 
     // ---- addresses that move (move.hpp)
     static constexpr auto kMoveInterval = std::chrono::milliseconds(20);
-    // Call it after the events of each turn, so a connection with a new request is not idle. With has_moves(), a turn
-    // is due after kMoveInterval.
+
+    // Drains or resets the connections of moving addresses. Call it after the events of each turn, so a connection with
+    // a new request is not idle. With has_moves(), a turn is due after kMoveInterval.
     void apply_moves();
+
     [[nodiscard]] bool has_moves() const { return !moves_.empty(); }
-    void on_address_lost(const IpAddress& address);  // resets both sides of its connections
+
+    // Resets both sides of the connections to this local address.
+    void on_address_lost(const IpAddress& address);
 
     // ---- `basic_auth`: the driver computes one hash at a time
     [[nodiscard]] bool has_logins() const { return !logins_.empty(); }
-    [[nodiscard]] const PasswordCheck* next_password();  // null: none waits, or the previous one has no result
+
+    // Returns the next check to compute. Returns null if none waits, or if the previous one has no result yet.
+    [[nodiscard]] const PasswordCheck* next_password();
+
+    // Takes the result of the check that next_password() has returned.
     void on_password(bool has_hash);
 
     // ---- the files of routes with `webroot`
+
+    // Returns true if the driver should now ask lvsd for the files, and then call on_files_requested().
     [[nodiscard]] bool wants_files() const;
+
     void on_files_requested() { files_requested_ = now_; }
     void on_files(std::map<std::string, std::string> files);
 
@@ -153,7 +220,10 @@ private:
     // balancer_clients.cpp
     ClientEntry& count_load(const ServiceConfig& config, const IpAddress& address, const ClientLoad& load);
     void count_request(const Exchange& exchange) {
-        if (exchange.stream.request().sender().is_relayed()) return count_relayed(exchange);
+        if (exchange.stream.request().sender().is_relayed()) {
+            count_relayed(exchange);
+            return;
+        }
         ++exchange.client.load.requests;
         exchange.client.load.add(exchange.stream.destination().rejection);
     }
@@ -179,7 +249,7 @@ private:
     [[nodiscard]] bool may_connect(Exchange& exchange);
 
     // balancer_servers.cpp
-    [[nodiscard]] bool serve(Exchange& exchange, Time rank);  // `rank` is as in Limits
+    [[nodiscard]] bool serve(Exchange& exchange, Time rank);  // the lowest rank gets a free place first
     [[nodiscard]] const Member* pinned_server(const Exchange& exchange, Scheduler::Avoided avoided) const;
     [[nodiscard]] bool take_place(const Exchange& exchange, const Member& server, Time rank);
     [[nodiscard]] ServerConnection* connection_for(Exchange& exchange, const Member& member);

@@ -40,6 +40,7 @@ void Balancer::count_connection(ClientConnection& client) {
 void Balancer::cut_blocked_clients() {
     const auto& blocks = memory_->blocks;
     seen_blocks_ = blocks.generation();
+
     for (std::size_t i = 0; i < all_.size(); ++i) {
         if (!all_[i]->is_client || all_[i]->forced != Ending::none) continue;
         auto& client = static_cast<ClientConnection&>(*all_[i]);
@@ -47,6 +48,7 @@ void Balancer::cut_blocked_clients() {
             cut(client);
             continue;
         }
+
         for (auto next = client.streams.begin(); next != client.streams.end();) {
             auto& exchange = (next++)->second;
             if (!blocks.contains(exchange.stream.request().sender().address())) continue;

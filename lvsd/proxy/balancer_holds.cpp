@@ -19,7 +19,9 @@ std::uint64_t sender_key(const Exchange& exchange) {
 
 void Balancer::release(Exchange& exchange) {
     const auto is_it = [&exchange](const auto& entry) { return entry.second == &exchange; };
-    if (std::exchange(exchange.hold, Exchange::Hold::none) == Exchange::Hold::retry)
+    const bool awaits_retry = exchange.hold == Exchange::Hold::retry;
+    exchange.hold = Exchange::Hold::none;
+    if (awaits_retry)
         retries_.erase(std::ranges::find_if(retries_, is_it));
     else
         logins_.erase(std::find_if(logins_.lower_bound(sender_key(exchange)), logins_.end(), is_it));
@@ -51,6 +53,7 @@ bool Balancer::log_in(Exchange& exchange) {
     while (stream.awaits_login() && known_passwords_.contains(stream.password_check()))
         stream.on_password(true);
     if (!stream.awaits_login()) return stream.needs_server();
+
     if (logins_.count(sender_key(exchange)) >= kMaxLoginsOfClient) {
         stream.on_no_server("too many passwords of the client wait for their check");
     } else {
@@ -75,12 +78,14 @@ void Balancer::on_password(bool has_hash) {
     running_check_.reset();
     const bool is_right = has_hash && !check.is_decoy;
     if (is_right) known_passwords_.add(check);
+
     std::vector<Exchange*> answered;
     const auto [first, end] = is_right ? std::pair(logins_.begin(), logins_.end()) : logins_.equal_range(last_login_);
     for (auto each = first; each != end; ++each)
         if (each->second->stream.password_check() == check) answered.push_back(each->second);
     // One hash refuses one request. Otherwise the time would show which users are unknown.
     if (!is_right && answered.size() > 1) answered.resize(1);
+
     for (auto* exchange : answered) {
         release(*exchange);
         exchange->stream.on_password(is_right);

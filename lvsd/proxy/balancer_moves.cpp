@@ -15,6 +15,7 @@ void Balancer::apply_moves() {
     const bool has_changed = moves_.read(*memory_);
     if (moves_.empty() || (!has_changed && now_ < next_move_check_)) return;
     next_move_check_ = now_ + kMoveInterval;
+
     for (std::size_t i = 0; i < all_.size(); ++i) {
         if (!all_[i]->is_client || all_[i]->forced != Ending::none) continue;
         auto& client = static_cast<ClientConnection&>(*all_[i]);
@@ -43,6 +44,7 @@ void Balancer::cut(ClientConnection& client) {
 void Balancer::drain_for_move(ClientConnection& client) {
     auto& codec = *client.codec;
     if (codec.state() != http::Codec::State::open) return;
+
     // Clients do not repeat the first request of a connection, so it gets the whole time to arrive.
     const bool is_new = client.last_stream == 0 && now_ - client.since < kMoveDrain;
     if (codec.is_multiplexed()) {
@@ -52,8 +54,10 @@ void Balancer::drain_for_move(ClientConnection& client) {
             codec.announce_drain();
         }
         if (now_ - *client.warned >= kRequestInFlight) codec.drain();
-        return wake(client);
+        wake(client);
+        return;
     }
+
     codec.drain();
     if (!client.output().is_empty()) return;
     if (!client.streams.empty()) {
@@ -62,6 +66,7 @@ void Balancer::drain_for_move(ClientConnection& client) {
         if (stream.is_tunnel() && now_ - stream.last_active() >= kMoveDrain) cut(client);
         return;
     }
+
     if (is_new || codec.is_in_head() || now_ - client.since < kRequestInFlight) return;
     lose(client, {});
 }

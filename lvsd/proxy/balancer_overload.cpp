@@ -13,20 +13,22 @@ namespace {
 constexpr std::size_t kShareToAccept = 8, kShareToConnect = 16;
 constexpr std::size_t kLargestMinimum = 64;               // clients of one service
 constexpr Duration kLeastIdle = std::chrono::seconds(1);  // a younger connection is likely to get a request
-constexpr Duration kLeastPatience =
-    std::chrono::milliseconds(100);  // a client that closes earlier has not given up waiting
+// A client that closes earlier has not given up waiting.
+constexpr Duration kLeastPatience = std::chrono::milliseconds(100);
 constexpr Duration kFreshRequest = std::chrono::seconds(1);
 
 // The next request of a queue.
 struct Candidate {
     Exchange* exchange;
     bool is_overloaded;
-    Time rank;                                                                                 // as in Limits
+    Time rank;  // the lowest one gets a free place first
+
     friend bool operator<(const Candidate& a, const Candidate& b) { return a.rank > b.rank; }  // the greatest is next
 };
 
-// Queues of several pools and workers can share a server. Normally the oldest request of all comes first. In an overload
-// the queues with a fresh request take turns, so a quiet one gets its share. The other requests follow, the newest first.
+// Queues of several pools and workers can share a server. Normally the oldest request of all comes first. In an
+// overload the queues with a fresh request take turns, so a quiet one gets its share. The other requests follow, the
+// newest first.
 Candidate candidate_of(Exchange* exchange, bool is_overloaded, Time now) {
     const auto& waiting = *exchange->queued;
     if (!is_overloaded) return {exchange, false, waiting.since};
@@ -64,11 +66,16 @@ Counts& Balancer::queue_counts(const Exchange& exchange) {
 void Balancer::enqueue(Exchange& exchange, Time since) {
     const auto& pool = exchange.stream.route().pool;
     const bool awaits_settings = exchange.delay == Exchange::Delay::none && !needs_file(exchange);
-    if (pool->queue.size() >= Pool::kMaxQueue && !awaits_settings) return reject(exchange, "the queue is full");
+    if (pool->queue.size() >= Pool::kMaxQueue && !awaits_settings) {
+        reject(exchange, "the queue is full");
+        return;
+    }
+
     if (pool->queue.empty()) {
         pool->last_turn = now_;
         if (std::ranges::find(waiting_, pool) == waiting_.end()) waiting_.push_back(pool);
     }
+
     auto place = pool->queue.end();
     while (place != pool->queue.begin() && (*std::prev(place))->queued->since > since)
         --place;
@@ -145,8 +152,10 @@ void Balancer::on_abandoned(Exchange& exchange) {
 void Balancer::serve_queue() {
     if (!retries_.empty()) resume_retries();
     if (waiting_.empty()) return;
+
     for (std::size_t i = 0; i < waiting_.size(); ++i)  // the list can grow
         if (waiting_[i]->state() == Pool::State::removed) requeue(*waiting_[i]);
+
     std::priority_queue<Candidate> candidates;
     for (const auto& pool : waiting_) {
         expire(*pool);
@@ -154,6 +163,7 @@ void Balancer::serve_queue() {
         const bool is_overloaded = pool->overload(*memory_).is_active(now_);
         candidates.push(candidate_of(is_overloaded ? pool->queue.back() : pool->queue.front(), is_overloaded, now_));
     }
+
     limits_.forget_waiting();
     needs_files_ = false;
     while (!candidates.empty()) {
@@ -162,6 +172,7 @@ void Balancer::serve_queue() {
         auto& exchange = *next.exchange;
         auto& pool = *exchange.queued->pool;
         auto* follower = follower_of(next);
+
         if (serve(exchange, next.rank)) {
             pool.last_turn = now_;
             pool.overload(*memory_).on_served();
@@ -173,6 +184,7 @@ void Balancer::serve_queue() {
         }
         if (follower != nullptr) candidates.push(candidate_of(follower, next.is_overloaded, now_));
     }
+
     std::erase_if(waiting_, [](const auto& pool) { return pool->queue.empty(); });
     if (waiting_.empty()) limits_.forget_waiting();
 }
@@ -224,6 +236,7 @@ void Balancer::make_room(ServiceState& service) {
     if (service.full && now_ - *service.full < kLeastIdle) return;
     service.full = now_;
     close_idle_servers();
+
     std::vector<Connection*> idle;
     for (const auto& each : all_) {
         if (!each->is_client || now_ - each->since < kLeastIdle) continue;
@@ -232,6 +245,7 @@ void Balancer::make_room(ServiceState& service) {
     }
     std::ranges::sort(idle, {}, &Connection::since);
     idle.resize(std::min(idle.size(), max_clients_ / kShareToAccept));
+
     for (auto* client : idle) {
         client->codec->time_out();
         client->since = now_;

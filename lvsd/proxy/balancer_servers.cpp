@@ -6,8 +6,8 @@
 
 #include "lvsd/net/http/http1_codec.hpp"
 #include "lvsd/net/http/http2_codec.hpp"
-#include "lvsd/proxy/http/tunnel_codec.hpp"
 #include "lvsd/proxy/balancer.hpp"
+#include "lvsd/proxy/http/tunnel_codec.hpp"
 #include "lvsd/proxy/proxy_protocol.hpp"
 
 namespace lvs::proxy {
@@ -62,7 +62,8 @@ bool may_try_later(const Stream& stream) {
 std::string tls_name(const Stream& stream, const Member& server) {
     const auto& name = stream.route().settings.tls.name;
     const auto& given = name == "${host}" ? stream.request().head().host : name;
-    return !given.empty() ? given : !server.host.empty() ? server.host : to_string(server.address.address);
+    if (!given.empty()) return given;
+    return !server.host.empty() ? server.host : to_string(server.address.address);
 }
 
 // Whether the present lvsd would keep this request from the server.
@@ -94,6 +95,7 @@ const Member* Balancer::pinned_server(const Exchange& exchange, Scheduler::Avoid
     if (!avoided.empty()) return persistent;
     if (!pool.config().scheduling.retries && stream.attempts().failures() != 0)
         return pool.find_in_use(stats_key(stream.attempts().server()));
+
     const auto* sticky = stream.destination().sticky != 0 ? pool.find_in_use(stream.destination().sticky) : nullptr;
     if (sticky != nullptr && !stream.destination().logs_in) return sticky;
     for (const auto* each : exchange.client.servers | std::views::reverse)
@@ -115,12 +117,14 @@ bool Balancer::take_place(const Exchange& exchange, const Member& server, Time r
 bool Balancer::serve(Exchange& exchange, Time rank) {
     auto& stream = exchange.stream;
     if (exchange.hold != Exchange::Hold::none || (stream.awaits_login() && !log_in(exchange))) return true;
+
     if (const auto* webroot = std::get_if<model::Webroot>(&stream.route().action)) {
         if (files_time_ < stream.access().since) return false;  // the file may be newer than the list
         const auto found = files_.find(webroot->directory + std::string(stream.request().head().path()));
         stream.on_file(found == files_.end() ? nullptr : &found->second);
         return true;
     }
+
     auto& client = exchange.client;
     renew_config(client);
     if (stream.pool().state() == Pool::State::removed) {
@@ -131,6 +135,7 @@ bool Balancer::serve(Exchange& exchange, Time rank) {
         }
         stream.route().pool = std::move(successor);
     }
+
     auto& pool = stream.pool();
     auto& scheduler = pool.scheduler();
     const Endpoint from{stream.request().sender().address(), client.origin.source.port};
@@ -141,6 +146,7 @@ bool Balancer::serve(Exchange& exchange, Time rank) {
         const auto* chosen = pinned;
         if (chosen == nullptr) chosen = scheduler.choose(*memory_, from, avoided, stream.destination().hash);
         if (chosen == nullptr) break;
+
         if (end_ && exchange.queued && is_withdrawn(*memory_, *chosen, stream)) {
             avoided.push_back(chosen->address);
         } else if (!take_place(exchange, *chosen, rank)) {
@@ -158,6 +164,7 @@ bool Balancer::serve(Exchange& exchange, Time rank) {
             return false;
         }
     }
+
     for (const auto* member : full)
         limits_.wait(*member, rank);
     if (!full.empty())
@@ -171,10 +178,12 @@ bool Balancer::serve(Exchange& exchange, Time rank) {
 
 // ---- the choice of a connection -----------------------------------------------------------------------------
 
-// Null: the request must wait for a descriptor, or until the first HTTP/2 connection to this server knows how many streams it can take.
+// Null: the request must wait for a descriptor, or until the first HTTP/2 connection to this server knows how many
+// streams it can take.
 ServerConnection* Balancer::connection_for(Exchange& exchange, const Member& member) {
     const auto& stream = exchange.stream;
     if (stream.is_tunnel()) return connect(exchange, member, nullptr);
+
     const bool is_http2 = speaks_http2(stream);
     const auto tls_key = stream.route().tls_key;
     const auto name = tls_key != 0 ? tls_name(stream, member) : std::string();
@@ -187,19 +196,21 @@ ServerConnection* Balancer::connection_for(Exchange& exchange, const Member& mem
         });
         return found == list.rend() ? nullptr : *found;
     };
+
     const auto& settings = stream.config().settings;
     const bool is_private = stream.destination().logs_in || (is_http2 && is_large(stream.request().head())) ||
                             settings.transparent || header != ProxyProtocol::off;
     auto& own = exchange.client.servers;
-    auto& home = is_private ? own : shared_[stats_key(member.address) + (is_http2 ? 1 : 0) + 2 * tls_key];
+    auto& home = is_private ? own : shared_[stats_key(member.address) + std::uint64_t{is_http2} + 2 * tls_key];
     auto* found = latest_of(own, true);
     if (found == nullptr) found = latest_of(own, false);
     if (found == nullptr) found = latest_of(home, false);
     if (found == nullptr) return connect(exchange, member, &home);
     if (is_http2) return found->codec->capacity() == Capacity::unknown ? nullptr : found;
-    if (found->has_login || stream.destination().logs_in ? !stream.attempts().has_lost_idle()
-                                                         : stream.may_reuse(now_ - found->since))
-        return found;
+
+    const bool involves_login = found->has_login || stream.destination().logs_in;
+    if (involves_login ? !stream.attempts().has_lost_idle() : stream.may_reuse(now_ - found->since)) return found;
+
     // The new connection replaces an idle one. A TCP reset leaves no port in TIME_WAIT, however often that happens.
     if (!found->has_login) force(found->is_private ? *found : *home.front(), Ending::reset);
     return connect(exchange, member, &home);
@@ -207,6 +218,7 @@ ServerConnection* Balancer::connection_for(Exchange& exchange, const Member& mem
 
 ServerConnection* Balancer::connect(Exchange& exchange, const Member& member, ServerList* home) {
     if (!may_connect(exchange)) return nullptr;
+
     const auto& client = exchange.client;
     const auto& config = exchange.stream.config();
     const auto limit = stream_limits_.find(member.address);
@@ -214,6 +226,7 @@ ServerConnection* Balancer::connect(Exchange& exchange, const Member& member, Se
         false, server_codec(exchange.stream, limit == stream_limits_.end() ? 0 : limit->second)));
     server.opener = client.service;
     ++server.opener->servers;
+
     server.address = member.address;
     server.key = stats_key(member.address);
     server.to = {member.address.address, member.follows_port ? client.local.port : member.address.port};
@@ -222,6 +235,7 @@ ServerConnection* Balancer::connect(Exchange& exchange, const Member& member, Se
         server.from = client.origin.source.address;
     server.home = home;
     server.is_private = home == &client.servers;
+
     server.header = header_version(exchange.stream);
     auto header = proxy_header(server.header, client.origin.source, client.origin.destination);
     if (const auto& route = exchange.stream.route(); route.tls_key != 0)
@@ -240,11 +254,13 @@ void Balancer::attach(Exchange& exchange, ServerConnection& server) {
     if (!server.silent_since) server.silent_since = now_;
     server.was_shared = !server.streams.empty();
     server.has_login |= exchange.stream.destination().logs_in;
+
     exchange.server = &server;
     exchange.server_stream = server.codec->open_stream();
     exchange.flow.opened = 1;
     if (!exchange.stream.is_tunnel()) exchange.asked = now_;
     server.streams.emplace(exchange.server_stream, &exchange);
+
     exchange.stream.attach({server.codec.get(), exchange.server_stream}, server.address, server.to.port);
     if (server.is_open) exchange.stream.on_connected();
     if (exchange.stream.request().expects_data() && exchange.client.codec->is_multiplexed())
@@ -265,9 +281,14 @@ void Balancer::detach(Exchange& exchange) {
     count(exchange);
     const bool has_failed = exchange.stream.attempts().state() == Attempts::State::server_failed;
     count_response(exchange, has_failed ? std::optional(0) : std::nullopt);
-    if (std::exchange(exchange.awaits_server, false)) std::erase(server.blocked, &exchange);
+
+    if (exchange.awaits_server) {
+        exchange.awaits_server = false;
+        std::erase(server.blocked, &exchange);
+    }
     server.streams.erase(exchange.server_stream);
     exchange.server = nullptr;
+
     if (server.is_open) server.since = now_;
     if (server.codec->capacity() == Capacity::client) {
         server.home = &exchange.client.servers;
@@ -275,6 +296,7 @@ void Balancer::detach(Exchange& exchange) {
     }
     wake(server);
     relist(server);
+
     auto& own = exchange.client.servers;
     const auto is_idle_login = [](const ServerConnection* each) { return each->has_login && each->streams.empty(); };
     if (std::ranges::count_if(own, is_idle_login) > kLoginsPerClient)
@@ -285,7 +307,9 @@ void Balancer::detach(Exchange& exchange) {
 void Balancer::relist(ServerConnection& server) {
     if (server.forced != Ending::none) return;
     if (server.home != nullptr && server.codec->capacity() != Capacity::none) {
-        if (!std::exchange(server.is_listed, true)) server.home->push_back(&server);
+        if (server.is_listed) return;
+        server.is_listed = true;
+        server.home->push_back(&server);
     } else if (server.streams.empty()) {
         force(server, server.codec->state() == http::Codec::State::aborted ? Ending::reset : Ending::close);
     } else {
@@ -294,7 +318,8 @@ void Balancer::relist(ServerConnection& server) {
 }
 
 void Balancer::unlist(ServerConnection& server) {
-    if (!std::exchange(server.is_listed, false)) return;
+    if (!server.is_listed) return;
+    server.is_listed = false;
     server.home->erase(std::prev(std::find(server.home->rbegin(), server.home->rend(), &server).base()));
 }
 
@@ -305,7 +330,9 @@ void Balancer::count(Exchange& exchange) {
 
 // The Flow of a server in a pool counts the requests that wait for their client, so that these do not look like a hang.
 void Balancer::count_upload(Exchange& exchange, bool is_uploading) {
-    if (std::exchange(exchange.is_uploading, is_uploading) == is_uploading) return;
+    if (exchange.is_uploading == is_uploading) return;
+    exchange.is_uploading = is_uploading;
+
     const auto part = stats_key(exchange.stream.pool().config().part, exchange.server->key);
     auto& flow = exchange.client.service->counts[part].flow;
     ++(is_uploading ? flow.opened : flow.closed);
@@ -329,6 +356,7 @@ void Balancer::on_second(ServerConnection& server) {
         server.codec->drain();
         relist(server);
     }
+
     if (server.streams.empty()) {
         if (!server.has_login && now_ - server.since >= kIdleServer) force(server, Ending::close);
     } else if (!server.is_open) {
@@ -340,6 +368,7 @@ void Balancer::on_second(ServerConnection& server) {
 // A request that no other server may get waits on, because the network may come back.
 void Balancer::on_unacknowledged(ServerConnection& server, Duration silence) {
     if (server.streams.empty() || !server.silent_since) return;
+
     const auto may_leave = [&](const Exchange* exchange) {
         const auto& stream = exchange->stream;
         return stream.request().replay() == Request::Replay::always && stream.pool().config().scheduling.retries &&
@@ -347,6 +376,7 @@ void Balancer::on_unacknowledged(ServerConnection& server, Duration silence) {
                std::min(silence, now_ - *server.silent_since) >= stream.config().settings.connect_timeout;
     };
     if (!std::ranges::all_of(server.streams | std::views::values, may_leave)) return;
+
     force(server, Ending::reset);  // else TCP would still deliver the request if the server returns
     lose(server, {.reason = "no acknowledgement within connect_timeout"});
 }
@@ -361,12 +391,14 @@ void Balancer::apply_deadlines() {
     if (tcp_clients_ == 0 || (memory_->cuts == seen_cuts_ && now_ < next_deadline_)) return;
     seen_cuts_ = memory_->cuts;
     next_deadline_ = Time::max();
+
     for (std::size_t i = 0; i < all_.size(); ++i) {
         if (!all_[i]->is_client) continue;
         auto& client = static_cast<ClientConnection&>(*all_[i]);
         if (!client.is_tcp() || client.streams.empty()) continue;
         const auto& exchange = client.streams.begin()->second;
         if (exchange.server == nullptr) continue;
+
         const Time deadline = memory_->slots[exchange.slots.own].deadline;
         if (deadline > now_)
             next_deadline_ = std::min(next_deadline_, deadline);

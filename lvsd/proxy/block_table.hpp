@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The clients of `lvsctl block`, as the workers see them. The table is in the SharedMemory, so the workers from before a
-// restart obey, too. lvsd writes the copy that is not in use and then switches, so a reader never waits for it. Pure.
+// The clients of `lvsctl block`, as the workers see them. The table is in the SharedMemory, so the workers from before
+// a restart obey, too. lvsd writes the copy that is not in use and then switches, so a reader never waits for it. Pure.
 #pragma once
 
 #include <array>
@@ -16,8 +16,10 @@ class BlockTable {
 public:
     static constexpr std::size_t kCapacity = 32768;
 
-    // `networks` are sorted, and none contains another. Networks beyond kCapacity are left out.
+    // Replaces the blocked networks. They must be sorted, and none may contain another. Networks beyond kCapacity are
+    // left out.
     void write(std::span<const Prefix> networks);
+
     [[nodiscard]] bool contains(const IpAddress& client) const { return generation_ != 0 && search(client); }
     [[nodiscard]] std::uint64_t generation() const { return generation_; }  // rises with every change
 

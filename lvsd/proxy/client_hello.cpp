@@ -72,9 +72,11 @@ Hello read_message(Bytes message) {
     in.vector(2);     // ciphers
     in.vector(1);     // compressions
     if (!in.ok()) return refused();
+
     if (in.is_at_end()) return {Hello::State::unnamed, {}};
     Reader extensions(in.vector(2));
     if (!in.ok() || !in.is_at_end()) return refused();
+
     std::optional<Bytes> found;
     while (!extensions.is_at_end()) {
         const auto type = extensions.number(2);
@@ -82,6 +84,7 @@ Hello read_message(Bytes message) {
         if (!extensions.ok() || (type == 0 && found)) return refused();
         if (type == 0) found = body;
     }
+
     auto name = found ? name_in(*found) : std::nullopt;
     if (!name) return {Hello::State::unnamed, {}};
     return {Hello::State::named, *std::move(name)};
@@ -95,11 +98,13 @@ Hello read_hello(Bytes bytes) {
     for (auto rest = bytes;;) {
         if (!rest.empty() && rest[0] != kHandshake) return refused();
         if (rest.size() > 1 && rest[1] != 3) return refused();  // versions 3.0 to 3.3 are in use here
+
         const auto full = [&bytes] { return bytes.size() >= kMaxHello ? refused() : Hello{}; };
         if (rest.size() < kRecordHeader) return full();
         const auto size = static_cast<std::size_t>(rest[3]) << 8U | rest[4];
         if (size == 0 || size > kMaxRecord) return refused();
         if (rest.size() - kRecordHeader < size) return full();
+
         const auto record = rest.subspan(kRecordHeader, size);
         rest = rest.subspan(kRecordHeader + size);
         if (message.empty()) {
@@ -109,6 +114,7 @@ Hello read_hello(Bytes bytes) {
             joined.insert(joined.end(), record.begin(), record.end());
             message = joined;
         }
+
         if (message[0] != kClientHello) return refused();
         if (message.size() < kMessageHeader) continue;
         const auto length = Reader(message.subspan(1)).number(3);

@@ -25,7 +25,7 @@ struct Hello {
     std::string name;
 };
 
-// `bytes`: all that the client has sent.
+// Reads the ClientHello from `bytes`, which must be all that the client has sent so far.
 [[nodiscard]] Hello read_hello(std::span<const std::uint8_t> bytes);
 
 }  // namespace lvs::proxy

@@ -29,7 +29,8 @@ struct Window {
     }
     [[nodiscard]] std::uint64_t word() const { return start << 2 * kCountBits | previous << kCountBits | current; }
 
-    // Moves on to the period of `tick`, and returns the ticks since its start. Another worker's clock may be a bit ahead.
+    // Moves on to the period of `tick`, and returns the ticks since its start. Another worker's clock may be a bit
+    // ahead.
     std::uint64_t advance(std::uint64_t tick) {
         const auto age = low_bits(tick - start, kTickBits);
         if (word() != 0 && age < kTicks) return age;
@@ -60,6 +61,7 @@ SharedMemory::RateEntry& entry_of(SharedMemory& memory, Time now, std::uint64_t 
             if (seen < owner) entry.owner.compare_exchange_strong(seen, owner);
             return entry;
         }
+
         const auto worth = [second = whole_seconds(now)](const SharedMemory::RateEntry& entry) {
             const auto expires = low_bits(entry.owner, kSecondBits);
             const auto window = Window::of(entry.counts);
@@ -68,6 +70,7 @@ SharedMemory::RateEntry& entry_of(SharedMemory& memory, Time now, std::uint64_t 
         auto& least = *std::ranges::min_element(bucket, {}, worth);
         auto seen = least.owner.load();
         auto counts = least.counts.load();
+
         const auto is_own = [owner](const auto& entry) { return (entry.owner ^ owner) >> kSecondBits == 0; };
         if (std::ranges::any_of(bucket, is_own)) continue;  // another worker was faster
         if (least.counts.compare_exchange_strong(counts, 0) && least.owner.compare_exchange_strong(seen, owner))
@@ -106,7 +109,10 @@ std::uint64_t sum_connections(const SharedMemory& memory, std::size_t row, std::
 
 std::uint64_t client_key(const IpAddress& client, std::uint64_t salt) {
     std::uint64_t network = 0;
-    client.is_v4() ? std::memcpy(&network, client.bytes().data(), 4) : std::memcpy(&network, client.bytes().data(), 8);
+    if (client.is_v4())
+        std::memcpy(&network, client.bytes().data(), 4);
+    else
+        std::memcpy(&network, client.bytes().data(), 8);
     return mixed(salt + (client.is_v4() ? 1 : 2)) ^ network;
 }
 
@@ -114,6 +120,7 @@ std::optional<Duration> take_request(SharedMemory& memory, Time now, std::uint64
     const auto hash = mixed(mixed(key ^ memory.seed) + static_cast<std::uint64_t>(rate.period.count()));
     auto& counts = entry_of(memory, now, hash, rate.period).counts;
     const auto tick = rate.period / static_cast<std::int64_t>(kTicks);
+
     for (auto seen = counts.load();;) {
         auto window = Window::of(seen);
         const auto age = window.advance(static_cast<std::uint64_t>(now.time_since_epoch() / tick));

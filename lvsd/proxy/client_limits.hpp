@@ -4,8 +4,9 @@
 // or a restart changes nothing, and the memory is fixed. Pure.
 //
 // Requests. A client's first request begins a period. The count is that of the current period, plus the part of the
-// previous one that still lies within one period from now, rounded down. The table has room for 262,144 clients. A new client replaces
-// the one of its bucket with the lowest count, so a flood of new addresses does not free a heavy client.
+// previous one that still lies within one period from now, rounded down. The table has room for 262,144 clients. A new
+// client replaces the one of its bucket with the lowest count, so a flood of new addresses does not free a heavy
+// client.
 //
 // Connections. Each worker has a table of its own, so lvsd can clear that of a dead one. A worker counts first and then
 // adds up all tables. If two workers do that at once, both may refuse, but the limit is never exceeded.
@@ -32,8 +33,9 @@ public:
     CountedConnection(const CountedConnection&) = delete;
     CountedConnection& operator=(const CountedConnection&) = delete;
     ~CountedConnection();
-    // Call it at most once. False: the client has `limit` connections besides this one. A connection whose bucket is
-    // full is not counted.
+
+    // Counts the connection; call it at most once. Returns false if the client has `limit` connections besides this
+    // one. A connection whose bucket is full is not counted.
     [[nodiscard]] bool take(SharedMemory& memory, std::size_t row, std::uint64_t key, std::uint32_t limit);
 
 private:
@@ -47,8 +49,10 @@ public:
     CountedClients(const CountedClients&) = delete;
     CountedClients& operator=(const CountedClients&) = delete;
     ~CountedClients() = default;
+
     // Sets this worker's number, and returns the sum of all workers. Set it to 0 before the end.
     std::uint64_t set(SharedMemory& memory, std::size_t row, std::uint64_t key, std::size_t count);
+
     [[nodiscard]] std::size_t count() const { return count_; }
 
 private:

@@ -31,9 +31,11 @@ public:
         own_->accepts.store(accepts ? 1 : 0, std::memory_order_relaxed);
     }
 
+    // Returns true if this worker should leave the accept queue to the others.
     // `waiting`: the clients in the accept queue. They count for the shares, so a burst is divided in one go.
     [[nodiscard]] bool should_yield(std::size_t waiting) const {
         if (yielded_ >= kPatience) return false;
+
         std::uint64_t workers = 1, all = clients_ + waiting;
         for (std::size_t row = 0, end = memory_->row_count(); row < end; ++row) {
             const auto& load = memory_->loads[row];
@@ -41,6 +43,7 @@ public:
             ++workers;
             all += load.clients;
         }
+
         const auto share = (all + workers - 1) / workers;
         return clients_ > share + share / kTolerance;
     }

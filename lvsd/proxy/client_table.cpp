@@ -28,8 +28,10 @@ Prefix ClientKey::prefix() const {
 }
 
 void ClientTable::on_second(Time now) {
-    const auto periods = period_at(now) - std::exchange(period, period_at(now));
+    const auto periods = period_at(now) - period;
+    period += periods;
     if (is_used == 0) return;
+
     std::uint64_t used = 0;
     for (auto& bucket : buckets)
         for (auto& entry : bucket) {

@@ -2,9 +2,10 @@
 //
 // Finds the heaviest clients in fixed memory, for `lvsctl clients`. Pure.
 //
-// Each bucket runs Space-Saving (Metwally et al., "Efficient computation of frequent and top-k elements in data streams",
-// 2005): a new client replaces the one with the lowest rank, and inherits that rank. So a client with more than a quarter
-// of its bucket's load stays, whatever other addresses come. It inherits no counts, so no count is ever too high.
+// Each bucket runs Space-Saving (Metwally et al., "Efficient computation of frequent and top-k elements in data
+// streams", 2005): a new client replaces the one with the lowest rank, and inherits that rank. So a client with more
+// than a quarter of its bucket's load stays, whatever other addresses come. It inherits no counts, so no count is ever
+// too high.
 #pragma once
 
 #include <array>
@@ -80,6 +81,7 @@ inline ClientEntry& count_client(std::span<ClientBucket> buckets, std::uint64_t 
         }
         if (entry.rank < found->rank) found = &entry;
     }
+
     *found = {key, found->rank + load.weight() + 1, load};
     return *found;
 }
@@ -94,13 +96,15 @@ struct ClientCount {
 // lvsd reads it without a lock, so it may miss the latest counts.
 struct ClientTable {
     static constexpr Duration kPeriod = std::chrono::minutes(1);
-    [[nodiscard]] static Duration span(Time now) {
-        return kPeriod + now.time_since_epoch() % kPeriod;
-    }  // read() covers it
 
-    // Call it after `next_open` has got all open connections.
+    // Returns the length of the time that read() covers.
+    [[nodiscard]] static Duration span(Time now) { return kPeriod + now.time_since_epoch() % kPeriod; }
+
+    // Takes over the open connections, and begins a new period if one is due. Call it after `next_open` has got all
+    // open connections.
     void on_second(Time now);
-    // `is_running`: the worker lives, so its connections are open.
+
+    // Appends the counts of each client in both periods. `is_running`: the worker lives, so its connections are open.
     void read(Time now, bool is_running, std::vector<ClientCount>& out) const;
 
     std::uint64_t period;   // the number of the one in ClientEntry::current

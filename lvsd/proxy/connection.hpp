@@ -137,7 +137,7 @@ struct ServerConnection : Connection {
     bool is_listed = false;
     bool is_private = false;  // `home` belongs to a client
     bool has_login = false;   // the server knows its user
-    bool was_idle = false;    // as in Loss
+    bool was_idle = false;    // it is reused, and has received nothing since
     bool was_shared = false;  // since it was idle; then unread bytes may belong to another stream
 };
 

@@ -52,8 +52,10 @@ FirstBytes read_first_hello(const ServiceConfig& config, const BindRequest& bind
     auto hello = read_hello({reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size()});
     if (hello.state == Hello::State::more || hello.state == Hello::State::refused)
         return {.is_whole = hello.state == Hello::State::refused};
+
     http::Head head;
-    access.host = head.host = std::move(hello.name);
+    head.host = std::move(hello.name);
+    access.host = head.host;
     return {.route = config.route_table.find({head, "", bind_request.client.address}).route};
 }
 
@@ -61,12 +63,14 @@ FirstBytes read_first_request(const ServiceConfig& config, const BindRequest& bi
     auto bytes = bind_request.bytes;
     const auto message = http::Http1Parser(http::Http1Parser::Reads::requests, config.request_limits()).next(bytes);
     if (!message || http::head_of(*message) == nullptr) return {.is_whole = message.has_value()};
+
     const auto& request = *http::head_of(*message);
     if (config.settings.access_log != AccessLog::off) {
         access.method = request.method;
         access.host = request.host;
         access.target = request.target;
     }
+
     if (!is_plain_path(request.path()) && normalise_path(request.path()) != request.path()) return {};
     return {.route = config.route_table.find({request, request.path(), bind_request.client.address}).route};
 }
@@ -93,36 +97,39 @@ std::optional<BindRequest> read_bind_request(std::string_view message) {
     if (message.size() < sizeof in) return std::nullopt;
     std::memcpy(&in, message.data(), sizeof in);
     message.remove_prefix(sizeof in);
+
     const auto& body = in.begin.body;
     const std::size_t size = in.data.nla_len - sizeof in.data;
     if (in.begin.head.nlmsg_type < NLMSG_MIN_TYPE || in.begin.generic.cmd != LVSD_IPVS_CMD_LATE_QUESTION ||
         in.data.nla_type != LVSD_IPVS_ATTR_DATA || size > message.size() || body.n_failed > std::size(body.failed))
         return std::nullopt;
-    BindRequest out{.family = in.begin.head.nlmsg_type,
-                    .serial = body.serial,
-                    .client = from_kernel(body.client, body.af),
-                    .service = from_kernel(body.service, body.af),
-                    .failed = {},
-                    .bytes = message.substr(0, size)};
+
+    BindRequest request{.family = in.begin.head.nlmsg_type,
+                        .serial = body.serial,
+                        .client = from_kernel(body.client, body.af),
+                        .service = from_kernel(body.service, body.af),
+                        .failed = {},
+                        .bytes = message.substr(0, size)};
     for (const auto& server : std::span(body.failed).first(body.n_failed))
-        out.failed.push_back(from_kernel(server, body.af));
-    return out;
+        request.failed.push_back(from_kernel(server, body.af));
+    return request;
 }
 
 std::string verdict_message(const BindRequest& bind_request, const std::optional<Endpoint>& server) {
-    LateMessage<lvsd_ipvs_verdict> out{};
-    out.head.nlmsg_len = sizeof out;
-    out.head.nlmsg_type = bind_request.family;
-    out.head.nlmsg_flags = NLM_F_REQUEST;
-    out.generic.cmd = LVSD_IPVS_CMD_LATE_VERDICT;
-    out.generic.version = LVSD_IPVS_GENL_VERSION;
-    out.attribute = {.nla_len = sizeof out.attribute + sizeof out.body, .nla_type = LVSD_IPVS_ATTR_VERDICT};
-    out.body.serial = bind_request.serial;
-    out.body.af = bind_request.client.address.is_v4() ? kInet : kInet6;
-    out.body.client = for_kernel(bind_request.client);
-    out.body.service = for_kernel(bind_request.service);
-    if (server) out.body.server = for_kernel(*server);
-    return {reinterpret_cast<const char*>(&out), sizeof out};
+    LateMessage<lvsd_ipvs_verdict> message{};
+    message.head.nlmsg_len = sizeof message;
+    message.head.nlmsg_type = bind_request.family;
+    message.head.nlmsg_flags = NLM_F_REQUEST;
+    message.generic.cmd = LVSD_IPVS_CMD_LATE_VERDICT;
+    message.generic.version = LVSD_IPVS_GENL_VERSION;
+    message.attribute = {.nla_len = sizeof message.attribute + sizeof message.body, .nla_type = LVSD_IPVS_ATTR_VERDICT};
+
+    message.body.serial = bind_request.serial;
+    message.body.af = bind_request.client.address.is_v4() ? kInet : kInet6;
+    message.body.client = for_kernel(bind_request.client);
+    message.body.service = for_kernel(bind_request.service);
+    if (server) message.body.server = for_kernel(*server);
+    return {reinterpret_cast<const char*>(&message), sizeof message};
 }
 
 std::optional<LateBinder::Verdict> LateBinder::decide(SharedMemory& memory, Time now, ServiceConfig& config,
@@ -130,18 +137,20 @@ std::optional<LateBinder::Verdict> LateBinder::decide(SharedMemory& memory, Time
     auto& given = given_[bind_request.serial % given_.size()];
     if (given.server && given.serial == bind_request.serial && given.client == bind_request.client)
         return Verdict{.server = given.server, .is_repeated = true};
-    Verdict out;
+
+    Verdict verdict;
     const auto first =
-        (config.mode == Mode::tls ? read_first_hello : read_first_request)(config, bind_request, out.access);
+        (config.mode == Mode::tls ? read_first_hello : read_first_request)(config, bind_request, verdict.access);
     if (!first.is_whole) return std::nullopt;
-    if (!first.route || !is_plain(config, config.routes[*first.route], bind_request.client.address)) return out;
+    if (!first.route || !is_plain(config, config.routes[*first.route], bind_request.client.address)) return verdict;
+
     auto& route = config.routes[*first.route];
     const auto* server = route.pool->scheduler().choose(memory, bind_request.client, bind_request.failed);
-    if (server != nullptr) out.server = server->address;
-    given = {bind_request.serial, bind_request.client, out.server};
-    out.access.route = route.part;
-    out.access.since = now;
-    return out;
+    if (server != nullptr) verdict.server = server->address;
+    given = {bind_request.serial, bind_request.client, verdict.server};
+    verdict.access.route = route.part;
+    verdict.access.since = now;
+    return verdict;
 }
 
 }  // namespace lvs::proxy

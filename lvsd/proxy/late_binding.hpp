@@ -8,7 +8,9 @@
 // enough: for an unknown name, a malformed request, a redirect, a route that changes headers, or a route without a
 // server that answers.
 //
-// The failures of one connection never affect the choice for another, because a server may have banned only that client.
+// The failures of one connection never affect the choice for another, because a server may have banned only that
+// client.
+//
 // Pure. Owner: the worker.
 #pragma once
 
@@ -26,9 +28,11 @@ struct BindRequest {
     std::vector<Endpoint> failed;  // the servers that refused this connection or did not answer
     std::string_view bytes;        // points into the message
 };
+
 // Returns nullopt if the message is not a valid bind request.
 [[nodiscard]] std::optional<BindRequest> read_bind_request(std::string_view message);
-// Without a server, the verdict is "mine".
+
+// Returns the netlink message that answers the bind request. Without a server, the verdict is "mine".
 [[nodiscard]] std::string verdict_message(const BindRequest& bind_request, const std::optional<Endpoint>& server);
 
 class LateBinder {
@@ -38,7 +42,9 @@ public:
         Access access{};
         bool is_repeated = false;  // the kernel asked again before it got the verdict; `access` is empty
     };
-    // Returns nullopt if the decision needs more bytes.
+
+    // Finds the route for the first bytes of a connection, and chooses a server. Returns nullopt if the decision needs
+    // more bytes.
     [[nodiscard]] std::optional<Verdict> decide(SharedMemory& memory, Time now, ServiceConfig& config,
                                                 const BindRequest& bind_request);
 

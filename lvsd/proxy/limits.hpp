@@ -29,21 +29,29 @@ public:
         --own_[server.slots.own].requests;
         return false;
     }
+
+    // Ends the count of a request that take() has counted for a server with these slots.
     void give_back(Slots slots) {
         if (slots.own == SharedMemory::kNoSlot) return;
         --own_[slots.own].requests;
         if (slots.group != SharedMemory::kNoSlot) --own_[slots.group].requests;
     }
 
-    // Call wait() for the waiting requests in the order of their ranks.
+    // Shows all workers that a request of this rank waits for the server. Call it in the order of the ranks.
     void wait(const Member& server, Time rank) {
-        if (server.has_own_count) return mark(server.slots.group, server.limit, rank);
+        if (server.has_own_count) {
+            mark(server.slots.group, server.limit, rank);
+            return;
+        }
+
         const auto is_full = [&](std::uint16_t slot) { return memory_->count(slot) >= server.limit; };
         mark(server.slots.own, server.limit, rank);
         if (server.slots.group == SharedMemory::kNoSlot) return;
         // Routes without the group can fill the slot of the service. A free place of the group is then of no use.
         if (is_full(server.slots.group) || !is_full(server.slots.own)) mark(server.slots.group, server.limit, rank);
     }
+
+    // Undoes all calls of wait().
     void forget_waiting() {
         for (const auto slot : marked_)
             own_[slot].waiting = Time{};
@@ -63,6 +71,7 @@ private:
         if (slot == SharedMemory::kNoSlot) return true;
         ++own_[slot].requests;
         if (limit == 0) return true;
+
         const auto place = memory_->count(slot);
         bool is_next = place <= limit;
         for (std::size_t row = 0; row < memory_->row_count(); ++row) {
@@ -71,6 +80,7 @@ private:
             is_next = is_next && (waiting == Time{} || waiting >= rank || place > cell.limit);
         }
         if (is_next) return true;
+
         --own_[slot].requests;
         return false;
     }

@@ -28,7 +28,7 @@ struct Member {
     Slots slots{};
     bool has_sessions = false;             // it drains, and still gets the requests of its sessions
     bool follows_port = false;             // gets a TCP connection on the port that the client has connected to
-    std::string name{}, host{}, cookie{};  // as in model::RealServer
+    std::string name{}, host{}, cookie{};  // copied from its model::RealServer
     bool has_own_count = false;            // `limit` holds only for the slot of its group
     bool is_last_resort = false;           // it is the sorry server, or serves although it has failed
     [[nodiscard]] std::uint32_t limit_in_service() const { return has_own_count ? 0 : limit; }

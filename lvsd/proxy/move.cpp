@@ -28,7 +28,9 @@ void write_moves(SharedMemory& memory, const Moves& moves) {
 
 bool MoveReader::read(const SharedMemory& memory) {
     const std::uint64_t generation = memory.moves.generation;
-    if (std::exchange(generation_, generation) == generation) return false;
+    if (generation_ == generation) return false;
+    generation_ = generation;
+
     entries_.clear();
     const auto count = std::min<std::size_t>(memory.moves.count, SharedMemory::kMoves);
     for (std::size_t i = 0; i < count; ++i)

@@ -35,13 +35,18 @@ using Moves = std::map<IpAddress, Move>;
 // For each moving address: the connections on which a client may still wait. An absent address is not counted yet.
 using OpenConnections = std::map<IpAddress, std::size_t>;
 
-void write_moves(SharedMemory& memory, const Moves& moves);  // at most SharedMemory::kMoves
+// Publishes the moves for all workers. Moves beyond SharedMemory::kMoves are left out.
+void write_moves(SharedMemory& memory, const Moves& moves);
 
 // A worker's copy of the moves.
 class MoveReader {
 public:
-    bool read(const SharedMemory& memory);  // returns whether they have changed
+    // Updates the copy. Returns true if lvsd has written the moves since the last call.
+    bool read(const SharedMemory& memory);
+
     [[nodiscard]] bool empty() const { return entries_.empty(); }
+
+    // Returns nullopt if the address does not move.
     [[nodiscard]] std::optional<Move::Action> action_for(const IpAddress& address) const;
 
 private:

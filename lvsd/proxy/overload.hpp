@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Decides whether a pool is overloaded. Its queues then serve the newest request first, because the clients of the oldest
-// ones are about to leave ("adaptive LIFO"; Maurer, "Fail at scale", ACM Queue, 2015).
+// Decides whether a pool is overloaded. Its queues then serve the newest request first, because the clients of the
+// oldest ones are about to leave ("adaptive LIFO"; Maurer, "Fail at scale", ACM Queue, 2015).
 //
-// Only lost requests are evidence; a long wait is none. A burst, or a fixed number of patient clients, can wait long and
-// lose nothing, and the new order would starve some of them. For the same reason an overload ends by time, and only further
-// losses begin the next one.
+// Only lost requests are evidence; a long wait is none. A burst, or a fixed number of patient clients, can wait long
+// and lose nothing, and the new order would starve some of them. For the same reason an overload ends by time, and only
+// further losses begin the next one.
 //
 // Pure. All zero is a valid value. Workers share it without a lock, and a lost update does no harm.
 #pragma once
@@ -19,7 +19,8 @@ namespace lvs::proxy {
 
 class Overload {
 public:
-    // No multiple of a usual timeout. Otherwise the clients that began an overload would time out again just as it ends.
+    // The period is no multiple of a usual timeout. Otherwise the clients that began an overload would time out again
+    // just as it ends.
     static constexpr Duration kPeriod = std::chrono::seconds(11);
 
     [[nodiscard]] bool is_active(Time now) const { return now < end_.load(); }
@@ -28,6 +29,7 @@ public:
     void on_served() {
         if (const auto score = score_.load(); score != 0) score_ = score - 1;
     }
+
     // A request has met a full queue or `queue_timeout`, or it has waited and its client has left without a response.
     void on_lost(Time now) {
         const bool is_first = last_loss_.exchange(now) < now - kPeriod;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// A pool in one worker: its servers as they are now, its scheduler, and its waiting requests. It outlives changes of the
-// routes, so a request that waits or is repeated sees the present servers.
+// A pool in one worker: its servers as they are now, its scheduler, and its waiting requests. It outlives changes of
+// the routes, so a request that waits or is repeated sees the present servers.
 //
 // Each service has pools of its own. The pools of one [server_group] share limits and persistence in the SharedMemory.
 //
@@ -27,7 +27,8 @@ struct PoolConfig {
 };
 
 using ServerChanges = std::vector<std::pair<std::uint32_t, Member>>;  // by position in PoolConfig::servers
-// Both lists must have the same size.
+
+// Returns the servers of `after` that differ from those of `before`. Both lists must have the same size.
 [[nodiscard]] ServerChanges changes_between(const std::vector<Member>& before, const std::vector<Member>& after);
 
 struct Exchange;
@@ -49,14 +50,19 @@ public:
     void on_orphaned() { state_ = State::orphaned; }
 
     [[nodiscard]] State state() const { return state_; }
-    // All workers share it, and so do pools with the same first server. A pool without slots has its own.
+
+    // Returns the pool's Overload. All workers share it, and so do pools with the same first server. A pool without
+    // slots has its own.
     [[nodiscard]] Overload& overload(SharedMemory& memory);
+
     [[nodiscard]] const PoolConfig& config() const { return config_; }
     [[nodiscard]] Scheduler& scheduler() { return scheduler_; }
     [[nodiscard]] std::size_t servers_up() const { return servers_up_; }  // healthy, and in use for new requests
-    // By stats_key(). Null: there is no such server.
+
+    // Both return the server with this stats_key(), or null if there is no such server.
     [[nodiscard]] const Member* find(std::uint64_t server) const;
     [[nodiscard]] const Member* find_in_use(std::uint64_t server) const;
+
     // The stats_key() of the server that the value of a sticky cookie names; 0: it names none.
     [[nodiscard]] std::uint64_t server_of(std::string_view cookie) const;
 

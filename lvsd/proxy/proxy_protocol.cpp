@@ -12,6 +12,7 @@ ProxyHeader read_v1(std::string_view bytes) {
     constexpr std::size_t kMaxLine = 107;
     const auto end = bytes.substr(0, kMaxLine).find("\r\n");
     if (end == bytes.npos) return {bytes.size() < kMaxLine ? ProxyHeader::State::more : ProxyHeader::State::refused};
+
     auto line = bytes.substr(0, end);
     std::array<std::string_view, 6> words;
     for (auto& word : words) {
@@ -19,6 +20,7 @@ ProxyHeader read_v1(std::string_view bytes) {
         line.remove_prefix(std::min(word.size() + 1, line.size()));
     }
     if (words[1] == "UNKNOWN") return {ProxyHeader::State::done, end + 2};
+
     const auto end_at = [&words](std::size_t at) -> std::optional<Endpoint> {
         const auto address = IpAddress::parse(words.at(at));
         const auto port = parse_number(words.at(at + 2));
@@ -34,6 +36,7 @@ ProxyHeader read_v1(std::string_view bytes) {
 ProxyHeader read_v2(std::string_view text) {
     constexpr std::size_t kFixed = 16;
     if (text.size() < kFixed) return {ProxyHeader::State::more};
+
     const std::span bytes(reinterpret_cast<const std::uint8_t*>(text.data()), text.size());
     const auto number = [bytes](std::size_t at) { return static_cast<std::uint16_t>(bytes[at] << 8U | bytes[at + 1]); };
     const auto size = kFixed + number(14);
@@ -41,6 +44,7 @@ ProxyHeader read_v2(std::string_view text) {
     if (size > kMaxProxyHeader || (command != kLocalV2 && command != kProxiedV2)) return {};
     if (text.size() < size) return {ProxyHeader::State::more};
     if (command == kLocalV2 || (family != kTcp4 && family != kTcp6)) return {ProxyHeader::State::done, size};
+
     const std::size_t length = family == kTcp4 ? 4 : 16, ports = kFixed + 2 * length;
     if (size < ports + 4) return {};
     const auto end_at = [&](std::size_t i) {

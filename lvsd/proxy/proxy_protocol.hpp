@@ -12,7 +12,7 @@ namespace lvs::proxy {
 
 using model::ProxyProtocol;
 
-// `to`: the address that the client has connected to. Returns an empty string for `off`.
+// Returns the header for a client that has connected from `from` to `to`. For `off` it is empty.
 [[nodiscard]] std::string proxy_header(ProxyProtocol version, const Endpoint& from, const Endpoint& to);
 
 inline constexpr std::size_t kMaxProxyHeader = 4096;
@@ -23,6 +23,7 @@ struct ProxyHeader {
     std::size_t size = 0;
     std::optional<std::pair<Endpoint, Endpoint>> ends{};  // source and destination; absent: LOCAL or UNKNOWN
 };
+
 // Reads either version from the first bytes of a connection. Extensions (TLVs) are skipped.
 [[nodiscard]] ProxyHeader read_proxy_header(std::string_view bytes);
 

@@ -67,6 +67,7 @@ RouteTable::RouteTable(std::vector<model::RouteMatch> routes) {
     std::map<std::string, std::map<std::string, std::vector<Entry>>> all;  // by host and path
     for (auto& match : routes) {
         const auto index = static_cast<std::uint32_t>(routes_.size());
+
         for (const auto& host : host_patterns(match))
             for (const auto& path : path_patterns(match)) {
                 ignores_paths_ &= path.text.empty() && match.suffixes.empty() && match.regex.empty();
@@ -74,6 +75,7 @@ RouteTable::RouteTable(std::vector<model::RouteMatch> routes) {
                 std::ranges::transform(key, key.begin(), folded);
                 all[host][key].push_back({index, path, precedence_of(match, host, path)});
             }
+
         auto& route = routes_.emplace_back(std::move(match));
         if (!route.match.regex.empty()) route.regex = compiled(route.match.regex, route.match.ignores_case);
         const auto test_of = [](std::string_view text, char equals) {
@@ -90,6 +92,7 @@ RouteTable::RouteTable(std::vector<model::RouteMatch> routes) {
             servers_up[route.health.back().route] = 0;
         }
     }
+
     std::vector<Entry*> ranked;
     for (auto& [host, paths] : all)
         for (auto& [path, entries] : paths)
@@ -100,6 +103,7 @@ RouteTable::RouteTable(std::vector<model::RouteMatch> routes) {
     });
     for (std::uint32_t i = 0; i < ranked.size(); ++i)
         ranked[i]->rank = i;
+
     for (auto& [host, paths] : all) {
         auto& nodes = host.empty() ? any_host_ : hosts_[host];
         has_wildcards_ |= host.starts_with('*');
@@ -146,10 +150,12 @@ std::string_view RouteTable::unmet_key(const Route& route, const Request& reques
         });
     };
     const auto is_end = [&](const std::string& suffix) { return ends_with(request.path, suffix, match.ignores_case); };
+
     if (match.exact_host && !has_authority(match, normal_authority(head))) return "exact_host";
     if (!match.methods.empty() && std::ranges::count(match.methods, head.method) == 0) return "method";
     if (match.clients.is_given() && !match.clients.contains(request.client)) return "client";
     if (!match.suffixes.empty() && std::ranges::none_of(match.suffixes, is_end)) return "path_suffix";
+
     for (const auto& condition : route.health)
         if (!condition.holds(servers_up.at(condition.route))) return "servers_up";
     for (const auto& test : route.headers)
@@ -161,11 +167,12 @@ std::string_view RouteTable::unmet_key(const Route& route, const Request& reques
 
 // Every node whose path begins the request's is an ancestor of the last node that is not greater than the request's.
 RouteTable::Found RouteTable::find(const Request& request) const {
-    Found out;
+    Found found;
     const Entry* best = nullptr;
     const auto is_before = [](std::string_view path, const Node& node) {
         return std::ranges::lexicographical_compare(path, node.path, {}, folded, folded);
     };
+
     each_host(request.head.host, [&](const Paths& nodes) {
         const auto next = std::upper_bound(nodes.begin(), nodes.end(), request.path, is_before);
         if (next == nodes.begin()) return;
@@ -174,12 +181,13 @@ RouteTable::Found RouteTable::find(const Request& request) const {
                 if (best != nullptr && entry.rank > best->rank) break;
                 if (has_path(entry, request.path) &&
                     (entry.precedence.conditions == 0 ||
-                     unmet_key(routes_[entry.route], request, out.is_too_costly).empty()))
+                     unmet_key(routes_[entry.route], request, found.is_too_costly).empty()))
                     best = &entry;
             }
     });
-    if (best != nullptr && !out.is_too_costly) out = {best->route, best->path.text.size()};
-    return out;
+
+    if (best != nullptr && !found.is_too_costly) found = {best->route, best->path.text.size()};
+    return found;
 }
 
 Regex::Groups RouteTable::groups(std::uint32_t route, std::string_view path) const {

@@ -40,12 +40,20 @@ public:
     };
 
     RouteTable() = default;
-    explicit RouteTable(std::vector<model::RouteMatch> routes);  // they have passed the rules of the file
+
+    // The routes must have passed the validation of the configuration file.
+    explicit RouteTable(std::vector<model::RouteMatch> routes);
+
     [[nodiscard]] Found find(const Request& request) const;
-    [[nodiscard]] Regex::Groups groups(std::uint32_t route, std::string_view path) const;  // by its `path_regex`
+
+    // Returns the groups that the route's `path_regex` captures in the path. They are empty if it has none.
+    [[nodiscard]] Regex::Groups groups(std::uint32_t route, std::string_view path) const;
+
     [[nodiscard]] const model::RouteMatch& match_of(std::uint32_t route) const { return routes_[route].match; }
-    // One for each route whose host matches, by position. It is slow.
+
+    // Returns the position and the Judgement of each route whose host matches, by position. It is slow.
     [[nodiscard]] std::vector<std::pair<std::uint32_t, Judgement>> explain(const Request& request) const;
+
     [[nodiscard]] bool ignores_paths() const { return ignores_paths_; }  // no route has a condition on them
 
     // For `servers_up`: the number of servers of each route that a condition names. The owner sets the numbers.
@@ -91,6 +99,7 @@ private:
 
 // The decoded values of the parameters with this name in a query, which has no "?".
 [[nodiscard]] std::vector<std::string> values_in_query(std::string_view query, std::string_view name);
+
 // The values of the fields with this name, also of Host, Upgrade and Content-Length.
 [[nodiscard]] std::vector<std::string> values_of_field(const http::Head& head, std::string_view name);
 

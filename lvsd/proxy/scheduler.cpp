@@ -26,10 +26,14 @@ public:
         const auto hash = mixed(mixed(memory.seed ^ of.persistence_zone) ^ stats_key(Endpoint{network, 0}));
         const auto tag = hash >> 44U;
         renewed_ = second_of(now + of.persistence) << 36U | tag << 16U;
+
         for (auto& each : memory.clients[hash % SharedMemory::kBuckets]) {
             const std::uint64_t word = each;
             const bool is_own = (word >> 16U & 0xfffffU) == tag;
-            if (is_own || entry_ == nullptr || word < seen_) std::tie(entry_, seen_) = std::pair(&each, word);
+            if (is_own || entry_ == nullptr || word < seen_) {
+                entry_ = &each;
+                seen_ = word;
+            }
             if (is_own && word >> 36U >= second_of(now)) slot_ = static_cast<std::uint16_t>(word);
             if (is_own) break;
         }
@@ -56,20 +60,25 @@ void Scheduler::configure(const Scheduling& scheduling, std::vector<Member> memb
     ends_.clear();
     stride_ = 1;
     std::erase_if(members_, [](const Member& member) { return member.weight == 0; });
+
     std::uint32_t divisor = 0;
     for (auto& member : members_) {
         if (scheduling.method == Scheduling::Method::rr || scheduling.method == Scheduling::Method::lc)
             member.weight = 1;
         divisor = std::gcd(divisor, member.weight);
     }
+
     std::uint64_t places = 0;
     for (const auto& member : members_) {
         keys_.push_back(stats_key(member.address));
-        ends_.push_back(places += member.weight / divisor);
+        places += member.weight / divisor;
+        ends_.push_back(places);
     }
+
     // A stride without a common divisor visits every place once in a round. The golden ratio spreads the visits best.
     if (places == members_.size()) return;
-    for (stride_ = places * 618 / 1000; std::gcd(stride_, places) != 1;)
+    stride_ = places * 618 / 1000;
+    while (std::gcd(stride_, places) != 1)
         ++stride_;
 }
 
@@ -77,12 +86,14 @@ const Member* Scheduler::choose(SharedMemory& memory, const Endpoint& client, Av
                                 std::optional<std::uint64_t> key) {
     using enum Scheduling::Method;
     if (members_.empty()) return nullptr;
+
     const auto method = scheduling_.method;
     if (method == hash)
         return by_hash(
             key.value_or(stats_key(Endpoint{client.address, scheduling_.hashes_port ? client.port : std::uint16_t{0}})),
             avoided);
     if (method == fo) return heaviest(avoided);
+
     const bool counts = method == lc || method == wlc;
     if (!avoided.empty()) {  // a second try takes nobody's turn
         ++second_tries_;
@@ -111,8 +122,10 @@ const Member* Scheduler::least_used(const SharedMemory& memory, std::uint64_t tu
         const auto& member = members_[(turn + i) % members_.size()];
         if (is_avoided(member, avoided)) continue;
         const auto count = memory.count(member.slots.widest());
-        if (best == nullptr || count * best->weight < least * member.weight)
-            std::tie(best, least) = std::pair(&member, count);
+        if (best == nullptr || count * best->weight < least * member.weight) {
+            best = &member;
+            least = count;
+        }
     }
     return best;
 }
@@ -124,7 +137,10 @@ const Member* Scheduler::by_hash(std::uint64_t key, Avoided avoided) const {
         if (is_avoided(members_[i], avoided)) continue;
         const double draw = (static_cast<double>(mixed(key + keys_[i]) >> 12U) + 0.5) * 0x1p-52;  // between 0 and 1
         const double score = members_[i].weight / -std::log(draw);
-        if (score > highest) std::tie(best, highest) = std::pair(&members_[i], score);
+        if (score > highest) {
+            best = &members_[i];
+            highest = score;
+        }
     }
     return best;
 }

@@ -41,17 +41,23 @@ public:
 
     Scheduler() = default;
     Scheduler(const Scheduling& scheduling, std::vector<Member> members) { configure(scheduling, std::move(members)); }
-    // Ignores the members with weight 0. The round goes on.
+
+    // Replaces the settings and the members, and ignores those with weight 0. The round goes on.
     void configure(const Scheduling& scheduling, std::vector<Member> members);
-    // Ignores persistence. Null: no server is left. `key` is hashed instead of the client.
+
+    // Returns the next server by the method, without regard to persistence. Returns null if no server is left. With a
+    // `key`, the method `hash` uses that instead of the client.
     [[nodiscard]] const Member* choose(SharedMemory& memory, const Endpoint& client, Avoided avoided,
                                        std::optional<std::uint64_t> key = {});
 
     // The server of a persistent client. Null: it has none that it can use.
     [[nodiscard]] const Member* pinned(SharedMemory& memory, Time now, const IpAddress& client, Avoided avoided) const;
-    // False: another worker has just pinned the client to another server, which pinned() now returns.
+
+    // Pins a client to the server, if the pool has persistence. Returns false if another worker has just pinned the
+    // client to another server, which pinned() now returns.
     [[nodiscard]] bool pin(SharedMemory& memory, Time now, const IpAddress& client, const Member& server,
                            Avoided avoided) const;
+
     // The client still has a connection in this slot. Its time begins again, unless it has another server by now.
     void renew(SharedMemory& memory, Time now, const IpAddress& client, std::uint16_t slot) const;
 

@@ -18,8 +18,8 @@ struct Service {
     std::vector<Endpoint> addresses;
     Mode mode = Mode::http;
     model::ProxySettings settings;
-    std::set<std::uint64_t> parts{
-        kWholeService};         // counter keys: also stats_key() of each route, pool and server, up or down
+    // The keys of its counters: also the stats_key() of each route, pool and server, up or down.
+    std::set<std::uint64_t> parts{kWholeService};
     bool is_encrypted = false;  // terminates TLS; lvsd listens only if there is a certificate
     wire::Tls tls;
     std::vector<Route> routes;

@@ -58,6 +58,7 @@ Rewrite::Rewrite(const model::HeaderRules& of_service, const model::HeaderRules&
             replaced.push_back(set_.emplace_back(line.substr(0, line.find(':'))));
         std::erase_if(added_, [&replaced](const Added& each) { return has(replaced, each.name); });
         removed_.insert(removed_.end(), rules->remove.begin(), rules->remove.end());
+
         http::Fields fields;
         for (const auto* list : {&rules->set, &rules->add})
             for (const std::string_view line : *list)
@@ -65,6 +66,7 @@ Rewrite::Rewrite(const model::HeaderRules& of_service, const model::HeaderRules&
         for (const auto& [name, value, known] : fields.all())
             added_.push_back({std::string(name), known, template_of(value)});
         logs_in_ |= http::authenticates_connection(fields);
+
         for (const auto& text : rules->replace) {
             const auto rule = model::parse_replacement(text).value_or(model::Replacement{});
             if (auto regex = Regex::compile(rule.regex, {.is_metered = true}))
@@ -73,6 +75,7 @@ Rewrite::Rewrite(const model::HeaderRules& of_service, const model::HeaderRules&
         }
         is_empty_ &= *rules == model::HeaderRules{};
     }
+
     reads_request_headers_ = uses(model::Variable::header) || uses(model::Variable::header_last);
     reads_response_headers_ = uses(model::Variable::response_header);
 }
@@ -89,6 +92,7 @@ void Rewrite::add(http::Head& head, const Variables& variables) const {
         computed.clear();
         if (!value.is_fixed()) expand(computed, value, variables);
         if (!value.is_fixed() && computed.empty()) continue;
+
         const auto text = value.is_fixed() ? std::string_view(value.parts.front().text) : trimmed(computed);
         if (known != http::Known::host || head.status != 0)
             head.fields.add_valid({name, text, known});
@@ -114,6 +118,7 @@ void Rewrite::replace(http::Head& head, Variables variables) const {
         }
         return value;
     };
+
     http::Fields fields;
     for (const auto& field : head.fields.all()) {
         const auto value = new_value(field.name, field.value);
@@ -121,6 +126,7 @@ void Rewrite::replace(http::Head& head, Variables variables) const {
         if (value == field.value || (!value.empty() && fits)) fields.add_valid({field.name, value, field.known});
     }
     head.fields = std::move(fields);
+
     if (head.status != 0) return;
     if (auto authority = new_value("host", head.authority); is_authority(authority))
         head.authority = std::move(authority);
@@ -189,6 +195,7 @@ ServiceConfig::ServiceConfig(Mode how, const std::vector<Route>& all, std::vecto
     for (const auto& [id, pool] : known)
         pool->on_removed();
     if (former != nullptr && former->mode != mode) former->orphan_pools();
+
     std::vector<model::RouteMatch> matches;
     routes.reserve(all.size());
     for (const auto& route : all)
@@ -206,18 +213,19 @@ void ServiceConfig::count_servers_up() {
 std::shared_ptr<Pool> ServiceConfig::successor(const ServiceConfig& former, const PreparedRoute& route) const {
     const auto& match = former.route_table.match_of(former.position_of(route));
     const auto& servers = route.pool->config().servers;
-    std::shared_ptr<Pool> out;
+
+    std::shared_ptr<Pool> with_same_servers;
     for (const auto& each : routes) {
         const bool is_compatible = std::holds_alternative<model::ToPool>(each.action) &&
                                    each.tls_key == route.tls_key &&
                                    each.settings.proxy_protocol == route.settings.proxy_protocol &&
                                    each.settings.server_protocol == route.settings.server_protocol;
         if (route_table.match_of(position_of(each)) == match) return is_compatible ? each.pool : nullptr;
-        if (!out && is_compatible &&
+        if (!with_same_servers && is_compatible &&
             std::ranges::equal(each.pool->config().servers, servers, {}, &Member::address, &Member::address))
-            out = each.pool;
+            with_same_servers = each.pool;
     }
-    return out;
+    return with_same_servers;
 }
 
 void ServiceConfig::orphan_pools() const {

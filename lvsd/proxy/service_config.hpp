@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The routes and settings of one virtual service in a worker. A change creates a new ServiceConfig; a running request keeps the
-// ServiceConfig that it began with. The pools pass from one ServiceConfig to the next.
+// The routes and settings of one virtual service in a worker. A change creates a new ServiceConfig; a running request
+// keeps the ServiceConfig that it began with. The pools pass from one ServiceConfig to the next.
 #pragma once
 
 #include <algorithm>
@@ -42,13 +42,22 @@ public:
     [[nodiscard]] bool sets(std::string_view name) const { return !set_.empty() && has(set_, name); }
     [[nodiscard]] bool removes(std::string_view name) const { return !removed_.empty() && has(removed_, name); }
     [[nodiscard]] bool adds() const { return !added_.empty(); }
-    void remove(http::Fields& fields) const;  // the fields that are removed or set
-    // The fields that are set or added. One whose variables leave it empty is left out.
+
+    // Erases the fields that the rules remove or set.
+    void remove(http::Fields& fields) const;
+
+    // Appends the fields that the rules set or add. A field whose variables leave it empty is left out.
     void add(http::Head& head, const Variables& variables) const;
+
     [[nodiscard]] bool replaces() const { return !replaced_.empty(); }
-    // A line is removed if its new value is empty, or if the search in it is too costly.
+
+    // Applies the rules of `replace`. A line is removed if its new value is empty, or if the search in it is too
+    // costly.
     void replace(http::Head& head, Variables variables) const;
-    void apply_to_response(http::Head& head, Variables variables) const;  // remove(), replace() and add()
+
+    // Calls remove(), replace() and add(), in this order.
+    void apply_to_response(http::Head& head, Variables variables) const;
+
     [[nodiscard]] bool is_empty() const { return is_empty_; }
     [[nodiscard]] bool reads_request_headers() const { return reads_request_headers_; }
     [[nodiscard]] bool logs_in() const { return logs_in_; }
@@ -94,19 +103,27 @@ struct ServiceConfig {
         bool has_request_id = false;
         bool reads_headers = false;  // it has ${header:NAME}
     };
+
     // `name` keeps the limits of its clients apart from those of other services.
     // The pools of `former` that have the same id go on, and get their new settings. The others are removed.
     ServiceConfig(Mode how, const std::vector<Route>& all, std::vector<PoolConfig> pool_configs,
                   model::ProxySettings with = {}, std::string_view name = {}, const ServiceConfig* former = nullptr);
+
     [[nodiscard]] http::HeadLimits request_limits() const { return {settings.max_header_size, settings.max_headers}; }
     [[nodiscard]] std::uint32_t position_of(const PreparedRoute& route) const {
         return static_cast<std::uint32_t>(&route - routes.data());
     }
+
     // The pool for the requests of a former route whose pool is removed: that of the route with the same conditions, or
     // else one with the same servers. It must speak the same protocol. Null: there is none.
     [[nodiscard]] std::shared_ptr<Pool> successor(const ServiceConfig& former, const PreparedRoute& route) const;
-    void orphan_pools() const;  // the service is gone
-    void count_servers_up();    // updates RouteTable::servers_up
+
+    // Gives all pools the State::orphaned. Call it when the service is gone.
+    void orphan_pools() const;
+
+    // Updates RouteTable::servers_up from the pools.
+    void count_servers_up();
+
     Mode mode;
     model::ProxySettings settings;
     std::uint64_t key;  // a hash of its name

@@ -22,12 +22,14 @@ void SentServices::follow_renames(const std::vector<Service>& services) {
         return found != entries_.end() && found->second.addresses == service.addresses;
     };
     if (std::ranges::all_of(services, is_known)) return;
+
     std::vector<model::Identity<Endpoint>> before, after;
     for (const auto& [name, known] : entries_)
         before.push_back({name, known.addresses});
     for (const auto& service : services)
         after.push_back({service.name, service.addresses});
     const auto predecessors = model::predecessors(before, after);
+
     auto former = std::exchange(entries_, {});
     for (std::size_t i = 0; i < after.size(); ++i)
         if (predecessors[i])
@@ -45,10 +47,12 @@ void SentServices::update(Entry& known, Service service, Messages& out) {
                   .pools = std::move(service.pools),
                   .late = service.binds_late ? service.addresses : std::vector<Endpoint>{},
                   .challenges = std::move(service.challenges)};
+
     const bool moves = service.addresses != known.addresses;
     const bool has_new_tls = service.tls != known.tls;
     known.addresses = std::move(service.addresses);
     known.tls = std::move(service.tls);
+
     if (moves || put != known.put) {
         known.put = put;
         if (has_new_tls) put.tls = known.tls;
@@ -61,8 +65,9 @@ void SentServices::update(Entry& known, Service service, Messages& out) {
 SentServices::Messages SentServices::configure(std::vector<Service> services, const std::set<Endpoint>& listening) {
     std::erase_if(services, [](const Service& service) { return service.is_leaving; });
     follow_renames(services);
+
     auto former = std::exchange(entries_, {});
-    Messages out;
+    Messages messages;
     for (auto& service : services) {
         std::erase_if(service.addresses, [&listening](const Endpoint& each) { return !listening.contains(each); });
         if (!needs_listeners(service) || service.addresses.empty()) continue;
@@ -70,17 +75,19 @@ SentServices::Messages SentServices::configure(std::vector<Service> services, co
         auto& known = entries_[service.name];
         if (known.id == 0) known.id = next_id_++;
         known.mode = service.mode;
-        if (!service.is_starting || known.put) update(known, std::move(service), out);
+        if (!service.is_starting || known.put) update(known, std::move(service), messages);
     }
+
     for (const auto& [name, known] : former)
-        out.push_back({wire::Drop{known.id}});
-    return out;
+        messages.push_back({wire::Drop{known.id}});
+    return messages;
 }
 
 SentServices::Messages SentServices::update_pools(const Service& service, const std::set<std::size_t>& pools,
                                                   const SlotTable& slots) {
     const auto known = entries_.find(service.name);
     if (service.is_leaving || known == entries_.end() || !known->second.put) return {};
+
     wire::SetServers command{known->second.id};
     for (const auto index : pools) {
         auto pool = service.pools.at(index);
@@ -90,9 +97,10 @@ SentServices::Messages SentServices::update_pools(const Service& service, const 
         if (!changed.empty()) command.pools.emplace(static_cast<std::uint32_t>(index), std::move(changed));
         sent = std::move(pool);
     }
-    Messages out;
-    if (!command.pools.empty()) out.push_back({std::move(command)});
-    return out;
+
+    Messages messages;
+    if (!command.pools.empty()) messages.push_back({std::move(command)});
+    return messages;
 }
 
 SentServices::Messages SentServices::for_new_worker() const {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Both ends of the commands that bring services to the workers (wire.hpp). lvsd remembers the services that it has sent, and
-// sends only the differences. A worker applies them. Pure.
+// Both ends of the commands that bring services to the workers (wire.hpp). lvsd remembers the services that it has
+// sent, and sends only the differences. A worker applies them. Pure.
 #pragma once
 
 #include <map>
@@ -15,6 +15,7 @@
 
 namespace lvs::proxy {
 
+// Returns false if a reload has removed the service, or if it terminates TLS and has no certificate.
 [[nodiscard]] bool needs_listeners(const Service& service);
 
 class SentServices {
@@ -34,10 +35,15 @@ public:
 
     // Takes the complete list of services, with their slots. `listening`: the addresses that have a socket.
     [[nodiscard]] Messages configure(std::vector<Service> services, const std::set<Endpoint>& listening);
-    // `service` is one of the latest configure(), with other weights in `pools`. The work does not depend on its other pools.
+
+    // Returns the messages for a service of the latest configure() that has other weights in `pools`. The work does not
+    // depend on its other pools.
     [[nodiscard]] Messages update_pools(const Service& service, const std::set<std::size_t>& pools,
                                         const SlotTable& slots);
+
+    // Returns a complete Put for each service that the other workers have.
     [[nodiscard]] Messages for_new_worker() const;
+
     [[nodiscard]] const std::map<std::string, Entry>& by_name() const { return entries_; }
 
 private:
@@ -48,8 +54,9 @@ private:
     std::uint32_t next_id_ = 1;
 };
 
-// The worker's end. The first one moves from `put`, but leaves `tls` and `late` to the caller.
 struct ServiceState;
+
+// Both apply a command in a worker. The first one moves from `put`, but leaves `tls` and `late` to the caller.
 void update_service(ServiceState& service, wire::Put& put);
 void update_service(ServiceState& service, const wire::SetServers& servers);
 

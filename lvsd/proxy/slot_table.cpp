@@ -27,6 +27,7 @@ std::string owner_name(const std::string& group) {
 SlotTable::SlotTable(SharedMemory& memory, Time now)
     : memory_(memory), last_slot_(static_cast<std::uint16_t>(memory.last_slot)) {
     memory_.slots[SharedMemory::kNoSlot].deadline = Time::max();
+
     std::map<std::pair<std::uint64_t, std::uint64_t>, Owner> found;
     for (std::size_t i = 1; i <= last_slot_; ++i) {
         const auto& slot = memory_.slots[i];
@@ -40,6 +41,7 @@ SlotTable::SlotTable(SharedMemory& memory, Time now)
         owner.drain_timeout = std::clamp(Duration(slot.drain_timeout), Duration{}, kLongestDrain);
         owner.servers.emplace(slot.server, held);
     }
+
     for (auto& [key, owner] : found)
         owners_.push_back(std::move(owner));
 }
@@ -52,6 +54,7 @@ void SlotTable::follow(const std::vector<Service>& services, const std::map<std:
     by_name_.clear();
     for (const auto& owner : former)
         before.push_back(owner.identity);
+
     for (const auto& service : services) {
         by_name_.emplace(service.name, owners_.size());
         after.push_back(hashed_identity(service));
@@ -64,9 +67,11 @@ void SlotTable::follow(const std::vector<Service>& services, const std::map<std:
         after.push_back({std::to_string(hash_of(name)), {hash_of(name)}});
         owners_.push_back({after.back(), kGroupRest});
     }
+
     const auto predecessors = model::predecessors(before, after);
     for (std::size_t i = 0; i < after.size(); ++i)
         if (predecessors[i]) owners_[i].servers.swap(former[*predecessors[i]].servers);
+
     for (auto& owner : former) {
         const auto& keys = owner.identity.keys;
         const auto taken = std::ranges::find_if(keys, [&](std::uint64_t key) { return by_address.contains(key); });
@@ -86,6 +91,7 @@ void SlotTable::set_deadlines(Time now, Owner& owner, const Deadlines& listed) {
             held.deadline = found != listed.end() ? found->second : std::min(before, now + owner.drain_timeout);
         memory_.slots[held.slot].deadline = held.deadline;
         if (held.deadline < before) ++memory_.cuts;
+
         if (held.deadline > now) continue;
         ended_.push_back({held.slot, now});
         owner.servers.erase(each);
@@ -95,12 +101,14 @@ void SlotTable::set_deadlines(Time now, Owner& owner, const Deadlines& listed) {
 void SlotTable::set_uses(const Owner& owner, const std::vector<PoolConfig>& pools) {
     using Use = SharedMemory::Use;
     if (owner.servers.empty()) return;
+
     std::map<std::uint64_t, Use> uses;
     for (const auto& pool : pools)
         for (const auto& member : pool.servers) {
             if (member.weight != 0) uses[stats_key(member.address)] = Use::all;
             if (member.has_sessions) uses.try_emplace(stats_key(member.address), Use::sessions);
         }
+
     for (const auto& [server, held] : owner.servers) {
         const auto found = uses.find(server);
         memory_.uses[held.slot] = found != uses.end() ? found->second : Use::none;
@@ -122,6 +130,7 @@ std::uint16_t SlotTable::take_slot(Time now) {
 bool SlotTable::update_owner(Time now, const std::string& name, const Deadlines& listed) {
     auto& owner = owners_[by_name_.at(name)];
     set_deadlines(now, owner, listed);
+
     bool has_room = true;
     for (const auto& [server, deadline] : listed) {
         if (deadline <= now || owner.servers.contains(server)) continue;
@@ -131,6 +140,7 @@ bool SlotTable::update_owner(Time now, const std::string& name, const Deadlines&
         memory_.slots[slot].deadline = deadline;
         owner.servers.emplace(server, Held{slot, deadline});
     }
+
     for (const auto& [server, held] : owner.servers) {
         auto& slot = memory_.slots[held.slot];
         slot.name = hash_of(name);
@@ -148,11 +158,13 @@ bool SlotTable::update(Time now, std::vector<Service>& services) {
             for (const auto& member : pool.servers)
                 if (!pool.group.empty() && service.deadlines.contains(stats_key(member.address)))
                     groups[owner_name(pool.group)].emplace(stats_key(member.address), Time::max());
+
     follow(services, groups);
     for (auto i = services.size() + groups.size(); i < owners_.size(); ++i) {
         set_uses(owners_[i], {});
         set_deadlines(now, owners_[i], {});
     }
+
     bool has_room = true;
     for (const auto& service : services) {
         has_room &= update_owner(now, service.name, service.deadlines);
@@ -160,6 +172,7 @@ bool SlotTable::update(Time now, std::vector<Service>& services) {
     }
     for (const auto& [name, servers] : groups)
         has_room &= update_owner(now, name, servers);
+
     for (auto& service : services)
         for (auto& pool : service.pools)
             assign(service, pool);
@@ -217,6 +230,7 @@ void SlotTable::retain_rows(std::span<const std::uint32_t> pids) {
             used = row + 1;
             continue;
         }
+
         for (auto& cell : std::span(memory_.cells[row]).first(std::size_t{last_slot_} + 1)) {
             cell.requests = 0;
             cell.waiting = Time{};

@@ -26,16 +26,25 @@ public:
     // Continues with the slots that a former lvsd has left in `memory`, which must outlive this object.
     SlotTable(SharedMemory& memory, Time now);
 
-    // Takes the complete list of services, and sets the slots of each Member. False: some server got none.
+    // Takes the complete list of services, and sets the slots of each Member. Returns false if some server got none.
     bool update(Time now, std::vector<Service>& services);
-    // For a service of the latest list: takes its new `deadlines` and weights, or sets the slots of one of its pools.
+
+    // Takes the new `deadlines` and weights of a service of the latest list. Returns false if some server got no slot.
     bool update_deadlines(Time now, const Service& service);
+
+    // Sets the slots of each Member in a pool of a service of the latest list.
     void assign(const Service& service, PoolConfig& pool) const;
+
     // The connections or requests of a server (its stats_key()) in all processes. Absent: it has no slot.
     [[nodiscard]] std::optional<std::uint64_t> count(const std::string& service, std::uint64_t server) const;
 
-    [[nodiscard]] std::uint32_t take_row(std::uint32_t pid);  // if none is free, processes share the last one
-    void retain_rows(std::span<const std::uint32_t> pids);    // clears the rows of all other processes
+    // Returns a row for this process. If none is free, processes share the last one.
+    [[nodiscard]] std::uint32_t take_row(std::uint32_t pid);
+
+    // Clears and frees the rows of all processes but these.
+    void retain_rows(std::span<const std::uint32_t> pids);
+
+    // Returns true if this process takes no clients any more, and each of its connections has a slot.
     [[nodiscard]] bool counts_all_of(std::uint32_t pid) const;
 
 private:

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The traffic of lvsd-proxy's services. Once a second, each worker reports its counts since its last report, and lvsd adds
-// them up in a StatsTable. So the sums outlive a worker. Pure.
+// The traffic of lvsd-proxy's services. Once a second, each worker reports its counts since its last report, and lvsd
+// adds them up in a StatsTable. So the sums outlive a worker. Pure.
 #pragma once
 
 #include <map>
@@ -72,12 +72,21 @@ public:
         std::uint64_t active = 0;
         Flow rate;  // per second
     };
+
     // Sets the routes and servers that exist. Counts for other parts are dropped, but a removed server stays as long as
     // it may have requests: it can return and be drained.
     void retain(Time now, const std::set<std::uint64_t>& parts);
-    void add_active(const StatsTable& other);  // takes over its parts and their requests in progress
+
+    // Takes over the parts of `other`, and their requests in progress.
+    void add_active(const StatsTable& other);
+
+    // Adds a report of a worker. It ignores a part that the table does not have.
     void add(Time now, unsigned worker, std::uint64_t part, const Counts& counts);
-    void on_lost(unsigned worker);  // the worker has died, so its connections are no longer active
+
+    // The worker has died, so its connections are no longer active.
+    void on_lost(unsigned worker);
+
+    // Returns the sums of all workers. They are zero for a part that the table does not have.
     [[nodiscard]] Total total(Time now, std::uint64_t part) const;
 
 private:

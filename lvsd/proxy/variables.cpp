@@ -29,8 +29,10 @@ std::string_view last_item(std::string_view list) {
 std::string request_id(std::uint64_t request) {
     std::string out(32, '0');
     for (auto next = out.begin(); auto word : {mixed(request), mixed(~request)})
-        for (int i = 0; i < 16; ++i)
-            *next++ = "0123456789abcdef"[(word = std::rotl(word, 4)) & 15U];
+        for (int i = 0; i < 16; ++i) {
+            word = std::rotl(word, 4);
+            *next++ = "0123456789abcdef"[word & 15U];
+        }
     return out;
 }
 
@@ -71,27 +73,31 @@ std::optional<std::string> PathRewrite::apply(const Variables& variables, std::s
     const auto path = variables.target.substr(0, variables.target.find('?'));
     auto query = variables.target.substr(path.size());
     if (!path.starts_with('/')) return std::string(variables.target);
-    std::string out, own_query;
-    out.reserve(variables.target.size() + 32);
-    expand(out, text_, variables);
-    if (const auto mark = out.find('?'); mark != out.npos) {
-        own_query = out.substr(mark) + (query.size() > 1 ? "&" : "");
+
+    std::string target, own_query;
+    target.reserve(variables.target.size() + 32);
+    expand(target, text_, variables);
+    if (const auto mark = target.find('?'); mark != target.npos) {
+        own_query = target.substr(mark) + (query.size() > 1 ? "&" : "");
         query.remove_prefix(query.empty() ? 0 : 1);
-        out.resize(mark);
+        target.resize(mark);
     }
+
     if (!replaces_all_) {
         const auto rest = path.substr(std::max<std::size_t>(matched, 1));  // every path has matched the prefix "/"
-        out += rest.substr(out.ends_with('/') && rest.starts_with('/') ? 1 : 0);
+        target += rest.substr(target.ends_with('/') && rest.starts_with('/') ? 1 : 0);
     }
-    if (!out.starts_with('/')) out.insert(0, 1, '/');
-    if (!is_plain_path(out)) {
-        auto normal = has_dot_segment(out) ? std::nullopt : normalise_path(out, merges_slashes);
+
+    if (!target.starts_with('/')) target.insert(0, 1, '/');
+    if (!is_plain_path(target)) {
+        auto normal = has_dot_segment(target) ? std::nullopt : normalise_path(target, merges_slashes);
         if (!normal) return std::nullopt;
-        out = *std::move(normal);
+        target = *std::move(normal);
     }
-    out.append(own_query).append(query);
-    if (out.contains(' ') || out.contains('#')) return std::nullopt;  // from the subject of a certificate
-    return out;
+
+    target.append(own_query).append(query);
+    if (target.contains(' ') || target.contains('#')) return std::nullopt;  // from the subject of a certificate
+    return target;
 }
 
 }  // namespace lvs::proxy

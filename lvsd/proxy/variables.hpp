@@ -9,7 +9,7 @@
 
 namespace lvs::proxy {
 
-// Each text is valid in a header.
+// The values of the variables for one request. Each text is valid in a header.
 struct Variables {
     std::string_view client{}, client_subject{}, scheme{}, host{}, authority{};
     std::string_view target{};  // the path and the query
@@ -20,15 +20,20 @@ struct Variables {
     const http::Head *request_head = nullptr, *response_head = nullptr;  // as they have arrived; null: no headers
 };
 
-[[nodiscard]] std::string request_id(std::uint64_t request);  // 32 hexadecimal digits
+// Returns ${request_id} for the request with this number: 32 hexadecimal digits.
+[[nodiscard]] std::string request_id(std::uint64_t request);
+
+// Appends the text to `out`, with the values in place of its variables.
 void expand(std::string& out, const model::Template& text, const Variables& variables);
 
 // `strip_prefix` or `rewrite` of a route.
 class PathRewrite {
 public:
     PathRewrite(const model::PathChange& change, bool has_regex);
-    // The new target. `matched` is as in RouteTable::Found. Absent: the new path would have a dot segment, or
-    // normalise_path() refuses it.
+
+    // Returns the new target. `matched`: the bytes of the path that the route's prefix or exact path covers.
+    // Returns nullopt if the new path would have a dot segment, if normalise_path() refuses it, or if the target would
+    // have a space or "#".
     [[nodiscard]] std::optional<std::string> apply(const Variables& variables, std::size_t matched,
                                                    bool merges_slashes) const;
 

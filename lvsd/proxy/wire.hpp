@@ -4,7 +4,8 @@
 //
 //   lvsd -> proxy   Put sets a virtual service with its routes, servers and weights; Drop
 //                   removes it. The first Put of a service carries its listening sockets.
-//                   Share, Logs, Sockets, Files and BindSocket carry resources that the unprivileged worker cannot open.
+//                   Share, Logs, Sockets, Files and BindSocket carry resources that the unprivileged worker
+//                   cannot open.
 //   proxy -> lvsd   Alive (once a second, with its counts), Shortage, WantSockets and WantFiles. These
 //                   messages contain no data from a client.
 //

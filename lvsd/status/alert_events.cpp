@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <set>
-#include <utility>
 
 #include "lvsd/base/hash.hpp"
 #include "lvsd/base/messages.hpp"
@@ -37,10 +36,11 @@ Event alert_event(const AlertName& name, bool begins) {
 }  // namespace
 
 void AlertEvents::on_present(Time now, Open& open, const status::Alert& alert, std::vector<Event>& out) {
-    if (!std::exchange(open.is_present, true))
-        open.due = now + (alert.kind == AlertKind::no_standby ? kRestartPatience : kAlertPatience);
+    if (!open.is_present) open.due = now + (alert.kind == AlertKind::no_standby ? kRestartPatience : kAlertPatience);
+    open.is_present = true;
     if (open.has_fired) open.due.reset();
     if (!open.due || now < *open.due) return;
+
     const bool is_repeat = open.is_inherited;
     open = {.name = name_of(alert), .is_present = true, .has_fired = true};
     out.push_back(alert_event(open.name, true));
@@ -50,23 +50,26 @@ void AlertEvents::on_present(Time now, Open& open, const status::Alert& alert, s
 
 bool AlertEvents::on_absent(Time now, Open& open, std::vector<Event>& out) {
     if (!open.has_fired && !open.is_inherited) return true;
-    if (std::exchange(open.is_present, false) || !open.due)
-        open.due = now + (open.has_fired ? kAlertPatience : kRestartPatience);
+
+    if (open.is_present || !open.due) open.due = now + (open.has_fired ? kAlertPatience : kRestartPatience);
+    open.is_present = false;
     if (now < *open.due) return false;
+
     out.push_back(alert_event(open.name, false));
     return true;
 }
 
 std::vector<Event> AlertEvents::update(Time now, const std::vector<status::Alert>& alerts) {
-    std::vector<Event> out;
+    std::vector<Event> emitted;
     std::set<std::string> present, crowded;  // ids, and the kinds that have more alerts than the list shows
     for (const auto& alert : alerts) {
         if (!alert.is_urgent) continue;
         const auto name = name_of(alert);
         present.insert(name.id);
         if (alert.more != 0) crowded.insert(name.kind);
-        on_present(now, open_.try_emplace(name.id, Open{name}).first->second, alert, out);
+        on_present(now, open_.try_emplace(name.id, Open{name}).first->second, alert, emitted);
     }
+
     for (auto next = open_.begin(); next != open_.end();) {
         const auto entry = next++;
         auto& open = entry->second;
@@ -74,11 +77,11 @@ std::vector<Event> AlertEvents::update(Time now, const std::vector<status::Alert
         if (crowded.contains(open.name.kind)) {  // it may only have lost its place
             open.is_present = false;
             open.due.reset();
-        } else if (on_absent(now, open, out)) {
+        } else if (on_absent(now, open, emitted)) {
             open_.erase(entry);
         }
     }
-    return out;
+    return emitted;
 }
 
 std::optional<Time> AlertEvents::deadline() const {

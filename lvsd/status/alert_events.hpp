@@ -12,8 +12,8 @@
 
 namespace lvs::events {
 
-// A shorter alert, or a shorter pause of one, makes no event. In a switchover, the checks of two servers do not see their
-// new roles at the same time.
+// A shorter alert, or a shorter pause of one, makes no event. In a switchover, the checks of two servers do not see
+// their new roles at the same time.
 inline constexpr Duration kAlertPatience = std::chrono::seconds(2);
 // The same while an lvsd restarts: for `no-standby` on the other directors, and for the alerts of its predecessor.
 inline constexpr Duration kRestartPatience = std::chrono::seconds(10);
@@ -26,9 +26,12 @@ class AlertEvents {
 public:
     // A former lvsd has reported the beginning of this alert, and not its end. If it lasts, it begins again.
     void inherit(const AlertName& name) { open_.try_emplace(name.id, Open{name}).first->second.is_inherited = true; }
-    // `alerts`: all of a new, full snapshot.
+
+    // Returns the events that are due. `alerts` must be all alerts of a new, full snapshot.
     [[nodiscard]] std::vector<Event> update(Time now, const std::vector<status::Alert>& alerts);
-    [[nodiscard]] std::optional<Time> deadline() const;  // it needs a new snapshot then
+
+    // Returns when update() needs a new snapshot, or nothing if no event is pending.
+    [[nodiscard]] std::optional<Time> deadline() const;
 
 private:
     struct Open {

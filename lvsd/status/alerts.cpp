@@ -44,19 +44,20 @@ std::string command_for(SelfCheckFault fault, const HostCommands& host) {
 // The first server that gets no clients, and why: "; web-1 10.0.0.11:80 is down: connection refused". A server that has
 // failed comes before one that an operator has taken out. `route`: only among its servers; null: among all.
 std::string first_unusable(const Service& service, const HttpRoute* route) {
-    std::string out;
+    std::string taken_out;
     for (const auto& server : service.servers) {
         if (server.is_sorry || (route != nullptr && std::ranges::count(route->servers, server.address) == 0)) continue;
         if (server.state == ServerState::down) return fmt::format("; {} is down: {}", server.title(), server.reason);
         for (const auto& each : server.pools)
             if (route != nullptr && each.pool == route->pool && !each.down.empty())
                 return fmt::format("; {} is down: {}", server.title(), each.down);
-        if (!out.empty() || server.overrides.empty() || server.effective_weight != 0) continue;
+
+        if (!taken_out.empty() || server.overrides.empty() || server.effective_weight != 0) continue;
         const auto& order = server.overrides.front();
-        out = fmt::format("; an operator has taken {} out ({}{}{})", server.title(), to_string(order.kind),
-                          order.reason.empty() ? "" : ": ", order.reason);
+        taken_out = fmt::format("; an operator has taken {} out ({}{}{})", server.title(), to_string(order.kind),
+                                order.reason.empty() ? "" : ": ", order.reason);
     }
-    return out;
+    return taken_out;
 }
 
 class Search {
@@ -76,6 +77,7 @@ public:
         check_daemon(snapshot_.daemon);
         add_problems_up_to(Cause::kube_proxy);
         check_config(snapshot_.daemon.config);
+
         for (const auto& router : snapshot_.routers)
             for (const auto& instance : router.instances)
                 check_router(router, instance);
@@ -86,12 +88,14 @@ public:
                 out_[i].service = service.name;
         }
         add_problems_up_to(kLastCause);
+
         for (const auto& [kind, count] : counts_)
             if (count > kMaxAlertsPerKind) {
                 add(kind, {}, fmt::format("{} more {}", count - kMaxAlertsPerKind, row_of(kind).rest), "",
                     row_of(kind).list);
                 out_.back().more = count - kMaxAlertsPerKind;
             }
+
         for (auto& alert : out_)
             alert.is_urgent = row_of(alert.kind).severity == Severity::urgent;
         std::stable_partition(out_.begin(), out_.end(), [](const Alert& each) { return each.is_urgent; });
@@ -124,6 +128,7 @@ private:
                 if (count(alert.kind)) out_.push_back(std::move(alert));
                 continue;
             }
+
             const auto is_same = [&first](const Problem& each) {
                 return each.cause == first.cause && each.subject == first.subject;
             };
@@ -143,21 +148,28 @@ private:
         if (cluster.membership == Membership::left)
             add(AlertKind::left, {}, "this director announces nothing", "an operator ran lvsctl leave",
                 "lvsctl return");
+
         if (!cluster.channel || !peers.empty()) return;
         constexpr std::string_view kNobody = "no other director is reachable, so nobody would take over";
         for (const auto& router : snapshot_.routers)
             for (const auto& instance : router.instances)
-                if (instance.ignores_all_adverts)
-                    return add(AlertKind::alone, {}, kNobody,
-                               fmt::format("{} has discarded adverts, so their sender can be master, too", router.name),
-                               "lvsctl doctor  # names the setting that differs");
+                if (instance.ignores_all_adverts) {
+                    add(AlertKind::alone, {}, kNobody,
+                        fmt::format("{} has discarded adverts, so their sender can be master, too", router.name),
+                        "lvsctl doctor  # names the setting that differs");
+                    return;
+                }
+
         if (const auto member = std::ranges::find_if(members, &Member::is_connected);
-            member != members.end() && !snapshot_.routers.empty())
-            return add(AlertKind::alone, {},
-                       fmt::format("{} runs, but is not heard as a partner, so both may be master", member->name),
-                       "the replication link works, but no message arrives on the cluster link",
-                       "lvsctl routers  # on both: is `vrid` the same? Both firewalls must accept the UDP port of "
-                       "[cluster]");
+            member != members.end() && !snapshot_.routers.empty()) {
+            add(AlertKind::alone, {},
+                fmt::format("{} runs, but is not heard as a partner, so both may be master", member->name),
+                "the replication link works, but no message arrives on the cluster link",
+                "lvsctl routers  # on both: is `vrid` the same? Both firewalls must accept the UDP port of "
+                "[cluster]");
+            return;
+        }
+
         add(AlertKind::alone, {}, kNobody, "no message on the cluster link",
             fmt::format("{}  # on the other director; both firewalls must accept the UDP port of [cluster]",
                         host_.start));
@@ -187,24 +199,32 @@ private:
 
     void check_peer(const Peer& peer) {
         constexpr auto kWrongClock = std::chrono::seconds(30);
-        if (peer.state != PeerState::present && is_stood_in_for(peer))
-            return add(AlertKind::takeover_pending, peer.since,
-                       fmt::format("a takeover is pending: this director becomes master unless lvsd on {} comes back "
-                                   "within its restart_lease",
-                                   peer.name),
-                       "its lvsd is silent, but its adverts go on",
-                       fmt::format("{}  # on {}", host_.status, peer.name));
-        if (peer.state != PeerState::present && peer.routers == 0 && peer.membership != Membership::none)
-            return add(AlertKind::member, peer.since, fmt::format("director {} takes no traffic", peer.name),
-                       peer.summary, fmt::format("{}  # on {}", host_.status, peer.name));
-        if (peer.state == PeerState::gone)
-            return add(AlertKind::no_standby, peer.last_seen,
-                       fmt::format("director {} is gone, so it would not take over", peer.name), "it is silent",
-                       fmt::format("{}  # on {}", host_.status, peer.name));
-        if (peer.state == PeerState::stopped)
-            return add(AlertKind::no_standby, peer.since,
-                       fmt::format("lvsd on {} was stopped, so it would not take over", peer.name), "",
-                       fmt::format("{}  # on {}", host_.start, peer.name));
+        if (peer.state != PeerState::present && is_stood_in_for(peer)) {
+            add(AlertKind::takeover_pending, peer.since,
+                fmt::format("a takeover is pending: this director becomes master unless lvsd on {} comes back "
+                            "within its restart_lease",
+                            peer.name),
+                "its lvsd is silent, but its adverts go on", fmt::format("{}  # on {}", host_.status, peer.name));
+            return;
+        }
+        if (peer.state != PeerState::present && peer.routers == 0 && peer.membership != Membership::none) {
+            add(AlertKind::member, peer.since, fmt::format("director {} takes no traffic", peer.name), peer.summary,
+                fmt::format("{}  # on {}", host_.status, peer.name));
+            return;
+        }
+        if (peer.state == PeerState::gone) {
+            add(AlertKind::no_standby, peer.last_seen,
+                fmt::format("director {} is gone, so it would not take over", peer.name), "it is silent",
+                fmt::format("{}  # on {}", host_.status, peer.name));
+            return;
+        }
+        if (peer.state == PeerState::stopped) {
+            add(AlertKind::no_standby, peer.since,
+                fmt::format("lvsd on {} was stopped, so it would not take over", peer.name), "",
+                fmt::format("{}  # on {}", host_.start, peer.name));
+            return;
+        }
+
         const auto ask = "lvsctl doctor  # on " + peer.name;
         if (!peer.ready)
             add(AlertKind::no_standby, {}, fmt::format("director {} is not ready to take over", peer.name),
@@ -226,6 +246,7 @@ private:
         else if (!ipvs.last_error.empty())
             add(AlertKind::table, {}, "the kernel does not take the IPVS table", ipvs.last_error,
                 fmt::format("{}ipvs-failed", host_.find_event));
+
         const auto& limit = ipvs.limit;
         if (limit.last_refused != WallTime{} && snapshot_.taken - limit.last_refused <= std::chrono::hours(1))
             add(AlertKind::full, limit.last_refused,
@@ -233,6 +254,7 @@ private:
                 fmt::format("{} of {} connections are in use, {} were refused", limit.connections, limit.max,
                             limit.refused),
                 fmt::format("sysctl -w net.ipv4.vs.conn_max={}", limit.max * 2));
+
         if (daemon.checker.state == CheckerState::lost)
             add(AlertKind::checker, daemon.checker.since,
                 "the health checks do not run, and servers keep their last known health", "lvsd-checker is not running",
@@ -271,12 +293,14 @@ private:
         const auto about = [&](std::string_view summary) {
             return fmt::format("virtual router {} ({}) {}", router.name, to_string(instance.family), summary);
         };
+
         if (instance.held && count(AlertKind::router_held))
             add(AlertKind::router_held, {}, about("is held, so this director does not take over"),
                 "an operator ran lvsctl hold", "lvsctl release " + router.name);
         if (!instance.held && instance.preempt_suspended && count(AlertKind::router_held))
             add(AlertKind::router_held, instance.since, about("leaves its addresses to the other director"),
                 "an operator ran lvsctl failover", "lvsctl release " + router.name);
+
         if (instance.state == RouterState::fault && !awaits_trackers(instance) && count(AlertKind::router_fault))
             add(AlertKind::router_fault, instance.since, about("cannot be master"), instance.explanation,
                 instance.fault == RouterFault::tracker
@@ -292,22 +316,27 @@ private:
                 fmt::format("no virtual router and no interface has {}, so no client reaches {}",
                             to_string(*service.unassigned_address), service.name),
                 "", "add it to `addresses` of a virtual router, then: lvsctl apply", HostFault::unassigned_address);
+
         bool is_starting = false;
         for (const auto& server : service.servers) {
             is_starting |= server.state == ServerState::starting;
             check_server(service, server);
             check_role(service, server);
         }
+
         check_primaries(service);
         if (service.state != ServiceState::down) check_answers(service);  // else the servers are not to blame
         if (service.state < ServiceState::sorry) check_connections(service);
+
         if (is_starting) {  // it may be about to get servers, but its requests tell the truth already
             for (const auto& route : service.routes)
                 check_responses(service, route);
             return;
         }
-        if (service.state >= ServiceState::sorry) return add_unserved(service, nullptr, service.reason);
-        if (service.is_active) check_weights(service);
+        if (service.state >= ServiceState::sorry)
+            add_unserved(service, nullptr, service.reason);
+        else if (service.is_active)
+            check_weights(service);
     }
 
     void check_role(const Service& service, const Server& server) {
@@ -318,6 +347,7 @@ private:
                 "it may lack the writes of its successor, so it gets no clients until it has been a replica",
                 fmt::format("make it a replica; or, if its data is the right one: lvsctl enable --reinstate '{}/{}'",
                             service.name, to_string(server.address)));
+
         if (!server.obstacle.empty() && server.state != ServerState::drained && count(AlertKind::check_refused))
             add(AlertKind::check_refused, {},
                 fmt::format("server {} of {} lives, but cannot be checked", server.title(), service.name),
@@ -335,6 +365,7 @@ private:
                 doubt = fmt::format("; but {} cannot be checked, so it may have lost the role", primaries.back());
         }
         if (primaries.size() < 2 || !service.routes.empty()) return;
+
         with_two_primaries.insert(service.name);
         if (!count(AlertKind::two_primaries)) return;
         add(AlertKind::two_primaries, {},
@@ -346,13 +377,17 @@ private:
     // A healthy server with weight 0 gets no clients, and a route cannot use the servers of another.
     void check_weights(const Service& service) {
         const auto has_weight = [](const Server& server) { return server.effective_weight != 0; };
-        if (!service.servers.empty() && std::ranges::none_of(service.servers, has_weight))
-            return add_unserved(service, nullptr, "no server has a weight above 0");
+        if (!service.servers.empty() && std::ranges::none_of(service.servers, has_weight)) {
+            add_unserved(service, nullptr, "no server has a weight above 0");
+            return;
+        }
         if (service.routes.empty()) return;
+
         std::set<Endpoint> serving;
         for (const auto& server : service.servers)
             if (has_weight(server)) serving.insert(server.address);
         const auto serves = [&serving](const Endpoint& server) { return serving.contains(server); };
+
         for (const auto& route : service.routes) {
             if (route.servers.empty()) continue;
             if (std::ranges::count_if(route.servers, serves) == std::ssize(route.standby))
@@ -384,6 +419,7 @@ private:
     void add_unserved(const Service& service, const HttpRoute* route, const std::string& why) {
         failures.emplace(service.name, route == nullptr ? why : fmt::format("route {} has no server", route->name));
         if (!count(AlertKind::service_down)) return;
+
         auto command = "lvsctl status " + service.name;
         const auto peers = snapshot_.cluster.peers();
         std::uint64_t servers_up = 0;  // the totals come after the alerts
@@ -394,6 +430,7 @@ private:
                    peer.servers_up > servers_up;
         });
         if (better != peers.end()) command += fmt::format("  # {} sees more servers: lvsctl switchover", better->name);
+
         add(AlertKind::service_down, service.state >= ServiceState::sorry ? service.since : WallTime{},
             fmt::format("service {} has no server for {} clients{}", service.name, route == nullptr ? "its" : "the",
                         route == nullptr ? "" : " of " + route->name),
@@ -406,6 +443,7 @@ private:
         if (server.state == ServerState::down && count(AlertKind::server_down))
             add(AlertKind::server_down, server.since, fmt::format("server {} is down", name()), server.reason,
                 command_to_try(server));
+
         for (const auto& each : server.pools) {
             if (!each.down.empty() && count(AlertKind::server_down))
                 add(AlertKind::server_down, {}, fmt::format("server {} is down in pool {}", name(), each.pool),
@@ -416,6 +454,7 @@ private:
                                 each.is_ejected ? "ejected from" : "far worse than its neighbours in", each.pool),
                     each.outlier, "lvsctl status " + service.name);
         }
+
         auto days = kSoon;
         for (const auto& check : server.checks)
             days = std::min(days, check.certificate_days.value_or(kSoon));
@@ -424,9 +463,10 @@ private:
                 fmt::format("the certificate of {} {}", name(), days < 0 ? "has expired" : "expires soon"),
                 days < 0 ? fmt::format("{} days ago", -days) : fmt::format("{} days are left", days),
                 "renew it on that server");
-        if (server.last_source_port_exhausted != WallTime{} &&
-            snapshot_.taken - server.last_source_port_exhausted <= std::chrono::hours(1) &&
-            count(AlertKind::source_port_exhausted))
+
+        const bool has_lacked_ports = server.last_source_port_exhausted != WallTime{} &&
+                                      snapshot_.taken - server.last_source_port_exhausted <= std::chrono::hours(1);
+        if (has_lacked_ports && count(AlertKind::source_port_exhausted))
             add(AlertKind::source_port_exhausted, server.last_source_port_exhausted,
                 fmt::format("clients of {} were refused, because full NAT had no source port left", name()),
                 fmt::format("{} were refused; a source address has at most 64,512 ports for each server",
@@ -445,8 +485,10 @@ private:
             silent.push_back(&server);
         }
         if (connections < kEnough) return;
+
         failures.emplace(service.name, "clients get no response");
         if (!count(AlertKind::no_answers)) return;
+
         const bool is_full = silent.front()->forward == "fullnat";
         add(AlertKind::no_answers, {},
             fmt::format("clients get no response from {}{} of {}", to_string(silent.front()->address),
@@ -483,6 +525,7 @@ void mark_as_failing(Service& service, std::string_view why) {
 void find_alerts(Snapshot& snapshot, const Problems& problems, const HostCommands& host) {
     Search search(snapshot, problems, host);
     snapshot.daemon.alerts = search.run();
+
     for (auto& service : snapshot.services) {
         if (const auto found = search.failures.find(service.name); found != search.failures.end())
             mark_as_failing(service, found->second);

@@ -21,7 +21,7 @@ void sum_up(Snapshot& snapshot, const Problems& problems = {}, const HostCommand
 
 inline constexpr std::size_t kMaxAlertsPerKind = 8;  // further alerts of a kind are summed up in one
 
-// The urgent ones first.
+// Returns the alerts for the snapshot and the problems, the urgent ones first.
 [[nodiscard]] std::vector<Alert> alerts_of(const Snapshot& snapshot, const Problems& problems,
                                            const HostCommands& host = kWithSystemd);
 

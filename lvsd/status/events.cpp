@@ -69,6 +69,7 @@ std::vector<Field> log_fields(const Event& event) {
     const auto add = [&fields](std::string_view key, std::string_view value) {
         if (!value.empty()) fields.emplace_back(key, value);
     };
+
     fields.emplace_back("sequence", event.sequence);
     add("subject", to_string(event.subject));
     add("object", event.object);
@@ -86,6 +87,7 @@ std::string to_json(const Event& event) {
     boost::json::object details;
     for (const auto& [name, value] : event.details)
         details[to_utf8(name)] = to_utf8(value);
+
     return boost::json::serialize(boost::json::object{{"sequence", event.sequence},
                                                       {"time_us", us},
                                                       {"event", event.name()},

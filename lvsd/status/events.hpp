@@ -69,8 +69,10 @@ public:
 
     [[nodiscard]] std::uint64_t newest() const { return newest_; }  // 0: none yet
     [[nodiscard]] std::uint64_t oldest() const;                     // the oldest event still kept; newest() + 1: none
+
     // The first event after `sequence` that is kept; null: there is none yet.
     [[nodiscard]] const Event* first_after(std::uint64_t sequence) const;
+
     [[nodiscard]] std::size_t size() const { return kept_.size(); }
 
 private:

@@ -56,7 +56,8 @@ struct FieldCollector {
     FieldOptions outer{};
 };
 
-// The handler of a member of type T is HandlerOf<T>::kValue.
+// Returns a row for each field of `Object`, except for those with FieldOptions::has_objects. The handler of a member of
+// type T is HandlerOf<T>::kValue.
 template <class Object, template <class> class HandlerOf>
 [[nodiscard]] auto field_table() {
     const Object object{};

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The members of the state, listed once. A visitor is called as visit(name, member) or visit(name, member, options).
-// The writer and the reader of the JSON, the D-Bus properties and the plain metrics are such visitors, so they cannot differ.
+// The writer and the reader of the JSON, the D-Bus properties and the plain metrics are such visitors, so they cannot
+// differ.
 //
 // Names carry the unit where there is one: times are `..._us` (microseconds since 1970-01-01 UTC, 0 = never),
 // spans `..._us` (microseconds). lvsd/api/dbus/api.md explains each.

@@ -121,12 +121,13 @@ Result<Overview> parse_overview(std::string_view text) {
     if (bad) return fail(std::errc::bad_message, "state is not JSON: " + bad.message());
     const auto* object = value.if_object();
     if (object == nullptr) return fail(std::errc::bad_message, "state is not a JSON object");
-    Overview out;
+
+    Overview overview;
     std::string error;
     Reader reader(*object, error);
-    fields(reader, out);
+    fields(reader, overview);
     if (!error.empty()) return fail(std::errc::bad_message, "state: " + error);
-    return out;
+    return overview;
 }
 
 Result<Snapshot> parse_json(std::string_view text) {

@@ -19,7 +19,8 @@ using JsonPieces = std::vector<JsonSlices::Piece>;
 
 class Writer {
 public:
-    // With `postponed`, the services and servers of lists are not written. They go there, each after the text before it.
+    // With `postponed`, the services and servers of lists are not written. They go there, each after the text before
+    // it.
     explicit Writer(std::string& out, JsonPieces* postponed = nullptr) : out_(out), postponed_(postponed) {}
 
     template <class T>

@@ -46,6 +46,7 @@ Overview overview_of(const Snapshot& snapshot, const Selection& selection) {
     std::vector<const Service*> found;
     for (const auto& service : snapshot.services)
         if (is_selected(service, selection.pattern)) found.push_back(&service);
+
     const auto end = std::min<std::uint64_t>(found.size(), std::uint64_t{selection.first} + selection.count);
     // Equal services keep the order of the configuration, so that rows do not jump.
     std::partial_sort(found.begin(), found.begin() + static_cast<std::ptrdiff_t>(end), found.end(),
@@ -53,19 +54,22 @@ Overview overview_of(const Snapshot& snapshot, const Selection& selection) {
                           if (order == SortOrder::name) return a->name < b->name;
                           return std::pair(rank_of(*b, order), a) < std::pair(rank_of(*a, order), b);
                       });
-    Overview out{{snapshot.taken, snapshot.daemon, snapshot.cluster, snapshot.routers, {}}, found.size()};
-    out.certificates.resize(std::min(snapshot.certificates.size(), kOverviewCertificates));
+
+    Overview overview{{snapshot.taken, snapshot.daemon, snapshot.cluster, snapshot.routers, {}}, found.size()};
+    overview.certificates.resize(std::min(snapshot.certificates.size(), kOverviewCertificates));
     const auto urgency = [](const Certificate& each) { return std::pair(each.error.empty(), each.expires); };
-    std::ranges::partial_sort_copy(snapshot.certificates, out.certificates, {}, urgency, urgency);
+    std::ranges::partial_sort_copy(snapshot.certificates, overview.certificates, {}, urgency, urgency);
+
     for (std::size_t i = selection.first; i < end; ++i) {
-        out.services.push_back(*found[i]);
-        if (!selection.with_servers) out.services.back().servers.clear();
+        overview.services.push_back(*found[i]);
+        if (!selection.with_servers) overview.services.back().servers.clear();
     }
-    return out;
+    return overview;
 }
 
 void sum_up(Snapshot& snapshot, const Problems& problems, const HostCommands& host) {
     find_alerts(snapshot, problems, host);
+
     Totals sum;
     for (const auto& service : snapshot.services) {
         sum.services += service.is_leaving ? 0 : 1;

@@ -192,6 +192,7 @@ Alert alert_of(const Problem& problem, const Cluster& cluster, const HostCommand
                            fmt::arg("find_event", host.find_event), fmt::arg("rename_host", host.rename_host),
                            fmt::arg("restart", host.restart));
     };
+
     const bool is_about_service = problem.cause == Cause::obstacle || problem.cause == Cause::overloaded ||
                                   problem.cause == Cause::no_certificate || problem.cause == Cause::max_connections ||
                                   problem.cause == Cause::ipsec;

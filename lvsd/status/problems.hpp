@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The lasting problems that the snapshot does not show by itself. A part reports the cause, and problems.cpp has one row
-// for each cause with the kind and the sentences of its alert. Pure.
+// The lasting problems that the snapshot does not show by itself. A part reports the cause, and problems.cpp has one
+// row for each cause with the kind and the sentences of its alert. Pure.
 #pragma once
 
 #include "lvsd/base/host_commands.hpp"
@@ -13,7 +13,7 @@ namespace lvs::status {
 enum class Cause : std::uint8_t {
     listen,
     obstacle,         // subject: the service
-    max_connections,  // likewise
+    max_connections,  // subject: the service
     ipsec,            // subject: the service; detail: a server
     starting,
     resuming,

@@ -11,8 +11,8 @@
 // fields.hpp lists the fields once. The JSON, the D-Bus properties and the plain metrics are made from that list.
 // parse_json(to_json(s)) is s again with times cut to microseconds. lvsd/api/dbus/api.md describes every field.
 //
-// Reasons, errors and summaries are sentences for people. Code may test whether one is empty, but never reads it: a fact
-// that code needs is a member of its own.
+// Reasons, errors and summaries are sentences for people. Code may test whether one is empty, but never reads it: a
+// fact that code needs is a member of its own.
 //
 // Pure: no clock, no I/O. Times are wall-clock times, given by main. Time zero means "never".
 #pragma once
@@ -313,7 +313,7 @@ struct Peer {  // another director; all but `member` is its report on the cluste
     std::optional<std::uint64_t> connections;  // its active ones; absent: it does not synchronise them
     std::vector<PeerPath> paths;
     Membership membership = Membership::none;
-    std::string announces;  // as in Cluster
+    std::string announces;  // its announced addresses, for people: "192.0.2.10", "nothing"
     bool is_announcing = false;
     bool same_tables = true;                // the known Maglev tables of its announced services equal ours
     std::optional<Member> member{};         // absent: the replication link does not know it
@@ -430,6 +430,8 @@ struct Responses {
     Duration recent_time{};  // the mean: of a server until its head, of a route until the end
     Duration time{};         // the sum since lvsd has started; it wraps at kLongestTime
     static constexpr Duration kLongestTime = std::chrono::years(100);
+
+    // Adds the counts and the time of `more`. `recent_time` becomes the mean of both, weighted by `recent_requests`.
     void add(const Responses& more) {
         const auto all = recent_requests + more.recent_requests;
         if (all != 0)
@@ -442,6 +444,7 @@ struct Responses {
                  std::chrono::floor<std::chrono::microseconds>(recent_time),
                  (time + more.time) % kLongestTime};
     }
+
     friend bool operator==(const Responses&, const Responses&) = default;
 };
 
@@ -451,7 +454,7 @@ struct ServerInPool {
     std::string down{};     // why it fails the checks of this pool, although it is up; empty: it does not
     std::string outlier{};  // how it is far worse than its neighbours; empty: it is not
     bool is_ejected = false;
-    NamedCounters by_status{};  // as HttpRoute::requests; not in the JSON
+    NamedCounters by_status{};  // requests by the class of their status; not in the JSON
     Histogram duration{};       // not in the JSON
     friend bool operator==(const ServerInPool&, const ServerInPool&) = default;
 };
@@ -467,7 +470,7 @@ struct Server {
     std::string forward;                 // "nat", "dr", "tun"
     std::uint32_t active_connections = 0;
     std::uint32_t inactive_connections = 0;
-    std::uint32_t upper_threshold = 0, lower_threshold = 0;  // in the kernel; as in model::RealServer
+    std::uint32_t upper_threshold = 0, lower_threshold = 0;  // in the kernel; model::RealServer explains them
     Traffic traffic;
     std::uint64_t unanswered = 0;             // with NAT: new connections since its last packet through this director
     std::uint64_t source_port_exhausted = 0;  // with full NAT: connections that were refused for lack of a source port
@@ -481,8 +484,10 @@ struct Server {
     std::vector<ServerInPool> pools{};  // only those that have sent it a request, or in which it is down
     bool is_deposed = false;            // another primary has replaced it, so it gets no connections
     std::string obstacle{};             // why a check gets no answer from it, although it lives; not in the JSON
-    // "web-1 10.0.0.11:80"
+
+    // Returns the name, if there is one, and the address: "web-1 10.0.0.11:80".
     [[nodiscard]] std::string title() const { return (name.empty() ? "" : name + ' ') + to_string(address); }
+
     friend bool operator==(const Server&, const Server&) = default;
 };
 
@@ -625,8 +630,8 @@ struct Service {
     std::uint64_t active_connections = 0;
     std::uint64_t inactive_connections = 0;
     Traffic traffic;
-    std::vector<std::uint64_t>
-        recent_rates;  // new connections, in the mode http requests, per second; the oldest first; empty: all are 0
+    // New connections per second, or requests in the mode http; the oldest first. Empty: all are 0.
+    std::vector<std::uint64_t> recent_rates;
     std::optional<FastPath> fast_path;              // absent: not served by our kernel module
     std::optional<IpAddress> unassigned_address;    // an address of it that no virtual router and no interface has
     std::string announced;                          // "announced", "withdrawn", ...; empty without `announce`
@@ -642,10 +647,10 @@ struct Service {
     std::vector<std::string> trusted_proxies{};
     Access access{};
     std::vector<Server> servers;
-    // The sum over `routes`, without the errors of routes that take no servers. In TCP and TLS mode: the connections, and
-    // those that no server has accepted.
+    // The sum over `routes`, without the errors of routes that take no servers. In TCP and TLS mode: the connections,
+    // and those that no server has accepted.
     Responses responses{};
-    std::string failure{};  // in TCP and TLS mode: as in HttpRoute; not in the JSON
+    std::string failure{};  // in TCP and TLS mode: why many connections fail; not in the JSON
     [[nodiscard]] bool has_routes() const { return mode == ServiceMode::tls || mode == ServiceMode::http; }
     [[nodiscard]] std::optional<Endpoint> first_address() const {
         if (addresses.empty()) return std::nullopt;
@@ -698,6 +703,8 @@ inline constexpr std::size_t kOverviewCertificates = 10;  // certificates with e
 struct Overview : Snapshot {                              // `services` has the selected ones
     std::uint64_t matching = 0;                           // services that match the pattern
 };
+
+// Returns the snapshot with only the selected services, in their order, and at most kOverviewCertificates certificates.
 [[nodiscard]] Overview overview_of(const Snapshot& snapshot, const Selection& selection);
 
 // The text that follows the name of a director: "announces 192.0.2.10", "has left".
@@ -716,7 +723,8 @@ template <model::Worded E>
 // 2^53.
 [[nodiscard]] std::string to_json(const Snapshot& snapshot);
 [[nodiscard]] std::string to_json(const Overview& overview);
-// The same for a part.
+
+// A part of the state, in the same format.
 [[nodiscard]] std::string to_json(const Service& service);
 [[nodiscard]] std::string to_json(const Server& server);
 [[nodiscard]] std::string to_json(const RouterInstance& instance);

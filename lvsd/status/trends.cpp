@@ -49,6 +49,7 @@ void Trends::record(const Snapshot& snapshot) {
     const auto now = snapshot.taken;
     if (now < recorded_) *this = {};
     if (now - recorded_ < kStep) return;
+
     const auto from = std::exchange(recorded_, now);
     const auto append = [from, now](Trend& trend, TrendPoint point) {
         point.from = from;
@@ -56,6 +57,7 @@ void Trends::record(const Snapshot& snapshot) {
         if (from != WallTime{}) trend.push_back(point);
         std::erase_if(trend, [now](const TrendPoint& each) { return now - each.to > kSpan; });
     };
+
     auto before = std::exchange(totals_, {});
     TrendPoint sum;
     for (const auto& service : snapshot.services) {
@@ -67,6 +69,7 @@ void Trends::record(const Snapshot& snapshot) {
         if (gets_a_place || services_.contains(service.name)) append(services_[service.name], point);
     }
     append(sum_, sum);
+
     std::erase_if(services_, [now](const auto& each) {
         return std::ranges::all_of(each.second, is_quiet) || each.second.back().to != now;
     });

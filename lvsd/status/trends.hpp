@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The traffic of the last quarter of an hour, so that a page has graphs as soon as it opens. It begins anew with lvsd. Pure.
+// The traffic of the last quarter of an hour, so that a page has graphs as soon as it opens. It begins anew with lvsd.
+// Pure.
 #pragma once
 
 #include <map>
@@ -44,7 +45,9 @@ public:
 
     // Adds a point, unless the last one is younger than kStep. A clock that was set back drops the past.
     void record(const Snapshot& snapshot);
-    // An empty name: the sum of all services. The result is empty if the service had no traffic within kSpan.
+
+    // Returns the trend of a service, or for an empty name the sum of all services. The result is empty if the service
+    // had no traffic within kSpan.
     [[nodiscard]] Trend of(const std::string& service) const;
 
 private:

@@ -36,6 +36,7 @@ Addr make_address(int index, const model::VirtualAddress& prefix) {
     LVS_ASSERT(address != nullptr);
     rtnl_addr_set_ifindex(address.get(), index);
     rtnl_addr_set_local(address.get(), netlink::make_address(prefix).get());
+
     if (prefix.address.is_v6()) {
         // No duplicate address detection, because the old master may still have the address. The address is deprecated,
         // so that the kernel does not choose it as a source.
@@ -43,6 +44,7 @@ Addr make_address(int index, const model::VirtualAddress& prefix) {
         rtnl_addr_set_preferred_lifetime(address.get(), 0);
         rtnl_addr_set_valid_lifetime(address.get(), 0xffffffff);
     }
+
     if (!prefix.label.empty()) rtnl_addr_set_label(address.get(), prefix.label.c_str());
     return address;
 }
@@ -172,6 +174,7 @@ void AddressWriter::run() {
             continue;
         }
         if (job.kind == AddressJob::Kind::quit) return;
+
         auto result = carry_out(job);
         if (!leftovers_) result.withdrawals = withdrawals_;
         while (!results_.push(result) && !stopping_) {  // the VRRP thread will empty the ring
@@ -185,6 +188,7 @@ void AddressWriter::run() {
 AddressResult AddressWriter::carry_out(const AddressJob& job) {
     AddressResult result{.kind = job.kind, .router = job.router, .family = job.family};
     using Kind = AddressJob::Kind;
+
     if (job.kind == Kind::sweep || job.kind == Kind::sweep_with_routes) {
         sweep();
         if (job.kind == Kind::sweep_with_routes) (void)clear_routes();
@@ -194,9 +198,11 @@ AddressResult AddressWriter::carry_out(const AddressJob& job) {
         probe(job, result);
         return result;
     }
+
     if (job.kind == Kind::set_grants) grants_ = job.grants;
     if (job.kind == Kind::confirm_grants && grants_) withdrawals_ = grants_->withdrawals;
     if (!job.set) return result;
+
     auto& set = *job.set;
     if (job.kind == Kind::prepare) {
         (void)ready(set, false, result);
@@ -215,9 +221,12 @@ AddressResult AddressWriter::carry_out(const AddressJob& job) {
         if (job.old_set) inherit(set, *job.old_set);
         if (job.kind == Kind::add_behind) remove_addresses(set, result, &job.foreign);
         if (ready(set, true, result)) add(set, job.old_set.get(), result);
-        if (job.old_set) remove_routes(*job.old_set, result);
-        if (job.old_set) remove_addresses(*job.old_set, result);
+        if (job.old_set) {
+            remove_routes(*job.old_set, result);
+            remove_addresses(*job.old_set, result);
+        }
     }
+
     result.held = static_cast<std::uint32_t>(std::count(job.set->ours_.begin(), job.set->ours_.end(), true));
     return result;
 }
@@ -227,7 +236,7 @@ void AddressWriter::sweep() {
     std::vector<PlacedAddress> addresses;
     for (const auto& [index, prefix] : *leftovers_)
         addresses.push_back({index, prefix});
-    std::ranges::reverse(addresses);  // as in remove_addresses()
+    std::ranges::reverse(addresses);  // the last goes first, so that the kernel need not promote each in turn
     remove_from_kernel(addresses);
     leftovers_.reset();
 }
@@ -255,6 +264,7 @@ void AddressWriter::inherit(AddressSet& set, AddressSet& old_set) {
         set.ours_[i] = old_set.ours_[found->second];
         old_set.ours_[found->second] = false;
     }
+
     const auto same = [](const RouteMessages& a, const RouteMessages& b) {  // ignores the sequence number
         return std::ranges::equal(a.add | std::views::drop(sizeof(nlmsghdr)),
                                   b.add | std::views::drop(sizeof(nlmsghdr)));
@@ -304,6 +314,7 @@ std::optional<Mark> AddressWriter::read_mark(const PlacedAddress& address) {
 std::vector<int> AddressWriter::add_with_mark(AddressSet& set, std::size_t from, std::size_t to) {
     auto errors = add_to_kernel(set, from, to);
     if (mark_ != Mark::none) return errors;
+
     std::vector<PlacedAddress> added;
     std::optional<PlacedAddress> ours;
     for (std::size_t i = to; i-- > from;) {
@@ -312,9 +323,11 @@ std::vector<int> AddressWriter::add_with_mark(AddressSet& set, std::size_t from,
         if (is_new) added.push_back(address);
         if (is_new || (leftovers_ && leftovers_->contains({address.index, address.prefix}))) ours = address;
     }
+
     const auto found = ours ? read_mark(*ours) : std::nullopt;
     if (found) mark_ = *found == Mark::protocol ? Mark::protocol : Mark::metric;
     if (mark_ != Mark::metric) return errors;
+
     remove_from_kernel(added);
     return add_to_kernel(set, from, to);
 }
@@ -339,10 +352,12 @@ void AddressWriter::add(AddressSet& set, AddressSet* old_set, AddressResult& res
         for (std::size_t i = from; i < to; ++i) {
             const int error = errors[i - from];
             if (error == ENOKEY) continue;
+
             if (error == 0 && set.ours_[i] && !result.restored) result.restored = set.plan_.addresses[i].address;
             const auto [place, prefix] = set.placed(i);
             const bool was_left = leftovers_ && leftovers_->erase({place, prefix}) != 0;
             if (error == 0 || was_left) set.ours_[i] = true;
+
             const bool is_there = error == 0 || error == EEXIST;
             result.has_any = result.has_any || is_there;
             if (is_there || result.error != 0) continue;
@@ -350,6 +365,7 @@ void AddressWriter::add(AddressSet& set, AddressSet* old_set, AddressResult& res
             result.failed = set.plan_.addresses[i].address;
         }
     }
+
     // The old routes go first: the kernel refuses a second route with the same destination and metric, and a removal
     // without a metric could hit the new route.
     if (old_set != nullptr) remove_routes(*old_set, result);
@@ -367,9 +383,11 @@ void AddressWriter::add_routes(AddressSet& set, AddressResult& result) {
             reinterpret_cast<const nlmsghdr*>(set.plan_.routes[i].add.data())->nlmsg_type == RTM_NEWRULE;
         const bool again = error == 0 && set.our_routes_[i];
         if (again && !result.restored) result.restored = set.plan_.routes[i].about;
+
         // With EEXIST, assume that a former lvsd added it. The removal names our mark, so it cannot remove another
         // program's.
         if (error == 0 || (error == EEXIST && leftovers_)) set.our_routes_[i] = true;
+
         const bool there = error == EEXIST && (is_rule || set.our_routes_[i]);
         if (error == 0 || there || result.route_error != 0) continue;
         result.route_error = error;
@@ -401,6 +419,7 @@ void AddressWriter::remove_addresses(AddressSet& set, AddressResult& result, con
         addresses.push_back(address);
         places.push_back(i);
     }
+
     const auto errors = remove_from_kernel(addresses);
     for (std::size_t i = 0; i < errors.size(); ++i) {
         if (errors[i] == 0)
@@ -419,11 +438,13 @@ std::vector<int> AddressWriter::remove_from_kernel(const std::vector<PlacedAddre
             is_changed[index] = devices_.set_promote_secondaries(index, true);
         messages.push_back(remove_message(index, prefix));
     }
+
     std::vector<int> errors;
     for (std::size_t from = 0; from < messages.size(); from += kChunk)
         for (const int error :
              netlink_.batch(std::span(messages).subspan(from, std::min(kChunk, messages.size() - from))))
             errors.push_back(error == EADDRNOTAVAIL || error == ENODEV || error == ENXIO ? 0 : error);
+
     for (const auto& [index, changed] : is_changed)
         if (changed) devices_.set_promote_secondaries(index, false);
     return errors;
@@ -436,12 +457,14 @@ void AddressWriter::probe(const AddressJob& job, AddressResult& result) {
     auto& set = *job.set;
     if (!ready(set, job.probes_device, result)) return;
     if (job.probes_device && set.device_) (void)devices_.set_up(*set.device_, false);
+
     for (std::size_t i = 0; i < set.add_.size(); ++i) {
         if (set.plan_.addresses[i].address != job.probed) continue;
         auto tried = set.placed(i);
         if (grants_) tried.prefix = stand_in_for(tried.prefix.address);  // the master has the grant
         auto message =
             grants_ ? add_message(make_address(tried.index, tried.prefix), false, NLM_F_EXCL, mark_) : set.add_[i];
+
         const int error = netlink_.request(message).error;
         if (error == 0) remove_from_kernel({tried});
         result.error = error == EEXIST ? 0 : error;

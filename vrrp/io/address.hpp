@@ -31,8 +31,8 @@ struct Plan {
     std::vector<model::VirtualAddress> addresses;
     std::vector<int> places;            // for each address the index of the interface that it names, or 0
     std::vector<RouteMessages> routes;  // routes and rules; added in this order, removed in reverse
-    std::vector<IpAddress> needed{};    // for each address, as in Placement
-    std::vector<bool> has_subnet{};     // likewise
+    std::vector<IpAddress> needed{};    // for each address the one whose grant it needs: granted_as()
+    std::vector<bool> has_subnet{};     // for each address whether the host has an own IPv6 address in its subnet
 };
 
 class AddressSet {
@@ -107,7 +107,7 @@ struct AddressResult {
     std::optional<IpAddress> failed_route = std::nullopt;
     std::optional<IpAddress> restored = std::nullopt;  // the first entry that was missing and added again
     bool has_any = false;                              // additions: the kernel has at least one address of the set
-    std::uint64_t withdrawals = 0;                     // as in model::GrantRequest
+    std::uint64_t withdrawals = 0;                     // the last Grants::withdrawals that the kernel has followed
     Failure removal{Problem::address_remove}, route_removal{Problem::route_remove};
 };
 
@@ -121,12 +121,15 @@ public:
     [[nodiscard]] Result<void> open();
     [[nodiscard]] Result<void> start(int realtime_priority);
     void stop();  // finishes all jobs first
+
     // Sets the leftovers, with the interface index of each address. Call it before start().
     void find(std::set<std::pair<int, Prefix>> addresses, std::vector<MarkedDevice> devices);
     void sweep();  // before start(); afterwards it is a job
+
     // Our netlink port id. The kernel's notifications name the port that made a change. Valid after open().
     [[nodiscard]] std::uint32_t port() const { return netlink_.port(); }
-    // VrrpService thread.
+
+    // For the VRRP thread. post() never waits for the kernel. next() returns false if no result is waiting.
     void post(AddressJob job);
     [[nodiscard]] int result_fd() const { return results_ready_.fd(); }
     [[nodiscard]] bool next(AddressResult& result);
@@ -138,9 +141,11 @@ private:
     [[nodiscard]] AddressResult carry_out(const AddressJob& job);
     [[nodiscard]] bool ready(AddressSet& set, bool up, AddressResult& result);
     void add(AddressSet& set, AddressSet* old_set, AddressResult& result);  // `old_set`: null if none is replaced
-    // Adds the addresses `from` to `to`. Returns an errno for each; ENOKEY: it has no grant.
+
+    // Both add the addresses from `from` to before `to`. They return 0 or an errno for each; ENOKEY: it has no grant.
     [[nodiscard]] std::vector<int> add_to_kernel(AddressSet& set, std::size_t from, std::size_t to);
-    [[nodiscard]] std::vector<int> add_with_mark(AddressSet& set, std::size_t from, std::size_t to);  // likewise
+    [[nodiscard]] std::vector<int> add_with_mark(AddressSet& set, std::size_t from, std::size_t to);
+
     [[nodiscard]] std::optional<Mark> read_mark(const PlacedAddress& address);  // absent: the address was not found
     [[nodiscard]] std::optional<std::uint32_t> lifetime_of(const AddressSet& set, std::size_t i) const;
     void renew(AddressSet& set);

@@ -21,6 +21,7 @@ void AddressOwner::make_set(const Link& link) {
         drop_device();
         device.reset();
     }
+
     if (core_.router.virtual_mac && !device)
         device = std::make_shared<Device>(link.index, link.name, core_.family, core_.router.vrid,
                                           core_.router.virtual_mac_dev);
@@ -46,7 +47,8 @@ void AddressOwner::add() {
 }
 
 void AddressOwner::remove() {
-    adding_ = missed_ = false;
+    adding_ = false;
+    missed_ = false;
     restore_at_.reset();
     set_->wanted = false;
     post(AddressJob::Kind::remove);
@@ -73,9 +75,12 @@ bool AddressOwner::replace() {
 void AddressOwner::on_result(Time now, const AddressResult& result) {
     using Kind = AddressJob::Kind;
     if (result.kind == Kind::destroy) return;
-    if (result.kind == Kind::remove_stray)
-        return reporter_.emit_problem(now, result.error == 0 ? Problem::stray_removed : Problem::address_remove,
-                                      result.error, result.failed);
+    if (result.kind == Kind::remove_stray) {
+        reporter_.emit_problem(now, result.error == 0 ? Problem::stray_removed : Problem::address_remove, result.error,
+                               result.failed);
+        return;
+    }
+
     if (result.device != 0) device_ = result.device;
     if (result.kind == Kind::prepare || result.kind == Kind::probe) {
         update_refused(now, result);
@@ -85,6 +90,7 @@ void AddressOwner::on_result(Time now, const AddressResult& result) {
         reporter_.report(now, result.route_removal);
         if (result.kind != Kind::remove) on_added(now, result);
     }
+
     const bool has_failed =
         std::ranges::any_of(kRetried, [this](Problem what) { return reporter_.last(what).error != 0; });
     if (has_failed && !adding_ && !restore_at_) restore_at_ = restoring_again_.next(now);
@@ -95,13 +101,18 @@ void AddressOwner::on_added(Time now, const AddressResult& result) {
     update_refused(now, result);
     if (result.restored && core_.host.may_emit(now)) reporter_.emit_problem(now, Problem::restored, 0, result.restored);
     if (!result.complete && result.device_error == 0) return;
+
     if (core_.machine.state() == State::master)
         reporter_.report(now, {Problem::route_add, result.route_error, result.failed_route});
     if (const auto& duplicate = reporter_.last(Problem::duplicate).address;
         duplicate && (!placement_.is_virtual(*duplicate) || result.restored == duplicate))
         reporter_.report(now, {Problem::duplicate});
+
     adding_ = false;
-    if (std::exchange(missed_, false)) restore(now);
+    if (missed_) {
+        missed_ = false;
+        restore(now);
+    }
     restore_primary();
 }
 
@@ -111,10 +122,12 @@ void AddressOwner::on_added(Time now, const AddressResult& result) {
 void AddressOwner::update_refused(Time now, const AddressResult& result) {
     const int error = result.device_error != 0 ? result.device_error : result.error;
     if (error == 0 && !result.complete) return;
+
     const bool is_probe = result.kind == AddressJob::Kind::probe;
     const bool has_ended = is_probe && error == ENODEV;
     reporter_.report(now, {Problem::virtual_mac, has_ended ? 0 : result.device_error});
     reporter_.report(now, {Problem::address_add, has_ended ? 0 : result.error, result.failed});
+
     if (error == 0 || error == ENODEV)
         refused_ = Refused::none;
     else if (!is_probe)
@@ -128,11 +141,19 @@ Refused AddressOwner::unavailable() const {
 // A router that has given way must not become master to find out whether the kernel still refuses. It probes instead.
 void AddressOwner::advance(Time now) {
     if (!restore_at_ || now < *restore_at_) return;
-    if (core_.machine.state() == State::master) return restore(now);
+    if (core_.machine.state() == State::master) {
+        restore(now);
+        return;
+    }
+
     restore_at_.reset();
-    if (set_ &&
-        (reporter_.last(Problem::address_remove).error != 0 || reporter_.last(Problem::route_remove).error != 0))
-        return post(AddressJob::Kind::remove);
+    const bool removal_failed =
+        reporter_.last(Problem::address_remove).error != 0 || reporter_.last(Problem::route_remove).error != 0;
+    if (set_ && removal_failed) {
+        post(AddressJob::Kind::remove);
+        return;
+    }
+
     AddressJob probe{.kind = AddressJob::Kind::probe, .router = core_.id, .family = core_.family, .set = set_};
     probe.probes_device = refused_ != Refused::none && reporter_.last(Problem::virtual_mac).error != 0;
     if (refused_ != Refused::none) probe.probed = reporter_.last(Problem::address_add).address;
@@ -145,6 +166,7 @@ void AddressOwner::advance(Time now) {
 std::optional<PlacedAddress> AddressOwner::find_displaced(const std::string& interface) const {
     const auto* link = core_.host.link(interface);
     if (link == nullptr) return std::nullopt;
+
     for (const auto& own : link->addresses) {
         if ((own.flags & IFA_F_SECONDARY) == 0) continue;
         const auto is_its_primary = [&](const LinkAddress& other) {
@@ -161,11 +183,18 @@ std::optional<PlacedAddress> AddressOwner::find_displaced(const std::string& int
 // The first IPv4 address of a subnet is the source of the host's own connections. If a network manager adds the host's
 // address after the virtual ones, this adds them anew, behind it.
 void AddressOwner::restore_primary() {
-    if (core_.family != Family::ipv4 || core_.machine.state() != State::master) return displaced_.reset();
+    if (core_.family != Family::ipv4 || core_.machine.state() != State::master) {
+        displaced_.reset();
+        return;
+    }
+
     auto found = find_displaced(core_.router.interface);
     for (const auto& other : placement_.others())
         if (!found) found = find_displaced(other.name);
-    if (std::exchange(displaced_, found) == found || !found) return;
+    if (found == displaced_) return;
+    displaced_ = found;
+    if (!found) return;
+
     core_.host.post({.kind = AddressJob::Kind::add_behind,
                      .router = core_.id,
                      .family = core_.family,
@@ -192,7 +221,8 @@ bool AddressOwner::has(const PlacedAddress& address) const {
     const auto known = std::ranges::find(placement_.addresses(), address.prefix.address, &Prefix::address);
     if (known == placement_.addresses().end()) return false;
     const auto* other = placement_.other_of(static_cast<std::size_t>(known - placement_.addresses().begin()));
-    return address.index == (other != nullptr ? other->index : set_->device() ? device_ : core_.index);
+    if (other != nullptr) return address.index == other->index;
+    return address.index == (set_->device() ? device_ : core_.index);
 }
 
 // Adds a virtual address again that another program removed, even if lvsd had not added it.
@@ -211,6 +241,7 @@ void AddressOwner::remove_strays(Time now) {
         core_.machine.state() == State::backup && core_.machine.master() && core_.router.priority.value() != kOwner;
     if (!set_ || !(follows || core_.machine.needs_grant())) return;
     strays_at_ = now + kStrayInterval;
+
     const auto check_interface = [&](const std::string& interface) {
         const auto* link = core_.host.link(interface);
         if (link == nullptr) return;
@@ -236,9 +267,12 @@ void AddressOwner::remove_stray(Time now, const Link& link, const LinkAddress& s
     const bool is_only = is_first && stray.prefix.length < 32 && std::ranges::count_if(link.addresses, is_v4) == 1;
     const bool is_safe = (stray.flags & IFA_F_PERMANENT) != 0 && stray.prefix.address != core_.machine.source() &&
                          !has_others && !is_only;
-    if (!is_safe)
-        return core_.host.may_emit(now) ? reporter_.emit_problem(now, Problem::stray_left, 0, stray.prefix.address)
-                                        : void();
+
+    if (!is_safe) {
+        if (core_.host.may_emit(now)) reporter_.emit_problem(now, Problem::stray_left, 0, stray.prefix.address);
+        return;
+    }
+
     core_.host.post({.kind = AddressJob::Kind::remove_stray,
                      .router = core_.id,
                      .family = core_.family,

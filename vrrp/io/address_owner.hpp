@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Private to lvs_vrrp_io: makes the kernel have the addresses, routes and rules of an Instance while it is master, by
-// jobs for the address thread. It retries failed jobs, and adds again what another program removes. On a backup it removes
-// the virtual addresses that another program added. Only make_set() and replace() build new messages.
+// jobs for the address thread. It retries failed jobs, and adds again what another program removes. On a backup it
+// removes the virtual addresses that another program added. Only make_set() and replace() build new messages.
 #pragma once
 
 #include "vrrp/io/placement.hpp"
@@ -20,8 +20,10 @@ public:
     void add();
     void remove();
     void renew();  // after new grants
+
     // Follows a change of the Placement. True: the router is master, and must announce its addresses.
     [[nodiscard]] bool replace();
+
     void on_result(Time now, const AddressResult& result);
     [[nodiscard]] std::optional<Time> deadline() const { return restore_at_; }
     void advance(Time now);
@@ -39,8 +41,10 @@ public:
     [[nodiscard]] bool has_device(int index) const { return set_ && set_->device() && index == device_; }
     [[nodiscard]] std::uint32_t held() const { return held_; }  // how many addresses
     [[nodiscard]] Refused refused() const { return refused_; }
+
     // The addresses that it cannot hold: the kernel refuses them, or their interface is missing.
     [[nodiscard]] Refused unavailable() const;
+
     [[nodiscard]] std::uint64_t routes_id() const { return set_ ? set_->routes_id() : 0; }
 
 private:

@@ -36,6 +36,7 @@ void AdvertChannel::leave(Instance& receiver) {
 
 void AdvertChannel::send(Time now, std::uint8_t priority, bool may_fail) {
     if (port_ == nullptr) return;
+
     Advert advert{.version = core_.machine.config().version,
                   .family = core_.family,
                   .vrid = core_.router.vrid,
@@ -45,6 +46,7 @@ void AdvertChannel::send(Time now, std::uint8_t priority, bool may_fail) {
                   .addresses = placement_.wire_list()};
     advert.authenticated = policy_.password.has_value();
     if (policy_.password) advert.password = *policy_.password;
+
     if (priority == 0) end_heartbeat();  // first, so that no advert of the module follows this one
     int error = policy_.peers.empty() ? transmit(advert, group_address(core_.family)) : 0;
     for (const auto& peer : policy_.peers) {
@@ -52,6 +54,7 @@ void AdvertChannel::send(Time now, std::uint8_t priority, bool may_fail) {
         if (const int failed = transmit(advert, peer.address); failed != 0) error = failed;
     }
     send_copies(advert);
+
     if (!may_fail) reporter_.report(now, {Problem::send, error});
     if (priority != 0) renew_heartbeat(now, advert);
 }
@@ -102,6 +105,7 @@ model::HeartbeatKey AdvertChannel::heartbeat_key() const {
 void AdvertChannel::renew_heartbeat(Time now, const Advert& advert) {
     auto* heartbeat = core_.host.heartbeat();
     if (heartbeat == nullptr) return;
+
     std::array<std::uint8_t, model::kMaxHeartbeatSize> packets;
     std::size_t size = 0;
     int error = 0;
@@ -111,12 +115,17 @@ void AdvertChannel::renew_heartbeat(Time now, const Advert& advert) {
         size += added;
         return added != 0;
     };
+
     if (policy_.peers.empty() && !add(group_address(core_.family))) error = EMSGSIZE;
     for (const auto& peer : policy_.peers)
         if (peer.address != core_.machine.source() && !add(peer.address)) error = EMSGSIZE;
     for (const auto& member : unicast_.members())
         if (member.needs_copies) add(member.address);  // as far as they fit
-    if (size == 0 && error == 0) return end_heartbeat();
+    if (size == 0 && error == 0) {
+        end_heartbeat();
+        return;
+    }
+
     const auto mac = std::span(core_.mac).first(core_.router.virtual_mac ? core_.mac.size() : 0);
     const auto granted = core_.machine.grant_end() - now;
     if (error == 0) error = heartbeat->renew(heartbeat_key(), {packets.data(), size}, mac, advert.interval, granted);
@@ -128,7 +137,6 @@ void AdvertChannel::end_heartbeat() {
     if (auto* heartbeat = core_.host.heartbeat()) heartbeat->end(heartbeat_key());
 }
 
-// Returns the time of this router's last advert: the module's last one or `own`, whichever is later.
 Time AdvertChannel::last_advert(Time now, Time own) const {
     auto* heartbeat = core_.host.heartbeat();
     const auto silence = heartbeat == nullptr ? std::nullopt : heartbeat->silence(heartbeat_key());

@@ -25,6 +25,7 @@ public:
 
     // `may_fail`: the interface is lost, so an error is not reported.
     void send(Time now, std::uint8_t priority, bool may_fail);
+
     void adopt_checksum(Checksum checksum);  // unless the configuration names one
     void note_advert(Time now, const IpHeader& ip_header, const Advert& advert);
     void note_state_change() { unicast_.note_state_change(); }
@@ -37,6 +38,8 @@ public:
 
     [[nodiscard]] model::HeartbeatKey heartbeat_key() const;
     void end_heartbeat();
+
+    // Returns the time of this router's last advert: the module's last one or `own`, whichever is later.
     [[nodiscard]] Time last_advert(Time now, Time own) const;
 
 private:

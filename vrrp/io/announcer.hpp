@@ -14,12 +14,15 @@ public:
 
     // Begins a pass over all addresses, because the neighbours may have a wrong MAC address.
     void start();
+
     // Begins a pass that may be slow. A pass that is under way goes on instead, or it might never reach its end.
     void repeat();
+
     [[nodiscard]] bool is_repeat() const { return is_repeat_; }
     void stop() { next_ = SIZE_MAX; }
     [[nodiscard]] bool has_more() const { return next_ < placement_.addresses().size(); }
     [[nodiscard]] Time paused_until() const { return paused_until_; }
+
     // Sends up to `budget` announcements. Returns has_more().
     bool announce(Pacer& pacer, Time now, std::uint32_t budget);
 

@@ -22,7 +22,7 @@ namespace {
 
 constexpr int kMaxStrangeFrames = 256;  // frames without a sender address that one call of next() skips
 
-// Hardware, protocol and lengths as in parse_arp_sender(), and a request or a reply.
+// Lets only ARP requests and replies for Ethernet and IPv4 pass.
 bool filter(int fd) {
     std::array<sock_filter, 8> code{{{BPF_LD | BPF_W | BPF_ABS, 0, 0, 14},
                                      {BPF_JMP | BPF_JEQ | BPF_K, 0, 5, 0x00010800},
@@ -56,10 +56,12 @@ void ArpProbeSocket::ask(const std::string& interface, const IpAddress& address,
     ifreq request{};
     interface.copy(request.ifr_name, IFNAMSIZ - 1);
     if (index == 0 || ::ioctl(fd_.get(), SIOCGIFHWADDR, &request) != 0) return;
+
     Mac mac{};
     std::memcpy(mac.data(), request.ifr_hwaddr.sa_data, mac.size());
     auto frame = encode_arp_probe(mac, address);
     std::ranges::copy(sender.bytes().first(4), frame.begin() + kSenderOffset);
+
     sockaddr_ll to{};
     to.sll_family = AF_PACKET;
     to.sll_ifindex = static_cast<int>(index);
@@ -74,6 +76,7 @@ std::optional<ArpProbeSocket::Received> ArpProbeSocket::next() const {
         const auto got =
             ::recvfrom(fd_.get(), frame.data(), frame.size(), MSG_DONTWAIT, reinterpret_cast<sockaddr*>(&from), &size);
         if (got < 0) return std::nullopt;
+
         if (from.sll_pkttype == PACKET_OUTGOING) continue;
         if (const auto sender = parse_arp_sender({frame.data(), static_cast<std::size_t>(got)}))
             return Received{.sender = *sender, .interface = from.sll_ifindex};
@@ -84,12 +87,14 @@ std::optional<ArpProbeSocket::Received> ArpProbeSocket::next() const {
 bool is_own_mac(const Mac& mac) {
     ifaddrs* list = nullptr;
     if (::getifaddrs(&list) != 0) return false;
+
     bool found = false;
     for (const auto* each = list; each != nullptr && !found; each = each->ifa_next) {
         if (each->ifa_addr == nullptr || each->ifa_addr->sa_family != AF_PACKET) continue;
         const auto* link = reinterpret_cast<const sockaddr_ll*>(each->ifa_addr);
         found = link->sll_halen == mac.size() && std::equal(mac.begin(), mac.end(), link->sll_addr);
     }
+
     ::freeifaddrs(list);
     return found;
 }

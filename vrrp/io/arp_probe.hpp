@@ -22,9 +22,11 @@ public:
     // A socket filter lets only ARP packets for Ethernet and IPv4 pass.
     [[nodiscard]] Result<void> open();
     [[nodiscard]] int fd() const { return fd_.get(); }
+
     // Sends an ARP probe for the address on this interface. Does nothing if there is no such interface.
     // With a `sender` it is an ordinary request.
     void ask(const std::string& interface, const IpAddress& address, const IpAddress& sender = {}) const;
+
     // Returns the sender of the next ARP packet from another host, or nothing when none is waiting.
     [[nodiscard]] std::optional<Received> next() const;
 

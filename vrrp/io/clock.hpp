@@ -18,7 +18,7 @@ namespace lvs::vrrp::io {
     return monotonic_now() - (boottime_now() - time);
 }
 
-// The way back. The first and the last time are not changed.
+// Converts a time of CLOCK_MONOTONIC to CLOCK_BOOTTIME. Time{} and Time::max() are not changed.
 [[nodiscard]] inline Time to_boottime(lvs::Time time) {
     if (time == lvs::Time{} || time == lvs::Time::max()) return Time(time.time_since_epoch());
     const auto now = boottime_now();  // first, so that a pause between the two calls makes the result earlier

@@ -38,11 +38,13 @@ int change_link(netlink::Socket& socket, const netlink::Link& link) {
 // The error is an errno.
 std::expected<netlink::Link, int> read_link(netlink::Socket& socket, int index) {
     if (index <= 0) return std::unexpected(ENODEV);
+
     ifinfomsg header{};
     header.ifi_index = index;
     // The builder of libnl would also ask for the virtual functions of the card, which is slow.
     const auto request = netlink::make_message(RTM_GETLINK, 0, header);
     nla_put_u32(request.get(), IFLA_EXT_MASK, RTEXT_FILTER_SKIP_STATS);
+
     netlink::Link link;
     const auto answer =
         socket.request(netlink::bytes_of(request), [&link](nlmsghdr& reply) { link = netlink::parse_link(reply); });
@@ -135,6 +137,7 @@ int MacvlanManager::ensure(Device& device) {
     if (!parent) return parent.error();
     if (const int error = create(device); error != 0) return error;
     take_parent(device, arp_settings(parent->get()));
+
     // Set the alias first, so that the next lvsd can restore the parent's settings after a crash.
     int error = configure(device, parent->get());
     if (error == 0) error = configure_ipv6(device);
@@ -183,11 +186,13 @@ int MacvlanManager::create(Device& device) {
         const bool has_name = left.index == existing;
         const bool has_place = left.parent == device.parent && left.mac == mac;
         if (has_name && has_place) {
-            taken_.insert(device.index = existing);
+            device.index = existing;
+            taken_.insert(existing);
             return 0;
         }
         if (has_name || has_place) (void)remove(left.index);  // the former lvsd had another configuration
     }
+
     const netlink::Address address(nl_addr_build(AF_LLC, mac.data(), mac.size()));
     const netlink::Link link(rtnl_link_macvlan_alloc());
     LVS_ASSERT(address != nullptr && link != nullptr);
@@ -196,6 +201,7 @@ int MacvlanManager::create(Device& device) {
     rtnl_link_set_addr(link.get(), address.get());
     rtnl_link_set_group(link.get(), kDeviceMark);
     rtnl_link_macvlan_set_mode(link.get(), MACVLAN_MODE_BRIDGE);
+
     const auto request = netlink::build(rtnl_link_build_add_request, link.get(), NLM_F_CREATE | NLM_F_EXCL);
     if (const int error = transact(netlink_, request); error != 0) return error;
     device.index = static_cast<int>(interface_index(device.name));
@@ -207,9 +213,11 @@ int MacvlanManager::configure(const Device& device, rtnl_link* parent) {
     const auto alias =
         device.family == Family::ipv4 ? to_alias(parents_[device.parent].before) : std::string("lvsd vrrp");
     rtnl_link_set_ifalias(link.get(), alias.c_str());
+
     // In the parent's VRF, the kernel looks up the addresses of the device in the same table.
     const int master = rtnl_link_get_master(parent);
     if (is_vrf(netlink_, master)) rtnl_link_set_master(link.get(), master);
+
     const auto rp_filter = reverse_path_filter(setting(parent, IPV4_DEVCONF_RP_FILTER));
     rtnl_link_inet_set_conf(link.get(), IPV4_DEVCONF_RP_FILTER, rp_filter);
     rtnl_link_inet_set_conf(link.get(), IPV4_DEVCONF_FORWARDING, setting(parent, IPV4_DEVCONF_FORWARDING));
@@ -227,6 +235,7 @@ int MacvlanManager::configure_ipv6(const Device& device) {
         values.emplace_back("disable_ipv6", "1");
     else
         values.emplace_back("forwarding", read_sysctl(all + device.parent_name + "/forwarding", "0"));
+
     for (const auto& [name, value] : values) {
         const int error = write_sysctl(directory + name, value);
         if (error != 0 && error != ENOENT)

@@ -47,26 +47,36 @@ struct MarkedDevice {
     Mac mac{};
 };
 
+// The sysctls arp_ignore and arp_announce of an interface.
 struct ArpSettings {
     std::uint32_t ignore = 0, announce = 0;
     friend bool operator==(const ArpSettings&, const ArpSettings&) = default;
 };
+
+// Convert between the former settings of a parent and the alias of a device. from_alias() returns nothing if the alias
+// has no settings.
 [[nodiscard]] std::string to_alias(const ArpSettings& settings);
 [[nodiscard]] std::optional<ArpSettings> from_alias(const std::string& alias);
 
 class MacvlanManager {
 public:
     [[nodiscard]] Result<void> open();
+
     // Each returns 0 or an errno.
     int ensure(Device& device);  // creates the device if needed, in state down
     int set_up(const Device& device, bool up);
+
     void destroy(Device& device);
+
     // Sets the devices that a former lvsd has left. ensure() reuses one of them instead of creating a new one.
     void find(std::vector<MarkedDevice> devices) { left_ = std::move(devices); }
+
     // Removes the leftover devices that no router uses, and restores the settings of their parents. Sets the devices of
     // backups down.
     void sweep();
-    // For any interface, and also with a read-only /proc/sys. Returns whether it has changed the setting.
+
+    // Sets the sysctl promote_secondaries of any interface, also with a read-only /proc/sys. Returns whether it has
+    // changed the setting.
     bool set_promote_secondaries(int index, bool on);
 
 private:

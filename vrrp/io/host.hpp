@@ -52,16 +52,20 @@ public:
     virtual ~Host() = default;
     virtual void emit(RawEvent event) = 0;
     virtual void wake_owner() = 0;  // the status has changed without an event
+
     // Returns nullptr and sets `error` if the socket cannot be opened.
     virtual AdvertPort* join(Instance& instance, const Link& link, int& error) = 0;
     virtual void leave(Instance& instance, AdvertPort& port) = 0;
+
     virtual void post(AddressJob job) = 0;
     [[nodiscard]] virtual const Link* link(const std::string& name) const = 0;
     virtual std::expected<std::size_t, int> send_frames(int index, std::span<const FrameSocket::Frame> frames) = 0;
+
     // Rate limit for events that other hosts or programs cause. True if one may be reported now.
     [[nodiscard]] virtual bool may_emit(Time now) = 0;
-    virtual int send_frame(int index, std::span<const std::uint8_t> frame) = 0;
-    [[nodiscard]] virtual model::Heartbeat* heartbeat() const = 0;  // null: there is none
+
+    virtual int send_frame(int index, std::span<const std::uint8_t> frame) = 0;  // 0 or an errno
+    [[nodiscard]] virtual model::Heartbeat* heartbeat() const = 0;               // null: there is none
 };
 
 // Exponential back-off for retries, from 1 s to 30 s.

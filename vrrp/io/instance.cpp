@@ -45,16 +45,27 @@ void Instance::update(Time now, const Link* link) {
     const auto waiting = missing(link, source);
     if (core_.machine.running() && (waiting != Waiting::none || link->index != core_.index))
         stop(now, waiting == Waiting::fault ? Reason::fault : Reason::interface);
-    if (waiting != Waiting::none) return wait_for(now, waiting);
+    if (waiting != Waiting::none) {
+        wait_for(now, waiting);
+        return;
+    }
+
     if (core_.machine.running() && placement_.devices_moved()) follow_devices();
     addresses_.expect_strays();
+
     auto [were_down, renamed] = placement_.find_devices();
-    were_down = std::exchange(ups_, link->ups) != link->ups || were_down;  // it went down and up since the last update
+    if (link->ups != ups_) were_down = true;  // it went down and up since the last update
+    ups_ = link->ups;
     const auto& mac = core_.router.virtual_mac ? virtual_mac(core_.family, core_.router.vrid) : link->mac;
-    renamed = std::exchange(core_.mac, mac) != mac || renamed;
-    if (!core_.machine.running()) return begin(now, *link, source);
-    core_.machine.handle(now, SourceChanged{source}, effects_);
-    perform(now);
+    if (mac != core_.mac) renamed = true;
+    core_.mac = mac;
+
+    if (!core_.machine.running()) {
+        begin(now, *link, source);
+        return;
+    }
+
+    steer(now, SourceChanged{source});
     if (were_down) addresses_.restore(now);
     addresses_.restore_primary();
     if ((were_down || renamed) && core_.machine.state() == State::master) announcer_.start();
@@ -65,6 +76,7 @@ void Instance::wait_for(Time now, Waiting waiting) {
     waiting_ = waiting;
     announced_waiting_ = waiting != Waiting::fault || !awaits_trackers;
     if (!announced_waiting_) return;
+
     core_.host.emit({.kind = Event::Kind::waiting,
                      .router = core_.id,
                      .time = now,
@@ -77,11 +89,13 @@ void Instance::begin(Time now, const Link& link, const IpAddress& source) {
     if (!channel_.join(now, *this, link)) return;
     core_.index = link.index;
     addresses_.make_set(link);
+
     if (announced_waiting_) wait_for(now, Waiting::none);
     announced_waiting_ = false;
     if (core_.router.priority.value() == kOwner && !placement_.owns(link))
         reporter_.emit_problem(now, Problem::not_owner, 0);
     waiting_ = Waiting::none;
+
     if (!resume(now, source)) steer(now, Start{source});
 }
 
@@ -117,8 +131,7 @@ void Instance::retire(Time now) {
 
 void Instance::stop(Time now, Reason reason) {
     link_lost_ = reason == Reason::interface;  // do not report that the advert of priority 0 cannot be sent
-    core_.machine.handle(now, Stop{reason}, effects_);
-    perform(now);
+    steer(now, Stop{reason});
     channel_.leave(*this);
     core_.index = 0;
     link_lost_ = false;
@@ -131,7 +144,10 @@ void Instance::receive(Time now, const Advert& advert, const IpHeader& ip_header
     if (!channel_.unicast().is_repeat(now, ip_header, advert)) {
         const auto why =
             vrrp::refuse(channel_.policy(), ip_header, advert, channel_.unicast().accepts(source, state()));
-        if (why) return refuse(now, *why, source, &advert);
+        if (why) {
+            refuse(now, *why, source, &advert);
+            return;
+        }
         accept(now, advert, source);
     }
     channel_.note_advert(now, ip_header, advert);
@@ -146,12 +162,13 @@ void Instance::accept(Time now, const Advert& advert, const IpAddress& source) {
     if (advert.version == Version::v3) channel_.adopt_checksum(advert.checksum);
     peers_.check_list(now, advert);
     peers_.note_peer(now, source, advert.priority);
+
     const auto before = core_.machine.counters().discarded;
-    core_.machine.handle(now, Received{advert, source}, effects_);
-    perform(now);
+    steer(now, Received{advert, source});
     for (const auto why : {Discard::version, Discard::interval})
         if (core_.machine.counters().discarded[static_cast<std::size_t>(why)] != before[static_cast<std::size_t>(why)])
             reporter_.emit_discard(now, why, source, &advert);
+
     addresses_.remove_strays(now);
 }
 
@@ -169,8 +186,10 @@ void Instance::advance(Time now) {
         latest_advert_ = std::max(latest_advert_, now - *due);
         if (now - *due > kLateAdvert) ++late_adverts_;
     }
+
     perform(now);
     addresses_.advance(now);
+
     const auto join_at = channel_.deadline();
     if (!join_at || now < *join_at) return;
     channel_.clear_deadline();
@@ -212,19 +231,10 @@ GrantRequester Instance::requester() const {
             grant_ends_.first};
 }
 
-void Instance::promote(Time now) {
-    core_.machine.handle(now, Promote{}, effects_);
-    perform(now);
-}
-
-void Instance::demote(Time now) {
-    core_.machine.handle(now, Demote{}, effects_);
-    perform(now);
-}
-
 bool Instance::reconfigure(Time now, const Router& router) {
     if (router == core_.router) return true;
     if (needs_new_machine(core_.router, router)) return false;
+
     const bool same_addresses = router.addresses == core_.router.addresses &&
                                 router.excluded == core_.router.excluded && router.routes == core_.router.routes &&
                                 router.rules == core_.router.rules;
@@ -248,12 +258,16 @@ void Instance::perform(Time now) {
     effects_.clear();
     for (const auto& effect : effects)
         std::visit([&](const auto& one) { on(now, one); }, effect);
+
     if (core_.machine.take_contest(now) && !core_.router.claim.empty())
         core_.host.emit({.kind = Event::Kind::contest, .router = core_.id, .time = now, .family = core_.family});
     if (core_.machine.needs_grant()) addresses_.remove_strays(now);
+
     if (!core_.machine.gets_vetoes() && !core_.machine.needs_grant()) return;
     const auto situation = core_.machine.situation();
-    if (std::exchange(situation_, situation) != situation) core_.host.wake_owner();
+    if (situation == situation_) return;
+    situation_ = situation;
+    core_.host.wake_owner();
 }
 
 void Instance::on(Time now, const SendAdvert& effect) {
@@ -278,6 +292,7 @@ void Instance::on(Time, const Announce& effect) {
     else
         announcer_.start();
 }
+
 void Instance::on(Time, const Ready&) {}
 
 void Instance::on(Time now, const StateChanged& effect) {
@@ -285,9 +300,11 @@ void Instance::on(Time now, const StateChanged& effect) {
     channel_.note_state_change();
     since_ = now;
     reason_ = effect.reason;
+
     int priority = core_.machine.priority().value();
     if (effect.reason == Reason::started && pending_loss != 0 && priority != kOwner)  // as keepalived reports it
         priority = std::clamp(core_.router.priority.value() + verdict_.adjust + pending_loss, 1, kOwner - 1);
+
     peers_.forget_mismatch();
     core_.host.emit({.kind = Event::Kind::state,
                      .router = core_.id,
@@ -311,6 +328,7 @@ void Instance::save_role() const {
     constexpr auto kMask = (std::uint64_t{1} << 42U) - 1;
     const auto end = std::chrono::floor<std::chrono::milliseconds>(grant_ends_.first.time_since_epoch());
     const auto grant_ms = core_.machine.needs_grant() ? static_cast<std::uint64_t>(end.count()) + 1 : 0;
+
     *memory = {.place = place_of(core_.router, core_.family),
                .key = channel_.heartbeat_key(),
                .role = core_.machine.role(),
@@ -349,6 +367,7 @@ RouterStatus Instance::status() const {
     status.family = core_.family;
     status.interface = core_.router.interface;
     status.vrid = core_.router.vrid;
+
     status.state = core_.machine.state();
     status.reason = reason_;
     status.other = other_;
@@ -358,15 +377,18 @@ RouterStatus Instance::status() const {
     status.since = to_monotonic(since_);
     if (core_.machine.running()) status.source = core_.machine.source();
     status.master = core_.machine.master();
+
     status.addresses = addresses_.held();
     status.refused = addresses_.refused();
     std::ranges::copy_if(reporter_.failures(), std::back_inserter(status.failures), &Failure::error);
     if (const auto* device = placement_.missing_device()) status.missing_device = *device;
     status.missing_device_exists = core_.host.link(status.missing_device) != nullptr;
+
     status.held = core_.machine.held();
     status.preempt_suspended = core_.machine.preempt_suspended();
     for (const auto& track : core_.router.track)
         status.tracks.push_back({.tracker = track.tracker, .weight = track.weight, .health = Health::unknown});
+
     peers_.add_to(status);
     status.latest_advert = latest_advert_;
     status.late_adverts = late_adverts_;

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Private to lvs_vrrp_io: an Instance runs one Machine on its interface and carries out its effects. The VrrpThread owns
-// it. VRRP thread only.
+// Private to lvs_vrrp_io: an Instance runs one Machine on its interface and carries out its effects. The VrrpThread
+// owns it. VRRP thread only.
 //
-// It decides when the machine runs, and is the only one to give it input. Each other subject is a part with its own state:
-// Placement, AddressOwner, AdvertChannel, Announcer, Peers and Reporter. No part calls the Instance.
+// It decides when the machine runs, and is the only one to give it input. Each other subject is a part with its own
+// state: Placement, AddressOwner, AdvertChannel, Announcer, Peers and Reporter. No part calls the Instance.
 #pragma once
 
 #include <vector>
@@ -31,7 +31,9 @@ public:
     [[nodiscard]] AddressOwner& addresses() { return addresses_; }
     [[nodiscard]] const AddressOwner& addresses() const { return addresses_; }
 
-    void update(Time now, const Link* link);  // nullptr: there is no such interface
+    // Starts or stops the machine, as the state of its interface demands. `link` is null if there is no such interface.
+    void update(Time now, const Link* link);
+
     void receive(Time now, const Advert& advert, const IpHeader& ip_header);
     void set_member(Time now, const model::AdvertMember& member);
     void announce_again(Time now) { core_.machine.announce_again(now); }
@@ -40,26 +42,33 @@ public:
     void stop(Time now, Reason reason);
     void retire(Time now);  // stops for good
     void track(Time now, const Verdict& verdict, const Link* link);
-    void steer(Time now, const Input& input);                             // Hold, Release, Failover
     void prepare(Time now, const Verdict& verdict, Overrides inherited);  // before the first update()
+
+    // Gives the input to the machine, and carries out the effects.
+    void steer(Time now, const Input& input);
+
     [[nodiscard]] Overrides overrides() const { return core_.machine.overrides(); }
     [[nodiscard]] bool running() const { return core_.machine.running(); }
     [[nodiscard]] State state() const { return core_.machine.state(); }
+
     // Takes over a new configuration; false: this change needs a new instance.
     [[nodiscard]] bool reconfigure(Time now, const Router& router);
+
     void on_device_removed(Time now, int device, const Link* link);
-    // `advert`: null if it could not be read.
+
+    // Counts and reports a discarded advert. `advert` is null if it could not be read.
     void refuse(Time now, Discard discard, const IpAddress& source, const Advert* advert = nullptr);
+
     [[nodiscard]] const Policy& policy() const { return channel_.policy(); }
     [[nodiscard]] Member member() const { return core_.machine.member(); }
     void obey(Time now, const model::Grants* grants);  // null: none are needed
     [[nodiscard]] GrantRequester requester() const;
-    void promote(Time now);
-    void demote(Time now);
+
     // Sends up to `budget` announcements; true while there are more.
     bool announce(Pacer& pacer, Time now, std::uint32_t budget) {
         return announcing() && announcer_.announce(pacer, now, budget);
     }
+
     [[nodiscard]] int index() const { return core_.index; }
     [[nodiscard]] bool announcing() const {
         return has_all_grants() && !addresses_.is_adding() && announcer_.has_more();

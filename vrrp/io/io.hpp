@@ -43,17 +43,17 @@
 //     uses. A router keeps the priority that its trackers gave it until all of them have reported again.
 //   - With a `heartbeat`, our kernel module repeats a master's advert while this process sends none. After a stall or a
 //     restart a master stays master if the module's adverts had no gap.
-//   - With grants, an address is in the kernel only while it has one. Its lifetime there ends with the grant, and so do the
-//     module's adverts. That holds even if every process of lvsd is frozen or killed.
+//   - With grants, an address is in the kernel only while it has one. Its lifetime there ends with the grant, and so do
+//     the module's adverts. That holds even if every process of lvsd is frozen or killed.
 //   - A second VrrpService in the same network namespace is refused.
 //
 // Files: service.cpp (the owner's side), router.cpp (the configuration of a router for its machine), thread.cpp (the
-// loop), instance.cpp (one machine and its effects) with its parts placement.cpp, address_owner.cpp, advert_channel.cpp,
-// announcer.cpp, peers.cpp and reporter.cpp,
+// loop), instance.cpp (one machine and its effects) with its parts placement.cpp, address_owner.cpp,
+// advert_channel.cpp, announcer.cpp, peers.cpp and reporter.cpp,
 // link.cpp (interfaces and addresses by rtnetlink), socket.cpp (adverts and announcements), address.cpp
 // (addresses, routes and rules in the kernel), route.cpp (messages for routes and rules), route_watch.cpp (detects
-// their removal), device.cpp (virtual MAC), track.cpp (trackers and the operator's commands), arp_probe.cpp (other hosts
-// with our addresses), resume.cpp (heartbeat and restart).
+// their removal), device.cpp (virtual MAC), track.cpp (trackers and the operator's commands), arp_probe.cpp (other
+// hosts with our addresses), resume.cpp (heartbeat and restart).
 #pragma once
 
 #include <map>
@@ -100,8 +100,11 @@ struct SavedRole {
     Unicast unicast{};
 };
 using Roles = SharedTable<SavedRole>;
+
 // The masters and the grants in `roles`, which belong to the routers of `config`.
 [[nodiscard]] model::GrantRequest saved_grant_request(const model::Config& config, const Roles& roles);
+
+// Returns true if any router in `roles` needed a grant when it was saved.
 [[nodiscard]] bool needs_grants(const Roles& roles);
 
 struct VrrpServiceOptions {
@@ -126,8 +129,10 @@ public:
 
     // Removes the leftovers of a killed lvsd and starts the threads.
     [[nodiscard]] Result<void> start();
+
     // Sends adverts of priority 0, removes the addresses and joins the threads. drain() still returns the last events.
     void stop();
+
     // Joins the threads without an advert of priority 0. The addresses stay for the process that gets `roles`.
     void detach();
 
@@ -137,19 +142,29 @@ public:
     // the first results of new trackers, where available, so that a router starts with the right priority.
     [[nodiscard]] Result<void> apply(const model::Config& config, const std::set<std::string>& held = {},
                                      std::map<std::string, bool> known = {});
+
+    // Limits the gratuitous ARP and neighbour advertisements of each interface. A value of 0 counts as 1.
     void set_garp_rate(std::uint32_t per_second, std::uint32_t burst);
 
-    // For all functions below: unknown names are ignored.
-    // For trackers that the VRRP service does not watch itself: all but those of interfaces and routers.
+    // All functions below ignore unknown names.
+
+    // Reports the result of a tracker that this service does not watch itself: all but those of interfaces and routers.
     void set_tracker(const std::string& tracker, bool good);
-    // Gives every router but an owner a priority penalty, until this service ends. The next process does not inherit it.
+
+    // Gives every router but an owner a priority penalty, until this service ends.
+    // The next process does not inherit it.
     void lower_priorities();
-    // Members that are not in the list stay as they are. The advert timers do not change: the next advert has the copies.
+
+    // Says which members get unicast copies of the adverts. Members that are not in the list stay as they are. The
+    // advert timers do not change: the next advert has the copies.
     void set_members(const std::vector<model::AdvertMember>& members);
 
-    // Absent: no grants are needed, as before the first call. Call it before the apply() that needs them.
+    // Replaces the grants of the witness. Absent: no grants are needed, as before the first call. Call it before the
+    // apply() that needs them.
     void set_grants(const std::optional<model::Grants>& grants);
-    [[nodiscard]] model::GrantRequest grant_request() const;  // waits like snapshot(); event_fd() reports a change
+
+    // Returns the grants that the routers ask for. It waits for the VRRP thread. event_fd() reports a change.
+    [[nodiscard]] model::GrantRequest grant_request() const;
 
     // The operator's commands. Each applies to a router and its sync group. hold(): stay backup until release().
     // failover(): a master steps down and does not preempt the next master until release(). It takes over if that
@@ -157,19 +172,26 @@ public:
     void hold(const std::string& router);
     void release(const std::string& router);
     void failover(const std::string& router);
+
     // The decisions of the directors (vrrp.hpp). The first two also apply to the router's sync group. Once a router has
     // got a veto, each change of its RouterStatus::situation makes event_fd() readable.
     void yield(const std::string& router);
     void take_over(const std::string& router);
     void set_vetoes(const std::map<std::string, Veto>& by_router);
+
     // A master sends gratuitous ARP and neighbour advertisements as after a takeover.
     void send_garp(const std::string& router);
 
-    [[nodiscard]] int event_fd()
-        const;  // readable while there is something to drain, or RouterStatus::multicast is new
+    // Returns a descriptor that is readable while there is something to drain, or RouterStatus::multicast is new.
+    [[nodiscard]] int event_fd() const;
+
     [[nodiscard]] std::vector<Event> drain();
+
     // The number of events dropped because the queue was full. Use snapshot() to get the current state.
     [[nodiscard]] std::uint64_t events_lost() const;
+
+    // Returns the state of all routers, and waits for the VRRP thread to answer. After stop() or detach() it returns
+    // the state just before that call.
     [[nodiscard]] Snapshot snapshot() const;
 
 private:

@@ -65,6 +65,7 @@ Result<void> LinkTable::open() {
 Result<void> LinkTable::dump() {
     auto links = links_;
     auto devices = devices_;
+
     for (int attempt = 0; attempt < kMaxDumps; ++attempt) {
         // After an overrun the kernel silently drops notifications until the socket is empty, so changes during the
         // dump would be missed.
@@ -73,6 +74,7 @@ Result<void> LinkTable::dump() {
         leftovers_.clear();
         devices_.clear();
         lost_ = !drained;
+
         dumping_ = true;
         auto done = dump_once();
         dumping_ = false;
@@ -83,6 +85,7 @@ Result<void> LinkTable::dump() {
         }
         if (!lost_) break;
     }
+
     ++dumps_;
     for (const auto& [index, device] : devices)
         if (!devices_.contains(index) && std::ranges::find(removed_devices_, index) == removed_devices_.end())
@@ -100,6 +103,7 @@ Result<void> LinkTable::dump_once() {
         request.header.nlmsg_len = sizeof request;
         request.header.nlmsg_type = static_cast<std::uint16_t>(type);
         request.header.nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP;
+
         const auto answer = netlink_.request({reinterpret_cast<const std::uint8_t*>(&request), sizeof request},
                                              [this](nlmsghdr& message) { take(&message); });
         if (!answer.is_consistent) lost_ = true;
@@ -110,12 +114,15 @@ Result<void> LinkTable::dump_once() {
 
 bool LinkTable::read() {
     bool changed = false;
-    if (std::exchange(stale_, false)) {
+    if (stale_) {
         stale_ = !dump() || lost_;
         changed = true;
     }
-    if (!netlink_.read(256, [this, &changed](nlmsghdr& message) { changed = take(&message) || changed; }).overrun)
-        return changed;
+
+    const auto reading =
+        netlink_.read(256, [this, &changed](nlmsghdr& message) { changed = take(&message) || changed; });
+    if (!reading.overrun) return changed;
+
     ++overruns_;
     stale_ = !dump() || lost_;
     return true;
@@ -140,6 +147,7 @@ bool LinkTable::take_link(const nlmsghdr* message) {
     if (nlmsg_parse(header, sizeof(ifinfomsg), attrs, IFLA_MAX, nullptr) < 0) return false;
     const auto* info = static_cast<const ifinfomsg*>(nlmsg_data(message));
     if (info->ifi_family != AF_UNSPEC) return false;  // bridge ports report themselves a second time
+
     if (is_ours(attrs)) {
         MarkedDevice device;
         device.index = info->ifi_index;
@@ -150,6 +158,7 @@ bool LinkTable::take_link(const nlmsghdr* message) {
         take_device(device, message->nlmsg_type == RTM_DELLINK);
         return false;
     }
+
     if (message->nlmsg_type == RTM_DELLINK) return links_.erase(info->ifi_index) > 0;
     if (attrs[IFLA_IFNAME] == nullptr) return false;
 
@@ -158,6 +167,7 @@ bool LinkTable::take_link(const nlmsghdr* message) {
     const Mac mac = read_mac(attrs[IFLA_ADDRESS]);
     const std::string name = nla_get_string(attrs[IFLA_IFNAME]);
     const bool changed = link.index == 0 || link.up != up || link.mac != mac || link.name != name;
+
     if (up && !link.up) ++link.ups;
     link.index = info->ifi_index;
     link.up = up;
@@ -170,7 +180,8 @@ bool LinkTable::take_link(const nlmsghdr* message) {
 }
 
 void LinkTable::mark_new_port(Link& link) {
-    if (std::exchange(link.has_new_port, true)) return;
+    if (link.has_new_port) return;
+    link.has_new_port = true;
     has_new_ports_ = true;
     for (auto& [index, above] : links_)
         if (index == link.master || above.parent == link.index) mark_new_port(above);
@@ -211,6 +222,7 @@ std::optional<std::pair<int, LinkAddress>> read_address(const nlmsghdr* message)
 bool LinkTable::take_address(const nlmsghdr* message) {
     const auto found = read_address(message);
     if (!found) return false;
+
     const int index = found->first;
     const auto& address = found->second;
     const bool added = message->nlmsg_type == RTM_NEWADDR;
@@ -219,6 +231,7 @@ bool LinkTable::take_address(const nlmsghdr* message) {
         if (added && dumping_) leftovers_.push_back({index, address.prefix});
         if (added && (address.flags & IFA_F_DADFAILED) != 0) duplicates_.push_back({index, address.prefix});
     }
+
     const auto link = links_.find(index);
     if (link == links_.end()) return false;
     auto& list = link->second.addresses;
@@ -239,7 +252,9 @@ void LinkTable::forget() {
     duplicates_.clear();
     removed_devices_.clear();
     downed_devices_.clear();
-    if (!std::exchange(has_new_ports_, false)) return;
+
+    if (!has_new_ports_) return;
+    has_new_ports_ = false;
     for (auto& [index, link] : links_)
         link.has_new_port = false;
 }

@@ -57,18 +57,23 @@ public:
 
     // Reads the pending notifications. Returns true if links or unmarked addresses changed.
     bool read();
+
     // True if the last dump failed or was inconsistent. Call read() to retry, even if the socket is not readable.
     [[nodiscard]] bool is_stale() const { return stale_; }
+
     [[nodiscard]] const Link* find(const std::string& name) const;
     [[nodiscard]] bool has_new_port(int index) const;
     [[nodiscard]] std::uint64_t overruns() const { return overruns_; }
     [[nodiscard]] std::uint64_t dumps() const { return dumps_; }  // how often everything was read
     void forget();  // clears the lists of removed, duplicate and downed entries after the VrrpThread has handled them
+
     // Marked addresses found by the first dump, and all addresses deleted since the last call.
     [[nodiscard]] std::vector<PlacedAddress>& leftovers() { return leftovers_; }
     [[nodiscard]] std::vector<PlacedAddress>& removed() { return removed_; }
+
     // Virtual addresses for which duplicate address detection found another host.
     [[nodiscard]] std::vector<PlacedAddress>& duplicates() { return duplicates_; }
+
     // Our own devices. They are not listed as links, because no router runs on them.
     [[nodiscard]] const std::map<int, MarkedDevice>& devices() const { return devices_; }
     [[nodiscard]] std::vector<int>& removed_devices() { return removed_devices_; }

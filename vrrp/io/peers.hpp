@@ -15,11 +15,14 @@ public:
         : core_(core), placement_(placement), reporter_(reporter) {}
 
     void note_peer(Time now, const IpAddress& source, std::uint8_t priority);
+
     // The last advert, unless it came before `since`.
     [[nodiscard]] std::optional<PeerAdvert> last_peer_advert(Time now, Time since) const;
+
     // Reports the first advert with other addresses than ours, and again after forget_mismatch().
     void check_list(Time now, const Advert& advert);
     void forget_mismatch() { list_differs_ = false; }
+
     void add_to(RouterStatus& status) const;
 
 private:

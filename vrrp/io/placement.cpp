@@ -20,17 +20,21 @@ void Placement::take_addresses(const Router& router) {
     std::stable_partition(addresses_.begin(), addresses_.end(), [&](const auto& prefix) {
         return core_.family == Family::ipv6 && prefix.address.is_link_local();
     });
+
     for (const auto& prefix : addresses_) {
         const auto bytes = prefix.address.bytes();
         wire_list_.insert(wire_list_.end(), bytes.begin(), bytes.end());
     }
     wire_list_.resize(std::min(wire_list_.size(), kMaxAddresses * (core_.family == Family::ipv4 ? 4 : 16)));
+
     for (const auto& prefix : router.excluded)
         if (prefix.address.family() == core_.family) addresses_.push_back(prefix);
+
     sorted_.clear();
     for (const auto& prefix : addresses_)
         sorted_.push_back(prefix.address);
     std::ranges::sort(sorted_);
+
     needed_.clear();
     for (const auto& prefix : addresses_)
         needed_.push_back(granted_as(router, prefix.address));
@@ -91,6 +95,7 @@ std::optional<IpAddress> Placement::pick_source(const Link& link) const {
 void Placement::name_devices() {
     others_.clear();
     place_.clear();
+
     const auto place_of = [this](const std::string& name, bool no_track) {
         if (name.empty() || name == core_.router.interface) return SIZE_MAX;
         auto known = std::ranges::find(others_, name, &Other::name);
@@ -98,6 +103,7 @@ void Placement::name_devices() {
         if (!no_track) known->is_tracked = true;
         return static_cast<std::size_t>(known - others_.begin());
     };
+
     for (const auto& address : addresses_)
         place_.push_back(place_of(address.device, address.no_track));
     for (const auto& route : routes_)
@@ -105,19 +111,21 @@ void Placement::name_devices() {
 }
 
 Placement::Found Placement::find_devices() {
-    Found out;
+    Found found;
     for (auto& other : others_) {
         const auto* link = core_.host.link(other.name);
         if (link == nullptr) {
             other.index = -1;
         } else {
-            out.were_down = out.were_down || (link->up && link->ups != other.ups);
-            out.renamed = std::exchange(other.mac, link->mac) != link->mac || out.renamed;
+            if (link->up && link->ups != other.ups) found.were_down = true;
+            if (link->mac != other.mac) found.renamed = true;
+
+            other.mac = link->mac;
             other.index = link->index;
             if (link->up) other.ups = link->ups;
         }
     }
-    return out;
+    return found;
 }
 
 bool Placement::devices_moved() const {
@@ -154,6 +162,7 @@ std::shared_ptr<AddressSet> Placement::new_set(std::shared_ptr<Device> device) c
         plan.places.push_back(place_[i] == SIZE_MAX ? 0 : number_of(addresses_[i].device));
         plan.has_subnet.push_back(has_subnet_of(i));
     }
+
     for (const auto& route : routes_) {
         const bool local = route.type == model::RouteType::unicast &&
                            (!route.via || (route.via->is_v6() && route.via->is_link_local()) || route.onlink);
@@ -162,6 +171,7 @@ std::shared_ptr<AddressSet> Placement::new_set(std::shared_ptr<Device> device) c
     }
     for (const auto& rule : rules_)
         plan.routes.push_back(rule_messages(rule));
+
     return std::make_shared<AddressSet>(core_.index, std::move(plan), std::move(device));
 }
 

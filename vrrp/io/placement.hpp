@@ -31,20 +31,31 @@ public:
     [[nodiscard]] std::span<const std::uint8_t> wire_list() const { return wire_list_; }  // as an advert lists them
     [[nodiscard]] bool is_virtual(const IpAddress& address) const;
     [[nodiscard]] const std::vector<IpAddress>& needed() const { return needed_; }  // the grant for each of addresses()
-    [[nodiscard]] bool has_subnet_of(std::size_t i) const;                          // by an IPv6 address of the host
+
+    // True if the interface of addresses()[i] has an IPv6 address of the host in the same subnet.
+    [[nodiscard]] bool has_subnet_of(std::size_t i) const;
+
+    // True if the interface has a virtual address as its own, as an owner must.
     [[nodiscard]] bool owns(const Link& link) const;
+
+    // Returns the source address for adverts, or nothing if the interface has no usable one.
     [[nodiscard]] std::optional<IpAddress> pick_source(const Link& link) const;
+
     [[nodiscard]] bool has_routes() const { return !routes_.empty() || !rules_.empty(); }
+
     // True if the kernel chooses the interface of some route. A change of any interface may then remove that route.
     [[nodiscard]] bool depends_on_any_link() const;
 
     [[nodiscard]] const std::vector<Other>& others() const { return others_; }
+
     // The interface of addresses()[i]. Null: the router's own.
     [[nodiscard]] const Other* other_of(std::size_t i) const {
         return place_[i] == SIZE_MAX ? nullptr : &others_[place_[i]];
     }
+
     Found find_devices();  // updates others()
     [[nodiscard]] bool devices_moved() const;
+
     // The first tracked one of others() that does not exist, is down or has no carrier; or null.
     [[nodiscard]] const std::string* missing_device() const;
 

@@ -79,6 +79,7 @@ public:
             raw->next.reset(head);
         } while (!head_.compare_exchange_weak(head, raw, std::memory_order_release, std::memory_order_relaxed));
     }
+
     // Everything that was put, oldest first.
     [[nodiscard]] std::unique_ptr<T> take() {
         std::unique_ptr<T> newest_first(head_.exchange(nullptr, std::memory_order_acquire));

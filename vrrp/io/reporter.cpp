@@ -13,7 +13,11 @@ constexpr Duration kReportAgain = std::chrono::minutes(1);
 void Reporter::report(Time now, const Failure& failure) {
     const auto before = std::exchange(failures_[static_cast<std::size_t>(failure.problem)], failure);
     if (failure.error == before.error) return;
-    failure.error == 0 ? core_.host.wake_owner() : emit_problem(now, failure.problem, failure.error, failure.address);
+
+    if (failure.error == 0)
+        core_.host.wake_owner();
+    else
+        emit_problem(now, failure.problem, failure.error, failure.address);
 }
 
 void Reporter::emit_problem(Time now, Problem what, int error, std::optional<IpAddress> address) {
@@ -31,6 +35,7 @@ void Reporter::emit_discard(Time now, Discard discard, const IpAddress& source, 
     auto& last = reported_[static_cast<std::size_t>(discard)];
     if (last && now - *last < kReportAgain) return;
     if (!core_.host.may_emit(now)) return;
+
     last = now;
     core_.host.emit(
         {.kind = Event::Kind::problem,

@@ -11,12 +11,16 @@ class Reporter {
 public:
     explicit Reporter(const InstanceCore& core) : core_(core) {}
 
-    void report(Time now, const Failure& failure);  // without an error: its end
+    // Records a failure, and emits an event if its errno is new. An errno of 0 ends the failure.
+    void report(Time now, const Failure& failure);
+
     [[nodiscard]] const Failure& last(Problem what) const { return failures_[static_cast<std::size_t>(what)]; }
     [[nodiscard]] std::span<const Failure> failures() const { return failures_; }
-    // An event alone. `error` is an errno, or 0.
+
+    // Emits an event, and records no failure. `error` is an errno, or 0.
     void emit_problem(Time now, Problem what, int error, std::optional<IpAddress> address = std::nullopt);
-    // `advert`: null if it could not be read.
+
+    // Emits an event for a discarded advert, at most once a minute per reason. `advert`: null if it could not be read.
     void emit_discard(Time now, Discard discard, const IpAddress& source, const Advert* advert);
 
 private:

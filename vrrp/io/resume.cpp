@@ -41,6 +41,7 @@ void VrrpThread::find_former(Instance& instance) const {
 // Runs after the first configuration. Removes the leftovers of the former process that no master uses.
 void VrrpThread::end_resuming() {
     if (former_.empty()) return;
+
     bool has_routes = false, has_all_routes = true;
     for (const auto& former : std::exchange(former_, {})) {
         if (former.role.state != State::master) continue;
@@ -48,14 +49,17 @@ void VrrpThread::end_resuming() {
             return entry.second->state() == State::master && entry.second->former &&
                    entry.second->former->place == former.place;
         });
+
         const bool is_master = successor != instances_.end();
         if (!is_master && heartbeat() != nullptr) heartbeat()->end(former.key);
         has_routes = has_routes || former.routes != 0;
         has_all_routes =
             has_all_routes && former.routes == (is_master ? successor->second->addresses().routes_id() : 0);
     }
+
     for (auto& [key, instance] : instances_)
         instance->former.reset();
+
     // If the routes differ, remove all of them. The masters then add theirs again.
     post({.kind = has_routes && has_all_routes ? AddressJob::Kind::sweep : AddressJob::Kind::sweep_with_routes});
 }
@@ -64,8 +68,8 @@ void VrrpThread::end_resuming() {
 
 namespace lvs::vrrp {
 
-// During an upgrade the former warden and the next lvsd use one table at the same time, so neither can convert it. That is
-// why the vetoes and the grant have the bytes that were padding.
+// During an upgrade the former warden and the next lvsd use one table at the same time, so neither can convert it. That
+// is why the vetoes and the grant have the bytes that were padding.
 static_assert(offsetof(Role, last_sent) == 8);
 static_assert(offsetof(SavedRole, unicast) == offsetof(SavedRole, checksum) + 8);
 
@@ -76,6 +80,7 @@ model::GrantRequest saved_grant_request(const model::Config& config, const Roles
         for (const auto family : {Family::ipv4, Family::ipv6}) {
             const auto saved = std::ranges::find(records, place_of(router, family), &SavedRole::place);
             if (saved == records.end()) continue;
+
             GrantRequester requester{.needed = needed_grants(router, family),
                                      .is_master = saved->role.state == State::master};
             if (const auto grant_ms = static_cast<std::int64_t>(saved->grant_ms); grant_ms != 0)

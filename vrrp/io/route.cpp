@@ -93,6 +93,7 @@ RouteMessages route_messages(const model::Route& route, int device) {
     if (route.source) rtnl_route_set_pref_src(object, netlink::make_address(*route.source).get());
     if (route.metric != 0) rtnl_route_set_priority(object, route.metric);
     if (route.mtu != 0) rtnl_route_set_metric(object, RTAX_MTU, route.mtu);
+
     if (route.via || device != 0) {
         auto* hop = rtnl_route_nh_alloc();
         LVS_ASSERT(hop != nullptr);
@@ -100,6 +101,7 @@ RouteMessages route_messages(const model::Route& route, int device) {
         if (route.via) rtnl_route_nh_set_gateway(hop, netlink::make_address(*route.via).get());
         rtnl_route_add_nexthop(object, hop);  // the route owns it now
     }
+
     return {.add = netlink::bytes_of(netlink::build(rtnl_route_build_add_request, object, NLM_F_EXCL)),
             .remove = netlink::bytes_of(netlink::build(rtnl_route_build_del_request, object, 0)),
             .about = route.to.address};
@@ -109,11 +111,13 @@ RouteMessages rule_messages(const model::Rule& rule) {
     const std::unique_ptr<rtnl_rule, Freer<rtnl_rule_put>> owner(rtnl_rule_alloc());
     auto* object = owner.get();
     LVS_ASSERT(object != nullptr);
+
     rtnl_rule_set_family(object, rule.family == Family::ipv4 ? AF_INET : AF_INET6);
     rtnl_rule_set_action(object, action_of(rule.action));
     rtnl_rule_set_prio(object, rule.priority);
     rtnl_rule_set_protocol(object, kAddressMark);
     if (rule.action == model::RuleAction::lookup) rtnl_rule_set_table(object, rule.table);
+
     if (rule.from && rule.from->length > 0)
         rtnl_rule_set_src(object, netlink::make_address(network_of(*rule.from)).get());
     if (rule.to && rule.to->length > 0) rtnl_rule_set_dst(object, netlink::make_address(network_of(*rule.to)).get());
@@ -123,6 +127,7 @@ RouteMessages rule_messages(const model::Rule& rule) {
         rtnl_rule_set_mark(object, *rule.mark);
         rtnl_rule_set_mask(object, 0xffffffff);
     }
+
     IpAddress about;
     if (rule.to) about = rule.to->address;
     if (rule.from) about = rule.from->address;
@@ -135,11 +140,13 @@ Result<void> clear_routes() {
     netlink::Socket socket;
     if (auto opened = socket.open({.timeout = std::chrono::seconds(5), .strict = true}); !opened)
         return fail_in("vrrp", opened.error());
+
     for (const auto family : {std::uint8_t{AF_INET}, std::uint8_t{AF_INET6}}) {
         rtmsg route{};
         route.rtm_family = family;
         route.rtm_protocol = kAddressMark;
         if (auto done = remove_ours(socket, netlink::make_message(RTM_GETROUTE, NLM_F_DUMP, route)); !done) return done;
+
         fib_rule_hdr rule{};
         rule.family = family;
         if (auto done = remove_ours(socket, netlink::make_message(RTM_GETRULE, NLM_F_DUMP, rule)); !done) return done;

@@ -15,6 +15,7 @@ struct RouteMessages {
     netlink::Bytes add, remove;
     IpAddress about;  // for reports: the destination of a route, or the source of a rule
 };
+
 // `device`: the index of the output interface; 0: the kernel chooses it.
 [[nodiscard]] RouteMessages route_messages(const model::Route& route, int device);
 [[nodiscard]] RouteMessages rule_messages(const model::Rule& rule);
@@ -29,10 +30,12 @@ public:
     // `ours`: the netlink port that our own removals come from. Its removals of routes are not reported.
     [[nodiscard]] Result<void> open(std::uint32_t ours);
     [[nodiscard]] int fd() const { return netlink_.fd(); }
+
     struct Gone {
         bool ipv4 = false, ipv6 = false;
         [[nodiscard]] bool of(Family family) const { return family == Family::ipv4 ? ipv4 : ipv6; }
     };
+
     // Reads the pending notifications. After an overrun it reports both families, and again when the queue is empty,
     // because the kernel drops all notifications until then.
     [[nodiscard]] Gone read();

@@ -16,6 +16,7 @@ Result<void> check_one(const model::VirtualRouter& router) {
     };
     const bool is_v2 = router.version == 2;
     const auto interval = router.advert_interval;
+
     if (router.name.empty()) return refuse("no name");
     if (!model::password_of(router.password)) return refuse("the password is longer than 8 bytes");
     if (!router.password.empty() && !is_v2) return refuse("only version 2 knows passwords");
@@ -47,6 +48,7 @@ Result<void> check_trackers(const model::Config& config) {
     for (const auto& tracker : config.trackers)
         if (!names.insert(tracker.name).second)
             return fail(std::errc::invalid_argument, "vrrp: two trackers named " + tracker.name);
+
     for (const auto& router : config.routers)
         for (const auto& track : router.track)
             if (!names.contains(track.tracker))
@@ -78,12 +80,14 @@ bool can_get_penalty(const model::VirtualRouter& router) {
 Result<std::vector<Router>> routers_of(const model::Config& config) {
     if (auto fine = check(config.routers); !fine) return std::unexpected(fine.error());
     if (auto fine = check_trackers(config); !fine) return std::unexpected(fine.error());
+
     std::map<std::string, std::string> groups;
     for (const auto& group : config.sync_groups)
         for (const auto& router : group.routers)
             groups[router] = group.name;
-    std::vector<Router> out;
-    out.reserve(config.routers.size());
+
+    std::vector<Router> routers;
+    routers.reserve(config.routers.size());
     for (const auto& router : config.routers) {
         std::string group;
         if (const auto found = groups.find(router.name); found != groups.end())
@@ -91,25 +95,25 @@ Result<std::vector<Router>> routers_of(const model::Config& config) {
         else if (router.families == model::Families::together && has_both_families(router))
             group = "router/" + router.name;
         const bool expects_penalties = !group.empty() || can_get_penalty(router);
-        out.push_back({router, std::move(group), expects_penalties});
+        routers.push_back({router, std::move(group), expects_penalties});
     }
-    return out;
+    return routers;
 }
 
 Config machine_config(const Router& router) {
-    Config out{.version = router.version == 2 ? Version::v2 : Version::v3,
-               .priority = router.priority,
-               .interval = router.advert_interval,
-               .preempt = router.preempt,
-               .preempt_delay = router.preempt_delay,
-               .startup_delay = router.startup_delay,
-               .garp_repeat = {.at = {}, .count = std::min(router.garp_repeat.size(), Repeats::kMax)},
-               .refresh_interval = router.garp_refresh,
-               .grouped = !router.group.empty(),
-               .expects_penalties = router.expects_penalties,
-               .virtual_mac = router.virtual_mac};
-    std::copy_n(router.garp_repeat.begin(), out.garp_repeat.count, out.garp_repeat.at.begin());
-    return out;
+    Config config{.version = router.version == 2 ? Version::v2 : Version::v3,
+                  .priority = router.priority,
+                  .interval = router.advert_interval,
+                  .preempt = router.preempt,
+                  .preempt_delay = router.preempt_delay,
+                  .startup_delay = router.startup_delay,
+                  .garp_repeat = {.at = {}, .count = std::min(router.garp_repeat.size(), Repeats::kMax)},
+                  .refresh_interval = router.garp_refresh,
+                  .grouped = !router.group.empty(),
+                  .expects_penalties = router.expects_penalties,
+                  .virtual_mac = router.virtual_mac};
+    std::copy_n(router.garp_repeat.begin(), config.garp_repeat.count, config.garp_repeat.at.begin());
+    return config;
 }
 
 Tracker::Config tracker_config(const model::Tracker& tracker) {

@@ -19,6 +19,16 @@ namespace lvs::vrrp {
 
 using io::Command;
 
+namespace {
+
+std::unique_ptr<Command> new_command(Command::Kind kind) {
+    auto command = std::make_unique<Command>();
+    command->kind = kind;
+    return command;
+}
+
+}  // namespace
+
 struct VrrpService::Impl {
     explicit Impl(VrrpServiceOptions given) : options(given) {}
 
@@ -28,7 +38,7 @@ struct VrrpService::Impl {
     std::unique_ptr<io::VrrpThread> engine;
     std::thread thread;
     std::map<std::string, std::uint32_t> ids;            // from the last apply()
-    std::map<model::Election, std::uint32_t> elections;  // likewise
+    std::map<model::Election, std::uint32_t> elections;  // the ids of the last apply(), by election
     std::map<std::uint32_t, std::string> names;          // never shrinks: late events keep their name
     std::uint32_t last_id = 0;
     Snapshot last;  // the state just before the thread stopped
@@ -64,8 +74,7 @@ VrrpService::~VrrpService() {
 void VrrpService::Impl::steer(const std::string& router, Command::Kind kind) {
     const auto id = ids.find(router);
     if (id == ids.end() || !running()) return;
-    auto command = std::make_unique<Command>();
-    command->kind = kind;
+    auto command = new_command(kind);
     command->router = id->second;
     send(std::move(command));
 }
@@ -74,13 +83,16 @@ void VrrpService::Impl::assign_ids(const std::vector<model::VirtualRouter>& rout
     const auto before = std::exchange(elections, {});
     std::set<std::uint32_t> taken;
     ids.clear();
+
     for (const auto& [name, keys] : model::identities_of(routers)) {
+        // A router gets the former id of one of its elections, unless another router has taken that id.
         std::uint32_t id = 0;
         for (const auto& key : keys)
             if (const auto found = before.find(key);
                 id == 0 && found != before.end() && taken.insert(found->second).second)
                 id = found->second;
         if (id == 0) id = ++last_id;
+
         ids[name] = id;
         names[id] = name;
         for (const auto& key : keys)
@@ -99,12 +111,14 @@ Result<void> VrrpService::Impl::take_guard() {
 Result<void> VrrpService::start() {
     LVS_ASSERT(!impl_->running());
     if (auto taken = impl_->take_guard(); !taken) return taken;
+
     impl_->engine = std::make_unique<io::VrrpThread>(impl_->options, impl_->shared);
     if (auto opened = impl_->engine->open(); !opened) {
         impl_->engine.reset();
         impl_->guard = Fd();
         return opened;
     }
+
     impl_->thread = std::thread([engine = impl_->engine.get()] { engine->run(); });
     pthread_setname_np(impl_->thread.native_handle(), "vrrp");
     return {};
@@ -116,9 +130,7 @@ Result<void> clear_leftovers() {
 
 void VrrpService::Impl::end(Command::Kind how, Snapshot now) {
     last = std::move(now);
-    auto command = std::make_unique<Command>();
-    command->kind = how;
-    send(std::move(command));
+    send(new_command(how));
     thread.join();
     engine.reset();
     guard = Fd();
@@ -137,8 +149,8 @@ Result<void> VrrpService::apply(const model::Config& config, const std::set<std:
     LVS_ASSERT(impl_->running());
     auto routers = io::routers_of(config);
     if (!routers) return std::unexpected(routers.error());
-    auto command = std::make_unique<Command>();
-    command->kind = Command::Kind::apply;
+
+    auto command = new_command(Command::Kind::apply);
     impl_->assign_ids(config.routers);
     for (auto& router : *routers) {
         const auto id = impl_->ids.at(router.name);
@@ -147,14 +159,14 @@ Result<void> VrrpService::apply(const model::Config& config, const std::set<std:
     }
     command->trackers = config.trackers;
     command->known = std::move(known);
+
     impl_->send(std::move(command));
     return {};
 }
 
 void VrrpService::set_garp_rate(std::uint32_t per_second, std::uint32_t burst) {
     if (!impl_->running()) return;
-    auto command = std::make_unique<Command>();
-    command->kind = Command::Kind::garp_rate;
+    auto command = new_command(Command::Kind::garp_rate);
     command->rate = std::max(1U, per_second);
     command->burst = std::max(1U, burst);
     impl_->send(std::move(command));
@@ -162,8 +174,7 @@ void VrrpService::set_garp_rate(std::uint32_t per_second, std::uint32_t burst) {
 
 void VrrpService::set_tracker(const std::string& tracker, bool good) {
     if (!impl_->running()) return;
-    auto command = std::make_unique<Command>();
-    command->kind = Command::Kind::tracker;
+    auto command = new_command(Command::Kind::tracker);
     command->tracker = tracker;
     command->good = good;
     impl_->send(std::move(command));
@@ -171,15 +182,12 @@ void VrrpService::set_tracker(const std::string& tracker, bool good) {
 
 void VrrpService::lower_priorities() {
     if (!impl_->running()) return;
-    auto command = std::make_unique<Command>();
-    command->kind = Command::Kind::penalized;
-    impl_->send(std::move(command));
+    impl_->send(new_command(Command::Kind::penalized));
 }
 
 void VrrpService::set_members(const std::vector<model::AdvertMember>& members) {
     if (!impl_->running()) return;
-    auto command = std::make_unique<Command>();
-    command->kind = Command::Kind::members;
+    auto command = new_command(Command::Kind::members);
     for (const auto& member : members)
         if (const auto id = impl_->ids.find(member.router); id != impl_->ids.end())
             command->members.emplace_back(id->second, member);
@@ -188,8 +196,7 @@ void VrrpService::set_members(const std::vector<model::AdvertMember>& members) {
 
 void VrrpService::set_vetoes(const std::map<std::string, Veto>& by_router) {
     if (!impl_->running()) return;
-    auto command = std::make_unique<Command>();
-    command->kind = Command::Kind::vetoes;
+    auto command = new_command(Command::Kind::vetoes);
     for (const auto& [router, veto] : by_router)
         if (const auto id = impl_->ids.find(router); id != impl_->ids.end())
             command->vetoes.emplace_back(id->second, veto);
@@ -202,18 +209,17 @@ void VrrpService::yield(const std::string& router) {
 void VrrpService::take_over(const std::string& router) {
     impl_->steer(router, Command::Kind::take_over);
 }
+
 void VrrpService::set_grants(const std::optional<model::Grants>& grants) {
     if (!impl_->running()) return;
-    auto command = std::make_unique<Command>();
-    command->kind = Command::Kind::grants;
+    auto command = new_command(Command::Kind::grants);
     if (grants) command->grants = std::make_shared<const model::Grants>(*grants);
     impl_->send(std::move(command));
 }
 
 model::GrantRequest VrrpService::grant_request() const {
     if (!impl_->running()) return {};
-    auto command = std::make_unique<Command>();
-    command->kind = Command::Kind::demand;
+    auto command = new_command(Command::Kind::demand);
     auto answer = command->demand.emplace().get_future();
     impl_->send(std::move(command));
     return answer.get();
@@ -274,8 +280,7 @@ std::uint64_t VrrpService::events_lost() const {
 
 Snapshot VrrpService::snapshot() const {
     if (!impl_->running()) return impl_->last;
-    auto command = std::make_unique<Command>();
-    command->kind = Command::Kind::snapshot;
+    auto command = new_command(Command::Kind::snapshot);
     auto answer = command->answer.get_future();
     impl_->send(std::move(command));
     return answer.get();

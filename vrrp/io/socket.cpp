@@ -84,6 +84,7 @@ Result<void> AdvertSocket::set_up(const std::string& interface) {
                         set_option(fd, SOL_SOCKET, SO_PRIORITY, kPriority);
     if (!common) return fail_errno(errno, "vrrp: set up the raw socket on " + interface);
     (void)set_option(fd, SOL_SOCKET, SO_SNDBUFFORCE, kSendBuffer);
+
     if (!(family_ == Family::ipv4 ? set_up_v4(fd) : set_up_v6(fd)))
         return fail_errno(errno, "vrrp: set up the raw socket on " + interface);
     if (join() != 0) return fail_errno(errno, "vrrp: join " + to_string(group_address(family_)) + " on " + interface);
@@ -111,12 +112,14 @@ void AdvertSocket::only(std::span<const std::uint8_t> vrids) {
         code[size++] = {
             .code = static_cast<std::uint16_t>(op), .jt = static_cast<std::uint8_t>(yes), .jf = 0, .k = value};
     };
+
     if (family_ == Family::ipv4) put(BPF_LDX | BPF_B | BPF_MSH, 0, 0);
     put(BPF_LD | BPF_B | (family_ == Family::ipv4 ? BPF_IND : BPF_ABS), 0, 1);
     for (std::size_t i = 0; i < vrids.size(); ++i)
         put(BPF_JMP | BPF_JEQ | BPF_K, vrids.size() - i, vrids[i]);
     put(BPF_RET | BPF_K, 0, 0);
     put(BPF_RET | BPF_K, 0, 0xffffffff);
+
     const sock_fprog program{.len = size, .filter = code.data()};
     ::setsockopt(fd_.get(), SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof program);
 }
@@ -130,12 +133,14 @@ int AdvertSocket::send(const IpAddress& source, const IpAddress& destination, st
     header.msg_namelen = to.size;
     header.msg_iov = &part;
     header.msg_iovlen = 1;
+
     if (source.is_v4())
         put_control(header, control, IPPROTO_IP, IP_PKTINFO,
                     in_pktinfo{.ipi_ifindex = index_, .ipi_spec_dst = to_in(source), .ipi_addr = {}});
     else
         put_control(header, control, IPPROTO_IPV6, IPV6_PKTINFO,
                     in6_pktinfo{.ipi6_addr = to_in6(source), .ipi6_ifindex = static_cast<unsigned>(index_)});
+
     return ::sendmsg(fd_.get(), &header, MSG_DONTWAIT | MSG_NOSIGNAL) < 0 ? errno : 0;
 }
 
@@ -150,9 +155,11 @@ bool AdvertSocket::receive(std::expected<Datagram, Discard>& out) {
     header.msg_iovlen = 1;
     header.msg_control = control.bytes.data();
     header.msg_controllen = control.bytes.size();
+
     const auto size = ::recvmsg(fd_.get(), &header, MSG_DONTWAIT);
     if (size < 0) return false;
     const std::span<const std::uint8_t> bytes(buffer_.data(), static_cast<std::size_t>(size));
+
     if (family_ == Family::ipv4) {
         const auto packet = split_ipv4(bytes);
         if (packet)
@@ -161,6 +168,7 @@ bool AdvertSocket::receive(std::expected<Datagram, Discard>& out) {
             out = std::unexpected(packet.error());
         return true;
     }
+
     Datagram datagram{.ip_header = {.source = from_in6(from.sin6_addr), .destination = {}, .ttl = 0}, .message = bytes};
     read_control(header, datagram.ip_header);
     out = datagram;
@@ -181,6 +189,7 @@ std::expected<std::size_t, int> FrameSocket::send(int index, std::span<const Fra
     sockaddr_ll to{};
     to.sll_family = AF_PACKET;
     to.sll_ifindex = index;
+
     std::array<iovec, kBatch> parts{};
     std::array<mmsghdr, kBatch> messages{};
     for (std::size_t i = 0; i < frames.size(); ++i) {
@@ -190,6 +199,7 @@ std::expected<std::size_t, int> FrameSocket::send(int index, std::span<const Fra
         messages[i].msg_hdr.msg_iov = &parts[i];
         messages[i].msg_hdr.msg_iovlen = 1;
     }
+
     const int sent = ::sendmmsg(fd_.get(), messages.data(), static_cast<unsigned>(frames.size()), MSG_DONTWAIT);
     if (sent < 0) return std::unexpected(errno);
     return static_cast<std::size_t>(sent);

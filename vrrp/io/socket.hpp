@@ -25,8 +25,9 @@ public:
     // Lets the kernel drop adverts of routers that are not ours.
     void only(std::span<const std::uint8_t> vrids);
 
-    // 0 or an errno.
+    // Sends a VRRP message without IP header. Returns 0 or an errno.
     int send(const IpAddress& source, const IpAddress& destination, std::span<const std::uint8_t> message);
+
     // Returns false if no packet is waiting. For a malformed IP packet, `out` has the reason to discard it.
     [[nodiscard]] bool receive(std::expected<Datagram, Discard>& out);
 
@@ -44,13 +45,16 @@ private:
 class FrameSocket {
 public:
     [[nodiscard]] Result<void> open();
-    // Sends up to kBatch frames, returns how many went out, at least one, or an errno.
+
     static constexpr std::size_t kBatch = 64;
     struct Frame {
         std::array<std::uint8_t, kNaSize> bytes;
         std::size_t size = 0;
     };
+
+    // Sends up to kBatch frames on the interface `index`. Returns how many went out, at least one, or an errno.
     std::expected<std::size_t, int> send(int index, std::span<const Frame> frames);
+
     int send_one(int index, std::span<const std::uint8_t> frame);  // 0 or an errno
 
 private:

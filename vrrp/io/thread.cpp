@@ -43,16 +43,19 @@ VrrpThread::VrrpThread(VrrpServiceOptions options, Shared& shared) : options_(op
 Result<void> VrrpThread::open() {
     epoll_ = Fd(::epoll_create1(EPOLL_CLOEXEC));
     if (!epoll_) return fail_errno(errno, "vrrp: epoll");
+
     // Without this call, the thread would spin at real-time priority and never read an advert.
     epoll_event none{};
     if (const timespec now{}; wait_for_events(epoll_, {&none, 1}, &now) < 0)
         return fail_errno(errno, "vrrp: epoll_pwait2, which needs Linux 5.11 and no seccomp filter against it");
+
     if (auto done = links_.open(); !done) return done;
     dumps_ = links_.dumps();
     if (auto done = frames_.open(); !done) return done;
     if (auto done = clear_leftovers(); !done) return done;
     if (auto done = routes_.open(addresses_.port()); !done) return done;
     if (auto done = addresses_.start(options_.realtime ? options_.realtime_priority - 1 : 0); !done) return done;
+
     const bool watching = watch(shared_.commands_ready.fd(), &shared_) && watch(links_.fd(), &links_) &&
                           watch(addresses_.result_fd(), &addresses_) && watch(routes_.fd(), &routes_);
     if (!watching) return fail_errno(errno, "vrrp: epoll");
@@ -61,6 +64,7 @@ Result<void> VrrpThread::open() {
 
 Result<void> VrrpThread::clear_leftovers() {
     if (auto done = addresses_.open(); !done) return done;
+
     std::vector<MarkedDevice> devices;
     for (const auto& [index, device] : links_.devices())
         devices.push_back(device);
@@ -68,6 +72,7 @@ Result<void> VrrpThread::clear_leftovers() {
     for (const auto& [index, prefix] : links_.leftovers())
         leftovers.emplace(index, prefix);
     addresses_.find(std::move(leftovers), std::move(devices));
+
     if (options_.roles != nullptr) former_.assign(options_.roles->records().begin(), options_.roles->records().end());
     if (!former_.empty()) return {};  // see end_resuming()
     addresses_.sweep();
@@ -99,12 +104,14 @@ void VrrpThread::become_realtime() {
     const auto report = [this](Problem problem, int error) {
         emit({.kind = Event::Kind::problem, .time = boottime_now(), .problem = problem, .error = error});
     };
+
     if (options_.realtime) {
         const sched_param parameters{.sched_priority = options_.realtime_priority};
         const int error = ::pthread_setschedparam(::pthread_self(), SCHED_FIFO | SCHED_RESET_ON_FORK, &parameters);
         realtime_ = error == 0;
         if (error != 0) report(Problem::realtime, error);
     }
+
     if (options_.lock_memory) {
         memory_locked_ = lock_memory();
         if (!memory_locked_) report(Problem::memory_lock, errno);
@@ -124,17 +131,19 @@ Time VrrpThread::read_clock() {
 
 // Sleeps until an event arrives or the next timer is due, and handles the events.
 void VrrpThread::wait() {
-    std::array<epoll_event, 64> events;
-    timespec timeout{};
-    const timespec* limit = nullptr;
     auto until = next_announcement();
     for (const auto due : {timers_.next(), next_tracker(), reread_})
         if (due) until = until ? std::min(*until, *due) : *due;
+
+    timespec timeout{};
+    const timespec* limit = nullptr;
     if (until) {
         const auto left = std::max(Duration(0), *until - boottime_now()).count();
         timeout = {.tv_sec = left / 1'000'000'000, .tv_nsec = left % 1'000'000'000};
         limit = &timeout;
     }
+
+    std::array<epoll_event, 64> events;
     const int count = wait_for_events(epoll_, events, limit);
     ++wakeups_;
     for (int i = 0; i < count && !quit_; ++i) {
@@ -144,22 +153,30 @@ void VrrpThread::wait() {
 }
 
 void VrrpThread::dispatch(void* who) {
-    if (who == &shared_) return take_commands();
-    if (who == &links_) return on_links();
-    if (who == &routes_) return on_routes();
-    if (who == &addresses_) return on_results();
-    // An earlier event of the same turn may have closed the port.
-    const auto known = std::find_if(ports_.begin(), ports_.end(), [&](const auto& w) { return w.second.get() == who; });
-    if (known != ports_.end()) receive(*known->second);
+    if (who == &shared_) {
+        take_commands();
+    } else if (who == &links_) {
+        on_links();
+    } else if (who == &routes_) {
+        on_routes();
+    } else if (who == &addresses_) {
+        on_results();
+    } else {
+        // An earlier event of the same turn may have closed the port.
+        const auto known = std::ranges::find_if(ports_, [&](const auto& port) { return port.second.get() == who; });
+        if (known != ports_.end()) receive(*known->second);
+    }
 }
 
 void VrrpThread::run_timers() {
     const Time now = read_clock();
     const auto first = timers_.next();
     if (!first || *first > now) return;
+
     const Duration late = now - *first;
     lateness_.add(late);
     if (late > kLate) receive_all();  // read all waiting adverts before a timer decides
+
     // The number of rounds is limited, so that timers cannot starve commands and packets.
     for (auto left = 2 * instances_.size(); left > 0; --left) {
         const auto due = timers_.pop(now);
@@ -176,8 +193,10 @@ void VrrpThread::after(Instance& instance) {
     else
         timers_.clear(instance.timer);
     instance.save_role();
+
     auto& queue = instance.is_repeating() ? repeating_ : announcing_;
     if (instance.announcing() && std::ranges::find(queue, &instance) == queue.end()) queue.push_back(&instance);
+
     if (instance.router().group.empty() || moving_) return;
     const auto group = groups_.find(instance.router().group);
     if (group == groups_.end()) return;
@@ -244,11 +263,12 @@ void VrrpThread::move_group(std::vector<Instance*>& group) {
         members_.push_back(instance->member());
     const auto decision = decide(members_);
     if (decision == Decision::none) return;
+
     for (auto* instance : group) {
         if (decision == Decision::promote)
-            instance->promote(now_);
+            instance->steer(now_, Promote{});
         else
-            instance->demote(now_);
+            instance->steer(now_, Demote{});
         after(*instance);
     }
 }
@@ -268,12 +288,14 @@ void VrrpThread::receive(AdvertPort& port) {
             count(packet.error());
             continue;
         }
+
         const std::size_t vrid = packet->message.size() > 1 ? packet->message[1] : 0U;
         Instance* instance = port.by_vrid[vrid];
         if (instance != nullptr) {
             packet->ip_header.minimum_ttl = minimum_ttl(instance->policy(), packet->ip_header.source);
             packet->ip_header.may_be_empty = instance->router().addresses.empty();
         }
+
         const auto advert = parse(packet->ip_header, packet->message);
         if (instance == nullptr) {
             count(advert ? Discard::vrid : advert.error());
@@ -297,6 +319,7 @@ AdvertPort* VrrpThread::join(Instance& instance, const Link& link, int& error) {
             return nullptr;
         }
     }
+
     port->by_vrid[instance.router().vrid.value()] = &instance;
     ++port->users;
     filter(*port);
@@ -338,16 +361,20 @@ void VrrpThread::on_links() {
         overruns_ = links_.overruns();
         emit({.kind = Event::Kind::problem, .time = now, .problem = Problem::netlink, .error = ENOBUFS});
     }
-    const bool reread = std::exchange(dumps_, links_.dumps()) != dumps_;
+    const bool reread = links_.dumps() != dumps_;
+    dumps_ = links_.dumps();
+
     bool other_verdict = changed && watch_interfaces(now);
     for (auto& [key, instance] : instances_)
         if (changed && instance->lacked_device != (instance->placement().missing_device() != nullptr))
             other_verdict = true;
     if (other_verdict) retrack(now);
+
     for (auto& [key, instance] : instances_) {
         const auto* link = links_.find(instance->router().interface);
         if (changed) instance->update(now, link);
         instance->follow_ports(now, links_);
+
         // A lost notification may have reported a removed address. And the kernel does not report the routes that it
         // removes itself.
         if (reread || (changed && instance->placement().depends_on_any_link())) instance->addresses().restore(now);
@@ -361,6 +388,7 @@ void VrrpThread::on_links() {
             instance->on_device_removed(now, gone, link);
         after(*instance);
     }
+
     links_.forget();
 }
 
@@ -379,16 +407,22 @@ void VrrpThread::on_results() {
     AddressResult result;
     bool other_verdict = false;
     while (addresses_.next(result)) {
-        if (std::exchange(withdrawals_, result.withdrawals) != result.withdrawals) wake_owner();
+        if (result.withdrawals != withdrawals_) {
+            withdrawals_ = result.withdrawals;
+            wake_owner();
+        }
+
         if (result.kind == AddressJob::Kind::renew) continue;
         const auto found = instances_.find({result.router, result.family});
         if (found == instances_.end()) continue;
+
         auto& instance = *found->second;
         const auto before = instance.addresses().unavailable();
         instance.addresses().on_result(now_, result);
         other_verdict = other_verdict || instance.addresses().unavailable() != before;
         after(instance);
     }
+
     if (other_verdict && !quit_) retrack(now_);
 }
 
@@ -406,53 +440,67 @@ void VrrpThread::carry_out(Command& command) {
     const Time now = now_;
     switch (command.kind) {
         case Command::Kind::apply:
-            return apply(command);
+            apply(command);
+            break;
         case Command::Kind::tracker:
-            return set_tracker(now, command.tracker, command.good);
+            set_tracker(now, command.tracker, command.good);
+            break;
         case Command::Kind::penalized:
             is_penalized_ = true;
-            return retrack(now);
+            retrack(now);
+            break;
         case Command::Kind::hold:
-            return steer(now, command.router, Hold{});
+            steer(now, command.router, Hold{});
+            break;
         case Command::Kind::release:
-            return steer(now, command.router, Release{});
+            steer(now, command.router, Release{});
+            break;
         case Command::Kind::failover:
-            return steer(now, command.router, Failover{});
+            steer(now, command.router, Failover{});
+            break;
         case Command::Kind::yield:
-            return steer(now, command.router, Yield{});
+            steer(now, command.router, Yield{});
+            break;
         case Command::Kind::take_over:
-            return steer(now, command.router, TakeOver{});
+            steer(now, command.router, TakeOver{});
+            break;
         case Command::Kind::vetoes:
-            return set_vetoes(command);
+            set_vetoes(command);
+            break;
         case Command::Kind::garp:
             for (const auto family : {Family::ipv4, Family::ipv6})
                 if (const auto found = instances_.find({command.router, family}); found != instances_.end()) {
                     found->second->announce_again(now);
                     after(*found->second);
                 }
-            return;
+            break;
         case Command::Kind::garp_rate:
-            return set_garp_rate(command.rate, command.burst);
+            set_garp_rate(command.rate, command.burst);
+            break;
         case Command::Kind::members:
-            return set_members(command);
+            set_members(command);
+            break;
         case Command::Kind::grants:
-            return set_grants(std::move(command.grants));
+            set_grants(std::move(command.grants));
+            break;
         case Command::Kind::demand:
-            return command.demand->set_value(grant_request());
+            command.demand->set_value(grant_request());
+            break;
         case Command::Kind::snapshot:
-            return command.answer.set_value(snapshot());
+            command.answer.set_value(snapshot());
+            break;
         case Command::Kind::detach:
             for (auto& [key, instance] : instances_)
                 instance->detach(now);
             quit_ = true;
-            return;
+            break;
         case Command::Kind::stop:
             for (auto& [key, instance] : instances_)
                 instance->retire(now);
             end_resuming();
             if (options_.roles != nullptr) options_.roles->clear();
             quit_ = true;
-            return;
+            break;
     }
 }
 
@@ -492,9 +540,9 @@ model::GrantRequest VrrpThread::grant_request() const {
     std::vector<GrantRequester> requesters;
     for (const auto& [key, instance] : instances_)
         requesters.push_back(instance->requester());
-    auto out = grant_request_of(requesters);
-    out.withdrawals = withdrawals_;
-    return out;
+    auto request = grant_request_of(requesters);
+    request.withdrawals = withdrawals_;
+    return request;
 }
 
 void VrrpThread::apply(Command& command) {
@@ -502,23 +550,27 @@ void VrrpThread::apply(Command& command) {
     groups_.clear();  // no group changes state while its members change
     take_trackers(now_, command.trackers, command.known);
     drop_missing(routers);
+
     order_.clear();
     for (const auto& [id, router] : routers) {
         for (const auto family : {Family::ipv4, Family::ipv6})
             if (has_election(router, family)) apply_one(id, family, router, command.held.contains(id));
     }
     regroup();
+
     // A router that joins a master must not wait for new trackers, because the master would step down meanwhile.
     for (auto& [name, group] : groups_)
         if (std::ranges::count(group, State::master, &Instance::state) != 0)
             for (auto* member : group)
                 member->ran_before = true;
+
     (void)watch_routers(now_);
     moving_ = true;  // a group decides only after all members have their verdicts
     retrack(now_);
     moving_ = false;
     for (auto& [name, group] : groups_)
         move_group(group);
+
     end_resuming();
     save_roles();
 }
@@ -531,6 +583,7 @@ void VrrpThread::drop_missing(const std::vector<std::pair<std::uint32_t, Router>
             return router.first == key.first && has_election(router.second, key.second);
         });
     };
+
     for (auto it = instances_.begin(); it != instances_.end();) {
         if (still_there(it->first)) {
             ++it;
@@ -564,20 +617,24 @@ void VrrpThread::apply_one(std::uint32_t id, Family family, const Router& router
     const Time now = now_;
     order_.emplace_back(id, family);
     auto& instance = instances_[{id, family}];
+
     const bool ran_before = instance && instance->running();
     if (instance && instance->reconfigure(now, router)) {
         instance->ran_before = ran_before;
         instance->obey(now, grants_.get());
         resolve(*instance);
         instance->update(now, links_.find(router.interface));  // it may name other interfaces now
-        return after(*instance);
+        after(*instance);
+        return;
     }
+
     auto overrides = instance ? instance->overrides() : Overrides{.held = starts_held};
     if (instance) retire(*instance);
     instance = std::make_unique<Instance>(*this, id, family, router);
     add_timer(*instance);
     resolve(*instance);
     find_former(*instance);
+
     const auto first = add_penalty(*instance, verdict(*instance), instance->addresses().unavailable());
     if (options_.is_interim && instance->former) overrides.held = instance->former->held;
     instance->prepare(now, first, overrides);
@@ -605,6 +662,7 @@ Snapshot VrrpThread::snapshot() const {
             if (found != trackers_.end()) track.health = found->tracker.health();
         }
     }
+
     result.realtime = realtime_;
     result.memory_locked = memory_locked_;
     result.wakeups = wakeups_;

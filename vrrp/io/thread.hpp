@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Private to lvs_vrrp_io: the VRRP thread's loop. The owner's thread creates the VrrpThread and then communicates with it
-// only through Shared.
+// Private to lvs_vrrp_io: the VRRP thread's loop. The owner's thread creates the VrrpThread and then communicates with
+// it only through Shared.
 #pragma once
 
 #include <atomic>
@@ -16,6 +16,7 @@
 
 namespace lvs::vrrp::io {
 
+// A message from the owner's thread to the VRRP thread. The comment of each field names the kinds that use it.
 struct Command {
     enum class Kind : std::uint8_t {
         apply,
@@ -165,7 +166,7 @@ private:
     std::vector<Member> members_;                  // scratch
     std::vector<SavedRole> former_;                // until the first apply()
     std::shared_ptr<const model::Grants> grants_;  // null: none are needed
-    std::uint64_t withdrawals_ = 0;                // as in model::GrantRequest
+    std::uint64_t withdrawals_ = 0;                // the last Grants::withdrawals that the kernel has followed
     std::vector<Watched> trackers_;
     std::vector<WeightedHealth> weighted_;  // scratch
     bool roles_changed_ = false;            // since the router trackers were last updated

@@ -41,9 +41,11 @@ void VrrpThread::take_trackers(Time now, std::vector<model::Tracker>& configs,
             trackers_.push_back({std::move(config), same->tracker, same->late});
         else
             trackers_.push_back({std::move(config), Tracker(delays, same->tracker.health()), same->late});
+
         const auto first = known.find(trackers_.back().config.name);
         if (same == before.end() && first != known.end()) (void)trackers_.back().tracker.update(now, first->second);
     }
+
     weighted_.reserve(trackers_.size());
     (void)watch_interfaces(now);
     if (former_.empty()) (void)watch_routers(now);  // after a restart, apply() does this when the routers have resumed
@@ -109,12 +111,18 @@ void VrrpThread::run_trackers() {
     const auto due = next_tracker();
     if (!due && !roles_changed_) return;
     const Time now = read_clock();
+
     bool changed = false;
     for (auto& watched : trackers_)
         changed = watched.tracker.advance(now) || changed;
+
     for (int round = 0; round < kMaxRounds && (changed || roles_changed_); ++round) {
-        if (std::exchange(roles_changed_, false)) changed = watch_routers(now) || changed;
-        if (std::exchange(changed, false)) retrack(now);
+        if (roles_changed_) {
+            roles_changed_ = false;
+            changed = watch_routers(now) || changed;
+        }
+        if (changed) retrack(now);
+        changed = false;
     }
 }
 
@@ -124,9 +132,12 @@ Verdict VrrpThread::verdict(Instance& instance) {
     const auto is_silent = [this](const auto& track) {
         return trackers_[track.first].tracker.health() == Health::unknown;
     };
-    if (instance.former_verdict && (options_.is_interim || std::ranges::any_of(instance.tracks, is_silent)))
-        return instance.own_verdict = *instance.former_verdict;
+    if (instance.former_verdict && (options_.is_interim || std::ranges::any_of(instance.tracks, is_silent))) {
+        instance.own_verdict = *instance.former_verdict;
+        return instance.own_verdict;
+    }
     instance.former_verdict.reset();
+
     weighted_.clear();
     for (const auto& [place, weight] : instance.tracks) {
         const auto& watched = trackers_[place];
@@ -135,6 +146,7 @@ Verdict VrrpThread::verdict(Instance& instance) {
         if (health == Health::unknown && watched.late && instance.ran_before) continue;
         weighted_.push_back({health, weight});
     }
+
     const auto has_vital = [this](Health health) {
         return std::ranges::any_of(weighted_,
                                    [health](const auto& each) { return each.weight == 0 && each.health == health; });
@@ -143,10 +155,12 @@ Verdict VrrpThread::verdict(Instance& instance) {
     for (const auto& each : weighted_)
         if (each.health == Health::unknown && each.weight < 0) instance.pending_loss -= each.weight;
     instance.awaits_trackers = has_vital(Health::unknown) && !has_vital(Health::down);
-    return instance.own_verdict = evaluate(weighted_);
+
+    instance.own_verdict = evaluate(weighted_);
+    return instance.own_verdict;
 }
 
-// Penaltys are not part of Instance::own_verdict, because the next process must not inherit them.
+// Penalties are not part of Instance::own_verdict, because the next process must not inherit them.
 Verdict VrrpThread::add_penalty(const Instance& instance, const Verdict& verdict, Refused refused) const {
     const auto priority = instance.router().priority;
     if (refused != Refused::none) return with_refused(verdict, priority, refused);
@@ -155,7 +169,10 @@ Verdict VrrpThread::add_penalty(const Instance& instance, const Verdict& verdict
 
 void VrrpThread::update_devices(Time now, Instance& instance) {
     const auto* device = instance.placement().missing_device();
-    if (std::exchange(instance.lacked_device, device != nullptr) == (device != nullptr)) return;
+    const bool lacks_device = device != nullptr;
+    if (lacks_device == instance.lacked_device) return;
+    instance.lacked_device = lacks_device;
+
     RawEvent event{.kind = Event::Kind::problem,
                    .router = instance.id(),
                    .time = now,
@@ -175,22 +192,26 @@ void VrrpThread::retrack(Time now) {
             instance->next_verdict =
                 add_penalty(*instance, instance->next_verdict, instance->addresses().unavailable());
     }
+
     for (auto& [name, group] : groups_) {
         std::int32_t sum = 0, of_router = 0;
         std::uint32_t last = 0;  // a router's two families are adjacent; the lower adjustment counts
         for (const auto* member : group) {
             const auto adjust = member->next_verdict.adjust;
-            const bool is_same = std::exchange(last, member->id()) == member->id();
+            const bool is_same = member->id() == last;
+            last = member->id();
             const auto before = is_same ? of_router : 0;
             of_router = is_same ? std::min(of_router, adjust) : adjust;
             sum += of_router - before;
         }
+
         auto refused = group.front()->addresses().unavailable();
         for (const auto* member : group)
             refused = combine(refused, member->addresses().unavailable());
         for (auto* member : group)
             member->next_verdict = add_penalty(*member, {sum, member->next_verdict.fault}, refused);
     }
+
     for (auto& [key, instance] : instances_) {
         instance->track(now, instance->next_verdict, links_.find(instance->router().interface));
         after(*instance);
@@ -207,6 +228,7 @@ void VrrpThread::steer(Time now, std::uint32_t router, const Input& input) {
         return group != groups_.end() && std::any_of(group->second.begin(), group->second.end(),
                                                      [&](const auto* member) { return is_meant(*member); });
     };
+
     moving_ = true;  // the group decides only after all members have the input
     for (auto& [key, instance] : instances_) {
         if (!is_meant(*instance) && !moves_along(*instance)) continue;
@@ -214,6 +236,7 @@ void VrrpThread::steer(Time now, std::uint32_t router, const Input& input) {
         after(*instance);
     }
     moving_ = false;
+
     for (auto& [name, group] : groups_)
         move_group(group);
 }

@@ -21,7 +21,8 @@ using MyHandle = std::unique_ptr<MYSQL, Freer<mysql_close>>;
 
 class MyConnection final : public Connection {
 public:
-    explicit MyConnection(Line& line) : line_(line), guard_(*line.closer) {}
+    explicit MyConnection(InterruptibleSocket& interruptible)
+        : interruptible_(interruptible), guard_(*interruptible.closer) {}
     ~MyConnection() override {
         // The library would wait for room in the socket to say goodbye.
         pollfd room{.fd = handle_ ? socket() : -1, .events = POLLOUT, .revents = 0};
@@ -31,15 +32,18 @@ public:
     Answer<void> log_in(const Login& login, const TlsPaths& paths) {
         if (!handle_ || !set_options(login, paths))
             return failure(Failure::Kind::local, "MariaDB Connector/C refuses an option");
-        const auto address = to_string(line_.target.address);
+
+        const auto address = to_string(interruptible_.target.address);
         MYSQL* done = nullptr;
         const int status = mysql_real_connect_start(
             &done, handle_.get(), address.c_str(), login.account.user.c_str(), login.account.password.c_str(),
-            login.database.empty() ? nullptr : login.database.c_str(), line_.target.port, nullptr, 0);
+            login.database.empty() ? nullptr : login.database.c_str(), interruptible_.target.port, nullptr, 0);
         if (status == 0) return failure(Failure::Kind::local, mysql_error(handle_.get()));
+
         guard_.hold(socket());
-        if (const auto connected = line_.connect(socket()); !connected) break_off(connected.error());
+        if (const auto connected = interruptible_.connect(socket()); !connected) break_off(connected.error());
         finish(status, [&](int ready) { return mysql_real_connect_cont(&done, handle_.get(), ready); });
+
         if (done == nullptr || broken_) return last_error(true);
         if (login.tls >= TlsMode::required && mysql_get_ssl_cipher(handle_.get()) == nullptr)
             return failure(Failure::Kind::lost, "the server does not offer TLS");
@@ -48,11 +52,13 @@ public:
 
     // A procedure has several results. The first one counts.
     Answer<Rows> query(const std::string& text) override {
-        if (const auto used = line_.use(socket()); !used) return std::unexpected(used.error());
+        if (const auto used = interruptible_.use(socket()); !used) return std::unexpected(used.error());
+
         int failed = 0;
         finish(mysql_real_query_start(&failed, handle_.get(), text.data(), text.size()),
                [&](int ready) { return mysql_real_query_cont(&failed, handle_.get(), ready); });
         if (failed != 0) return last_error();
+
         auto rows = read_rows();
         while (!has_failed() && mysql_more_results(handle_.get()) != 0) {
             finish(mysql_next_result_start(&failed, handle_.get()),
@@ -65,7 +71,8 @@ public:
     }
 
     Answer<Rows> query_within(const std::string& text, Duration limit) override {
-        if (!std::exchange(has_limit_, true)) {
+        if (!has_limit_) {
+            has_limit_ = true;
             const auto ms = limit / std::chrono::milliseconds(1);
             auto set =
                 query(mariadb_connection(handle_.get()) != 0 ? fmt::format("SET max_statement_time = {} / 1000", ms)
@@ -93,7 +100,7 @@ private:
             return false;
 
         constexpr std::size_t kStack = std::size_t{256} * 1024;
-        const auto& source = line_.binding.source;
+        const auto& source = interruptible_.binding.source;
         return set(MYSQL_OPT_NONBLOCK, kStack) && set(MYSQL_OPT_LOCAL_INFILE, 0U) &&
                set(MYSQL_OPT_SSL_ENFORCE, static_cast<my_bool>(login.tls != TlsMode::off)) &&
                set(MYSQL_OPT_SSL_VERIFY_SERVER_CERT, static_cast<my_bool>(login.tls == TlsMode::verified)) &&
@@ -113,8 +120,9 @@ private:
         while (status != 0) {
             const bool writes = (status & MYSQL_WAIT_WRITE) != 0;
             if (!broken_)
-                if (const auto ready = line_.wait(writes ? POLLOUT : POLLIN); !ready) break_off(ready.error());
-            status = go_on(broken_ ? MYSQL_WAIT_TIMEOUT : writes ? MYSQL_WAIT_WRITE : MYSQL_WAIT_READ);
+                if (const auto ready = interruptible_.wait(writes ? POLLOUT : POLLIN); !ready) break_off(ready.error());
+            const int awaited = writes ? MYSQL_WAIT_WRITE : MYSQL_WAIT_READ;
+            status = go_on(broken_ ? MYSQL_WAIT_TIMEOUT : awaited);
         }
     }
 
@@ -123,18 +131,21 @@ private:
         if (mysql_field_count(handle_.get()) == 0) return rows;
         const std::unique_ptr<MYSQL_RES, Freer<mysql_free_result>> result(mysql_use_result(handle_.get()));
         if (!result) return rows;
+
         for (const auto& field : std::span(mysql_fetch_fields(result.get()), mysql_num_fields(result.get())))
             rows.columns.emplace_back(field.name != nullptr ? field.name : "");
+
         while (!broken_) {
             MYSQL_ROW row = nullptr;
             finish(mysql_fetch_row_start(&row, result.get()),
                    [&](int ready) { return mysql_fetch_row_cont(&row, result.get(), ready); });
             if (row == nullptr) break;
+
             auto& values = rows.values.emplace_back();
             for (const char* value : std::span(row, rows.columns.size()))
                 values.emplace_back(value != nullptr ? value : "");
             if (rows.values.size() > Rows::kMax) break_off({Failure::Kind::lost, "the query has too many rows"});
-            if (const auto within_limit = line_.wait(POLLOUT); !within_limit) break_off(within_limit.error());
+            if (const auto within_limit = interruptible_.wait(POLLOUT); !within_limit) break_off(within_limit.error());
         }
         return rows;
     }
@@ -142,9 +153,11 @@ private:
     [[nodiscard]] std::unexpected<Failure> last_error(bool in_login = false) const {
         constexpr unsigned kKilled = 1927, kIdleTooLong = 4031;
         if (broken_) return std::unexpected(*broken_);
+
         const auto number = mysql_errno(handle_.get());
         const std::string text = mysql_error(handle_.get());
         if (number == CR_PLUGIN_NOT_ALLOWED) return failure(Failure::Kind::broken_off, kPasswordIsWithheld);
+
         // A server says "full" and "blocked" before TLS begins. The library then has the number only in its text.
         constexpr std::string_view kUnverified = "cannot be verified: ";
         if (const auto at = text.find(kUnverified); number == CR_CONNECTION_ERROR && at != text.npos) {
@@ -152,16 +165,18 @@ private:
             if (const auto end = quoted.find(" - "); end != quoted.npos)
                 return std::unexpected(Failure{Failure::Kind::error, quoted.substr(end + 3), quoted.substr(0, end)});
         }
+
         const bool is_closed = number == CR_SERVER_LOST || number == CR_SERVER_GONE_ERROR ||
                                number == CR_CONNECTION_ERROR || number == kKilled || number == kIdleTooLong;
         if (is_closed) return failure(Failure::Kind::lost, text);
+
         const bool is_from_library =
             (number >= CR_MIN_ERROR && number <= CR_MAX_ERROR) || (number >= CER_MIN_ERROR && number <= CER_MAX_ERROR);
         if (is_from_library) return failure(in_login ? Failure::Kind::broken_off : Failure::Kind::lost, text);
         return std::unexpected(Failure{Failure::Kind::error, text, std::to_string(number)});
     }
 
-    Line& line_;
+    InterruptibleSocket& interruptible_;
     CloseGuard guard_;
     MyHandle handle_{mysql_init(nullptr)};
     std::optional<Failure> broken_;
@@ -183,8 +198,8 @@ Result<void> load_mysql_plugins() {
     return {};
 }
 
-Answer<ConnectionPtr> log_in_mysql(const Login& login, const TlsPaths& paths, Line& line) {
-    auto connection = std::make_unique<MyConnection>(line);
+Answer<ConnectionPtr> log_in_mysql(const Login& login, const TlsPaths& paths, InterruptibleSocket& interruptible) {
+    auto connection = std::make_unique<MyConnection>(interruptible);
     if (const auto done = connection->log_in(login, paths); !done) return std::unexpected(done.error());
     return connection;
 }

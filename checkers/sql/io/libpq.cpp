@@ -23,18 +23,20 @@ using PgResult = std::unique_ptr<PGresult, Freer<PQclear>>;
 Failure last_failure(const PGconn* handle) {
     constexpr std::string_view kAfterAddress = " failed: ", kAfterSeverity = ":  ", kNoLine = "28000";
     constexpr std::size_t kCode = 5;
-    Failure out;
+
+    Failure found;
     for (auto line : split_words<std::string_view>(PQerrorMessage(handle), "\n")) {
         if (const auto at = line.find(kAfterAddress); at != line.npos) line.remove_prefix(at + kAfterAddress.size());
-        if (out.text.empty()) out.text = line;
+        if (found.text.empty()) found.text = line;
+
         const auto at = line.find(kAfterSeverity);
         if (at == line.npos) continue;
         line.remove_prefix(at + kAfterSeverity.size());
         if (line.find(": ") != kCode) continue;
-        if (out.code.empty() || (out.code == kNoLine && !line.starts_with(kNoLine)))
-            out = {Failure::Kind::error, std::string(line.substr(kCode + 2)), std::string(line.substr(0, kCode))};
+        if (found.code.empty() || (found.code == kNoLine && !line.starts_with(kNoLine)))
+            found = {Failure::Kind::error, std::string(line.substr(kCode + 2)), std::string(line.substr(0, kCode))};
     }
-    return out;
+    return found;
 }
 
 Answer<Rows> rows_of(const PGresult* result) {
@@ -42,6 +44,7 @@ Answer<Rows> rows_of(const PGresult* result) {
         const char* text = PQresultErrorField(result, name);
         return std::string(text != nullptr ? text : "");
     };
+
     if (PQresultStatus(result) == PGRES_FATAL_ERROR) {
         if (field(PG_DIAG_SEVERITY_NONLOCALIZED) == "ERROR" || field(PG_DIAG_SEVERITY) == "ERROR")
             return std::unexpected(
@@ -52,6 +55,7 @@ Answer<Rows> rows_of(const PGresult* result) {
         return failure(Failure::Kind::lost, "the answer to the query is no table");
     if (static_cast<std::size_t>(PQntuples(result)) > Rows::kMax)
         return failure(Failure::Kind::lost, "the query has too many rows");
+
     Rows rows;
     for (int column = 0; column < PQnfields(result); ++column)
         rows.columns.emplace_back(PQfname(result, column));
@@ -65,13 +69,14 @@ Answer<Rows> rows_of(const PGresult* result) {
 
 class PgConnection final : public Connection {
 public:
-    PgConnection(CloseGuard guard, PgHandle handle, Line& line)
-        : guard_(std::move(guard)), handle_(std::move(handle)), line_(line) {}
+    PgConnection(CloseGuard guard, PgHandle handle, InterruptibleSocket& interruptible)
+        : guard_(std::move(guard)), handle_(std::move(handle)), interruptible_(interruptible) {}
 
     // The result of the last statement counts.
     Answer<Rows> query(const std::string& text) override {
-        if (const auto used = line_.use(PQsocket(handle_.get())); !used) return std::unexpected(used.error());
+        if (const auto used = interruptible_.use(PQsocket(handle_.get())); !used) return std::unexpected(used.error());
         if (PQsendQuery(handle_.get(), text.c_str()) == 0) return lost();
+
         Answer<Rows> rows;
         while (rows || rows.error().kind == Failure::Kind::error) {
             if (const auto ready = await_result(); !ready) return std::unexpected(ready.error());
@@ -96,7 +101,7 @@ private:
     Answer<void> await_result() {
         while (PQisBusy(handle_.get()) != 0) {
             const bool has_unsent = PQflush(handle_.get()) == 1;
-            if (const auto ready = line_.wait(has_unsent ? POLLIN | POLLOUT : POLLIN); !ready)
+            if (const auto ready = interruptible_.wait(has_unsent ? POLLIN | POLLOUT : POLLIN); !ready)
                 return std::unexpected(ready.error());
             if (PQconsumeInput(handle_.get()) == 0) return lost();
         }
@@ -105,7 +110,7 @@ private:
 
     CloseGuard guard_;
     PgHandle handle_;
-    Line& line_;
+    InterruptibleSocket& interruptible_;
 };
 
 // Before version 16, libpq sends the password itself to any server that asks for it.
@@ -156,9 +161,9 @@ PgHandle start_login(const Login& login, const TlsPaths& paths, const Endpoint& 
 
 }  // namespace
 
-Answer<ConnectionPtr> log_in_postgres(const Login& login, const TlsPaths& paths, Line& line) {
-    CloseGuard guard(*line.closer);
-    auto handle = start_login(login, paths, line.target);
+Answer<ConnectionPtr> log_in_postgres(const Login& login, const TlsPaths& paths, InterruptibleSocket& interruptible) {
+    CloseGuard guard(*interruptible.closer);
+    auto handle = start_login(login, paths, interruptible.target);
     if (PQstatus(handle.get()) != CONNECTION_STARTED)
         return failure(Failure::Kind::local, last_failure(handle.get()).text);
     PQsetErrorVerbosity(handle.get(), PQERRORS_VERBOSE);
@@ -169,14 +174,14 @@ Answer<ConnectionPtr> log_in_postgres(const Login& login, const TlsPaths& paths,
         if (state == PGRES_POLLING_FAILED) return std::unexpected(login_failure(handle.get(), login));
         if (PQstatus(handle.get()) == CONNECTION_STARTED) {
             guard.hold(PQsocket(handle.get()));
-            if (const auto connected = line.connect(PQsocket(handle.get())); !connected)
+            if (const auto connected = interruptible.connect(PQsocket(handle.get())); !connected)
                 return std::unexpected(connected.error());
-        } else if (const auto ready = line.wait(state == PGRES_POLLING_READING ? POLLIN : POLLOUT); !ready) {
+        } else if (const auto ready = interruptible.wait(state == PGRES_POLLING_READING ? POLLIN : POLLOUT); !ready) {
             return std::unexpected(ready.error());
         }
     }
     PQsetnonblocking(handle.get(), 1);
-    return std::make_unique<PgConnection>(std::move(guard), std::move(handle), line);
+    return std::make_unique<PgConnection>(std::move(guard), std::move(handle), interruptible);
 }
 
 }  // namespace lvs::checkers::sql

@@ -4,7 +4,7 @@
 // long: they hash passwords and do TLS handshakes. The worker's loop owns all deadlines, and never waits for a thread.
 #pragma once
 
-#include "checkers/sql/io/line.hpp"
+#include "checkers/sql/io/interruptible_socket.hpp"
 
 namespace lvs::checkers::sql {
 
@@ -13,13 +13,17 @@ struct TlsPaths {
     std::string ca, certificate, key;
 };
 
-// The line outlives the connection.
-[[nodiscard]] Answer<ConnectionPtr> log_in_postgres(const Login& login, const TlsPaths& paths, Line& line);
-[[nodiscard]] Answer<ConnectionPtr> log_in_mysql(const Login& login, const TlsPaths& paths, Line& line);
+// Both functions connect to the target of `interruptible` and log in. They block. `interruptible` must outlive the
+// connection.
+[[nodiscard]] Answer<ConnectionPtr> log_in_postgres(const Login& login, const TlsPaths& paths,
+                                                    InterruptibleSocket& interruptible);
+[[nodiscard]] Answer<ConnectionPtr> log_in_mysql(const Login& login, const TlsPaths& paths,
+                                                 InterruptibleSocket& interruptible);
+
 // Loads the plugins for the login methods. Call it before the sandbox closes.
 [[nodiscard]] Result<void> load_mysql_plugins();
 
-// `plan` is an SqlPlan.
+// Returns the source of the runs of an SQL check. `plan` must be an SqlPlan.
 [[nodiscard]] std::unique_ptr<RunSource> make_threaded_check(const CheckSpec& spec, PlanPtr plan,
                                                              std::shared_ptr<Closer> closer);
 

@@ -42,7 +42,8 @@ struct SharedState {
     SharedState(const CheckSpec& spec, PlanPtr any_plan, std::shared_ptr<Closer> closer)
         : plan(std::static_pointer_cast<const SqlPlan>(std::move(any_plan))),
           is_postgres(spec.kind == postgres_kind().spec.kind),
-          line(spec.target, {spec.source, spec.proxy_protocol.value_or(model::ProxyProtocol::off)}, std::move(closer)),
+          interruptible(spec.target, {spec.source, spec.proxy_protocol.value_or(model::ProxyProtocol::off)},
+                        std::move(closer)),
           session(*plan, spec.timeout, [this] { return log_in(); }) {}
 
     Answer<ConnectionPtr> log_in() {
@@ -50,16 +51,16 @@ struct SharedState {
         const MemoryFile ca(login.ca), certificate(login.certificate), key(login.key);
         if (!ca.is_complete() || !certificate.is_complete() || !key.is_complete())
             return failure(Failure::Kind::local, "no memory or descriptor left for the certificates");
-        if (const auto route = line.find_route(); !route) return std::unexpected(route.error());
+        if (const auto route = interruptible.find_route(); !route) return std::unexpected(route.error());
         TlsPaths paths{ca.path(), certificate.path(), key.path()};
         if (login.tls == TlsMode::verified && login.ca.empty()) paths.ca = authorities_file().path;
-        return is_postgres ? log_in_postgres(login, paths, line) : log_in_mysql(login, paths, line);
+        return is_postgres ? log_in_postgres(login, paths, interruptible) : log_in_mysql(login, paths, interruptible);
     }
 
     void work() {
         auto result = session.run(monotonic_now());
         const std::lock_guard lock(mutex);
-        line.release();
+        interruptible.release();
         verdict = std::move(result);
         is_working = false;
         if (wakeup) static_cast<void>(eventfd_write(wakeup.get(), 1));
@@ -67,7 +68,7 @@ struct SharedState {
 
     const std::shared_ptr<const SqlPlan> plan;
     const bool is_postgres;
-    Line line;
+    InterruptibleSocket interruptible;
     Session session;  // only for the thread, while there is one
 
     std::mutex mutex;  // for the rest
@@ -103,15 +104,18 @@ public:
     Verdict on_deadline(Duration timeout) override {
         const std::lock_guard lock(state_->mutex);
         if (has_thread_ && !state_->is_working) return state_->verdict;
-        const auto line = state_->line.state();
-        if (line == Line::State::unused && has_thread_)
+
+        using enum InterruptibleSocket::State;
+        const auto socket_state = state_->interruptible.state();
+        if (socket_state == unused && has_thread_)
             return Verdict::skipped("not checked: this host has too little processor time");
-        if (line == Line::State::connecting || line == Line::State::unacknowledged) {
-            state_->line.cut();
+        if (socket_state == connecting || socket_state == unacknowledged) {
+            state_->interruptible.cut();
             return Verdict::bad("no connection in " + in_words(timeout), ServerCondition::gone);
         }
+
         if (state_->is_working && monotonic_now() - state_->began > timeout + state_->patience) {
-            state_->line.cut();
+            state_->interruptible.cut();
             state_->patience = std::min(2 * state_->patience, Session::kLongestPause);
         }
         return Verdict::bad("no response in " + in_words(timeout), ServerCondition::silent);
@@ -125,12 +129,14 @@ private:
             state_->patience = kFirstPatience;
             return state_->verdict;
         }
+
         try {
             std::thread([state = state_] { state->work(); }).detach();
         } catch (const std::system_error&) {
             return Verdict::skipped("not checked: no thread left");
         }
-        has_thread_ = state_->is_working = true;
+        state_->is_working = true;
+        has_thread_ = true;
         state_->began = monotonic_now();
         return std::nullopt;
     }
@@ -143,7 +149,7 @@ class ThreadedCheck final : public RunSource {
 public:
     ThreadedCheck(const CheckSpec& spec, PlanPtr plan, std::shared_ptr<Closer> closer)
         : state_(std::make_shared<SharedState>(spec, std::move(plan), std::move(closer))) {}
-    ~ThreadedCheck() override { state_->line.cut(); }
+    ~ThreadedCheck() override { state_->interruptible.cut(); }
     std::unique_ptr<Run> start() override { return std::make_unique<ThreadedRun>(state_); }
     [[nodiscard]] int watched_socket() const override {
         const std::lock_guard lock(state_->mutex);

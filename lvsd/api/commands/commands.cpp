@@ -40,8 +40,11 @@ Commands::Commands(RunningConfig& config, ClusterAgent& cluster, HandoffWriter& 
       client_lists_(engine_, blocks, cluster.replica(), out) {}
 
 void Commands::on_request(Request request) {
-    if (!out_.desired().is_running())
-        return out_.refuse(request.id, ErrorName::not_ready, "lvsd is starting or stopping");
+    if (!out_.desired().is_running()) {
+        out_.refuse(request.id, ErrorName::not_ready, "lvsd is starting or stopping");
+        return;
+    }
+
     const auto queue = [&]<class C>([[maybe_unused]] const C& command) {
         if constexpr (kIsReload<C>)
             reloader_.queue(request.id, command, request.caller.user);
@@ -80,6 +83,7 @@ void Commands::update(Time now, const Observed& observed) {
         const Call call{request.id, observed, request.addresses, request.caller};
         const auto first = out_.effects().size();
         std::visit([&](const auto& command) { this->run(now, call, command); }, request.command);
+
         for (auto& effect : std::span(out_.effects()).subspan(first))
             if (auto* emit = std::get_if<Emit>(&effect))
                 emit->event = by_user(std::move(emit->event), call.caller.user);

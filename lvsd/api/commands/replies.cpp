@@ -108,6 +108,7 @@ std::string json_text(const engine::Plan& plan, const std::vector<config::Diagno
                           {"passed", sum.passed},
                           {"untried", sum.untried},
                           {"text", to_string(sum)}});
+
     const auto services = [&plan](char sign) {
         json::array out;
         for (const auto& service : plan.services)
@@ -117,7 +118,8 @@ std::string json_text(const engine::Plan& plan, const std::vector<config::Diagno
     json::array addresses;
     for (const auto& loss : plan.addresses_removed)
         addresses.push_back({{"address", to_string(loss.address)}, {"router", loss.router}, {"needed", loss.needed}});
-    const json::object out{
+
+    const json::object answer{
         {"changes", !plan.empty()},
         {"notice", plan.notice},
         {"guarded", plan.needs_force()},
@@ -133,7 +135,7 @@ std::string json_text(const engine::Plan& plan, const std::vector<config::Diagno
         {"kernel", kernel(plan.kernel, plan.vias)},
         {"warnings", std::move(warnings)},
         {"lines", names(engine::lines(plan))}};
-    return json::serialize(out);
+    return json::serialize(answer);
 }
 
 const char* result_text(cluster::Rollout::Director::Result result) {
@@ -180,17 +182,18 @@ Answer plan_answer(const engine::Plan& plan, const std::vector<config::Diagnosti
 }
 
 Answer rollout_answer(const Answer& plan, const cluster::Rollout& rollout) {
-    auto out = json::parse(status::to_utf8(plan.text)).as_object();
+    auto answer = json::parse(status::to_utf8(plan.text)).as_object();
     json::array directors;
     for (auto [id, name, epoch, result, vote] : rollout.directors()) {
-        std::erase(vote.notes, std::string_view(out.at("notice").as_string()));  // this director has the same one
+        std::erase(vote.notes, std::string_view(answer.at("notice").as_string()));  // this director has the same one
         directors.push_back(
             {{"name", name}, {"result", result_text(result)}, {"changes", vote.changes}, {"notes", names(vote.notes)}});
     }
-    out["directors"] = std::move(directors);
-    out["revision"] = rollout.is_committed() ? rollout.revision().number : 0;
-    out["confirm_within_us"] = rollout.revision().confirm_within / std::chrono::microseconds(1);
-    return {json::serialize(out)};
+
+    answer["directors"] = std::move(directors);
+    answer["revision"] = rollout.is_committed() ? rollout.revision().number : 0;
+    answer["confirm_within_us"] = rollout.revision().confirm_within / std::chrono::microseconds(1);
+    return {json::serialize(answer)};
 }
 
 Answer dry_run_answer(const Answer& plan, const std::vector<Refusal>& refusals) {
@@ -224,21 +227,22 @@ Answer member_answer(const std::string& action, bool is_stored) {
 }
 
 std::vector<engine::ServerId> servers_named(const engine::Engine& engine, const std::string& target) {
-    std::vector<engine::ServerId> out;
+    std::vector<engine::ServerId> named;
     const Target wanted(target);
     for (const auto& service : engine.config().services) {
         if (!wanted.service.empty() && service.name != wanted.service) continue;
         const auto add = [&](const model::RealServer& server) {
             if (wanted.names(server.address, server.host) || wanted.names(server.address, server.name))
-                out.emplace_back(service.name, server.address);
+                named.emplace_back(service.name, server.address);
         };
         std::ranges::for_each(service.servers, add);
         if (service.sorry_server) add(*service.sorry_server);
     }
+
     for (const auto& [server, value] : engine.overrides())
-        if (out.empty() && server.first == wanted.service && wanted.has_port(server.second, value.host))
-            out.push_back(server);
-    return out;
+        if (named.empty() && server.first == wanted.service && wanted.has_port(server.second, value.host))
+            named.push_back(server);
+    return named;
 }
 
 std::string no_such_service_text(const model::Config& config, const std::string& name) {
@@ -262,7 +266,7 @@ std::string no_such_server_text(const model::Config& config, const std::string& 
 }
 
 std::vector<engine::ServerId> former_addresses(const engine::Engine& engine, const std::string& target) {
-    std::vector<engine::ServerId> out;
+    std::vector<engine::ServerId> former;
     const Target wanted(target);
     for (const auto& [id, value] : engine.overrides()) {
         const auto* service = engine.service(id.first);
@@ -272,9 +276,9 @@ std::vector<engine::ServerId> former_addresses(const engine::Engine& engine, con
         };
         if (service != nullptr && (wanted.service.empty() || wanted.service == id.first) && value.host.empty() &&
             !engine.has_server(id) && std::ranges::any_of(service->config->servers, had_it))
-            out.push_back(id);
+            former.push_back(id);
     }
-    return out;
+    return former;
 }
 
 std::expected<OverrideRequest, Answer> override_request(Time now, const dbus::OverrideServer& command) {
@@ -283,6 +287,7 @@ std::expected<OverrideRequest, Answer> override_request(Time now, const dbus::Ov
     const auto action = command.action;
     if (action == ServerAction::enable || action == ServerAction::reinstate) return OverrideRequest{};
     if (action == ServerAction::reset_weight) return OverrideRequest{.is_weight = true, .admin = {}, .weight = {}};
+
     if (action == ServerAction::weight) {
         const auto weight = Weight::make(command.weight);
         if (!weight)
@@ -292,6 +297,7 @@ std::expected<OverrideRequest, Answer> override_request(Time now, const dbus::Ov
                                .admin = {},
                                .weight = engine::WeightOverride{*weight, command.reason, when(command.expires)}};
     }
+
     const engine::AdminOverride admin{command.reason, when(command.expires), when(command.timeout)};
     return OverrideRequest{.is_weight = false, .admin = admin, .weight = {}};
 }

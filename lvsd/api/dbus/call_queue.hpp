@@ -36,8 +36,8 @@ public:
     // Removes and returns the next call, or null if none is due. Serve it, and then call on_served().
     [[nodiscard]] Call take(Time now);
 
-    // Queues the rest of the call that is being served. It comes before the other calls of its user, so each user has at
-    // most one unfinished answer.
+    // Queues the rest of the call that is being served. It comes before the other calls of its user, so each user has
+    // at most one unfinished answer.
     void add_rest(Call rest);
 
     // Records that the last call of take() has ended at `now`, after `cost` of processor time.

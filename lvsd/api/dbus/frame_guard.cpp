@@ -14,6 +14,7 @@ std::optional<std::size_t> FrameGuard::take(std::span<const std::uint8_t> bytes)
         case Phase::rest:
             break;
     }
+
     const auto taken = std::min(rest_, bytes.size());
     rest_ -= taken;
     if (rest_ == 0) phase_ = Phase::header;
@@ -22,9 +23,11 @@ std::optional<std::size_t> FrameGuard::take(std::span<const std::uint8_t> bytes)
 
 std::optional<std::size_t> FrameGuard::take_auth(std::span<const std::uint8_t> bytes) {
     for (std::size_t i = 0; i < bytes.size(); ++i) {
-        if (++auth_bytes_ > kAuthMax) return std::nullopt;
+        ++auth_bytes_;
+        if (auth_bytes_ > kAuthMax) return std::nullopt;
         line_ += static_cast<char>(bytes[i]);
         if (!line_.ends_with("\r\n")) continue;
+
         const bool begin = line_ == "BEGIN\r\n";
         line_.clear();
         if (begin) {
@@ -40,11 +43,13 @@ std::optional<std::size_t> FrameGuard::take_header(std::span<const std::uint8_t>
     std::ranges::copy(bytes.first(taken), header_.begin() + static_cast<std::ptrdiff_t>(header_filled_));
     header_filled_ += taken;
     if (header_filled_ < kHeader) return taken;
+
     const auto rest = rest_of_message();
     if (!rest) return std::nullopt;
     header_filled_ = 0;
     rest_ = *rest;
     if (rest_ == 0) return taken;
+
     phase_ = Phase::rest;
     const auto more = take(bytes.subspan(taken));
     return taken + more.value_or(0);

@@ -27,6 +27,7 @@ public:
     // Returns how many of `bytes` may go to sd-bus now: at most up to the end of the current message. Returns nothing
     // if the client exceeded a limit or does not speak D-Bus; do not use the guard after that.
     [[nodiscard]] std::optional<std::size_t> take(std::span<const std::uint8_t> bytes);
+
     [[nodiscard]] bool has_begun() const { return phase_ != Phase::auth; }  // the client has sent BEGIN
 
 private:

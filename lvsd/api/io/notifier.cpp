@@ -79,28 +79,30 @@ const NotifyPlan::Argv* NotifyPlan::own_command(const Event& event) const {
 }
 
 std::vector<runner::Command> NotifyPlan::commands_for(const Event& event) const {
-    std::vector<runner::Command> out;
-    if (!events_.contains(event.name())) return out;
+    std::vector<runner::Command> commands;
+    if (!events_.contains(event.name())) return commands;
+
     const auto add = [&](const Argv& argv) {
-        out.push_back({.argv = argv,
-                       .environment = notify_environment(event),
-                       .user = user_,
-                       .timeout = timeout_,
-                       .is_sandboxed = is_sandboxed_,
-                       .is_detached = !is_sandboxed_});
+        commands.push_back({.argv = argv,
+                            .environment = notify_environment(event),
+                            .user = user_,
+                            .timeout = timeout_,
+                            .is_sandboxed = is_sandboxed_,
+                            .is_detached = !is_sandboxed_});
     };
     if (const auto* own = own_command(event)) add(*own);
     if (!everything_.empty()) add(everything_);
-    return out;
+    return commands;
 }
 
 std::vector<std::string> notify_environment(const Event& event) {
-    std::vector<std::string> out;
-    const auto add = [&out](std::string_view name, std::string_view value) {
+    std::vector<std::string> environment;
+    const auto add = [&environment](std::string_view name, std::string_view value) {
         std::string text(value);
         std::erase(text, '\0');  // a NUL would truncate the variable
-        out.push_back(fmt::format("LVSD_{}={}", name, text));
+        environment.push_back(fmt::format("LVSD_{}={}", name, text));
     };
+
     const auto us = std::chrono::duration_cast<std::chrono::microseconds>(event.time.time_since_epoch()).count();
     add("EVENT", event.name());
     add("SEQUENCE", fmt::format("{}", event.sequence));
@@ -114,7 +116,7 @@ std::vector<std::string> notify_environment(const Event& event) {
     add("MESSAGE", event.message);
     for (const auto& [name, value] : event.details)
         add(upper(name), value);
-    return out;
+    return environment;
 }
 
 std::string notify_key(const Event& event) {
@@ -155,12 +157,17 @@ void Notifier::run(const Event& event, runner::Command command) {
 void Notifier::on_end(std::uint64_t sequence, const std::string& program, const CommandEnd& end) {
     --under_way_;
     stats_.waiting = runner_.waiting(runner::Purpose::notify);
-    if (end.how == CommandEnd::How::not_started && end.number == ENOBUFS) return on_lost();
+    if (end.how == CommandEnd::How::not_started && end.number == ENOBUFS) {
+        on_lost();
+        return;
+    }
+
     ++stats_.runs[word(end.how, end.is_success())];
     if (lost_since_report_ != 0 && stats_.waiting == 0)
         emit_(events::daemon_event(ev::notify_lost, Level::warning,
                                    "notify programs were too slow, some runs were left out",
                                    {{"runs", fmt::format("{}", std::exchange(lost_since_report_, 0))}}));
+
     if (end.is_success()) return;
     auto told = events::daemon_event(ev::notify_failed, Level::warning, fmt::format("{} {}", program, to_string(end)),
                                      {{"program", program}, {"for_sequence", fmt::format("{}", sequence)}});
@@ -171,7 +178,8 @@ void Notifier::on_end(std::uint64_t sequence, const std::string& program, const 
 // Logs only the first dropped run. on_end() logs the total when the queue is empty again.
 void Notifier::on_lost() {
     ++stats_.dropped;
-    if (lost_since_report_++ == 0)
+    ++lost_since_report_;
+    if (lost_since_report_ == 1)
         emit_(events::daemon_event(ev::notify_lost, Level::warning, "notify programs are too slow, runs are left out",
                                    {{"waiting", fmt::format("{}", stats_.waiting)}}));
 }

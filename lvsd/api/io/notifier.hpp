@@ -33,9 +33,11 @@ namespace lvs::director {
 class NotifyPlan {
 public:
     NotifyPlan() = default;
-    NotifyPlan(const model::Config& config, std::string user);  // `user`: as in runner::Command
-    // The object's own command comes first, then the one of [notify].
+    NotifyPlan(const model::Config& config, std::string user);  // `user` becomes runner::Command::user
+
+    // Returns the commands to run for the event. The object's own command comes first, then the one of [notify].
     [[nodiscard]] std::vector<runner::Command> commands_for(const events::Event& event) const;
+
     [[nodiscard]] bool empty() const { return everything_.empty() && routers_.empty() && services_.empty(); }
 
 private:
@@ -52,7 +54,8 @@ private:
 
 // The environment that describes an event, as "NAME=value". lvsd.toml(5) lists the names.
 [[nodiscard]] std::vector<std::string> notify_environment(const events::Event& event);
-// Programs with the same key run one after the other.
+
+// Returns the key of the event's object. Programs with the same key run one after the other.
 [[nodiscard]] std::string notify_key(const events::Event& event);
 
 class Notifier {
@@ -63,10 +66,14 @@ public:
     void configure(const model::Config& config);  // queued commands keep their old settings
     void on_event(const events::Event& event);
     [[nodiscard]] bool is_idle() const { return under_way_ == 0; }
-    // A program whose last run for a kind of event failed or was left out; or empty. configure() forgets them.
+
+    // Describes a program whose last run for a kind of event failed or was left out. Empty: there is none.
+    // configure() forgets these failures.
     [[nodiscard]] std::string failure() const { return failures_.empty() ? "" : failures_.begin()->second; }
+
     // Calls `done` from the loop when no program runs or waits.
     void when_idle(std::function<void()> done);
+
     void stop();  // kills running programs and drops queued ones
 
 private:

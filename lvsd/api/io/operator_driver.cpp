@@ -119,6 +119,7 @@ metrics::Client::Callbacks OperatorDriver::metrics_callbacks() {
     const auto on_failure = [this](const std::string& reason) {
         callbacks_.emit(events::daemon_event(ev::metrics_failed, Level::error, reason));
     };
+
     return {.scrape = std::bind_front(&OperatorDriver::scrape, this),
             .read_page = read_page,
             .on_failure = on_failure,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The driver that faces the operator: D-Bus, events with their log and notify programs, metrics, and the service manager.
+// The driver that faces the operator: D-Bus, events with their log and notify programs, metrics, and the service
+// manager.
 //
 // Owner: the main loop. Thread: the loop.
 #pragma once
@@ -33,8 +34,9 @@ namespace lvs::director {
 
 class OperatorDriver final : public DriverOf<OperatorEffect> {
 public:
-    // A caller is about to read the status. `is_screen`: as in dbus::BusServer::on_call().
+    // A caller is about to read the status. `is_screen`: it asks for Overview() or for the page.
     using Refresh = std::function<void(bool is_screen)>;
+
     OperatorDriver(asio::io_context& loop, const Options& options, runner::Runner& runner, metrics::Stats& stats,
                    StatusPublisher& publisher, const LoopCallbacks& callbacks, Refresh refresh);
     [[nodiscard]] Result<void> listen(const std::string& socket_path);  // fails if another lvsd does

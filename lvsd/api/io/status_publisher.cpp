@@ -9,12 +9,13 @@
 namespace lvs::director {
 
 std::optional<Duration> PublishTimes::on_change(bool waits_for_kernel, bool is_applying) {
-    const auto wanted = waits_for_kernel && !has_shown_ ? Planned::first
-                        : is_applying                   ? Planned::applying
-                                                        : Planned::soon;
+    auto wanted = is_applying ? Planned::applying : Planned::soon;
+    if (waits_for_kernel && !has_shown_) wanted = Planned::first;
     if (planned_ >= wanted) return std::nullopt;
+
     planned_ = wanted;
-    return wanted == Planned::first ? kFirst : wanted == Planned::applying ? kApplying : kSoon;
+    if (wanted == Planned::first) return kFirst;
+    return wanted == Planned::applying ? kApplying : kSoon;
 }
 
 void PublishTimes::on_shown(Time now, Duration took) {
@@ -27,11 +28,7 @@ StatusPublisher::StatusPublisher(asio::io_context& loop, Show show) : timer_(loo
 
 void StatusPublisher::on_change(bool waits_for_kernel, bool is_applying) {
     const auto after = times_.on_change(waits_for_kernel, is_applying);
-    if (!after) return;
-    timer_.expires_after(*after);
-    timer_.async_wait([this](error_code error) {
-        if (!error) show(Cause::change);
-    });
+    if (after) timer_.start(*after, [this] { show(Cause::change); });
 }
 
 void StatusPublisher::show(Cause cause) {
@@ -71,8 +68,10 @@ std::string status_line(const status::Snapshot& snapshot) {
         up += service.servers_up;
         total += service.servers_total;
     }
+
     auto text = fmt::format("Master of {}/{} virtual routers, {}/{} servers up in {} services", masters, instances, up,
                             total, snapshot.services.size());
+
     const auto& [ipvs, config] = std::tie(snapshot.daemon.ipvs, snapshot.daemon.config);
     if (const auto& why = snapshot.daemon.self_check_error; !why.empty())
         text += "; cannot balance traffic: " + why;

@@ -9,7 +9,7 @@
 #include <optional>
 #include <string>
 
-#include "lvsd/base/io/asio.hpp"
+#include "lvsd/base/io/timer.hpp"
 #include "lvsd/status/status.hpp"
 
 namespace lvs::director {
@@ -24,9 +24,11 @@ public:
     // Call this after a change. Returns the delay until the next snapshot, or nothing if one is already scheduled.
     // `waits_for_kernel`: the kernel's table is not written yet.
     [[nodiscard]] std::optional<Duration> on_change(bool waits_for_kernel, bool is_applying = false);
-    // Call this when a snapshot is complete. It stays fresh for five times the processor time that it `took`. So a small
-    // one is rebuilt for almost every caller, and a large one serves many calls.
+
+    // Call this when a snapshot is complete. It stays fresh for five times the processor time that it `took`. So a
+    // small one is rebuilt for almost every caller, and a large one serves many calls.
     void on_shown(Time now, Duration took = {});
+
     [[nodiscard]] bool is_fresh(Time now) const { return now < fresh_until_; }
     void expire() { fresh_until_ = {}; }  // the last snapshot is stale now
 
@@ -54,7 +56,7 @@ public:
     void stop() { timer_.cancel(); }
 
 private:
-    asio::steady_timer timer_;
+    Timer timer_;
     Show show_;
     PublishTimes times_;
     Duration took_{};  // processor time to build the last snapshot

@@ -34,23 +34,31 @@ public:
 
     // Adds a connection and returns its id. All clients of a Unix socket have the same `host`.
     [[nodiscard]] ConnectionId add(Time now, const IpAddress& host);
+
     // Lets the connection wait for lvsd's answer. Returns false if too many queries of the page wait already.
     [[nodiscard]] bool enqueue(ConnectionId id, const wire::Query& query);
+
     // Records that the response has begun, or that the client has taken another kProgressBytes of it.
     void on_progress(Time now, ConnectionId id, std::shared_ptr<const std::string> body);
+
     void remove(ConnectionId id);
 
     // Returns the query to send to lvsd after `previous`, or nothing if no connection waits.
     [[nodiscard]] std::optional<wire::Query> next_query(const wire::Query& previous) const;
+
     // Returns the connections that one answer to `query` serves.
     [[nodiscard]] std::vector<ConnectionId> waiting_for(const wire::Query& query) const;
 
     [[nodiscard]] bool is_full() const { return entries_.size() >= kMaxConnections; }
-    // Returns the connections to close for new clients. Each has stalled for kGrace. If there is none, new clients must wait.
+
+    // Returns the connections to close for new clients. Each has stalled for kGrace.
+    // If there is none, new clients must wait.
     [[nodiscard]] std::vector<ConnectionId> victims_for_places(Time now) const;
+
     // Returns the connections to close before another body is added. The bodies of the others take at most
     // kMaxBodyBytes, or four times the largest one if that is more.
     [[nodiscard]] std::vector<ConnectionId> victims_for_memory() const;
+
     // Returns the connections that have exceeded kRequestTime or kResponseTime.
     [[nodiscard]] std::vector<ConnectionId> expired(Time now) const;
 

@@ -45,13 +45,17 @@ public:
                 ++family_;
                 continue;
             }
-            if (!std::exchange(headed_, true)) head(out, family, format);
+
+            if (!headed_) head(out, family, format);
+            headed_ = true;
+
             Samples samples(out, family.name, family.type);
             for (; row_ < rows_.size() && out.size() < limit; ++row_) {
                 samples.labels(labels_of(row_));
                 family.write(samples, rows_[row_]);
             }
             if (row_ < rows_.size()) return true;
+
             row_ = 0;
             headed_ = false;
             ++family_;
@@ -224,6 +228,7 @@ bool Exposition::next(std::string& out, std::size_t size) {
     if (block(impl_->daemon) || block(impl_->peers) || block(impl_->routers) || block(impl_->services) ||
         block(impl_->servers) || block(impl_->checks))
         return true;
+
     if (impl_->format == Format::open_metrics) out += "# EOF\n";
     impl_->ended = true;
     return false;

@@ -44,7 +44,8 @@ private:
     std::string_view labels_;
 };
 
-[[nodiscard]] std::string label(std::string_view name, std::string_view value);  // escaped
+// Returns `name="value"`, with the value escaped.
+[[nodiscard]] std::string label(std::string_view name, std::string_view value);
 
 struct DaemonRow {
     static constexpr std::string_view kPrefix = "lvsd_";

@@ -8,8 +8,8 @@
 //   / and the files that it loads              with `page`: those of etc/cockpit
 //
 // A foreign site can point its own name at the director, and read the answers through an operator's browser (DNS
-// rebinding). So the page answers only for IP addresses and known names. For the metrics this rule holds only in a browser,
-// because a scraper may know the director by any name.
+// rebinding). So the page answers only for IP addresses and known names. For the metrics this rule holds only in a
+// browser, because a scraper may know the director by any name.
 #pragma once
 
 #include <memory>

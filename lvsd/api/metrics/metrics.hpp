@@ -77,7 +77,8 @@ struct Stats {
 
 enum class Format : std::uint8_t { text, open_metrics };
 [[nodiscard]] std::string_view content_type(Format format);
-// From the request's Accept header.
+
+// Returns the format for a request with this Accept header: OpenMetrics if it names that, and otherwise text.
 [[nodiscard]] Format format_for(std::string_view accept);
 
 class Exposition {

@@ -4,7 +4,8 @@
 //
 //   Query -->    <-- Piece    More -->    <-- Piece    ...    <-- the last Piece
 //
-// An attacker may control the worker. So the decoder checks every value, and lvsd sends finished text: a snapshot has secrets.
+// An attacker may control the worker. So the decoder checks every value, and lvsd sends finished text: a snapshot has
+// secrets.
 #pragma once
 
 #include <cstdint>

@@ -30,6 +30,7 @@ std::vector<std::string> overlapping_blocks(const Blocks& blocks, const Prefix& 
 std::string BlockCommands::danger_of(const Prefix& network) const {
     const int widest = network.address.is_v4() ? 16 : 32;
     if (network.length < widest) return fmt::format("is wider than a /{}", widest);
+
     const auto is_hit = [&network](const Prefix& other) { return share_addresses(network, other); };
     const model::Networks blocked{{}, {network}};
     for (const auto& service : engine_.config().services) {
@@ -48,19 +49,26 @@ std::string BlockCommands::danger_of(const Prefix& network) const {
 
 void BlockCommands::run(Time now, const Call& call, const dbus::BlockClient& command) {
     const auto network = parse_client_network(command.network);
-    if (!network) return out_.refuse(call.id, ErrorName::invalid_argument, command.network + kNoClient);
+    if (!network) {
+        out_.refuse(call.id, ErrorName::invalid_argument, command.network + kNoClient);
+        return;
+    }
+
     const auto client = client_text(*network);
     const auto known = blocks_.in_force().find(*network);
     const bool is_new = known == blocks_.in_force().end();
-    if (is_new && blocks_.in_force().size() >= kMaxBlocks)
-        return out_.refuse(
-            call.id, ErrorName::limits_exceeded,
-            fmt::format("there are {} blocks already; put a longer list into a file for `deny`", kMaxBlocks));
+    if (is_new && blocks_.in_force().size() >= kMaxBlocks) {
+        out_.refuse(call.id, ErrorName::limits_exceeded,
+                    fmt::format("there are {} blocks already; put a longer list into a file for `deny`", kMaxBlocks));
+        return;
+    }
+
     const bool changes = is_new || command.expires != Duration{} || known->second.ends != Time::max() ||
                          known->second.item.reason != command.reason;
     const auto danger = danger_of(*network);
     const bool is_refused = !danger.empty() && !command.force;
     const auto refusal = fmt::format("{} {}; use --force to block it anyway", client, danger);
+
     if (command.is_dry_run) {
         const auto end = command.expires == Duration{} ? "until lvsctl unblock" : "for " + to_string(command.expires);
         const auto effect =
@@ -68,7 +76,11 @@ void BlockCommands::run(Time now, const Call& call, const dbus::BlockClient& com
         reply_with_plan(call.id, changes ? effect : "", is_refused ? refusal : "");
         return;
     }
-    if (is_refused) return out_.refuse(call.id, ErrorName::guarded, refusal);
+    if (is_refused) {
+        out_.refuse(call.id, ErrorName::guarded, refusal);
+        return;
+    }
+
     // Also without a change: the new item outlives an unblock that another member has not sent yet.
     blocks_.add(now, {client, command.expires, command.reason, call.caller.user, replica_.name(), !danger.empty()});
     reply_when_arrived(now, call.id, *network, changes);
@@ -76,13 +88,23 @@ void BlockCommands::run(Time now, const Call& call, const dbus::BlockClient& com
 
 void BlockCommands::run(Time now, const Call& call, const dbus::UnblockClient& command) {
     const auto network = parse_client_network(command.network);
-    if (!network) return out_.refuse(call.id, ErrorName::invalid_argument, command.network + kNoClient);
+    if (!network) {
+        out_.refuse(call.id, ErrorName::invalid_argument, command.network + kNoClient);
+        return;
+    }
+
     const bool changes = blocks_.in_force().contains(*network);
-    if (const auto others = overlapping_blocks(blocks_, *network); !changes && !others.empty())
-        return out_.refuse(call.id, ErrorName::invalid_argument,
-                           fmt::format("the block is for {0}, not for {1}: lvsctl unblock {0}", others.front(),
-                                       client_text(*network)));
-    if (command.is_dry_run) return reply_with_plan(call.id, changes ? "unblock " + client_text(*network) : "", "");
+    if (const auto others = overlapping_blocks(blocks_, *network); !changes && !others.empty()) {
+        out_.refuse(call.id, ErrorName::invalid_argument,
+                    fmt::format("the block is for {0}, not for {1}: lvsctl unblock {0}", others.front(),
+                                client_text(*network)));
+        return;
+    }
+    if (command.is_dry_run) {
+        reply_with_plan(call.id, changes ? "unblock " + client_text(*network) : "", "");
+        return;
+    }
+
     blocks_.remove(now, *network);
     reply_when_arrived(now, call.id, *network, changes);
 }

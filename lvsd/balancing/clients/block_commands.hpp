@@ -20,8 +20,12 @@ public:
     void run(Time now, const Call& call, const dbus::UnblockClient& command);
 
 private:
-    [[nodiscard]] std::string danger_of(const Prefix& network) const;  // "is wider than a /16"; empty: none
-    void reply_with_plan(RequestId id, const std::string& line, const std::string& refusal);  // both may be empty
+    // Returns why the guard refuses to block `network`, such as "is wider than a /16". Empty: it does not.
+    [[nodiscard]] std::string danger_of(const Prefix& network) const;
+
+    // Answers a dry run. `line` is empty if nothing would change, and `refusal` if the guard would not refuse.
+    void reply_with_plan(RequestId id, const std::string& line, const std::string& refusal);
+
     void reply_when_arrived(Time now, RequestId id, const Prefix& network, bool has_changed);
 
     const engine::Engine& engine_;

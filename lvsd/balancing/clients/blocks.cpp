@@ -51,6 +51,7 @@ void Blocks::remove(Time now, const Prefix& network) {
 
 void Blocks::update(Time now) {
     if (read_ != replica_.overrides().generation<BlockedClient>() || now >= next_end_) read_items(now);
+
     if (doubtful_.empty() || !replica_.is_settled()) return;
     if (!std::ranges::all_of(replica_.members(), &cluster::MemberStatus::is_connected)) return;
     for (const auto id : std::exchange(doubtful_, {}))
@@ -63,6 +64,7 @@ void Blocks::read_items(Time now, std::optional<Prefix> commanded) {
     std::map<Prefix, Block> next;
     next_end_ = Time::max();
     doubtful_.clear();
+
     for (const auto& item : items.all<BlockedClient>()) {
         const Block block{item.value, item.value.expires == Duration{} ? Time::max() : item.added + item.value.expires,
                           item.id};
@@ -76,6 +78,7 @@ void Blocks::read_items(Time now, std::optional<Prefix> commanded) {
             next_end_ = std::min(next_end_, block.ends);
         }
     }
+
     if (read_) emit_changes(now, next, commanded);
     read_ = items.generation<BlockedClient>();
     if (!next.empty() || !in_force().empty()) in_force_.replace(std::move(next));
@@ -85,6 +88,7 @@ void Blocks::emit_changes(Time now, const std::map<Prefix, Block>& next, std::op
     for (const auto& [network, block] : next) {
         if (const auto known = in_force().find(network); known != in_force().end() && known->second.id == block.id)
             continue;
+
         const auto& item = block.item;
         auto event = block_event(
             item, "block", item.expires == Duration{} ? "is blocked" : "is blocked for " + in_words(item.expires));
@@ -94,6 +98,7 @@ void Blocks::emit_changes(Time now, const std::map<Prefix, Block>& next, std::op
         if (item.is_forced) event.details.emplace_back("forced", "yes");
         out_.emit(now, by_user(std::move(event), item.user));
     }
+
     for (const auto& [network, block] : in_force()) {
         if (next.contains(network)) continue;
         auto event = block_event(block.item, "unblock", "is no longer blocked");
@@ -106,6 +111,7 @@ void Blocks::derive(Time now) {
     update(now);  // the first step has had no other
     const auto& desired = out_.desired();
     if (!derived_.catch_up(in_force_.generation + config_.resolutions() + desired.kernel.generation)) return;
+
     std::vector<Prefix> networks;
     for (const auto& [network, block] : in_force())
         networks.push_back(network);
@@ -117,6 +123,7 @@ void Blocks::derive(Time now) {
             if (config.runs_on(model::Planes::ipvs) || (desired.kernel.value.is_used && may_bind_late(config)))
                 next.keys.insert(next.keys.end(), service->keys.begin(), service->keys.end());
         }
+
     // The first value is always new, because the former lvsd may have left other blocks.
     if (own_.blocked.generation == 0 || own_.blocked.value != next) own_.blocked.replace(std::move(next));
 }

@@ -27,9 +27,12 @@ struct BlockedClient {
 
 inline constexpr std::size_t kMaxBlocks = 4096;
 
-// Drops the host bits, and takes an IPv4-mapped address for IPv4. Absent: the text is no address and no network.
+// Parses an address or a network. It drops the host bits, and turns an IPv4-mapped address into IPv4.
+// Returns nothing if the text is neither.
 [[nodiscard]] std::optional<Prefix> parse_client_network(std::string_view text);
-[[nodiscard]] std::string client_text(const Prefix& network);  // one address has no length
+
+// Returns the network as text. A single address has no prefix length.
+[[nodiscard]] std::string client_text(const Prefix& network);
 
 class Blocks final : public Part {
 public:
@@ -42,10 +45,17 @@ public:
     Blocks(RunningConfig& config, cluster::Replica& replica, Output& out, DesiredClients& own)
         : config_(config), replica_(replica), out_(out), own_(own) {}
 
-    void add(Time now, const BlockedClient& block);  // replaces the blocks of the same network
+    // Blocks a network on all members, in place of its former blocks.
+    void add(Time now, const BlockedClient& block);
+
     void remove(Time now, const Prefix& network);
+
+    // Reads the blocks again if their items have changed or one has ended, and emits the changes.
     void update(Time now);
-    void derive(Time now);  // after TableWriter::derive()
+
+    // Computes DesiredClients::blocked. Call it after TableWriter::derive().
+    void derive(Time now);
+
     [[nodiscard]] const std::map<Prefix, Block>& in_force() const { return in_force_.value; }
 
     [[nodiscard]] Deadline deadline() const override { return next_end_; }

@@ -10,7 +10,11 @@ std::optional<std::uint64_t> ClientCounter::service_of(const ipvs::proc::ClientR
     using enum model::Protocol;
     const auto address = ipvs::proc::service_of(row);
     if (!address) return std::nullopt;
-    const auto protocol = row.protocol == "TCP" ? tcp : row.protocol == "UDP" ? udp : sctp;
+
+    auto protocol = sctp;
+    if (row.protocol == "TCP") protocol = tcp;
+    if (row.protocol == "UDP") protocol = udp;
+
     auto found = wanted_.services.find({protocol, *address});
     if (found == wanted_.services.end()) found = wanted_.services.find({protocol, {address->address, 0}});
     return found == wanted_.services.end() ? wanted_.marked : found->second;
@@ -20,6 +24,7 @@ void ClientCounter::add(std::string_view line) {
     const auto row = ipvs::proc::parse_client(line);
     if (!row) return;
     ++entries_;
+
     const auto service = service_of(*row);
     if (!service) return;
     auto& entry = count_client(buckets_, wanted_.seed, proxy::ClientKey::of(*service, row->client), {.connections = 1});
@@ -32,13 +37,14 @@ ClientsCounted ClientCounter::sum_with(std::vector<proxy::ClientCount> of_proxy)
         for (const auto& entry : bucket)
             if (entry.rank != 0) all.push_back({entry.key, entry.current, entry.open});
     std::ranges::sort(all, {}, &proxy::ClientCount::key);
-    ClientsCounted out{.ipvs_entries = entries_};
+
+    ClientsCounted counted{.ipvs_entries = entries_};
     for (const auto& each : all) {
-        if (out.clients.empty() || out.clients.back().key != each.key) out.clients.push_back({each.key});
-        out.clients.back().load.add(each.load);
-        out.clients.back().open += each.open;
+        if (counted.clients.empty() || counted.clients.back().key != each.key) counted.clients.push_back({each.key});
+        counted.clients.back().load.add(each.load);
+        counted.clients.back().open += each.open;
     }
-    return out;
+    return counted;
 }
 
 }  // namespace lvs::director

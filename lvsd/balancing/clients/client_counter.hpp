@@ -29,12 +29,15 @@ struct ClientsCounted {                         // answers CountClients
     bool is_complete = true;                    // false: the table of IPVS has more
 };
 
-// Needs 2 MB for any number of connections.
+// Counts the connections of IPVS by service and client. It needs 2 MB for any number of connections.
 class ClientCounter {
 public:
     explicit ClientCounter(CountClients wanted) : wanted_(std::move(wanted)), buckets_(4096) {}
 
-    void add(std::string_view line);  // a line of /proc/net/ip_vs_conn
+    // Counts one line of /proc/net/ip_vs_conn. It ignores a line that it cannot parse.
+    void add(std::string_view line);
+
+    // Returns these counts added to those of lvsd-proxy, sorted by key.
     [[nodiscard]] ClientsCounted sum_with(std::vector<proxy::ClientCount> of_proxy) const;
 
 private:

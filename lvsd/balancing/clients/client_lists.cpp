@@ -44,7 +44,7 @@ std::string counted_name(const model::VirtualService& service) {
 }
 
 boost::json::array blocks_as_json(Time now, const Blocks& blocks) {
-    boost::json::array out;
+    boost::json::array list;
     for (const auto& [network, block] : blocks.in_force()) {
         boost::json::object one{{"client", client_text(network)},
                                 {"left_us", nullptr},
@@ -52,19 +52,26 @@ boost::json::array blocks_as_json(Time now, const Blocks& blocks) {
                                 {"user", block.item.user},
                                 {"director", block.item.director}};
         if (block.ends != Time::max()) one["left_us"] = (block.ends - now) / std::chrono::microseconds(1);
-        out.push_back(std::move(one));
+        list.push_back(std::move(one));
     }
-    return out;
+    return list;
 }
 
 }  // namespace
 
 void ClientLists::run(Time now, const Call& call, const dbus::ListClients& command) {
-    if (!command.service.empty() && engine_.service(command.service) == nullptr)
-        return out_.refuse(call.id, ErrorName::no_such_server, no_such_service_text(engine_.config(), command.service));
-    if (command.count == 0) return out_.add(Reply{call.id, answer(now, command, {})});
+    if (!command.service.empty() && engine_.service(command.service) == nullptr) {
+        out_.refuse(call.id, ErrorName::no_such_server, no_such_service_text(engine_.config(), command.service));
+        return;
+    }
+    if (command.count == 0) {
+        out_.add(Reply{call.id, answer(now, command, {})});
+        return;
+    }
+
     waiting_.emplace_back(call.id, command);
     if (waiting_.size() > 1) return;
+
     CountClients count{.seed = replica_.random()};
     for (const auto* service : engine_.service_list())
         for (const auto& key : service->keys) {
@@ -95,32 +102,35 @@ dbus::Answer ClientLists::answer(Time now, const dbus::ListClients& command, con
         if (command.service.empty() || command.service == service->config->name)
             names.emplace(ClientKey::service_of(hash_of(name)), name);
     }
+
     auto clients = counted.clients;
     if (!command.service.empty())
         std::erase_if(clients, [&names](const ClientCount& each) {
             return !names.contains(ClientKey::service_of(each.key.service));
         });
+
     const auto list = [&](auto measure) {
-        boost::json::array out;
+        boost::json::array rows;
         for (const auto& [key, load, open] : top_clients(clients, command.count, measure))
-            out.push_back(boost::json::object{{"client", client_text(key.prefix())},
-                                              {"service", names[ClientKey::service_of(key.service)]},
-                                              {"open", open},
-                                              {"connections", load.connections},
-                                              {"requests", load.requests},
-                                              {"bytes", load.bytes},
-                                              {"limited", load.limited},
-                                              {"denied", load.denied}});
-        return out;
+            rows.push_back(boost::json::object{{"client", client_text(key.prefix())},
+                                               {"service", names[ClientKey::service_of(key.service)]},
+                                               {"open", open},
+                                               {"connections", load.connections},
+                                               {"requests", load.requests},
+                                               {"bytes", load.bytes},
+                                               {"limited", load.limited},
+                                               {"denied", load.denied}});
+        return rows;
     };
-    boost::json::object out{{"director", replica_.name()},
-                            {"span_us", proxy::ClientTable::span(now) / std::chrono::microseconds(1)},
-                            {"ipvs_entries", counted.ipvs_entries},
-                            {"complete", counted.is_complete}};
-    out["heaviest"] = list([&command](const ClientCount& each) { return measure_of(each, command.order); });
-    out["limited"] = list([](const ClientCount& each) { return each.load.limited; });
-    out["blocked"] = blocks_as_json(now, blocks_);
-    return {boost::json::serialize(out)};
+
+    boost::json::object report{{"director", replica_.name()},
+                               {"span_us", proxy::ClientTable::span(now) / std::chrono::microseconds(1)},
+                               {"ipvs_entries", counted.ipvs_entries},
+                               {"complete", counted.is_complete}};
+    report["heaviest"] = list([&command](const ClientCount& each) { return measure_of(each, command.order); });
+    report["limited"] = list([](const ClientCount& each) { return each.load.limited; });
+    report["blocked"] = blocks_as_json(now, blocks_);
+    return {boost::json::serialize(report)};
 }
 
 }  // namespace lvs::director

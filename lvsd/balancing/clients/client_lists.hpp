@@ -17,7 +17,9 @@ public:
 
     void run(Time now, const Call& call, const dbus::ListClients& command);
     void on_counted(Time now, const ClientsCounted& counted);
-    void refuse_all();  // lvsd stops
+
+    // Refuses the callers that wait for a count, because lvsd stops.
+    void refuse_all();
 
 private:
     [[nodiscard]] dbus::Answer answer(Time now, const dbus::ListClients& command, const ClientsCounted& counted) const;

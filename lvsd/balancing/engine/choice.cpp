@@ -6,12 +6,14 @@
 //   2. The chosen server stays while it can serve or has no verdict yet. With `failback`, an earlier server that has
 //      passed its checks replaces it, unless the chosen one says that it is the primary.
 //   3. The first server that can serve is chosen, by tier and then in the order of the file. The choice waits for the
-//      first verdicts of earlier servers. A chosen server that still lives does not yield to one that is about to fail, too.
+//      first verdicts of earlier servers. A chosen server that still lives does not yield to one
+//      that is about to fail, too.
 //   4. The last choice stays, and nothing serves. So a drain of the only primary lets its sessions finish.
 //
-// A director that was away, or has no choice yet, may have missed a change of the primary. It is in doubt: it keeps its choice,
-// and nothing serves. The doubt ends for good when it follows another director, when a cluster manager names a server, or when
-// all servers have a verdict and only one claims the role. Servers that are deposed or taken out do not count.
+// A director that was away, or has no choice yet, may have missed a change of the primary. It is in doubt: it keeps its
+// choice, and nothing serves. The doubt ends for good when it follows another director, when a cluster manager names a
+// server, or when all servers have a verdict and only one says that it is the primary. Servers that are deposed or
+// taken out do not count.
 #include <algorithm>
 #include <numeric>
 #include <tuple>
@@ -87,6 +89,7 @@ bool stays_in_doubt(const Service& service) {
     const auto& servers = service.status.config->servers;
     if (!servers.empty() && std::ranges::none_of(servers, has_primary_check)) return false;
     if ((service.followed && position_of(service, *service.followed)) || service.sums.named == 1) return false;
+
     std::size_t claims = 0;
     for (std::size_t i = 0; i < service.configured; ++i) {
         const auto& status = service.status.servers[i];
@@ -103,13 +106,16 @@ std::optional<Choice> next_choice(const Service& service) {
     if (!selects_one(service)) return std::nullopt;
     if (const auto followed = service.followed ? position_of(service, *service.followed) : std::nullopt)
         return choice_of(service, *followed);
+
     const auto& last = service.status.choice;
     const auto chosen = last ? position_of(service, last->server) : std::nullopt;
     if (service.is_deferred || service.status.is_in_doubt || (chosen && awaits_verdict(service, *chosen))) return last;
+
     const bool can_stay = chosen && can_be_chosen(service, *chosen);
     if (can_stay && (!service.status.config->failback || !has_passed(service.servers[*chosen]) ||
                      service.status.servers[*chosen].evidence != PrimaryEvidence::none))
         return last;
+
     const bool lives = chosen && service.servers[*chosen].found.is_failing && !service.servers[*chosen].found.is_lost;
     for (const auto index : in_order_of_choice(service)) {
         if (service.status.servers[index].evidence == PrimaryEvidence::denied) continue;
@@ -124,6 +130,7 @@ std::optional<Choice> next_choice(const Service& service) {
 // The table counts more than the stored choice: the sessions are where it has sent them.
 void Engine::Impl::inherit_choice(Service& service, const Service* before) const {
     if (!selects_one(service)) return;
+
     auto& choice = service.status.choice;
     service.is_deferred = defers_choices;
     service.status.is_in_doubt = before == nullptr || before->status.is_in_doubt;
@@ -134,6 +141,7 @@ void Engine::Impl::inherit_choice(Service& service, const Service* before) const
         choice = before->status.choice;
         service.status.primary = before->status.primary;
     }
+
     const KnownChoice* stored = nullptr;
     for (const auto& known : former_choices)
         if (std::ranges::count(service.status.keys, known.key) != 0 ||
@@ -146,11 +154,16 @@ void Engine::Impl::inherit_choice(Service& service, const Service* before) const
         service.awaits_healthy_choice = stored->is_healthy;
     }
     if (choice) choice = in_configuration(service, *choice);
+
     const auto is_used = [&](std::size_t index) {
         return service.servers[index].serves || was_in_use(service.status, service.status.servers[index]);
     };
     const auto chosen = choice ? position_of(service, choice->server) : std::nullopt;
-    if (chosen && std::exchange(service.awaits_healthy_choice, false)) service.servers[*chosen].was_healthy = true;
+    if (chosen && service.awaits_healthy_choice) {
+        service.awaits_healthy_choice = false;
+        service.servers[*chosen].was_healthy = true;
+    }
+
     const bool stays = choice && (before != nullptr || (chosen && is_used(*chosen)));
     const auto order = in_order_of_choice(service);
     const auto used = std::ranges::find_if(order, is_used);
@@ -166,9 +179,11 @@ void Engine::restore_choices(std::vector<KnownChoice> choices) {
 void Engine::follow(Time now, std::string_view service, std::optional<Endpoint> server, bool is_backup, Changes& out) {
     const auto found = impl_->by_name.find(service);
     if (found == impl_->by_name.end()) return;
+
     auto& follower = *found->second;
     const bool as_backup = server && is_backup;
     if (follower.followed == server && follower.follows_as_backup == as_backup) return;
+
     follower.followed = server;
     follower.follows_as_backup = as_backup;
     impl_->reselect(now, follower, out);
@@ -182,7 +197,9 @@ void Engine::confirm_primary(std::string_view service) {
 }
 
 void Engine::defer_choices(Time now, bool defers, Changes& out) {
-    if (std::exchange(impl_->defers_choices, defers) == defers) return;
+    if (impl_->defers_choices == defers) return;
+    impl_->defers_choices = defers;
+
     for (auto& service : impl_->services) {
         service->is_deferred = defers;
         if (selects_one(*service)) impl_->reselect(now, *service, out);

@@ -41,30 +41,34 @@ std::vector<ipvs::ServiceKey> service_keys(const model::VirtualService& service)
 
 ipvs::ServiceSettings service_settings(const model::VirtualService& service) {
     const bool v4 = service.family == Family::ipv4;
-    ipvs::ServiceSettings out;
-    out.scheduler = service.scheduler;
-    out.flags = scheduler_flags(service.scheduler_flags);
-    if (service.fallback && model::has_fallback_flag(service)) out.flags |= ipvs::kSched1;
+    ipvs::ServiceSettings settings;
+    settings.scheduler = service.scheduler;
+
+    settings.flags = scheduler_flags(service.scheduler_flags);
+    if (service.fallback && model::has_fallback_flag(service)) settings.flags |= ipvs::kSched1;
     // All active directors must compute the same Maglev table, regardless of earlier changes of servers.
     if (service.fallback && service.scheduler == "mh" && service.announce != model::Announce::never)
-        out.flags |= ipvs::kSched3 | (service.persistence ? 0 : ipvs::kSyncLasting);
-    if (service.shares_sources) out.flags |= ipvs::kAllActive;
-    if (service.one_packet) out.flags |= ipvs::kOnePacket;
-    if (!service.retry) out.flags |= ipvs::kNoRetry;
-    if (service.fast_path == model::FastPath::always) out.flags |= ipvs::kFastAlways;
-    if (service.fast_path == model::FastPath::never) out.flags |= ipvs::kFastNever;
-    out.netmask = v4 ? v4_mask(32) : 128;
-    out.persistence_engine = service.persistence_engine;
+        settings.flags |= ipvs::kSched3 | (service.persistence ? 0 : ipvs::kSyncLasting);
+    if (service.shares_sources) settings.flags |= ipvs::kAllActive;
+    if (service.one_packet) settings.flags |= ipvs::kOnePacket;
+    if (!service.retry) settings.flags |= ipvs::kNoRetry;
+    if (service.fast_path == model::FastPath::always) settings.flags |= ipvs::kFastAlways;
+    if (service.fast_path == model::FastPath::never) settings.flags |= ipvs::kFastNever;
+
+    settings.netmask = v4 ? v4_mask(32) : 128;
+    settings.persistence_engine = service.persistence_engine;
+
     if (service.runs_on(model::Planes::proxy)) {  // a module without late binding must not choose a server
-        out.flags = (out.flags & (ipvs::kFastAlways | ipvs::kFastNever)) | ipvs::kLate;
-        return {.scheduler = "none", .flags = out.flags, .netmask = out.netmask, .persistence_engine = {}};
+        settings.flags = (settings.flags & (ipvs::kFastAlways | ipvs::kFastNever)) | ipvs::kLate;
+        return {.scheduler = "none", .flags = settings.flags, .netmask = settings.netmask, .persistence_engine = {}};
     }
-    if (!service.persistence) return out;
-    out.flags |= ipvs::kPersistent;
-    out.persistence_seconds =
+
+    if (!service.persistence) return settings;
+    settings.flags |= ipvs::kPersistent;
+    settings.persistence_seconds =
         static_cast<std::uint32_t>(std::chrono::duration_cast<std::chrono::seconds>(*service.persistence).count());
-    out.netmask = v4 ? v4_mask(service.persistence_prefix) : service.persistence_prefix;
-    return out;
+    settings.netmask = v4 ? v4_mask(service.persistence_prefix) : service.persistence_prefix;
+    return settings;
 }
 
 ipvs::DestSettings dest_settings(const model::VirtualService& service, const model::RealServer& server,

@@ -10,8 +10,9 @@
 
 namespace lvs::engine {
 
-// One key for each address, in the order of the configuration.
+// Returns one IPVS key for each address of the service, in the order of the configuration, or that of its mark.
 [[nodiscard]] std::vector<ipvs::ServiceKey> service_keys(const model::VirtualService& service);
+
 [[nodiscard]] ipvs::ServiceSettings service_settings(const model::VirtualService& service);
 [[nodiscard]] ipvs::DestSettings dest_settings(const model::VirtualService& service, const model::RealServer& server,
                                                std::int32_t weight);

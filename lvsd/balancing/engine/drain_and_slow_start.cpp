@@ -117,6 +117,7 @@ std::optional<Time> next_due(Time now, const Service& service) {
             if (status.drain->deadline) sooner(due, *status.drain->deadline);
             if (server.quiet_since && !has_sessions(service, i)) sooner(due, *server.quiet_since + kQuietTime);
         }
+
         if (!server.ramp_since) continue;
         const auto over = service.status.config->slow_start;
         if (over <= Duration{}) continue;
@@ -133,17 +134,21 @@ void Engine::Impl::on_kernel(Time now, const ipvs::Table& table, Changes& out, c
     const std::vector<Service*> services_now(draining.begin(), draining.end());
     for (auto* service : services_now) {
         if (!service->status.uses_ipvs() || !std::ranges::all_of(service->status.keys, is_fresh)) continue;
+
         for (std::size_t i = 0; i < service->servers.size(); ++i) {
             auto& status = service->status.servers[i];
             auto& server = service->servers[i];
             if (!is_draining(status, server)) continue;
+
             Count count;
             for (const auto& key : service->status.keys)
                 add_count(count, table, key, status);
             if (!count.is_quiet) continue;  // read before the weight was written
+
             if (service->status.config->runs_on(model::Planes::ipvs))
                 server.proxied = 0;  // a reload may have removed the routes
             status.drain->connections = count.all + server.proxied;
+
             const bool quiet = is_connection_oriented(*service) && count.active + server.proxied == 0;
             if (!quiet) server.quiet_since.reset();
             if (quiet && !server.quiet_since) server.quiet_since = now;
@@ -156,17 +161,22 @@ bool Engine::on_proxy(Time now, const Requests& requests, Changes& out) {
     constexpr Duration kReported = std::chrono::seconds(2);  // by then the last request is in the count
     std::vector<Service*> services(impl_->draining.begin(), impl_->draining.end());
     std::erase_if(services, [](const Service* each) { return each->status.config->runs_on(model::Planes::ipvs); });
+
     for (auto* service : services) {
         for (std::size_t i = 0; i < service->servers.size(); ++i) {
             auto& status = service->status.servers[i];
             auto& server = service->servers[i];
             if (!is_draining(status, server)) continue;
+
             const auto [active, total] = requests(service->status.config->name, status.address);
             server.proxied = active;
+
             auto& sessions = server.sessions;
-            if (std::exchange(sessions.requests, total) != total || active != 0) sessions.last_request = now;
+            if (sessions.requests != total || active != 0) sessions.last_request = now;
+            sessions.requests = total;
             sessions.have_ended |=
                 !status.drain->deadline && now - sessions.last_request >= service->status.config->drain_timeout;
+
             if (!service->status.uses_ipvs() && now - status.drain->since >= kReported)
                 status.drain->connections = server.proxied;
         }
@@ -184,27 +194,30 @@ void Engine::Impl::advance(Time now, Changes& out) {
 }
 
 std::vector<ServerTimer> Engine::timers() const {
-    std::vector<ServerTimer> out;
+    std::vector<ServerTimer> running;
     for (const auto& [due, service] : impl_->timers)
         for (std::size_t i = 0; i < service->servers.size(); ++i) {
             const auto& status = service->status.servers[i];
             const auto& server = service->servers[i];
             for (const auto& key : service->status.keys) {
                 if (is_replaced(*service, key, status)) continue;
+
                 const auto address = dest_key(key, status).address;
-                if (server.serves && server.ramp_since) out.push_back({key, address, false, *server.ramp_since});
+                if (server.serves && server.ramp_since) running.push_back({key, address, false, *server.ramp_since});
                 if (!server.serves && is_draining(status, server) && status.drain->deadline && !status.overrides.admin)
-                    out.push_back({key, address, true, *status.drain->deadline});
+                    running.push_back({key, address, true, *status.drain->deadline});
             }
         }
-    return out;
+    return running;
 }
 
 void Engine::resume(Time now, const std::vector<ServerTimer>& timers, Changes& out) {
     if (timers.empty()) return;
+
     std::map<std::pair<ipvs::ServiceKey, Endpoint>, const ServerTimer*> known;
     for (const auto& timer : timers)
         known.emplace(std::pair(timer.service, timer.server), &timer);
+
     // The latest timer, or null: an address that the service has gained may bring connections without one.
     const auto timer_of = [&known](const Service& service, const ServerStatus& server) -> const ServerTimer* {
         const ServerTimer* latest = nullptr;
@@ -217,6 +230,7 @@ void Engine::resume(Time now, const std::vector<ServerTimer>& timers, Changes& o
         }
         return latest;
     };
+
     std::set<Service*, BySerial> changed;
     for (const auto* list : {&impl_->services, &impl_->leaving})
         for (const auto& service : *list)
@@ -224,14 +238,17 @@ void Engine::resume(Time now, const std::vector<ServerTimer>& timers, Changes& o
                 auto& status = service->status.servers[i];
                 const auto* timer = timer_of(*service, status);
                 if (timer == nullptr) continue;
+
                 // After a crash a timer can be older than the server's last clients.
-                if (timer->is_drain && status.drain && status.drain->deadline && !status.overrides.admin &&
-                    !service->servers[i].in_use)
+                const bool has_own_deadline = status.drain && status.drain->deadline && !status.overrides.admin;
+                if (timer->is_drain && has_own_deadline && !service->servers[i].in_use)
                     status.drain->deadline = timer->time;
+
                 // A server of lvsd-proxy serves only after its first check.
                 if (!timer->is_drain && !status.is_leaving) service->servers[i].ramp_since = std::min(timer->time, now);
                 changed.insert(service.get());
             }
+
     for (auto* service : changed)
         impl_->reselect(now, *service, out);
 }
@@ -240,11 +257,12 @@ void Engine::resume(Time now, const std::vector<ServerTimer>& timers, Changes& o
 void Engine::Impl::reselect(Time now, Service& service, Changes& out) {
     ++generation;
     finish_drains(now, service, out);
-    ServerSelector(slots, desired, &dirty).update_all(now, service, out);
+    selector().update_all(now, service, out);
     settle(now, service);
+
     if (!service.status.is_leaving || !service.servers.empty()) return;
     for (const auto& key : service.status.keys)
-        ServerSelector(slots, desired, &dirty).remove(key);
+        selector().remove(key);
     forget(service);
     std::erase_if(leaving, [&service](const auto& each) { return each.get() == &service; });
 }
@@ -256,6 +274,7 @@ void Engine::Impl::finish_drains(Time now, Service& service, Changes& out) {
         if (!drain_is_over(now, service, i)) continue;
         service.servers[i].drained = true;
         if (!statuses[i].is_leaving) continue;
+
         out.emplace_back(ServerChanged{service.status.config->name, statuses[i].address, false, ServerState::draining,
                                        ServerState::down,
                                        "removed from the configuration" + connections_left(statuses[i])});
@@ -268,10 +287,14 @@ void Engine::Impl::settle(Time now, Service& service) {
     if (service.due) timers.erase({*service.due, service.serial});
     service.due = next_due(now, service);
     if (service.due) timers.emplace(std::pair(*service.due, service.serial), &service);
-    bool any = false;
+
+    bool has_drain = false;
     for (std::size_t i = 0; i < service.servers.size(); ++i)
-        any = any || is_draining(service.status.servers[i], service.servers[i]);
-    any ? (void)draining.insert(&service) : (void)draining.erase(&service);
+        has_drain = has_drain || is_draining(service.status.servers[i], service.servers[i]);
+    if (has_drain)
+        draining.insert(&service);
+    else
+        draining.erase(&service);
 }
 
 void Engine::Impl::time_ramps(Time now, Service& service) {

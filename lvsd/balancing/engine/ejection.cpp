@@ -15,6 +15,7 @@ std::string describe(Time now, const Failures& failures, ipvs::Failure failure) 
     const auto count = many ? fmt::format("{} connections", failures.streak) : std::string("a connection");
     const auto took = std::chrono::ceil<std::chrono::milliseconds>(now - failures.first);
     const auto time = many && took > Duration{} ? " in " + lvs::to_string(Duration(took)) : "";
+
     switch (failure) {
         case ipvs::Failure::refused:
             return "refused " + count + time;
@@ -49,8 +50,10 @@ std::pair<Service*, std::size_t> Engine::Impl::find_server(const ipvs::ServiceKe
         for (const auto& service : services)
             for (const auto& each : service->status.keys)
                 by_key.emplace(each, service.get());
+
     const auto service = by_key.find(key);
     if (service == by_key.end()) return {nullptr, 0};
+
     const auto& index = service->second->index;
     auto found = index.find(dest.address);
     if (const auto* first = std::get_if<ipvs::AddressKey>(&service->second->status.key);
@@ -66,10 +69,12 @@ std::vector<CheckId> Engine::Impl::on_failure(Time now, const ipvs::FailureRepor
     auto& status = service->status.servers[index];
     auto& server = service->servers[index];
     if (server.eligibility != Eligibility::ready) return {};
+
     const bool is_news = server.failures.streak == 0 || now - server.failures.last >= kStreakTimeout;
     note(now, server.failures, report);
     const auto& of = *service->status.config;
     if (is_news) out.emplace_back(ServerFailed{of.name, status.address, server.failures.reason});
+
     const bool is_believed = !server.failures.disproved || now - *server.failures.disproved >= kEjectionHoldOff;
     const bool comes_from_server = report.failure != ipvs::Failure::unanswered;
     const bool is_passive =
@@ -77,11 +82,11 @@ std::vector<CheckId> Engine::Impl::on_failure(Time now, const ipvs::FailureRepor
     const bool becomes_ejected =
         is_passive && comes_from_server && is_believed && !status.checks.empty() && !server.failures.ejection;
     if (becomes_ejected)
-        ServerSelector(slots, desired, &dirty)
-            .set_ejection(now, *service, index, Ejection{now, status.checks, false}, out);
+        selector().set_ejection(now, *service, index, Ejection{now, status.checks, false}, out);
     else if (server.failures.ejection)
-        ServerSelector(slots, desired, &dirty).update_server(now, *service, index, out);  // shows the new reason
+        selector().update_server(now, *service, index, out);  // shows the new reason
     time_ramps(now, *service);
+
     std::vector<CheckId> urgent;
     for (const auto id : status.checks) {
         auto& slot = slots.at(id);
@@ -95,6 +100,7 @@ std::vector<CheckId> Engine::Impl::on_failure(Time now, const ipvs::FailureRepor
 void Engine::Impl::on_run(Time now, CheckId id, const Run& run, Changes& out) {
     const auto found = slots.find(id);
     if (found == slots.end()) return;
+
     for (const auto& [user, service] : found->second.users) {
         auto& server = service->servers[user.second];
         auto& ejection = server.failures.ejection;
@@ -102,24 +108,25 @@ void Engine::Impl::on_run(Time now, CheckId id, const Run& run, Changes& out) {
             server.failures.reason = "refuses connections";
             out.emplace_back(ServerFailed{service->status.config->name, service->status.servers[user.second].address,
                                           server.failures.reason});
-            ServerSelector(slots, desired, &dirty)
-                .set_ejection(now, *service, user.second, Ejection{run.began, {id}, true}, out);
+            selector().set_ejection(now, *service, user.second, Ejection{run.began, {id}, true}, out);
             time_ramps(now, *service);
         }
+
         if (!ejection || run.began < ejection->since) continue;
         if (!run.passed && !ejection->is_proved) {
-            ServerSelector(slots, desired, &dirty)
-                .set_ejection(now, *service, user.second, Ejection{ejection->since, ejection->open, true}, out);
+            selector().set_ejection(now, *service, user.second, Ejection{ejection->since, ejection->open, true}, out);
             time_ramps(now, *service);
         }
+
         if (!run.passed) continue;
         std::erase(ejection->open, id);
         if (!ejection->open.empty() && !server.needs_any) continue;
+
         if (!ejection->is_proved) {
             server.failures.disproved = now;
             server.is_first = true;  // it was not really out, so it needs no slow start
         }
-        ServerSelector(slots, desired, &dirty).set_ejection(now, *service, user.second, std::nullopt, out);
+        selector().set_ejection(now, *service, user.second, std::nullopt, out);
         time_ramps(now, *service);
     }
 }

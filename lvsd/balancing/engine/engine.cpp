@@ -12,14 +12,16 @@ namespace lvs::engine {
 void Engine::Impl::on_verdict(Time now, CheckId id, const Verdict& verdict, Changes& out) {
     const auto found = slots.find(id);
     if (found == slots.end()) return;
+
     auto& slot = found->second;
     ++generation;
     if (slot.state == Health::unknown) --unknown_checks;
     take_verdict(now, slot, verdict);
+
     for (const auto& [user, service] : slot.users) {
-        const auto claim = service->status.servers[user.second].evidence;
-        ServerSelector(slots, desired, &dirty).update_server(now, *service, user.second, out);
-        after_verdict(now, *service, user.second, claim, out);
+        const auto former_evidence = service->status.servers[user.second].evidence;
+        selector().update_server(now, *service, user.second, out);
+        after_verdict(now, *service, user.second, former_evidence, out);
         time_ramps(now, *service);
     }
 }
@@ -31,18 +33,20 @@ void Engine::Impl::on_reason(CheckId id, bool up, std::string_view reason) {
     if (slot.state != (up ? Health::up : Health::down) || slot.is_assumed || slot.reason == reason) return;
     slot.reason = reason;
     for (const auto& [user, service] : slot.users)
-        ServerSelector(slots, desired, &dirty).explain(*service, user.second);
+        selector().explain(*service, user.second);
 }
 
 void Engine::Impl::on_role(Time now, std::string_view router, Family family, bool is_master, Changes& out) {
     auto& known = roles[{std::string(router), family}];
-    if (std::exchange(known, is_master) == is_master) return;
+    if (known == is_master) return;
+    known = is_master;
     ++generation;
+
     for (auto& service : services) {
         const auto& of = *service->status.config;
         if (of.active != model::Active::master || of.router != router || of.family != family) continue;
         service->status.is_active = is_master;
-        ServerSelector(slots, desired, &dirty).update_all(now, *service, out);
+        selector().update_all(now, *service, out);
         time_ramps(now, *service);
     }
 }
@@ -90,7 +94,10 @@ void Engine::on_role(Time now, std::string_view router, Family family, bool is_m
 }
 
 void Engine::on_late_binding(Time now, Family family, LateBindingSupport support, Changes& out) {
-    if (std::exchange(impl_->late_support[family], support) != support) impl_->update_late_binding(now, out);
+    auto& known = impl_->late_support[family];
+    if (known == support) return;
+    known = support;
+    impl_->update_late_binding(now, out);
 }
 
 void Engine::Impl::update_late_binding(Time now, Changes& out) {
@@ -98,8 +105,9 @@ void Engine::Impl::update_late_binding(Time now, Changes& out) {
     for (auto& service : services) {
         auto& status = service->status;
         const auto late = late_of(*status.config, status.late);
-        if (std::exchange(status.late, late) != late)
-            ServerSelector(slots, desired, &dirty).update_all(now, *service, out);
+        if (status.late == late) continue;
+        status.late = late;
+        selector().update_all(now, *service, out);
     }
 }
 
@@ -125,12 +133,8 @@ void Engine::set_weight(Time now, const ServerId& server, std::optional<WeightOv
 }
 
 bool Engine::awaits_connections(const ServerId& server) const {
-    const auto named = impl_->by_name.find(server.first);
-    if (named == impl_->by_name.end()) return false;
-    const auto& service = *named->second;
-    const auto found = service.index.find(server.second);
-    return found != service.index.end() &&
-           is_draining(service.status.servers[found->second], service.servers[found->second]);
+    const auto [service, index] = impl_->find_server(server);
+    return service != nullptr && is_draining(service->status.servers[index], service->servers[index]);
 }
 
 void Engine::advance(Time now, Changes& out) {

@@ -31,16 +31,17 @@
 // The quorum does not depend on the kernel's table, because a router can follow the quorum of a service that itself
 // follows a router.
 //
-// With `select = "one"` a service has a choice, and no other server is in the table. So a new choice ends the connections
-// of the former one at once. choice.cpp has the rules.
+// With `select = "one"` a service has a choice, and no other server is in the table. So a new choice ends the
+// connections of the former one at once. choice.cpp has the rules.
 //
-// Roles. A server that denies the role of the primary loses it without `fall`, if another one claims it. A server that
-// was alive all the time needs no `rise`: a standby, a donor, or one whose check had an obstacle. A deposed server is a
-// standby, whatever it says. Donors serve if no other server can. If an obstacle hides the stored choice from the first
-// run on, that server has its stored health.
+// Roles. A server that denies the role of the primary loses it without `fall`, if another one reports that role.
+// A server that was alive all the time needs no `rise`: a standby, a donor, or one whose check had an obstacle.
+// A deposed server is a standby, whatever it says. Donors serve if no other server can. If an obstacle hides the stored
+// choice from the first run on, that server has its stored health.
 //
 // Sessions. With on_failure = remove, a server that is gone or has lost its role leaves the table at once. Any other
-// failed server is spared: it stays with weight 0 until another one is chosen, or has passed its checks since the failure.
+// failed server is spared: it stays with weight 0 until another one is chosen, or has passed its checks since the
+// failure.
 //
 // lvsd-proxy serves a service with routes. Such a service has health, weights and states like any other, but no entry
 // in desired(); service_list() gives its weights. With late binding it has an entry too. If a reload ends its late
@@ -57,17 +58,18 @@
 // active, so a backup knows the health of the servers when it takes over.
 //
 // Ejection. Our kernel module reports servers that refuse connections or do not answer them (on_failure). The engine
-// returns the checks to run at once. In a service with `passive_check` and without routes, a server that refused a connection
-// or cannot be reached is ejected. It gets no new connections until all of its checks (with require = any: one) have
-// passed in runs that began later, or until they mark it down. Ejected servers count for the quorum, and are used if no other
-// server can serve. After a check has disproved a report, the server is not ejected again for kEjectionHoldOff.
-// A failed run with Run::is_refused ejects the server, too, with either module.
+// returns the checks to run at once. In a service with `passive_check` and without routes, a server that refused a
+// connection or cannot be reached is ejected. It gets no new connections until all of its checks (with require = any:
+// one) have passed in runs that began later, or until they mark it down. Ejected servers count for the quorum, and are
+// used if no other server can serve. After a check has disproved a report, the server is not ejected again for
+// kEjectionHoldOff. A failed run with Run::is_refused ejects the server, too, with either module.
 //
-// Returns. A server returns when its drain ends, or when an override or its end raises its weight from 0. Its software may
-// have been replaced meanwhile, so its health is out of date. Its checks run at once. It gets no new connections, and counts
-// for no quorum and no guard, until each has passed or has marked it down in a run that began after the return. With
-// require = any, one such pass is enough. Meanwhile it is `starting`, or `down` after a failed run, and keeps its connections.
-// If its checks mark it down instead, panic mode uses it only while no other server passes them either.
+// Returns. A server returns when its drain ends, or when an override or its end raises its weight from 0. Its software
+// may have been replaced meanwhile, so its health is out of date. Its checks run at once. It gets no new connections,
+// and counts for no quorum and no guard, until each has passed or has marked it down in a run that began after the
+// return. With require = any, one such pass is enough. Meanwhile it is `starting`, or `down` after a failed run, and
+// keeps its connections. If its checks mark it down instead, panic mode uses it only while no other server passes them
+// either.
 //
 // Equal checks of the same target run only once, and all servers that have this check share the result. A check keeps
 // its id across reloads as long as a server uses it. A server keeps its state and history across a reload as long as
@@ -81,8 +83,8 @@
 // Files: engine.cpp (verdicts, roles, queries), reload.cpp (a new configuration), leaving.cpp (servers and services
 // that it no longer has), preview.cpp, plan.cpp and notice.cpp (the changes that a reload would make), via.cpp (via
 // entries), server_selector.cpp (chooses the servers of one service), drain_and_slow_start.cpp (drains, slow start,
-// timers), overrides.cpp and override_plan.cpp (overrides), ejection.cpp (failed connections), convert.cpp (IPVS keys and
-// settings), choice.cpp (`select = "one"`), pools.cpp (quorum and tiers of pools), findings.cpp (roles, sessions),
+// timers), overrides.cpp and override_plan.cpp (overrides), ejection.cpp (failed connections), convert.cpp (IPVS keys
+// and settings), choice.cpp (`select = "one"`), pools.cpp (quorum and tiers of pools), findings.cpp (roles, sessions),
 // returns.cpp (servers that return).
 //
 // Owner: the director.
@@ -119,6 +121,8 @@ struct ViaMark {
     model::Forward forward = model::Forward::nat;
     friend bool operator==(const ViaMark&, const ViaMark&) = default;
 };
+
+// A check that should run. All servers that have an equal check of the same target share it.
 struct CheckWanted {
     CheckId id{};
     model::Check check;  // address and port are already in `target`
@@ -146,7 +150,7 @@ struct WeightOverride {
     Weight weight = Weight::of(1);
     std::string reason;
     std::optional<Time> expires;
-    std::uint64_t order = 0;  // as in AdminOverride
+    std::uint64_t order = 0;  // the cluster's order that it follows; 0: only this director has it
     friend bool operator==(const WeightOverride&, const WeightOverride&) = default;
 };
 struct Overrides {
@@ -176,13 +180,15 @@ struct Choice {  // the server of a service with `select = "one"`
     std::string host{};  // its host name: the choice follows it to another address; empty: it has none
     friend bool operator==(const Choice&, const Choice&) = default;
 };
+
+// The choice of one service, as one lvsd leaves it to the next.
 struct KnownChoice {
     std::string service;
     ipvs::ServiceKey key;  // one of the service's
     Choice choice;
     bool is_healthy = false;
-    std::optional<Choice> primary{};  // as in ServiceStatus
-    bool is_in_doubt = false;         // likewise
+    std::optional<Choice> primary{};  // the choice that Engine::confirm_primary() has last remembered
+    bool is_in_doubt = false;         // `choice` may be a former primary
     friend bool operator==(const KnownChoice&, const KnownChoice&) = default;
 };
 
@@ -218,7 +224,7 @@ struct QuorumChanged {
     std::string service;
     bool held = false;
     std::string reason;          // "weight 1, needs 2"
-    bool is_transition = false;  // as in ServerChanged
+    bool is_transition = false;  // the director sets it, for notify programs
 };
 struct PanicChanged {  // the service starts or stops using servers that fail their checks
     std::string service;
@@ -300,11 +306,16 @@ struct ServerStatus {
     std::optional<DrainStatus> drain;
     Overrides overrides;
 };
-// The key of the server in the IPVS service `key`.
+
+// Returns the key of the server in the IPVS service `key`.
 [[nodiscard]] ipvs::DestKey dest_key(const ipvs::ServiceKey& key, const ServerStatus& server);
-enum class Late : std::uint8_t { no, open, closed };  // closed: lvsd-proxy gets all new connections
+
+// The state of a service's late binding. With `closed` the entry stays, and lvsd-proxy gets all new connections.
+enum class Late : std::uint8_t { no, open, closed };
+
 // The kernel's support for late binding. With `existing_only` it keeps the bound connections, but binds no new ones.
 enum class LateBindingSupport : std::uint8_t { none, existing_only, all };
+
 struct PoolStatus {
     bool has_quorum = false;
     std::uint8_t last_tier = 0;  // it needs the tiers up to this one
@@ -332,6 +343,7 @@ struct ServiceStatus {
     std::set<std::size_t> sticky_pools;                  // a route with `sticky_cookie` uses them
     bool has_sorry_pools = false;                        // the sorry server takes the pools without a quorum
     [[nodiscard]] bool uses_ipvs() const { return config->runs_on(model::Planes::ipvs) || late != Late::no; }
+
     // Whether a pool uses this one of its servers, if the server has a weight.
     [[nodiscard]] bool uses(std::size_t pool, const ServerStatus& server) const {
         return panics || (server.tier <= pools[pool].last_tier && (pools[pool].has_quorum || !has_sorry_pools) &&
@@ -344,12 +356,13 @@ struct ChangedPools {
     std::set<std::size_t> pools;  // positions; a service without routes is pool 0
 };
 
-// Whether connections may drain on an address that the service has lost. With `select = "one"` they would not follow the
-// next change of the server, and there would be two writers.
+// Whether connections may drain on an address that the service has lost. With `select = "one"` they would not follow
+// the next change of the server, and there would be two writers.
 [[nodiscard]] inline bool outlives_removal(const model::VirtualService& service) {
     return service.select != model::Select::one;
 }
 
+// The health that a check reports for its target.
 struct Verdict {
     bool up = false;
     std::string_view reason;
@@ -368,6 +381,7 @@ struct Run {  // one run of a check
 
 // The changes a configuration would make, by service key; absent: the key is removed.
 using Patch = std::map<ipvs::ServiceKey, std::optional<ipvs::Service>>;
+
 struct Trial {  // one run of a check that only a new configuration has
     CheckWanted check;
     bool passed = false;
@@ -375,6 +389,8 @@ struct Trial {  // one run of a check that only a new configuration has
     std::optional<std::uint16_t> weight_percent{};
 };
 class Engine;
+
+// The changes that a reload would make, as Engine::preview() finds them.
 struct Preview {
     std::shared_ptr<const Engine> after;  // the engine after the reload and the trials; null: no service changes
     model::Predecessors predecessors;     // one for each new service
@@ -395,86 +411,134 @@ public:
 
     // Replaces the configuration. Servers and checks that stay keep their health.
     void configure(Time now, model::Config config, Changes& out);
-    // The changes that configure() would make to the desired table.
+
+    // Returns the changes that configure() would make to the desired table. `trials` become verdicts of Preview::after.
     [[nodiscard]] Preview preview(Time now, const model::Config& config, const std::vector<Trial>& trials = {}) const;
-    // A configured service as it would be if these servers had these overrides. It ignores other services.
+
+    // Returns a configured service as it would be if its servers had the overrides `wanted`. It ignores other services.
     [[nodiscard]] ServiceStatus preview_overrides(Time now, const std::string& name, const OverrideMap& wanted) const;
-    // The kernel's table before this process changed it. Call this before the first configure(), or never.
+
+    // Takes the kernel's table as it was before this process changed it.
+    // Call this before the first configure(), or never.
     void kernel_seen(const ipvs::Table& table);
-    // The state of the former lvsd. Call this before the first configure(), or never. Entries of `owned` that the
+
+    // Takes the state of the former lvsd. Call this before the first configure(), or never. Entries of `owned` that the
     // configuration lacks drain like removed services.
     void restore(std::vector<KnownService> services, OverrideMap overrides, ipvs::Owned owned);
-    void restore_choices(std::vector<KnownChoice> choices);  // likewise
+
+    // Takes the choices of the former lvsd. Call this before the first configure(), or never.
+    void restore_choices(std::vector<KnownChoice> choices);
+
     // Continues the drains and slow starts of the former lvsd. Call this after the first configure().
     void resume(Time now, const std::vector<ServerTimer>& timers, Changes& out);
+
     // Takes the connection counts of draining servers from the kernel's table. `fresh`: the services that were just
     // read; absent: all. The counts of other services can be older than the drain.
     void on_kernel(Time now, const ipvs::Table& table, Changes& out, const ipvs::Scope& fresh = std::nullopt);
-    // The same for services with routes. The counts may be a second old. Returns false if no server of such a service
-    // drains.
+
     struct RequestCount {
         std::uint32_t active = 0;
         std::uint64_t total = 0;  // all that have ever begun
     };
     using Requests = std::function<RequestCount(const std::string& service, const Endpoint& server)>;
+
+    // Takes the request counts of draining servers from lvsd-proxy. The counts may be a second old. Returns false if no
+    // server of a service in lvsd-proxy drains.
     bool on_proxy(Time now, const Requests& requests, Changes& out);
-    // Unknown ids are ignored: a verdict can arrive after a reload has removed its check.
+
+    // Takes the verdict of a check. Unknown ids are ignored: a verdict can arrive after a reload has removed its check.
     void on_verdict(Time now, CheckId id, const Verdict& verdict, Changes& out);
     void on_verdict(Time now, CheckId id, bool up, std::string_view reason, Changes& out) {
         on_verdict(now, id, Verdict{up, reason}, out);
     }
+
     // A check ran again and has another reason for the same state. Changes only the reasons in services().
     void on_reason(CheckId id, bool up, std::string_view reason);
+
     // Connections to a server failed. Returns the checks to run at once.
     [[nodiscard]] std::vector<CheckId> on_failure(Time now, const ipvs::FailureReport& report, Changes& out);
+
     // A check has run, whether that changed the health or not.
     void on_run(Time now, CheckId id, const Run& run, Changes& out);
+
     // A virtual router became master of a family, or ceased to be.
     void on_role(Time now, std::string_view router, Family family, bool is_master, Changes& out);
+
+    // Sets how far the kernel supports late binding for one family.
     void on_late_binding(Time now, Family family, LateBindingSupport support, Changes& out);
+
     // Makes `server` the choice of this service, whatever its health. Absent, or no server of it: the engine chooses.
     // `is_backup`: the clients are on another director, so a failure of `server` here does not make the service down.
     void follow(Time now, std::string_view service, std::optional<Endpoint> server, bool is_backup, Changes& out);
+
     // Remembers the present choice as ServiceStatus::primary, also through reloads.
     void confirm_primary(std::string_view service);
+
     // Sets all deposed servers of a service with `select = "one"`, each with its successor. They get no connections.
     void set_deposed(Time now, std::string_view name, const std::map<Endpoint, Endpoint>& deposed, Changes& out);
-    // The checks that should run at once, because of the verdicts and returns since the last call.
+
+    // Returns the checks that should run at once, because of the verdicts and returns since the last call.
     [[nodiscard]] std::vector<CheckId> take_urgent_checks();
+
     // With true, every service keeps its choice or stays without one, because the configuration still lacks servers.
     void defer_choices(Time now, bool defers, Changes& out);
+
     // An override for an unknown server takes effect when the server appears. An absent `value` removes the override.
     void set_admin(Time now, const ServerId& server, std::optional<AdminOverride> value, Changes& out);
     void set_weight(Time now, const ServerId& server, std::optional<WeightOverride> value, Changes& out);
+
     // Makes the checks of a server urgent, but each at most once a second. An unknown server is ignored.
     void hurry(Time now, const ServerId& server);
-    // Returns why the server is not fit for clients, judged only by runs that began at `since` or later. The text is empty
-    // if it is fit, has another role, or is not configured.
+
+    // Returns why the server is not fit for clients, judged only by runs that began at `since` or later. The text is
+    // empty if it is fit, has another role, or is not configured.
     [[nodiscard]] std::string why_unfit(const ServerId& server, Time since) const;
 
+    // Ends the overrides and drains that are due, and takes the next steps of slow starts.
     void advance(Time now, Changes& out);
+
+    // Returns when advance() is due next, or nothing if no timer runs.
     [[nodiscard]] std::optional<Time> deadline() const;
 
     // Rises whenever the state or the weight of a server may have changed.
     [[nodiscard]] std::uint64_t generation() const;
+
     [[nodiscard]] const ipvs::Table& desired() const;
-    // The keys of desired() that changed since the last call.
+
+    // Returns the keys of desired() that have changed since the last call.
     [[nodiscard]] std::set<ipvs::ServiceKey> take_dirty();
-    // Each proxied service of service_list(), with the pools whose servers may have changed since the last call.
+
+    // Returns each proxied service of service_list(), with the pools whose servers may have changed
+    // since the last call.
     [[nodiscard]] std::vector<ChangedPools> take_changed_pools();
-    // The services with draining servers. The caller should read them from the kernel soon and call on_kernel().
+
+    // Returns the services with draining servers. Read them from the kernel soon, and call on_kernel().
     [[nodiscard]] std::set<ipvs::ServiceKey> draining() const;
+
     [[nodiscard]] bool has_drains() const;
-    [[nodiscard]] bool awaits_connections(const ServerId& server) const;  // it drains
-    [[nodiscard]] std::vector<CheckWanted> checks() const;                // by id
+
+    // Returns whether the server is configured, and has a drain that has not ended.
+    [[nodiscard]] bool awaits_connections(const ServerId& server) const;
+
+    // Returns the checks that should run, sorted by id.
+    [[nodiscard]] std::vector<CheckWanted> checks() const;
+
+    // Returns the check with this id, or null if there is none.
     [[nodiscard]] const CheckWanted* check(CheckId id) const;
+
     [[nodiscard]] bool has_verdict(CheckId id) const;
     [[nodiscard]] bool has_check(const CheckWanted& wanted) const;  // with this id and these settings
-    // The name of an entry of desired() that only a check through a service uses: "the check of 10.0.0.11:80 through
-    // web". Null: the key is not such an entry.
+
+    // Returns the name of a via entry of desired(), such as "the check of 10.0.0.11:80 through web". Returns null if
+    // `key` is no via entry.
     [[nodiscard]] const std::string* via(const ipvs::ServiceKey& key) const;
+
+    // Returns the number of via entries.
     [[nodiscard]] std::size_t vias() const;
+
+    // Returns whether a check still lacks its first verdict.
     [[nodiscard]] bool is_waiting_for_verdicts() const;
+
     [[nodiscard]] bool binds_late() const;  // a service with routes has an entry in desired()
     [[nodiscard]] const model::Config& config() const;
     [[nodiscard]] bool is_master(std::string_view router, Family family) const;

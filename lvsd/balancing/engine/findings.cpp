@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The consequences of the findings of checks (lvsd/config/model/finding.hpp). engine.hpp has the rules, under "Roles" and
-// "Sessions".
+// The consequences of the findings of checks (lvsd/config/model/finding.hpp). engine.hpp has the rules, under "Roles"
+// and "Sessions".
 #include <algorithm>
 #include <utility>
 
@@ -55,6 +55,7 @@ bool is_refuge(const Slots& slots, const Service& service, std::size_t other, Ti
     const auto& status = service.status.servers[other];
     const auto& server = service.servers[other];
     if (!server.serves || server.health != Health::up || status.effective_weight == 0) return false;
+
     const auto has_passed = [&](CheckId id) {
         const auto& slot = slots.at(id);
         const auto& check = slot.wanted.check;
@@ -106,11 +107,13 @@ void take_verdict(Time now, CheckSlot& slot, const Verdict& verdict) {
 void apply_findings(const Slots& slots, Service& service, std::size_t index) {
     auto& status = service.status.servers[index];
     auto& server = service.servers[index];
-    auto& found = server.found = {};
+    auto& found = server.found;
+    found = {};
     status.obstacle.clear();
     status.hindered_check.reset();
     status.seen_as_replica.reset();
     status.named_by_manager.reset();
+
     std::size_t waiting = 0, failing = 0, unanswered = 0, donors = 0;
     const CheckSlot* of_role = nullptr;
     auto evidence = PrimaryEvidence::none;
@@ -120,6 +123,7 @@ void apply_findings(const Slots& slots, Service& service, std::size_t index) {
             ++waiting;
             continue;
         }
+
         const auto& slot = known->second;
         evidence = combined(evidence, evidence_of(slot));
         if (evidence == evidence_of(slot)) of_role = &slot;
@@ -128,6 +132,7 @@ void apply_findings(const Slots& slots, Service& service, std::size_t index) {
             status.obstacle = reason_of(slot);
             status.hindered_check = id;
         }
+
         found.is_wavering |= !server.needs_any && has_just_failed(slot);
         if (slot.state == Health::up) continue;
         ++failing;
@@ -136,6 +141,7 @@ void apply_findings(const Slots& slots, Service& service, std::size_t index) {
         found.is_failing |= slot.finding.condition != ServerCondition::fine;
         found.is_lost |= ends_sessions(slot, status.address);
     }
+
     const bool is_named = evidence == PrimaryEvidence::named && waiting == 0;
     if (failing != 0 || waiting == 0)
         server.was_healthy = failing != 0 && failing == unanswered && (server.was_healthy || is_named);
@@ -143,12 +149,14 @@ void apply_findings(const Slots& slots, Service& service, std::size_t index) {
         server.health = Health::up;
         status.role = evidence >= PrimaryEvidence::remembered ? Role::primary : Role::unknown;
     }
+
     if (server.health == Health::up && !status.is_sorry && is_overruled(service, evidence)) {
         server.health = Health::down;
         server.reason = reason_of(*of_role) + "; another server is the primary";
         status.role = Role::other;
         found.is_lost = true;
     }
+
     found.is_donor = server.health == Health::down && failing != 0 && failing == donors && !status.is_sorry;
     status.evidence = evidence;
     status.is_healthy = server.health == Health::up || server.was_healthy;
@@ -171,12 +179,14 @@ void update_spared(Time now, Service& service, std::size_t index) {
     const auto& config = *service.status.config;
     const auto& status = service.status.servers[index];
     auto& server = service.servers[index];
+
     const bool would_close = config.on_failure == model::OnFailure::remove && config.runs_on(model::Planes::layer4) &&
                              server.eligibility == Eligibility::down && !server.serves && !status.is_sorry;
     if (!would_close || server.found.is_lost || status.is_displaced || service.mode.sorry)
         server.spared_since.reset();
     else if (!server.spared_since && server.found.is_failing && (server.may_have_sessions || selects_one(service)))
         server.spared_since = now;
+
     if (server.spared_since && !selects_one(service))
         service.spared.insert(index);
     else
@@ -185,6 +195,7 @@ void update_spared(Time now, Service& service, std::size_t index) {
 
 void Engine::Impl::close_spared(Time now, Service& service, std::size_t refuge, Changes& out) {
     if (!service.servers[refuge].serves) return;
+
     const auto is_passing = [this](CheckId id) {
         const auto& slot = slots.at(id);
         return slot.state == Health::up || (slot.last_run && slot.last_run->passed);
@@ -194,6 +205,7 @@ void Engine::Impl::close_spared(Time now, Service& service, std::size_t refuge, 
         auto& server = service.servers[index];
         if (!server.spared_since || std::ranges::all_of(service.status.servers[index].checks, is_passing)) continue;
         if (!is_refuge(slots, service, refuge, *server.spared_since)) continue;
+
         server.spared_since.reset();
         server.may_have_sessions = false;
         ++generation;
@@ -220,8 +232,10 @@ void Engine::Impl::after_verdict(Time now, Service& service, std::size_t index, 
     if (has_new_role && selects_one(service))
         for (std::size_t i = 0; i < service.configured; ++i)
             if (i != index) hurry(now, servers[i]);
+
     close_spared(now, service, index, out);
     if (!service.spared.contains(index)) return;
+
     const auto other = std::ranges::find_if(servers, [](const auto& each) { return each.effective_weight != 0; });
     if (other == servers.end()) return;
     hurry(now, *other);
@@ -231,12 +245,14 @@ void Engine::Impl::after_verdict(Time now, Service& service, std::size_t index, 
 void Engine::Impl::note_run(Time now, CheckId id, const Run& run, Changes& out) {
     const auto known = slots.find(id);
     if (known == slots.end()) return;
+
     auto& slot = known->second;
     const bool had_failed = has_just_failed(slot);
     const auto before = slot.state;
     if (slot.finding.condition == ServerCondition::donor) slot.state = run.passed ? Health::up : Health::down;
     slot.last_run = run;
     slot.found = std::max(slot.found, run.began);
+
     for (const auto& [user, service] : slot.users) {
         const auto& status = service->status.servers[user.second];
         if (status.overrides.returned) update_return(now, {service->status.config->name, status.address}, out);
@@ -257,13 +273,15 @@ std::vector<CheckId> Engine::take_urgent_checks() {
 void Engine::set_deposed(Time now, std::string_view name, const std::map<Endpoint, Endpoint>& deposed, Changes& out) {
     const auto named = impl_->by_name.find(name);
     if (named == impl_->by_name.end()) return;
+
     auto& service = *named->second;
     bool has_changed = false;
     for (std::size_t i = 0; i < service.configured; ++i) {
         auto& status = service.status.servers[i];
         const auto found = deposed.find(status.address);
         const auto successor = found == deposed.end() ? std::nullopt : std::optional(found->second);
-        has_changed |= std::exchange(status.deposed_by, successor) != successor;
+        has_changed |= status.deposed_by != successor;
+        status.deposed_by = successor;
     }
     if (has_changed) impl_->reselect(now, service, out);
 }

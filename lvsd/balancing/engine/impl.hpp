@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The engine's data about a service and its servers, and the ServerSelector that decides which servers are used. Private to
-// lvs_engine.
+// The engine's data about a service and its servers, and the ServerSelector that decides which servers are used.
+// Private to lvs_engine.
 //
-// The ServerSelector works in two steps, so that a verdict costs little in a service with many servers. ServerSelector::update_server() looks at
-// one server and updates the sums of its service. ServerSelector::update_service() uses the sums to choose the servers in use (Mode). It
-// updates all servers of the service only if the mode has changed or removed servers still drain.
+// The ServerSelector works in two steps, so that a verdict costs little in a service with many servers.
+// update_server() takes one server and updates the sums of its service. update_service() uses the sums to choose the
+// servers in use (Mode). It updates all servers of the service only if the mode has changed or removed servers drain.
 #pragma once
 
 #include <array>
@@ -99,6 +99,7 @@ struct Server {
     std::optional<Unconfirmed> unconfirmed;  // only with Overrides::returned
 };
 
+// The counts over the servers of one service. The ServerSelector updates them with each server.
 struct Sums {
     std::size_t total = 0;    // neither sorry nor out
     std::size_t unknown = 0;  // Eligibility::unknown
@@ -120,6 +121,7 @@ struct Standing {  // the facts about other servers on which the eligibility of 
     friend bool operator==(const Standing&, const Standing&) = default;
 };
 
+// The decisions about a whole service, from which the use of each server follows.
 struct Mode {
     bool quorum = false;
     bool panic = false;
@@ -167,6 +169,7 @@ struct BySerial {
     bool operator()(const Service* a, const Service* b) const { return a->serial < b->serial; }
 };
 
+// One check, with its last results and the servers that share it.
 struct CheckSlot {
     CheckWanted wanted;
     std::optional<ViaKey> via;
@@ -185,7 +188,9 @@ struct CheckSlot {
     std::optional<Time> hurried;                                      // when the engine last made it run at once
     std::map<std::pair<std::uint64_t, std::size_t>, Service*> users;  // by serial and index
 };
+
 using Slots = std::map<CheckId, CheckSlot>;
+
 // Orders slots by what their checks do: slots of the same check are equal.
 struct ByCheck {
     bool operator()(const CheckSlot* a, const CheckSlot* b) const {
@@ -232,11 +237,21 @@ private:
 void begin_drain(Time now, ServerStatus& status, Server& server, std::optional<Time> deadline);
 void end_drain(ServerStatus& status, Server& server);
 [[nodiscard]] bool is_draining(const ServerStatus& status, const Server& server);
+
+// Returns whether a draining server still gets the requests that have its sticky cookie.
 [[nodiscard]] bool has_sessions(const Service& service, std::size_t index);
+
+// Returns whether the server drains, and has reached its deadline or has no clients left.
 [[nodiscard]] bool drain_is_over(Time now, const Service& service, std::size_t index);
+
+// Returns the part of `weight` that the server gets now, in a slow start that lasts `over`. Without one it gets all.
 [[nodiscard]] std::int32_t ramped(Time now, const Server& server, Duration over, std::int32_t weight);
+
+// Returns the next time at which a drain of the service can end or a slow start takes a step, if there is one.
 [[nodiscard]] std::optional<Time> next_due(Time now, const Service& service);
+
 [[nodiscard]] std::string connections_left(const ServerStatus& status);  // ", 3 connections left" or nothing
+
 // The weight of the operator's override, or else the configured weight.
 [[nodiscard]] std::int32_t wanted_weight(const ServerStatus& status);
 
@@ -253,8 +268,10 @@ void update_spared(Time now, Service& service, std::size_t index);
 
 // server_selector.cpp
 [[nodiscard]] std::string reason_of(const CheckSlot& slot);  // "tcp: connection refused"
+
 // The weight that the ready servers need for a quorum. The hysteresis depends on whether they have it now.
 [[nodiscard]] std::int64_t weight_for_quorum(const model::VirtualService& config, bool has_it);
+
 // The last tier that is needed to reach the quorum.
 [[nodiscard]] std::uint8_t last_tier_of(const model::VirtualService& config,
                                         const std::array<std::int64_t, kTiers>& ready_weight);
@@ -269,15 +286,21 @@ void update_spared(Time now, Service& service, std::size_t index);
 void index_pools(Service& service, const Service* before);
 void index_pool_checks(Service& service, const Service* before);  // after the checks have got their ids
 [[nodiscard]] std::span<const std::size_t> pools_of(const Service& service, std::size_t index);
+
 // Updates the pools of this server, or all. Returns the servers of the pools that have changed.
 std::set<std::size_t> update_pools(Service& service, std::optional<std::size_t> only);
+
 void mark_pools(Service& service, std::size_t index);  // the pools of this server have changed
 
 // leaving.cpp
 // Whether a removed server stays in the table until it has drained.
 [[nodiscard]] bool has_traffic(const ipvs::Table& table, const Service& service, std::size_t index);
+
 [[nodiscard]] bool is_in_table(const ipvs::Table& table, const ServiceStatus& service, const ServerStatus& server);
+
+// Returns how long a server may drain when its service changes from `before` to `after`. Zero: it does not drain.
 [[nodiscard]] Duration drain_time(const ServiceStatus& before, const ServiceStatus& after);
+
 void add_leaving(Time now, Service& service, const ServerStatus& status, const Server& server, Duration timeout);
 void drain_sorry(Time now, Service& service, Duration timeout);
 
@@ -321,15 +344,21 @@ struct Engine::Impl : EngineState {
     // Makes a slot without an id, to look a check up or to add it.
     [[nodiscard]] static CheckSlot slot_for(const model::RealServer& server, const model::Check& check,
                                             const std::optional<ViaEntry>& via);
+
     using Services = std::vector<std::unique_ptr<Service>>;
+
+    // Returns a ServerSelector that writes to `desired`, and notes the changed keys in `dirty`.
+    [[nodiscard]] ServerSelector selector() { return {slots, desired, &dirty}; }
 
     void configure(Time now, model::Config config, Changes& out);
     void on_verdict(Time now, CheckId id, const Verdict& verdict, Changes& out);
     void after_verdict(Time now, Service& service, std::size_t index, PrimaryEvidence before, Changes& out);
     void note_run(Time now, CheckId id, const Run& run, Changes& out);
     void hurry(Time now, const ServerStatus& server);
+
     // Ends the sessions of spared servers, if the server `refuge` can take their clients.
     void close_spared(Time now, Service& service, std::size_t refuge, Changes& out);
+
     void on_reason(CheckId id, bool up, std::string_view reason);
     [[nodiscard]] std::vector<CheckId> on_failure(Time now, const ipvs::FailureReport& report, Changes& out);
     void on_run(Time now, CheckId id, const Run& run, Changes& out);
@@ -376,8 +405,10 @@ struct Engine::Impl : EngineState {
                         Changes& out);
     void apply_overrides(Time now, const ServerId& id, Changes& out);
     [[nodiscard]] std::pair<Service*, std::size_t> find_server(const ServerId& id) const;  // null: it is not configured
+
     // Sets `next.returned` and makes the checks urgent, if the server returns by getting these overrides.
     void begin_return(Time now, const ServerId& id, Overrides& next);
+
     void update_return(Time now, const ServerId& id, Changes& out);  // ends it if the health is confirmed
     void update_returns(Time now, Changes& out);
 

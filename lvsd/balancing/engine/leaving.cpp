@@ -44,6 +44,7 @@ std::unique_ptr<Service> found_service(Time now, const ipvs::ServiceKey& key, co
     } else if (const auto mark = Fwmark::make(std::get<ipvs::FwmarkKey>(key).mark)) {
         config->match = *mark;
     }
+
     auto service = std::make_unique<Service>();
     service->status.config = config.get();
     service->status.keys = {key};
@@ -52,6 +53,7 @@ std::unique_ptr<Service> found_service(Time now, const ipvs::ServiceKey& key, co
     service->status.since = now;
     service->found = entry.settings;
     if ((entry.settings.flags & ipvs::kLate) != 0) service->found->flags |= ipvs::kLateClosed;
+
     for (const auto& [at, dest] : entry.dests)
         if (has_connections(dest) && config->drain_timeout > Duration{})
             add_found(now, *service, at, dest, false, config->drain_timeout);
@@ -75,6 +77,7 @@ void add_leaving(Time now, Service& service, const ServerStatus& status, const S
     left.checks.clear();
     left.overrides = {};
     left.asked_percent.reset();
+
     auto& kept = service.servers.emplace_back(server);
     if (server.serves || !is_draining(status, server)) begin_drain(now, left, kept, now + timeout);
     if (!left.drain->deadline) left.drain->deadline = now + timeout;
@@ -113,25 +116,32 @@ void Engine::Impl::drain_remains(Time now, Service& service, const Service* befo
     const auto& keys = service.status.keys;
     const auto timeout = service.status.uses_ipvs() ? service.status.config->drain_timeout : Duration{};
     const auto former_keys = before == nullptr ? Keys() : Keys(before->status.keys.begin(), before->status.keys.end());
+
     for (const auto& key : keys) {
         const auto entry = table.find(key);
         if (entry == table.end() || timeout == Duration{} || vias.label(key) != nullptr) continue;
+
         auto remains = entry->second.dests;
         const bool is_gained = before != nullptr && !former_keys.contains(key);
         if (service.sorry) {
             const auto& sorry = service.status.servers[*service.sorry];
             const auto dest = remains.find(dest_key(key, sorry));
             const auto& state = service.servers[*service.sorry];
-            if (dest != remains.end() && (is_gained || !state.serves) && !is_draining(sorry, state) &&
-                (!is_first || dest->second.settings.weight == 0 || has_connections(dest->second)))
+            const bool may_have_clients = dest != remains.end() && (!is_first || dest->second.settings.weight == 0 ||
+                                                                    has_connections(dest->second));
+            if (may_have_clients && (is_gained || !state.serves) && !is_draining(sorry, state))
                 drain_sorry(now, service, timeout);
         }
+
         // A server that drains already may bring more connections with this address.
-        for (std::size_t i = 0; i < service.servers.size(); ++i)
-            if (auto& server = service.status.servers[i];
-                remains.erase(dest_key(key, server)) != 0 && is_gained && server.drain)
+        for (std::size_t i = 0; i < service.servers.size(); ++i) {
+            auto& server = service.status.servers[i];
+            const bool is_in_entry = remains.erase(dest_key(key, server)) != 0;
+            if (is_in_entry && is_gained && server.drain)
                 begin_drain(now, server, service.servers[i],
                             server.overrides.admin ? server.drain->deadline : now + timeout);
+        }
+
         const auto other = table.find(key == keys.back() ? keys.front() : keys.back());
         for (const auto& [at, dest] : remains) {
             if (is_first && keys.size() == 1 && !has_connections(dest)) continue;
@@ -170,10 +180,12 @@ std::unique_ptr<Service> Engine::Impl::leave(Time now, const Service& before, co
     service->status.since = now;
     service->status.is_active = before.status.is_active;
     service->status.late = before.status.late == Late::no ? Late::no : Late::closed;
+
     for (const auto& key : before.status.keys)
         if (!live.contains(key) && vias.label(key) == nullptr) service->status.keys.push_back(key);
     if (service->status.keys.empty()) return nullptr;
     service->status.key = service->status.keys.front();
+
     const auto timeout = drain_time(before.status, service->status);
     if (timeout > Duration{} && before.status.is_active && outlives_removal(*before.status.config))
         for (std::size_t i = 0; i < before.servers.size(); ++i)
@@ -198,10 +210,12 @@ void Engine::Impl::leave_former(Time now, const Keys& live, Changes& out) {
     for (const auto& key : former_owned)
         if (!live.contains(key) && !desired.contains(key) && seen.contains(key)) left.insert(key);
     if (left.empty()) return;
+
     std::map<ipvs::ServiceKey, const KnownService*> known;
     for (const auto& service : former_services)
         for (const auto& key : service.identity.keys)
             known.emplace(key, &service);
+
     for (const auto& key : left) {
         const auto* was = known.contains(key) ? known.at(key) : nullptr;
         if (was == nullptr && std::holds_alternative<ipvs::FwmarkKey>(key)) continue;
@@ -213,11 +227,12 @@ void Engine::Impl::leave_former(Time now, const Keys& live, Changes& out) {
 void Engine::Impl::add_to_leaving(Time now, std::unique_ptr<Service> service, Changes& out) {
     if (service->servers.empty()) {
         for (const auto& key : service->status.keys)
-            ServerSelector(slots, desired, &dirty).remove(key);
+            selector().remove(key);
         return;
     }
+
     service->serial = next_serial++;
-    ServerSelector(slots, desired, &dirty).update_all(now, *service, out);
+    selector().update_all(now, *service, out);
     settle(now, *service);
     leaving.push_back(std::move(service));
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Derives what clients would notice of a reload, from the engine before and after it. A changed key counts as harmless
-// only if its row says so. tests/sim/cluster checks every claim that clients would notice nothing.
+// only if its row says so. tests/sim/cluster checks every promise that clients would notice nothing.
 #include <fmt/format.h>
 #include <algorithm>
 #include <array>
@@ -16,13 +16,14 @@ namespace {
 // "a", "a and b", "a, b and 3 more".
 std::string enumerate(const std::vector<std::string>& names) {
     constexpr std::size_t kMax = 3;
-    std::string out;
+    std::string text;
     for (std::size_t i = 0; i < names.size(); ++i) {
         const bool is_last = i + 1 == names.size();
-        if (i + 1 >= kMax && !is_last) return out + fmt::format(" and {} more", names.size() - i);
-        out += (i == 0 ? "" : is_last ? " and " : ", ") + names[i];
+        if (i + 1 >= kMax && !is_last) return text + fmt::format(" and {} more", names.size() - i);
+        if (i != 0) text += is_last ? " and " : ", ";
+        text += names[i];
     }
-    return out;
+    return text;
 }
 
 class Notice {
@@ -57,17 +58,23 @@ void add_change(Notice& out, const config::KeyChange& change, const std::string&
     switch (change.impact) {
         case model::Impact::none:
         case model::Impact::computed:
-            return;
+            break;
         case model::Impact::visible:
-            return out.may("the change of {}",
-                           fmt::format("{} in {}", change.key.empty() ? change.part : '`' + change.key + '`', owner));
+            out.may("the change of {}",
+                    fmt::format("{} in {}", change.key.empty() ? change.part : '`' + change.key + '`', owner));
+            break;
         case model::Impact::moves_addresses:
-            if (object.empty()) return out.may("addresses may move because of {}", change.part);
-            return out.may("the addresses of {} may move", object);
+            if (object.empty())
+                out.may("addresses may move because of {}", change.part);
+            else
+                out.may("the addresses of {} may move", object);
+            break;
         case model::Impact::two_masters:
-            return out.will("until the other director has the same change, both can be master of {}", owner);
+            out.will("until the other director has the same change, both can be master of {}", owner);
+            break;
         case model::Impact::breaks_failover:
-            return out.may("until the other director has the same {}, a failover can break connections", owner);
+            out.may("until the other director has the same {}, a failover can break connections", owner);
+            break;
     }
 }
 
@@ -79,6 +86,7 @@ void add_routers(Notice& out, const Plan& plan) {
         out.will("this director gives up {}" + (needed.empty() ? "" : ", although " + needed), to_string(loss.address));
     }
     if (!plan.addresses_removed.empty()) return;
+
     for (const auto& router : plan.routers) {
         if (router.sign != '~') out.may("the addresses of {} may move", router.name);
         for (const auto& change : router.keys)
@@ -121,13 +129,16 @@ void add_lost_quorum(Notice& out, Plan& plan, const Engine& before, const Engine
     for (std::size_t i = 0; i < next.routers.size(); ++i) {
         const auto& router = next.routers[i];
         if (!predecessors[i] || lacks_quorum(before, routers[*predecessors[i]])) continue;
+
         for (const auto& [name, weight] : router.track) {
             const auto tracker = std::ranges::find(next.trackers, name, &model::Tracker::name);
             if (tracker == next.trackers.end() || tracker->kind != model::TrackerKind::service) continue;
+
             const auto trials = std::ranges::find(plan.trials, tracker->target, &TrialSummary::service);
             const bool is_open = trials != plan.trials.end() && trials->untried != 0;
             const bool is_vital = weight == 0 && !tracker->invert;
             plan.depends_on_trials |= is_open && is_vital;
+
             if (after.service(tracker->target)->has_quorum) continue;
             if (is_vital && !is_open) {
                 out.will("no director for the addresses of {}", router.name);
@@ -243,16 +254,19 @@ public:
                 is_same[*predecessors[i]] = true;
                 continue;
             }
+
             for (const auto& key : services_[i]->keys)
                 owners_.emplace(key, services_[i]);
             if (predecessor != nullptr) successors_.emplace(predecessor, services_[i]);
             sum_up_trials(*services_[i]);
             find_lost_overrides(predecessor, *services_[i]);
         }
+
         for (const auto id : new_checks_)
             if (const auto& check = *after_.check(id); !check.via_mark) plan_.new_checks.push_back(check);
         for (std::size_t i = 0; i < is_same.size(); ++i)
             if (!is_same[i]) follow_addresses(*former[i]);
+
         for (const auto& service : plan_.services) {
             if (service.sign != '~') continue;
             if (service.keys.empty()) notice_.may("the change of {}", service.name);
@@ -279,6 +293,7 @@ private:
             if (!has_new_check(server)) continue;
             std::ranges::copy_if(server.checks, std::inserter(new_checks_, new_checks_.end()),
                                  [this](CheckId id) { return is_new(id); });
+
             if (server.overrides.admin) continue;
             ++sum.servers;
             if (is_untried(server))
@@ -304,6 +319,7 @@ private:
         }
         const auto successor = successors_.find(&former);
         if (owners.empty() && successor == successors_.end()) lost = {former.config->name};
+
         // lvsd-proxy keeps all sessions of a service as long as it serves that service.
         const bool was_proxied = former.config->runs_on(model::Planes::proxy);
         const bool stays_in_proxy =
@@ -313,6 +329,7 @@ private:
                 notice_.will("the sessions on {} are closed", what);
         for (auto& what : lost)
             notice_.will("no new connections to {}", std::move(what));
+
         if (owners.empty() && successor != successors_.end()) check_served(former, *successor->second);
         for (const auto* owner : owners) {
             compare(former, *owner);
@@ -334,13 +351,21 @@ private:
                 config.name);
         if (is_same_plane && former.config->ends_tls() && !config.ends_tls())
             plan_.unserved.push_back(config.name + " would have no certificate");
+
         const bool was_tcp_proxy = former.config->runs_on(model::Planes::tcp);
         if (was_tcp_proxy && !is_same_plane)
             notice_.will("connections to {} must end within `drain_timeout`", config.name);
-        if (former.uses_ipvs() && former.is_active && !(next.uses_ipvs() && next.is_active))
-            return notice_.will("the connections to {} are cut", config.name);
-        if (former.is_active && !next.is_active) return notice_.will("this director no longer serves {}", config.name);
+        if (former.uses_ipvs() && former.is_active && !(next.uses_ipvs() && next.is_active)) {
+            notice_.will("the connections to {} are cut", config.name);
+            return;
+        }
+        if (former.is_active && !next.is_active) {
+            notice_.will("this director no longer serves {}", config.name);
+            return;
+        }
+
         compare_routes(*former.config, config);
+
         std::map<Endpoint, const ServerStatus*> servers;
         for (const auto& server : next.servers)
             if (!server.is_leaving && !server.is_sorry) servers.emplace(server.address, &server);
@@ -348,6 +373,7 @@ private:
         for (const auto& server : former.servers) {
             if (server.is_leaving || server.is_sorry || server.is_displaced || closed.contains(server.address))
                 continue;
+
             const auto name = fmt::format("{} of {}", to_string(server.address), config.name);
             const auto stays = servers.find(server.address);
             if (stays == servers.end() && !former.uses_ipvs() && !was_tcp_proxy)
@@ -363,25 +389,28 @@ private:
             else if (may_have_clients(former, server) && fails_trial(*stays->second))
                 notice_.may("a new check fails for {}", name);
         }
+
         if (model::assigns_clients(config) && former.config->servers != config.servers)
             notice_.may("clients of {} may reach other servers", config.name);
     }
 
     // Returns the servers that lose their sessions because the service selects another one.
     std::set<Endpoint> find_closed(const ServiceStatus& former, const ServiceStatus& next) {
-        std::set<Endpoint> out;
+        std::set<Endpoint> closed;
         const auto& config = *next.config;
-        if (config.select != model::Select::one) return out;
+        if (config.select != model::Select::one) return closed;
+
         for (const auto& server : former.servers) {
             const bool is_chosen = next.choice && next.choice->server == server.address;
             if (is_chosen || server.is_displaced || (server.is_sorry && server.state != ServerState::sorry)) continue;
-            out.insert(server.address);
+            closed.insert(server.address);
             notice_.will("the sessions on {} are closed",
                          fmt::format("{} of {}", to_string(server.address), config.name));
         }
+
         if (config.failback && std::ranges::any_of(next.servers, [this](const auto& each) { return is_untried(each); }))
             notice_.may("{} fails back to a server with new checks, which closes its sessions", config.name);
-        return out;
+        return closed;
     }
 
     void compare_routes(const model::VirtualService& former, const model::VirtualService& next) {
@@ -394,6 +423,7 @@ private:
                            0 &&
                        std::ranges::count(next.servers, server, &model::RealServer::address) != 0;
             };
+
             if (same == routes.end())
                 notice_.will("{} is no longer served as before", route_name(route));
             else if (route_servers(next, *same->second) != servers && std::ranges::any_of(servers, has_moved))
@@ -450,8 +480,8 @@ private:
         for (const auto& server : former.servers) {
             if (server.role != Role::other) continue;
             const auto same = std::ranges::find(next.servers, server.address, &ServerStatus::address);
-            if (same != next.servers.end() && !same->is_leaving && same->role != Role::other && !is_untried(*same) &&
-                !fails_trial(*same))
+            if (same == next.servers.end() || same->is_leaving) continue;
+            if (same->role != Role::other && !is_untried(*same) && !fails_trial(*same))
                 notice_.may("connections can go to {}, which has another role",
                             fmt::format("{} of {}", to_string(server.address), next.config->name));
         }
@@ -470,12 +500,14 @@ private:
     void check_served(const ServiceStatus& former, const ServiceStatus& next) {
         const auto had = working_servers(former);
         if (had.empty()) return;
+
         auto has = working_servers(next), hopes = has;
         for (const auto& server : next.servers) {
             if (!is_untried(server) || server.is_sorry) continue;
             has.erase(server.address);
             if (server.weight > 0 && !server.overrides.admin) hopes.insert(server.address);
         }
+
         // With `start = "down"`, one passed run does not bring a new server into use.
         for (std::size_t i = 0; i < next.config->servers.size(); ++i) {
             const auto& server = next.servers[i];
@@ -485,6 +517,7 @@ private:
             has.erase(server.address);
             hopes.erase(server.address);
         }
+
         // A route for new requests that has no server shows in the notice, but needs no force.
         const auto judge = [&](const auto& servers, const std::string& name, const auto& is_loss) {
             const auto in = [&servers](const std::set<Endpoint>& set) {
@@ -493,17 +526,20 @@ private:
             if (in(has)) return;
             if (in(hopes)) {
                 plan_.depends_on_trials = plan_.depends_on_trials || is_loss();
-                return notice_.may("the new checks of {} were not tried", next.config->name);
+                notice_.may("the new checks of {} were not tried", next.config->name);
+                return;
             }
             if (is_loss()) plan_.unserved.push_back(name + " would have no server for its clients");
             notice_.will("no server for {}", name);
         };
+
         const auto before = plan_.unserved.size();
         bool needs_servers = next.config->runs_on(model::Planes::layer4);
         const auto routes = routes_by_name(*former.config), next_routes = routes_by_name(*next.config);
         for (const auto& route : next.config->routes) {
             if (!takes_servers(route)) continue;
             needs_servers = true;
+
             const auto was = routes.find(name_of(route));
             const auto worked = [&](const model::HttpRoute& each) {
                 const auto& servers = route_servers(*former.config, each);
@@ -517,6 +553,7 @@ private:
                 judge(route_servers(*next.config, route), fmt::format("{} of {}", route_name(route), next.config->name),
                       [&] { return was != routes.end() || std::ranges::any_of(former.config->routes, loses); });
         }
+
         if (needs_servers && plan_.unserved.size() == before) judge(hopes, next.config->name, [] { return true; });
     }
 
@@ -526,7 +563,7 @@ private:
     const Engine& after_;
     std::vector<const ServiceStatus*> services_;                       // afterwards, without the leaving ones
     std::map<ipvs::ServiceKey, const ServiceStatus*> owners_;          // only the changed services
-    std::map<const ServiceStatus*, const ServiceStatus*> successors_;  // likewise
+    std::map<const ServiceStatus*, const ServiceStatus*> successors_;  // only the changed services
     std::map<CheckId, bool> tried_;                                    // true: passed
     std::set<CheckId> new_checks_;
     std::set<Endpoint> taken_out_;  // servers that are drained in any service
@@ -537,6 +574,7 @@ private:
 void add_notice(Plan& plan, const Engine& engine, const model::Config& next, const Preview& preview,
                 const std::vector<Trial>& trials) {
     if (plan.empty()) return;
+
     Notice notice;
     if (!plan.self_check_error.empty()) notice.may("this director gives way to another ({})", plan.self_check_error);
     add_routers(notice, plan);
@@ -549,6 +587,7 @@ void add_notice(Plan& plan, const Engine& engine, const model::Config& next, con
         notice.will("no certificate for {}", name);
     if (preview.after) ServiceComparison(plan, notice, engine, *preview.after, trials).run(preview.predecessors);
     add_lost_quorum(notice, plan, engine, preview.after ? *preview.after : engine, next);
+
     plan.notice = notice.sentence();
     plan.is_noticed = !notice.empty();
 }

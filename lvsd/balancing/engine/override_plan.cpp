@@ -41,11 +41,12 @@ Supply pool_supply(const ServiceStatus& service, std::size_t pool) {
     return best;
 }
 
-// Empty: there is none.
+// Describes the first loss of a last server or of a quorum, in the service or in a route. Empty: there is none.
 std::string first_loss(const ServiceStatus& before, const ServiceStatus& after) {
     const auto& config = *before.config;
     if (service_supply(after) < service_supply(before)) return config.name + " would have no server for its clients";
     if (before.has_quorum && !after.has_quorum) return config.name + " would have no quorum";
+
     for (const auto& route : config.routes) {
         const auto* action = std::get_if<model::ToPool>(&route.action);
         if (action == nullptr) continue;
@@ -65,6 +66,7 @@ void plan_overrides(OverridePlan& plan, const ServiceStatus& before, const Servi
     const auto mode_text = [](const ServerStatus& server) {
         return to_string(server.overrides.admin ? ServerState::draining : server.state);
     };
+
     for (std::size_t i = 0; i < before.servers.size(); ++i) {
         const auto& was = before.servers[i];
         const auto& next = after.servers[i];
@@ -76,6 +78,7 @@ void plan_overrides(OverridePlan& plan, const ServiceStatus& before, const Servi
             add(fmt::format("weight {} -> {}", wanted_weight(was), wanted_weight(next)));
         if (!was.is_displaced && next.is_displaced) add("its sessions are closed");
     }
+
     if (before.reason != after.reason)
         plan.lines.push_back(fmt::format("~ virtual service {}: {}", service, after.reason));
     if (plan.guard.empty()) plan.guard = first_loss(before, after);

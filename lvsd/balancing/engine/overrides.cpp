@@ -51,7 +51,10 @@ void take_overrides(Time now, ServerStatus& status, Server& server, const Overri
 void Engine::Impl::note_expiry(const ServerId& server, const Overrides& value, bool is_there) {
     const auto note = [&](const auto& one) {
         if (!one || !one->expires) return;
-        is_there ? (void)expiries.emplace(*one->expires, server) : (void)expiries.erase({*one->expires, server});
+        if (is_there)
+            expiries.emplace(*one->expires, server);
+        else
+            expiries.erase({*one->expires, server});
     };
     note(value.admin);
     note(value.weight);
@@ -79,11 +82,13 @@ void Engine::Impl::set_overrides(Time now, const ServerId& server, Overrides val
 void Engine::Impl::move_overrides(const std::vector<ServiceIdentity>& before, const model::Predecessors& predecessors,
                                   Changes& out) {
     if (overrides.empty()) return;
+
     std::map<std::string_view, const model::VirtualService*> successors;  // by former name; null: another has the name
     for (std::size_t i = 0; i < predecessors.size(); ++i) {
         successors.emplace(config.services[i].name, predecessors[i] ? nullptr : &config.services[i]);
         if (predecessors[i]) successors.insert_or_assign(before[*predecessors[i]].name, &config.services[i]);
     }
+
     OverrideMap moved, stayed;
     for (auto [id, value] : std::exchange(overrides, {})) {
         const auto successor = successors.find(id.first);
@@ -92,6 +97,7 @@ void Engine::Impl::move_overrides(const std::vector<ServiceIdentity>& before, co
             if (value.weight) out.emplace_back(OverrideEnded{id, "weight", false});
             continue;
         }
+
         auto next = id;
         if (successor != successors.end())
             next = {successor->second->name, follow_host(*successor->second, id.second, value)};
@@ -100,9 +106,12 @@ void Engine::Impl::move_overrides(const std::vector<ServiceIdentity>& before, co
             const auto namesake = std::ranges::find(config.services, id.first, &model::VirtualService::name);
             if (namesake != config.services.end() && has_address(*namesake, id.second)) next = id;
         }
+
         if (next != id) out.emplace_back(OverrideMoved{next, id});
-        (next != id ? moved : stayed).emplace(std::move(next), std::move(value));
+        auto& destination = next != id ? moved : stayed;
+        destination.emplace(std::move(next), std::move(value));
     }
+
     moved.merge(stayed);  // a server that moves onto an address takes the place of an older override there
     expiries.clear();
     for (auto& [id, value] : moved)
@@ -110,22 +119,21 @@ void Engine::Impl::move_overrides(const std::vector<ServiceIdentity>& before, co
 }
 
 void Engine::Impl::apply_overrides(Time now, const ServerId& id, Changes& out) {
-    const auto named = by_name.find(id.first);
-    if (named == by_name.end()) return;
-    auto& service = *named->second;
-    const auto found = service.index.find(id.second);
-    if (found == service.index.end()) return;
+    const auto [service, index] = find_server(id);
+    if (service == nullptr) return;
+
     const auto given = overrides.find(id);
-    auto& status = service.status.servers[found->second];
-    auto& server = service.servers[found->second];
+    auto& status = service->status.servers[index];
+    auto& server = service->servers[index];
     const bool was_draining = is_draining(status, server);
     take_overrides(now, status, server, given == overrides.end() ? Overrides{} : given->second);
+
     // An idle sorry server has no entry, so the end of its override would cut its last connections.
-    if (const auto timeout = drain_time(service.status, service.status);
-        status.is_sorry && was_draining && !status.drain && timeout > Duration{})
-        drain_sorry(now, service, timeout);
-    ServerSelector(slots, desired, &dirty).update_all(now, service, out);
-    settle(now, service);
+    const auto timeout = drain_time(service->status, service->status);
+    if (status.is_sorry && was_draining && !status.drain && timeout > Duration{}) drain_sorry(now, *service, timeout);
+
+    selector().update_all(now, *service, out);
+    settle(now, *service);
 }
 
 void Engine::Impl::expire_overrides(Time now, Changes& out) {

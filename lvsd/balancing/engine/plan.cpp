@@ -16,26 +16,33 @@ std::vector<ObjectPlan> plan_objects(const std::vector<Object>& before, const st
                                      const model::Predecessors& predecessors, std::size_t most_detailed,
                                      const PlanFacts& facts) {
     std::vector<bool> stays(before.size());
-    std::vector<ObjectPlan> out, changed;
+    std::vector<ObjectPlan> objects, changed;
     for (const auto position : predecessors)
         if (position) stays[*position] = true;
     for (std::size_t i = 0; i < before.size(); ++i)
-        if (!stays[i]) out.push_back({'-', before[i].name});
+        if (!stays[i]) objects.push_back({'-', before[i].name});
+
     for (std::size_t i = 0, added = 0; i < after.size(); ++i) {
         const auto& next = after[i];
-        if (!predecessors[i]) out.push_back({'+', next.name});
-        if (!predecessors[i] && ++added <= kMaxDetailedNew)
-            out.back().keys = config::changed_keys(nullptr, next, facts.kinds, facts.reader);
-        if (!predecessors[i] || before[*predecessors[i]] == next) continue;
+        if (!predecessors[i]) {
+            objects.push_back({'+', next.name});
+            ++added;
+            if (added <= kMaxDetailedNew)
+                objects.back().keys = config::changed_keys(nullptr, next, facts.kinds, facts.reader);
+            continue;
+        }
+
         const auto& former = before[*predecessors[i]];
+        if (former == next) continue;
         auto& keys = changed.emplace_back(ObjectPlan{'~', next.name}).keys;
         if (changed.size() > most_detailed) continue;
         keys = config::changed_keys(&former, next, facts.kinds, facts.reader);
         if (former.name != next.name)
             keys.insert(keys.begin(), {"", "name", former.name, next.name, model::Impact::none});
     }
-    std::ranges::move(changed, std::back_inserter(out));
-    return out;
+
+    std::ranges::move(changed, std::back_inserter(objects));
+    return objects;
 }
 
 // Compares only the services in the patch. The others do not change, and the reconciler keeps them correct.
@@ -57,10 +64,12 @@ void guard_direct_routing(Plan& plan, const ipvs::Table& kernel) {
         if (command.verb != ipvs::Verb::set_dest || command.dest_settings.forward != ipvs::Forward::dr ||
             kernel.at(command.service).dests.at(command.dest).settings.forward == ipvs::Forward::dr)
             continue;
-        return plan.unserved.push_back(
+
+        plan.unserved.push_back(
             fmt::format("{} changes to direct routing, and with the kernel's own IPVS module an open connection can "
                         "then block all new ones; first add the host routes of the guide dr.md",
                         to_string(command.dest.address)));
+        return;
     }
 }
 
@@ -109,18 +118,23 @@ void plan_addresses(Plan& out, const Engine& engine, const model::Config& next,
     each_address(next, [&holders](const VirtualRouter& router, const IpAddress& address, const std::string& interface) {
         holders.emplace(address, Holder{router.name, interface});
     });
-    each_address(engine.config(),
-                 [&](const VirtualRouter& router, const IpAddress& address, const std::string& before) {
-                     if (!engine.is_master(router.name, address.family())) return;
-                     ++out.addresses_before;
-                     const auto holder = holders.find(address);
-                     if (holder == holders.end())
-                         return out.addresses_removed.push_back({router.name, address, need_of(address, next)});
-                     const auto& after = holder->second.interface;
-                     if (after != before && !interfaces.empty() && !interfaces.contains(after))
-                         out.addresses_removed.push_back(
-                             {router.name, address, fmt::format("this machine has no interface {}", after)});
-                 });
+
+    const auto note_loss = [&](const VirtualRouter& router, const IpAddress& address, const std::string& before) {
+        if (!engine.is_master(router.name, address.family())) return;
+        ++out.addresses_before;
+
+        const auto holder = holders.find(address);
+        if (holder == holders.end()) {
+            out.addresses_removed.push_back({router.name, address, need_of(address, next)});
+            return;
+        }
+
+        const auto& after = holder->second.interface;
+        if (after != before && !interfaces.empty() && !interfaces.contains(after))
+            out.addresses_removed.push_back(
+                {router.name, address, fmt::format("this machine has no interface {}", after)});
+    };
+    each_address(engine.config(), note_loss);
 }
 
 // A small site stays within kFreeRemovals even if all of it goes. In a rollback the operator does not see the file.
@@ -140,6 +154,7 @@ std::string reason_to_force(std::uint8_t percent, const Plan& plan) {
     if (exceeds_removal_limit(percent, plan.removed, plan.before))
         return fmt::format("{} of {} servers would go, but `max_removed_percent` is {}", plan.removed, plan.before,
                            percent);
+
     for (const auto& loss : plan.addresses_removed)
         if (!loss.needed.empty())
             return fmt::format("this director would lose {}, which it has as master, although {}",
@@ -147,6 +162,7 @@ std::string reason_to_force(std::uint8_t percent, const Plan& plan) {
     if (exceeds_removal_limit(percent, plan.addresses_removed.size(), plan.addresses_before))
         return fmt::format("{} of {} virtual addresses would go, but `max_removed_percent` is {}",
                            plan.addresses_removed.size(), plan.addresses_before, percent);
+
     if (!plan.unserved.empty()) return plan.unserved.front();
     for (const auto& fault : plan.faults)
         if (fault.needs_force) return fault.sentence;
@@ -176,34 +192,39 @@ bool exceeds_removal_limit(std::uint8_t percent, std::size_t removed, std::size_
 Plan make_plan(Time now, const Engine& engine, const model::Config& next, const PlanFacts& facts) {
     const auto& before = engine.config();
     const auto preview = engine.preview(now, next, facts.trials);
-    Plan out;
-    out.kernel = plan_kernel(preview.patch, facts.kernel, facts.owned);
-    out.vias = preview.vias;
-    out.settings = config::changed_keys(before, next, facts.reader);
-    out.routers =
+
+    Plan plan;
+    plan.kernel = plan_kernel(preview.patch, facts.kernel, facts.owned);
+    plan.vias = preview.vias;
+    plan.settings = config::changed_keys(before, next, facts.reader);
+    plan.routers =
         plan_objects(before.routers, next.routers,
                      model::predecessors(identities_of(before.routers), identities_of(next.routers)), SIZE_MAX, facts);
-    out.services = plan_objects(before.services, next.services, preview.predecessors, kMaxDetailed, facts);
-    out.servers_added = preview.added;
-    out.servers_removed = preview.removed;
-    out.revived = preview.revived;
-    out.removed = preview.servers_removed;
-    out.before = preview.servers_before;
-    out.unresolved = facts.unresolved;
-    out.faults = facts.faults;
-    out.uncertified = facts.uncertified;
-    out.self_check_error = facts.self_check_error;
-    plan_addresses(out, engine, next, facts.interfaces);
-    add_notice(out, engine, next, preview, facts.trials);
+    plan.services = plan_objects(before.services, next.services, preview.predecessors, kMaxDetailed, facts);
+
+    plan.servers_added = preview.added;
+    plan.servers_removed = preview.removed;
+    plan.revived = preview.revived;
+    plan.removed = preview.servers_removed;
+    plan.before = preview.servers_before;
+    plan.unresolved = facts.unresolved;
+    plan.faults = facts.faults;
+    plan.uncertified = facts.uncertified;
+    plan.self_check_error = facts.self_check_error;
+
+    plan_addresses(plan, engine, next, facts.interfaces);
+    add_notice(plan, engine, next, preview, facts.trials);
+
     for (const auto& service : next.services)
         for (const auto& route : service.routes)
             for (const auto& host : host_patterns(route.match))
-                if (!service.certificates.empty() && !service.acme && std::ranges::binary_search(out.uncertified, host))
-                    out.unserved.push_back(fmt::format("{} of {} would have no certificate", host, service.name));
-    if (facts.is_stock) guard_direct_routing(out, facts.kernel);
-    guard_removals(out, before, next, facts.is_rollback);
-    out.guard = reason_to_force(before.global.max_removed_percent, out);
-    return out;
+                if (!service.certificates.empty() && !service.acme &&
+                    std::ranges::binary_search(plan.uncertified, host))
+                    plan.unserved.push_back(fmt::format("{} of {} would have no certificate", host, service.name));
+    if (facts.is_stock) guard_direct_routing(plan, facts.kernel);
+    guard_removals(plan, before, next, facts.is_rollback);
+    plan.guard = reason_to_force(before.global.max_removed_percent, plan);
+    return plan;
 }
 
 std::string to_string(const TrialSummary& summary) {
@@ -228,7 +249,7 @@ std::vector<std::string> warnings(const Plan& plan) {
 }
 
 std::vector<std::string> lines(const Plan& plan) {
-    std::vector<std::string> out;
+    std::vector<std::string> text;
     std::set<std::pair<std::string, std::string>> listed;  // the servers that get a line of their own
     for (const auto* servers : {&plan.servers_removed, &plan.servers_added})
         for (const auto& [service, server] : *servers)
@@ -237,35 +258,38 @@ std::vector<std::string> lines(const Plan& plan) {
         for (const auto& change : keys)
             if (!listed.contains({object, change.part}) ||
                 !(change.after.empty() || change.after == config::kOnlyDefaults))
-                out.push_back("    " + to_string(change));
+                text.push_back("    " + to_string(change));
     };
-    if (!plan.settings.empty()) out.emplace_back("~ global settings");
+
+    if (!plan.settings.empty()) text.emplace_back("~ global settings");
     add_keys("", plan.settings);
     for (const auto& [kind, objects] : {std::pair("router", &plan.routers), std::pair("service", &plan.services)})
         for (const auto& object : *objects) {
-            out.push_back(fmt::format("{} virtual {} {}", object.sign, kind, object.name));
+            text.push_back(fmt::format("{} virtual {} {}", object.sign, kind, object.name));
             add_keys(object.name, object.keys);
         }
+
     for (const auto& [service, server] : plan.servers_removed)
-        out.push_back(fmt::format("- server {} of {}, once its connections are gone", to_string(server), service));
+        text.push_back(fmt::format("- server {} of {}, once its connections are gone", to_string(server), service));
     for (const auto& [service, server] : plan.servers_added)
-        out.push_back(fmt::format("+ server {} of {}", to_string(server), service));
+        text.push_back(fmt::format("+ server {} of {}", to_string(server), service));
     for (const auto& command : plan.kernel) {
         const auto via = plan.vias.find(command.service);
-        out.push_back(fmt::format("{} kernel: {}{}", sign_of(command.verb), ipvs::to_string(command),
-                                  via == plan.vias.end() ? "" : ", for " + via->second));
+        text.push_back(fmt::format("{} kernel: {}{}", sign_of(command.verb), ipvs::to_string(command),
+                                   via == plan.vias.end() ? "" : ", for " + via->second));
     }
+
     for (const auto& name : plan.unresolved)
-        out.push_back(fmt::format("! {} has no address, so its server is not used", name));
+        text.push_back(fmt::format("! {} has no address, so its server is not used", name));
     for (const auto& line : revived_lines(plan))
-        out.push_back("! " + line);
+        text.push_back("! " + line);
     for (const auto& name : plan.uncertified)
-        out.push_back("- certificate for " + name);
+        text.push_back("- certificate for " + name);
     for (const auto& fault : plan.faults)
-        if (fault.sentence != plan.guard || !plan.advises_force) out.push_back("! " + fault.sentence);
+        if (fault.sentence != plan.guard || !plan.advises_force) text.push_back("! " + fault.sentence);
     if (plan.needs_force() && plan.advises_force)
-        out.push_back(fmt::format("! {}: `lvsctl apply` needs --force", plan.guard));
-    return out;
+        text.push_back(fmt::format("! {}: `lvsctl apply` needs --force", plan.guard));
+    return text;
 }
 
 }  // namespace lvs::engine

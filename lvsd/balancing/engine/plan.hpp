@@ -46,7 +46,7 @@ struct Plan {
     std::vector<config::KeyChange> settings;               // outside of routers and services
     std::vector<ObjectPlan> routers, services;             // with changes that the kernel does not see: checks, quorum
     std::vector<ServerId> servers_added, servers_removed;  // only in services that stay
-    OverrideMap revived;                                   // as in Preview
+    OverrideMap revived;                                   // overrides of absent servers that the reload brings back
     std::size_t removed = 0, before = 0;                   // numbers of servers, including removed services
     std::vector<AddressLoss> addresses_removed;
     std::size_t addresses_before = 0;      // virtual addresses that this director has as master
@@ -68,43 +68,51 @@ struct Plan {
     }
 };
 
+// The facts about this machine and the caller that make_plan() needs.
 struct PlanFacts {
     const ipvs::Table& kernel;               // as last read
     const ipvs::Owned& owned;                // lvsd's entries in it
     std::set<std::string> interfaces{};      // on this machine; empty: not known
     std::vector<Trial> trials{};             // the results of Plan::new_checks
     std::vector<std::string> unresolved{};   // host names of the new configuration without an address
-    std::vector<std::string> uncertified{};  // as in Plan
-    std::string self_check_error{};          // as in Plan
+    std::vector<std::string> uncertified{};  // host names that lose their certificate; sorted
+    std::string self_check_error{};          // why this director could not serve the new configuration
     std::span<const KindSpec> kinds{};       // the defaults of the checks
     bool is_stock = false;                   // the kernel's own IPVS module is loaded
     Audience reader = Audience::everybody;   // the plan hides the values that it may not see
     bool is_rollback = false;
     std::vector<PlanFault> faults{};
 };
-// `next` has addresses in place of host names.
+
+// Returns the changes that a reload to `next` would make. `next` has addresses in place of host names.
 [[nodiscard]] Plan make_plan(Time now, const Engine& engine, const model::Config& next, const PlanFacts& facts);
+
 // A step of make_plan(): fills in the notice, and the members about checks and unserved services.
 void add_notice(Plan& plan, const Engine& engine, const model::Config& next, const Preview& preview,
                 const std::vector<Trial>& trials);
 
 struct OverridePlan {
     std::vector<std::string> lines{};  // "~ server 10.0.0.1:80 of web: up -> draining"
-    std::string guard{};               // as in Plan
+    std::string guard{};               // why the change has to be forced; empty: it need not be
 };
+
 // Adds one service to `plan`. `after` comes from Engine::preview_overrides(). It has to be forced if the service or a
 // route loses its last server or its quorum.
 void plan_overrides(OverridePlan& plan, const ServiceStatus& before, const ServiceStatus& after);
 
-// Whether a reload that removes `removed` of `before` servers has to be forced.
 inline constexpr std::size_t kFreeRemovals = 3;  // removing up to this many never needs force
+
+// Returns whether a reload that removes `removed` of `before` servers or addresses has to be forced.
+// `percent` is `max_removed_percent`.
 [[nodiscard]] bool exceeds_removal_limit(std::uint8_t percent, std::size_t removed, std::size_t before);
 
-// One line per change: "+ add server ...".
+// Returns one line for each change, such as "+ server 10.0.0.1:80 of web". Warnings begin with "!".
 [[nodiscard]] std::vector<std::string> lines(const Plan& plan);
-// The notice if there is something to notice, and the lines about servers that would not be used.
+
+// Returns the notice if there is something to notice, the faults, and the lines about servers that would not be used.
 [[nodiscard]] std::vector<std::string> warnings(const Plan& plan);
-// "web: with the new checks 0 of 3 servers pass (tcp: connection refused)".
+
+// Returns a line such as "web: with the new checks 0 of 3 servers pass (tcp: connection refused)".
 [[nodiscard]] std::string to_string(const TrialSummary& summary);
 
 }  // namespace lvs::engine

@@ -23,6 +23,7 @@ PoolStatus next_status(const Service& service, std::size_t pool) {
         if (service.servers[index].eligibility == Eligibility::ready && !status.failed_pools.contains(pool))
             ready.at(status.tier) += weight;
     }
+
     const auto needed = std::min(weight_for_quorum(config, service.status.pools[pool].has_quorum), all);
     const auto weight = std::accumulate(ready.begin(), ready.end(), std::int64_t{0});
     return {weight > 0 && weight >= needed, last_tier_of(config, ready)};
@@ -54,18 +55,25 @@ std::int32_t weight_in_pool(const model::PoolServer& use, const ServerStatus& se
 void index_pools(Service& service, const Service* before) {
     const auto& pools = service.status.config->pools;
     if (pools.empty()) return;
+
     std::set<std::string> had_quorum;
     for (std::size_t i = 0; before != nullptr && i < before->status.pools.size(); ++i)
         if (before->status.pools[i].has_quorum) had_quorum.insert(before->status.config->pools[i].name);
+
     for (const auto& route : service.status.config->routes)
         if (!sticky_cookie(route.action).empty())
             service.status.sticky_pools.insert(std::get<model::ToPool>(route.action).pool);
+
     service.pools.pools_of.resize(service.configured);
     for (std::size_t i = 0; i < pools.size(); ++i) {
         const auto& status = service.status.pools.emplace_back(PoolStatus{had_quorum.contains(pools[i].name)});
         if (!status.has_quorum) ++service.pools.without_quorum;
-        for (auto& servers = service.status.pool_servers.emplace_back(); const auto& address : pools[i].servers)
-            service.pools.pools_of.at(servers.emplace_back(service.index.at(address))).push_back(i);
+
+        auto& servers = service.status.pool_servers.emplace_back();
+        for (const auto& address : pools[i].servers) {
+            servers.push_back(service.index.at(address));
+            service.pools.pools_of.at(servers.back()).push_back(i);
+        }
     }
 }
 
@@ -77,6 +85,7 @@ void index_pool_checks(Service& service, const Service* before) {
     for (const auto& pool : config.pools)
         for (const auto& each : pool.servers)
             if (each.checks) apart.insert(service.index.at(each));
+
     for (auto& server : service.servers)
         server.pool_checks.clear();
     for (const auto index : apart) {
@@ -101,22 +110,24 @@ std::span<const std::size_t> pools_of(const Service& service, std::size_t index)
 }
 
 std::set<std::size_t> update_pools(Service& service, std::optional<std::size_t> only) {
-    std::set<std::size_t> out;
+    std::set<std::size_t> affected;
     const auto update = [&](std::size_t pool) {
         auto& status = service.status.pools[pool];
         const auto next = next_status(service, pool);
         if (next == status) return;
-        if (next.has_quorum != status.has_quorum)
-            next.has_quorum ? --service.pools.without_quorum : ++service.pools.without_quorum;
+
+        if (next.has_quorum && !status.has_quorum) --service.pools.without_quorum;
+        if (!next.has_quorum && status.has_quorum) ++service.pools.without_quorum;
         status = next;
-        out.insert(service.status.pool_servers[pool].begin(), service.status.pool_servers[pool].end());
+        affected.insert(service.status.pool_servers[pool].begin(), service.status.pool_servers[pool].end());
     };
+
     if (only)
         std::ranges::for_each(pools_of(service, *only), update);
     else
         for (std::size_t pool = 0; pool < service.status.pools.size(); ++pool)
             update(pool);
-    return out;
+    return affected;
 }
 
 void mark_pools(Service& service, std::size_t index) {

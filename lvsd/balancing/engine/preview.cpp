@@ -45,6 +45,7 @@ Engine::Impl::Impl(const Impl& other) : EngineState(other) {
                 twin->status.config =
                     &config.services[static_cast<std::size_t>(service->status.config - other.config.services.data())];
         }
+
     for (auto& [name, service] : by_name)
         service = twins.at(service);
     by_check.clear();
@@ -61,41 +62,46 @@ Engine::Impl::Impl(const Impl& other) : EngineState(other) {
 }
 
 Preview Engine::preview(Time now, const model::Config& next, const std::vector<Trial>& trials) const {
-    Preview out;
+    Preview result;
     const auto& before = config();
-    out.predecessors = model::predecessors(identities_of(before.services), identities_of(next.services));
+    result.predecessors = model::predecessors(identities_of(before.services), identities_of(next.services));
+
     for (const auto& service : before.services)
-        out.servers_before += service.servers.size();
-    out.servers_removed = out.servers_before;
+        result.servers_before += service.servers.size();
+    result.servers_removed = result.servers_before;
     for (std::size_t i = 0; i < next.services.size(); ++i) {
-        if (!out.predecessors[i]) continue;
-        const auto& predecessor = before.services[*out.predecessors[i]];
-        out.servers_removed -= predecessor.servers.size();
-        if (predecessor.servers != next.services[i].servers) note_servers(out, predecessor, next.services[i]);
+        if (!result.predecessors[i]) continue;
+        const auto& predecessor = before.services[*result.predecessors[i]];
+        result.servers_removed -= predecessor.servers.size();
+        if (predecessor.servers != next.services[i].servers) note_servers(result, predecessor, next.services[i]);
     }
-    out.servers_removed += out.removed.size();
+    result.servers_removed += result.removed.size();
+
     const auto follows_router = [](const auto& service) { return service.active == model::Active::master; };
     if (next.services == before.services && next.global.check_mark == before.global.check_mark &&
         (next.routers == before.routers || std::ranges::none_of(next.services, follows_router)))
-        return out;
+        return result;
+
     auto after = std::make_shared<Engine>();
     after->impl_ = std::make_unique<Impl>(*impl_);
     (void)after->take_dirty();
     Changes changes;
     after->configure(now, next, changes);
-    out.revived = revived_overrides(*this, *after, changes);
+    result.revived = revived_overrides(*this, *after, changes);
+
     for (const auto& key : after->take_dirty()) {
         const auto entry = after->desired().find(key);
-        out.patch[key] = entry == after->desired().end() ? std::nullopt : std::optional(entry->second);
+        result.patch[key] = entry == after->desired().end() ? std::nullopt : std::optional(entry->second);
         const auto* label = after->via(key);
         if (label == nullptr) label = via(key);
-        if (label != nullptr) out.vias[key] = *label;
+        if (label != nullptr) result.vias[key] = *label;
     }
+
     for (const auto& trial : trials)
         if (after->has_check(trial.check))
             after->on_verdict(now, trial.check.id, {trial.passed, trial.reason, trial.weight_percent}, changes);
-    out.after = std::move(after);
-    return out;
+    result.after = std::move(after);
+    return result;
 }
 
 ServiceStatus Engine::preview_overrides(Time now, const std::string& name, const OverrideMap& wanted) const {

@@ -48,10 +48,12 @@ std::vector<ServiceIdentity> identities_of(const std::vector<model::VirtualServi
 // A router that keeps its interface and VRID keeps its role. Every other router starts as a backup.
 void Engine::Impl::move_roles(const std::vector<model::VirtualRouter>& before) {
     if (is_first || before == config.routers) return;
+
     std::set<model::Election> masters;
     for (const auto& [name, elections] : model::identities_of(before))
         for (const auto& election : elections)
             if (roles[{name, election.family}]) masters.insert(election);
+
     roles.clear();
     for (const auto& [name, elections] : model::identities_of(config.routers))
         for (const auto& election : elections)
@@ -69,11 +71,13 @@ Late Engine::Impl::late_of(const model::VirtualService& of, Late before) const {
     if (of.runs_on(model::Planes::layer4) || support == late_support.end() ||
         support->second == LateBindingSupport::none)
         return Late::no;
+
     const auto lacks_source = [](const model::RealServer& server) {
         return server.forward == model::Forward::fullnat && server.sources.empty();
     };
     const bool gets_answers = std::ranges::none_of(of.servers, lacks_source);
     if (support->second == LateBindingSupport::all && model::may_bind_late(of) && gets_answers) return Late::open;
+
     const auto left = seen.find(service_keys(of).front());  // the entry that the previous lvsd left
     const bool was_late =
         before != Late::no || (left != seen.end() && (left->second.settings.flags & ipvs::kLate) != 0);
@@ -101,7 +105,9 @@ void Engine::Impl::add_server(Time now, Service& service, const model::RealServe
     status.weight = of.weight.value();
     status.forward = of.forward;
     status.follows_port = of.follows_port;
-    status.state = is_sorry ? ServerState::standby : of.checks.empty() ? ServerState::up : ServerState::starting;
+    status.state = of.checks.empty() ? ServerState::up : ServerState::starting;
+    if (is_sorry) status.state = ServerState::standby;
+
     Server server;
     server.dest = dest_settings(*service.status.config, of, 0);
     server.needs_any = of.require == model::Require::any;
@@ -110,11 +116,13 @@ void Engine::Impl::add_server(Time now, Service& service, const model::RealServe
     server.is_back = !is_sorry && is_in_table(is_first ? seen : desired, service.status, status);
     // No table says whether lvsd-proxy has connections to it, so they stay until its checks have run.
     server.is_back |= !is_sorry && service.status.config->runs_on(model::Planes::tcp);
+
     const auto position = service.servers.size();
     service.index.emplace(of.address, position);
     service.servers.push_back(std::move(server));
     service.status.servers.push_back(std::move(status));
     if (is_sorry) service.sorry = position;
+
     const auto given = overrides.find({service.status.config->name, of.address});
     if (given != overrides.end())
         take_overrides(now, service.status.servers.back(), service.servers.back(), given->second);
@@ -130,6 +138,7 @@ std::unique_ptr<Service> Engine::Impl::build(Time now, const model::VirtualServi
     service->status.since = now;
     service->status.is_active = is_active(of);
     service->status.late = late_of(of, before == nullptr ? Late::no : before->status.late);
+
     service->configured = of.servers.size();
     const auto all = of.servers.size() + (of.sorry_server ? 1 : 0);
     service->servers.reserve(all);
@@ -137,6 +146,7 @@ std::unique_ptr<Service> Engine::Impl::build(Time now, const model::VirtualServi
     for (const auto& server : of.servers)
         add_server(now, *service, server, false);
     if (of.sorry_server) add_server(now, *service, *of.sorry_server, true);
+
     index_pools(*service, before);
     if (before != nullptr) take_over(now, *service, *before);
     drain_remains(now, *service, before);
@@ -151,6 +161,7 @@ void Engine::Impl::take_over(Time now, Service& service, const Service& before) 
     service.mode = before.mode;
     service.standing = before.standing;
     service.revived = before.revived;
+
     const auto& keys = service.status.keys;
     const bool shares_key = std::ranges::find_first_of(keys, before.status.keys) != keys.end();
     for (std::size_t i = 0; i < before.servers.size(); ++i) {
@@ -166,6 +177,7 @@ void Engine::Impl::take_over(Time now, Service& service, const Service& before) 
                 drain_sorry(now, service, timeout);
             continue;
         }
+
         auto& status = service.status.servers[found->second];
         auto& server = service.servers[found->second];
         auto fresh = std::exchange(server, before.servers[i]);
@@ -176,6 +188,7 @@ void Engine::Impl::take_over(Time now, Service& service, const Service& before) 
             server.in_use |= fresh.in_use;
             server.is_back |= fresh.is_back && keys != before.status.keys;
         }
+
         status.state = old_status.state;
         status.reason = old_status.reason;
         status.since = old_status.since;
@@ -296,7 +309,7 @@ void Engine::Impl::replace(Time now, std::unique_ptr<Service> service, const Ser
     intern_checks(*service);
     end_stale_ejections(*service);
     index_pool_checks(*service, before);
-    ServerSelector(slots, desired, &dirty).update_all(now, *service, out);
+    selector().update_all(now, *service, out);
     settle(now, *service);
     services.push_back(std::move(service));
 }
@@ -312,31 +325,37 @@ void Engine::Impl::configure(Time now, model::Config next, Changes& out) {
     Keys live;
     for (const auto& service : present)
         live.insert(service.keys.begin(), service.keys.end());
+
     move_overrides(former, predecessors, out);
     move_roles(before.routers);
     shrink_leaving(live);
+
     auto old = std::exchange(services, {});
     services.reserve(config.services.size());
     for (std::size_t i = 0; i < config.services.size(); ++i) {
         const auto& of = config.services[i];
         auto* predecessor = predecessors[i] && !is_first ? old[*predecessors[i]].get() : nullptr;
         auto* status = predecessor == nullptr ? nullptr : &predecessor->status;
-        if (status != nullptr && is_unchanged(*status->config, of, same_marks) && is_active(of) == status->is_active &&
-            late_of(of, status->late) == status->late) {
+        const bool stays_as_it_is = status != nullptr && is_unchanged(*status->config, of, same_marks) &&
+                                    is_active(of) == status->is_active && late_of(of, status->late) == status->late;
+        if (stays_as_it_is) {
             status->config = &of;
             services.push_back(std::move(old[*predecessors[i]]));
         } else {
             replace(now, build(now, of, predecessor), predecessor, out);
         }
     }
+
     std::erase(old, nullptr);
     leave_all(now, old, live, out);
     leave_former(now, live, out);
+
     by_name.clear();
     for (auto& service : services)
         by_name.emplace(service->status.config->name, service.get());
     name_leaving();
     update_returns(now, out);
+
     is_first = false;
     by_key.clear();
     seen.clear();

@@ -29,8 +29,10 @@ void count(Service& service, std::size_t index, bool in) {
     const auto& status = service.status.servers[index];
     const auto& server = service.servers[index];
     if (server.eligibility == Eligibility::out || status.is_sorry) return;
+
     const auto add = [in](std::size_t& sum, bool counts) {
-        if (counts) in ? ++sum : --sum;
+        if (counts && in) ++sum;
+        if (counts && !in) --sum;
     };
     const bool ready = server.eligibility == Eligibility::ready;
     add(sums.total, true);
@@ -42,6 +44,7 @@ void count(Service& service, std::size_t index, bool in) {
                               return each.second.health == Health::down;
                           }));
     add(sums.ejected, ready && is_ejected(service, index));
+
     const bool is_usable = ready && !server.found.is_donor && wanted_weight(status) > 0 && status.asked_percent != 0;
     add(sums.usable, is_usable);
     add(sums.claims, is_usable && status.evidence >= PrimaryEvidence::own);
@@ -120,17 +123,18 @@ bool has_others(const Service& service, const Mode& mode) {
 Mode mode_of(const Service& service) {
     const auto& config = *service.status.config;
     const auto& sums = service.sums;
-    Mode out;
-    if (service.status.is_leaving) return out;
-    out.quorum = has_quorum(service);
+    Mode mode;
+    if (service.status.is_leaving) return mode;
+
+    mode.quorum = has_quorum(service);
     const auto wanted = sums.total - sums.other_role;
-    out.panic = sums.unknown == 0 && wanted != 0 && sums.ready * 100 < config.panic_threshold * wanted;
-    out.all_fail = out.panic && sums.usable == 0;
-    out.sorry = !out.quorum && !out.panic && is_sorry_ready(service);
-    out.sorry_pools = service.pools.without_quorum != 0 && !out.panic && is_sorry_ready(service);
-    out.last_tier = last_tier_of(config, sums.ready_weight);
-    out.avoids_ejected = sums.ejected != 0 && !out.panic && has_others(service, out);
-    return out;
+    mode.panic = sums.unknown == 0 && wanted != 0 && sums.ready * 100 < config.panic_threshold * wanted;
+    mode.all_fail = mode.panic && sums.usable == 0;
+    mode.sorry = !mode.quorum && !mode.panic && is_sorry_ready(service);
+    mode.sorry_pools = service.pools.without_quorum != 0 && !mode.panic && is_sorry_ready(service);
+    mode.last_tier = last_tier_of(config, sums.ready_weight);
+    mode.avoids_ejected = sums.ejected != 0 && !mode.panic && has_others(service, mode);
+    return mode;
 }
 
 bool is_avoided(const Service& service, std::size_t index) {
@@ -166,6 +170,7 @@ bool stays(const Service& service, std::size_t index) {
     const auto& server = service.servers[index];
     const auto& config = *service.status.config;
     if (status.is_displaced || strands_flows(service, index)) return false;
+
     const bool returns_with_sessions = server.unconfirmed && server.health != Health::down && server.may_have_sessions;
     if (!server.serves && !is_draining(status, server) && !returns_with_sessions) {
         if (server.eligibility == Eligibility::out || status.is_sorry) return false;
@@ -205,12 +210,14 @@ std::string choice_text(const Service& service) {
 Shown shown_plain(const Service& service, std::size_t index) {
     const auto& status = service.status.servers[index];
     const auto& server = service.servers[index];
+
     if (status.is_leaving) return {ServerState::draining, "removed from the configuration" + connections_left(status)};
     if (status.overrides.admin) return shown_taken_out(status, server);
     if (server.unconfirmed && server.health != Health::down)
         return {server.unconfirmed->has_failed ? ServerState::down : ServerState::starting, server.unconfirmed->reason};
     if (status.is_sorry) return shown_sorry(service, server);
     if (server.health == Health::unknown) return {ServerState::starting, "no verdict yet"};
+
     if (status.is_last_resort && server.serves)
         return {ServerState::down, server.reason + "; used all the same: no node is synced"};
     if (server.spared_since && stays(service, index))
@@ -223,6 +230,7 @@ Shown shown_plain(const Service& service, std::size_t index) {
     if (has_proved_ejection(server))
         return {ServerState::down,
                 server.failures.reason + (server.serves ? "; used all the same: too few are healthy" : "")};
+
     if (!server.serves && service.mode.sorry) return {ServerState::up, server.reason + "; no quorum"};
     if (!server.serves && selects_one(service))
         return {ServerState::standby, server.reason + "; " + choice_text(service)};
@@ -234,17 +242,17 @@ Shown shown_plain(const Service& service, std::size_t index) {
 }
 
 Shown shown(const Service& service, std::size_t index) {
-    auto out = shown_plain(service, index);
+    auto result = shown_plain(service, index);
     for (const auto& [pool, fault] : service.status.servers[index].failed_pools)
-        if (out.state == ServerState::up && !service.status.servers[index].is_leaving)
-            out.reason += fmt::format("; not in pool {}: {}", service.status.config->pools[pool].name, fault.reason);
+        if (result.state == ServerState::up && !service.status.servers[index].is_leaving)
+            result.reason += fmt::format("; not in pool {}: {}", service.status.config->pools[pool].name, fault.reason);
     if (const auto& successor = service.status.servers[index].deposed_by)
-        out.reason += fmt::format("; deposed: {} has replaced it", to_string(*successor));
-    if (has_sessions(service, index)) out.reason += "; sticky sessions still reach it";
+        result.reason += fmt::format("; deposed: {} has replaced it", to_string(*successor));
+    if (has_sessions(service, index)) result.reason += "; sticky sessions still reach it";
     if (const auto& weight = service.status.servers[index].overrides.weight)
-        out.reason += fmt::format("; weight set to {}{}{}", weight->weight.value(), weight->reason.empty() ? "" : ": ",
-                                  weight->reason);
-    return out;
+        result.reason += fmt::format("; weight set to {}{}{}", weight->weight.value(),
+                                     weight->reason.empty() ? "" : ": ", weight->reason);
+    return result;
 }
 
 }  // namespace
@@ -287,6 +295,7 @@ void ServerSelector::update_health(std::span<const CheckId> checks, ServerStatus
     const CheckSlot* failing = nullptr;
     bool is_primary = false;
     status.asked_percent.reset();
+
     for (const auto id : checks) {
         const auto found = slots_.find(id);
         const bool is_known = found != slots_.end() && found->second.state != Health::unknown;
@@ -296,6 +305,7 @@ void ServerSelector::update_health(std::span<const CheckId> checks, ServerStatus
             waiting = true;
             continue;
         }
+
         const auto& slot = found->second;
         const bool passes = slot.state == Health::up;
         auto& first = passes ? passing : failing;
@@ -304,20 +314,23 @@ void ServerSelector::update_health(std::span<const CheckId> checks, ServerStatus
             return (each.role == Role::other) == server.needs_any;
         };
         if (first == nullptr || (!passes && counts_more(slot) && !counts_more(*first))) first = &slot;
+
         is_primary |= passes && slot.role == Role::primary;
         if (slot.percent && (passes || !server.needs_any))
             status.asked_percent = std::min(*slot.percent, status.asked_percent.value_or(*slot.percent));
     }
+
     const auto* at_once = server.needs_any ? passing : failing;
     if (at_once == nullptr && waiting) return;
-    const auto* decides = at_once != nullptr ? at_once : server.needs_any ? failing : passing;
+    const auto* otherwise = server.needs_any ? failing : passing;
+    const auto* decides = at_once != nullptr ? at_once : otherwise;
+
     server.reason = decides == nullptr ? "not checked" : reason_of(*decides);
     server.health = decides == nullptr ? Health::up : decides->state;
     server.is_assumed = decides != nullptr && decides->is_assumed;
-    const bool has_other_role = server.health == Health::down && decides->role == Role::other;
-    status.role = has_other_role                              ? Role::other
-                  : is_primary && server.health == Health::up ? Role::primary
-                                                              : Role::unknown;
+    status.role = Role::unknown;
+    if (server.health == Health::down && decides->role == Role::other) status.role = Role::other;
+    if (server.health == Health::up && is_primary) status.role = Role::primary;
     if (server.health == Health::up) server.in_use = false;
     server.is_back = false;
 }
@@ -327,9 +340,16 @@ void ServerSelector::update_health(Service& service, std::size_t index) const {
     auto& status = service.status.servers[index];
     auto& server = service.servers[index];
     status.failed_pools.clear();
-    if (server.pool_checks.empty()) return update_health(status.checks, status, server);
+    if (server.pool_checks.empty()) {
+        update_health(status.checks, status, server);
+        return;
+    }
+
     std::optional<std::pair<ServerStatus, Server>> best;
-    const auto rank = [](Health health) { return health == Health::up ? 2 : health == Health::unknown ? 1 : 0; };
+    const auto rank = [](Health health) {
+        if (health == Health::up) return 2;
+        return health == Health::unknown ? 1 : 0;
+    };
     std::map<std::size_t, PoolFault> faults;
     for (const auto& [pool, checks] : server.pool_checks) {
         std::pair<ServerStatus, Server> view;
@@ -342,15 +362,20 @@ void ServerSelector::update_health(Service& service, std::size_t index) const {
         if (view.second.health != Health::up) faults[pool] = {view.second.health, view.second.reason};
         if (!best || rank(view.second.health) > rank(best->second.health)) best = std::move(view);
     }
+
     if (best->second.health == Health::unknown) {  // it keeps its health, and serves the pools that wait for a result
         std::erase_if(faults, [](const auto& each) { return each.second.health == Health::unknown; });
         status.failed_pools = std::move(faults);
         return;
     }
-    std::tie(status.asked_percent, status.role) = std::tie(best->first.asked_percent, best->first.role);
-    std::tie(server.health, server.reason) = std::tie(best->second.health, best->second.reason);
+
+    status.asked_percent = best->first.asked_percent;
+    status.role = best->first.role;
+    server.health = best->second.health;
+    server.reason = best->second.reason;
     server.is_assumed = best->second.is_assumed;
-    server.in_use = server.is_back = false;
+    server.in_use = false;
+    server.is_back = false;
     if (server.health == Health::up) status.failed_pools = std::move(faults);
 }
 
@@ -394,14 +419,20 @@ void ServerSelector::update(Time now, Service& service, std::size_t index, bool 
     auto& server = service.servers[index];
     const auto& config = *service.status.config;
     const bool serve = should_serve(service, index);
+
     // After a restart, no table shows that lvsd-proxy uses a server. So only a verdict may end its sessions.
     const bool yields_to_sorry =
         service.mode.sorry && (server.eligibility != Eligibility::unknown || config.runs_on(model::Planes::ipvs));
     status.is_displaced =
         selects_one(service) && !serve && (yields_to_sorry || status.deposed_by || !is_choice(service, index));
+
     if (serve != server.serves) {
-        serve ? ++service.sums.serving : --service.sums.serving;
+        if (serve)
+            ++service.sums.serving;
+        else
+            --service.sums.serving;
         server.serves = serve;
+
         // After an outage there is no slow start: the first server to come back would get nearly all connections.
         if (serve && !others && !server.is_first) service.revived = now;
         const bool revives = service.revived && now - *service.revived < config.slow_start;
@@ -410,12 +441,14 @@ void ServerSelector::update(Time now, Service& service, std::size_t index, bool 
         if (!serve || !server.is_first) server.ramp_since = ramps ? std::optional(now) : std::nullopt;
         server.is_first = server.is_first && !serve;
     }
+
     if (server.ramp_since && now - *server.ramp_since >= config.slow_start) server.ramp_since.reset();
     std::int64_t weight = serve && service.status.is_active ? wanted_weight(status) : 0;
     if (status.asked_percent && weight != 0)
         weight = *status.asked_percent == 0 ? 0 : std::max<std::int64_t>(1, weight * *status.asked_percent / 100);
     const auto limited = static_cast<std::int32_t>(std::min<std::int64_t>(weight, Weight::kMax));
     status.effective_weight = ramped(now, server, config.slow_start, limited);
+
     update_spared(now, service, index);
     server.may_have_sessions = service.status.is_active && (status.effective_weight != 0 || stays(service, index));
     status.may_have_connections = config.runs_on(model::Planes::tcp) && server.may_have_sessions;
@@ -466,11 +499,13 @@ void ServerSelector::update_service(Time now, Service& service, std::optional<st
         service.status.is_in_doubt = false;
         only.reset();
     }
+
     const auto before = service.mode;
     const auto former_choice = std::exchange(service.status.choice, next_choice(service));
     auto affected = update_pools(service, only);
     service.mode = mode_of(service);
     if (service.mode != before || service.status.choice != former_choice || service.has_leaving()) only.reset();
+
     const bool others = service.sums.serving != 0;
     if (only) {
         affected.insert(*only);
@@ -483,6 +518,7 @@ void ServerSelector::update_service(Time now, Service& service, std::optional<st
             update(now, service, i, others, out);
         write_all(service);
     }
+
     if (service.status.config->runs_on(model::Planes::tcp)) service.pools.changed.insert(0);
     emit_changes(service, before, out);
     show_service(now, service, out);
@@ -509,6 +545,7 @@ void ServerSelector::show_service(Time now, Service& service, Changes& out) {
     status.has_sorry_pools = service.mode.sorry_pools;
     const auto avoided = ejected_and_down(service);
     status.servers_up = static_cast<std::uint32_t>(sums.up + sums.other_role - std::min(sums.up, avoided));
+
     status.reason = needs_servers(service) ? fmt::format("{} of {} servers up", status.servers_up, sums.total)
                                            : "its routes need no server";
     const auto unchecked = sums.ready - std::min(sums.ready, sums.up + sums.donors);
@@ -519,6 +556,7 @@ void ServerSelector::show_service(Time now, Service& service, Changes& out) {
         status.reason += fmt::format(", no quorum: weight {}, needs {}", weight_of(sums), quorum_of(*status.config));
     if (const auto pools = service.pools.without_quorum; service.mode.quorum && pools != 0)
         status.reason += fmt::format(", no quorum in {} of {} pools", pools, status.pools.size());
+
     const auto is_refused = [](const ServerStatus& each) { return each.deposed_by && each.is_healthy; };
     if (sums.ready == 0 && selects_one(service) && std::ranges::any_of(status.servers, is_refused))
         status.reason += ", and the only primary is deposed";
@@ -529,15 +567,22 @@ void ServerSelector::show_service(Time now, Service& service, Changes& out) {
     if (service.mode.panic) status.reason += ", all are used";
     if (!status.is_active) status.reason += fmt::format(", not in the kernel: not master of {}", status.config->router);
     if (status.is_leaving) status.reason = "removed from the configuration";
+
     const bool is_complete = sums.ready + sums.other_role == sums.total && sums.ready != 0 && avoided == 0 &&
                              sums.partly_down == 0 && sums.donors == 0;
     const bool is_up = !needs_servers(service) || (is_complete && (sums.serving != 0 || !selects_one(service)));
     const bool can_serve = sums.serving != 0 || (service.follows_as_backup && service.mode.quorum);
-    const auto to = service.mode.sorry ? ServiceState::sorry
-                    : is_up            ? ServiceState::up
-                    : can_serve        ? ServiceState::degraded
-                                       : ServiceState::down;
-    const bool is_initial = !std::exchange(service.has_started, service.has_started || sums.unknown == 0);
+    auto to = ServiceState::down;
+    if (service.mode.sorry)
+        to = ServiceState::sorry;
+    else if (is_up)
+        to = ServiceState::up;
+    else if (can_serve)
+        to = ServiceState::degraded;
+
+    const bool is_initial = !service.has_started;
+    if (sums.unknown == 0) service.has_started = true;
+
     if (to == status.state) return;
     out.emplace_back(ServiceChanged{status.config->name, status.state, to, status.reason, is_initial});
     status.state = to;
@@ -565,6 +610,7 @@ bool ServerSelector::write_server(const ipvs::ServiceKey& key, ipvs::Service& en
         (!is_nat(status.forward) || status.address.address.family() != service.status.config->family);
     if (is_only_proxied || (status.effective_weight == 0 && !stays(service, index)))
         return entry.dests.erase(dest) != 0;
+
     auto settings = server.dest;
     settings.weight = status.effective_weight;
     const auto [at, is_new] = entry.dests.try_emplace(dest);
@@ -585,6 +631,7 @@ void ServerSelector::write_all(Service& service) {
             remove(key);
             continue;
         }
+
         auto& entry = desired_.try_emplace(desired_.end(), key)->second;
         entry.settings = service.found ? *service.found : service_settings(*service.status.config);
         if (service.status.late == Late::closed) entry.settings.flags |= ipvs::kLateClosed;

@@ -30,22 +30,26 @@ std::optional<ViaEntry> via_of(std::uint32_t base, const model::VirtualService& 
                                const model::RealServer& server, const model::Check& check) {
     const auto* address = std::get_if<Endpoint>(&service.match);
     if (check.via != model::Via::service || address == nullptr) return std::nullopt;
-    ViaEntry out;
-    out.target = target_of(*address, server, check);
-    out.key.base = base;
-    out.key.service = service_keys(service).front();
-    out.key.server = {server.address.address, out.target.port};
-    if (is_nat(server.forward)) out.key.server.port = check.port.value_or(server.address.port);
-    out.forward = server.forward;
-    out.label = fmt::format("the check of {} through {}", to_string(server.address), service.name);
-    out.entry.settings.scheduler = "rr";
-    out.entry.settings.flags = flags_of(service, server);
-    out.entry.settings.netmask = service.family == Family::ipv4 ? 0xffffffff : 128;
+
+    ViaEntry via;
+    via.target = target_of(*address, server, check);
+    via.key.base = base;
+    via.key.service = service_keys(service).front();
+    via.key.server = {server.address.address, via.target.port};
+    if (is_nat(server.forward)) via.key.server.port = check.port.value_or(server.address.port);
+    via.forward = server.forward;
+    via.label = fmt::format("the check of {} through {}", to_string(server.address), service.name);
+
+    via.entry.settings.scheduler = "rr";
+    via.entry.settings.flags = flags_of(service, server);
+    via.entry.settings.netmask = service.family == Family::ipv4 ? 0xffffffff : 128;
+
     auto settings = dest_settings(service, server, 1);
     if (!settings.sources.empty() && check.source) settings.sources = {*check.source};  // a backup has it, too
-    settings.upper_threshold = settings.lower_threshold = 0;
-    out.entry.dests[{out.key.server}].settings = settings;
-    return out;
+    settings.upper_threshold = 0;
+    settings.lower_threshold = 0;
+    via.entry.dests[{via.key.server}].settings = settings;
+    return via;
 }
 
 bool has_via(const model::VirtualService& service) {
@@ -70,7 +74,12 @@ const ViaEntries::Known& ViaEntries::find_or_add(const ViaEntry& via, const ipvs
     auto& known = at->second;
     known.label = via.label;
     if (!is_new) return known;
-    if (base_ != via.key.base) base_ = lowest_ = via.key.base;
+
+    if (base_ != via.key.base) {
+        base_ = via.key.base;
+        lowest_ = base_;
+    }
+
     known.mark.family = std::get<ipvs::AddressKey>(via.key.service).address.address.family();
     auto mark = lowest_;
     const auto is_taken = [&](std::uint32_t value) {
@@ -78,15 +87,11 @@ const ViaEntries::Known& ViaEntries::find_or_add(const ViaEntry& via, const ipvs
     };
     while (is_taken(mark))
         ++mark;
+
     known.mark.mark = mark;
     by_mark_.emplace(mark, via.key);
     if (mark == lowest_) ++lowest_;
     return known;
-}
-
-const ViaEntries::Known* ViaEntries::find(const ViaKey& key) const {
-    const auto found = known_.find(key);
-    return found == known_.end() ? nullptr : &found->second;
 }
 
 std::optional<ipvs::FwmarkKey> ViaEntries::leave(const ViaKey& key) {

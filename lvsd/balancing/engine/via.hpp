@@ -34,10 +34,13 @@ struct ViaEntry {
     std::string label;  // "the check of 10.0.0.11:80 through web"
 };
 
-// Absent: the check goes straight to the server.
+// Returns the via entry that the check needs, or nothing if it goes straight to the server. `base` is `check_mark`.
 [[nodiscard]] std::optional<ViaEntry> via_of(std::uint32_t base, const model::VirtualService& service,
                                              const model::RealServer& server, const model::Check& check);
+
+// Returns whether `entry` has the settings and the server of `via`.
 [[nodiscard]] bool is_entry_of(const ViaEntry& via, const ipvs::Service& entry);
+
 [[nodiscard]] bool has_via(const model::VirtualService& service);
 
 // The firewall mark of each via entry.
@@ -48,14 +51,18 @@ public:
         std::string label;
         std::size_t users = 0;  // checks
     };
-    // `taken`: a table whose firewall marks are not to be used.
+
+    // Returns the record of `via`. A new entry gets the lowest free mark that the table `taken` does not use.
     const Known& find_or_add(const ViaEntry& via, const ipvs::Table& taken);
-    [[nodiscard]] const Known* find(const ViaKey& key) const;
+
     void use(const ViaKey& key) { ++known_.at(key).users; }
+
     // Removes one user. If that was the last user, forgets the via entry and returns its mark.
     std::optional<ipvs::FwmarkKey> leave(const ViaKey& key);
-    // Null: this is no via entry.
+
+    // Returns the label of the via entry with this key, or null if there is none.
     [[nodiscard]] const std::string* label(const ipvs::ServiceKey& key) const;
+
     [[nodiscard]] std::size_t size() const { return known_.size(); }
 
 private:

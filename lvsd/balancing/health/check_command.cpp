@@ -28,19 +28,22 @@ std::string check_command(const engine::CheckWanted& wanted, const engine::Serve
         return value == nullptr ? std::string() : *value;
     };
     const auto seconds = std::chrono::ceil<std::chrono::seconds>(check.timeout).count();
+
     if (check.kind == "tcp" && has_only(wanted, {"close"}))
         return fmt::format("nc -vz -w {} {} {}", seconds, to_string(wanted.target.address), wanted.target.port);
+
     // `path` is secret, and every user can read the alerts.
     if (check.kind == "http" && has_only(wanted, {"http", "path", "host", "status", "role", model::kIsProxied}) &&
         text("http") != "2" && text("path") == "/")
         return fmt::format("curl -sv -m {} {}{}", seconds,
                            text("host").empty() ? "" : "-H " + shell_word("Host: " + text("host")) + " ",
                            shell_word("http://" + to_string(wanted.target) + text("path")));
-    auto out = "lvsctl run-check " + shell_word(server.first + "/" + to_string(server.second));
-    if (nth != 1) out += fmt::format(" --nth {}", nth);
-    if (wanted.via_mark) out += fmt::format(" --mark {}", wanted.via_mark->mark);
-    if (config_path != "/etc/lvsd/lvsd.toml") out += " --config " + shell_word(config_path);
-    return out;
+
+    auto command = "lvsctl run-check " + shell_word(server.first + "/" + to_string(server.second));
+    if (nth != 1) command += fmt::format(" --nth {}", nth);
+    if (wanted.via_mark) command += fmt::format(" --mark {}", wanted.via_mark->mark);
+    if (config_path != "/etc/lvsd/lvsd.toml") command += " --config " + shell_word(config_path);
+    return command;
 }
 
 }  // namespace lvs::director

@@ -45,9 +45,11 @@ void HealthMonitor::derive(Time now, const Observed& observed) {
         self_check_.configure(engine_.config(), host_.facts().full_nat.is_stock());
         skipped_.forget_removed(engine_);
     }
+
     if (auto urgent = engine_.take_urgent_checks(); !urgent.empty()) out_.add(RunChecks{std::move(urgent)});
     if (certificates_.catch_up(config_.generation() + tls_.generation()))
         certificate_error_ = tls_.files().error(engine_.config());
+
     if (!desired_.is_serving()) return;
     update_self_check(now, observed);
     derive_trackers();
@@ -83,10 +85,12 @@ void HealthMonitor::derive_trackers() {
     const auto& before = own_.trackers.value;
     std::map<std::string, model::TrackerResult> results;
     results[kBalancing] = {.good = self_check_.why().empty(), .why = self_check_.why()};
+
     for (const auto& tracker : engine_.config().trackers) {
         if (const auto result = tracked_.result_of(tracker.name)) results[tracker.name] = *result;
         const auto* service = tracker.kind == model::Tracker::Kind::service ? engine_.service(tracker.target) : nullptr;
         if (service == nullptr) continue;
+
         const auto is_starting = [](const auto& server) { return server.state == engine::ServerState::starting; };
         if (const auto fault = fault_before(tracker.target); !fault.empty())
             results[tracker.name] = {.good = false, .why = fault};
@@ -106,12 +110,14 @@ void HealthMonitor::describe(Readings& readings) const {
     add_error(readings.problems, status::Cause::check_skipped, skipped_.failure());
     side_.add_problems(readings.problems);
     tracked_.add_problems(readings.problems);
+
     readings.obstacles = &host_.facts().obstacles;
     for (const auto& [service, obstacle] : host_.facts().obstacles) {
         if (engine_.service(service) == nullptr) continue;
         readings.problems.push_back({status::Cause::obstacle, obstacle.text, service});
         break;  // the others have the alert service-down
     }
+
     for (const auto& [tracker, result] : own_.trackers.value)
         readings.faults[tracker] = result.why;
 }

@@ -19,8 +19,11 @@ class NamedChecks {
 public:
     // Replaces the set of checks. A check that existed before keeps its state.
     void configure(const std::vector<engine::CheckWanted>& checks);
-    [[nodiscard]] const std::string* kind(checkers::CheckId id) const;  // null: there is no such check
-    // The event for the transition. Absent: the check is gone, or this state was already reported.
+
+    // Returns the kind of a check, such as "tcp", or null if there is no such check.
+    [[nodiscard]] const std::string* kind(checkers::CheckId id) const;
+
+    // Returns the event for the transition, or nothing if the check is gone or this state was already reported.
     [[nodiscard]] std::optional<events::Event> on_transition(const checkers::Transition& transition);
 
 private:

@@ -19,6 +19,7 @@ void Poller::update(Time now, const Observed& observed) {
     if (resolution_.catch_up(config_.resolutions())) follow_full_nat();
     if (reload_.catch_up(config_.reloads())) next_poll_ = now;
     if (has_come(next_poll_, now)) poll(now, observed);
+
     // Until this director has caught up, a drain would miss the connections that the master is about to send.
     if (!engine_.has_drains() || !desired_.is_serving())
         next_count_.reset();

@@ -36,6 +36,7 @@ void SideChecks::add_logins(const engine::Engine& engine, const ipvs::SourceNat&
         for (std::size_t index = 0; index < servers.size(); ++index) {
             const auto* check = mysql_check_of(engine, service->servers.at(index));
             if (check == nullptr) continue;
+
             const auto by_nftables = stock.sources.find({service->key, check->target.address});
             for (const auto& source :
                  by_nftables != stock.sources.end() ? by_nftables->second : servers[index].sources) {
@@ -68,11 +69,13 @@ std::vector<engine::CheckWanted> SideChecks::configure(const engine::Engine& eng
     add_logins(engine, stock, all);
     for (const auto& each : checks)
         add_sentinels(each, all);
+
     const auto before = std::exchange(ids_, {});
     std::map<model::CheckId, model::ServerCondition> found;
     for (auto& [purpose, wanted] : all) {
         const bool is_new = !before.contains(purpose);
-        wanted.id = ids_[purpose] = is_new ? model::CheckId{next_id_--} : before.at(purpose);
+        wanted.id = is_new ? model::CheckId{next_id_--} : before.at(purpose);
+        ids_[purpose] = wanted.id;
         found[wanted.id] = is_new ? model::ServerCondition::fine : found_.value.at(wanted.id);
         wanted.check.interval = std::max<Duration>(wanted.check.interval, std::chrono::seconds(5));
         wanted.check.fast_interval = {};

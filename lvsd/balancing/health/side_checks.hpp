@@ -7,7 +7,8 @@
 // each source address. That sets the server's count back, and finds a block. On a director that does not have the
 // address, these checks are skipped.
 //
-// A redis check ends as soon as most Sentinels agree, so it misses a silent one. So lvsd repeats it with each Sentinel alone.
+// A redis check ends as soon as most Sentinels agree, so it misses a silent one.
+// So lvsd repeats it with each Sentinel alone.
 #pragma once
 
 #include <map>
@@ -23,11 +24,14 @@ namespace lvs::director {
 
 class SideChecks {
 public:
-    // Appends its checks to those of the engine. `stock`: the source addresses with the kernel's module.
+    // Returns the checks of the engine, followed by the side checks. `stock` has the source addresses of full NAT with
+    // the kernel's module.
     [[nodiscard]] std::vector<engine::CheckWanted> configure(const engine::Engine& engine,
                                                              const ipvs::SourceNat& stock);
-    // False if the check is not one of these.
+
+    // Records the finding of a run. Returns false if the check is no side check.
     bool on_run(model::CheckId id, model::ServerCondition found);
+
     void add_problems(status::Problems& out) const;
     [[nodiscard]] std::uint64_t generation() const { return found_.generation; }
 

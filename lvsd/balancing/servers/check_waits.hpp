@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Lets a command that brings servers back wait until they have passed new runs of their checks, here and on the connected
-// members. The checks run once a second meanwhile, so neither a long interval nor `rise` holds the command up.
+// Lets a command that brings servers back wait until they have passed new runs of their checks, here and on the
+// connected members. The checks run once a second meanwhile, so neither a long interval nor `rise`
+// holds the command up.
 //
 // Only the answer depends on this. The engine of each director keeps clients away by itself, so a member that is silent
 // has no say. Pure. Owner: ServerCommands.
@@ -33,9 +34,12 @@ public:
 
     // Begins to wait for `servers`, which the target of `command` names.
     void begin(Time now, RequestId id, const dbus::OverrideServer& command, std::vector<engine::ServerId> servers);
+
     void on_message(Time now, const cluster::Envelope& envelope);
+
     // Returns the commands of this director whose wait has ended.
     [[nodiscard]] std::vector<Outcome> update(Time now);
+
     // Ends all waits because lvsd stops, and returns the commands of this director.
     [[nodiscard]] std::vector<RequestId> cancel_all();
 

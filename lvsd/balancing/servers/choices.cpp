@@ -46,13 +46,16 @@ bool takes_out(const engine::Overrides& overrides) {
 void Choices::configure(const model::Config& config) {
     auto before = std::exchange(services_, {});
     keys_.clear();
+
     const ServiceRouters routers(config);
     for (const auto& service : config.services) {
         if (service.select != model::Select::one) continue;
         const auto keys = engine::service_keys(service);
         keys_.insert(keys.begin(), keys.end());
         const auto id = hash_of(ipvs::to_string(std::ranges::min(keys)));
-        auto& entry = services_[id] = before[id];
+
+        auto& entry = services_[id];
+        entry = before[id];
         entry.name = service.name;
         entry.routers = routers.of(service);
     }
@@ -67,6 +70,7 @@ bool Choices::update_intruder(Time now, Service& service, bool holds, const hear
     if (service.second_since && now >= *service.second_since + kSettleTime)
         service.intruder_until = now + kIntruderTime;
     if (!holds || other_rank == heartbeat::Rank::former_master) service.intruder_until = {};
+
     const bool is_second =
         holds && !service.is_settled && !service.routers.empty() && other_rank == heartbeat::Rank::master;
     if (is_second) {
@@ -86,6 +90,7 @@ heartbeat::Rank Choices::update_rank(Time now, Service& service, const engine::S
     const auto choice = server != nullptr ? link_id(server->address) : 0;
     const bool works = server != nullptr && (server->state == engine::ServerState::up || server->is_last_resort) &&
                        status.state < engine::ServiceState::sorry;
+
     // A new master does not trust its failed checks yet. But its overrides apply at once.
     if (holds && (works || (server != nullptr && takes_out(server->overrides)))) {
         const bool is_confirmed = other != nullptr && other->rank >= former_master && other->server == choice;
@@ -101,6 +106,7 @@ heartbeat::Rank Choices::update_rank(Time now, Service& service, const engine::S
         if (service.is_settled && !holds) service.former_until = now + kFormerTime;
         service.is_settled = false;
     }
+
     wake_at(now, service.former_until);
     if (works && now < service.former_until && choice == service.served) return former_master;
     return holds ? new_master : backup;
@@ -121,6 +127,7 @@ void Choices::update(Time now, engine::Engine& engine, const RemoteChoices& remo
     deadline_.reset();
     own_.clear();
     authorities_.clear();
+
     bool has_all = true;
     for (auto& [id, service] : services_) {
         const auto& status = *engine.service(service.name);
@@ -129,6 +136,7 @@ void Choices::update(Time now, engine::Engine& engine, const RemoteChoices& remo
         const auto* other = find_choice(remote, id);
         const bool is_intruder = update_intruder(now, service, holds, other);
         const auto rank = update_rank(now, service, status, holds && !is_intruder && !status.is_in_doubt, other);
+
         std::optional<Endpoint> followed;
         if (should_follow(now, service, rank, other))
             followed = server_with_id(*status.config, other->server);
@@ -137,11 +145,13 @@ void Choices::update(Time now, engine::Engine& engine, const RemoteChoices& remo
         const auto generation = engine.generation();
         engine.follow(now, service.name, followed, !holds, out);
         if (engine.generation() != generation) deadline_ = now;  // the rank may be another one now
+
         if (status.choice) own_.push_back({id, link_id(status.choice->server), rank});
         const bool follows_master = followed && other != nullptr && other->rank == heartbeat::Rank::master;
         if (holds || followed) authorities_.push_back({service.name, follows_master});
         has_all &= other != nullptr;
     }
+
     if (!begun_) begun_ = now;
     const auto end = *begun_ + (remote.has_handshake ? kListenInHandshake : kListenForChoices);
     has_listened_ = serves || has_all || !remote.is_on || now >= end;

@@ -2,21 +2,23 @@
 //
 // Makes the directors of a cluster use the same server for each service with `select = "one"`. Pure.
 //
-// Every director sends its choice with a rank on the cluster link. It follows the director with the highest rank, even if
-// its own checks of that server fail. If nobody has a higher rank, its engine chooses. With equal ranks the lower id wins.
-// But if two masters of a virtual router tie, the loser waits kSettleTime: after a pause, the winner may report an old rank.
+// Every director sends its choice with a rank on the cluster link. It follows the director with the highest rank, even
+// if its own checks of that server fail. If nobody has a higher rank, its engine chooses. With equal ranks the lower id
+// wins. But if two masters of a virtual router tie, the loser waits kSettleTime: after a pause, the winner may report
+// an old rank.
 //
-//   master         holds the address of the service, and has served it for kSettleTime or with the choice of its predecessor
+//   master         holds the address of the service, and has served it for kSettleTime or with the choice of its
+//                  predecessor
 //   former_master  was `master` less than kFormerTime ago, and its server is the same and still works
 //   new_master     holds the address, and is not `master` yet
 //   backup         everything else, and a director in doubt (lvsd/balancing/engine/choice.cpp); nobody follows it
 //
-// So a director that preempts, or that returns from a partition, takes the choice of the director that had the clients. In
-// a cluster without virtual routers, every director that serves holds the address.
+// So a director that preempts, or that returns from a partition, takes the choice of the director that had the clients.
+// In a cluster without virtual routers, every director that serves holds the address.
 //
 // A backup that is cut off from the adverts takes the address, too. It cannot become `master` while it hears one. After
-// kSettleTime it is an intruder, with the rank `backup`. It stays one for kIntruderTime after the master has fallen silent,
-// because the lvsd there may only restart.
+// kSettleTime it is an intruder, with the rank `backup`. It stays one for kIntruderTime after the master has fallen
+// silent, because the lvsd there may only restart.
 #pragma once
 
 #include <map>

@@ -81,12 +81,14 @@ void add_former(model::VirtualService& service, const model::RealServer& entry, 
     server.address = former.server;
     server.has_siblings = true;
     if (former.had_siblings) server.cookie.clear();
-    if (std::exchange(server.is_srv, false)) {
+    if (server.is_srv) {
+        server.is_srv = false;
         server.srv = entry.host;
         server.host = former.target;
         server.weight = former.weight;
         server.tier = former.tier;
     }
+
     for (auto& pool : service.pools) {
         const auto found = std::ranges::find_if(pool.servers, [&entry](const model::PoolServer& each) {
             return each.host == entry.host && each.endpoint() == entry.address;
@@ -98,6 +100,7 @@ void add_former(model::VirtualService& service, const model::RealServer& entry, 
         member.upper_threshold = found->upper_threshold;
         pool.servers.push_back(std::move(member));
     }
+
     service.servers.push_back(std::move(server));
 }
 
@@ -115,9 +118,11 @@ std::vector<model::RealServer> checked_names(const model::VirtualService& servic
 void FormerAddresses::add_to(model::Config& next, const model::HostAddresses& known, Time now,
                              const engine::Engine& engine, bool is_reload) {
     if (all_.empty() && known == known_) return;
+
     std::map<std::tuple<std::string, std::string, std::uint16_t>, std::vector<FormerAddress>> by_entry;
     for (const auto& former : std::exchange(all_, {}))
         by_entry[{former.service, former.name, former.port}].push_back(former);
+
     const auto& before = engine.config().services;
     const bool is_start = before.empty();
     const auto predecessors = model::predecessors(engine::identities_of(before), engine::identities_of(next.services));
@@ -125,6 +130,7 @@ void FormerAddresses::add_to(model::Config& next, const model::HostAddresses& kn
         auto& service = next.services[i];
         const auto entries = checked_names(service);
         if (entries.empty() || (!is_start && !predecessors[i])) continue;
+
         const auto& former_name = is_start ? service.name : before[*predecessors[i]].name;
         const RunningServers running(engine.service(former_name));
         for (const auto& entry : entries) {
@@ -132,6 +138,7 @@ void FormerAddresses::add_to(model::Config& next, const model::HostAddresses& kn
             auto& candidates = by_entry[{former_name, entry.host, entry.address.port}];
             if (!is_reload || entry.resolve == model::Resolve::follow)
                 change.add_lost(candidates, running, now + service.drain_timeout);
+
             for (auto former : candidates) {
                 former.service = service.name;
                 former.successors = change.successors_of(former);

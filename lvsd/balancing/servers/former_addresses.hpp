@@ -16,6 +16,7 @@
 
 namespace lvs::director {
 
+// A server whose address a name has lost, and that stays in the configuration for now.
 struct FormerAddress {
     std::string service;
     std::string name;        // the entry of the file: its host name or SRV name,
@@ -39,8 +40,10 @@ public:
     // replaces the address of a name that is not followed at once, so that its guard can refuse a bad one.
     void add_to(model::Config& next, const model::HostAddresses& known, Time now, const engine::Engine& engine,
                 bool is_reload);
+
     // Whether add_to() would now let one of them go. Ask after each verdict, and every second.
     [[nodiscard]] bool has_needless(Time now, const engine::Engine& engine) const;
+
     [[nodiscard]] const std::vector<FormerAddress>& all() const { return all_; }
 
 private:

@@ -36,6 +36,7 @@ bool may_return(const engine::ServiceStatus& service, const engine::ServerStatus
 void Primaries::read_items(Time now) {
     auto& items = replica_.overrides();
     if (read_ == items.generation<DeposedServer>()) return;
+
     const bool is_news = read_.has_value();
     const auto before = std::exchange(marks_, {});
     std::multimap<Time, cluster::ItemId> absent;
@@ -53,8 +54,11 @@ void Primaries::read_items(Time now) {
         mark.since = std::max(mark.since, item.added);
         mark.successor = item.value.successor;
     }
-    for (; absent.size() > kMaxAbsentDeposed; absent.erase(absent.begin()))
+
+    while (absent.size() > kMaxAbsentDeposed) {
         items.erase(absent.begin()->second);
+        absent.erase(absent.begin());
+    }
     read_ = items.generation<DeposedServer>();
 
     std::map<std::string, std::map<Endpoint, Endpoint>> by_service;
@@ -65,16 +69,19 @@ void Primaries::read_items(Time now) {
     }
     for (const auto& [server, mark] : before)
         if (is_news && !marks_.contains(server)) events_.push_back(override_event(server, "reinstate", ""));
+
     for (const auto& service : engine_.config().services)
         if (service.select == model::Select::one)
             engine_.set_deposed(now, service.name, by_service[service.name], changes_);
 }
 
-// A new service would begin with the first server that claims the role. It belongs to the cluster of an older service if it
-// has both a deposed server of that one and its primary. It gets items of its own, which its own checks lift.
+// A new service would begin with the first server that says that it is the primary. It belongs to the cluster of an
+// older service if it has both a deposed server of that one and its primary. It gets items of its own, which its own
+// checks lift.
 void Primaries::inherit_marks(Time now, const engine::ServiceStatus& service) {
     const auto& name = service.config->name;
     if (service.primary) return;
+
     const auto wants_primary = [this](model::CheckId id) { return model::asks_for_primary(engine_.check(id)->check); };
     for (const auto& [deposed, mark] : marks_) {
         const auto& primary = engine_.service(deposed.first)->primary;
@@ -97,6 +104,7 @@ void Primaries::after_configure(Time now, bool is_reload) {
         items.erase(item.id);
         items.add(item.added, item.value);
     }
+
     read_.reset();
     read_items(now);
     for (const auto& service : engine_.config().services)
@@ -130,6 +138,7 @@ void Primaries::depose_for_unused(Time now, const engine::ServiceStatus& service
                                   const std::set<engine::ServerId>& were_replicas) {
     const auto* primary = service.primary == service.choice ? status_at(service, service.choice->server) : nullptr;
     if (primary == nullptr || primary->deposed_by || primary->seen_as_replica) return;
+
     const auto& name = service.config->name;
     const bool answers = primary->evidence >= engine::PrimaryEvidence::own || !primary->obstacle.empty();
     const bool has_failed = !primary->is_healthy && primary->evidence != engine::PrimaryEvidence::none;
@@ -137,6 +146,7 @@ void Primaries::depose_for_unused(Time now, const engine::ServiceStatus& service
         if (&other == primary || other.is_sorry || other.is_leaving) continue;
         const engine::ServerId id{name, other.address};
         if (!other.seen_as_replica && !were_replicas.contains(id)) continue;
+
         const bool is_promoted = other.evidence >= engine::PrimaryEvidence::own;
         if (is_promoted && answers) continue;
         if (is_promoted && has_failed) {
@@ -148,7 +158,7 @@ void Primaries::depose_for_unused(Time now, const engine::ServiceStatus& service
     }
 }
 
-// The servers that claimed the role during a doubt lack the writes of the one that got the clients after it.
+// The servers that reported the role during a doubt lack the writes of the one that got the clients after it.
 void Primaries::depose_rivals(Time now, const engine::ServiceStatus& service) {
     const auto& name = service.config->name;
     for (const auto& server : service.servers) {
@@ -167,18 +177,22 @@ void Primaries::depose(Time now, const std::vector<Authority>& authorities) {
         for (const auto& server : service.servers)
             if (service.is_in_doubt && server.evidence >= engine::PrimaryEvidence::own)
                 rivals_.emplace(name, server.address);
+
         if (!service.choice) continue;
         if (!follows_master) depose_for_unused(now, service, were_replicas);
         if (service.is_in_doubt) continue;
         if (follows_master && replica_.key().empty()) reinstate(now, {name, service.choice->server});
+
         const auto* chosen = status_at(service, service.choice->server);
         if (chosen == nullptr || chosen->deposed_by || chosen->role != engine::Role::primary) continue;
         if (chosen->evidence == engine::PrimaryEvidence::denied) continue;
         depose_rivals(now, service);
+
         if (service.primary == service.choice) continue;
         const auto former = service.primary;
         engine_.confirm_primary(name);
         if (!former) continue;
+
         const auto* replaced = status_at(service, configured_as(*service.config, *former));
         if (replaced == chosen || (replaced != nullptr && (replaced->seen_as_replica || replaced->deposed_by)))
             continue;

@@ -10,7 +10,8 @@
 //   - a later run of its check finds a replica;
 //   - a later run finds that its cluster manager names it, and no other server;
 //   - the operator reinstates it;
-//   - the cluster has no key, and the master uses the server. No item travels then, so this director may have missed the rest.
+//   - the cluster has no key, and the master uses the server.
+//     No item travels then, so this director may have missed the rest.
 //
 // Pure. Owner: RunningConfig.
 #pragma once
@@ -67,7 +68,7 @@ private:
     std::map<engine::ServerId, Mark> marks_;  // only those of configured servers
     std::optional<std::uint64_t> read_;       // the generation of the items in `marks_`; absent: read them again
     std::set<engine::ServerId> replicas_;     // the servers whose promotion would depose a failed primary
-    std::set<engine::ServerId> rivals_;       // the servers that claimed the role while their service was in doubt
+    std::set<engine::ServerId> rivals_;       // the servers that reported the role while their service was in doubt
     std::vector<events::Event> events_;
 };
 

@@ -76,6 +76,7 @@ std::optional<dbus::Answer> ServerCommands::error_in(Time now, const Proposal& p
     const auto& command = proposal.command;
     if (auto why = missing_right(engine_, proposal.caller, command); !why.empty())
         return refuse(ErrorName::not_authorized, std::move(why));
+
     if (proposal.removes) {
         const auto server = parse_added_server(command.target);
         if (!server) return refuse(ErrorName::invalid_argument, kNoAddedServer);
@@ -85,6 +86,7 @@ std::optional<dbus::Answer> ServerCommands::error_in(Time now, const Proposal& p
     }
     if (proposal.removes || servers_named(engine_, command.target).empty())
         return refuse(ErrorName::no_such_server, no_such_server_text(engine_.config(), command.target));
+
     if (command.action == dbus::ServerAction::reinstate && command.is_local)
         return refuse(ErrorName::invalid_argument, "a server is reinstated on all members or on none");
     if (const auto wanted = override_request(now, command); !wanted) return wanted.error();
@@ -93,18 +95,28 @@ std::optional<dbus::Answer> ServerCommands::error_in(Time now, const Proposal& p
 
 void ServerCommands::propose(Time now, Proposal proposal) {
     constexpr std::size_t kMaxProposals = 256;
-    if (const auto error = error_in(now, proposal)) return out_.add(Reply{proposal.id, *error});
+    if (const auto error = error_in(now, proposal)) {
+        out_.add(Reply{proposal.id, *error});
+        return;
+    }
+
     const auto& command = proposal.command;
     const bool is_harmless = brings_back(command.action) && !proposal.caller.is_limited;
     if (proposal.caller.is_limited && check_waits_.size() >= kMaxProposals) {
         out_.refuse(proposal.id, ErrorName::limits_exceeded, "too many commands wait for checks; try again");
         return;
     }
+
     const auto members = cluster_.replica().connected();
-    if (command.force || command.is_local || is_harmless || members.empty()) return conclude(now, proposal);
-    if (proposals_.size() >= kMaxProposals)
-        return out_.refuse(proposal.id, ErrorName::limits_exceeded,
-                           "too many commands wait for the other directors; try again");
+    if (command.force || command.is_local || is_harmless || members.empty()) {
+        conclude(now, proposal);
+        return;
+    }
+    if (proposals_.size() >= kMaxProposals) {
+        out_.refuse(proposal.id, ErrorName::limits_exceeded,
+                    "too many commands wait for the other directors; try again");
+        return;
+    }
 
     const cluster::ProposeChange question{std::to_underlying(proposal.id), proposal.change(),
                                           proposal.caller.is_limited};
@@ -160,22 +172,23 @@ Deadline ServerCommands::deadline() const {
 // `guard` is that of this director's plan. Its refusal comes first.
 std::vector<Refusal> ServerCommands::refusals_of(Time now, const Proposal& proposal, std::string guard) const {
     const std::string remedy = proposal.caller.is_limited ? "" : "; to do it anyway, add --force";
-    std::vector<Refusal> out;
+    std::vector<Refusal> refusals;
     std::vector<cluster::ServerChange> pending;
     for (const auto& member : cluster_.replica().members()) {
         const auto* vote = proposal.votes.answer_of(member.id);
         if (vote == nullptr) continue;
 
         std::ranges::copy(vote->pending, std::back_inserter(pending));
-        if (!vote->refusal.empty()) out.push_back({member.name, vote->refusal + remedy});
+        if (!vote->refusal.empty()) refusals.push_back({member.name, vote->refusal + remedy});
     }
+
     if (guard.empty() && !pending.empty() && !brings_back(proposal.command.action)) {
         guard = plan_change(now, config_, proposal.change(), pending).guard;
         if (!guard.empty()) guard += ", together with a command that is under way on another director";
     }
     if (!guard.empty() && !proposal.command.force)
-        out.insert(out.begin(), Refusal{cluster_.replica().name(), guard + remedy});
-    return out;
+        refusals.insert(refusals.begin(), Refusal{cluster_.replica().name(), guard + remedy});
+    return refusals;
 }
 
 void ServerCommands::conclude(Time now, const Proposal& proposal) {
@@ -183,16 +196,21 @@ void ServerCommands::conclude(Time now, const Proposal& proposal) {
     const auto change = proposal.change();
     auto servers =
         proposal.removes ? std::vector{*parse_added_server(command.target)} : servers_named(engine_, command.target);
+
     auto plan = plan_change(now, config_, change);
     if (brings_back(command.action)) plan.guard.clear();
     const auto refusals = refusals_of(now, proposal, plan.guard);
-    if (command.is_dry_run)
-        return out_.add(Reply{proposal.id, dry_run_answer(lines_answer(plan.lines, servers), refusals)});
+    if (command.is_dry_run) {
+        out_.add(Reply{proposal.id, dry_run_answer(lines_answer(plan.lines, servers), refusals)});
+        return;
+    }
     if (!refusals.empty()) {
         const auto& [name, text] = refusals.front();
         const auto why = name == cluster_.replica().name() ? text : name + " refuses: " + text;
-        return out_.refuse(proposal.id, ErrorName::guarded, command.target + " stays as it is: " + why);
+        out_.refuse(proposal.id, ErrorName::guarded, command.target + " stays as it is: " + why);
+        return;
     }
+
     const auto wanted = *override_request(now, command);
     if (!wanted.admin && !wanted.weight && !proposal.caller.is_limited)
         std::ranges::copy(former_addresses(engine_, command.target), std::back_inserter(servers));
@@ -201,6 +219,7 @@ void ServerCommands::conclude(Time now, const Proposal& proposal) {
         if (!plan.guard.empty()) event.details.emplace_back("forced", "yes");
         out_.emit(now, std::move(event));
     }
+
     if (proposal.removes)
         remove(now, proposal, servers.front());
     else
@@ -220,6 +239,7 @@ void ServerCommands::give_orders(Time now, const Proposal& proposal, const std::
         command.action = dbus::ServerAction::enable;
     }
     config_.orders().give(now, command, servers, proposal.caller);
+
     if (command.action != dbus::ServerAction::enable || engine_.has_server(servers.front())) return;
     command.action = dbus::ServerAction::reset_weight;
     config_.orders().give(now, command, servers, proposal.caller);
@@ -237,34 +257,53 @@ void ServerCommands::remove(Time now, const Proposal& proposal, const engine::Se
 
 void ServerCommands::run(Time now, const Call& call, const dbus::AddServer& command) {
     const auto parsed = parse_added_server(command.target);
-    if (!parsed) return out_.refuse(call.id, ErrorName::invalid_argument, kNoAddedServer);
+    if (!parsed) {
+        out_.refuse(call.id, ErrorName::invalid_argument, kNoAddedServer);
+        return;
+    }
+
     const auto& server = *parsed;
     const auto is_it = added_as(engine_.config(), server);
     const bool is_in_file = file_has_server(config_, server);
     const auto is_replaced = [&](const cluster::Item<AddedServer>& item) {
         return is_it(item) && (command.route.empty() || item.value.route == command.route);
     };
-    if (is_in_file && command.route.empty())
-        return out_.refuse(call.id, ErrorName::invalid_argument, command.target + kServerInFile);
+    if (is_in_file && command.route.empty()) {
+        out_.refuse(call.id, ErrorName::invalid_argument, command.target + kServerInFile);
+        return;
+    }
+
     const auto& services = config_.written().services;
     const auto found = std::ranges::find(services, server.first, &model::VirtualService::name);
-    if (found == services.end())
-        return out_.refuse(call.id, ErrorName::no_such_server, no_such_service_text(config_.written(), server.first));
+    if (found == services.end()) {
+        out_.refuse(call.id, ErrorName::no_such_server, no_such_service_text(config_.written(), server.first));
+        return;
+    }
+
     model::Config trial;
     trial.services = {*found};
     auto others = config_.added();
     std::erase_if(others, [&](const auto& item) { return !is_it(item) || is_replaced(item); });
     (void)add_servers(trial, std::move(others));
+
     const auto weight = command.weight ? Weight::make(*command.weight) : std::nullopt;
-    if (command.weight && !weight)
-        return out_.refuse(call.id, ErrorName::invalid_argument, "a weight is from 0 to 65535");
+    if (command.weight && !weight) {
+        out_.refuse(call.id, ErrorName::invalid_argument, "a weight is from 0 to 65535");
+        return;
+    }
     const auto fits =
         config::add_server(trial.services.front(), server.second, weight, command.route, checkers::kinds());
-    if (!fits) return out_.refuse(call.id, ErrorName::invalid_argument, fits.error().context);
+    if (!fits) {
+        out_.refuse(call.id, ErrorName::invalid_argument, fits.error().context);
+        return;
+    }
+
     if (command.is_dry_run) {
         const auto line = fmt::format("+ server {} of {}", to_string(server.second), server.first);
-        return out_.add(Reply{call.id, dry_run_answer(lines_answer({line}, {server}), {})});
+        out_.add(Reply{call.id, dry_run_answer(lines_answer({line}, {server}), {})});
+        return;
     }
+
     cluster_.replica().overrides().erase_if<AddedServer>(is_replaced);
     cluster_.replica().overrides().add(now, AddedServer{ref_of(engine_, server), command.weight, command.route});
     out_.emit(now, override_event(server, "add", ""));
@@ -274,31 +313,38 @@ void ServerCommands::run(Time now, const Call& call, const dbus::AddServer& comm
 }
 
 cluster::Counted ServerCommands::count_connections(const cluster::CountConnections& question) const {
-    cluster::Counted out{question.question};
+    cluster::Counted counted{question.question};
     for (const auto& server : servers_named(engine_, question.target)) {
         const auto* service = engine_.service(server.first);
         if (service == nullptr) continue;
         const auto status = std::ranges::find(service->servers, server.second, &engine::ServerStatus::address);
         if (status == service->servers.end()) continue;
-        out.is_in_use |= !status->overrides.admin && !status->is_leaving;
+
+        counted.is_in_use |= !status->overrides.admin && !status->is_leaving;
         if (!engine_.awaits_connections(server)) continue;
-        out.is_draining = true;
-        out.is_counting |= !status->drain->connections;
-        out.connections += status->drain->connections.value_or(0);
+        counted.is_draining = true;
+        counted.is_counting |= !status->drain->connections;
+        counted.connections += status->drain->connections.value_or(0);
     }
-    return out;
+    return counted;
 }
 
 void ServerCommands::run(Time now, const Call& call, const dbus::CountConnections& command) {
-    if (auto why = missing_right(engine_, call.caller, {command.target, dbus::ServerAction::drain}); !why.empty())
-        return out_.refuse(call.id, ErrorName::not_authorized, std::move(why));
-    if (call.caller.is_limited && servers_named(engine_, command.target).empty())
-        return out_.refuse(call.id, ErrorName::no_such_server, no_such_server_text(engine_.config(), command.target));
+    if (auto why = missing_right(engine_, call.caller, {command.target, dbus::ServerAction::drain}); !why.empty()) {
+        out_.refuse(call.id, ErrorName::not_authorized, std::move(why));
+        return;
+    }
+    if (call.caller.is_limited && servers_named(engine_, command.target).empty()) {
+        out_.refuse(call.id, ErrorName::no_such_server, no_such_server_text(engine_.config(), command.target));
+        return;
+    }
+
     cluster_requests_.await_counts(now, call.id, command, count_connections({0, command.target}));
 }
 
 void ServerCommands::on_message(Time now, const cluster::Envelope& envelope) {
     check_waits_.on_message(now, envelope);
+
     if (const auto* proposed = std::get_if<cluster::ProposeChange>(&envelope.message)) {
         config_.update_orders(now);
         cluster_.replica().send(envelope.peer, vote_on(now, *proposed));
@@ -306,6 +352,7 @@ void ServerCommands::on_message(Time now, const cluster::Envelope& envelope) {
     if (const auto* vote = std::get_if<cluster::ChangeVote>(&envelope.message))
         for (auto& each : proposals_)
             if (each.id == RequestId{vote->question}) each.votes.on_answer(envelope.peer, *vote);
+
     if (const auto* question = std::get_if<cluster::CountConnections>(&envelope.message)) {
         config_.update_orders(now);  // the drain may have come in this step
         cluster_.replica().send(envelope.peer, count_connections(*question));
@@ -317,8 +364,9 @@ void ServerCommands::on_message(Time now, const cluster::Envelope& envelope) {
 void ServerCommands::reply_when_arrived(Time now, RequestId id, const std::vector<engine::ServerId>& servers,
                                         bool is_local) {
     if (is_local || cluster_.replica().members().empty())
-        return handoff_.reply_when_stored(now, id, override_answer(servers, true), override_answer(servers, false));
-    cluster_requests_.await_overrides(now, id, override_answer(servers, true).text);
+        handoff_.reply_when_stored(now, id, override_answer(servers, true), override_answer(servers, false));
+    else
+        cluster_requests_.await_overrides(now, id, override_answer(servers, true).text);
 }
 
 }  // namespace lvs::director

@@ -35,8 +35,13 @@ public:
     void run(Time now, const Call& call, const dbus::RemoveServer& command);
     void run(Time now, const Call& call, const dbus::CountConnections& command);
     void on_message(Time now, const cluster::Envelope& envelope);
-    void update(Time now);  // ends the changes that have their votes, in their order, and those that have their checks
-    void answer_all();      // lvsd stops
+
+    // Ends the changes that have their votes, in their order, and those whose wait for checks is over.
+    void update(Time now);
+
+    // Refuses all commands that wait, because lvsd stops.
+    void answer_all();
+
     [[nodiscard]] Deadline deadline() const;
 
 private:

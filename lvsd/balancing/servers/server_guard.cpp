@@ -20,9 +20,11 @@ void add_overrides(engine::OverrideMap& out, const RunningConfig& config, const 
     if (!action) return;
     const auto wanted = override_request({}, {"", *action, change.weight});
     if (!wanted) return;
+
     for (const auto& server : servers_named(config.engine(), change.target)) {
         if (!config.engine().has_server(server)) continue;
         if (removes && !config.resolution().additions.servers.contains(server)) continue;
+
         const auto& status = *std::ranges::find(config.engine().service(server.first)->servers, server.second,
                                                 &engine::ServerStatus::address);
         const auto weight_with = [&status](const std::optional<engine::WeightOverride>& given) {
@@ -32,6 +34,7 @@ void add_overrides(engine::OverrideMap& out, const RunningConfig& config, const 
         const bool is_loss =
             wanted->is_weight ? weight_with(wanted->weight) < weight_with(value.weight) : wanted->admin.has_value();
         if (only_losses && !is_loss) continue;
+
         if (wanted->is_weight)
             value.weight = wanted->weight;
         else
@@ -57,11 +60,13 @@ void leave_added_routes(engine::ServiceStatus& service, const RunningConfig& con
 std::string missing_right(const engine::Engine& engine, const dbus::Caller& caller,
                           const dbus::OverrideServer& command) {
     if (!caller.is_limited) return {};
+
     const auto only_admins = fmt::format("Only root and members of the group {} may do this", dbus::kGroup);
     const bool drains = command.action == dbus::ServerAction::drain || command.action == dbus::ServerAction::enable;
     const bool cuts_at_once = command.action == dbus::ServerAction::drain && command.timeout > Duration{} &&
                               command.timeout < std::chrono::seconds(1);
     if (!drains || cuts_at_once || command.force || command.is_local) return only_admins;
+
     for (const auto& [name, address] : servers_named(engine, command.target)) {
         const auto* service = engine.service(name);
         if (service == nullptr ||
@@ -89,21 +94,23 @@ engine::OverridePlan plan_change(Time now, const RunningConfig& config, const cl
     add_overrides(wanted, config, change, false);
     for (const auto& other : pending)
         add_overrides(wanted, config, other, true);
-    engine::OverridePlan out;
+
+    engine::OverridePlan plan;
     std::set<std::string> planned;
     for (const auto& [name, address] : servers_named(engine, change.target)) {
         const auto* before = engine.service(name);
         if (before == nullptr || !planned.insert(name).second) continue;
+
         auto after = engine.preview_overrides(now, name, wanted);
         if (change.action == kRemoveAction) {
             leave_added_routes(after, config, address);
-            out.lines.push_back(fmt::format("- server {} of {}", to_string(address), name));
+            plan.lines.push_back(fmt::format("- server {} of {}", to_string(address), name));
         }
         if (change.action == to_string(dbus::ServerAction::reinstate))
-            out.lines.push_back(fmt::format("~ server {} of {}: may be chosen", to_string(address), name));
-        plan_overrides(out, *before, after);
+            plan.lines.push_back(fmt::format("~ server {} of {}: may be chosen", to_string(address), name));
+        plan_overrides(plan, *before, after);
     }
-    return out;
+    return plan;
 }
 
 }  // namespace lvs::director

@@ -13,10 +13,12 @@ namespace lvs::director {
 
 inline constexpr const char* kRemoveAction = "remove";  // in a cluster::ServerChange
 
-// These two return why the caller may not do it; empty: it may.
+// Returns why the caller may not give this command. The text is empty if it may.
 [[nodiscard]] std::string missing_right(const engine::Engine& engine, const dbus::Caller& caller,
                                         const dbus::OverrideServer& command);
-// A limited caller may neither end nor replace the drain of an admin.
+
+// Returns why a limited caller may not change the servers of `target`: it may neither end nor replace the drain of an
+// admin. The text is empty if it may.
 [[nodiscard]] std::string protected_override(const engine::Engine& engine, const std::string& target);
 
 // The plan of `change`. `pending` are changes that may take effect at the same time, so they count where they take

@@ -107,9 +107,10 @@ ServerRef ref_of(const engine::Engine& engine, const engine::ServerId& server, c
 }
 
 Additions add_servers(model::Config& config, std::vector<cluster::Item<AddedServer>> added) {
-    Additions out;
+    Additions additions;
     // A server without a route needs routes that still have the same servers.
     std::ranges::stable_partition(added, [](const auto& item) { return item.value.route.empty(); });
+
     for (const auto& item : added) {
         const auto& [target, weight, route, unknown] = item.value;
         const auto* found = service_of(config, target);
@@ -121,18 +122,19 @@ Additions add_servers(model::Config& config, std::vector<cluster::Item<AddedServ
                                       &model::PoolServer::endpoint) != 0;
         };
         if (is_known && (route.empty() || std::ranges::any_of(found->routes, has_it))) continue;
+
         auto* service =
             found == nullptr ? nullptr : &config.services[static_cast<std::size_t>(found - config.services.data())];
         const auto done =
             service == nullptr
                 ? Result<void>(fail(std::errc::invalid_argument, "its service is not configured"))
                 : config::add_server(*service, target.server, weight ? Weight::make(*weight) : std::nullopt, route);
-        if (done && !is_known) out.servers.emplace(service->name, target.server);
+        if (done && !is_known) additions.servers.emplace(service->name, target.server);
         if (!done)
-            out.notes.push_back(fmt::format("{}/{} was added at run time, and is not used: {}", target.service,
-                                            to_string(target.server), done.error().context));
+            additions.notes.push_back(fmt::format("{}/{} was added at run time, and is not used: {}", target.service,
+                                                  to_string(target.server), done.error().context));
     }
-    return out;
+    return additions;
 }
 
 // ---- orders -----------------------------------------------------------------------------------------------
@@ -177,8 +179,11 @@ void ServerOrders::set(Time now, const Slot& slot, const Order* order, std::uint
     }
     if (wanted.admin) wanted.admin->order = id;
     if (wanted.weight) wanted.weight->order = id;
-    slot.second ? engine_.set_weight(now, slot.first, wanted.weight, changes_)
-                : engine_.set_admin(now, slot.first, wanted.admin, changes_);
+
+    if (slot.second)
+        engine_.set_weight(now, slot.first, wanted.weight, changes_);
+    else
+        engine_.set_admin(now, slot.first, wanted.admin, changes_);
 }
 
 void ServerOrders::give(Time now, const dbus::OverrideServer& command, const std::vector<engine::ServerId>& servers,
@@ -197,10 +202,15 @@ void ServerOrders::give(Time now, const dbus::OverrideServer& command, const std
             nullptr};
         order.value.user = caller.user;
         order.value.is_limited = caller.is_limited;
+
         for (auto [each, end] = known.equal_range(slot); each != end; ++each) {
             order.value.replaces.push_back(each->second.value.id);
-            is_local ? void(passed_over_.insert(each->second.value.id)) : replica_.overrides().erase(each->second.id);
+            if (is_local)
+                passed_over_.insert(each->second.value.id);
+            else
+                replica_.overrides().erase(each->second.id);
         }
+
         if (!is_local) replica_.overrides().add(now, order.value);
         set(now, slot, &order, is_local ? 0 : order.value.id);
     }
@@ -212,6 +222,7 @@ void ServerOrders::erase_obsolete(Time now) {
     std::set<std::uint64_t> replaced, kept;
     for (const auto& item : all)
         replaced.insert(item.value.replaces.begin(), item.value.replaces.end());
+
     expiry_.reset();
     ends_.clear();
     expired_.clear();
@@ -228,16 +239,18 @@ void ServerOrders::erase_obsolete(Time now) {
         else if (expires < expiry_.value_or(Time::max()))
             expiry_ = expires;
     }
+
     std::erase_if(passed_over_, [&kept](std::uint64_t id) { return !kept.contains(id); });
     std::erase_if(added_, [&kept](const auto& each) { return !kept.contains(each.first); });
 }
 
 std::vector<events::Event> ServerOrders::update(Time now) {
     auto& items = replica_.overrides();
-    std::vector<events::Event> out;
+    std::vector<events::Event> emitted;
     if (read_ != items.generation<ServerOrder>() || expiry_.value_or(Time::max()) <= now) {
         erase_obsolete(now);
         read_ = items.generation<ServerOrder>();
+
         const auto all = placed();
         std::map<Slot, const Order*> wanted;
         for (const auto& [slot, order] : all)
@@ -247,6 +260,7 @@ std::vector<events::Event> ServerOrders::update(Time now) {
         const auto present = in_engine();
         for (const auto& [slot, id] : present)
             if (id != 0) wanted.emplace(slot, nullptr);
+
         for (const auto& [slot, order] : wanted) {
             const auto found = present.find(slot);
             const bool ends = order == nullptr || is_end(order->value);
@@ -256,18 +270,22 @@ std::vector<events::Event> ServerOrders::update(Time now) {
                 if (has_timer && added_[order->value.id] != order->added) set(now, slot, order, order->value.id);
                 continue;
             }
+
             set(now, slot, order, ends ? 0 : order->value.id);
-            out.push_back(order != nullptr ? override_event(slot.first, order->value.action, order->value.reason)
-                                           : override_event(slot.first, slot.second ? "reset-weight" : "enable", ""));
-            out.back().details.emplace_back("repeat", "yes");
+            emitted.push_back(order != nullptr
+                                  ? override_event(slot.first, order->value.action, order->value.reason)
+                                  : override_event(slot.first, slot.second ? "reset-weight" : "enable", ""));
+            emitted.back().details.emplace_back("repeat", "yes");
             if (order == nullptr) continue;
-            out.back().details.emplace_back("director", order->value.director);
-            out.back() = by_user(std::move(out.back()), order->value.user);
+            emitted.back().details.emplace_back("director", order->value.director);
+            emitted.back() = by_user(std::move(emitted.back()), order->value.user);
         }
     }
-    if (ends_.empty() && expired_.empty()) return out;
+
+    if (ends_.empty() && expired_.empty()) return emitted;
     if (!replica_.is_settled() || !std::ranges::all_of(replica_.members(), &cluster::MemberStatus::is_connected))
-        return out;
+        return emitted;
+
     for (const auto id : std::exchange(expired_, {}))
         items.erase(id);
     std::erase_if(ends_, [&](cluster::ItemId id) {
@@ -275,7 +293,7 @@ std::vector<events::Event> ServerOrders::update(Time now) {
         if (is_over) items.erase(id);
         return is_over;
     });
-    return out;
+    return emitted;
 }
 
 // An order that was given under another configuration is left as it is: it may be the next one of this director, too.
@@ -284,14 +302,19 @@ void ServerOrders::before_configure(const std::vector<engine::KnownService>& ser
     for (const auto& [identity, drain_timeout, is_leaving] : services)
         if (!is_leaving && !identity.keys.empty())
             addresses.emplace(identity.name, ipvs::to_string(identity.keys.front()));
+
     std::map<std::uint64_t, engine::ServerId> servers;
     for (const auto& [slot, id] : in_engine())
         servers.emplace(id, slot.first);
-    for (const auto& item : replica_.overrides().all<ServerOrder>())
-        if (const auto found = servers.find(item.value.id); found != servers.end() &&
-                                                            found->second.first == item.value.target.service &&
-                                                            addresses[found->second.first] == item.value.target.address)
+
+    for (const auto& item : replica_.overrides().all<ServerOrder>()) {
+        const auto found = servers.find(item.value.id);
+        if (found == servers.end()) continue;
+
+        const auto& service = found->second.first;
+        if (service == item.value.target.service && addresses[service] == item.value.target.address)
             followed_.insert(item.value.id);
+    }
 }
 
 void ServerOrders::after_configure() {
@@ -299,19 +322,23 @@ void ServerOrders::after_configure() {
     std::map<std::uint64_t, ServerRef> targets;
     for (const auto& [slot, id] : in_engine())
         targets.emplace(id, ref_of(engine_, slot.first, engine_.overrides().at(slot.first).host));
+
     for (auto [id, added, order, blob] : items.all<ServerOrder>()) {
         const auto target = targets.find(order.id);
         if (!followed_.contains(order.id) || (target != targets.end() && is_same_server(order.target, target->second)))
             continue;
+
         const bool is_estimated = items.is_estimated(id);
         // Its copy would replace the ages that the other members know.
         if (is_estimated && order.expires != Duration{} && replica_.connected().empty() && !replica_.members().empty())
             continue;
+
         items.erase(id);
         if (target == targets.end()) continue;  // the engine has ended it
         order.former = std::exchange(order.target, target->second);
         items.add(added, order, nullptr, is_estimated);
     }
+
     followed_.clear();
     read_.reset();
 }

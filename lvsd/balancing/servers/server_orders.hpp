@@ -43,7 +43,7 @@ struct ServerOrder {
     std::string director;           // where it was given
     std::vector<std::uint64_t> replaces{};
     ServerRef former{};       // the target before its last change, for the directors that still have that configuration
-    std::string user{};       // as in dbus::Caller
+    std::string user{};       // who gave it, for events: "alice", "deploy (for alice)"
     bool is_limited = false;  // the user has only the rights of `may_drain`
     cluster::UnknownFields unknown{};
 };
@@ -61,10 +61,14 @@ struct Additions {
     std::set<engine::ServerId> servers;
     std::vector<std::string> notes;  // sentences about the ones that `config` has no place for
 };
+
 // Gives `config` the servers that it does not have already.
 Additions add_servers(model::Config& config, std::vector<cluster::Item<AddedServer>> added);
-// The service for which a server was added. Null: there is none.
+
+// Returns the service that has the address of `target`, or else the one with its name. Returns null if there is none.
 [[nodiscard]] const model::VirtualService* service_of(const model::Config& config, const ServerRef& target);
+
+// Returns the reference to `server` for an item. `host` counts only if the configuration lacks the server.
 [[nodiscard]] ServerRef ref_of(const engine::Engine& engine, const engine::ServerId& server,
                                const std::string& host = {});
 
@@ -73,18 +77,22 @@ public:
     ServerOrders(cluster::Replica& replica, engine::Engine& engine, engine::Changes& changes)
         : replica_(replica), engine_(engine), changes_(changes) {}
 
-    // An override whose order is lost becomes a local one.
+    // Prepares the overrides of the former lvsd for the engine. An override whose order is lost becomes a local one.
     void restore(engine::OverrideMap& overrides, std::set<std::uint64_t> passed_over);
+
     // Carries out a command that override_request() accepts.
     void give(Time now, const dbus::OverrideServer& command, const std::vector<engine::ServerId>& servers,
               const dbus::Caller& caller);
+
     // Call it in every step. Returns the events of the orders of other directors.
     [[nodiscard]] std::vector<events::Event> update(Time now);
+
     // Call these around Engine::configure(). The items then follow their servers to new names.
     void before_configure(const std::vector<engine::KnownService>& services);  // as the engine has them now
     void after_configure();
 
     [[nodiscard]] std::optional<Time> deadline() const { return expiry_; }
+
     // The orders that a local command has replaced on this director.
     [[nodiscard]] const std::set<std::uint64_t>& passed_over() const { return passed_over_; }
 

@@ -29,16 +29,19 @@ void Closing::hold_back(Time now, engine::Patch& patch, const ipvs::Table& sent,
     for (auto& [key, next] : patch) {
         const auto before = sent.find(key);
         if (before == sent.end() || !can_have_sessions(key, check_mark)) continue;
+
         const auto& had = before->second.dests;
         std::map<ipvs::DestKey, ipvs::Dest> staying;
         for (const auto& [server, dest] : had)
             if ((!next || !next->dests.contains(server)) && stays(now, key, server, dest))
                 staying.emplace(server, dest);
         if (staying.empty()) continue;
+
         // A service that leaves serves until then, and dh would refuse the clients of a server without weight.
         if (exclusive.contains(key) || (next && next->settings.scheduler != "dh"))
             for (auto& [server, dest] : staying)
                 dest.settings.weight = 0;
+
         if (!next) {
             next = before->second;
             next->dests = std::move(staying);  // a listed server must go now, or it would be listed again and again
@@ -48,6 +51,7 @@ void Closing::hold_back(Time now, engine::Patch& patch, const ipvs::Table& sent,
             std::erase_if(next->dests, [&had](const auto& entry) { return !had.contains(entry.first); });
         next->dests.merge(staying);
     }
+
     if (!listed_.empty()) reset_by_ = now + kKernelPatience;
     listed_.clear();
 }
@@ -61,7 +65,8 @@ std::set<ipvs::ServiceKey> Closing::released() const {
 
 std::optional<ipvs::Departures> Closing::take_listing(Time now, bool is_settled) {
     if (!can_list() || (!is_settled && now < list_by_)) return std::nullopt;
-    return listing_ = std::exchange(waiting_, {});
+    listing_ = std::exchange(waiting_, {});
+    return listing_;
 }
 
 bool Closing::take_reset(Time now, bool is_settled) {

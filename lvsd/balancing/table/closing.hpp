@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The order of things when a server with TCP sessions leaves the IPVS table. The kernel forgets its connections at once,
-// and tells nobody. So lvsd must list them first, and can reset them afterwards (ipvs/resets.hpp). Pure.
+// The order of things when a server with TCP sessions leaves the IPVS table. The kernel forgets its connections at
+// once, and tells nobody. So lvsd must list them first, and can reset them afterwards (ipvs/resets.hpp). Pure.
 //
 //   the server gets weight 0 ─► ListSessions ─► the server leaves the table ─► ResetSessions
 //
@@ -20,16 +20,22 @@ namespace lvs::director {
 
 class Closing {
 public:
-    // Changes `patch` so that it removes no server whose sessions are not listed. `sent`: the table of the patches so far.
-    // `exclusive`: the services with `select = "one"`. `check_mark`: as in [global].
+    // Changes `patch` so that it removes no server whose sessions are not listed. `sent` is the table of the patches so
+    // far, `exclusive` has the services with `select = "one"`, and `check_mark` is that key of [global].
     void hold_back(Time now, engine::Patch& patch, const ipvs::Table& sent, const std::set<ipvs::ServiceKey>& exclusive,
                    std::uint32_t check_mark);
-    void on_listed() { listed_ = std::exchange(listing_, {}); }
-    [[nodiscard]] std::set<ipvs::ServiceKey> released() const;  // the next patch must have these services
 
-    // `is_settled`: the kernel has all patches. Each returns its step once.
+    void on_listed() { listed_ = std::exchange(listing_, {}); }
+
+    // Returns the services whose sessions are listed now. The next patch must have them.
+    [[nodiscard]] std::set<ipvs::ServiceKey> released() const;
+
+    // Returns the servers whose sessions to list now, each of them once. `is_settled`: the kernel has all patches.
     [[nodiscard]] std::optional<ipvs::Departures> take_listing(Time now, bool is_settled);
+
+    // Returns true once when the listed sessions are to be reset. `is_settled`: the kernel has all patches.
     [[nodiscard]] bool take_reset(Time now, bool is_settled);
+
     [[nodiscard]] std::optional<Time> deadline() const;
     [[nodiscard]] bool is_busy() const { return !waiting_.empty() || !listing_.empty() || !listed_.empty(); }
 

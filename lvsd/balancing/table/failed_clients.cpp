@@ -16,6 +16,7 @@ void FailedClients::on_read(Time now, const ipvs::Table& table, const ipvs::Scop
                 entries_.erase(key);
         return;
     }
+
     std::erase_if(entries_, [&table](const auto& entry) { return !table.contains(entry.first); });
     for (const auto& [key, service] : table)
         read_service(now, key, service, host);
@@ -27,22 +28,26 @@ void FailedClients::read_service(Time now, const ipvs::ServiceKey& key, const ip
     // UDP, also behind a firewall mark, may have no answers.
     const auto* address = std::get_if<ipvs::AddressKey>(&key);
     const bool is_answered = address != nullptr && address->protocol != ipvs::Protocol::udp;
+
     auto before = entries_.extract(key);
     for (const auto& [at, dest] : service.dests) {
         const auto& counters = dest.counters;
         if (counters.in_packets == 0 && dest.source_port_exhausted == 0) continue;
+
         auto& entry = entries_[key][at];
         if (before && before.mapped().contains(at)) entry = before.mapped().at(at);
         const auto last = std::exchange(entry.last, dest);
         if (has_read_) entry.ipsec.update(now, last, dest, drops_on_path(host, at.address.address));
         if (dest.source_port_exhausted > last.source_port_exhausted && has_read_)
             entry.failures.last_source_port_exhausted = now;
+
         if (counters.in_packets < last.counters.in_packets)  // the counters were set to zero
             entry.answered = {};
         else if (dest.settings != last.settings)
             entry.answered = {last.counters.connections, last.counters.in_packets};
         if (counters.out_packets != 0 && counters.out_packets != last.counters.out_packets)
             entry.answered = {counters.connections, counters.in_packets};
+
         const auto connections = growth(entry.answered.connections, counters.connections);
         const auto packets = counters.in_packets - entry.answered.in_packets;
         // A server that has answered before may be about to answer, unless a client has repeated its SYN.

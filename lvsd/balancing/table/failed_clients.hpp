@@ -28,11 +28,15 @@ public:
         Time last_source_port_exhausted{};  // when ipvs::Dest::no_port last grew; zero: it has not
     };
 
-    // The counters of `scope` were just read.
+    // Takes the counters of the services in `scope`, which were just read. An absent `scope` means all services.
     void on_read(Time now, const ipvs::Table& table, const ipvs::Scope& scope, const HostIpsec& host = {});
-    // The service forwards in another way now, which the kernel's table may not show.
+
+    // Starts the count of unanswered connections anew. Call it when the service forwards in another way, which the
+    // kernel's table may not show.
     void forget_unanswered(const ipvs::ServiceKey& service);
+
     [[nodiscard]] Failures of(const ipvs::ServiceKey& service, const ipvs::DestKey& server) const;
+
     // Returns a server of the service that has lost most of its latest packets to IPsec, within the last minute.
     [[nodiscard]] std::optional<Endpoint> stopped_by_ipsec(const ipvs::ServiceKey& service) const;
 

@@ -51,9 +51,10 @@ std::optional<IpAddress> choose_source(const model::VirtualService& service, con
     const auto rank = [&](const model::VirtualAddress& each) {
         const bool is_on_link =
             path != nullptr && each.device == path->interface && contains({next_hop, path->link_length}, each.address);
-        const int place = contains(each, next_hop) ? 2 : is_on_link ? 1 : 0;
-        return std::pair(place, is_own(each));
+        if (contains(each, next_hop)) return std::pair(2, is_own(each));
+        return std::pair(is_on_link ? 1 : 0, is_own(each));
     };
+
     const auto best = std::ranges::max_element(moving, {}, rank);
     if (best != moving.end() && rank(*best).first != 0) return best->address;
     if (best != moving.end() && is_own(*best) && (path == nullptr || path->gateway)) return best->address;
@@ -67,6 +68,7 @@ public:
     void resolve(model::VirtualService& service) {
         const bool is_late = service.runs_on(model::Planes::layer7);
         if (is_late && facts_.module != Module::ours) return;
+
         const auto moving = moving_.of(service);
         const auto candidates = facts_.is_stock() ? std::vector<model::VirtualAddress>() : moving;
         std::set<IpAddress> used;
@@ -75,12 +77,16 @@ public:
             const auto sources = resolve_server(service, server, candidates);
             used.insert(sources.begin(), sources.end());
         });
+
         if (facts_.is_stock()) add_rule_for_any_server(service);
         service.shares_sources = shares_sources(service);
         describe(service, used, moving);
+
         // The kernel's module would forget the client before the server answers, unless a persistence engine knows it.
-        if (facts_.is_stock() && service.persistence_engine.empty() && std::exchange(service.one_packet, false))
+        if (facts_.is_stock() && service.persistence_engine.empty() && service.one_packet) {
+            service.one_packet = false;
             add_limit(service, FullNatLimit::no_one_packet, "`one_packet` is off, because it needs lvsd's IPVS module");
+        }
     }
 
     void choose_plane(model::VirtualService& service, const std::set<Endpoint>& proxied) {
@@ -113,14 +119,18 @@ public:
     void resolve_idle_timeout(model::VirtualService& service) {
         const auto timeout = model::ipvs_idle_timeout(service);
         if (!timeout || facts_.module == Module::unknown) return;
-        if (facts_.has_idle_timeout)
-            return with_each_server(service, [&](model::RealServer& server) { server.idle_timeout = *timeout; });
+        if (facts_.has_idle_timeout) {
+            with_each_server(service, [&](model::RealServer& server) { server.idle_timeout = *timeout; });
+            return;
+        }
+
         const bool has_ports =
             facts_.is_stock() && may_use_full_nat(service) &&
             (service.protocol == model::Protocol::udp || std::holds_alternative<Fwmark>(service.match));
         if (has_ports)
             for (const auto& key : engine::service_keys(service))
                 out_.source_nat.udp_timeouts[key] = std::chrono::duration_cast<std::chrono::seconds>(*timeout);
+
         if (!service.proxy.idle_timeout) return;
         const auto text = fmt::format(
             "it {}, because the loaded IPVS module has only the timeouts of `ipvsadm --set`; load the module of this "
@@ -176,9 +186,11 @@ private:
         auto sources = service.source_addresses;
         if (const auto chosen = choose_source(service, address, path, moving); chosen && sources.empty())
             sources = {*chosen};
+
         // A backup checks, too, and the answers to a virtual address would go to the master.
         for (auto& check : server.checks)
             if (check.via == model::Via::service && !check.source && path != nullptr) check.source = path->source;
+
         if (facts_.module == Module::ours) server.sources = sources;
         if (facts_.module != Module::stock || sources.empty()) return sources;
         for (const auto& key : engine::service_keys(service))
@@ -213,10 +225,12 @@ private:
             is_fixed |= std::ranges::count(moving, source, &Prefix::address) == 0;
             is_shared |= moving_.is_virtual(source);
         }
+
         auto& shown = out_.shown[service.name];
         shown.method = facts_.is_stock() ? status::FullNatMethod::nftables : status::FullNatMethod::ipvs;
         shown.sources.assign(sources.begin(), sources.end());
         shown.summary = names.empty() ? "no route leads to a server" : fmt::format("from {}", fmt::join(names, ", "));
+
         if (service.shares_sources)
             shown.summary += ", which all active directors announce";
         else if (is_fixed && !facts_.is_stock() && can_fail_over(service))

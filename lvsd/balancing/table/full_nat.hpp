@@ -58,12 +58,14 @@ struct FullNat {
 
 // Whether resolve_full_nat() may change the service.
 [[nodiscard]] bool depends_on_module(const model::VirtualService& service);
+
 // The servers whose paths resolve_full_nat() needs. A host name without an address appears as 0.0.0.0 or ::.
 [[nodiscard]] std::set<IpAddress> full_nat_servers(const model::Config& config);
+
 // Changes `config`, which has addresses in place of host names, into what this machine can do.
 //
-// `proxied`: FullNat::proxied of the previous call. A service without `forward` that has one of these addresses stays in
-// lvsd-proxy even if the kernel could serve it by now, because a move would cut its connections.
+// `proxied`: FullNat::proxied of the previous call. A service without `forward` that has one of these addresses stays
+// in lvsd-proxy even if the kernel could serve it by now, because a move would cut its connections.
 FullNat resolve_full_nat(model::Config& config, const FullNatFacts& facts, const std::set<Endpoint>& proxied);
 
 }  // namespace lvs::director

@@ -46,6 +46,7 @@ std::vector<events::Event> KernelStatus::on_event(const ipvs::ReconcileEvent& ev
         status_.counted = now;
         reading_takes_ = read->took;
     }
+
     if (const auto* applied = std::get_if<ipvs::Applied>(&event)) {
         status_.last_applied = now;
         return {event_of(*applied)};
@@ -106,11 +107,15 @@ std::optional<events::Event> KernelStatus::on_limits(const ipvs::Limits& limits,
     limit.refused = limits.refused;
     limit.displaced = limits.displaced;
     limit.delayed = limits.delayed;
+
     if (!reported_refused_) reported_refused_ = limits.refused;      // ignore refusals before the first read
     if (limits.refused < *reported_refused_) reported_refused_ = 0;  // the module was loaded anew
     if (limits.refused == *reported_refused_ || (reported_at_ && now - *reported_at_ < kPause)) return std::nullopt;
+
+    const auto newly_refused = limits.refused - *reported_refused_;
+    reported_refused_ = limits.refused;
     reported_at_ = now;
-    return refused_connections(limits.refused - std::exchange(reported_refused_, limits.refused).value(), limits);
+    return refused_connections(newly_refused, limits);
 }
 
 }  // namespace lvs::director

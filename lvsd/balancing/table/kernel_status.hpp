@@ -18,6 +18,7 @@ namespace lvs::director {
 
 // Whether the event proves that IPVS is available. The reconciler causes such an event in every interval.
 [[nodiscard]] bool shows_ipvs(const ipvs::ReconcileEvent& event);
+
 // Whether the event only reports a read or a query, without a change.
 [[nodiscard]] bool is_read_only(const ipvs::ReconcileEvent& event);
 
@@ -27,6 +28,7 @@ class RepeatedDrift {
 public:
     // `interval`: the time between two comparisons of the table.
     void on_drift(const ipvs::Drifted& drifted, Time now, Duration interval);
+
     // The first command of the last repair, as text. Empty: there is no repeated drift at `now`.
     [[nodiscard]] std::string last_repair(Time now) const { return now < ends_ ? repair_ : ""; }
 
@@ -38,15 +40,22 @@ private:
 
 class KernelStatus {
 public:
+    // Updates the status and `stats`, and returns the events to emit. An error that repeats gives an event only once.
     [[nodiscard]] std::vector<events::Event> on_event(const ipvs::ReconcileEvent& event, status::WallTime now,
                                                       const ViaLabel& via_of, metrics::Stats& stats);
+
     // Whether to query the module's version after this event: it is not known yet, or IPVS has failed since.
     [[nodiscard]] bool wants_version(const ipvs::ReconcileEvent& event) const;
+
     void on_version(bool is_ours, std::uint32_t version);
-    // An event if connections were refused since the last one, at most one in ten minutes.
+
+    // Takes the module's counters. Returns an event if connections were refused since the last one, at most one in
+    // ten minutes.
     [[nodiscard]] std::optional<events::Event> on_limits(const ipvs::Limits& limits, Time now, status::WallTime wall);
+
     // Call this when lvsctl shows the counters. Returns true if it is time to read them again.
     [[nodiscard]] bool begin_counting(Time now);
+
     [[nodiscard]] bool lacks_ipvs() const { return has_failed() && lacks_ipvs_; }
     [[nodiscard]] bool has_failed() const { return !status_.last_error.empty(); }
     [[nodiscard]] const status::IpvsStatus& status() const { return status_; }

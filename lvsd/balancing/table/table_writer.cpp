@@ -30,6 +30,7 @@ void list_special_entries(const engine::Engine& engine, DesiredTable& out) {
             out.vias.emplace(entry->first, *label);
             out.unsynchronised.insert(entry->first);
         }
+
     for (const auto* service : engine.service_list())
         if (service->config->active == model::Active::master)
             out.unsynchronised.insert(service->keys.begin(), service->keys.end());
@@ -40,21 +41,23 @@ std::vector<ipvs::ClientFilter> client_filters(const engine::Engine& engine) {
     const auto filters = [](const engine::ServiceStatus* each) {
         return each->config->runs_on(model::Planes::ipvs) && each->config->proxy.rules.filters_clients();
     };
+
     std::set<IpAddress> with_all_ports;
     for (const auto* service : all)
         for (const auto& each : filters(service) ? addresses_of(*service->config) : std::vector<Endpoint>())
             if (each.port == 0) with_all_ports.insert(each.address);
+
     const auto is_beside = [&with_all_ports](const Endpoint& each) { return with_all_ports.contains(each.address); };
-    std::vector<ipvs::ClientFilter> out;
+    std::vector<ipvs::ClientFilter> result;
     for (const auto* service : all) {
         const auto& config = *service->config;
         if (filters(service) && !service->keys.empty())
-            out.push_back({service->keys, config.proxy.rules.allow, config.proxy.rules.deny});
+            result.push_back({service->keys, config.proxy.rules.allow, config.proxy.rules.deny});
         else if (!with_all_ports.empty() && config.runs_on(model::Planes::ipvs) &&
                  std::ranges::any_of(addresses_of(config), is_beside))
-            out.push_back({service->keys});
+            result.push_back({service->keys});
     }
-    return out;
+    return result;
 }
 
 }  // namespace
@@ -79,6 +82,7 @@ void TableWriter::update(Time now, const Observed& observed, const std::set<IpAd
 
 std::set<ipvs::ServiceKey> TableWriter::take_changed_keys(Time now, const std::set<IpAddress>& expiring) {
     auto keys = engine_.take_dirty();
+
     auto fenced = expiring.empty() ? std::set<ipvs::ServiceKey>() : config_.choices().keys();
     std::erase_if(fenced, [&expiring](const ipvs::ServiceKey& key) {  // a firewall mark can stand for any address
         const auto* service = std::get_if<ipvs::AddressKey>(&key);
@@ -86,6 +90,7 @@ std::set<ipvs::ServiceKey> TableWriter::take_changed_keys(Time now, const std::s
     });
     std::ranges::set_symmetric_difference(fenced, fenced_, std::inserter(keys, keys.end()));
     fenced_ = std::move(fenced);
+
     keys.merge(closing_.released());
     keys.merge(handoff_.take_released(now));
     return keys;
@@ -108,6 +113,7 @@ engine::Patch TableWriter::patch_of(const std::set<ipvs::ServiceKey>& keys) cons
         if (!handoff_.held_back().contains(key))
             patch.emplace_hint(patch.end(), key, entry == table.end() ? std::nullopt : std::optional(entry->second));
     }
+
     for (const auto& key : fenced_)
         if (const auto entry = patch.find(key); entry != patch.end() && entry->second) entry->second->dests.clear();
     return patch;
@@ -138,6 +144,7 @@ void TableWriter::derive() {
     if (reload_.catch_up(config_.reloads()))
         own_.needs_module =
             lifecycle_.has_served() && asks_for_late_binding(engine_.config()) && !host_.facts().late.is_known;
+
     const bool has_other_servers = resolution_.catch_up(config_.resolutions());
     const bool has_other_states = derived_.catch_up(engine_.generation());
     if (has_other_servers) {
@@ -155,9 +162,11 @@ void TableWriter::derive_settings() {
     // Open connections need the table of nftables even after a reload has removed their rules.
     const bool uses_nftables = !source_nat.sources.empty() ||
                                (host_.facts().full_nat.is_stock() && handoff_->sysctls.contains(ipvs::kConntrack));
+
     const std::tuple sources{config_.resolutions(), binds_late, uses_nftables};
     if (sources == settings_sources_) return;
     settings_sources_ = sources;
+
     const auto is_persistent = [](const auto& each) { return each.persistence.has_value(); };
     own_.kernel.set({.is_used = resolution.needs_ipvs || binds_late,
                      .sysctls = {.expire_nodest_conn = config.global.expire_nodest_conn,

@@ -18,13 +18,18 @@ public:
                 Output& out, DesiredTable& own);
 
     void on_listed() { closing_.on_listed(); }
-    // The services with `select = "one"` on an address in `expiring` lose their server, which closes their sessions.
+
+    // Makes the next patch of the table. The services with `select = "one"` on an address in `expiring` lose their
+    // server, which closes their sessions.
     void update(Time now, const Observed& observed, const std::set<IpAddress>& expiring);
+
     void close_sessions(Time now, const Observed& observed);  // after update()
     void derive();
     void record(const Observed& observed);  // its share of the handoff
 
-    [[nodiscard]] bool is_written(const Observed& observed) const;  // or the kernel cannot take it
+    // Returns whether the kernel has the engine's table, or cannot take it.
+    [[nodiscard]] bool is_written(const Observed& observed) const;
+
     [[nodiscard]] bool is_closing() const { return closing_.is_busy(); }
 
     [[nodiscard]] Deadline deadline() const override;
@@ -48,7 +53,7 @@ private:
     const Desired& desired_ = out_.desired();
 
     Closing closing_;
-    std::set<ipvs::ServiceKey> fenced_;  // as update() says
+    std::set<ipvs::ServiceKey> fenced_;  // the services that have lost their server to `expiring`
     LastSeen patched_, derived_;         // the engine's generation
     LastSeen reload_, resolution_;
     std::vector<ipvs::ClientFilter> client_filters_;            // as of `resolution_`

@@ -14,6 +14,7 @@ namespace {
 std::string fast_path_blocker(const ipvs::FastPath& path, const firewall::Judgement& judgement) {
     if (path.is_off) return "`fast_path` of the service or net.ipv4.vs.fast_path turns it off";
     if (!path.blocker.empty() && !judgement.blocker.empty()) return judgement.blocker;
+
     const std::string_view blocker = path.blocker;
     const auto function = blocker.substr(0, blocker.find(' '));
     const auto place = blocker.substr(function.size());
@@ -62,11 +63,13 @@ void RecentRates::fill(status::WallTime counted, status::WallTime now, std::vect
         const bool counts_requests = service.mode == status::ServiceMode::http;
         const auto total = counts_requests ? service.responses.requests : service.traffic.connections;
         if (total == 0) continue;
+
         const auto read = service.mode == status::ServiceMode::ipvs ? counted : now;
         past_.insert(before.extract(service.name));
         auto& past = past_.try_emplace(service.name, Past{read, total, {}}).first->second;
         auto& rates = past.rates;
         rates.resize(status::kRecentRates);
+
         past.read = std::min(past.read, read);  // the clock may have been set back
         if (const std::int64_t steps = (read - past.read) / status::kRateStep; steps > 0) {
             const auto milliseconds = static_cast<std::uint64_t>((read - past.read) / std::chrono::milliseconds(1));
@@ -76,6 +79,7 @@ void RecentRates::fill(status::WallTime counted, status::WallTime now, std::vect
             past.read = read;
             past.total = total;
         }
+
         if (!counts_requests) rates.back() = service.traffic.connection_rate;
         if (std::ranges::max(rates) != 0) service.recent_rates = rates;
     }
@@ -86,6 +90,7 @@ void FastShares::on_read(const ipvs::FastPaths& paths, const ipvs::Table& table)
     for (const auto& [key, path] : paths) {
         const auto service = table.find(key);
         if (service == table.end()) continue;
+
         const auto packets = service->second.counters.in_packets + service->second.counters.out_packets;
         auto& entry = entries_[key];
         const std::uint32_t fast = path.packets - entry.path.packets;
@@ -106,22 +111,24 @@ void FastShares::on_judged(firewall::Judgements judgements, const ipvs::FastPath
 }
 
 std::optional<status::FastPath> FastShares::of(const std::vector<ipvs::ServiceKey>& keys) const {
-    std::optional<status::FastPath> out;
+    std::optional<status::FastPath> shown;
     std::uint64_t all = 0, fast = 0;
     for (const auto& key : keys) {
         const auto found = entries_.find(key);
         if (found == entries_.end()) continue;
+
         const auto judged = judgements_.find(key);
         const auto judgement = judged == judgements_.end() ? firewall::Judgement() : judged->second;
-        if (!out) out.emplace();
-        if (out->blocker.empty()) out->blocker = fast_path_blocker(found->second.path, judgement);
-        if (out->cause.empty()) out->cause = fast_path_cause(found->second.path.cause);
-        out->skips_counters = out->blocker.empty() && (out->skips_counters || judgement.skips_counters);
+        if (!shown) shown.emplace();
+        if (shown->blocker.empty()) shown->blocker = fast_path_blocker(found->second.path, judgement);
+        if (shown->cause.empty()) shown->cause = fast_path_cause(found->second.path.cause);
+        shown->skips_counters = shown->blocker.empty() && (shown->skips_counters || judgement.skips_counters);
         all += found->second.latest;
         fast += found->second.latest_fast;
     }
-    if (all != 0) out->percent = static_cast<std::uint32_t>(100 * fast / all);
-    return out;
+
+    if (all != 0) shown->percent = static_cast<std::uint32_t>(100 * fast / all);
+    return shown;
 }
 
 void MaglevChecksums::on_read(const ipvs::FastPaths& paths) {

@@ -18,7 +18,8 @@ namespace lvs::director {
 // two readings get the mean rate.
 class RecentRates {
 public:
-    // Sets `recent_rates` of the services, whose counters were read at `counted` from the kernel, and `now` from lvsd-proxy.
+    // Sets `recent_rates` of the services, whose counters were read at `counted` from the kernel, and `now` from
+    // lvsd-proxy.
     void fill(status::WallTime counted, status::WallTime now, std::vector<status::Service>& services);
 
 private:
@@ -32,11 +33,13 @@ private:
 
 class FastShares {
 public:
-    // `paths` was read right after `table`.
+    // Takes the counts of the fast path. `paths` was read right after `table`.
     void on_read(const ipvs::FastPaths& paths, const ipvs::Table& table);
-    // `paths` was read after the module had got the permits of these judgements.
+
+    // Takes the judgements of the firewall. `paths` was read after the module had got their permits.
     void on_judged(firewall::Judgements judgements, const ipvs::FastPaths& paths);
-    // The fast path of a service with these entries in the kernel. Absent: our module does not serve it.
+
+    // Returns the fast path of a service with these entries in the kernel, or nothing if our module does not serve it.
     [[nodiscard]] std::optional<status::FastPath> of(const std::vector<ipvs::ServiceKey>& keys) const;
 
 private:
@@ -52,7 +55,9 @@ private:
 class MaglevChecksums {
 public:
     void on_read(const ipvs::FastPaths& paths);
-    // The checksum of a service with these entries in the kernel. Absent: it does not have the scheduler mh of our module.
+
+    // Returns the checksum of a service with these entries in the kernel, or nothing if it does not have the scheduler
+    // mh of our module.
     [[nodiscard]] std::optional<std::uint32_t> of(const std::vector<ipvs::ServiceKey>& keys) const;
 
 private:

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The file in which the package ca-certificates keeps the system's certificate authorities. Header-only, for the workers.
+// The file in which the package ca-certificates keeps the system's certificate authorities.
+// Header-only, for the workers.
 #pragma once
 
 #include <unistd.h>

@@ -37,7 +37,9 @@ void BlockingWorker::add(Job job) {
         shared_->jobs.push_back(std::move(job));
         shared_->changed.notify_all();
     }
-    if (std::exchange(is_started_, true)) return;
+    if (is_started_) return;
+    is_started_ = true;
+
     sigset_t all, before;
     sigfillset(&all);
     ::pthread_sigmask(SIG_SETMASK, &all, &before);
@@ -56,6 +58,7 @@ void BlockingWorker::work(const std::shared_ptr<Shared>& shared) {
     while (true) {
         shared->changed.wait(lock, [&] { return shared->loop == nullptr || !shared->jobs.empty(); });
         if (shared->loop == nullptr) return;
+
         auto job = std::move(shared->jobs.front());
         shared->jobs.pop_front();
         shared->is_busy = true;
@@ -64,6 +67,7 @@ void BlockingWorker::work(const std::shared_ptr<Shared>& shared) {
         job = {};
         lock.lock();
         shared->is_busy = false;
+
         // Under the lock, so that the owner and the loop are still there. The posted function checks first
         // whether the owner still wants the result.
         if (shared->loop != nullptr)

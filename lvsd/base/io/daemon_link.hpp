@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// A worker's end of its link with lvsd (lvsd/base/protocol.hpp). It has no loop of its own: the worker waits for kLinkFd in
-// any way it likes. One thread uses it.
+// A worker's end of its link with lvsd (lvsd/base/protocol.hpp). It has no loop of its own: the worker waits for
+// kLinkFd in any way it likes. One thread uses it.
 #pragma once
 
 #include <poll.h>

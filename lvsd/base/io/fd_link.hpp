@@ -27,11 +27,12 @@ inline constexpr int kLinkFd = 3;                      // in a child of lvsd, it
     return getsockopt(kLinkFd, SOL_SOCKET, SO_TYPE, &type, &size) == 0 && type == SOCK_SEQPACKET;
 }
 
+// Returns a second descriptor for the same open file. The result is empty after an error.
 [[nodiscard]] inline Fd copy_of(const Fd& fd) {
     return Fd(::fcntl(fd.get(), F_DUPFD_CLOEXEC, 0));
 }
 
-// As send(2): the number of bytes, or -1 and errno. The descriptors stay the caller's.
+// Sends one datagram. Returns the number of bytes, or -1 and errno, like send(2). The descriptors stay the caller's.
 [[nodiscard]] inline ssize_t send_message(int link, std::span<const std::uint8_t> bytes, std::span<const Fd> fds = {}) {
     LVS_ASSERT(fds.size() <= kMaxFdsPerMessage);
     alignas(cmsghdr) std::array<char, CMSG_SPACE(kMaxFdsPerMessage * sizeof(int))> control{};
@@ -39,6 +40,7 @@ inline constexpr int kLinkFd = 3;                      // in a child of lvsd, it
     msghdr message{};
     message.msg_iov = &part;
     message.msg_iovlen = 1;
+
     if (!fds.empty()) {
         message.msg_control = control.data();
         message.msg_controllen = CMSG_SPACE(fds.size() * sizeof(int));
@@ -54,8 +56,8 @@ inline constexpr int kLinkFd = 3;                      // in a child of lvsd, it
     return sendmsg(link, &message, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
-// As recv(2). Received descriptors are appended to `fds`, even if the message is invalid.
-// When the peer has ended, it returns the remaining messages, and then 0.
+// Receives one datagram. Returns the number of bytes, or -1 and errno, like recv(2). Received descriptors are appended
+// to `fds`, even if the message is invalid. When the peer has ended, it returns the remaining messages, and then 0.
 [[nodiscard]] inline ssize_t receive_message(int link, std::span<std::uint8_t> buffer, std::vector<Fd>& fds) {
     alignas(cmsghdr) std::array<char, CMSG_SPACE(kMaxFdsPerMessage * sizeof(int))> control{};
     iovec part{.iov_base = buffer.data(), .iov_len = buffer.size()};

@@ -13,7 +13,8 @@ namespace lvs {
 
 // The IDs by which the kernel grants access to files. The default has only the rights that everybody has.
 struct FileIdentity {
-    // No account has this ID, and containers map it. The user nobody would not do, because it runs scripts and owns files.
+    // No account has this ID, and containers map it.
+    // The user nobody would not do, because it runs scripts and owns files.
     static constexpr id_t kAnonymous = 65535;
 
     uid_t user = kAnonymous;
@@ -32,7 +33,8 @@ struct FileIdentity {
 // Returns an identity with no more rights than either of these has.
 [[nodiscard]] FileIdentity common_rights(const FileIdentity& first, const FileIdentity& second);
 
-// While this object lives, the calling thread has that identity. Do not nest two of them. The destructor preserves errno.
+// While this object lives, the calling thread has that identity. Do not nest two of them.
+// The destructor preserves errno.
 class ScopedFileIdentity {
 public:
     // Nothing changes if `identity` is absent, or if the process does not run as root.

@@ -70,7 +70,8 @@ Result<Fd> create_file(const PathRights& creator, const Fd& folder, const char* 
     return Fd(*created);
 }
 
-// The systemd unit has no CAP_CHOWN, so the owner must create the file. It gets a folder for that, inside a private one.
+// The systemd unit has no CAP_CHOWN, so the owner must create the file.
+// It gets a folder for that, inside a private one.
 Result<Fd> create_file_as_owner(const Fd& folder, const std::string& name, const Permissions& wanted) {
     // If one of these steps fails, so does the creation. A crash may have left all three entries.
     const auto outer_name = name + ".d";

@@ -28,7 +28,8 @@ struct Permissions {
 // Returns the mode for a copy that cannot get the group or the ACL. It gives the group no more than everybody has.
 [[nodiscard]] mode_t without_group_rights(mode_t mode);
 
-// Whether a write fails if the rule would refuse to read the new file. Only a file of the command line needs no such test.
+// Whether a write fails if the rule would refuse to read the new file.
+// Only a file of the command line needs no such test.
 enum class ReadBack : std::uint8_t { no, yes };
 
 // No file changes until all new texts are on the disk, under hidden names beside their places. Without commit(), the
@@ -44,9 +45,9 @@ public:
     // to that user.
     [[nodiscard]] Result<void> make_folders(const std::string& path, const Permissions& permissions);
 
-    // Stages a regular file, and makes missing folders with mode 0755. A symbolic link stays, and its target is replaced.
-    // Another owner needs CAP_CHOWN, or CAP_SETUID and CAP_SETGID. Without these the file stays with this user, and no
-    // other group gets the rights of the wanted one.
+    // Stages a regular file, and makes missing folders with mode 0755. A symbolic link stays, and its target is
+    // replaced. Another owner needs CAP_CHOWN, or CAP_SETUID and CAP_SETGID. Without these the file stays with this
+    // user, and no other group gets the rights of the wanted one.
     [[nodiscard]] Result<void> write(const std::string& path, std::string_view text, const Permissions& permissions,
                                      ReadBack read_back = ReadBack::yes);
 

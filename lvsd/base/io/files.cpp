@@ -52,11 +52,13 @@ Result<void> write_file_atomically(const std::string& path, std::string_view con
     const auto sibling = path + ".new";
     const Fd fd(::open(sibling.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode));
     if (!fd) return fail_errno(errno, fmt::format("create {}", sibling));
+
     auto outcome = write_all(fd, content);
     if (!outcome) outcome.error().context = "write " + sibling;
     if (outcome && ::fsync(fd.get()) != 0) outcome = fail_errno(errno, fmt::format("sync {}", sibling));
     if (outcome && ::rename(sibling.c_str(), path.c_str()) != 0)
         outcome = fail_errno(errno, fmt::format("rename {} to {}", sibling, path));
+
     if (outcome)
         sync_directory_of(path);
     else

@@ -32,16 +32,18 @@ struct DaemonEnd {
 
 // Returns the status of `daemon` if it was among the ended children.
 std::optional<int> reap_children(pid_t daemon) {
-    std::optional<int> out;
-    int status = 0;
-    for (pid_t ended = 0; (ended = ::waitpid(-1, &status, WNOHANG)) > 0;)
-        if (ended == daemon) out = status;
-    return out;
+    std::optional<int> daemon_status;
+    for (;;) {
+        int status = 0;
+        const pid_t ended = ::waitpid(-1, &status, WNOHANG);
+        if (ended <= 0) return daemon_status;
+        if (ended == daemon) daemon_status = status;
+    }
 }
 
 // It counts the seconds in which it ran itself, so a paused container does not look like a daemon that hangs.
 DaemonEnd await_daemon(pid_t daemon, const sigset_t& signals) {
-    DaemonEnd out;
+    DaemonEnd end;
     int seconds_left = kSecondsToStart;
     const bool had_terminal = ::isatty(STDERR_FILENO) != 0;
     for (auto counted = monotonic_now();;) {
@@ -52,18 +54,21 @@ DaemonEnd await_daemon(pid_t daemon, const sigset_t& signals) {
         if (number == SIGHUP && had_terminal && ::isatty(STDERR_FILENO) == 0) number = SIGTERM;
 
         const bool is_stop = number == SIGTERM || number == SIGINT;
-        if (is_stop) out.wants_stop = true;
-        if (number == SIGUSR2) out.wants_restart = true;
+        if (is_stop) end.wants_stop = true;
+        if (number == SIGUSR2) end.wants_restart = true;
         if (is_stop || number == SIGUSR2) seconds_left = kSecondsToStop;
-        if (number == kSignOfLife && !out.wants_stop) seconds_left = kSecondsOfSilence;
+        if (number == kSignOfLife && !end.wants_stop) seconds_left = kSecondsOfSilence;
         if (number > 0 && number != SIGCHLD && number != kSignOfLife) ::kill(daemon, number);
+
         if (const auto status = reap_children(daemon)) {
-            out.status = *status;
-            return out;
+            end.status = *status;
+            return end;
         }
+
         if (monotonic_now() - counted < std::chrono::seconds(1)) continue;
         counted = monotonic_now();
-        if (--seconds_left != 0) continue;
+        --seconds_left;
+        if (seconds_left != 0) continue;
         ::kill(daemon, SIGKILL);
         log(Level::error, ev::stop, "lvsd hangs, so its parent kills it");
     }
@@ -88,6 +93,7 @@ int run_init(const Supervised& daemon) {
     (void)std::signal(SIGCHLD, SIG_DFL);
     ::prctl(PR_SET_NAME, "lvsd-init");
     ::prctl(PR_SET_CHILD_SUBREAPER, 1);
+
     bool has_stopped = false;
     for (int crashes = 0; crashes < kMaxCrashes;) {
         const auto started = monotonic_now();
@@ -97,10 +103,12 @@ int run_init(const Supervised& daemon) {
             log(Level::error, ev::start, fmt::format("cannot start lvsd: {}", std::strerror(errno)));
             break;
         }
+
         const auto end = await_daemon(child, signals);
         if (end.status == 0 && !end.wants_stop && (end.wants_restart || daemon.awaits_restart())) continue;
         has_stopped = end.status == 0;
         if (end.wants_stop || WIFEXITED(end.status)) break;
+
         crashes = monotonic_now() - started < kSteadyRun ? crashes + 1 : 1;
         log(Level::error, ev::stop,
             fmt::format("lvsd was killed by signal {}; {}", WTERMSIG(end.status),

@@ -25,8 +25,10 @@ struct Supervised {
 // Call it before any thread starts. Returns the exit status, in the parent and in each child.
 [[nodiscard]] int run_init(const Supervised& daemon);
 
-// For the daemon: whether run_init() is its parent, and its sign of life. That is due at least every 10 s.
+// Returns true if run_init() is the parent of this process.
 [[nodiscard]] bool has_init();
+
+// Shows that parent that the daemon works. Call it at least every 10 s. Without such a parent it does nothing.
 void send_sign_of_life();
 
 }  // namespace lvs

@@ -22,7 +22,9 @@ void LineQueue::add(Line line) {
         ++lost_;
         return;
     }
-    if (const auto lost = std::exchange(lost_, 0); lost != 0) lines_.push_back(lost_line_(lost));
+
+    if (lost_ != 0) lines_.push_back(lost_line_(lost_));
+    lost_ = 0;
     lines_.push_back(std::move(line));
     changed_.notify_all();
 }
@@ -38,6 +40,7 @@ void LineQueue::run() {
         changed_.wait(lock, [this] { return !lines_.empty(); });
         auto line = std::move(lines_.front());
         lines_.pop_front();
+
         is_taking_ = true;
         lock.unlock();
         take_(std::move(line));

@@ -22,9 +22,10 @@ std::vector<IpAddress> read_gateways(unsigned interface) {
 }
 
 std::vector<IpAddress> read_neighbors(unsigned interface, std::size_t max) {
-    std::vector<IpAddress> out, stale;
+    std::vector<IpAddress> neighbors, stale;
     netlink::Socket socket;
-    if (!socket.open({})) return out;
+    if (!socket.open({})) return neighbors;
+
     const auto request = netlink::make_message(RTM_GETNEIGH, NLM_F_DUMP, ndmsg{});
     socket.request(netlink::bytes_of(request), [&](nlmsghdr& message) {
         rtnl_neigh* parsed = nullptr;
@@ -32,13 +33,15 @@ std::vector<IpAddress> read_neighbors(unsigned interface, std::size_t max) {
         const std::unique_ptr<rtnl_neigh, Freer<rtnl_neigh_put>> entry(parsed);
         const auto address = netlink::ip_address_of(rtnl_neigh_get_dst(parsed));
         if (!address || rtnl_neigh_get_ifindex(parsed) != static_cast<int>(interface)) return;
+
         const int state = rtnl_neigh_get_state(parsed);
-        if ((state & (NUD_REACHABLE | NUD_DELAY | NUD_PROBE)) != 0) out.push_back(*address);
+        if ((state & (NUD_REACHABLE | NUD_DELAY | NUD_PROBE)) != 0) neighbors.push_back(*address);
         if ((state & (NUD_STALE | NUD_PERMANENT)) != 0) stale.push_back(*address);
     });
-    out.insert(out.end(), stale.begin(), stale.end());
-    if (out.size() > max) out.resize(max);
-    return out;
+
+    neighbors.insert(neighbors.end(), stale.begin(), stale.end());
+    if (neighbors.size() > max) neighbors.resize(max);
+    return neighbors;
 }
 
 }  // namespace lvs

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The hosts that the kernel knows on the link of an interface, for IPv4 and IPv6. If the kernel does not answer, there are none.
+// The hosts that the kernel knows on the link of an interface, for IPv4 and IPv6.
+// If the kernel does not answer, there are none.
 #pragma once
 
 #include <vector>
@@ -11,6 +12,7 @@ namespace lvs {
 
 // The next hops towards the Internet that are on this interface, at most one for each family.
 [[nodiscard]] std::vector<IpAddress> read_gateways(unsigned interface);
+
 // At most `max` entries of the neighbor table that have a link address. Stale ones come last.
 [[nodiscard]] std::vector<IpAddress> read_neighbors(unsigned interface, std::size_t max);
 

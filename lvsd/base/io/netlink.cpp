@@ -55,6 +55,7 @@ Bytes bytes_of(const nlmsghdr& message) {
 Result<void> Socket::open(const Options& options) {
     Fd fd(::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, options.protocol));
     if (!fd) return fail_errno(errno, "netlink: open a socket");
+
     // lvsd also works if these options fail: on an old kernel, or without the capability.
     set_option(fd.get(), SOL_NETLINK, NETLINK_CAP_ACK, 1);
     if (options.extended_acks) set_option(fd.get(), SOL_NETLINK, NETLINK_EXT_ACK, 1);
@@ -63,11 +64,13 @@ Result<void> Socket::open(const Options& options) {
     set_queue(fd.get(), SO_SNDBUFFORCE, SO_SNDBUF, options.send_queue);
     if (options.filter != nullptr && !set_option(fd.get(), SOL_SOCKET, SO_ATTACH_FILTER, *options.filter))
         return fail_errno(errno, "netlink: attach a filter");
+
     // This assigns our port. Other processes cannot send to the port of a socket that is connected to the kernel.
     sockaddr_nl kernel{};
     kernel.nl_family = AF_NETLINK;
     if (::connect(fd.get(), reinterpret_cast<const sockaddr*>(&kernel), sizeof kernel) != 0)
         return fail_errno(errno, "netlink: connect to the kernel");
+
     for (const auto group : options.groups)
         if (!set_option(fd.get(), SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, group))
             return fail_errno(errno, "netlink: listen to the kernel");
@@ -138,6 +141,7 @@ void Socket::append(View message) {
 Answer Socket::exchange(std::span<int> errors, const Handler& handler) {
     Answer answer{.error = send(out_)};
     out_.clear();
+
     const auto first = sequence_ + 1 - static_cast<std::uint32_t>(errors.size());
     const auto take = [&](nlmsghdr& message) {
         const std::uint32_t place = message.nlmsg_seq - first;
@@ -149,6 +153,7 @@ Answer Socket::exchange(std::span<int> errors, const Handler& handler) {
             handler(message);
         }
     };
+
     while (answer.error == 0 && std::ranges::find(errors, kUnanswered) != errors.end()) {
         pollfd waiter{.fd = fd(), .events = POLLIN, .revents = 0};
         if (const auto datagram = receive())
@@ -175,19 +180,26 @@ void Socket::leave(std::uint32_t group) {
 }
 
 Reading Socket::read(int limit, const Handler& handler) {
-    Reading out;
-    for (int i = 0; i < limit && !out.is_empty; ++i) {
-        if (const auto datagram = receive())
+    Reading reading;
+    for (int i = 0; i < limit && !reading.is_empty; ++i) {
+        if (const auto datagram = receive()) {
             for_each_message(in_, datagram->size(), handler);
-        else if (datagram.error() == ENOBUFS)
-            out.lost = out.overrun = missed_ = true;
-        else if (datagram.error() == EMSGSIZE)
-            out.lost = true;
-        else
-            out.is_empty = true;
+        } else if (datagram.error() == ENOBUFS) {
+            reading.lost = true;
+            reading.overrun = true;
+            missed_ = true;
+        } else if (datagram.error() == EMSGSIZE) {
+            reading.lost = true;
+        } else {
+            reading.is_empty = true;
+        }
     }
-    if (out.is_empty && std::exchange(missed_, false)) out.lost = true;
-    return out;
+
+    if (reading.is_empty && missed_) {
+        reading.lost = true;
+        missed_ = false;
+    }
+    return reading;
 }
 
 }  // namespace lvs::netlink

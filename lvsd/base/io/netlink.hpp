@@ -49,7 +49,7 @@ struct Options {
     const sock_fprog* filter = nullptr;
     std::size_t buffer = 32 * 1024;       // bytes; the longest datagram
     int receive_queue = 0;                // bytes; 0: the default. Without CAP_NET_ADMIN the system's limit applies.
-    int send_queue = 0;                   // likewise
+    int send_queue = 0;                   // bytes; the same rules apply
     std::chrono::milliseconds timeout{};  // for each datagram of an answer; most answers are there when send() returns
     bool strict = false;                  // the kernel filters a dump by the request; an old kernel lists everything
     bool extended_acks = false;           // the kernel adds a text to an error
@@ -75,8 +75,10 @@ public:
     using Handler = std::function<void(nlmsghdr&)>;
 
     [[nodiscard]] Result<void> open(const Options& options);
+
     // For tests: uses a non-blocking datagram socket in place of the kernel's.
     [[nodiscard]] Result<void> adopt(const Result<int>& fd, const Options& options);
+
     Fd release() { return std::move(fd_); }  // a received datagram stays valid
 
     [[nodiscard]] bool is_open() const { return static_cast<bool>(fd_); }
@@ -86,11 +88,13 @@ public:
     // Sends a request or a dump request, and waits for the end of the answer. The handler gets the replies. If the
     // socket was opened with groups, it also gets the notifications that come in between.
     Answer request(View message, const Handler& handler = {});
+
     // Sends the requests in one datagram, and waits for their acknowledgements. Returns 0 or an errno for each.
     [[nodiscard]] std::vector<int> batch(std::span<const Bytes> messages);
 
     [[nodiscard]] bool join(std::uint32_t group);
     void leave(std::uint32_t group);
+
     // Passes the notifications of at most `limit` datagrams to the handler. Never waits.
     Reading read(int limit, const Handler& handler);
 

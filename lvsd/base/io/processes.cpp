@@ -56,9 +56,11 @@ bool seems_to_run(const std::string& folder, const ProgramFile& program) {
         return is_running(folder, path.filename().string().substr(0, kLongestName));
     };
     const bool has_its_name = is_named_as(program.given) || is_named_as(program.real);
+
     const std::filesystem::path first = first_argument(folder);
     if (first == program.given || first == program.real) return is_running(folder, "");
     if (!has_its_name || first.empty()) return false;
+
     const bool names_a_file = first.is_absolute() && (first.filename() == program.given.filename() ||
                                                       first.filename() == program.real.filename());
     std::error_code ignored;
@@ -116,6 +118,7 @@ int find_process(const std::string& name) {
     std::error_code error;
     ProgramFile program{name, is_path ? std::filesystem::weakly_canonical(name, error) : ""};
     if (error) program.real = name;
+
     const ProcGroup group;
     for (const auto& entry : std::filesystem::directory_iterator("/proc", error)) {
         const auto pid = parse_number(entry.path().filename().string());

@@ -10,6 +10,7 @@ namespace lvs {
 // Returns the PID of a running process with this name, or 0. A name with a slash is the path of the executable. Where
 // the kernel denies access to the executable of a process, its name and its command line decide.
 [[nodiscard]] int find_process(const std::string& name);
+
 // True if /proc is mounted so that no group sees the processes of other users.
 [[nodiscard]] bool processes_are_hidden();
 

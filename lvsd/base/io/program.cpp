@@ -35,8 +35,10 @@ Result<std::string> run_program(const std::vector<std::string>& argv, std::strin
     const Fd in(::memfd_create("input", MFD_CLOEXEC)), out(::memfd_create("output", MFD_CLOEXEC));
     if (!in || !out || ::pwrite(in.get(), input.data(), input.size(), 0) != std::ssize(input))
         return fail_errno(errno, "run " + argv.front());
+
     const auto pid = spawn_with(argv, in, out);
     if (!pid) return std::unexpected(pid.error());
+
     const Fd process(static_cast<int>(::syscall(SYS_pidfd_open, *pid, 0)));
     pollfd ended{process.get(), POLLIN, 0};
     const bool is_late = process && ::poll(&ended, 1, milliseconds_of(timeout)) == 0;
@@ -45,6 +47,7 @@ Result<std::string> run_program(const std::vector<std::string>& argv, std::strin
     while (::waitpid(*pid, &status, 0) < 0 && errno == EINTR) {
     }
     if (is_late) return fail(std::errc::timed_out, "run " + argv.front());
+
     auto text = read_file(fmt::format("/proc/self/fd/{}", out.get()));
     if (!text || status == 0) return text;
     return fail(std::errc::operation_canceled, fmt::format("{}: {}", argv.front(), text->substr(0, text->find('\n'))));

@@ -81,7 +81,8 @@ Result<Fd> reserve_name(const std::string& name) {
         socket = listen_on_name(own_name);
     }
 
-    // Each caller listens before it reads the list. So the later one of two sees the earlier one, whatever their suffixes.
+    // Each caller listens before it reads the list.
+    // So the later one of two sees the earlier one, whatever their suffixes.
     for (const auto& holder : list_holders(name).value_or(std::vector<std::string>{}))
         if (holder != own_name) return fail(std::errc::address_in_use, "listen on @" + name);
     return socket;

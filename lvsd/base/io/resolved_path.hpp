@@ -7,11 +7,12 @@
 //     change the path, it has only the rights that they share. So a link gives its maker no new right.
 //   - Root runs no program that another user can change.
 //
-// There is one exception. A real folder of root counts as root's for reading and writing, even if a group may rename it.
-// On Ubuntu that is true of every folder in /var/log.
+// There is one exception. A real folder of root counts as root's for reading and writing, even if a group may rename
+// it. On Ubuntu that is true of every folder in /var/log.
 //
 // All functions block on the disk, and any thread may call them. An error with a code comes from the kernel. An error
-// without a code is a refusal by this rule: a sentence with the cure. tests/lint/paths.py finds code that goes around it.
+// without a code is a refusal by this rule: a sentence with the cure.
+// tests/lint/paths.py finds code that goes around it.
 #pragma once
 
 #include <sys/stat.h>

@@ -27,6 +27,7 @@ netlink::Route find_route(const IpAddress& address, unsigned flags) {
     header.rtm_flags = flags;
     const auto request = netlink::make_message(RTM_GETROUTE, 0, header);
     nla_put_addr(request.get(), RTA_DST, netlink::make_address(address).get());
+
     netlink::Socket socket;
     netlink::Route route;
     if (socket.open({.buffer = 4096}))
@@ -87,25 +88,29 @@ std::optional<NextHop> next_hop_to(const IpAddress& address) {
     const auto route = find_route(address, 0);
     auto* hop = route ? rtnl_route_nexthop_n(route.get(), 0) : nullptr;
     if (hop == nullptr) return std::nullopt;
+
     const auto interface = interface_of(hop);
     const auto source = netlink::ip_address_of(rtnl_route_get_pref_src(route.get()));
     if (!interface || !source) return std::nullopt;
+
     auto gateway = netlink::ip_address_of(rtnl_route_nh_get_gateway(hop));
     if (!gateway) gateway = netlink::ip_address_of(rtnl_route_nh_get_via(hop));  // it has the other family
-    NextHop out{*interface, gateway, *source, source->max_prefix_length()};
+    NextHop next_hop{*interface, gateway, *source, source->max_prefix_length()};
     if (const auto entry = find_route(gateway.value_or(address), RTM_F_FIB_MATCH))
-        out.link_length = static_cast<std::uint8_t>(nl_addr_get_prefixlen(rtnl_route_get_dst(entry.get())));
-    return out;
+        next_hop.link_length = static_cast<std::uint8_t>(nl_addr_get_prefixlen(rtnl_route_get_dst(entry.get())));
+    return next_hop;
 }
 
 Result<bool> has_route(const Prefix& to, std::uint32_t table) {
     netlink::Socket socket;
     if (const auto opened = socket.open({.timeout = std::chrono::seconds(5), .strict = true}); !opened)
         return std::unexpected(opened.error());
+
     rtmsg header{};
     header.rtm_family = to.address.is_v4() ? AF_INET : AF_INET6;
     const auto request = netlink::make_message(RTM_GETROUTE, NLM_F_DUMP, header);
     nla_put_u32(request.get(), RTA_TABLE, table);
+
     bool is_found = false;
     const auto answer = socket.request(netlink::bytes_of(request), [&](nlmsghdr& message) {
         const auto& entry = *static_cast<const rtmsg*>(nlmsg_data(&message));
@@ -114,6 +119,7 @@ Result<bool> has_route(const Prefix& to, std::uint32_t table) {
         if (!route || rtnl_route_get_table(route.get()) != table || !can_forward(route.get())) return;
         is_found = to.length == 0 || netlink::ip_address_of(rtnl_route_get_dst(route.get())) == to.address;
     });
+
     const bool has_failed = answer.error != 0 && answer.error != ENOENT;  // ENOENT: the table has never had a route
     if (has_failed && !is_found) return fail_errno(answer.error, "read the routing table");
     return is_found;
@@ -122,6 +128,7 @@ Result<bool> has_route(const Prefix& to, std::uint32_t table) {
 bool remove_neighbors(const std::set<IpAddress>& addresses) {
     netlink::Socket socket;
     if (!socket.open({})) return false;
+
     std::vector<netlink::Bytes> removals;
     const auto add = [&addresses, &removals](nlmsghdr& message) {
         const auto* to = nlmsg_find_attr(&message, sizeof(ndmsg), NDA_DST);
@@ -131,10 +138,12 @@ bool remove_neighbors(const std::set<IpAddress>& addresses) {
                                   static_cast<std::size_t>(nla_len(to)));
         if ((entry.ndm_state & (NUD_PERMANENT | NUD_NOARP)) != 0 || !addresses.contains(IpAddress::from_bytes(bytes)))
             return;
+
         const auto removal = netlink::make_message(RTM_DELNEIGH, 0, entry);
         nla_put(removal.get(), NDA_DST, nla_len(to), nla_data(to));
         removals.push_back(netlink::bytes_of(removal));
     };
+
     const auto listed =
         socket.request(netlink::bytes_of(netlink::make_message(RTM_GETNEIGH, NLM_F_DUMP, ndmsg{})), add);
     for (const auto& removal : removals)

@@ -20,25 +20,34 @@ struct Route {
 
 // Returns nothing if there is no route, or if the kernel does not answer.
 [[nodiscard]] std::optional<Route> route_to(const IpAddress& address);
+
 struct NextHop {
     std::string interface;
     std::optional<IpAddress> gateway;  // absent: the address is on the link, or on this host
     IpAddress source;                  // the address that this host would send from
     std::uint8_t link_length = 0;      // the prefix length of the route to the gateway, or else to the address
 };
-// IPv4 and IPv6. Returns nothing if there is no route.
+
+// Returns how this host would send to an IPv4 or IPv6 address, or nothing if there is no route.
 [[nodiscard]] std::optional<NextHop> next_hop_to(const IpAddress& address);
+
 // Whether an interface has the address, or a route of type "local" covers it. IPv4 and IPv6.
 [[nodiscard]] bool is_local_address(const IpAddress& address);
-// Whether the table has a route to exactly `to`, with a next hop that can send. It reads the whole table, so it can block.
+
+// Whether the table has a route to exactly `to`, with a next hop that can send.
+// It reads the whole table, so it can block.
 [[nodiscard]] Result<bool> has_route(const Prefix& to, std::uint32_t table);
-// Removes the learned entries of these addresses from the neighbour cache. False: it cannot be read. The call can block.
+
+// Removes the learned entries of these addresses from the neighbour cache. False: it cannot be read.
+// The call can block.
 bool remove_neighbors(const std::set<IpAddress>& addresses);
 
 // The result of accept_local(): the sysctl was set already, is set now, or cannot be set.
 enum class Accepting { already, now, no };
+
 // Makes the interface accept packets whose source is an address of this host (sysctl accept_local).
 [[nodiscard]] Accepting accept_local(const std::string& interface);
+
 // Whether the interface accepts a packet only if the route to its source uses the same interface (rp_filter 1).
 [[nodiscard]] bool is_strict(const std::string& interface);
 

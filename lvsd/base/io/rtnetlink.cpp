@@ -42,9 +42,11 @@ std::optional<IpAddress> ip_address_of(const nl_addr* address) {
 
 Link parse_link(nlmsghdr& message) {
     if (message.nlmsg_type != RTM_NEWLINK) return nullptr;
+
     const Message copy(nlmsg_convert(&message));
     LVS_ASSERT(copy != nullptr);
     nlmsg_set_proto(copy.get(), NETLINK_ROUTE);
+
     const auto take = [](nl_object* object, void* link) {
         nl_object_get(object);
         static_cast<Link*>(link)->reset(reinterpret_cast<rtnl_link*>(object));

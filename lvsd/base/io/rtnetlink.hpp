@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The objects of libnl-route, which build and parse the messages for links, addresses, routes and rules. netlink::Socket
-// sends them; libnl's sockets and caches are not used. Everything here allocates, so the VRRP thread reads its
-// notifications without it.
+// The objects of libnl-route, which build and parse the messages for links, addresses, routes and rules.
+// netlink::Socket sends them; libnl's sockets and caches are not used. Everything here allocates, so the VRRP thread
+// reads its notifications without it.
 #pragma once
 
 #include <netlink/route/link.h>
@@ -25,9 +25,10 @@ using Route = std::unique_ptr<rtnl_route, Freer<rtnl_route_put>>;
 // `type`: RTN_*. `protocol` marks the route as ours. Its scope is global.
 [[nodiscard]] Route make_route(const Prefix& to, std::uint8_t type, std::uint32_t table, std::uint8_t protocol);
 
-// Nothing: `address` is null, or no IP address.
+// Returns nothing if `address` is null, or no IP address.
 [[nodiscard]] std::optional<IpAddress> ip_address_of(const nl_addr* address);
-// Null: the message is of another type, or malformed.
+
+// Both return null if the message is of another type, or malformed.
 [[nodiscard]] Link parse_link(nlmsghdr& message);
 [[nodiscard]] Route parse_route(nlmsghdr& message);
 

@@ -40,8 +40,10 @@ namespace lvs {
 
 // Nanoseconds since 1970 UTC, for display. Never used for timing.
 [[nodiscard]] std::int64_t wall_clock_ns();
+
 // The wall clock minus the monotonic clock, as they are now.
 [[nodiscard]] std::int64_t wall_offset_ns();
+
 // Converts the monotonic time `then` to wall-clock time, with the current offset between the two clocks.
 [[nodiscard]] std::int64_t wall_clock_ns_of(Time then);
 
@@ -52,6 +54,7 @@ public:
     void stopping();
     void status(std::string_view text);  // the line in `systemctl status`
     void keep_alive();                   // watchdog
+
     // How often to call keep_alive(): half of WatchdogSec=. Absent without a watchdog.
     [[nodiscard]] static std::optional<Duration> watchdog_interval();
 };
@@ -63,6 +66,7 @@ void use_journal_log();
 
 // Reads until the end of the file, or until it has `max_bytes`.
 [[nodiscard]] Result<std::string> read_up_to(const Fd& file, std::size_t max_bytes);
+
 [[nodiscard]] Result<void> write_all(const Fd& file, std::string_view content);
 
 // The functions below trust their path. They are for the files of the system, of the state directory and of the command
@@ -70,12 +74,16 @@ void use_journal_log();
 
 // The whole file. It does not wait for a pipe or a device: that is empty, or an error.
 [[nodiscard]] Result<std::string> read_file(const std::string& path, std::size_t max_bytes = 64U << 20U);
+
 // Opens a file for reading. It never waits, whatever kind of file it is.
 [[nodiscard]] Fd open_without_waiting(const std::string& path);
+
 // At most `max` bytes, by one read. Empty after an error.
 [[nodiscard]] std::string beginning_of(const Fd& file, std::size_t max);
+
 // Makes the creation, renaming or removal of this file outlive a loss of power, if its file system can.
 void sync_directory_of(const std::string& path);
+
 // Writes a sibling file, syncs it, renames it over `path`, syncs the directory. A full disk leaves the old content.
 [[nodiscard]] Result<void> write_file_atomically(const std::string& path, std::string_view content,
                                                  unsigned mode = 0644);

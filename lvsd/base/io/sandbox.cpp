@@ -106,8 +106,10 @@ Result<void> drop_privileges(const Identity& identity, pid_t parent) {
         if (auto changed = change_user(identity); !changed) return changed;
     }
     if (auto cleared = clear_capabilities(); !cleared) return cleared;
+
     if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0) return fail_errno(errno, "sandbox: no_new_privs");
     if (prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) != 0) return fail_errno(errno, "sandbox: not dumpable");
+
     // After the change of user, which resets it. The parent may have died before it took effect.
     if (prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) != 0) return fail_errno(errno, "sandbox: parent-death signal");
     if (getppid() != parent) return fail(std::errc::no_such_process, "sandbox: the daemon is gone");
@@ -121,12 +123,14 @@ Result<void> hide_files_except(const char* folder) {
     const Fd rules(static_cast<int>(syscall(SYS_landlock_create_ruleset, &handled, sizeof handled, 0)));
     if (!rules && (errno == ENOSYS || errno == EOPNOTSUPP || errno == EPERM)) return {};
     if (!rules) return fail_errno(errno, "sandbox: landlock_create_ruleset");
+
     if (const Fd allowed(open(folder, O_PATH | O_CLOEXEC)); allowed) {
         const landlock_path_beneath_attr rule{.allowed_access = LANDLOCK_ACCESS_FS_READ_FILE,
                                               .parent_fd = allowed.get()};
         if (syscall(SYS_landlock_add_rule, rules.get(), LANDLOCK_RULE_PATH_BENEATH, &rule, 0) != 0)
             return fail_errno(errno, "sandbox: landlock_add_rule");
     }
+
     if (syscall(SYS_landlock_restrict_self, rules.get(), 0) != 0)
         return fail_errno(errno, "sandbox: landlock_restrict_self");
     return {};
@@ -182,6 +186,7 @@ int add_dbchecker_rules(scmp_filter_ctx filter) {
                            SCMP_SYS(newfstatat), SCMP_SYS(statx), SCMP_SYS(lseek), SCMP_SYS(getuid), SCMP_SYS(geteuid),
                            SCMP_SYS(getgid), SCMP_SYS(getegid), SCMP_SYS(set_robust_list), SCMP_SYS(rseq)})
         failed |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, call, 0);
+
     for (const auto command : std::array<scmp_datum_t, 5>{F_GETFL, F_SETFL, F_GETFD, F_SETFD, F_DUPFD_CLOEXEC})
         failed |=
             seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(fcntl), 1, scmp_arg_cmp{1, SCMP_CMP_EQ, command, 0});
@@ -198,6 +203,7 @@ int add_rules(scmp_filter_ctx filter, Sandbox sandbox) {
     if (sandbox == Sandbox::link) failed |= add_link_rules(filter);
     if (sandbox == Sandbox::dbchecker) failed |= add_dbchecker_rules(filter);
     if (kSanitized && sandbox != Sandbox::proxy) failed |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(pipe2), 0);
+
     for (const auto call : kAllowed)
         failed |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, call, 0);
     for (const auto call : {SCMP_SYS(mmap), SCMP_SYS(mprotect)})
@@ -216,6 +222,7 @@ Result<void> install_seccomp(Sandbox sandbox) {
     if (!filter) return fail(std::errc::not_enough_memory, "sandbox: seccomp_init");
     if (const int error = add_rules(filter.get(), sandbox); error != 0)
         return fail(std::errc::invalid_argument, "sandbox: seccomp rules");
+
     static_cast<void>(seccomp_attr_set(filter.get(), SCMP_FLTATR_CTL_OPTIMIZE, 2));  // a tree, not a list
     if (const int error = seccomp_attr_set(filter.get(), SCMP_FLTATR_CTL_TSYNC, 1); error != 0)
         return fail_errno(-error, "sandbox: one filter for all threads");

@@ -28,6 +28,7 @@ struct WorkerArguments {
     pid_t parent = 0;
     Identity identity;  // nobody, if the machine has no such user or it is root
 };
+
 // `PROGRAM --parent PID [--user NAME]`. The worker looks the name up, so that lvsd never waits for a name service.
 [[nodiscard]] std::optional<WorkerArguments> parse_worker_arguments(int argc, char** argv);
 

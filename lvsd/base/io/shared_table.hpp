@@ -30,6 +30,7 @@ public:
     [[nodiscard]] static Result<SharedTable> open(Fd file = {}) {
         static_assert(std::is_trivially_copyable_v<Record>);
         if (auto table = map(std::move(file)); table && table->layout_->format == kFormat) return table;
+
         Fd fresh(::memfd_create("lvsd", MFD_CLOEXEC));
         if (!fresh || ::ftruncate(fresh.get(), sizeof(Layout)) != 0) return fail_errno(errno, "make shared memory");
         auto table = map(std::move(fresh));
@@ -42,6 +43,7 @@ public:
         return {layout_->records.data(), std::min(layout_->size, Record::kCapacity)};
     }
     void clear() { layout_->size = 0; }
+
     // Returns the record, and grows the table to include it. Null: the index is beyond the capacity.
     [[nodiscard]] Record* at(std::size_t index) {
         if (index >= Record::kCapacity) return nullptr;
@@ -67,6 +69,7 @@ private:
             return fail(std::errc::invalid_argument, "map shared memory");
         void* memory = ::mmap(nullptr, sizeof(Layout), PROT_READ | PROT_WRITE, MAP_SHARED, file.get(), 0);
         if (memory == MAP_FAILED) return fail_errno(errno, "map shared memory");
+
         SharedTable table;
         table.file_ = std::move(file);
         table.layout_.reset(static_cast<Layout*>(memory));

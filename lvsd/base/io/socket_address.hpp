@@ -22,23 +22,25 @@ struct SocketAddress {
 
 // `interface` is the scope of an IPv6 address that is link-local or multicast.
 [[nodiscard]] inline SocketAddress socket_address(const Endpoint& endpoint, unsigned interface = 0) {
-    SocketAddress out;
+    SocketAddress converted;
     const auto bytes = endpoint.address.bytes();
     if (endpoint.address.is_v4()) {
         sockaddr_in address{};
         address.sin_family = AF_INET;
         address.sin_port = htons(endpoint.port);
         std::memcpy(&address.sin_addr, bytes.data(), bytes.size());
-        std::memcpy(&out.storage, &address, out.size = sizeof address);
+        converted.size = sizeof address;
+        std::memcpy(&converted.storage, &address, sizeof address);
     } else {
         sockaddr_in6 address{};
         address.sin6_family = AF_INET6;
         address.sin6_port = htons(endpoint.port);
         std::memcpy(&address.sin6_addr, bytes.data(), bytes.size());
         if (endpoint.address.is_link_local() || endpoint.address.is_multicast()) address.sin6_scope_id = interface;
-        std::memcpy(&out.storage, &address, out.size = sizeof address);
+        converted.size = sizeof address;
+        std::memcpy(&converted.storage, &address, sizeof address);
     }
-    return out;
+    return converted;
 }
 
 [[nodiscard]] inline Endpoint endpoint_of(const sockaddr_storage& storage) {

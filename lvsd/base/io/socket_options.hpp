@@ -11,6 +11,7 @@
 
 namespace lvs {
 
+// Calls setsockopt(2). Returns false after an error, and errno then has the reason.
 template <class T>
 bool set_option(int fd, int level, int name, const T& value) {
     static_assert(sizeof(T) >= sizeof(int), "most options refuse a number that is smaller than an int");
@@ -23,6 +24,7 @@ union ControlBuffer {
     cmsghdr align;
 };
 
+// Gives `message` exactly one control message. It is stored in `control`, which must outlive the use of `message`.
 template <class T>
 void put_control(msghdr& message, ControlBuffer& control, int level, int type, const T& value) {
     message.msg_control = control.bytes.data();
@@ -34,6 +36,7 @@ void put_control(msghdr& message, ControlBuffer& control, int level, int type, c
     std::memcpy(CMSG_DATA(header), &value, sizeof value);
 }
 
+// Returns the data of a received control message. The caller has checked its level and type.
 template <class T>
 [[nodiscard]] T control_value(const cmsghdr* header) {
     T out{};

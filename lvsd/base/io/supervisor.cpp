@@ -88,9 +88,11 @@ Result<pid_t> spawn_program(const Supervisor::Program& program, int link) {
     SpawnPlan plan;
     if (plan.give_files(link) != 0 || plan.set_attributes() != 0)
         return fail(std::errc::not_enough_memory, "prepare the worker");
+
     std::vector<std::string> words{program.path, "--parent", std::to_string(getpid())};
     words.insert(words.end(), program.arguments.begin(), program.arguments.end());
     const auto environment = environment_of_child();
+
     pid_t pid = 0;
     if (const int error = posix_spawn(&pid, program.path.c_str(), &plan.actions, &plan.attributes,
                                       exec_words(words).data(), exec_words(environment).data());
@@ -168,6 +170,7 @@ void Supervisor::start() {
         lose(to_string(spawned.error()));
         return;
     }
+
     wait_for_input();
     process_.await_readable([this] { on_end(); });
     last_seen_ = monotonic_now();
@@ -180,13 +183,16 @@ Result<void> Supervisor::spawn() {
     spawned_ = monotonic_now();
     if (dying_.size() >= kMaxDying)
         return fail(std::errc::device_or_resource_busy, "start " + program_.path + ": those before cannot be killed");
+
     std::array<int, 2> ends{};
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends.data()) != 0) return fail_errno(errno, "socketpair");
     Fd ours(ends[0]);
     const Fd theirs(ends[1]);
+
     const auto pid = spawn_program(program_, theirs.get());
     if (!pid) return std::unexpected(pid.error());
     pid_ = *pid;
+
     Fd process(static_cast<int>(syscall(SYS_pidfd_open, pid_, 0)));  // glibc 2.36's header is not for C++
     if (!process) {
         const int error = errno;
@@ -239,12 +245,14 @@ void Supervisor::kill_and_reap(Duration timeout) {
     ready_ = false;
     link_ended_ = false;
     unsent_.clear();
+
     const bool is_killed = pid_ != 0 && ::kill(pid_, SIGKILL) == 0;  // first: a warden acts when its link closes
     link_.close();
     if (pid_ != 0) {
         if (is_killed) await_end(process_.fd(), timeout);
         dying_.push_back(std::exchange(pid_, 0));
     }
+
     process_.close();
     watchdog_.cancel();
     throttle_.cancel();

@@ -62,16 +62,23 @@ public:
 
     void start();
     void stop();
-    void detach();  // as stop(), but the process lives on; it sees the end of its link
+
+    // Stops the supervision, but lets the process live on. The process sees the end of its link.
+    void detach();
+
     // Sends a message with its descriptors. Drops it while no process is ready; send the whole state in on_ready.
     void send(std::vector<std::uint8_t> message, std::vector<Fd> fds = {});
-    // As send(), but also to a process that is still starting. The link holds the message and its descriptors until the
-    // process reads them, even if the daemon ends first.
+
+    // Sends a message also to a process that is still starting. The link holds the message and its descriptors until
+    // the process reads them, even if the daemon ends first.
     void send_early(std::vector<std::uint8_t> message, std::vector<Fd> fds);
+
     [[nodiscard]] std::size_t unsent() const { return unsent_.size(); }  // messages
     [[nodiscard]] bool is_ready() const { return ready_; }
+
     // True if three processes in a row could not start or ended early, until one has run for ten seconds.
     [[nodiscard]] bool is_failing() const;
+
     [[nodiscard]] std::optional<pid_t> pid() const;
 
 private:

@@ -2,8 +2,9 @@
 //
 // The two ways to wait in an event loop: for a time, and for a file descriptor.
 //
-// Asio may call a handler after its wait was cancelled, or after its owner is gone. These classes never do, so a callback
-// may capture `this` and needs no guard. A callback may start the next wait, and may destroy the object that called it.
+// Asio may call a handler after its wait was cancelled, or after its owner is gone. These classes never do, so a
+// callback may capture `this` and needs no guard.
+// A callback may start the next wait, and may destroy the object that called it.
 //
 // Thread: that of the loop, which must outlive these objects.
 #pragma once

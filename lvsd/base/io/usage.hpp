@@ -47,8 +47,8 @@ namespace lvs {
     return "there is no command " + word + suggest(word, commands);
 }
 
-// Returns the words that the parser of `program` could not place. They explain a failure better than the error of CLI11,
-// which calls a mistyped command a missing one.
+// Returns the words that the parser of `program` could not place. They explain a failure better than the error of
+// CLI11, which calls a mistyped command a missing one.
 [[nodiscard]] inline std::vector<std::string> unknown_words(const CLI::App& program) {
     auto words = program.remaining(true);
     std::erase(words, "--");

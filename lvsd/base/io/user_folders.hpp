@@ -16,7 +16,8 @@ inline constexpr const char* kSystemStateFolder = "/var/lib/lvsd";
 // Returns /run/lvsd for root. Another user gets $XDG_RUNTIME_DIR/lvsd, or /tmp/lvsd-UID without a login session.
 [[nodiscard]] std::string runtime_folder();
 
-// Creates runtime_folder() if it is missing. It fails if the name belongs to another user, who could replace the socket.
+// Creates runtime_folder() if it is missing.
+// It fails if the name belongs to another user, who could replace the socket.
 [[nodiscard]] Result<void> make_runtime_folder();
 
 // Returns the socket of this user's lvsd, in runtime_folder().

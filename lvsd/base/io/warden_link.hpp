@@ -35,6 +35,7 @@ struct WardenCall {
     for (const int option : {SO_RCVTIMEO, SO_SNDTIMEO})
         (void)::setsockopt(link.get(), SOL_SOCKET, option, &limit, sizeof limit);
     if (::connect(link.get(), address->get(), address->size) != 0 || !is_own_or_root(link.get())) return std::nullopt;
+
     std::array<char, 512> text{};
     const auto size = TEMP_FAILURE_RETRY(::recv(link.get(), text.data(), text.size(), 0));
     if (size <= 0) return std::nullopt;

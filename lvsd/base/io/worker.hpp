@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// lvsd's end of a worker process (lvsd/base/protocol.hpp). The Supervisor keeps the process running, and this class speaks
-// its protocol. Thread: the loop's.
+// lvsd's end of a worker process (lvsd/base/protocol.hpp). The Supervisor keeps the process running, and this class
+// speaks its protocol. Thread: the loop's.
 #pragma once
 
 #include <algorithm>
@@ -36,8 +36,8 @@ public:
                       .on_message = std::bind_front(dispatch, callbacks),
                       .on_lost = callbacks.on_lost}) {}
 
-    // Sends a command with any number of descriptors, and never blocks. While no process is ready the command is dropped,
-    // so send the whole state in on_ready.
+    // Sends a command with any number of descriptors, and never blocks. While no process is ready the command is
+    // dropped, so send the whole state in on_ready.
     void send(const Command& command, std::vector<Fd> fds = {}) {
         send_encoded(Protocol::encode(command), std::move(fds));
     }

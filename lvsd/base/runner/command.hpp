@@ -13,17 +13,21 @@ namespace lvs::runner {
 struct Command {
     std::vector<std::string> argv{};         // argv[0] is an absolute path; no shell comes in between
     std::vector<std::string> environment{};  // "NAME=value"; besides them there is only PATH
-    // A name, or several with commas in between: the first that exists. Names are looked up in the program's own process,
-    // because a name service can take long. Empty: this is a program of lvsd itself, and it runs as the user of lvsd.
+    // A name, or several with commas in between: the first that exists. Names are looked up in the program's own
+    // process, because a name service can take long.
+    // Empty: this is a program of lvsd itself, and it runs as the user of lvsd.
     std::string user{};
     Duration timeout = std::chrono::seconds(10);  // then the whole process group is killed
     std::uint16_t max_output = 0;  // bytes of its standard output that are kept, if more than CommandEnd::kMaxTail
-    // False: it runs outside the sandbox of the service, also gets the daemon's environment, and its background jobs go on.
+    // False: it runs outside the service's sandbox, also gets the daemon's environment, and its background jobs go on.
     bool is_sandboxed = true;
     // True: neither its timeout nor the end of the runner kills it. The next command of its key waits at most a second.
     bool is_detached = false;
     friend bool operator==(const Command&, const Command&) = default;
 };
+
+// Fails with invalid_argument if the program has no absolute path, if a word has a NUL, or if the command exceeds a
+// limit of size or time.
 [[nodiscard]] Result<void> validate(const Command& command);
 
 struct CommandEnd {
@@ -47,11 +51,15 @@ struct CommandEnd {
     std::string output{};
     std::string errors{};
     [[nodiscard]] bool is_success() const { return how == How::exited && number == 0; }
+
     // The runner was lost or has refused, or no process, descriptor or memory was left. So the command has no result.
     [[nodiscard]] bool is_own_fault() const;
+
     friend bool operator==(const CommandEnd&, const CommandEnd&) = default;
 };
-// "exited with status 1", "was killed after 5 s", "could not be started: No such file or directory".
+
+// Returns the end of a sentence about the program: "exited with status 1", "was killed after 5 s", "could not be
+// started: No such file or directory".
 [[nodiscard]] std::string to_string(const CommandEnd& end);
 
 // A small file as the runner read it. A file of more than kMaxFile bytes is an error (EFBIG).

@@ -26,6 +26,7 @@ std::string reason_in(std::string_view output) {
         return "the CA says: " + std::string(detail.substr(0, detail.rfind('"')));
     if (output.contains("requires external credentials"))
         return "the CA demands external account binding; set `eab_key_id` and `eab_key_file` in [acme]";
+
     while (!output.empty()) {
         auto line = output.substr(0, output.find('\n'));
         output.remove_prefix(std::min(line.size() + 1, output.size()));
@@ -73,15 +74,16 @@ std::string plain_text(std::string_view text) {
 
 // Let's Encrypt also sheds load with the type rateLimited, but then with the status 503.
 Failed failure_in(std::string_view output, Response last) {
-    Failed out{plain_text(reason_in(output))};
+    Failed failure{plain_text(reason_in(output))};
     if (last.status >= 400)
-        out.retry_after =
+        failure.retry_after =
             std::chrono::seconds(std::clamp<std::int64_t>(last.retry_after, 0, kLongestRetryAfter.count()));
+
     const bool is_busy = last.status >= 500 || output.contains("acme:error:badNonce");
-    out.is_limited = !is_busy && output.contains("acme:error:rateLimited");
-    const bool is_refused = !is_busy && out.retry_after == Duration::zero() && output.contains("acme:error:");
-    out.is_transient = !is_refused && !output.contains(" failed with status ");
-    return out;
+    failure.is_limited = !is_busy && output.contains("acme:error:rateLimited");
+    const bool is_refused = !is_busy && failure.retry_after == Duration::zero() && output.contains("acme:error:");
+    failure.is_transient = !is_refused && !output.contains(" failed with status ");
+    return failure;
 }
 
 // RFC 8555 7.3.6. A failed validation has the type `unauthorized`, too.
@@ -98,13 +100,16 @@ std::optional<Advice> advice_in(std::string_view output) {
     unsigned month = 0, day = 0;
     if (std::sscanf(line.c_str(), "%4d-%2u-%2uT%2d:%2d:%2d%n", &year, &month, &day, &hour, &minute, &second, &end) != 6)
         return std::nullopt;
+
     const auto date = std::chrono::year(year) / std::chrono::month(month) / std::chrono::day(day);
     const auto zone = line.find_first_not_of(".0123456789", static_cast<std::size_t>(end));
     if (!date.ok() || zone == std::string::npos) return std::nullopt;
+
     int zone_hours = 0, zone_minutes = 0;
     if (line[zone] != 'Z' && std::sscanf(&line[zone], "%*[+-]%2d:%2d", &zone_hours, &zone_minutes) != 2)
         return std::nullopt;
     const int offset = (line[zone] == '-' ? -60 : 60) * (60 * zone_hours + zone_minutes);
+
     const std::chrono::seconds midnight = std::chrono::sys_days(date).time_since_epoch();
     return Advice{midnight.count() + 3600 * hour + 60 * minute + second - offset};
 }

@@ -70,12 +70,16 @@ using Protocol = WorkerProtocol<Command, Report, Rules>;
 
 // Whether the text has only the characters of base64url and dots, as a token and a key authorization do.
 [[nodiscard]] bool is_token(std::string_view text);
-// Printable ASCII of at most kMaxReason bytes.
+
+// Cuts the text to kMaxReason bytes, and puts "?" in place of each byte that is not printable ASCII.
 [[nodiscard]] std::string plain_text(std::string_view text);
+
 // Why uacme failed, from its output: the `detail` of the CA's problem document, or else the first error.
 [[nodiscard]] Failed failure_in(std::string_view output, Response last = {});
+
 // Whether the output of uacme says that the CA has deactivated or revoked the account.
 [[nodiscard]] bool is_account_closed(std::string_view output);
+
 // The start of the renewal window in the output of `uacme --verbose issue`. Absent: it has none.
 [[nodiscard]] std::optional<Advice> advice_in(std::string_view output);
 

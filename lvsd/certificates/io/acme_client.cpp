@@ -35,6 +35,7 @@ void AcmeClient::reconcile(const std::vector<AcmeJob>& jobs) {
         if (is_over) entry.second.process->stop();
         return is_over;
     });
+
     for (const auto& job : jobs) {
         if (!running_.contains(job.serial)) start(job);
         for (auto& running = running_.at(job.serial); running.approved < job.approved; ++running.approved)

@@ -16,6 +16,8 @@ class AcmeClient {
 public:
     AcmeClient(asio::io_context& loop, std::string program, std::function<void(AcmeReported)> on_report)
         : loop_(loop), program_(std::move(program)), on_report_(std::move(on_report)) {}
+
+    // Starts a process for each new job, stops those of all other jobs, and lets the approved challenges proceed.
     void reconcile(const std::vector<AcmeJob>& jobs);
 
 private:

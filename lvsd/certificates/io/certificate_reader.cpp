@@ -50,6 +50,7 @@ Result<std::string> text_with_key(const std::string& path) {
     const auto text = read_path(path);
     if (!text) return fail(std::errc::io_error, "the file cannot be read: " + reason_of(text.error()));
     if (text->contains("PRIVATE KEY-----") || !text->contains("CERTIFICATE-----")) return text;
+
     const auto key_files = key_files_of(path);
     for (const auto& key_file : key_files) {
         const auto key = read_path(key_file);
@@ -87,20 +88,27 @@ bool CertificateReader::reload(CertificateFiles& files, std::int64_t wall_ns) {
     auto found = std::exchange(files.found_, {});
     std::set<std::string> in_use;
     bool has_changed = false;
+
     for (const auto& pattern : files.patterns_) {
-        auto& paths = files.found_[pattern] = without_key_files(paths_matching(pattern));
+        auto& paths = files.found_[pattern];
+        paths = without_key_files(paths_matching(pattern));
         if (paths.empty() && found.contains(pattern)) paths = found[pattern];  // all files are gone: keep their texts
         has_changed |= !found.contains(pattern) || found[pattern] != paths;
+
         for (const auto& path : paths) {
             in_use.insert(path);
             auto& file = files.files_[path];
-            if (const auto stamp = stamp_of(path); std::exchange(file.stamp, stamp) == stamp) continue;
+            const auto stamp = stamp_of(path);
+            if (stamp == file.stamp) continue;
+
+            file.stamp = stamp;
             read(path, file);
             if (found.empty()) file.is_lost = file.text.empty();
             file.is_missing = is_absent(path);
             has_changed = true;
         }
     }
+
     std::erase_if(files.files_, [&in_use](const auto& entry) { return !in_use.contains(entry.first); });
     files.update_faults();
     return has_changed;
@@ -110,6 +118,7 @@ bool CertificateReader::reload(CertificateFiles& files, std::int64_t wall_ns) {
 void CertificateReader::restore_removed(const CertificateFiles& before, CertificatesRead& now) {
     const auto lost = before.names_without(now.files);
     if (lost.empty()) return;
+
     const auto is_lost = [&lost](const std::string& name) { return std::ranges::binary_search(lost, name); };
     for (const auto& [pattern, former] : before.found_)
         for (auto& paths = now.files.found_.at(pattern); const auto& path : former) {
@@ -121,6 +130,7 @@ void CertificateReader::restore_removed(const CertificateFiles& before, Certific
             now.files.gone_.emplace(path, *name);
         }
     now.files.update_faults();
+
     const auto has_same_text = [](const auto& a, const auto& b) { return a.second.text == b.second.text; };
     now.has_changed =
         now.files.found_ != before.found_ || !std::ranges::equal(now.files.files_, before.files_, has_same_text);
@@ -154,22 +164,24 @@ void CertificateReader::read_again(const CertificateFiles& files) {
 
 std::vector<config::Diagnostic> certificate_warnings(const model::Config& config, const std::string& path,
                                                      const std::string& state_dir) {
-    std::vector<config::Diagnostic> out;
+    std::vector<config::Diagnostic> warnings;
     CertificateFiles files;
     files.configure(config);
     CertificateReader::reload(files, wall_clock_ns());
     for (const auto& fault : files.shadowed(config))
-        out.push_back({path, 0, 0, fault});
+        warnings.push_back({path, 0, 0, fault});
+
     cluster::ReplicatedSet shared;
     if (const auto store = cluster::read_store(state_dir).store; shared.merge(store.taken, store.shared))
         files = SharedFiles().preview(shared, {.id = store.owner.director}, files, MissingFiles::remove);
     for (const auto& fault : files.faults())
-        out.push_back({path, 0, 0, fault, status::alert_of({status::Cause::certificate}, {}).command});
+        warnings.push_back({path, 0, 0, fault, status::alert_of({status::Cause::certificate}, {}).command});
+
     if (std::ranges::any_of(config.services, &model::VirtualService::acme) && ::access("/usr/bin/uacme", X_OK) != 0)
-        out.push_back({path, 0, 0, "`acme` needs the program /usr/bin/uacme; install the package uacme"});
+        warnings.push_back({path, 0, 0, "`acme` needs the program /usr/bin/uacme; install the package uacme"});
     if (const auto& file = config.acme.ca_file; !file.empty() && !read_path(file))
-        out.push_back({path, 0, 0, fmt::format("`ca_file` {} cannot be read", file)});
-    return out;
+        warnings.push_back({path, 0, 0, fmt::format("`ca_file` {} cannot be read", file)});
+    return warnings;
 }
 
 }  // namespace lvs::director

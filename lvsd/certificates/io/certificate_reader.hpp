@@ -18,6 +18,7 @@ public:
 
     CertificateReader(asio::io_context& loop, std::function<void(CertificatesRead)> on_read)
         : on_read_(std::move(on_read)), blocking_worker_(loop), timer_(loop) {}
+
     // Reads a copy of `files` every few seconds, on another thread. The result of a read that has begun is dropped.
     void watch(const CertificateFiles& files);
     void stop();

@@ -36,17 +36,19 @@ void Channel::set_routers(Time now, std::vector<OwnRouter> routers, Effects& out
 }
 
 Multicast Channel::multicast_of(const OwnRouter& router) const {
-    auto out = router.multicast;
+    auto multicast = router.multicast;
     for (const auto& known : known_) {
         if (known.member.state != PeerState::present || !known.sources.contains(router.id)) continue;
         if (known.is_second_master(router.id)) return Multicast::dropped;
         if (router.is_overdue && misses_adverts_of(known)) return Multicast::dropped;
+
         // Adverts that arrive say more than hellos, but only about the master.
         const bool is_proved =
             router.multicast == Multicast::arrives && router.master == known.sources.at(router.id).first.address;
-        if (!is_proved && known.lacks_hellos(router.interface) && has_link(router.interface)) out = Multicast::dropped;
+        if (!is_proved && known.lacks_hellos(router.interface) && has_link(router.interface))
+            multicast = Multicast::dropped;
     }
-    return out;
+    return multicast;
 }
 
 bool Channel::update_adverts(Effects& out) {
@@ -63,6 +65,7 @@ bool Channel::update_adverts(Effects& out) {
                 members.push_back({router.name, theirs.address, needs_copies(theirs.multicast, ours)});
         }
     }
+
     if (members != advert_members_) out.notices.emplace_back();
     advert_members_ = std::move(members);
     return std::exchange(sources_, sources) != sources;

@@ -18,6 +18,7 @@ BulkSync::Job BulkSync::update(Time now, bool is_on, bool is_master, const std::
     sync_state_.is_on = is_on;
     for (const auto& other : others)
         if (has_ended_ && other.last_report.conn_sync.served == sync_state_.wants) sync_state_.wants = 0;
+
     if (job_ != Job::none) return Job::none;
     if (begun_ && !has_ended_) job_ = join(now, others);
     if (has_ended_ && is_on && is_master) job_ = serve(others);
@@ -28,12 +29,14 @@ BulkSync::Job BulkSync::join(Time now, const std::vector<Member>& others) {
     for (const auto& other : others) {
         const auto& theirs = other.last_report.conn_sync;
         if (other.state != PeerState::present || !other.last_report.has_connections() || !theirs.is_on) continue;
+
         if (!outcome_) outcome_ = {other.last_report.name, {}};
         sync_state_.wants = sync_state_.is_on ? number_ + tries_ : 0;
         if (theirs.served != number_ + tries_) return Job::none;
         if (theirs.count != kFailed) outcome_->there = theirs.count;
         return Job::count;
     }
+
     if (now - *begun_ >= listen_) end();
     return Job::none;
 }
@@ -51,11 +54,13 @@ BulkSync::Job BulkSync::serve(const std::vector<Member>& others) {
 }
 
 void BulkSync::on_done(std::uint32_t connections) {
-    if (std::exchange(job_, Job::none) == Job::send) {
+    const auto done = std::exchange(job_, Job::none);
+    if (done == Job::send) {
         sync_state_.served = serving_;
         sync_state_.count = connections;
         return;
     }
+
     outcome_->here = connections;
     if (outcome_->is_whole() || ++tries_ == kTries) end();
 }
@@ -69,18 +74,19 @@ void BulkSync::on_synced(std::uint32_t there, std::uint32_t here) {
 
 SpotCheckResult result_of(const SpotCheck& own, const std::vector<Member>& others) {
     using enum SpotCheckResult::Kind;
-    SpotCheckResult out{unsynchronised};
+    SpotCheckResult result{unsynchronised};
     for (const auto& other : others) {
         const auto& said = other.last_report;
         if (other.state != PeerState::present || said.routers == 0 || !said.not_ready_reason.empty()) continue;
         if (!said.conn_sync.is_on) return {unsynchronised, said.name};
-        out.kind = complete;
+
+        result.kind = complete;
         if (said.spot_check.answers != own.asks) return {waiting, said.name};
         for (std::size_t i = 0; i < own.samples.size(); ++i)
-            if ((said.spot_check.missing >> i & 1) != 0) out.missing.push_back(own.samples[i]);
-        if (!out.missing.empty()) return {missing, said.name, out.missing};
+            if ((said.spot_check.missing >> i & 1) != 0) result.missing.push_back(own.samples[i]);
+        if (!result.missing.empty()) return {missing, said.name, result.missing};
     }
-    return out;
+    return result;
 }
 
 const SpotCheck* next_question(const SpotCheck& own, const std::vector<Member>& others) {

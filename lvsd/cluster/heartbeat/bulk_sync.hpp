@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// A director that starts gets all connections of the master before its virtual routers run, so that it can preempt without
-// breaking any. Pure. Part of lvs_heartbeat.
+// A director that starts gets all connections of the master before its virtual routers run, so that it can preempt
+// without breaking any. Pure. Part of lvs_heartbeat.
 //
 //   joiner                                        master
 //   wants = N          ------ report ------>      tells all its connections to the synchronisation daemons
@@ -30,19 +30,30 @@ public:
     // `number` is not 0, and differs from that of every other start.
     explicit BulkSync(std::uint64_t number) : number_(number) {}
 
-    bool begin(Time now);  // call it when the IPVS table has its servers; false: not the first call
-    void end();            // ends the wait, so that the virtual routers can run
+    // Starts to look for a master. Call it when the IPVS table has its servers. Returns false if it has begun before.
+    bool begin(Time now);
+
+    // Ends the wait, so that the virtual routers can run.
+    void end();
+
     // Asks the master for all connections once more, after synchronisation was interrupted. Nothing waits for them.
     // Call it only after end().
     void ask_again() { sync_state_.wants = number_ + ++tries_; }
-    void set_handshake(bool is_pending) { listen_ = is_pending ? kListenInHandshake : kListen; }  // before update()
+
+    // Says whether a director is heard but has not answered yet. Call it before update().
+    void set_handshake(bool is_pending) { listen_ = is_pending ? kListenInHandshake : kListen; }
+
     [[nodiscard]] bool has_begun() const { return begun_.has_value(); }
     [[nodiscard]] bool has_ended() const { return has_ended_; }
 
-    // Call it after every change. `is_on` as in SyncState. One job runs at a time, and on_done() gets its result.
     enum class Job : std::uint8_t { none, send, count };
+
+    // Returns the job to start now. Call it after every change. One job runs at a time, and on_done() gets its result.
+    // `is_on`: the synchronisation daemons of this director run.
     [[nodiscard]] Job update(Time now, bool is_on, bool is_master, const std::vector<Member>& others);
+
     void on_done(std::uint32_t connections);
+
     // If both directors use our kernel module, the module sends all connections and repairs losses itself. The master
     // then answers kFailed at once. The joiner ends its count job with this call when its module has all connections.
     void on_synced(std::uint32_t there, std::uint32_t here);
@@ -83,7 +94,9 @@ struct SpotCheckResult {
     std::string director{};
     std::vector<std::uint32_t> missing{};
 };
+
 [[nodiscard]] SpotCheckResult result_of(const SpotCheck& own, const std::vector<Member>& others);
+
 // The question to answer next, or null. The next director waits until the previous one has seen its answer.
 [[nodiscard]] const SpotCheck* next_question(const SpotCheck& own, const std::vector<Member>& others);
 

@@ -37,6 +37,7 @@ void remove_replaced(std::vector<Known>& all, Time now, Effects& out) {
         return now - old.member.last_seen > kSilence && std::ranges::any_of(all, is_successor);
     });
     if (replaced == all.end()) return;
+
     out.notices.push_back({Notice::Kind::changed, replaced->member});
     all.erase(replaced);
 }
@@ -64,9 +65,11 @@ void Channel::configure(Settings settings) {
     if (!settings_.key.empty() && settings.key != settings_.key) new_key_ticks_ = kNewKeyTicks;
     if (settings.key != settings_.key) wrong_key_.reset();
     settings_ = std::move(settings);
+
     std::erase_if(known_,
                   [this](const Known& known) { return settings_.removed.contains(known.member.last_report.id); });
     std::ranges::sort(settings_.ids);
+
     std::erase_if(answered_, [this](const IpAddress& address) {
         return std::ranges::find(settings_.peers, address) == settings_.peers.end();
     });
@@ -88,15 +91,18 @@ void Channel::set_digest(std::shared_ptr<const ConfigDigest> digest) {
 void Channel::set_report(Time now, Report report, std::vector<IpAddress> advert_senders, Effects& out) {
     advert_senders_ = std::move(advert_senders);
     if (advert_senders_.size() > kMaxTargets) advert_senders_.resize(kMaxTargets);
+
     if (report.roles.size() > kMaxRoles) report.roles.resize(kMaxRoles);
     config_since_ = now - report.config_age;
     report.config_age = {};
     if (report == report_) return;
+
     report_ = std::move(report);
     mastered_.clear();
     for (const auto& role : report_.roles)
         if (role.role == RouterRole::master) mastered_.push_back(role.router);
     std::ranges::sort(mastered_);
+
     for (auto& known : known_) {
         update_contests(now, known, out);
         compare(now, known, out);
@@ -119,9 +125,11 @@ void Channel::send_reports_soon(Time now, Effects& out) {
 
 void Channel::tick(Time now, Effects& out) {
     if (now < next_) return;
+
     remove_foreign(now, out);
     remove_replaced(known_, now, out);
     if (new_key_ticks_ != 0) --new_key_ticks_;
+
     for (auto& known : known_) {
         auto& member = known.member;
         // Silence counts until the tick was due. If this director has paused, the other one may have paused with it.
@@ -130,6 +138,7 @@ void Channel::tick(Time now, Effects& out) {
             member.since = now;
             out.notices.push_back({Notice::Kind::gone, member});
         }
+
         known.forget_old(now, settings_.networks);
         update_networks(known, out);
         if (known.forget_choices(now)) out.notices.push_back({Notice::Kind::changed, member});
@@ -137,12 +146,15 @@ void Channel::tick(Time now, Effects& out) {
         compare(now, known, out);
     }
     std::erase_if(candidates_, [now](const Candidate& one) { return now - one.since > kChallengeTimeout; });
+
     update_adverts(out);
     send_hellos(now, out);
     find_networks(out);
     send_reports(now, out);
+
     if (!known_.empty() || !candidates_.empty() || !advert_senders_.empty()) lonely_ticks_ = 0;
-    next_ = now + (++lonely_ticks_ > kEagerTicks ? kLonelyInterval : kInterval);
+    ++lonely_ticks_;
+    next_ = now + (lonely_ticks_ > kEagerTicks ? kLonelyInterval : kInterval);
 }
 
 void Channel::leave(Time /*now*/, Effects& out, bool is_final) {
@@ -160,23 +172,32 @@ void Channel::leave(Time /*now*/, Effects& out, bool is_final) {
 
 void Channel::receive(Time now, const Arrival& arrival, std::span<const std::uint8_t> bytes, Effects& out) {
     next_ = std::min(next_, now + kInterval);
-    if (settings_.key.empty() && !trusts(arrival)) return ignore(Ignored::stranger);
+    if (settings_.key.empty() && !trusts(arrival)) {
+        ignore(Ignored::stranger);
+        return;
+    }
+
     const auto message = read(bytes, settings_.key);
     if (!message) {
-        const bool is_elsewhere =
-            arrival.is_multicast && !has_link(arrival.interface);  // other clusters are there, too
-        if (message.error() == Ignored::authentication && !is_elsewhere && new_key_ticks_ == 0 &&
-            (known_.empty() || is_expected(arrival.source)))
-            wrong_key_ = {arrival.source, now};
-        return ignore(message.error());
+        // Other clusters are there, too.
+        const bool is_elsewhere = arrival.is_multicast && !has_link(arrival.interface);
+        const bool has_wrong_key = message.error() == Ignored::authentication && !is_elsewhere && new_key_ticks_ == 0;
+        if (has_wrong_key && (known_.empty() || is_expected(arrival.source))) wrong_key_ = {arrival.source, now};
+        ignore(message.error());
+        return;
     }
     if (wrong_key_ && wrong_key_->first == arrival.source) wrong_key_.reset();
     if (message->from == session_ || message->from == 0) return;  // our own hello
+
     const auto from = std::ranges::find(known_, message->from, &Known::session);
-    if (from == known_.end()) return on_stranger(now, arrival, *message, out);
-    if (message->kind != Kind::hello && message->to != session_) return ignore(Ignored::session);
-    if (!from->window.accept(message->counter)) return ignore(Ignored::replay);
-    on_member(now, arrival, *message, *from, out);
+    if (from == known_.end())
+        on_stranger(now, arrival, *message, out);
+    else if (message->kind != Kind::hello && message->to != session_)
+        ignore(Ignored::session);
+    else if (!from->window.accept(message->counter))
+        ignore(Ignored::replay);
+    else
+        on_member(now, arrival, *message, *from, out);
 }
 
 bool Channel::has_link(const std::string& interface) const {
@@ -188,8 +209,8 @@ bool Channel::trusts(const Arrival& arrival) const {
            (has_link(arrival.interface) || std::ranges::find(settings_.peers, arrival.source) != settings_.peers.end());
 }
 
-// A sender of adverts for one of our virtual routers shares that router, even if it has other addresses. Returns 0 if no
-// id of the message counts.
+// A sender of adverts for one of our virtual routers shares that router, even if it has other addresses. Returns 0 if
+// no id of the message counts.
 std::uint64_t Channel::common_id(const Arrival& arrival, const Message& message) const {
     const bool sends_adverts = std::ranges::count(advert_senders_, arrival.source) != 0;
     for (const auto id : message.ids)
@@ -223,36 +244,47 @@ void Channel::remove_foreign(Time now, Effects& out) {
 // An unknown session is not trusted until it has returned the nonce of our challenge.
 void Channel::on_stranger(Time now, const Arrival& arrival, const Message& message, Effects& out) {
     const bool has_all_ids = !message.ids.empty() && message.ids.size() < kIdsPerMessage;
-    if (message.kind == Kind::hello && has_all_ids && !is_of_cluster(arrival, message)) return ignore(Ignored::cluster);
-    const bool is_for_us = message.to == session_;
-    auto candidate = std::ranges::find(candidates_, message.from, &Candidate::session);
-    if (message.kind == Kind::report && is_for_us && candidate != candidates_.end() &&
-        message.nonce == candidate->nonce) {
-        if (admit(now, arrival, message, out))
-            candidates_.erase(candidate);
-        else
-            candidate->challenged =
-                now + kChallengeTimeout;  // otherwise two full directors would challenge each other forever
+    if (message.kind == Kind::hello && has_all_ids && !is_of_cluster(arrival, message)) {
+        ignore(Ignored::cluster);
         return;
     }
+
+    const bool is_for_us = message.to == session_;
+    auto candidate = std::ranges::find(candidates_, message.from, &Candidate::session);
+    const bool answers_challenge = message.kind == Kind::report && is_for_us && candidate != candidates_.end() &&
+                                   message.nonce == candidate->nonce;
+    if (answers_challenge) {
+        if (admit(now, arrival, message, out))
+            candidates_.erase(candidate);
+        else  // without a pause, two full directors would challenge each other forever
+            candidate->challenged = now + kChallengeTimeout;
+        return;
+    }
+
     if (message.kind == Kind::bye) return;
     if (message.kind != Kind::hello && !is_for_us) ignore(Ignored::session);
     if (message.kind == Kind::challenge && is_for_us && !is_repeated(message))
         send_report(now, message.from, message.nonce, {arrival.source, arrival.interface, now, {}}, 1, out);
+
     if (candidate == candidates_.end()) {
         if (candidates_.size() == kMaxCandidates && now - candidates_.front().since > kSilence)
             candidates_.erase(candidates_.begin());  // its session has probably ended
-        if (candidates_.size() == kMaxCandidates) return ignore(Ignored::full);
+        if (candidates_.size() == kMaxCandidates) {
+            ignore(Ignored::full);
+            return;
+        }
         candidate = candidates_.insert(candidates_.end(), {message.from, ++last_nonce_, now, {}});
         send_multicast_hellos(out);  // so that it knows at the end of the handshake whether multicast arrives
     }
     if (arrival.is_multicast && has_link(arrival.interface)) candidate->hellos[arrival.interface] = now;
+
     if (candidate->challenged == Time{} || now - candidate->challenged >= kHaste) {
         candidate->challenged = now;
         candidate->interfaces.clear();
     }
     // Each network gets a challenge, because the first one may work in only one direction.
     if (now < candidate->challenged || !candidate->interfaces.insert(arrival.interface).second) return;
+
     Message challenge;
     challenge.kind = Kind::challenge;
     challenge.to = message.from;
@@ -274,17 +306,20 @@ bool Channel::admit(Time now, const Arrival& arrival, const Message& message, Ef
         ignore(Ignored::cluster);
         return false;
     }
+
     auto* known = place_for(arrival.source, message.report.id);
     if (known == nullptr) {
         ignore(Ignored::full);
         return false;
     }
+
     const bool is_new = known->member.paths.empty() || known->member.state != PeerState::present;
     // Reject a delayed answer from an earlier session of this director. A later session has a higher nonce.
     if (message.nonce < known->nonce) {
         ignore(Ignored::session);
         return false;
     }
+
     known->begin(message.from, message.nonce);
     for (auto& path : known->member.paths)
         path.since = now;
@@ -293,10 +328,12 @@ bool Channel::admit(Time now, const Arrival& arrival, const Message& message, Ef
     known->hellos = std::ranges::find(candidates_, message.from, &Candidate::session)->hellos;
     known->member.state = PeerState::present;
     if (is_new) known->member.since = now;
+
     (void)known->window.accept(message.counter);
     known->record_arrival(now, arrival, message.is_mutual);
     (void)known->learn(now, message.report);
     note_answer(arrival.source);
+
     if (is_new) out.notices.push_back({Notice::Kind::present, known->member});
     send_report(now, known->session, 0, known->best_path(), kMaxRoles, out);
     compare(now, *known, out);
@@ -312,10 +349,12 @@ Known* Channel::place_for(const IpAddress& address, std::uint64_t id) {
     };
     const auto same = std::ranges::find(known_, id, [](const Known& known) { return known.member.last_report.id; });
     if (same != known_.end()) return &*same;
+
     if (const auto old = std::ranges::find_if(known_, has_address); old != known_.end()) {
         *old = Known{};
         return &*old;
     }
+
     if (known_.size() < kMaxMembers) return &known_.emplace_back();
     const auto silent = std::ranges::min_element(known_, {}, [](const Known& known) { return known.member.last_seen; });
     if (silent->member.state == PeerState::present) return nullptr;
@@ -332,9 +371,12 @@ void Channel::on_member(Time now, const Arrival& arrival, const Message& message
         from.foreign_since =
             is_of_cluster(arrival, message) ? std::nullopt : std::optional(from.foreign_since.value_or(now));
     }
-    if (message.kind == Kind::report && message.counter == from.window.highest() && from.learn(now, message.report))
+
+    // Messages on two networks overtake each other, so only the newest one counts as the director's state.
+    const bool is_newest = message.counter == from.window.highest();
+    if (message.kind == Kind::report && is_newest && from.learn(now, message.report))
         out.notices.push_back({Notice::Kind::changed, member});
-    if (message.kind == Kind::choices && message.counter == from.window.highest() && from.learn(now, message.choices))
+    if (message.kind == Kind::choices && is_newest && from.learn(now, message.choices))
         out.notices.push_back({Notice::Kind::changed, member});
     if (message.kind == Kind::stances && !settings_.key.empty()) {
         from.learn_stances(now, message);
@@ -342,6 +384,7 @@ void Channel::on_member(Time now, const Arrival& arrival, const Message& message
     }
     if (message.kind == Kind::vote && !settings_.key.empty())
         out.ballots.push_back({member.last_report.id, message.vote});
+
     if (message.kind == Kind::bye) {
         if (message.is_final && !settings_.key.empty())
             out.ballots.push_back({member.last_report.id, {Vote::Kind::release}});
@@ -355,6 +398,7 @@ void Channel::on_member(Time now, const Arrival& arrival, const Message& message
         member.since = now;
         out.notices.push_back({Notice::Kind::present, member});
     }
+
     if (message.kind == Kind::challenge)
         send_report(now, message.from, message.nonce, {arrival.source, arrival.interface, now, {}}, 1, out);
     if (message.kind == Kind::ask && digest_) {
@@ -366,10 +410,12 @@ void Channel::on_member(Time now, const Arrival& arrival, const Message& message
         send_to(from, answer, out);
     }
     if (message.kind == Kind::answer) on_answer(now, message, from, out);
+
     update_contests(now, from, out);
     compare(now, from, out);
     if (arrival.is_multicast && has_link(arrival.interface)) from.hellos[arrival.interface] = now;
-    if (message.kind != Kind::sources || message.counter != from.window.highest()) return;
+
+    if (message.kind != Kind::sources || !is_newest) return;
     const bool is_news = from.learn(now, message.sources) || !from.contests.empty();
     if (is_news && update_adverts(out)) send_reports_soon(now, out);
 }
@@ -389,6 +435,7 @@ void Channel::update_contests(Time now, Known& known, Effects& out) const {
 void Channel::compare(Time now, Known& with, Effects& out) {
     const auto ours = report_.config, theirs = with.member.last_report.config;
     if (ours == 0 || theirs == 0 || with.member.state != PeerState::present) return;
+
     if (ours != with.ours || theirs != with.theirs) {
         with.ours = ours;
         with.theirs = theirs;
@@ -397,14 +444,18 @@ void Channel::compare(Time now, Known& with, Effects& out) {
         with.searched = now;
         with.member.difference.reset();
         with.is_searching = ours != theirs;
-        if (ours == theirs && std::exchange(with.member.differs, false))
+        if (ours == theirs && with.member.differs) {
+            with.member.differs = false;
             out.notices.push_back({Notice::Kind::agrees, with.member});
+        }
     }
+
     // The peer may be unable to answer.
     if (with.is_searching && !with.member.differs && now - with.searched > kSilence) {
         with.member.differs = true;
         out.notices.push_back({Notice::Kind::differs, with.member});
     }
+
     if (!with.is_searching || !digest_ || digest_->hash() != ours || now - with.asked < kInterval) return;
     with.asked = now;
     Message ask;
@@ -417,17 +468,21 @@ void Channel::on_answer(Time now, const Message& message, Known& from, Effects& 
     if (!from.is_searching || !digest_ || message.branch != from.branch) return;
     // The answer can describe a configuration that no report has announced yet.
     if (message.report.config != from.theirs) return;
+
     const auto next = digest_->compare(from.branch, message.sums);
     if (const auto* branch = std::get_if<Branch>(&next)) {
         from.branch = *branch;
         from.asked = {};
-        return compare(now, from, out);
+        compare(now, from, out);
+        return;
     }
+
     const auto* found = std::get_if<Difference>(&next);
     if (found == nullptr) {  // a configuration changed during the search
         from.branch = {};
         return;
     }
+
     from.is_searching = false;
     from.member.differs = true;
     from.member.difference = *found;
@@ -449,8 +504,8 @@ void Channel::send_to(Known& to, const Message& message, Effects& out) {
     send(std::move(copy), path.address, path.interface, out);
 }
 
-// The lowest ids, which directors with similar configurations have in common. A known director also gets the id by which
-// it was recognised, so that it recognises this one.
+// The lowest ids, which directors with similar configurations have in common. A known director also gets the id by
+// which it was recognised, so that it recognises this one.
 std::vector<std::uint64_t> Channel::ids_for(std::uint64_t session) const {
     std::vector<std::uint64_t> out;
     const auto to = std::ranges::find(known_, session, &Known::session);
@@ -471,6 +526,7 @@ void Channel::send_report(Time now, std::uint64_t session, std::uint64_t nonce, 
     message.ids = ids_for(session);
     message.report = report_;
     message.report.config_age = std::max(now - config_since_, Duration{});
+
     const auto& all = report_.roles;
     std::size_t done = 0, left = parts;
     do {
@@ -480,6 +536,7 @@ void Channel::send_report(Time now, std::uint64_t session, std::uint64_t nonce, 
         send(message, path.address, path.interface, out);
         done += count;
     } while (done < all.size() && --left > 0);
+
     send_choices(session, path, parts, out);
     send_sources(session, path, parts, out);
     if (nonce == 0) send_stances(stances_, session, path, out);
@@ -513,15 +570,18 @@ void Channel::send_multicast_hellos(Effects& out) {
 
 void Channel::send_hellos(Time now, Effects& out) {
     send_multicast_hellos(out);
+
     Message hello;
     hello.ids = ids_for(0);
     for (const auto& known : known_)  // the other directors get reports, which a new session answers, too
         for (const auto& path : known.member.paths)
             if (known.session == 0) send(hello, path.address, path.interface, out);
+
     std::vector<IpAddress> targets;
     for (const auto* list : {&settings_.peers, &settings_.members, &advert_senders_})
         for (const auto& address : *list)
             add_once(targets, address, kMaxTargets);
+
     for (const auto& address : targets) {
         const bool is_reached = std::ranges::any_of(known_, [&](const Known& known) {
             return std::ranges::any_of(known.member.paths, [&](const Path& path) {
@@ -548,14 +608,15 @@ std::vector<RemoteChoice> Channel::choices() const {
         const auto id = known.member.last_report.id;
         for (const auto& [service, reported] : known.choices) {
             auto& [choice, by] = best.try_emplace(service, reported.first, id).first->second;
-            if (std::pair(reported.first.rank, by) > std::pair(choice.rank, id))
-                std::tie(choice, by) = std::pair(reported.first, id);
+            const bool is_better = std::pair(reported.first.rank, by) > std::pair(choice.rank, id);
+            if (is_better) std::tie(choice, by) = std::pair(reported.first, id);
         }
     }
-    std::vector<RemoteChoice> out;
+
+    std::vector<RemoteChoice> winners;
     for (const auto& [service, entry] : best)
-        out.push_back({entry.first, entry.second < report_.id});
-    return out;
+        winners.push_back({entry.first, entry.second < report_.id});
+    return winners;
 }
 
 bool Channel::has_pending_handshake() const {

@@ -46,6 +46,7 @@ void ConfigDigest::add(std::string_view object, std::string_view key, std::strin
 
 void ConfigDigest::finish() {
     std::ranges::sort(items_, {}, &Item::number);
+
     std::size_t kept = 0;
     for (std::size_t i = 0; i < items_.size(); ++i) {
         if (kept > 0 && items_[kept - 1].number == items_[i].number)
@@ -55,6 +56,7 @@ void ConfigDigest::finish() {
     }
     items_.resize(kept);
     items_.shrink_to_fit();
+
     hash_ = 1;
     for (const auto& item : items_)
         hash_ += item.hash;
@@ -62,16 +64,17 @@ void ConfigDigest::finish() {
 }
 
 Sums ConfigDigest::sums(Branch branch) const {
-    Sums out;
+    Sums result;
     const auto items = within(items_, branch);
-    if (items.empty()) return out;
-    out.first = name_of(items.front());
+    if (items.empty()) return result;
+
+    result.first = name_of(items.front());
     for (const auto& item : items) {
-        auto& sum = out.below.at(branch.digits < 16 ? (item.number >> shift_of(branch.digits)) & 0xfU : 0);
+        auto& sum = result.below.at(branch.digits < 16 ? (item.number >> shift_of(branch.digits)) & 0xfU : 0);
         ++sum.count;
         sum.hash += item.hash;
     }
-    return out;
+    return result;
 }
 
 std::variant<std::monostate, Branch, Difference> ConfigDigest::compare(Branch branch, const Sums& theirs) const {
@@ -81,10 +84,12 @@ std::variant<std::monostate, Branch, Difference> ConfigDigest::compare(Branch br
     if (ours.below == theirs.below) return {};
     if (is_empty(ours)) return Difference{theirs.first, Where::there};
     if (is_empty(theirs)) return Difference{ours.first, Where::here};
+
     for (std::size_t digit = 0; digit < ours.below.size(); ++digit) {
         const auto& [our, their] = std::pair(ours.below.at(digit), theirs.below.at(digit));
         if (our == their) continue;
         if (branch.digits >= 15) return Difference{ours.first, Where::both};
+
         const auto below = branch_below(branch, digit);
         if (our.count == 1 && their.count == 1) return Difference{name_of(within(items_, below).front()), Where::both};
         if (our.count != 0 && their.count == 0) return Difference{name_of(within(items_, below).front()), Where::here};

@@ -4,9 +4,9 @@
 // files. Part of lvs_heartbeat. Pure.
 //
 // Every setting has a number: 32 bits from the name of its object ("service www"), 32 bits from its key ("weight"). The
-// tree has 16 branches at each level, by the digits of these numbers. A director sends the sums of the 16 branches below
-// one of its branches, a few hundred bytes. The other director descends into the first branch whose sum differs. It
-// takes about ten steps to find one setting among a hundred thousand.
+// tree has 16 branches at each level, by the digits of these numbers. A director sends the sums of the 16 branches
+// below one of its branches, a few hundred bytes. The other director descends into the first branch whose sum differs.
+// It takes about ten steps to find one setting among a hundred thousand.
 #pragma once
 
 #include <array>
@@ -52,13 +52,16 @@ struct Difference {
 
 class ConfigDigest {
 public:
-    // `key` must outlive the ConfigDigest: it is a name from a table of keys. Settings that are added with one name count as
-    // one setting, whatever their order.
+    // Adds one setting. `key` must outlive the ConfigDigest: it is a name from a table of keys. Settings that are added
+    // with one name count as one setting, whatever their order.
     void add(std::string_view object, std::string_view key, std::string_view text);
-    void finish();  // after the last add()
+
+    // Builds the tree. Call it after the last add().
+    void finish();
 
     [[nodiscard]] std::uint64_t hash() const { return hash_; }  // equal for equal settings; never 0 after finish()
     [[nodiscard]] Sums sums(Branch branch) const;
+
     // Returns the next branch to compare, or the first difference, or monostate if both directors agree on this branch.
     [[nodiscard]] std::variant<std::monostate, Branch, Difference> compare(Branch branch, const Sums& theirs) const;
 

@@ -6,19 +6,19 @@
 //                            members() --> status, metrics, D-Bus, events
 //
 // In VRRP a backup is silent, so a master does not know whether anybody would take over. On this channel every director
-// tells its name, version, roles, readiness, servers, and the hash of its configuration: 2.5 times a second, and at once
-// after a change. VRRP does not depend on the channel. Without it, the status shows less, and the directors
-// cannot agree on the server of a service with `select = "one"` (Choice).
+// tells its name, version, roles, readiness, servers, and the hash of its configuration: 2.5 times a second, and at
+// once after a change. VRRP does not depend on the channel. Without it, the status shows less, and the directors cannot
+// agree on the server of a service with `select = "one"` (Choice).
 //
 // Finding each other. A director sends a hello by multicast on the interfaces of its virtual routers, and by unicast to
-// the configured peers, to Settings::members, to the senders of VRRP adverts and to directors that have stopped. All else
-// is unicast, on every network on which two directors hear each other.
+// the configured peers, to Settings::members, to the senders of VRRP adverts and to directors that have stopped. All
+// else is unicast, on every network on which two directors hear each other.
 //
-// With a key, directors also tell each other their addresses, and so find every network that they share. They send their
-// stances (stance.hpp), from which they agree on one master.
+// With a key, directors also tell each other their addresses, and so find every network that they share. They send
+// their stances (stance.hpp), from which they agree on one master.
 //
-// Adverts by unicast. For each virtual router a director reports the source address of its adverts, and whether multicast
-// reaches it. From that, adverts.cpp decides which directors need a copy of the adverts.
+// Adverts by unicast. For each virtual router a director reports the source address of its adverts, and whether
+// multicast reaches it. From that, adverts.cpp decides which directors need a copy of the adverts.
 //
 // One cluster. Hellos and reports name some of the sender's virtual routers and announced addresses. A director that
 // shares none with this one is ignored. That separates the clusters of one network; it stops no attacker.
@@ -32,9 +32,9 @@
 //     are sent as ages.
 //   - A director needs memory for at most kMaxMembers others, with kMaxPaths addresses and kMaxRoles roles each.
 //
-// Files: channel.cpp (the machine), member.cpp (what is known of one director), message.cpp (its bytes), config_digest.cpp
-// (finds the setting in which two configurations differ), bulk_sync.cpp (a director that joins gets the connections),
-// adverts.cpp (who needs adverts by unicast), stances.cpp (stances and shared networks).
+// Files: channel.cpp (the machine), member.cpp (what is known of one director), message.cpp (its bytes),
+// config_digest.cpp (finds the setting in which two configurations differ), bulk_sync.cpp (a director that joins gets
+// the connections), adverts.cpp (who needs adverts by unicast), stances.cpp (stances and shared networks).
 // The Channel is pure: no clock, no socket, no thread.
 // io/driver.hpp has the socket and the timer.
 #pragma once
@@ -111,7 +111,7 @@ struct Announcing {
     friend bool operator==(const Announcing&, const Announcing&) = default;
 };
 
-// The claim of a director to decide for a service. lvsd/balancing/servers/choices.hpp has the rules.
+// The right of a director to decide for a service. lvsd/balancing/servers/choices.hpp has the rules.
 enum class Rank : std::uint8_t { backup, new_master, former_master, master };
 struct Choice {                             // the server of a service with `select = "one"`
     std::uint64_t service = 0, server = 0;  // hashes of their addresses
@@ -131,7 +131,7 @@ struct OwnRouter {         // a running virtual router of this director that has
     bool is_overdue = false;                                 // as a backup it gets no adverts
     friend bool operator==(const OwnRouter&, const OwnRouter&) = default;
 };
-struct AdvertSource {  // the part of it that the others get
+struct AdvertSource {  // the part of an OwnRouter that the other directors get
     std::uint64_t router = 0;
     IpAddress address;
     model::Multicast multicast = model::Multicast::unknown;  // also by hellos and by a second master
@@ -183,7 +183,7 @@ struct Member {  // another director
     std::optional<Difference> difference;  // between the configurations; absent: none, or not found yet
     bool differs = false;                  // it has another configuration; one old report does not set this
     bool is_final = false;                 // with `stopped`: it was no restart, so its connections have ended
-    std::set<std::string> lost{};          // as in Partner; only with a key
+    std::set<std::string> lost{};          // our interfaces on which it no longer answers; only with a key
 };
 
 // Why a datagram was not used.
@@ -277,33 +277,53 @@ public:
     Channel& operator=(const Channel&) = delete;
 
     void configure(Settings settings);
-    // `digest` belongs to the configuration of the next report.
+
+    // Sets the digest of the configuration that the next report names.
     void set_digest(std::shared_ptr<const ConfigDigest> digest);
+
     // Sets this director's report, and sends it if it has changed.
     void set_report(Time now, Report report, std::vector<IpAddress> advert_senders, Effects& out);
+
     // Sets this director's choices, at most model::kMaxChoices, and sends them if they have changed.
     void set_choices(Time now, std::vector<Choice> choices, Effects& out);
+
+    // Sets this director's routers, and decides anew who needs their adverts by unicast.
     void set_routers(Time now, std::vector<OwnRouter> routers, Effects& out);
-    void set_stances(std::vector<Stance> stances, Effects& out);  // sends the changed ones at once
-    void send_ballot(const Ballot& ballot, Effects& out);         // on all paths, and only with a key
+
+    // Sets this director's stances, and sends the changed ones at once.
+    void set_stances(std::vector<Stance> stances, Effects& out);
+
+    // Sends the ballot on all paths. It does nothing without a key.
+    void send_ballot(const Ballot& ballot, Effects& out);
+
     void receive(Time now, const Arrival& arrival, std::span<const std::uint8_t> bytes, Effects& out);
-    // Call it at next(), after passing all pending datagrams to receive().
+
+    // Notices silent directors, and sends the hellos and reports. Call it at next(), after passing all pending
+    // datagrams to receive().
     void tick(Time now, Effects& out);
+
     [[nodiscard]] Time next() const { return next_; }
-    void leave(Time now, Effects& out, bool is_final = false);  // as Member::is_final
+
+    // Sends a bye to all directors. `is_final`: this is no restart, so the connections of this director end.
+    void leave(Time now, Effects& out, bool is_final = false);
 
     [[nodiscard]] std::vector<Member> members() const;
     [[nodiscard]] Partners partners() const;  // none without a key
+
     // For each service the choice with the highest rank among the present directors, sorted by service. A change causes
     // the notice `changed`.
     [[nodiscard]] std::vector<RemoteChoice> choices() const;
+
     // The present directors of each of the routers. A change causes the notice `changed`, without a member.
     [[nodiscard]] const std::vector<model::AdvertMember>& advert_members() const { return advert_members_; }
+
     [[nodiscard]] bool has_pending_handshake() const;         // a director is heard, but has not answered our challenge
     [[nodiscard]] std::vector<IpAddress> unanswered() const;  // configured peers that never answered
     [[nodiscard]] const std::array<std::uint64_t, kIgnored>& ignored() const { return ignored_; }
-    // The last sender with another key, if that was within the last ten seconds. Other clusters have other keys, so once
-    // a director is known, only these senders count: known directors, configured peers, and senders of VRRP adverts.
+
+    // The last sender with another key, if that was within the last ten seconds. Other clusters have other keys, so
+    // once a director is known, only these senders count: known directors, configured peers, and senders of VRRP
+    // adverts.
     [[nodiscard]] std::optional<IpAddress> wrong_key(Time now) const;
 
 private:

@@ -14,12 +14,14 @@ constexpr Duration kForget = std::chrono::minutes(1);  // paths and roles expire
 
 bool Window::accept(std::uint64_t counter) {
     if (counter == 0) return false;
+
     if (counter > highest_) {
         const auto step = counter - highest_;
         seen_ = (step < 64 ? seen_ << step : 0) | 1U;
         highest_ = counter;
         return true;
     }
+
     const auto back = highest_ - counter;
     if (back >= 64 || (seen_ >> back & 1U) != 0) return false;
     seen_ |= std::uint64_t{1} << back;
@@ -34,7 +36,8 @@ void Known::begin(std::uint64_t with_session, std::uint64_t with_nonce) {
     choices.clear();
     sources.clear();
     stances.clear();
-    ours = theirs = 0;
+    ours = 0;
+    theirs = 0;
 }
 
 void Known::record_arrival(Time now, const Arrival& arrival, bool is_answer) {
@@ -42,11 +45,13 @@ void Known::record_arrival(Time now, const Arrival& arrival, bool is_answer) {
     auto path = std::ranges::find_if(paths, [&arrival](const Path& known) {
         return known.address == arrival.source && known.interface == arrival.interface;
     });
+
     member.last_seen = now;
     if (path == paths.end()) {
         if (paths.size() == kMaxPaths) paths.erase(std::ranges::min_element(paths, {}, &Path::last_seen));
         path = paths.insert(paths.end(), {arrival.source, arrival.interface, {}, {}, now});
     }
+
     path->last_seen = now;
     if (is_answer) path->answered = now;
 }
@@ -60,6 +65,7 @@ bool Known::learn(Time now, const Report& report) {
         else if (roles.size() < kMaxRoles)
             roles.insert(place, {role, now});
     }
+
     member.config_since = now - report.config_age;
     auto said = report;
     said.config_age = {};
@@ -123,6 +129,7 @@ void Known::forget_old(Time now, std::span<const Network> networks) {
     std::erase_if(stances, [this](const auto& entry) { return member.last_seen - entry.second.last_seen > kSilence; });
     std::erase_if(roles, [now](const RemoteRole& role) { return now - role.last_seen > kForget; });
     std::erase_if(sources, [now](const auto& entry) { return now - entry.second.second > kSilence; });
+
     const auto newest = best_path();
     std::erase_if(member.paths, [&](const Path& path) {
         const bool is_configured = std::ranges::count(addresses, path.address) != 0 &&
@@ -139,13 +146,15 @@ bool Known::contest(Time now, std::span<const std::uint64_t> mastered) {
     std::vector<Contest> found;
     member.contested.clear();
     for (const auto& [role, last_seen] : roles) {
-        if (role.role != RouterRole::master || now - last_seen > kSilence || member.state != PeerState::present)
-            continue;
-        if (!std::ranges::binary_search(mastered, role.router)) continue;
+        const bool is_master =
+            role.role == RouterRole::master && now - last_seen <= kSilence && member.state == PeerState::present;
+        if (!is_master || !std::ranges::binary_search(mastered, role.router)) continue;
+
         const auto before = std::ranges::find(contests, role.router, &Contest::router);
         found.push_back(before != contests.end() ? *before : Contest{role.router, now});
         if (last_seen - found.back().since >= kContest) member.contested.push_back(role.router);
     }
+
     contests = std::move(found);
     return !member.contested.empty();
 }

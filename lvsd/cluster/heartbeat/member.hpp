@@ -49,7 +49,7 @@ struct Known {
     std::optional<Time> foreign_since;  // since then its reports have shared nothing with this director
     std::vector<RemoteRole> roles;      // by router
     std::map<std::uint64_t, std::pair<Choice, Time>> choices;        // by service, with the time of the last message
-    std::map<std::uint64_t, std::pair<AdvertSource, Time>> sources;  // by router, likewise
+    std::map<std::uint64_t, std::pair<AdvertSource, Time>> sources;  // by router, with the time of the last message
     std::map<std::string, Time> hellos;             // by our interface: when the last one arrived by multicast
     std::map<std::uint64_t, RemoteStance> stances;  // by group
     Time stances_seen{};
@@ -83,7 +83,7 @@ struct Candidate {
     std::uint64_t session = 0;
     std::uint64_t nonce = 0;
     Time since{}, challenged{};
-    std::map<std::string, Time> hellos{};  // as in Known
+    std::map<std::string, Time> hellos{};  // by our interface: when the last one arrived by multicast
     std::set<std::string> interfaces{};    // each has had a challenge since `challenged`
 };
 

@@ -67,12 +67,13 @@ Tag tag_of(std::span<const std::uint8_t> bytes, std::string_view key) {
     LVS_ASSERT(bytes.size() >= kTag + kTagSize);
     std::vector<std::uint8_t> copy(bytes.begin(), bytes.end());
     std::fill_n(copy.begin() + kTag, kTagSize, std::uint8_t{0});
-    Tag out{};
+
+    Tag tag{};
     unsigned size = 0;
     const auto* done =
-        HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()), copy.data(), copy.size(), out.data(), &size);
+        HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()), copy.data(), copy.size(), tag.data(), &size);
     LVS_ASSERT(done != nullptr && size == kTagSize);
-    return out;
+    return tag;
 }
 
 // ---- limits, for both directions --------------------------------------------------------------------------
@@ -96,12 +97,14 @@ void limit(Report& report) {
     limit_text(report.alert, kMaxAlert);
     limit_size(report.roles, kRolesPerMessage);
     limit_size(report.spot_check.samples, kMaxSamples);
+
     for (auto& each : report.roles)
         if (each.role > RouterRole::master) each.role = RouterRole::not_ready;
     if (!report.conn_sync.is_on) {
         report.conn_sync = {};
         report.connections = 0;
     }
+
     report.announcing.membership = std::min(report.announcing.membership, Membership::left);
     // The addresses use space that the roles leave free. The condition is the same for all messages of one report.
     const bool has_room = std::max<std::size_t>(report.routers, report.roles.size()) <= kRolesPerMessage / 2;
@@ -127,10 +130,12 @@ void limit(Body& body) {
     limit_size(body.ids, kIdsPerMessage);
     limit_size(body.choices, kChoicesPerMessage);
     limit_size(body.sources, kSourcesPerMessage);
+
     for (auto& choice : body.choices)
         choice.rank = std::min(choice.rank, Rank::master);
     for (auto& source : body.sources)
         source.multicast = std::min(source.multicast, model::Multicast::dropped);
+
     if (body.report) limit(*body.report);
     if (body.vote) {
         limit_size(body.vote->addresses, kAddressesPerVote);
@@ -183,29 +188,32 @@ std::string write_body(const Message& message) {
             body.addresses = message.addresses;
             break;
     }
+
     limit(body);
     return protobuf::encode<pb::Body>(body);
 }
 
-// False: it is invalid.
-bool read_body(std::span<const std::uint8_t> bytes, Message& out) {
+// Returns false if the body is invalid.
+bool read_body(std::span<const std::uint8_t> bytes, Message& message) {
     auto body = protobuf::decode<pb::Body, Body>({reinterpret_cast<const char*>(bytes.data()), bytes.size()});
     if (!body) return false;
     limit(*body);
-    out.ids = std::move(body->ids);
-    out.is_mutual = body->is_mutual.value_or(false);
-    if (body->report) out.report = std::move(*body->report);
-    if (body->sums) out.sums = std::move(*body->sums);
-    out.choices = std::move(body->choices);
-    out.sources = std::move(body->sources);
-    out.stances = std::move(body->stances);
-    out.addresses = std::move(body->addresses);
-    if (body->vote) out.vote = std::move(*body->vote);
-    out.is_final = body->is_final.value_or(false);
-    out.branch = body->branch.value_or(Branch{});
-    if (out.branch.digits > 16) return false;
-    const unsigned unused_bits = 64 - 4U * out.branch.digits;
-    out.branch.number = unused_bits == 64 ? 0 : out.branch.number >> unused_bits << unused_bits;
+
+    message.ids = std::move(body->ids);
+    message.is_mutual = body->is_mutual.value_or(false);
+    if (body->report) message.report = std::move(*body->report);
+    if (body->sums) message.sums = std::move(*body->sums);
+    message.choices = std::move(body->choices);
+    message.sources = std::move(body->sources);
+    message.stances = std::move(body->stances);
+    message.addresses = std::move(body->addresses);
+    if (body->vote) message.vote = std::move(*body->vote);
+    message.is_final = body->is_final.value_or(false);
+
+    message.branch = body->branch.value_or(Branch{});
+    if (message.branch.digits > 16) return false;
+    const unsigned unused_bits = 64 - 4U * message.branch.digits;
+    message.branch.number = unused_bits == 64 ? 0 : message.branch.number >> unused_bits << unused_bits;
     return true;
 }
 
@@ -224,36 +232,41 @@ std::string derive_key(std::string_view key, std::string_view use) {
 }
 
 std::vector<std::uint8_t> write(const Message& message, std::string_view key) {
-    std::vector<std::uint8_t> out(kMagic.begin(), kMagic.end());
-    WireWriter header(out);
+    std::vector<std::uint8_t> bytes(kMagic.begin(), kMagic.end());
+    WireWriter header(bytes);
     header.number(kFormat);
     header.number(static_cast<std::uint8_t>(message.kind));
     header.number<std::uint16_t>(0);
     for (const auto number : {message.from, message.counter, message.to, message.nonce})
         header.number(number);
+
     const auto body = write_body(message);
-    out.resize(kHeader + body.size());
-    std::ranges::copy(body, out.begin() + kHeader);
-    LVS_ASSERT(out.size() <= kMaxMessage);
-    seal(out, key);
-    return out;
+    bytes.resize(kHeader + body.size());
+    std::ranges::copy(body, bytes.begin() + kHeader);
+    LVS_ASSERT(bytes.size() <= kMaxMessage);
+
+    seal(bytes, key);
+    return bytes;
 }
 
 std::expected<Message, Ignored> read(std::span<const std::uint8_t> bytes, std::string_view key) {
     if (bytes.size() < kHeader || bytes.size() > kMaxMessage || !std::ranges::equal(bytes.first(4), kMagic))
         return std::unexpected(Ignored::malformed);
     if (bytes[4] != kFormat) return std::unexpected(Ignored::format);
+
     const auto expected = key.empty() ? Tag{} : tag_of(bytes, key);
     if (CRYPTO_memcmp(expected.data(), bytes.data() + kTag, kTagSize) != 0)
         return std::unexpected(Ignored::authentication);
-    Message out;
+
+    Message message;
     WireReader header(bytes.subspan(5, kTag - 5));
-    out.kind = static_cast<Kind>(header.number<std::uint8_t>());
+    message.kind = static_cast<Kind>(header.number<std::uint8_t>());
     (void)header.number<std::uint16_t>();
-    for (auto* number : {&out.from, &out.counter, &out.to, &out.nonce})
+    for (auto* number : {&message.from, &message.counter, &message.to, &message.nonce})
         *number = header.number<std::uint64_t>();
-    if (!read_body(bytes.subspan(kHeader), out)) return std::unexpected(Ignored::malformed);
-    return out;
+
+    if (!read_body(bytes.subspan(kHeader), message)) return std::unexpected(Ignored::malformed);
+    return message;
 }
 
 }  // namespace lvs::heartbeat

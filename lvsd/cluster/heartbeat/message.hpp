@@ -14,9 +14,9 @@
 //       40    32  HMAC-SHA256 of the whole message, with zeros here; without a key all zeros
 //       72        the message Body of heartbeat.proto
 //
-// Numbers are little-endian. read() checks the size, the first five bytes and the HMAC before it looks at anything else.
-// It skips kinds and fields that it does not know, and cuts long texts and lists, so a later version can add more.
-// A field that is missing keeps its default.
+// Numbers are little-endian. read() checks the size, the first five bytes and the HMAC before it looks at anything
+// else. It skips kinds and fields that it does not know, and cuts long texts and lists, so a later version can add
+// more. A field that is missing keeps its default.
 #pragma once
 
 #include <expected>
@@ -49,8 +49,8 @@ enum class Kind : std::uint8_t {
     answer = 5,     // the sums of `branch`
     bye = 6,        // the sender's lvsd stops
     choices = 7,    // follows a report, which has no room for them
-    sources = 8,    // likewise
-    stances = 9,    // likewise, and at once after a change; only with a key
+    sources = 8,    // follows a report, too
+    stances = 9,    // follows a report, and comes at once after a change; only with a key
     vote = 10,      // only with a key
 };
 
@@ -75,8 +75,12 @@ struct Message {
     friend bool operator==(const Message&, const Message&) = default;
 };
 
+// Returns the datagram of a message, with its HMAC unless `key` is empty.
 [[nodiscard]] std::vector<std::uint8_t> write(const Message& message, std::string_view key);
+
+// Returns the message in a datagram, or why it must be ignored. With an empty `key`, the HMAC must be all zeros.
 [[nodiscard]] std::expected<Message, Ignored> read(std::span<const std::uint8_t> bytes, std::string_view key);
+
 // Writes the HMAC into the header. Does nothing without a key.
 void seal(std::span<std::uint8_t> bytes, std::string_view key);
 

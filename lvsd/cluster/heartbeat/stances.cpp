@@ -13,12 +13,14 @@ namespace lvs::heartbeat {
 void Channel::set_stances(std::vector<Stance> stances, Effects& out) {
     if (stances.size() > kMaxRoles) stances.resize(kMaxRoles);
     std::ranges::sort(stances, {}, &Stance::group);
+
     std::vector<Stance> changed;
     for (const auto& stance : stances) {
         const auto before = std::ranges::lower_bound(stances_, stance.group, {}, &Stance::group);
         if (before == stances_.end() || *before != stance) changed.push_back(stance);
     }
     stances_ = std::move(stances);
+
     if (changed.empty()) return;
     for (const auto& known : known_)
         for (const auto& path : known.member.paths)
@@ -27,11 +29,13 @@ void Channel::set_stances(std::vector<Stance> stances, Effects& out) {
 
 void Channel::send_stances(std::span<const Stance> stances, std::uint64_t session, const Path& path, Effects& out) {
     if (settings_.key.empty() || (stances.empty() && settings_.networks.empty())) return;
+
     Message message;
     message.kind = Kind::stances;
     message.to = session;
     for (const auto& network : settings_.networks)
         message.addresses.push_back(network.address.address);
+
     std::size_t used = 0;
     for (const auto& stance : stances) {
         const auto size = max_size_of(stance);
@@ -54,18 +58,20 @@ bool Channel::misses_adverts_of(const Known& known) const {
 }
 
 Partners Channel::partners() const {
-    Partners out;
-    if (settings_.key.empty()) return out;
+    Partners result;
+    if (settings_.key.empty()) return result;
+
     for (const auto& known : known_) {
         const auto& member = known.member;
-        auto& partner = out.list.emplace_back();
+        auto& partner = result.list.emplace_back();
         partner.id = member.last_report.id;
         partner.name = member.last_report.name;
         partner.state = member.state;
         partner.is_restarting = member.state == PeerState::stopped && !member.is_final;
         partner.addresses.insert(known.addresses.begin(), known.addresses.end());
-        out.last_seen[partner.id] = known.stances_seen;
+        result.last_seen[partner.id] = known.stances_seen;
         if (member.state != PeerState::present) continue;
+
         partner.lost = member.lost;
         for (const auto& path : member.paths) {
             partner.addresses.insert(path.address);
@@ -75,22 +81,25 @@ Partners Channel::partners() const {
         for (const auto& [group, remote] : known.stances)
             partner.stances.emplace(group, remote.stance);
     }
-    return out;
+    return result;
 }
 
 // ---- votes ------------------------------------------------------------------------------------------------
 
 void Channel::send_ballot(const Ballot& ballot, Effects& out) {
     if (settings_.key.empty()) return;
+
     Message message;
     message.kind = Kind::vote;
     message.vote = ballot.vote;
+
     for (std::span rest(ballot.vote.addresses); !rest.empty(); rest = rest.subspan(message.vote.addresses.size())) {
         const auto part = rest.first(std::min(rest.size(), kAddressesPerVote));
         message.vote.addresses.assign(part.begin(), part.end());
         for (const auto& known : known_) {
-            if (known.session == 0 || (ballot.director != 0 && ballot.director != known.member.last_report.id))
-                continue;
+            const bool is_receiver = ballot.director == 0 || ballot.director == known.member.last_report.id;
+            if (known.session == 0 || !is_receiver) continue;
+
             message.to = known.session;
             for (const auto& path : known.member.paths)
                 send(message, path.address, path.interface, out);
@@ -106,6 +115,7 @@ void Channel::find_networks(Effects& out) {
     hello.ids = ids_for(0);
     const auto is_present = [](const Known& known) { return known.member.state == PeerState::present; };
     const bool is_alone = !settings_.members.empty() && std::ranges::none_of(known_, is_present);
+
     for (const auto& [interface, own] : settings_.networks) {
         if (is_alone && !has_link(interface)) send(hello, group_of(own.address.family()), interface, out);
         for (const auto& known : known_) {
@@ -131,7 +141,10 @@ void Channel::update_networks(Known& known, Effects& out) const {
         if (std::ranges::none_of(member.paths, works_for_it)) lost.insert(path.interface);
     }
     if (settings_.key.empty() || member.state != PeerState::present) lost.clear();
-    if (std::exchange(member.lost, lost) != lost) out.notices.push_back({Notice::Kind::changed, member});
+
+    if (lost == member.lost) return;
+    member.lost = lost;
+    out.notices.push_back({Notice::Kind::changed, member});
 }
 
 }  // namespace lvs::heartbeat

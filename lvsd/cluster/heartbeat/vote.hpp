@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The messages with which directors that have a witness decide who holds an address. lvsd/failover/witness/promises.hpp has the rules.
+// The messages with which directors that have a witness decide who holds an address. lvsd/failover/witness/promises.hpp
+// has the rules.
 #pragma once
 
 #include <cstdint>
@@ -10,17 +11,17 @@
 
 namespace lvs::heartbeat {
 
-// If two directors claim an address, the one with the lower standing gives way.
+// If two directors want an address, the one with the lower standing gives way.
 enum class Standing : std::uint8_t { candidate, leased, forced, serving };
 
 struct Vote {
     enum class Kind : std::uint8_t {
-        claim,    // asks for a promise
+        request,  // asks for a promise
         promise,  // answers it
         release,  // the sender has stopped and holds no address; this is its final bye
     };
-    Kind kind = Kind::claim;
-    Duration stamp{};  // when the claim was sent, by the clock of its sender
+    Kind kind = Kind::request;
+    Duration stamp{};  // when the request for the promise was sent, by the clock of its sender
     Standing standing = Standing::candidate;
     std::vector<IpAddress> addresses{};
     std::vector<std::uint64_t> directors{};  // the others that its sender knows

@@ -27,6 +27,7 @@ std::vector<History::Entry> branch_of(Time now, const History& history) {
     for (const auto& entry : history.entries())
         if (!entry.revision.is_local && !entry.lapses()) shared = &entry;
     const std::set wanted{history.head(now), history.find(now, 0), history.firm_head(), shared};
+
     std::vector<History::Entry> out;
     for (const auto& entry : history.entries())
         if (wanted.contains(&entry)) out.push_back(entry);
@@ -52,6 +53,7 @@ void Branches::update(Time now) {
             catch_up(now, branch, false);
     }
     history_.update(now, replica_.shared(), replica_.id());
+
     forks_.clear();
     if (history_.entries().empty() || replica_.is_clone()) return;
     merge_equal(now);
@@ -67,16 +69,20 @@ void Branches::read() {
     others_.clear();
     own_items_.clear();
     if (replica_.is_clone()) return;
+
     for (const auto& item : replica_.shared().all<Member>())
         if (item.value.id != replica_.id() && !replica_.removed().contains(item.value.id))
             members_.insert(item.value.id);
+
     std::map<std::uint64_t, std::vector<Item<BranchEntry>>> by_writer;
     for (auto& item : replica_.shared().all<BranchEntry>())
         by_writer[item.id.writer].push_back(std::move(item));
+
     for (const auto& [writer, items] : by_writer) {
         const auto& first = items.front().value;
         const bool is_member = members_.contains(first.director);
         const bool is_own = first.director == replica_.id() || (!is_member && first.name == replica_.name());
+
         std::vector<History::Entry> entries;
         for (const auto& item : items) {
             if (is_own) own_items_.push_back(item.id);
@@ -96,6 +102,7 @@ void Branches::merge_equal(Time now) {
             history_.merge_into_head(now, head.revision.lineage);
             differing.erase(branch.director);
         }
+
     if (members_.empty() || !differing.empty() || history_.head(now)->lapses()) return;
     auto shared = history_.head(now)->revision.lineage.front();
     shared.is_shared = true;
@@ -109,6 +116,7 @@ void Branches::catch_up(Time now, const Branch& branch, bool is_own) {
         return is_successor(now, entry) && (is_own || !entry.revision.is_local || has_missed(branch, entry));
     };
     const auto end = std::find_if(entries.rbegin(), entries.rend(), is_wanted).base();
+
     for (auto entry = entries.begin(); entry != end; ++entry) {
         const auto& last = *(end - 1);
         if (!contains(last.revision.lineage, entry->revision.lineage)) continue;
@@ -129,6 +137,7 @@ bool Branches::is_successor(Time now, const History::Entry& entry) const {
     const auto& head = *history_.head(now);
     if (entry.has_lapsed(now) || entry.files->hash == head.files->hash) return false;
     if (!contains(entry.revision.lineage, head.revision.lineage)) return false;
+
     const auto* known = history_.entry_of(entry.revision.id);
     if (known == nullptr || !entry.lapses()) return true;
     // It has lapsed here. That is final, unless only the wall clock says so.
@@ -142,6 +151,7 @@ void Branches::publish(Time now) {
         const bool is_same = std::ranges::equal(history.entries(), wanted, is_same_entry);
         if (is_same && director == replica_.id() && name == replica_.name()) return;
     }
+
     for (const auto id : own_items_)
         replica_.shared().erase(id);
     for (const auto& entry : wanted)
@@ -154,6 +164,7 @@ void Branches::record_own_files(Time now) {
         const auto& head = branch.history.head(now)->revision;
         if (head.is_local && !contains(history_.head(now)->revision.lineage, head.lineage)) names.insert(branch.name);
     }
+
     for (const auto& item : replica_.shared().all<OwnFiles>())
         if (item.value.director == replica_.name() && names.erase(item.value.member) == 0)
             replica_.shared().erase(item.id);

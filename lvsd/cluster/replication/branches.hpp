@@ -46,11 +46,14 @@ public:
     Branches(Time started, Replica& replica, History& history)
         : started_(started), replica_(replica), history_(history) {}
 
-    // Call it after a change of the history, of its head or of generation(). It includes History::update().
+    // Catches up with the other branches, publishes this director's own, and finds the forks. It includes
+    // History::update(). Call it after a change of the history, of its head or of generation().
     void update(Time now);
+
     [[nodiscard]] std::uint64_t generation() const;  // rises with the items that it reads
     [[nodiscard]] const std::vector<Fork>& forks() const { return forks_; }
-    // The lineages of all heads, also of absent members. A child of it ends every known fork.
+
+    // Returns the merged lineages of all heads, also of absent members. A child of the result ends every known fork.
     [[nodiscard]] Lineage merged_heads(Time now) const;
 
 private:

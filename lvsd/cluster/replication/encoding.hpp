@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The bytes of the items, messages and files of lvs_cluster. They are Protocol Buffers (cluster.proto), so a later version
-// may add fields anywhere. Equal values can have different bytes: never take a hash of the bytes as an identity.
+// The bytes of the items, messages and files of lvs_cluster. They are Protocol Buffers (cluster.proto), so a later
+// version may add fields anywhere. Equal values can have different bytes: never take a hash of the bytes as an
+// identity.
 #pragma once
 
 #include <algorithm>
@@ -40,14 +41,18 @@ struct UnknownFields {
     return {reinterpret_cast<const std::uint8_t*>(text.data()), text.size()};
 }
 
+// Returns the time from `then` to `now`; zero if `then` is later.
 [[nodiscard]] inline Duration age_at(Time now, Time then) {
     return std::max(now - then, Duration{});
 }
 
+// Returns the bytes that pairs of lower-case hexadecimal digits stand for; absent if the text is anything else.
 [[nodiscard]] std::optional<std::string> from_hex(std::string_view text);
 
-// For files: a checksum and then the bytes, and the reverse. Absent: the text is damaged.
+// Returns a checksum followed by the bytes, as a file stores them.
 [[nodiscard]] std::string with_checksum(const std::string& bytes);
+
+// Returns the bytes of a text from with_checksum(); absent if the text is damaged.
 [[nodiscard]] std::optional<std::string_view> without_checksum(std::string_view text);
 
 // Both exist for the types that have an LVS_ENCODING (schema.hpp). Absent: the bytes are invalid.

@@ -31,6 +31,7 @@ Blob blob_of(const Bundle& bundle) {
         add(is_private ? "private" : "");
     }
     std::ranges::for_each(bundle.patterns, add);
+
     auto bytes = encode(bundle);
     const auto checksum = hash_of(bytes);
     return std::make_shared<const Content>(Content{hash, checksum, std::move(bytes)});
@@ -119,7 +120,8 @@ std::vector<std::uint64_t> History::hashes() const {
 }
 
 void History::set_disk(Disk disk) {
-    if (std::exchange(disk_, disk) != disk) ++generation_;
+    if (disk_ != disk) ++generation_;
+    disk_ = disk;
 }
 
 void History::propose(std::uint64_t hash) {
@@ -143,6 +145,7 @@ void History::insert(Entry entry) {
     const auto place = entry.revision.lineage.empty() ? std::ranges::find_if(entries_, is_newer) : entries_.end();
     entries_.insert(place, std::move(entry));
     fill_lineages();
+
     const auto is_firm = [](const Entry& each) { return !each.lapses(); };
     if (entries_.size() > kMaxRevisions)  // the oldest one, unless all others may lapse
         entries_.erase(entries_.begin() + (std::any_of(entries_.begin() + 1, entries_.end(), is_firm) ? 0 : 1));
@@ -157,8 +160,10 @@ void History::adopt(Entry entry) {
 }
 
 void History::receive(Time now, Entry entry) {
-    if (entries_.empty() || entry.revision.lineage.empty()) return insert(std::move(entry));
-    if (contains(entry.revision.lineage, head(now)->revision.lineage)) adopt(std::move(entry));
+    if (entries_.empty() || entry.revision.lineage.empty())
+        insert(std::move(entry));
+    else if (contains(entry.revision.lineage, head(now)->revision.lineage))
+        adopt(std::move(entry));
 }
 
 void History::merge_into_head(Time now, const Lineage& lineage) {
@@ -200,14 +205,20 @@ void History::update(Time now, ReplicatedSet& set, DirectorId self) {
         if (item.blob && std::ranges::any_of(dues, is_due) && entry_of(item.value.id) == nullptr)
             receive(now, {item.value, item.added, item.blob});
     }
-    for (const auto& [id, added, confirmation, blob] : set.all<Confirmation>())
-        if (const auto entry = std::ranges::find(entries_, confirmation.revision, id_of); entry != entries_.end())
-            if (std::exchange(entry->revision.confirm_within, {}) != Duration{}) ++generation_;
+
+    for (const auto& [id, added, confirmation, blob] : set.all<Confirmation>()) {
+        const auto entry = std::ranges::find(entries_, confirmation.revision, id_of);
+        if (entry == entries_.end() || !entry->lapses()) continue;
+        entry->revision.confirm_within = {};
+        ++generation_;
+    }
+
     set.erase_if<DueRevision>([&](const auto& due) {
         const auto awaits_blob = [&due](const auto& item) { return item.value.id == due.value.revision && !item.blob; };
         if (std::ranges::any_of(revisions, awaits_blob)) return false;
         return due.value.director == self && (is_written(now) || head(now)->revision.id != due.value.revision);
     });
+
     const auto open = set.all<DueRevision>();
     for (const auto& item : revisions)
         if (std::ranges::none_of(open, [&](const auto& due) { return due.value.revision == item.value.id; }))

@@ -31,7 +31,8 @@ struct Revision {  // its blob is the encoded Bundle
     Duration confirm_within{};           // 0: it needs no confirmation, or has it
     bool is_local = true;                // it was not for all members
     std::vector<std::uint64_t> texts{};  // hashes of its files
-    // The hashes of the files that not everybody could read. A Bundle has no modes, because they differ among directors.
+    // The hashes of the files that not everybody could read. A Bundle has no modes, because they differ among
+    // directors.
     std::vector<std::uint64_t> restricted{};
     Lineage lineage{};
     bool is_reload = false;  // it is local, but a member that did not run then may take it
@@ -59,10 +60,12 @@ struct Bundle {
     std::vector<File> files;
     std::vector<std::string> patterns;  // as in `include`; a file on the disk that matches one must be in `files`
 };
-// Its hash comes from the members, not from the encoding. So all versions of lvsd give the same files the same hash.
+
+// Encodes a bundle. The hash comes from its members, not from the encoding. So all versions of lvsd give the same files
+// the same hash.
 [[nodiscard]] Blob blob_of(const Bundle& bundle);
 
-struct DiskChange {  // if a director wrote a bundle
+struct DiskChange {  // the consequences that writing a bundle would have on a director
     bool differs = false;
     std::vector<std::string> edited;  // the files that somebody has changed by hand, and that it would replace
     std::string error;                // why it cannot; empty: it can
@@ -74,7 +77,10 @@ public:
         Revision revision;
         Time applied{};
         Blob files;
+
+        // Returns when it ends for lack of a confirmation; absent if it needs none, or has it.
         [[nodiscard]] std::optional<Time> lapses() const;
+
         [[nodiscard]] bool has_lapsed(Time now) const { return lapses().value_or(Time::max()) <= now; }
     };
     struct Disk {                    // the files at the path of the configuration
@@ -87,39 +93,62 @@ public:
     History() = default;
     History(std::vector<Entry> entries, Disk disk);
 
-    // These files are in force, and the operator has put them there. It numbers the revision. Its parents are
+    // Records files that are in force, and that the operator has put there. It numbers the revision. Its parents are
     // those in its lineage, and base().
     void record(Time now, Revision revision, const Blob& files);
-    // The same at a start, unless the files are those of an apply that lvsd has not finished.
+
+    // Calls record() at a start, unless the files are those of an apply that lvsd has not finished.
     void record_start(Time now, Revision revision, const Blob& files);
-    void propose(std::uint64_t hash);  // 0: no rollout is open
+
+    // Records the hash of the files of an open rollout; 0 if none is open.
+    void propose(std::uint64_t hash);
+
     void on_written(const Entry& entry);
     void clear();
-    void adopt(Entry entry);                                 // a descendant of the head
-    void merge_into_head(Time now, const Lineage& lineage);  // it has the same files
+
+    // Appends a descendant of the head, with a number above all others.
+    void adopt(Entry entry);
+
+    // Adds to the head the ancestors of another lineage that has the same files.
+    void merge_into_head(Time now, const Lineage& lineage);
 
     // Takes the revisions that are due here and the confirmations, and erases what nobody needs from the set.
     void update(Time now, ReplicatedSet& set, DirectorId self);
+
     // Makes the head due at a new member, and the revision to which it would lapse.
     void offer(Time now, ReplicatedSet& set, DirectorId member) const;
+
     // Adds a Confirmation for the head. False: it awaits none.
     [[nodiscard]] bool confirm(Time now, ReplicatedSet& set) const;
 
-    [[nodiscard]] const Entry* head(Time now) const;           // null: it is empty
-    [[nodiscard]] const Entry* firm_head() const;              // the head if nobody confirms
+    // Returns the newest entry that has not lapsed, or else the oldest one; null if the history is empty.
+    [[nodiscard]] const Entry* head(Time now) const;
+
+    // Returns the entry that will be the head if nobody confirms anything; null if the history is empty.
+    [[nodiscard]] const Entry* firm_head() const;
+
     [[nodiscard]] const Entry* entry_of(RevisionId id) const;  // null: there is none
+
     // The lineage of the files on the disk, which an operator would edit.
     [[nodiscard]] Lineage base(Time now) const;
+
     // Whether these files are on the disk only because lvsd has not written the head.
     [[nodiscard]] bool is_outdated(Time now, const Blob& files) const;
+
+    // Returns true if the disk has the files of the head, or if the history is empty.
     [[nodiscard]] bool is_written(Time now) const;
+
     [[nodiscard]] const std::vector<Entry>& entries() const { return entries_; }  // the oldest first
     [[nodiscard]] const Disk& disk() const { return disk_; }
     [[nodiscard]] std::uint32_t last_number() const;
-    // Number 0: the newest one with other files than the head's that has not lapsed. Null: there is none.
+
+    // Returns the entry with this number; null if there is none. Number 0 means the newest one that has not lapsed and
+    // has other files than the head.
     [[nodiscard]] const Entry* find(Time now, std::uint32_t number) const;
+
     // The hashes of the files that rollouts have brought. Overwriting one of them loses nobody's work.
     [[nodiscard]] std::vector<std::uint64_t> distributed() const;
+
     [[nodiscard]] std::vector<std::uint64_t> hashes() const;                // one for the files of each entry
     [[nodiscard]] std::uint64_t generation() const { return generation_; }  // rises with every change
 

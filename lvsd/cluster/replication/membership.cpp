@@ -29,8 +29,8 @@ std::string Replica::random_text(std::size_t bytes) {
     return to_hex(heartbeat::derive_key(seed_, "secret " + std::to_string(++draws_)).substr(0, bytes));
 }
 
-// These numbers are no secrets, and reveal 64 bits of the seed at most. An HMAC would make every lvsd initialise OpenSSL,
-// which takes 2 MB.
+// These numbers are no secrets, and reveal 64 bits of the seed at most. An HMAC would make every lvsd initialise
+// OpenSSL, which takes 2 MB.
 std::uint64_t Replica::random() {
     return mixed(hash_of(seed_) + ++draws_) | 1U;
 }
@@ -41,16 +41,20 @@ void Replica::read_members() {
     const auto& set = shared();
     const auto generation =
         std::max({set.generation<Member>(), set.generation<RemovedMember>(), set.generation<NextKey>()});
-    if (std::exchange(read_, generation) == generation) return;
+    if (read_ == generation) return;
+    read_ = generation;
+
     const auto former_keys = std::exchange(next_keys_, set.all<NextKey>());
     for (const auto& item : next_keys_)  // a rekey has begun on some member
         if (!item.value.is_active && std::ranges::count(former_keys, item.id, &Item<NextKey>::id) == 0) tokens_.clear();
+
     removed_.clear();
     for (const auto& item : set.all<RemovedMember>())
         removed_.insert(item.value.id);
     members_.clear();
     for (const auto& item : set.all<Member>())
         if (item.value.id != id_ && !removed_.contains(item.value.id)) members_[item.value.id] = item.value;
+
     for (const auto id : removed_)
         drop(id);
 }
@@ -72,6 +76,7 @@ void Replica::note_member(Time now, const Member& member) {
         const auto before = interface_to(each), after = interface_to(member);
         return each.id == member.id && !before.empty() && !after.empty() && before != after;
     };
+
     bool is_known = false;
     for (const auto& [id, added, each, blob] : shared().all<Member>()) {
         if (is_replaced(each))
@@ -129,6 +134,7 @@ std::string Replica::objection_to(const Hello& newcomer) const {
             "the cluster has a member called {} already; give this director another host name, and "
             "restart lvsd",
             newcomer.name);
+
     const auto losses = losses_of(newcomer.needs);
     if (losses.empty()) return {};
     return fmt::format(
@@ -144,21 +150,28 @@ std::vector<std::string> Replica::losses_of(const Holdings& needs) const {
     };
     const auto is_in_force = [this](const std::string& address) { return addresses_.contains(address); };
     const auto is_in_history = [this](std::uint64_t hash) { return std::ranges::count(configurations_, hash) != 0; };
-    std::vector<std::string> out;
+
+    std::vector<std::string> losses;
     if (const auto lost = std::ranges::find_if_not(needs.addresses, is_in_force); lost != needs.addresses.end())
-        out.push_back(*lost);
-    if (!std::ranges::all_of(needs.configurations, is_in_history)) out.emplace_back("its history");
-    if (!has_seen_all(Topic::overrides, needs.overrides)) out.emplace_back("overrides or added servers");
-    if (!has_seen_all(Topic::shared, needs.private_keys)) out.emplace_back("private keys of certificates");
-    return out;
+        losses.push_back(*lost);
+    if (!std::ranges::all_of(needs.configurations, is_in_history)) losses.emplace_back("its history");
+    if (!has_seen_all(Topic::overrides, needs.overrides)) losses.emplace_back("overrides or added servers");
+    if (!has_seen_all(Topic::shared, needs.private_keys)) losses.emplace_back("private keys of certificates");
+    return losses;
 }
 
 // The first message on a connection that has not used the key.
 void Replica::admit(Time now, ConnectionId id, const Hello& hello) {
     const auto connection = connections_.extract(id).mapped();
-    if (hello.id == 0 || !tokens_.contains(connection.secret)) return close(id);
-    if (auto refusal = objection_to(hello); !refusal.empty())
-        return commands_.push_back(Send{id, encode(Message(Welcome{"", std::move(refusal)}))});
+    if (hello.id == 0 || !tokens_.contains(connection.secret)) {
+        close(id);
+        return;
+    }
+    if (auto refusal = objection_to(hello); !refusal.empty()) {
+        commands_.push_back(Send{id, encode(Message(Welcome{"", std::move(refusal)}))});
+        return;
+    }
+
     tokens_.erase(connection.secret);
     shared().erase_if<RemovedMember>([&hello](const auto& item) { return item.value.id == hello.id; });
     note_member(now, {hello.id, hello.name, connection.address});
@@ -179,11 +192,14 @@ void Replica::on_welcome(const Welcome& welcome) {
     owners_.clear();
     targets_.clear();
     tokens_.clear();
+
     overrides().reset(random());
     shared().reset(random());
     stored_ = {};
+
     new_key_ = welcome.key;
-    joining_->has_key = awaits_state_ = true;
+    joining_->has_key = true;
+    awaits_state_ = true;
     is_clone_ = false;
 }
 
@@ -200,10 +216,12 @@ std::string Replica::change_key(Time now) {
     return next.key;
 }
 
-// Two members cannot activate different keys. Each waits until the other has stored its own, and has the other's by then.
+// Two members cannot activate different keys. Each waits until the other has stored its own, and has the other's by
+// then.
 void Replica::update_key(Time now) {
     if (next_keys_.empty() || !is_on()) return;
     use_key();
+
     const Item<NextKey>* chosen = nullptr;
     for (const auto& item : next_keys_) {
         if (item.value.replaces == secret_ && (chosen == nullptr || !chosen->value.is_active)) chosen = &item;
@@ -211,26 +229,35 @@ void Replica::update_key(Time now) {
         if (is_over && is_stored_by_all(Topic::shared, item.id)) shared().erase(item.id);
     }
     if (chosen == nullptr || (!chosen->value.is_active && !is_stored_by_all(Topic::shared, chosen->id))) return;
+
     new_key_ = chosen->value.key;
     for (auto& [id, connection] : connections_)  // the connected members get this key, so their connections stay
         if (connection.peer != 0) connection.secret = secret_of(new_key_);
+
     if (chosen->value.is_active) return;
     shared().erase_if<NextKey>([](const auto&) { return true; });
     shared().add(now, NextKey{new_key_, secret_, true});
 }
 
-// Ends the tokens and connections of the former key. One that has not named its director yet may belong to a removed one.
+// Ends the tokens and connections of the former key. One that has not named its director yet may belong to a removed
+// one.
 void Replica::use_key() {
     if (used_key_ == key()) return;
-    if (!std::exchange(used_key_, key()).empty()) {
+
+    if (!used_key_.empty()) {
         ++key_generation_;
         tokens_.clear();
     }
+    used_key_ = key();
     secret_ = key().empty() ? "" : secret_of(key());
+
     for (const auto& [id, connection] : std::map(connections_)) {
         const bool has_token = tokens_.contains(connection.secret) || (joining_ && joining_->connection == id);
         if (has_token || is_key(connection.secret)) continue;
-        connection.peer != 0 ? drop(connection.peer) : close(id);
+        if (connection.peer != 0)
+            drop(connection.peer);
+        else
+            close(id);
     }
     targets_.clear();
 }

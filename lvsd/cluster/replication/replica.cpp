@@ -55,9 +55,14 @@ void Replica::on_event(Time now, const LinkEvent& event) {
 void Replica::on(Time, const Opened& opened) {
     const bool is_dialled = opened.connection % 2 != 0;
     if (is_dialled && !connections_.contains(opened.connection)) return;
+
     connections_[opened.connection] = {opened.address, opened.secret};
-    if (!is_dialled && std::ranges::count(link().secrets, opened.secret) == 0) return close(opened.connection);
+    if (!is_dialled && std::ranges::count(link().secrets, opened.secret) == 0) {
+        close(opened.connection);
+        return;
+    }
     if (!is_dialled && tokens_.contains(opened.secret)) return;
+
     Hello hello{id_, session_, settings_.name, {overrides().version(), shared().version()}};
     if (joining_ && joining_->connection == opened.connection) hello.needs = joining_->needs;
     commands_.emplace_back(Send{opened.connection, encode(Message(hello))});
@@ -66,19 +71,26 @@ void Replica::on(Time, const Opened& opened) {
 void Replica::on(Time now, const Received& received) {
     const auto found = connections_.find(received.connection);
     if (found == connections_.end()) return;
+
     const auto from = found->second.peer;
     auto message = decode<Message>(received.bytes);
     if (message && std::holds_alternative<UnknownMessage>(*message)) return;
+
     const auto* hello = message ? std::get_if<Hello>(&*message) : nullptr;
     const auto* welcome = message ? std::get_if<Welcome>(&*message) : nullptr;
     if (joining_ && joining_->connection == received.connection) {
-        if (welcome != nullptr && !welcome->key.empty()) return on_welcome(*welcome);
+        if (welcome != nullptr && !welcome->key.empty()) {
+            on_welcome(*welcome);
+            return;
+        }
         if (welcome != nullptr) joining_->refusal = welcome->refusal;
     } else if (from == 0 && hello != nullptr) {
-        return on_hello(now, received.connection, *hello);
+        on_hello(now, received.connection, *hello);
+        return;
     } else if (from != 0 && message && on_message(now, from, *std::move(message))) {
         return;
     }
+
     commands_.emplace_back(Close{received.connection});
     on(now, Closed{received.connection, "it has sent an invalid message"});
 }
@@ -86,11 +98,13 @@ void Replica::on(Time now, const Received& received) {
 void Replica::on(Time now, const Closed& closed) {
     const auto connection = connections_.extract(closed.connection);
     if (!connection) return;
+
     if (joining_ && joining_->connection == closed.connection) {
         joining_->failure = closed.why;
         joining_->cause = closed.cause;
     }
     if (connection.mapped().peer != 0) drop(connection.mapped().peer);
+
     if (closed.connection % 2 == 0 && connection.mapped().peer == 0) return;
     auto& target = targets_[connection.mapped().address];
     target.pause = std::clamp(2 * target.pause, kFirstPause, kLongestPause);
@@ -101,22 +115,33 @@ void Replica::on(Time now, const Closed& closed) {
 
 void Replica::on_hello(Time now, ConnectionId id, const Hello& hello) {
     const auto address = connections_.at(id).address;
-    if (!is_key(connections_.at(id).secret)) return admit(now, id, hello);
+    if (!is_key(connections_.at(id).secret)) {
+        admit(now, id, hello);
+        return;
+    }
+
     owners_[address] = hello.id;
     if (hello.id == id_ || hello.id == 0 || removed_.contains(hello.id)) {
         commands_.emplace_back(Close{id});
         if (hello.id == id_ && hello.session != session_)
-            return on(now, Closed{id, "it has the name and the machine ID of this director", CloseCause::same_name});
-        return on(now, Closed{id, "it is no other member"});
+            on(now, Closed{id, "it has the name and the machine ID of this director", CloseCause::same_name});
+        else
+            on(now, Closed{id, "it is no other member"});
+        return;
     }
+
     if (const auto former = peers_.find(hello.id); former != peers_.end() && former->second.session != hello.session) {
         // A member that has restarted has the same address. A copy with its name and machine ID has another.
         const auto is_same = [&](const auto& each) {
             return each.second.peer == hello.id && each.second.address == address;
         };
-        if (std::ranges::none_of(connections_, is_same)) return close(id);
+        if (std::ranges::none_of(connections_, is_same)) {
+            close(id);
+            return;
+        }
         drop(hello.id);
     }
+
     connections_.at(id).peer = hello.id;
     targets_.erase(address);
     if (peers_.try_emplace(hello.id, Peer{hello.session, id, ++epochs_, hello.seen, {}}).second)
@@ -132,6 +157,7 @@ bool Replica::on_message(Time now, DirectorId from, Message message) {
         if (peer.has_state) awaits_state_ = false;
         return set(update->topic).merge(now, update->state);
     }
+
     if (const auto* saved = std::get_if<Saved>(&message))
         peer.stored = saved->stored;
     else
@@ -154,13 +180,13 @@ void Replica::drop(DirectorId peer) {
 }
 
 std::map<IpAddress, std::string> Replica::unreached() const {
-    std::map<IpAddress, std::string> out;
+    std::map<IpAddress, std::string> addresses;
     const auto add = [&](DirectorId id, const IpAddress& address, const std::string& interface) {
         if (const auto owner = owners_.find(address); id == 0 && owner != owners_.end()) id = owner->second;
-        if (id != id_ && !peers_.contains(id) && !removed_.contains(id) &&
-            (!address.is_link_local() || !interface.empty()))
-            out.emplace(address, interface);
+        const bool is_wanted = id != id_ && !peers_.contains(id) && !removed_.contains(id);
+        if (is_wanted && (!address.is_link_local() || !interface.empty())) addresses.emplace(address, interface);
     };
+
     for (const auto& [member, interface, is_present, is_stopped] : neighbors_)
         add(member.id, member.address, interface);
     for (const auto& [id, member] : members_)
@@ -168,9 +194,10 @@ std::map<IpAddress, std::string> Replica::unreached() const {
     for (const auto& address : settings_.peers)
         add(0, address, "");
     if (joining_ && joining_->has_key) add(0, joining_->via.address, "");
+
     for (const auto& [id, connection] : connections_)
-        if (connection.peer == 0 && id % 2 != 0) out.erase(connection.address);
-    return out;
+        if (connection.peer == 0 && id % 2 != 0) addresses.erase(connection.address);
+    return addresses;
 }
 
 ConnectionId Replica::dial(const Endpoint& to, const std::string& interface, const std::string& secret) {
@@ -199,10 +226,12 @@ void Replica::update(Time now) {
     read_members();
     update_key(now);
     use_key();
+
     if (!is_on())
         while (!peers_.empty())
             drop(peers_.begin()->first);
     dial(now);
+
     is_discovering_ &= started_ && members_.empty() && peers_.empty() && now < *started_ + kDiscovery && is_on();
     is_settled_ |= started_ && (!is_catching_up() || now >= *started_ + kLongestCatchUp);
 }
@@ -210,6 +239,7 @@ void Replica::update(Time now) {
 std::vector<LinkCommand> Replica::flush(Time now) {
     read_members();  // a removed member gets no further state
     use_key();
+
     for (auto& [id, peer] : peers_) {
         const auto send = [&, connection = peer.connection](const Message& message) {
             commands_.emplace_back(Send{connection, encode(message)});
@@ -221,10 +251,13 @@ std::vector<LinkCommand> Replica::flush(Time now) {
             // The first state is complete, because the member may have lost a blob that it has seen.
             send(Update{topic, set(topic).state(now, sent ? peer.seen.of(topic) : Version())});
         }
-        if (std::exchange(peer.sent_stored, stored_) != stored_) send(Saved{stored_});
+
+        if (peer.sent_stored != stored_) send(Saved{stored_});
+        peer.sent_stored = stored_;
         for (const auto& envelope : outbox_)
             if (envelope.peer == id) send(envelope.message);
     }
+
     outbox_.clear();
     return std::exchange(commands_, {});
 }
@@ -271,14 +304,17 @@ std::vector<DirectorId> Replica::connected() const {
 
 std::vector<MemberStatus> Replica::members() const {
     if (!is_on()) return {};
+
     auto all = members_;
     for (const auto& each : neighbors_)
         if (each.member.id != id_ && !removed_.contains(each.member.id)) all.emplace(each.member.id, each.member);
-    std::vector<MemberStatus> out;
+
+    std::vector<MemberStatus> statuses;
     for (const auto& [id, member] : all) {
-        auto& status = out.emplace_back(MemberStatus{member, epoch(id) != 0});
+        auto& status = statuses.emplace_back(MemberStatus{member, epoch(id) != 0});
         const auto neighbor = std::ranges::find(neighbors_, id, [](const Neighbor& each) { return each.member.id; });
         status.is_stopped = neighbor != neighbors_.end() && neighbor->is_stopped;
+
         const auto target = targets_.find(member.address);
         if (target == targets_.end() || peers_.contains(id)) continue;
         status.why = target->second.why;
@@ -286,8 +322,9 @@ std::vector<MemberStatus> Replica::members() const {
         status.is_cut_off =
             target->second.pause >= kLongestPause && (neighbor == neighbors_.end() || neighbor->is_present);
     }
-    std::ranges::stable_sort(out, {}, &Member::name);
-    return out;
+
+    std::ranges::stable_sort(statuses, {}, &Member::name);
+    return statuses;
 }
 
 bool Replica::has_seen(DirectorId member, Topic topic, const Version& version) const {

@@ -71,9 +71,8 @@ struct Neighbor {  // a director that lvsd/cluster/heartbeat has heard with the 
 struct MemberStatus : Member {
     bool is_connected = false;  // and its state has arrived
     std::string why{};          // the last connection failed; empty: none has
-    bool is_stopped = false;    // as in Neighbor
-    bool is_cut_off =
-        false;  // several connections have failed, and lvsd/cluster/heartbeat does not know that it is away
+    bool is_stopped = false;    // its lvsd has stopped, and not for a restart
+    bool is_cut_off = false;    // several connections have failed, and the cluster link does not show it as away
     CloseCause cause = CloseCause::other;
     friend bool operator==(const MemberStatus&, const MemberStatus&) = default;
 };
@@ -93,15 +92,25 @@ public:
     };
     // `seed`: at least 32 random bytes. Keys and tokens are derived from it.
     Replica(DirectorId id, std::string seed);
+
+    // Merges a state from the disk into a set. Its ages count from `taken`, and are marked as estimated.
     void restore(Topic topic, Time taken, const SetState& state);
+
     void configure(Time now, Settings settings);
     void set_neighbors(std::vector<Neighbor> neighbors);  // one for each address
-    void redial();                                        // the network may have changed
+
+    // Ends the pauses between the attempts to connect. Call it when the network may have changed.
+    void redial();
+
     void on_event(Time now, const LinkEvent& event);
+
+    // Records that the state directory has this version of a set. The members learn it with the next flush().
     void on_stored(Topic topic, Version version);
+
     // Call these two in every step, before and after the sets are used. Messages leave after the states of the sets.
     void update(Time now);
     [[nodiscard]] std::vector<LinkCommand> flush(Time now);
+
     [[nodiscard]] std::optional<Time> deadline() const;
     [[nodiscard]] LinkSettings link() const;
 
@@ -120,42 +129,61 @@ public:
     [[nodiscard]] std::uint64_t random();
     [[nodiscard]] std::vector<MemberStatus> members() const;  // the others
     [[nodiscard]] std::vector<DirectorId> connected() const;
-    // A number for the present connection to this director, or to itself; 0: there is none.
+
+    // Returns a number for the present connection to this director, or to itself; 0 if there is none.
     [[nodiscard]] std::uint64_t epoch(DirectorId director) const;
+
     [[nodiscard]] bool has_seen(DirectorId member, Topic topic, const Version& version) const;
     [[nodiscard]] bool has_stored(DirectorId member, Topic topic, const Version& version) const;
     [[nodiscard]] bool is_stored_by_all(Topic topic, ItemId item) const;  // also by the members that are away
     [[nodiscard]] bool is_shared_everywhere() const;                      // the connected members have the shared set
-    // A member that can be reached may be about to send its state.
+
+    // Returns true while a member that can be reached may be about to send its state.
     [[nodiscard]] bool is_catching_up() const;
+
     [[nodiscard]] bool is_settled() const { return is_settled_ && !awaits_state_; }  // after a start or a join
 
     // membership.cpp
     [[nodiscard]] const std::string& key() const { return new_key_.empty() ? settings_.key : new_key_; }
     [[nodiscard]] bool is_key_written() const { return new_key_.empty(); }  // configure() has had it
     [[nodiscard]] std::uint64_t key_generation() const { return key_generation_; }
+
     // The key and the sets have come with the disk of another machine. The link is off until join() or invite().
     void mark_as_clone() { is_clone_ = true; }
     [[nodiscard]] bool is_clone() const { return is_clone_; }
+
     [[nodiscard]] std::string channel_key() const;  // for lvsd/cluster/heartbeat; a clone has one of its own
-    [[nodiscard]] std::string invite(Time now);     // returns a token; makes a key if there is none, and on a clone
+
+    // Returns a new token with which a director can join. It makes a key if there is none, and on a clone.
+    [[nodiscard]] std::string invite(Time now);
+
+    // Returns the directors that have joined with our tokens since the last call.
     [[nodiscard]] std::vector<DirectorId> take_newcomers() { return std::exchange(newcomers_, {}); }
+
     struct Joining {
         Endpoint via;
         ConnectionId connection = 0;
         Holdings needs;
         bool has_key = false;
-        std::string failure{}, refusal{};  // why the connection has ended, and as in Welcome
+        std::string failure{}, refusal{};  // why the connection has ended; why the member has refused
         CloseCause cause = CloseCause::other;
     };
+
+    // Asks the member at `via` for the key. The member refuses if this director would lose one of `needs`. joining()
+    // shows the progress.
     void join(const Endpoint& via, const std::string& token, Holdings needs);
+
     [[nodiscard]] const std::set<std::string>& addresses() const { return addresses_; }
-    // The addresses of the virtual routers and services in force.
+
+    // Sets the addresses of the virtual routers and services in force.
     void set_addresses(std::set<std::string> addresses) { addresses_ = std::move(addresses); }
+
     void set_configurations(std::vector<std::uint64_t> hashes) { configurations_ = std::move(hashes); }  // the history
     [[nodiscard]] const std::optional<Joining>& joining() const { return joining_; }
-    [[nodiscard]] std::string change_key(
-        Time now);  // returns the new one; key() has it once all members have stored it
+
+    // Begins a change of the key, and returns the new one. key() has it once all members have stored it.
+    [[nodiscard]] std::string change_key(Time now);
+
     void remove(Time now, DirectorId member);
     [[nodiscard]] const std::set<DirectorId>& removed() const { return removed_; }
 

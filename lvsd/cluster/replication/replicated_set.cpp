@@ -49,10 +49,12 @@ void ReplicatedSet::correct_age(Time now, Entry& entry, const Payload& other) {
     constexpr Duration kTransit = std::chrono::seconds(1);  // a message makes an item seem younger
     if (!entry.is_estimated) return;
     entry.is_estimated = other.is_estimated;
+
     const auto added = now - other.age;
     const bool is_later = added > entry.added + kTransit;
     const bool is_earlier = added + kTransit < entry.added;
     if (!is_later && (!is_earlier || other.is_estimated)) return;
+
     entry.added = added;
     note(entry.kind);
 }
@@ -73,11 +75,13 @@ bool ReplicatedSet::merge(Time now, const SetState& other) {
         return covers(other.seen, item.first) && (item.second || covers(seen_, item.first));
     };
     if (!std::ranges::all_of(other.items, is_complete)) return false;
+
     std::erase_if(entries_, [&](const auto& entry) {
         const bool is_erased = covers(other.seen, entry.first) && !other.items.contains(entry.first);
         if (is_erased) note(entry.second.kind);
         return is_erased;
     });
+
     for (const auto& [id, payload] : other.items) {
         const auto own = entries_.find(id);
         if (own != entries_.end() && payload) correct_age(now, own->second, *payload);
@@ -85,11 +89,13 @@ bool ReplicatedSet::merge(Time now, const SetState& other) {
             own->second.blob = payload->blob;  // its file was damaged
             note(own->second.kind);
         }
+
         if (covers(seen_, id)) continue;
         entries_.emplace(id, Entry{payload->kind, now - payload->age, payload->value, payload->blob,
                                    payload->is_estimated, payload->unknown});
         note(payload->kind);
     }
+
     if (!covers(seen_, other.seen)) ++generation_;
     for (const auto& [writer, serial] : other.seen)
         seen_[writer] = std::max(seen_[writer], serial);

@@ -7,8 +7,8 @@
 // An item never changes; a writer erases it and adds another. An erasure removes only items that the eraser has seen.
 // So after two directors have each replaced the same item, both new ones exist, and the reader chooses between them.
 //
-// Items have ages, which the monotonic clocks count. Only the wall clock knows how long lvsd did not run, so the ages from
-// a disk are estimated. In a merge, a counted age replaces an estimated one, and the lower of two estimates wins.
+// Items have ages, which the monotonic clocks count. Only the wall clock knows how long lvsd did not run, so the ages
+// from a disk are estimated. In a merge, a counted age replaces an estimated one, and the lower of two estimates wins.
 #pragma once
 
 #include <array>
@@ -30,11 +30,13 @@ struct ItemId {
 
 // The changes that a set has seen: for each writer, all up to this serial number.
 using Version = std::map<std::uint64_t, std::uint64_t>;
+
+// Returns true if `version` includes the change `id`, or all changes of `other`.
 [[nodiscard]] bool covers(const Version& version, ItemId id);
 [[nodiscard]] bool covers(const Version& version, const Version& other);
 
-// The types of items. Each names its value in `static constexpr Kind kKind`. The numbers never change. A director passes
-// on the kinds that it does not know.
+// The types of items. Each names its value in `static constexpr Kind kKind`. The numbers never change. A director
+// passes on the kinds that it does not know.
 enum class Kind : std::uint8_t {
     server_order,
     added_server,
@@ -82,11 +84,13 @@ public:
     // `writer`: a random number that no other process has.
     explicit ReplicatedSet(std::uint64_t writer = 0) : writer_(writer) {}
 
+    // Adds an item, and returns its id.
     template <class T>
     ItemId add(Time added, const T& value, Blob blob = nullptr, bool has_estimated_age = false) {
         static_assert(std::is_same_v<decltype(T::unknown), UnknownFields>, "a changed copy must keep later fields");
         return insert({static_cast<std::uint8_t>(T::kKind), added, encode(value), std::move(blob), has_estimated_age});
     }
+
     void mark_as_estimated();  // the ages of all items
     [[nodiscard]] bool is_estimated(ItemId id) const;
     void erase(ItemId id);
@@ -96,7 +100,8 @@ public:
             if (fits(item)) erase(item.id);
     }
 
-    // By id, which is the same order on all directors. It decodes them, so call it only after generation<T>() has changed.
+    // Returns the items of this type by id, which is the same order on all directors. It decodes them, so call it only
+    // after generation<T>() has changed.
     template <class T>
     [[nodiscard]] std::vector<Item<T>> all() const {
         std::vector<Item<T>> out;
@@ -106,6 +111,7 @@ public:
                     out.push_back({id, entry.added, *std::move(value), entry.blob});
         return out;
     }
+
     // Rises when an item of this type comes or goes, or gets another age.
     template <class T>
     [[nodiscard]] std::uint64_t generation() const {
@@ -115,10 +121,14 @@ public:
     [[nodiscard]] const Version& version() const { return seen_; }
     [[nodiscard]] bool empty() const { return entries_.empty(); }
 
-    // `known`: changes that the receiver is sure to have seen.
+    // Returns the state for another director. It has no payloads for `known`, the changes that the receiver is sure to
+    // have seen.
     [[nodiscard]] SetState state(Time now, const Version& known = {}) const;
-    // False, and no change: the state lacks the payload of an item that this set has not seen.
+
+    // Merges the state of another director. Returns false, and changes nothing, if the state lacks the payload of an
+    // item that this set has not seen.
     [[nodiscard]] bool merge(Time now, const SetState& other);
+
     // Forgets everything, without erasing it on other directors. `writer` must be a new one.
     void reset(std::uint64_t writer);
 

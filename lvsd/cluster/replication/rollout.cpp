@@ -25,6 +25,7 @@ Rollout::Rollout(Time now, Replica& replica, Prepare prepare, const std::vector<
 void Rollout::on_vote(DirectorId from, Vote vote) {
     const auto director = std::ranges::find(directors_, from, &Director::id);
     if (vote.revision != revision().id || director == directors_.end() || stage_ > Stage::switching) return;
+
     if (is_dry_run()) {
         director->result = vote.refusal.empty() ? Outcome::accepted : Outcome::refused;
         director->plan = std::move(vote);
@@ -39,12 +40,17 @@ void Rollout::on_vote(DirectorId from, Vote vote) {
 }
 
 void Rollout::update(Time now, Replica& replica) {
-    if (is_dry_run()) return collect_votes(now, replica);
+    if (is_dry_run()) {
+        collect_votes(now, replica);
+        return;
+    }
+
     if (stage_ <= Stage::switching) check_directors(now, replica);
     if (stage_ <= Stage::switching && !failure_.empty()) {
         finish(replica);
         stage_ = Stage::ended;
     }
+
     if (stage_ == Stage::planning && std::ranges::count(directors_, Outcome::asked, &Director::result) == 0) {
         std::ranges::stable_sort(directors_, {}, [](const Director& each) { return each.plan.masters; });
         stage_ = Stage::switching;
@@ -59,6 +65,7 @@ void Rollout::collect_votes(Time now, Replica& replica) {
         if (now >= deadline_ || replica.epoch(each.id) != each.epoch)
             on_vote(each.id, {revision().id, "it does not answer"});
     }
+
     if (has_ended() || std::ranges::count(directors_, Outcome::asked, &Director::result) != 0) return;
     finish(replica);  // a director that knows no dry run waits for this
     stage_ = Stage::ended;
@@ -79,11 +86,14 @@ void Rollout::check_directors(Time now, const Replica& replica) {
 void Rollout::switch_next(Time now, Replica& replica) {
     const auto next = std::ranges::find(directors_, Outcome::accepted, &Director::result);
     if (next != directors_.end()) {
-        if (std::exchange(switching_, next->id) == next->id) return;
+        if (switching_ == next->id) return;
+        switching_ = next->id;
         replica.send(next->id, Switch{revision().id});
         deadline_ = now + kSwitchTimeout;
         return;
     }
+
+    // All have switched. The revision follows the heads of all directors.
     std::vector<DirectorId> ids;
     auto& number = prepare_.revision.number;
     auto& lineage = prepare_.revision.lineage;
@@ -93,6 +103,7 @@ void Rollout::switch_next(Time now, Replica& replica) {
         lineage = merged(lineage, each.plan.lineage);
     }
     lineage = child_of(lineage, prepare_.files->hash, !revision().is_local);
+
     is_committed_ = !std::ranges::all_of(directors_, [](const Director& each) { return each.plan.has_it; });
     if (is_committed_) commit(now, replica.shared(), revision(), prepare_.files, ids);
     finish(replica);

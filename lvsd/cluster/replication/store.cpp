@@ -20,6 +20,7 @@ void each_blob(Index& index, Visit visit) {
 
 bool is_clone(const Store& store, const Owner& self, const InterfaceAddresses& addresses) {
     if (!store.owner.has_key || !self.has_key || store.owner == self) return false;
+
     ReplicatedSet shared;
     const bool is_backup = store.owner == Owner::of_backup();
     if ((store.owner.machine != self.machine && !is_backup) || !shared.merge(store.taken, store.shared)) return true;
@@ -38,13 +39,14 @@ StoreFiles print_store(const Store& store, std::int64_t wall_offset_ns) {
     Index index{wall, store.shared, {}, store.disk, store.owner};
     for (const auto& [revision, applied, files] : store.history)
         index.history.push_back({revision, age_at(store.taken, applied), files});
-    StoreFiles out;
-    each_blob(index, [&out](Blob& blob) {
-        out.blobs.emplace(blob->checksum, blob);
+
+    StoreFiles printed;
+    each_blob(index, [&printed](Blob& blob) {
+        printed.blobs.emplace(blob->checksum, blob);
         blob = std::make_shared<const Content>(Content{blob->hash, blob->checksum, {}});
     });
-    out.index = std::string(kIndexFormat) + with_checksum(encode(index));
-    return out;
+    printed.index = std::string(kIndexFormat) + with_checksum(encode(index));
+    return printed;
 }
 
 std::optional<Store> parse_store(std::string_view text, const ReadBlob& read_blob, Time now,
@@ -53,6 +55,7 @@ std::optional<Store> parse_store(std::string_view text, const ReadBlob& read_blo
         text.starts_with(kIndexFormat) ? without_checksum(text.substr(kIndexFormat.size())) : std::nullopt;
     auto index = body ? decode<Index>(*body) : std::nullopt;
     if (!index) return std::nullopt;
+
     std::map<std::uint64_t, Blob> blobs;
     each_blob(*index, [&](Blob& blob) {
         auto& known = blobs[blob->checksum];
@@ -63,18 +66,19 @@ std::optional<Store> parse_store(std::string_view text, const ReadBlob& read_blo
         }
         blob = known->checksum == blob->checksum ? known : nullptr;
     });
-    Store out{std::min(now, Time(index->taken - Duration(wall_offset_ns))),
-              std::move(index->shared),
-              {},
-              index->disk,
-              index->owner};
+
+    Store store{std::min(now, Time(index->taken - Duration(wall_offset_ns))),
+                std::move(index->shared),
+                {},
+                index->disk,
+                index->owner};
     for (const auto& entry : index->history) {
         if (entry.files)
-            out.history.push_back({entry.revision, out.taken - entry.age, entry.files});
-        else if (entry.revision.id == out.disk.revision)
-            out.disk = {};  // so the files on the disk count, and no older entry replaces them
+            store.history.push_back({entry.revision, store.taken - entry.age, entry.files});
+        else if (entry.revision.id == store.disk.revision)
+            store.disk = {};  // so the files on the disk count, and no older entry replaces them
     }
-    return out;
+    return store;
 }
 
 }  // namespace lvs::cluster

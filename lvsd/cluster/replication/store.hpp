@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The shared set and the history, as the directory `cluster` of the state directory has them: one index that is replaced
-// at once, and a file for each blob, named by its checksum. io/store_files.hpp reads and writes them.
+// The shared set and the history, as the directory `cluster` of the state directory has them: one index that is
+// replaced at once, and a file for each blob, named by its checksum. io/store_files.hpp reads and writes them.
 #pragma once
 
 #include <functional>
@@ -62,14 +62,17 @@ struct StoreFiles {
     std::string index;
     std::map<std::uint64_t, Blob> blobs;  // by checksum
 };
-// `wall_offset_ns`: the wall clock minus the monotonic clock. Only the time that lvsd does not run depends on it.
+
+// Returns the files of a store. `wall_offset_ns`: the wall clock minus the monotonic clock. Only the time that lvsd
+// does not run depends on it.
 [[nodiscard]] StoreFiles print_store(const Store& store, std::int64_t wall_offset_ns);
 
 // The text of the blob with this checksum; empty if there is none.
 using ReadBlob = std::function<std::string(std::uint64_t checksum)>;
-// Absent: the index is damaged, or has another format.
-// A damaged blob costs its entry of the history. An item stays without its blob, because the
-// other members would take its absence for an erasure; they send the blob again. No time in the result is after `now`.
+
+// Returns the store of an index; absent if the index is damaged, or has another format.
+// A damaged blob costs its entry of the history. An item stays without its blob, because the other members would take
+// its absence for an erasure; they send the blob again. No time in the result is after `now`.
 [[nodiscard]] std::optional<Store> parse_store(std::string_view index, const ReadBlob& read_blob, Time now,
                                                std::int64_t wall_offset_ns);
 

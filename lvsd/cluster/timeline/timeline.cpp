@@ -69,10 +69,12 @@ void correct_times(cluster::Events& answer, Time asked, Clocks now) {
     const auto bounded = [](std::uint64_t time) {
         return static_cast<std::int64_t>(std::min<std::uint64_t>(time, INT64_MAX / 1000));
     };
+
     const auto round_trip = std::max(now.monotonic - asked - answer.held, Duration{}).count() / 1000;
     const auto least = bounded(answer.now) - bounded(microseconds_of(now.wall));
     const auto ahead = std::clamp<std::int64_t>(0, least, least + round_trip);
     if (ahead >= -kTolerance && ahead <= kTolerance) return;
+
     for (auto& record : answer.records)
         if (record.run == answer.run)
             record.time = static_cast<std::uint64_t>(std::max<std::int64_t>(bounded(record.time) - ahead, 0));

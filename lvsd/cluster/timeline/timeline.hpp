@@ -6,13 +6,15 @@
 //                     ▲
 //                     └──── PeerMessage ──── replication link ──── the other members
 //
-// A run is one lvsd process, with a random number. It and the sequence number identify an event, so a restored disk or a
-// clone confuses nobody. Each member asks each other one for the events that it lacks, whoever has made them, and asks
-// again when it has stored the answer. So the events of a run arrive in order, and at most one answer is under way.
+// A run is one lvsd process, with a random number. It and the sequence number identify an event, so a restored disk or
+// a clone confuses nobody. Each member asks each other one for the events that it lacks, whoever has made them, and
+// asks again when it has stored the answer. So the events of a run arrive in order, and at most one answer is under
+// way.
 //
 // No decision of lvsd depends on the timeline, and nothing waits for it but the end of the process, for a second.
 //
-// Files: timeline.cpp (the rules), io/timeline.cpp (the exchange), io/store.cpp (SQLite).
+// Files: timeline.cpp (the rules), io/timeline.cpp (the exchange), io/store.cpp (SQLite),
+// timeline_link.cpp (its way through the director).
 #pragma once
 
 #include <cstdint>
@@ -31,8 +33,8 @@ using Record = cluster::EventRecord;
 enum class Quota : std::uint8_t { operators, directors, servers, drains };
 inline constexpr std::size_t kQuotaBytes = 8U << 20U;  // by bytes_of()
 // In a full quota, the owner with the most bytes loses its oldest event. So a flood soon pushes out only itself. If no
-// owner has more than one of this many shares, the oldest event of all goes: many quiet owners must not leave a busy one
-// without room.
+// owner has more than one of this many shares, the oldest event of all goes: many quiet owners must not leave a busy
+// one without room.
 inline constexpr std::size_t kShares = 16;
 inline constexpr std::size_t kMaxRuns = 4096;
 
@@ -40,7 +42,7 @@ struct Connected {};
 struct Disconnected {};
 struct PeerMessage {  // from or to a member
     cluster::DirectorId peer = 0;
-    std::uint64_t epoch = 0;  // as in cluster::Replica: a message belongs to one connection
+    std::uint64_t epoch = 0;  // Replica::epoch(); a message belongs to one connection
     std::variant<Connected, Disconnected, cluster::WantEvents, cluster::Events> content{};
 };
 
@@ -48,6 +50,8 @@ struct Clocks {
     Time monotonic{};
     status::WallTime wall{};
 };
+
+// Returns the microseconds since 1970; 0 for an earlier time.
 [[nodiscard]] std::uint64_t microseconds_of(status::WallTime time);
 
 [[nodiscard]] inline bool is_recorded(const events::Event& event) {

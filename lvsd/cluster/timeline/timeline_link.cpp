@@ -8,7 +8,8 @@ namespace lvs::director {
 void TimelineLink::update() {
     auto former = std::exchange(epochs_, {});
     for (const auto peer : replica_.connected()) {
-        const auto epoch = epochs_[peer] = replica_.epoch(peer);
+        const auto epoch = replica_.epoch(peer);
+        epochs_[peer] = epoch;
         if (former[peer] != epoch) out_.add(timeline::PeerMessage{peer, epoch, timeline::Connected{}});
         former.erase(peer);
     }

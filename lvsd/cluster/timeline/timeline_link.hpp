@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Carries the messages of the timeline (lvsd/cluster/timeline) between its driver and the replication link. Pure. Owner: the director.
+// Carries the messages of the timeline (lvsd/cluster/timeline) between its driver and the replication link. Pure.
+// Owner: the director.
 #pragma once
 
 #include <map>

@@ -90,9 +90,12 @@ NamedFiles::Text NamedFiles::read(std::string_view key, const std::string& path,
     const auto found = known_.find(path);
     const auto& text = found != known_.end() ? found->second : known_.emplace(path, load(path)).first->second;
     if (text && (*text)->size() <= max) return *text;
-    const auto why = text                           ? fmt::format("it has more than {} bytes", max)
-                     : text.error().context.empty() ? text.error().code.message()
-                                                    : text.error().context;
+
+    std::string why;
+    if (text)
+        why = fmt::format("it has more than {} bytes", max);
+    else
+        why = text.error().context.empty() ? text.error().code.message() : text.error().context;
     report.add(place, fmt::format("`{}` is {}, which cannot be read: {}", key, in_quotes(path), why));
     return nullptr;
 }

@@ -11,6 +11,7 @@ namespace lvs::model {
 
 inline constexpr std::uint16_t kChallengePort = 80;  // for http-01, RFC 8555 8.3
 
+// Whether the host is validated by dns-01. A wildcard always is.
 [[nodiscard]] inline bool uses_dns_challenge(const Acme& acme, std::string_view host) {
     return host.starts_with("*.") || acme.challenge == "dns-01";
 }
@@ -27,7 +28,8 @@ inline constexpr std::uint16_t kChallengePort = 80;  // for http-01, RFC 8555 8.
            (!acme.dns_hook.empty() || !uses_dns_challenge(acme, host));
 }
 
-// In the order of the routes, each once.
+// Returns the hosts of the service that lvsd can order certificates for, in the order of the routes, each once.
+// The result is empty for a service without `acme`.
 [[nodiscard]] inline std::vector<std::string> acme_hosts(const Acme& acme, const VirtualService& service) {
     std::vector<std::string> out;
     std::set<std::string> seen;

@@ -47,6 +47,7 @@ DataPlane resolve_plane(const VirtualService& service, ServerTraits servers) {
     const bool is_optional = !service.forward && !servers.has_other_method && suits_proxy(service);
     if (is_optional && has_local_address(service)) return TcpPlane{Fallback::local_address};
     if (servers.has_other_family) return TcpPlane{Fallback::other_family};
+
     const auto header = service.proxy.proxy_protocol;
     if (header != ProxyProtocol::off && !service.proxy_protocol_in_kernel) return TcpPlane{Fallback::proxy_protocol};
     return IpvsPlane{.header = header, .is_optional = is_optional};

@@ -95,20 +95,31 @@ struct HostAbilities {
 
 // Returns the data plane that the file gives the service. It does not read `service.servers`.
 [[nodiscard]] DataPlane resolve_plane(const VirtualService& service, ServerTraits servers = {});
+
 // Returns the data plane of the service on one host. `service.plane` must be the result of resolve_plane().
 [[nodiscard]] DataPlane plane_on_host(const VirtualService& service, IpvsModule module, const HostAbilities& host);
+
 // The data plane on a host that has the kernel's own IPVS module.
 [[nodiscard]] DataPlane with_stock_module(const DataPlane& plane);
 
 // Whether lvsd-proxy could listen for the service: it has TCP, and addresses with a port.
 [[nodiscard]] bool suits_proxy(const VirtualService& service);
+
 // Returns the keys of the service that act in IPVS, but not on its present data plane.
 [[nodiscard]] std::vector<std::string_view> ignored_ipvs_keys(const VirtualService& service);
 
+// Whether the service runs in IPVS, but may fall back to lvsd-proxy (IpvsPlane::is_optional).
 [[nodiscard]] bool is_ipvs_optional(const DataPlane& plane);
+
 [[nodiscard]] Planes kind_of(const DataPlane& plane);
+
+// Returns why lvsd-proxy serves the service in place of full NAT, or Fallback::none if it does not.
 [[nodiscard]] Fallback fallback_of(const DataPlane& plane);
+
+// Returns the version of the PROXY header that our IPVS module writes. It is `off` for a service in lvsd-proxy.
 [[nodiscard]] ProxyProtocol kernel_header_of(const DataPlane& plane);
-[[nodiscard]] std::string_view reason_of(Fallback fallback);  // a clause that follows "because"
+
+// Returns a clause that follows "because". It is empty for Fallback::none.
+[[nodiscard]] std::string_view reason_of(Fallback fallback);
 
 }  // namespace lvs::model

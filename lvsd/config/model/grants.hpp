@@ -23,10 +23,13 @@ struct Grants {
     std::map<IpAddress, Time> ends{};
     // Rises when an address leaves `ends`. VRRP confirms this number once the kernel has no address without a grant.
     std::uint64_t withdrawals = 0;
+
+    // Returns when the grant for the address ends, or Time{} if there is none.
     [[nodiscard]] Time end_of(const IpAddress& address) const {
         const auto found = ends.find(address);
         return found == ends.end() ? Time{} : found->second;
     }
+
     friend bool operator==(const Grants&, const Grants&) = default;
 };
 
@@ -34,8 +37,8 @@ struct GrantRequest {
     std::set<IpAddress> of_masters{};
     // The addresses of each router or sync group that would take over. A part of them is of no use to it.
     std::vector<std::set<IpAddress>> of_candidates{};
-    std::map<IpAddress, Time>
-        granted{};                  // as the routers know it; Time::max(): a master that has needed no grant so far
+    // The end of each grant, as the routers know it. Time::max(): a master that has needed no grant so far.
+    std::map<IpAddress, Time> granted{};
     std::uint64_t withdrawals = 0;  // confirms Grants::withdrawals
     friend bool operator==(const GrantRequest&, const GrantRequest&) = default;
 };

@@ -25,13 +25,19 @@ inline constexpr std::size_t kMaxHeartbeatSize = 8192;  // bytes
 class Heartbeat {
 public:
     virtual ~Heartbeat() = default;
+
     // lvsd has just sent these IP packets. `mac`: their source MAC address; empty: the interface's.
     // `at_most` shortens the lease. Returns 0 or an errno.
     [[nodiscard]] virtual int renew(const HeartbeatKey& key, std::span<const std::uint8_t> packets,
                                     std::span<const std::uint8_t> mac, Duration interval, Duration at_most) = 0;
+
+    // Makes the module stop repeating the adverts of this router.
     virtual void end(const HeartbeatKey& key) = 0;
+
     // The time since the last advert of lvsd or the module. Absent: the module does not know this router.
     [[nodiscard]] virtual std::optional<Duration> silence(const HeartbeatKey& key) = 0;
+
+    // Whether our module is loaded and the heartbeat is turned on.
     [[nodiscard]] virtual bool is_on() const = 0;
 };
 

@@ -18,16 +18,20 @@ std::vector<RealServer> servers_of(const RealServer& written, const HostAddresse
     if (!written.address.address.is_unspecified()) return {written};  // a former address of the name
     const auto found = known.find(host_key_of(written));
     if (found == known.end()) return {};
+
     std::set<std::uint16_t> priorities;
     for (const auto& record : found->second)
         priorities.insert(record.priority);
-    std::vector<RealServer> out;
+
+    std::vector<RealServer> servers;
     for (const auto& record : found->second) {
-        auto& server = out.emplace_back(written);
+        auto& server = servers.emplace_back(written);
         server.address.address = record.address;
         server.has_siblings = written.is_srv || found->second.size() > 1;
         if (server.has_siblings) server.cookie.clear();
-        if (!std::exchange(server.is_srv, false)) continue;
+        if (!server.is_srv) continue;
+
+        server.is_srv = false;
         server.address.port = record.port;
         server.srv = written.host;
         server.host = record.target;
@@ -35,48 +39,60 @@ std::vector<RealServer> servers_of(const RealServer& written, const HostAddresse
         const auto rank = std::distance(priorities.begin(), priorities.find(record.priority));
         server.tier = static_cast<std::uint8_t>(std::min(written.tier + rank, kLastTier));
     }
-    return out;
+    return servers;
 }
 
 void resolve(VirtualService& service, const HostAddresses& known, std::vector<std::string>* conflicts) {
-    std::map<Endpoint, std::size_t> places;
     std::set<Endpoint> fixed;
     for (const auto& server : service.servers)
         if (server.host.empty()) fixed.insert(server.address);
+
+    // Replace each entry of the service with its servers. An entry without a name wins, and then the first.
+    std::map<Endpoint, std::size_t> places;
     std::map<std::pair<std::string, Endpoint>, std::vector<RealServer>> expanded;
-    for (const auto& written : std::exchange(service.servers, {}))
-        for (const auto& server : expanded[{written.host, written.address}] = servers_of(written, known))
-            if ((server.host.empty() || !fixed.contains(server.address)) &&
-                places.emplace(server.address, service.servers.size()).second)
-                service.servers.push_back(server);
+    for (const auto& written : std::exchange(service.servers, {})) {
+        auto& servers = expanded[{written.host, written.address}];
+        servers = servers_of(written, known);
+        for (const auto& server : servers) {
+            if (!server.host.empty() && fixed.contains(server.address)) continue;
+            if (places.emplace(server.address, service.servers.size()).second) service.servers.push_back(server);
+        }
+    }
+
+    // Do the same in each pool. A server of the service gets the checks of all its pools.
     for (auto& pool : service.pools) {
         std::set<Endpoint> taken;
         const auto entries = std::exchange(pool.servers, {});
         const auto is_overridden = [&entries](const RealServer& server) {  // the pool also has it by its address
             return std::ranges::count(entries, PoolServer(server.address)) != 0;
         };
+
         for (const auto& written : entries)
             for (const auto& server : expanded.at({written.host, written})) {
                 if (!taken.insert(server.address).second) continue;
+
                 auto& whole = service.servers[places.at(server.address)];
-                if (conflicts != nullptr && !server.host.empty() && !is_overridden(server) &&
-                    ((whole.weight != server.weight && !written.weight) || whole.tier != server.tier))
+                const bool differs = (whole.weight != server.weight && !written.weight) || whole.tier != server.tier;
+                if (conflicts != nullptr && !server.host.empty() && !is_overridden(server) && differs)
                     conflicts->push_back(
                         fmt::format("{} of {} is in several routes, but has one weight and tier: {} and {}, not {} and "
                                     "{} as {} has it",
                                     to_string(server.address), service.name, whole.weight.value(), whole.tier,
                                     server.weight.value(), server.tier, written.host));
-                const auto& checks = pool.servers.emplace_back(server.address, whole.host).checks =
-                    written.checks.value_or(server.checks);
-                pool.servers.back().weight = written.weight;
-                pool.servers.back().upper_threshold = written.upper_threshold;
-                for (const auto& check : *checks)
+
+                auto& added = pool.servers.emplace_back(server.address, whole.host);
+                added.checks = written.checks.value_or(server.checks);
+                added.weight = written.weight;
+                added.upper_threshold = written.upper_threshold;
+                for (const auto& check : *added.checks)
                     if (std::ranges::count(whole.checks, check) == 0) whole.checks.push_back(check);
             }
     }
+
     for (auto& pool : service.pools)
         for (auto& each : pool.servers)
             if (each.checks == service.servers[places.at(each)].checks) each.checks.reset();
+
     if (auto& sorry = service.sorry_server) {
         const auto all = servers_of(*sorry, known);
         sorry = all.empty() || places.contains(all.front().address) ? std::nullopt : std::optional(all.front());
@@ -110,17 +126,18 @@ Config with_addresses(Config config, const HostAddresses& known, std::vector<std
 }
 
 std::map<HostKey, Resolve> host_names_in(const Config& config) {
-    std::map<HostKey, Resolve> out;
-    const auto add = [&out](const RealServer& server) {
+    std::map<HostKey, Resolve> names;
+    const auto add = [&names](const RealServer& server) {
         if (server.host.empty()) return;
-        auto& resolve = out.try_emplace(host_key_of(server), server.resolve).first->second;
+        auto& resolve = names.try_emplace(host_key_of(server), server.resolve).first->second;
         resolve = std::max(resolve, server.resolve);
     };
+
     for (const auto& service : config.services) {
         std::ranges::for_each(service.servers, add);
         if (service.sorry_server) add(*service.sorry_server);
     }
-    return out;
+    return names;
 }
 
 }  // namespace lvs::model

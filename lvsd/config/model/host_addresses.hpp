@@ -20,8 +20,11 @@ struct HostKey {
     friend auto operator<=>(const HostKey&, const HostKey&) = default;
 };
 
+// Returns the lookup that a server with a host name or with `srv` needs.
 [[nodiscard]] HostKey host_key_of(const RealServer& server);
-// An IP address, with port 53 unless it names another one.
+
+// Parses an IP address with an optional port, which is 53 by default. Returns nothing for any other text, for port 0,
+// and for an unspecified or multicast address.
 [[nodiscard]] std::optional<Endpoint> parse_name_server(std::string_view text);
 
 struct HostRecord {
@@ -37,6 +40,7 @@ using HostAddresses = std::map<HostKey, std::vector<HostRecord>>;  // each list 
 // address. `conflicts` gets a sentence for each server that a route wants with another weight or tier.
 [[nodiscard]] Config with_addresses(Config config, const HostAddresses& known,
                                     std::vector<std::string>* conflicts = nullptr);
+
 // The host names, each with the highest `resolve` setting among its servers.
 [[nodiscard]] std::map<HostKey, Resolve> host_names_in(const Config& config);
 

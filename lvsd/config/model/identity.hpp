@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Finds the services and routers of one configuration in the next one. A service is known by its addresses, and a router
-// by its interface and VRID. The name is a label: it decides only if these do not.
+// Finds the services and routers of one configuration in the next one. A service is known by its addresses, and a
+// router by its interface and VRID. The name is a label: it decides only if these do not.
 #pragma once
 
 #include <algorithm>
@@ -43,17 +43,20 @@ using RouterIdentity = Identity<Election>;
 // For each new thing, the position of its predecessor; absent: it has none. No position occurs twice.
 using Predecessors = std::vector<std::optional<std::size_t>>;
 
-// A predecessor has a key and the name in common, or else a key, or else the name.
+// Finds in `before` the predecessor of each thing of `after`. The two have a key and the name in common, or else a key,
+// or else the name.
 template <class Key>
 [[nodiscard]] Predecessors predecessors(const std::vector<Identity<Key>>& before,
                                         const std::vector<Identity<Key>>& after) {
-    Predecessors out(after.size());
+    Predecessors positions(after.size());
     std::vector<bool> is_taken(before.size());
     const auto take = [&](std::size_t next, std::size_t former) {
-        if (out[next] || is_taken[former]) return;
-        out[next] = former;
+        if (positions[next] || is_taken[former]) return;
+        positions[next] = former;
         is_taken[former] = true;
     };
+
+    // A thing that has neither changed nor moved needs no search.
     std::map<Key, std::size_t> by_key;
     std::map<std::string_view, std::size_t> by_name;
     for (std::size_t i = 0; i < before.size(); ++i) {
@@ -65,15 +68,17 @@ template <class Key>
         for (const auto& key : before[i].keys)
             by_key.emplace(key, i);
     }
+
     for (const bool needs_name : {true, false})
         for (std::size_t i = 0; i < after.size() && !by_key.empty(); ++i)
             for (const auto& key : after[i].keys)
                 if (const auto found = by_key.find(key);
                     found != by_key.end() && (!needs_name || before[found->second].name == after[i].name))
                     take(i, found->second);
+
     for (std::size_t i = 0; i < after.size(); ++i)
         if (const auto found = by_name.find(after[i].name); found != by_name.end()) take(i, found->second);
-    return out;
+    return positions;
 }
 
 }  // namespace lvs::model

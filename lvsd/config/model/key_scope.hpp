@@ -29,6 +29,7 @@ struct KeyScope {
     bool is_skippable = true;          // services of other planes ignore it in [service_defaults]
     std::string_view advice{};         // for a file that has the key elsewhere
 
+    // Whether the key applies to this service.
     [[nodiscard]] bool includes(const VirtualService& service) const {
         return service.runs_on(planes) || (also != nullptr && also(service));
     }

@@ -224,13 +224,15 @@ constexpr Member member(KeySpec key) {
     using Owner = typename detail::OwnerOf<decltype(First)>::type;
     using T = std::remove_cvref_t<decltype(detail::place<First, Rest...>(std::declval<Owner&>()))>;
     using Value = typename detail::Inner<T>::type;
+
     key.type = Written<T>::kType;
     if constexpr (Worded<Value>) key.choices = kTexts<Value>;
     if constexpr (std::same_as<Value, std::string>)
         if (!key.choices.empty()) key.type = ValueType::choice;
     if constexpr (requires { Written<Value>::kRange; })
         if (key.min == 0 && key.max == 0) std::tie(key.min, key.max) = Written<Value>::kRange;
-    Member out{.key = key,
+
+    Member row{.key = key,
                .access = {.set =
                               [](void* object, const ParamValue& value) {
                                   Written<T>::set(detail::place<First, Rest...>(*static_cast<Owner*>(object)), value);
@@ -242,36 +244,48 @@ constexpr Member member(KeySpec key) {
                               else
                                   return member ? std::optional(Written<Value>::get(*member)) : std::nullopt;
                           }}};
+
     if constexpr (std::same_as<T, Networks>)
-        out.access.networks = [](void* object) { return &detail::place<First, Rest...>(*static_cast<Owner*>(object)); };
-    if constexpr (std::same_as<T, Networks> || std::same_as<T, FileText>) out = with_content<First, Rest...>(out);
-    return out;
+        row.access.networks = [](void* object) { return &detail::place<First, Rest...>(*static_cast<Owner*>(object)); };
+    if constexpr (std::same_as<T, Networks> || std::same_as<T, FileText>) row = with_content<First, Rest...>(row);
+    return row;
 }
 
+// Returns a row without a member. lvsd/config has the code that reads and prints such a key.
 [[nodiscard]] constexpr Member plain_key(KeySpec key) {
     return {.key = key, .access = {}};
 }
-// `otherwise` describes the default, which is not that of the struct.
+
+// Marks a key whose default is not that of the struct. `otherwise` describes the default.
 [[nodiscard]] constexpr Member inherited(std::string_view otherwise, Member member) {
     member.key.otherwise = otherwise;
     return member;
 }
+
+// Marks a key that is printed only where it is not the default.
 [[nodiscard]] constexpr Member brief(Member member) {
     member.access.brief = true;
     return member;
 }
+
+// Marks a key that may differ between the directors of one cluster.
 [[nodiscard]] constexpr Member local(Member member) {
     member.access.local = true;
     return member;
 }
+
+// Marks a key that a reload does not apply.
 [[nodiscard]] constexpr Member at_restart(Member member) {
     member.access.needs_restart = true;
     return member;
 }
+
 [[nodiscard]] constexpr Member with_impact(Impact impact, Member member) {
     member.access.impact = impact;
     return member;
 }
+
+// Marks a key that has an effect, and is printed, only if `Matters` returns true for the object.
 template <class S, bool (*Matters)(const S&)>
 [[nodiscard]] constexpr Member only_where(Member member) {
     member.access.matters = [](const void* object) { return Matters(*static_cast<const S*>(object)); };
@@ -283,12 +297,17 @@ class Members {
 public:
     // `defaults`: an object as it is when the file says nothing.
     Members(std::span<const Member> rows, const void* defaults, Impact impact);
+
     [[nodiscard]] std::span<const KeySpec> keys() const { return keys_; }
+
+    // Returns the access of a row. `key` must be an element of keys(), and not a copy of one.
     [[nodiscard]] const Access& access(const KeySpec& key) const {
         return access_[static_cast<std::size_t>(&key - keys_.data())];
     }
+
     [[nodiscard]] const void* defaults() const { return defaults_; }
     [[nodiscard]] const KeySpec* find(std::string_view key) const;  // null: there is no such row
+
     // The impact when a whole table comes or goes, and that of a row which names none.
     [[nodiscard]] Impact impact() const { return impact_; }
 
@@ -300,6 +319,7 @@ private:
     Impact impact_;
 };
 
+// Returns the section with these rows, whose object has the type `S`. `Usual` becomes Members::impact().
 template <class S, const auto& Rows, Impact Usual = Impact::visible>
 [[nodiscard]] const Members& members_of() {
     static const S defaults;

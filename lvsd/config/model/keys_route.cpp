@@ -30,18 +30,19 @@ constexpr Member of_action(KeySpec key) {
     using Action = typename detail::OwnerOf<decltype(Part)>::type;
     using Value = std::remove_cvref_t<decltype(std::declval<Action&>().*Part)>;
     static_assert(!std::same_as<Value, FileText> && !std::same_as<Value, Networks>, "an action cannot name files");
-    auto out = brief(member<Part>(key));
-    out.access.set = [](void* entry, const ParamValue& value) {
+
+    auto row = brief(member<Part>(key));
+    row.access.set = [](void* entry, const ParamValue& value) {
         RouteAction& action = static_cast<RouteEntry*>(entry)->route.action;
         if (!std::holds_alternative<Action>(action)) action = Action();
         Written<Value>::set(std::get<Action>(action).*Part, value);
     };
-    out.access.get = [](const void* entry) -> std::optional<ParamValue> {
+    row.access.get = [](const void* entry) -> std::optional<ParamValue> {
         const auto* action = std::get_if<Action>(&static_cast<const RouteEntry*>(entry)->route.action);
         if (action == nullptr) return std::nullopt;
         return Written<Value>::get(action->*Part);
     };
-    return out;
+    return row;
 }
 
 constexpr std::array kMatchRows{

@@ -29,22 +29,25 @@ bool decides_once(const VirtualService& service) {
 }
 
 std::string late_binding_blocker(const VirtualService& service) {
-    const auto has_limit = [](const RealServer& server) { return server.upper_threshold != 0; };
     const auto& rows = service_members();
     for (const auto& key : rows.keys()) {
         const auto& access = rows.access(key);
         if (access.scope.blocks_late_binding && access.get(&service) != access.get(rows.defaults()))
             return '`' + std::string(key.key) + '`';
     }
+
+    const auto has_limit = [](const RealServer& server) { return server.upper_threshold != 0; };
     if (has_wildcard(service)) return "\"*\" as its address";
     if (std::ranges::any_of(service.servers, has_limit)) return "`upper_threshold`";
     if (const auto key = blocker_in(service, service.proxy.rules); !key.empty()) return std::string(key);
+
     for (const auto& route : service.routes) {
         if (const auto key = blocker_in(service, route.rules); !key.empty()) return std::string(key);
         if (fixed_status(route.action) >= 400) return "`respond`";
         if (!route.match.servers_up.empty()) return "`servers_up`";
         if (route.settings.proxy_protocol.value_or(ProxyProtocol::off) != ProxyProtocol::off) return "`proxy_protocol`";
     }
+
     for (const auto& pool : service.pools) {
         if (pool.group.persistence) return "`persistence`";
         if (pool.scheduler.ends_with("lc")) return "a `scheduler` that counts connections";

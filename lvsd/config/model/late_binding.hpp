@@ -12,8 +12,11 @@ namespace lvs::model {
 
 // Whether the first bytes of a connection choose the server for the whole connection.
 [[nodiscard]] bool decides_once(const VirtualService& service);
+
 // The setting that keeps every connection in lvsd-proxy, such as "`proxy_protocol`". Empty: there is none.
 [[nodiscard]] std::string late_binding_blocker(const VirtualService& service);
+
+// Whether the service asks for late binding, and no setting blocks it.
 [[nodiscard]] bool may_bind_late(const VirtualService& service);
 
 // A service with routes makes lvsd load the IPVS module only if this is true.

@@ -54,9 +54,8 @@ struct RealServer {
     std::vector<std::string> name_servers;  // see parse_name_server(); empty: those of /etc/resolv.conf
     Weight weight = Weight::of(1);
     Forward forward = Forward::nat;
-    std::vector<IpAddress>
-        sources;              // with full NAT: the addresses that replace the client's; the director chooses them
-    Duration idle_timeout{};  // the director sets it for our module; 0: the namespace's
+    std::vector<IpAddress> sources;  // with full NAT: the director chooses them to replace the client's address
+    Duration idle_timeout{};         // the director sets it for our module; 0: the namespace's
     Tunnel tunnel;
     std::uint32_t upper_threshold = 0;  // connections; no new ones above this; 0 = no limit
     std::uint32_t lower_threshold = 0;  // new ones again below this; 0 = three quarters of the upper
@@ -64,8 +63,10 @@ struct RealServer {
     bool follows_port = false;          // uses the port that the client connected to
     std::vector<Check> checks;          // empty = always up
     Require require = Require::all;     // how many of them must pass
+
     // Overrides and choices follow this host name to another address. Empty: they stay with the address.
     [[nodiscard]] std::string own_host() const { return has_siblings ? "" : host; }
+
     friend bool operator==(const RealServer&, const RealServer&) = default;
 };
 
@@ -113,7 +114,8 @@ struct HttpRoute {
     friend bool operator==(const HttpRoute&, const HttpRoute&) = default;
 };
 
-// No two routes of a service have the same one. It is public.
+// Returns the `name` of the route, or else one that is made from its match. No two routes of a service have the same
+// one, and it contains no secret.
 [[nodiscard]] inline std::string name_of(const HttpRoute& route) {
     if (!route.name.empty()) return route.name;
     return name_of(route.match) + (route.number == 0 ? "" : " #" + std::to_string(route.number));
@@ -185,7 +187,7 @@ struct VirtualService {
     return service.forward.value_or(Forward::fullnat);
 }
 
-// In the order of the file. Empty for a service with a firewall mark.
+// Returns the virtual addresses in the order of the file. A service with a firewall mark has none.
 [[nodiscard]] inline std::vector<Endpoint> addresses_of(const VirtualService& service) {
     const auto* first = std::get_if<Endpoint>(&service.match);
     if (first == nullptr) return {};

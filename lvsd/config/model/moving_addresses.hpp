@@ -14,10 +14,11 @@ class MovingAddresses {
 public:
     explicit MovingAddresses(const Config& config);  // reads only routers and sync groups
 
-    // The addresses of the service's family, each with its `device`, in the order of the file. Empty if no router has
-    // the service's addresses, or routers that move apart. A firewall mark has a master only through `router`, or if all
-    // routers move together.
+    // Returns the addresses of the service's family, each with its `device`, in the order of the file. The result is
+    // empty if no router has the service's addresses, or routers that move apart. A firewall mark has a master only
+    // through `router`, or if all routers move together.
     [[nodiscard]] std::vector<VirtualAddress> of(const VirtualService& service) const;
+
     [[nodiscard]] bool is_virtual(const IpAddress& address) const { return by_address_.contains(address); }
 
 private:

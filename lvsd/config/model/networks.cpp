@@ -25,20 +25,21 @@ void Networks::add(std::vector<Prefix> more) {
 
 Result<std::vector<Prefix>> parse_networks(std::string_view text) {
     constexpr std::string_view kBlanks = " \t\r";
-    std::vector<Prefix> out;
+    std::vector<Prefix> networks;
     for (std::size_t number = 1; !text.empty(); ++number) {
         auto line = text.substr(0, text.find('\n'));
         text.remove_prefix(std::min(line.size() + 1, text.size()));
         line = line.substr(0, line.find('#'));
         line = line.substr(0, line.find_last_not_of(kBlanks) + 1);
         if (line.empty()) continue;
+
         const auto network = parse_prefix(line.substr(line.find_first_not_of(kBlanks)));
         if (!network)
             return fail(std::errc::invalid_argument,
                         fmt::format("line {} is no address and no network such as 192.0.2.0/24", number));
-        out.push_back(*network);
+        networks.push_back(*network);
     }
-    return out;
+    return networks;
 }
 
 IpAddress network_of(const IpAddress& address, std::size_t length) {

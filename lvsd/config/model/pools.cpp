@@ -15,10 +15,12 @@ void name_pools(VirtualService& service) {
         if (to == nullptr) continue;
         auto& pool = service.pools[to->pool];
         if (!pool.name.empty()) continue;
+
         pool.name = name_of(route);
         claims[pool.name].insert(to->pool);
         if (!pool.group.name.empty()) claims[pool.group.name].insert(to->pool);
     }
+
     for (auto& pool : service.pools)
         if (claims[pool.group.name].size() == 1) pool.name = pool.group.name;
 }
@@ -54,6 +56,7 @@ void merge_pools(VirtualService& service) {
     for (auto& route : service.routes) {
         auto* to = std::get_if<ToPool>(&route.action);
         if (to == nullptr) continue;
+
         auto pool = written.at(to->pool);
         pool.name.clear();
         const auto [first, end] = by_group.equal_range(pool.group.name);
@@ -63,10 +66,12 @@ void merge_pools(VirtualService& service) {
             to->pool = same->second;
             continue;
         }
+
         to->pool = static_cast<std::uint32_t>(service.pools.size());
         if (!pool.group.name.empty()) by_group.emplace(pool.group.name, to->pool);
         service.pools.push_back(std::move(pool));
     }
+
     name_pools(service);
 }
 

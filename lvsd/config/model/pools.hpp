@@ -15,19 +15,25 @@ struct RouteEntry {
 
 // An entry with the settings that it inherits from its service.
 [[nodiscard]] RouteEntry default_route(const VirtualService& service);
+
+// Returns the route together with a copy of its pool. A route without servers gets the pool of default_route().
 [[nodiscard]] RouteEntry entry_of(const VirtualService& service, const HttpRoute& route);
 
 // Appends the route with a pool of its own. Call merge_pools() after the last one.
 void add_route(VirtualService& service, RouteEntry entry);
+
 // Makes one pool of the equal pools of a group, and names all pools: after the group if that is unambiguous in the
 // service, and otherwise after the first route.
 void merge_pools(VirtualService& service);
 
-// Null: the route takes no servers.
+// Returns the pool of the route, or null if the route takes no servers.
 [[nodiscard]] const Pool* pool_of(const VirtualService& service, const HttpRoute& route);
+
+// Returns the servers of the route's pool. The list is empty if the route takes no servers.
 [[nodiscard]] const std::vector<PoolServer>& route_servers(const VirtualService& service, const HttpRoute& route);
 
-// The pools of a service that have the same one share its persistent clients. No other route can change it.
+// Returns the name under which the pool has its persistent clients. The pools of a service with the same name share
+// them. No other route can change the name.
 [[nodiscard]] std::string persistence_name(const Pool& pool);
 
 }  // namespace lvs::model

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The check of a proxied server connects as its traffic does. Otherwise it could take down a server that lvsd-proxy would
-// serve, or keep one up that the proxy refuses.
+// The check of a proxied server connects as its traffic does. Otherwise it could take down a server that lvsd-proxy
+// would serve, or keep one up that the proxy refuses.
 #pragma once
 
 #include <map>
@@ -20,9 +20,9 @@ class ProxiedConnections {
 public:
     explicit ProxiedConnections(const VirtualService& service);  // the service outlives this object
 
-    // Returns `check` with the TLS and the HTTP version of the first route that leads to the server, as far as the check
-    // has no such keys of its own. A check of another address or port stays as it is, as in HAProxy, and so does a check of
-    // a server whose traffic lvsd-proxy neither reads nor encrypts.
+    // Returns `check` with the TLS and the HTTP version of the first route that leads to the server, as far as the
+    // check has no such keys of its own. A check of another address or port stays as it is, as in HAProxy, and so does
+    // a check of a server whose traffic lvsd-proxy neither reads nor encrypts.
     [[nodiscard]] Check adapt(Check check, const RealServer& server) const;
 
 private:

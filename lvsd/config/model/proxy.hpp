@@ -58,12 +58,17 @@ struct Rules {
     BasicAuth basic_auth{};
 
     [[nodiscard]] bool filters_clients() const { return allow.is_given() || deny.is_given(); }
+
+    // Whether the client passes `allow` and `deny`.
     [[nodiscard]] bool admits(const IpAddress& client) const {
         return (!allow.is_given() || allow.contains(client)) && !deny.contains(client);
     }
+
+    // Whether any of these rules can refuse a request.
     [[nodiscard]] bool may_refuse() const {
         return filters_clients() || !rate_limit.rate.empty() || needs_client_certificate || basic_auth.is_given();
     }
+
     friend bool operator==(const Rules&, const Rules&) = default;
 };
 

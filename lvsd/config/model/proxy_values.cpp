@@ -67,23 +67,29 @@ std::optional<Rate> parse_rate(std::string_view text) {
 std::optional<RequestKey> parse_request_key(std::string_view text) {
     using enum RequestKey::Kind;
     if (text == "client" || text == "path") return RequestKey{text == "path" ? path : client};
+
     const auto word = text.substr(0, text.find(' ')), name = text.substr(std::min(word.size() + 1, text.size()));
     if (name.empty() || std::ranges::any_of(name, [](char c) { return c <= ' ' || c > '~' || c == ':' || c == '='; }))
         return std::nullopt;
-    if (word != "header" && word != "cookie" && word != "query") return std::nullopt;
-    return RequestKey{word == "header" ? header : word == "cookie" ? cookie : query, std::string(name)};
+
+    if (word == "header") return RequestKey{header, std::string(name)};
+    if (word == "cookie") return RequestKey{cookie, std::string(name)};
+    if (word == "query") return RequestKey{query, std::string(name)};
+    return std::nullopt;
 }
 
 Result<Template> parse_template(std::string_view text) {
-    Template out{{{}}};
+    Template parsed{{{}}};
     while (!text.empty()) {
-        auto& part = out.parts.back();
+        auto& part = parsed.parts.back();
         if (!text.starts_with("${")) {
             const bool is_escape = text.starts_with("$${");
             part.text.append(is_escape ? "${" : text.substr(0, 1));
             text.remove_prefix(is_escape ? 3 : 1);
             continue;
         }
+
+        // A name that is not in kVariables gives Variable::group, which follows them in the enum.
         const auto end = text.find('}');
         const auto name = end == text.npos ? "" : text.substr(2, end - 2);
         part.variable = static_cast<Variable>(std::ranges::find(kVariables, name) - kVariables.begin());
@@ -94,10 +100,11 @@ Result<Template> parse_template(std::string_view text) {
                 std::errc::invalid_argument,
                 fmt::format("expected one of the variables ${{{}}}, ${{header:NAME}}; write \"$${{\" for \"${{\"",
                             fmt::join(kVariables, "}, ${")));
+
         text.remove_prefix(end + 1);
-        out.parts.emplace_back();
+        parsed.parts.emplace_back();
     }
-    return out;
+    return parsed;
 }
 
 std::optional<Replacement> parse_replacement(std::string_view text) {
@@ -109,40 +116,46 @@ std::optional<Replacement> parse_replacement(std::string_view text) {
 }
 
 Users parse_users(std::string_view text) {
-    Users out;
+    Users users;
     for (std::size_t number = 1; !text.empty(); ++number) {
         const auto line = trimmed(take_line(text));
         if (line.empty() || line.starts_with('#')) continue;
+
         const auto parts = split_words(line, ":");
         if (parts.size() >= 2 && is_password_hash(parts[1]))
-            out.hashes.emplace(parts[0], parts[1]);
+            users.hashes.emplace(parts[0], parts[1]);
         else
-            out.bad_lines.push_back(number);
+            users.bad_lines.push_back(number);
     }
-    return out;
+    return users;
 }
 
 Result<ErrorPage> parse_error_page(int error, std::string_view file, std::string_view text) {
-    ErrorPage out{error, error};
+    ErrorPage page{error, error};
     if (text.starts_with("HTTP/1.")) {
         const auto first = take_line(text);
         const auto status = parse_number(first.substr(std::min<std::size_t>(9, first.size()), 3)).value_or(0);
         if (status < 200 || status > 599 || status == 204 || status == 304)
             return fail(std::errc::invalid_argument, "its first line has no status of a response with a body");
-        out.status = static_cast<int>(status);
+        page.status = static_cast<int>(status);
+
         for (auto line = take_line(text); !line.empty(); line = take_line(text)) {
             if (!line.contains(':')) return fail(std::errc::invalid_argument, "no empty line ends its headers");
-            if (!is_framing_line(line)) out.headers.emplace_back(line);
+            if (!is_framing_line(line)) page.headers.emplace_back(line);
         }
     } else {
         const bool is_json = file.empty() ? text.starts_with('{') : file.ends_with(".json");
         const bool is_plain = file.empty() ? !text.starts_with('<') : file.ends_with(".txt");
-        out.headers = {is_json    ? "Content-Type: application/json"
-                       : is_plain ? "Content-Type: text/plain"
-                                  : "Content-Type: text/html; charset=utf-8"};
+        if (is_json)
+            page.headers = {"Content-Type: application/json"};
+        else if (is_plain)
+            page.headers = {"Content-Type: text/plain"};
+        else
+            page.headers = {"Content-Type: text/html; charset=utf-8"};
     }
-    out.body = text;
-    return out;
+
+    page.body = text;
+    return page;
 }
 
 }  // namespace lvs::model

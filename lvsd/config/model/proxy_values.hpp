@@ -15,7 +15,9 @@ struct Rate {
     std::uint32_t requests = 0;  // from 1
     Duration period{};           // from 100 ms to one day
 };
-[[nodiscard]] std::optional<Rate> parse_rate(std::string_view text);  // "100/10s", "5/s"
+
+// Parses "100/10s" or "5/s". Returns nothing for any other text, and for values outside the limits of Rate.
+[[nodiscard]] std::optional<Rate> parse_rate(std::string_view text);
 
 // The part of a request that `hash_by` or `rate_limit_by` names.
 struct RequestKey {
@@ -60,6 +62,7 @@ struct Template {
     }
     [[nodiscard]] bool reads_request_headers() const { return has(Variable::header) || has(Variable::header_last); }
 };
+
 // The context of an error names the unknown variable, and lists the known ones.
 [[nodiscard]] Result<Template> parse_template(std::string_view text);
 

@@ -39,6 +39,7 @@ bool includes_paths(const RouteMatch& wide, const RouteMatch& narrow) {
         return wide.ignores_case || !narrow.ignores_case ||
                std::ranges::none_of(text, [](unsigned char c) { return std::isalpha(c); });
     };
+
     const auto covers_path = [&](const PathPattern& outer, const PathPattern& inner) {
         const auto a = folded(outer.text), b = folded(inner.text);
         return fits_case(a) && (outer.is_exact ? inner.is_exact && a == b : b.starts_with(a));
@@ -46,6 +47,7 @@ bool includes_paths(const RouteMatch& wide, const RouteMatch& narrow) {
     const auto covers_suffix = [&](const std::string& outer, const std::string& inner) {
         return fits_case(outer) && folded(inner).ends_with(folded(outer));
     };
+
     return covers_all(path_patterns(wide), path_patterns(narrow), covers_path) &&
            allows_all(wide.suffixes, narrow.suffixes, covers_suffix) &&
            (wide.regex.empty() || (wide.regex == narrow.regex && wide.ignores_case == narrow.ignores_case));
@@ -118,10 +120,11 @@ std::string name_of(const RouteMatch& match) {
         paths.push_back(each + '$');
     for (const auto& each : match.prefixes)
         paths.push_back(each + '*');
-    auto out = fmt::format("{}{}{}", hosts.empty() ? "*" : "", fmt::join(hosts, ","), fmt::join(paths, ","));
+    auto name = fmt::format("{}{}{}", hosts.empty() ? "*" : "", fmt::join(hosts, ","), fmt::join(paths, ","));
     const bool is_simple = hosts.size() <= 1 && paths.size() <= 1 && count_conditions(match) == 0;
-    const auto add = [&out](std::string_view mark, const Texts& items) {
-        if (!items.empty()) out += fmt::format(" {}{}", mark, fmt::join(items, ","));
+
+    const auto add = [&name](std::string_view mark, const Texts& items) {
+        if (!items.empty()) name += fmt::format(" {}{}", mark, fmt::join(items, ","));
     };
     add("*", match.suffixes);
     if (!match.regex.empty()) add("~", {match.regex});
@@ -132,8 +135,9 @@ std::string name_of(const RouteMatch& match) {
     if (!match.query.empty()) add("with ", {"query"});
     add("from ", match.clients.written);
     add("while ", match.servers_up);
-    if (is_simple || out.size() <= kLongest) return out;
-    return fmt::format("{:.80}...{:08x}", out, hash_of(out) >> 32U);
+
+    if (is_simple || name.size() <= kLongest) return name;
+    return fmt::format("{:.80}...{:08x}", name, hash_of(name) >> 32U);
 }
 
 bool includes(const RouteMatch& wide, const RouteMatch& narrow) {

@@ -39,7 +39,9 @@ struct PathPattern {
     bool is_exact = false;
     friend bool operator==(const PathPattern&, const PathPattern&) = default;
 };
-// The only item of a route for every path is an empty prefix. So is the prefix "/".
+
+// Returns the items of `paths`, `exact_paths` and `prefixes`. The prefix "/" becomes an empty prefix, and a route for
+// every path has that as its only item.
 [[nodiscard]] std::vector<PathPattern> path_patterns(const RouteMatch& match);
 
 // The number of conditions besides host and path.
@@ -55,7 +57,8 @@ struct Precedence {
     bool names_path = false;  // "/" comes before no path
     friend auto operator<=>(const Precedence&, const Precedence&) = default;
 };
-// `host` and `path` are the patterns of the route that have matched.
+
+// Returns the precedence of a route for one request. `host` and `path` are the patterns of the route that have matched.
 [[nodiscard]] Precedence precedence_of(const RouteMatch& match, std::string_view host, const PathPattern& path);
 
 // An item of `headers` or `query`: "NAME", "NAME ~ regex", and "NAME: value" or "NAME=value".
@@ -65,6 +68,8 @@ struct Condition {
     Test test = Test::exists;
     std::string value{};
 };
+
+// Splits an item of `headers` (`equals` is ':') or of `query` (`equals` is '='). It validates nothing.
 [[nodiscard]] Condition parse_condition(std::string_view text, char equals);
 
 // An item of `servers_up`: "ROUTE < 2" or "ROUTE >= 2".
@@ -76,7 +81,8 @@ struct HealthCondition {
 };
 [[nodiscard]] std::optional<HealthCondition> parse_health_condition(std::string_view text);
 
-// "example.org/api/", "*/api* GET". It leaves out the priority, and the secret items of `headers` and `query`.
+// Returns a name such as "example.org/api/" or "*/api* GET". It leaves out the priority, and the secret items of
+// `headers` and `query`.
 [[nodiscard]] std::string name_of(const RouteMatch& match);
 
 // True: `wide` certainly matches every request that `narrow` matches.

@@ -14,17 +14,18 @@ bool has_election(const VirtualRouter& router, Family family) {
 }
 
 std::optional<Password> password_of(std::string_view text) {
-    Password out{};
-    if (text.size() <= out.size()) {
-        std::ranges::copy(text, out.begin());
-        return out;
+    Password password{};
+    if (text.size() <= password.size()) {
+        std::ranges::copy(text, password.begin());
+        return password;
     }
-    if (text.size() != 2 + 2 * out.size() || !text.starts_with("0x")) return std::nullopt;
-    for (std::size_t i = 0; i < out.size(); ++i) {
+
+    if (text.size() != 2 + 2 * password.size() || !text.starts_with("0x")) return std::nullopt;
+    for (std::size_t i = 0; i < password.size(); ++i) {
         const char* const end = text.data() + 4 + 2 * i;
-        if (std::from_chars(end - 2, end, out[i], 16).ptr != end) return std::nullopt;
+        if (std::from_chars(end - 2, end, password[i], 16).ptr != end) return std::nullopt;
     }
-    return out;
+    return password;
 }
 
 }  // namespace lvs::model

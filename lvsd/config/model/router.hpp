@@ -47,7 +47,7 @@ struct Route {
     std::optional<IpAddress> source;
     bool onlink = false;
     std::uint32_t mtu = 0;  // bytes; 0: that of the interface
-    bool no_track = false;  // as in VirtualAddress
+    bool no_track = false;  // the router does not give way while `device` is down
     friend bool operator==(const Route&, const Route&) = default;
 };
 

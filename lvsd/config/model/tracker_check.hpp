@@ -11,8 +11,8 @@
 namespace lvs::model {
 
 // Entries of Check::params that no file can have.
-// A tracker's script has its own places in the runner, and fails if it cannot be started. The first run of a new tracker
-// decides, because it takes over no health from a former check.
+// A tracker's script has its own places in the runner, and fails if it cannot be started. The first run of a new
+// tracker decides, because it takes over no health from a former check.
 inline constexpr std::string_view kIsTracker = "is tracker";
 // A tracker's script runs in or outside the sandbox as its own configuration says, also in a trial.
 inline constexpr std::string_view kIsSandboxed = "is sandboxed";

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Where the network drops multicast, a master sends a copy of each advert by unicast to the other members of its
-// cluster. lvsd/cluster/heartbeat decides who needs copies, and vrrp/unicast.hpp keeps that decision. These are their common types.
+// cluster. lvsd/cluster/heartbeat decides who needs copies, and vrrp/unicast.hpp keeps that decision. These are their
+// common types.
 #pragma once
 
 #include <cstdint>

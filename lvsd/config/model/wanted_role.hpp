@@ -12,10 +12,15 @@ namespace lvs::model {
 
 enum class WantedRole : std::uint8_t { any, primary, replica };
 
-[[nodiscard]] WantedRole role_in(const Params& params);                // by the key `role` alone
-[[nodiscard]] WantedRole role_of_patroni_path(std::string_view path);  // it may have a query
-// By the key `role`, or else by a path of Patroni or a text of Redis.
+// Returns the role that the key `role` names. Without the key it is WantedRole::any.
+[[nodiscard]] WantedRole role_in(const Params& params);
+
+// Returns the role that a path of Patroni's REST API asks for, such as "/primary". The path may have a query.
+[[nodiscard]] WantedRole role_of_patroni_path(std::string_view path);
+
+// Returns the role that a check demands: by the key `role`, or else by a path of Patroni or an expected text of Redis.
 [[nodiscard]] WantedRole wanted_role(std::string_view kind, const Params& params);
+
 // Whether only one server of a cluster should pass. Galera has many writers.
 [[nodiscard]] bool asks_for_primary(const Check& check);
 

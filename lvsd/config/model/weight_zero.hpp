@@ -20,19 +20,24 @@ enum class ZeroHarm : std::uint8_t {
     keeps_flows,            // a client without a connection stays with the server as long as it sends packets
     keeps_persistent_ones,  // a client of a persistent service stays as long as it opens connections
 };
-// `templates_expire`: Global::expire_quiescent_template.
+
+// Returns how weight 0 would harm the clients of the service. `templates_expire` is Global::expire_quiescent_template.
 [[nodiscard]] ZeroHarm harm_of_weight0(const VirtualService& service, bool templates_expire);
+
 // The default of `on_failure` for this service.
 [[nodiscard]] OnFailure usual_on_failure(const VirtualService& service, bool templates_expire);
 
-// The scheduler assigns each client or address to one server, so a server that gets no new connections matters.
+// Whether the scheduler assigns each client or address to one server, so that a server without new connections matters.
 [[nodiscard]] bool assigns_clients(const VirtualService& service);
-// The kernel has a flag for this scheduler that makes it pass over servers with weight 0.
+
+// Whether the kernel has a flag for this scheduler that makes it pass over servers with weight 0.
 [[nodiscard]] bool has_fallback_flag(const VirtualService& service);
-// A server without new connections must leave the table, or the scheduler would refuse clients.
+
+// Whether a server without new connections must leave the table, because the scheduler would refuse its clients.
 [[nodiscard]] bool refuses_at_zero(const VirtualService& service);
-// The service can get packets of a protocol without connections. IPVS then sends all packets from one port of a client
-// to the same server.
+
+// Whether the service can get packets of a protocol without connections. IPVS then sends all packets from one port of a
+// client to the same server.
 [[nodiscard]] bool has_flows(const VirtualService& service);
 
 }  // namespace lvs::model

@@ -15,6 +15,7 @@ std::optional<EtcdUrl> parse_etcd_url(std::string_view text) {
     constexpr std::size_t kMaxHost = 253;
     const bool has_tls = text.starts_with("https://");
     if (!has_tls && !text.starts_with("http://")) return std::nullopt;
+
     text.remove_prefix(text.find("//") + 2);
     if (text.ends_with('/')) text.remove_suffix(1);
     if (const auto endpoint = parse_endpoint(text); endpoint && endpoint->port != 0)

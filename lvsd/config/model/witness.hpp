@@ -32,6 +32,7 @@ struct EtcdUrl {
     std::string host{};  // a name, or an address without brackets
     std::uint16_t port = 0;
 };
+
 // "https://HOST:PORT" or "http://HOST:PORT", with an optional slash at the end. Nothing for any other text.
 [[nodiscard]] std::optional<EtcdUrl> parse_etcd_url(std::string_view text);
 

@@ -99,8 +99,8 @@ constexpr auto& words(ProxyProtocol) {
     return kProxyProtocols;
 }
 
-// Up to `bypass` these are the kernel's numbers. Only the kernel's table has `local` and `bypass`, so they have no word.
-// It never has `fullnat`, which is NAT with source addresses there, or `proxy`.
+// Up to `bypass` these are the kernel's numbers. Only the kernel's table has `local` and `bypass`, so they have no
+// word. That table never has `fullnat`, which is NAT with source addresses there, or `proxy`.
 enum class Forward : std::uint8_t { nat = 0, local = 1, tun = 2, dr = 3, bypass = 4, fullnat, proxy };
 inline constexpr std::array kForwards{Word{Forward::nat, "nat"}, Word{Forward::fullnat, "fullnat"},
                                       Word{Forward::proxy, "proxy"}, Word{Forward::dr, "dr"},
@@ -231,7 +231,7 @@ template <Worded E>
     return "?";
 }
 
-// Absent: no value has this name.
+// Returns the value with this name, or nothing if there is none.
 template <Worded E>
 [[nodiscard]] constexpr std::optional<E> from_word(std::string_view text) {
     for (const auto& word : words(E{}))

@@ -228,16 +228,20 @@ Recovered parse_handoff(std::string_view file, const Machine& machine) {
 Recovered recover(const Copies& copies, const Machine& machine) {
     auto out =
         copies.file ? parse_handoff(*copies.file, machine) : Recovered{.handoff = {}, .damage = {}, .is_stored = true};
+
     if (auto spare = parse_handoff(copies.spare.value_or(""), machine).handoff; spare.serial > out.handoff.serial) {
         out.handoff = std::move(spare);
         out.is_stored = false;
     }
+
+    // These two count only in the warden's copy, even if that is older.
     out.handoff.hosts.clear();
     out.handoff.proxied.clear();
     if (!copies.warden) return out;
     auto wardens = parse_handoff(*copies.warden, machine).handoff;
     out.handoff.hosts = wardens.hosts;
     out.handoff.proxied = wardens.proxied;
+
     if (wardens.serial < out.handoff.serial) return out;
     out.is_stored = out.is_stored && wardens.serial == out.handoff.serial;
     out.handoff = std::move(wardens);

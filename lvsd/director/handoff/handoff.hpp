@@ -7,8 +7,9 @@
 // Roles and check results travel beside it in shared memory, because they must survive a crash
 // without a system call (lvsd/failover/warden/io/handoff.hpp).
 //
-// The file is one line with its format, and then records of Protocol Buffers (handoff.proto), each with its length and a
-// checksum. So damage costs only the records that it hits, and a cut only those behind it. A reader skips unknown fields.
+// The file is one line with its format, and then records of Protocol Buffers (handoff.proto), each with its length and
+// a checksum. So damage costs only the records that it hits, and a cut only those behind it. A reader skips unknown
+// fields.
 #pragma once
 
 #include <map>
@@ -36,8 +37,7 @@ struct Handoff {
 
     // The operator's commands. They outlive a boot.
     engine::OverrideMap overrides;
-    std::string
-        orders;  // the encoded cluster::SetState of the overrides (server_orders.hpp); empty: it has seen nothing
+    std::string orders;  // the encoded cluster::SetState of the overrides; empty: it has seen nothing
     Time orders_taken{};
     std::set<std::uint64_t> passed_over;  // ServerOrders::passed_over()
     std::set<std::string> held;           // virtual routers that must not be master here
@@ -71,6 +71,8 @@ struct Machine {
     std::string boot_id;              // differs after every boot
     std::int64_t wall_offset_ns = 0;  // wall clock minus monotonic clock
 };
+
+// Returns the bytes of the file. They name the boot and the clock of `machine`, so that a reader can convert the times.
 [[nodiscard]] std::string print_handoff(const Handoff& handoff, const Machine& machine);
 
 struct Recovered {
@@ -78,13 +80,16 @@ struct Recovered {
     std::string damage;      // the first fault of the state directory's copy; empty: none
     bool is_stored = false;  // the state directory has exactly `handoff`
 };
-// Reads every record that it can.
+
+// Reads every record that it can. After a reboot it leaves out the changes that lvsd had made to the machine.
 [[nodiscard]] Recovered parse_handoff(std::string_view file, const Machine& machine);
 
 // The copies that a new lvsd finds. Absent: there is none.
 struct Copies {
     std::optional<std::string> file, spare, warden;
 };
+
+// Returns the newest of the copies.
 [[nodiscard]] Recovered recover(const Copies& copies, const Machine& machine);
 
 }  // namespace lvs::director

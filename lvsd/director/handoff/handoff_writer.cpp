@@ -50,6 +50,7 @@ void HandoffWriter::update(Time now, Effects& out) {
         versioned_.edit().orders_taken = now;
         unstored_orders_[handoff_.serial + 1] = orders_.version();
     }
+
     const bool retries = has_come(retry_, now);
     if (retries || is_modified()) {
         if (!is_writing()) since_ = now;
@@ -57,6 +58,7 @@ void HandoffWriter::update(Time now, Effects& out) {
         ++versioned_.edit().serial;
         numbered_.catch_up(versioned_.generation);
     }
+
     if (is_overdue(now) && failure_.value.empty()) set_failure(now, "the state directory does not answer", out);
     if (now >= damage_ends_) forget_damage();
     send_replies(now, out);
@@ -68,6 +70,7 @@ std::optional<cluster::Version> HandoffWriter::on_stored(Time now, const Stored&
     if (stored.error.empty()) written_ = stored.serial;
     retry_ = stored.error.empty() ? std::nullopt : std::optional(now + kStoreRetry);
     set_failure(now, stored.error, out);
+
     const auto end = unstored_orders_.upper_bound(written_);
     if (end == unstored_orders_.begin()) return std::nullopt;
     auto version = std::move(std::prev(end)->second);

@@ -22,26 +22,39 @@ public:
     void set(T Handoff::*member, const std::type_identity_t<T>& value) {
         if (handoff_.*member != value) versioned_.edit().*member = value;
     }
+
+    // Has the handoff written once more, although it has not changed.
     void write_again() {
         if (handoff_.serial != 0) retry_ = kAtOnce;
     }
+
     [[nodiscard]] bool is_modified() const;  // since the last update()
 
-    // A new IPVS service waits until the state directory names it. Otherwise a crash could leave it in the kernel for ever.
+    // Records a new IPVS service, and holds it back until the state directory names it. Otherwise a crash could leave
+    // it in the kernel for ever.
     void own(Time now, const ipvs::ServiceKey& key);
+
     [[nodiscard]] const std::set<ipvs::ServiceKey>& held_back() const { return held_back_; }
-    [[nodiscard]] std::set<ipvs::ServiceKey> take_released(Time now);  // these wait no longer
+
+    // Returns the services that were held back, once the state directory has answered or is overdue.
+    [[nodiscard]] std::set<ipvs::ServiceKey> take_released(Time now);
+
     // A service that is no longer desired stays in the handoff until it has left the kernel.
     void retire(const ipvs::ServiceKey& key);
     void forget_retired(const ipvs::Table& desired, const ipvs::Owned& in_kernel);
 
     // Replies once the changes of this step are stored, or with `not_stored` after a failure or kStoreTimeout.
     void reply_when_stored(Time now, RequestId id, dbus::Answer stored, dbus::Answer not_stored);
-    // Call it at the end of a step. All changes of the step get one new serial number.
+
+    // Gives all changes of this step one new serial number, and sends the replies that are due. Call it at the end of a
+    // step.
     void update(Time now, Effects& out);
+
     // Returns the version of the orders that the state directory has from now on; absent: the same as before.
     [[nodiscard]] std::optional<cluster::Version> on_stored(Time now, const Stored& stored, Effects& out);
-    [[nodiscard]] bool is_idle(Time now) const;  // lvsd may exit
+
+    // Returns true if nothing waits for the state directory, so that lvsd may exit.
+    [[nodiscard]] bool is_idle(Time now) const;
 
     // Damage of the state directory that the start has found. Its alert lasts for an hour, or until forget_damage().
     void report_damage(Time now, const std::string& damage, Effects& out);
@@ -76,8 +89,8 @@ private:
 
     const cluster::ReplicatedSet& orders_;
     std::uint64_t orders_generation_ = orders_.generation();  // the handoff has this one
-    std::map<std::uint64_t, cluster::Version>
-        unstored_orders_;  // by the serial number of the first handoff that has them
+    // By the serial number of the first handoff that has them.
+    std::map<std::uint64_t, cluster::Version> unstored_orders_;
 
     std::set<ipvs::ServiceKey> held_back_;
     std::uint64_t held_back_until_ = 0;  // a serial number

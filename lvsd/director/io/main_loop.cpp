@@ -52,6 +52,11 @@ std::uint64_t machine_identity() {
                    read_file("/sys/class/dmi/id/product_uuid").value_or(""));
 }
 
+Signal signal_of(int number) {
+    if (number == SIGHUP) return Signal::reload;
+    return number == SIGUSR2 ? Signal::restart : Signal::stop;
+}
+
 bool has_many_routes(const model::Config& config) {
     constexpr std::size_t kFewRoutes = 100;  // lvsd/api/dbus/api.md names this number
     std::size_t routes = 0;
@@ -91,11 +96,13 @@ Result<void> MainLoop::start(config::Loaded loaded) {
     if (auto open = open_bus(*loaded.config); !open) return open;
     for (const int signal : {SIGTERM, SIGINT, SIGHUP, SIGUSR2})
         signals_.add(signal);
+
     if (auto open = handoff_.store().open(options_.socket_path); !open) return open;
     if (auto started = routers_.start(*loaded.config); !started) return started;
     proxy_.manager().set_workers(loaded.config->global.workers);
     operators_.start();
     if (options_.uses_system_bus) operators_.use_system_bus();
+
     director_.emplace(monotonic_now(), recover_start(std::move(loaded)));
     make_loop();
     report_restore();
@@ -108,6 +115,7 @@ void MainLoop::report_restore() {
     const auto record = cluster::restore_record(options_.state_dir);
     const auto user = read_file(record);
     if (!user) return;
+
     const auto event = events::daemon_event(ev::cluster, Level::notice, "this director was restored from a backup");
     operators_.emit(by_user(event, *user), monotonic_now());
     std::error_code ignored;
@@ -117,14 +125,17 @@ void MainLoop::report_restore() {
 Result<void> MainLoop::open_bus(const model::Config& config) {
     if (auto made = make_folder(std::filesystem::path(options_.socket_path).parent_path()); !made) return made;
     if (auto made = make_folder(options_.state_dir); !made) return made;
+
     state_lock_.emplace(options_.state_dir, cluster::StateLockFile::IfMissing::create);
     if (::flock(state_lock_->fd().get(), LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK)
         return fail(std::errc::device_or_resource_busy, "`lvsctl restore` is writing " + options_.state_dir);
     if (cluster::has_unfinished_restore(options_.state_dir))
         return fail(std::errc::operation_in_progress, "`lvsctl restore` was interrupted; run it again with --force");
+
     if (auto listening = operators_.listen(options_.socket_path); !listening) return listening;
     status::Snapshot first;  // a D-Bus connection keeps the set of properties that it started with
-    first.server_traffic = readings_.server_traffic = config.metrics.server_traffic;
+    readings_.server_traffic = config.metrics.server_traffic;
+    first.server_traffic = config.metrics.server_traffic;
     first.daemon.hostname = readings_.daemon.hostname;
     status::sum_up(first, {status::Problem{status::Cause::starting}}, this_host());
     operators_.show(std::make_shared<const status::Snapshot>(std::move(first)));
@@ -134,25 +145,28 @@ Result<void> MainLoop::open_bus(const model::Config& config) {
 Start MainLoop::recover_start(config::Loaded loaded) {
     if (const auto finished = cluster::finish_install(options_.config_path, options_.state_dir); !finished)
         log(Level::error, ev::start, "the files of the last apply are incomplete: " + to_string(finished.error()));
+
     const auto& former = handoff_.store();
-    Start out{.config_path = options_.config_path,
-              .config = read_named_files(std::move(loaded), places()),
-              .former = handoff_.read_former(),
-              .has_warden = former.is_pending(),
-              .resumes = former.resumes(),
-              .id = cluster_.channel().id(),
-              .name = options_.name,
-              .seed = random_seed(),
-              .tls_seed = random_seed(),
-              .machine = machine_identity(),
-              .addresses = preflight::read_addresses()};
-    auto [store, damaged] = cluster::read_store(options_.state_dir, out.config.files.bundle);
-    out.store = std::move(store);
-    out.store_damage = cluster::set_aside(options_.state_dir, damaged);
-    for (const auto& router : out.config.loaded.config->routers)
+    Start recovered{.config_path = options_.config_path,
+                    .config = read_named_files(std::move(loaded), places()),
+                    .former = handoff_.read_former(),
+                    .has_warden = former.is_pending(),
+                    .resumes = former.resumes(),
+                    .id = cluster_.channel().id(),
+                    .name = options_.name,
+                    .seed = random_seed(),
+                    .tls_seed = random_seed(),
+                    .machine = machine_identity(),
+                    .addresses = preflight::read_addresses()};
+
+    auto [store, damaged] = cluster::read_store(options_.state_dir, recovered.config.files.bundle);
+    recovered.store = std::move(store);
+    recovered.store_damage = cluster::set_aside(options_.state_dir, damaged);
+
+    for (const auto& router : recovered.config.loaded.config->routers)
         for (const auto family : {Family::ipv4, Family::ipv6})
-            if (former.was_master(router, family)) out.roles.push_back({router.name, family, true});
-    return out;
+            if (former.was_master(router, family)) recovered.roles.push_back({router.name, family, true});
+    return recovered;
 }
 
 void MainLoop::make_loop() {
@@ -182,10 +196,11 @@ void MainLoop::make_loop() {
 void MainLoop::watch_signals() {
     signals_.async_wait([this](error_code error, int signal) {
         if (error) return;
+
         // Callers get the last full snapshot while lvsd stops. With many routes it can be of any age.
         if (signal != SIGHUP && desired().is_running() && has_many_routes(*desired().config))
             publisher_.show(StatusPublisher::Cause::request);
-        handle(signal == SIGHUP ? Signal::reload : signal == SIGUSR2 ? Signal::restart : Signal::stop);
+        handle(signal_of(signal));
         watch_signals();
     });
 }
@@ -211,12 +226,15 @@ void MainLoop::on_change() {
 
 // A thousand check results in one round of the loop cause one turn, and one batch for the kernel.
 void MainLoop::wake() {
-    if (!std::exchange(is_awake_, true)) asio::post(io_, [this] { turn(); });
+    if (is_awake_) return;
+    is_awake_ = true;
+    asio::post(io_, [this] { turn(); });
 }
 
 void MainLoop::turn() {
     is_awake_ = false;
     const auto due = loop_->turn();
+
     if (has_changed_ && desired().is_running()) {
         const bool awaits_table = table_->awaits_first_table();
         if (!awaits_table) cluster_.report_soon();
@@ -224,6 +242,7 @@ void MainLoop::turn() {
         table_->conn_sync().reconcile_soon();
     }
     has_changed_ = false;
+
     if (!due) return;
 
     if (*due <= monotonic_now())
@@ -283,6 +302,7 @@ void MainLoop::perform(ProcessEffect effect, const Desired&) {
     if (needs_sockets) proxy_.manager().join_late_binding();
     if (desired().is_running()) host_.obstacles = obstacles_.poll(*desired().config, desired().config_generation);
     handle(host_);
+
     if (!desired().is_running()) return;
     proxy_.poll(desired());
     routers_.poll();
@@ -335,6 +355,7 @@ status::Problems MainLoop::driver_problems() const {
 status::Snapshot MainLoop::read_status(Extent extent) {
     readings_.problems = driver_problems();
     readings_.wall_offset_ns = steady_offset(readings_.wall_offset_ns, wall_offset_ns());
+
     auto readings = readings_;
     readings.extent = extent;
     readings.taken = wall_now();
@@ -347,14 +368,16 @@ status::Snapshot MainLoop::read_status(Extent extent) {
     readings.vrrp = read_routers();
     auto unicast = readings.vrrp ? unicast_note(*readings.vrrp) : "";
     readings.check_info = [this](model::CheckId id) { return checks_->workers().find(id); };
+
     readings.proxy_totals = proxy_.totals();
     for (const auto& [address, error] : proxy_.manager().refused())
         readings.without_listener.insert(address);
     readings.is_proxy_down = readings.without_listener.empty() && !proxy_.manager().error().empty();
     readings.has_former_proxy = proxy_.has_uncounted_former();
-    auto out = director_->status(std::move(readings));
-    if (!unicast.empty()) out.daemon.notes.push_back(std::move(unicast));
-    return out;
+
+    auto snapshot = director_->status(std::move(readings));
+    if (!unicast.empty()) snapshot.daemon.notes.push_back(std::move(unicast));
+    return snapshot;
 }
 
 // The bus does not say who listens to signals. So they are always made, unless that is expensive.
@@ -362,11 +385,13 @@ StatusPublisher::Snapshot MainLoop::publish(StatusPublisher::Cause cause) {
     const bool is_wanted = cause == StatusPublisher::Cause::request || operators_.is_watched();
     const auto extent = is_wanted || !has_many_routes(*desired().config) ? Extent::full : Extent::summary;
     auto snapshot = std::make_shared<status::Snapshot>(read_status(extent));
+
     if (desired().is_serving()) operators_.set_status_line(status_line(*snapshot));
     if (desired().is_serving() && extent == Extent::full) operators_.emit_alerts(snapshot->daemon.alerts);
     if (desired().is_serving() && extent == Extent::summary) operators_.find_alerts_later();
     cluster_.channel().show(*snapshot, readings_.wall_offset_ns);
     if (extent == Extent::summary) return nullptr;
+
     stats_.certificates = desired().tls->expiries();
     recent_rates_.fill(snapshot->daemon.ipvs.counted, snapshot->taken, snapshot->services);
     failing_since_.fill(*snapshot);

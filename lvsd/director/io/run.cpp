@@ -39,6 +39,7 @@ namespace {
 // Validates each check together with its target. The parser has already validated the keys alone.
 void validate_checks(const model::Config& config, const std::string& path, std::vector<config::Diagnostic>& out) {
     if (!has_checks(config)) return;
+
     engine::Engine engine;
     engine::Changes changes;
     model::HostAddresses some;  // placeholders: host names are looked up later
@@ -47,6 +48,7 @@ void validate_checks(const model::Config& config, const std::string& path, std::
             key, std::vector{model::HostRecord{
                      *IpAddress::parse(key.family == Family::ipv4 ? "192.0.2.1" : "2001:db8::1"), 1, 0, 0, key.name}});
     engine.configure(Time{}, with_addresses(config, some), changes);
+
     auto checks = engine.checks();
     TrackerChecks().configure(config, checks);
     for (const auto& wanted : checks)
@@ -67,11 +69,13 @@ void locate(std::vector<config::Diagnostic>& warnings, const config::Sources& so
     for (auto& warning : warnings)
         if (const auto header = header_of(warning.message); warning.line == 0 && !header.empty())
             open.emplace(header, &warning);
+
     for (const auto& file : sources.files) {
         std::string_view rest = file.text;
         for (std::uint32_t number = 1; !rest.empty() && !open.empty(); ++number) {
             const auto line = rest.substr(0, rest.find('\n'));
             rest.remove_prefix(std::min(line.size() + 1, rest.size()));
+
             const auto [first, last] = open.equal_range(header_of(line));
             for (auto each = first; each != last; ++each) {
                 each->second->file = file.path;
@@ -97,6 +101,7 @@ void validate_needs(config::Loaded& loaded, const std::string& path) {
             if (!tls.is_on || !seen.insert({tls.ca.path, tls.certificate.path, tls.key.path}).second) return;
             if (const auto valid = tls::validate(tls); !valid) refuse("has a wrong file: " + valid.error().context);
         };
+
         if (service.tls.ciphers != model::TlsSettings{}.ciphers)
             if (const auto fault = proxy::cipher_fault(service.tls.ciphers); !fault.empty())
                 refuse(fmt::format("has a wrong value of `ciphers`: {}; `openssl ciphers -s -tls1_2` lists the names",
@@ -104,17 +109,22 @@ void validate_needs(config::Loaded& loaded, const std::string& path) {
         if (const auto& [file, text] = service.tls.client_ca; text)
             if (const auto read = tls::validate_authorities(*text); !read)
                 refuse(fmt::format("has a wrong file: `client_ca` is \"{}\", but {}", file, read.error().context));
-        if (service.runs_on(model::Planes::ipvs) && !is_ipvs_optional(service.plane) &&
-            service.proxy.rules.filters_clients() && ::access("/usr/sbin/nft", X_OK) != 0)
+
+        const bool needs_nft = service.runs_on(model::Planes::ipvs) && !is_ipvs_optional(service.plane) &&
+                               service.proxy.rules.filters_clients();
+        if (needs_nft && ::access("/usr/sbin/nft", X_OK) != 0)
             refuse("has `allow` or `deny`, which need nft(8) with IPVS; install the package nftables");
+
         check(service.route_settings.tls);
         for (const auto& route : service.routes)
             check(route.settings.tls);
     }
+
     if (const auto& settings = loaded.config->cluster.witness)
         if (const auto valid = tls::client_context({settings->ca, settings->certificate, settings->key}); !valid)
             errors.push_back(
                 config::public_error(path, "[cluster.witness] has a wrong file: " + valid.error().context));
+
     locate(errors, loaded.sources);
     loaded.diagnostics.insert(loaded.diagnostics.end(), errors.begin(), errors.end());
 }
@@ -174,30 +184,32 @@ PreflightReport run_preflight(const config::Loaded& loaded, const Options& optio
     const auto here = with_planes_of_host(*loaded.config, network.module);
     const auto facts = preflight::read_host_facts(here);
 
-    PreflightReport out{{}, preflight::program_warnings(*loaded.config, path), preflight::hints(here, facts)};
-    warn_of_ignored_keys(*loaded.config, here, path, out.warnings);
+    PreflightReport report{{}, preflight::program_warnings(*loaded.config, path), preflight::hints(here, facts)};
+    warn_of_ignored_keys(*loaded.config, here, path, report.warnings);
     for (auto& warning : certificate_warnings(*loaded.config, path, options.state_dir))
-        out.warnings.push_back(std::move(warning));
-    if (const auto warning = preflight::ipsec_warning(here, facts)) out.warnings.push_back({path, 0, 0, *warning});
+        report.warnings.push_back(std::move(warning));
+    if (const auto warning = preflight::ipsec_warning(here, facts)) report.warnings.push_back({path, 0, 0, *warning});
     for (auto& warning : preflight::host_warnings(here, facts, path))
-        out.warnings.push_back(std::move(warning));
+        report.warnings.push_back(std::move(warning));
     for (auto& warning : preflight::port_warnings(here, path))
-        out.warnings.push_back(std::move(warning));
+        report.warnings.push_back(std::move(warning));
     for (auto& warning : preflight::account_warnings(*loaded.config, path))
-        out.warnings.push_back(std::move(warning));
+        report.warnings.push_back(std::move(warning));
     for (const auto& sentence : refused_writes(loaded, options.log_dir))
-        out.warnings.push_back({path, 0, 0, sentence});
+        report.warnings.push_back({path, 0, 0, sentence});
+
     for (const auto& fault : refused_paths(loaded, path, options.state_dir))
-        out.obstacles.push_back({path, 0, 0, fault.sentence});
+        report.obstacles.push_back({path, 0, 0, fault.sentence});
     const auto ways = preflight::ways_of(here);
     for (const auto& [service, obstacle] : find_obstacles(ways, facts.ruleset, network, preflight::Search::all)) {
         if (obstacle.kind == preflight::Obstacle::Kind::closed_port) continue;  // host_warnings() has it
-        auto& list = obstacle.is_total ? out.obstacles : out.warnings;
+        auto& list = obstacle.is_total ? report.obstacles : report.warnings;
         list.push_back({path, 0, 0, fmt::format("[virtual_service.{}]: {}", service, obstacle.text), obstacle.command});
     }
-    locate(out.obstacles, loaded.sources);
-    locate(out.warnings, loaded.sources);
-    return out;
+
+    locate(report.obstacles, loaded.sources);
+    locate(report.warnings, loaded.sources);
+    return report;
 }
 
 model::Config choose_planes(const model::Config& config) {
@@ -208,6 +220,7 @@ model::Config choose_planes(const model::Config& config) {
 int run(const Options& options, config::Loaded loaded) {
     if (!check_capabilities(*loaded.config)) return 1;
     load_optional_ipvs(*loaded.config);
+
     asio::io_context loop(1);
     MainLoop main_loop(loop, options);
     if (const auto started = main_loop.start(std::move(loaded)); !started) {
@@ -228,10 +241,13 @@ int clean_up(const Options& options) {
     if (const char* result = std::getenv("SERVICE_RESULT");
         result != nullptr && std::string_view(result) == "exit-code")
         report_failed_start(options);
+
     // If a warden answers, it removes the leftovers itself.
     if (call_warden(options.socket_path, std::chrono::seconds(2))) return 0;
+
     const auto cleared = vrrp::clear_leftovers();
     if (!cleared) log(Level::error, ev::start, to_string(cleared.error()));
+
     const auto config = config::load(options.config_path, checkers::kinds(), options.name).config;
     if (!config)
         log(Level::warning, ev::start,

@@ -29,12 +29,13 @@ struct Options {
     std::string metrics_path;   // the program that serves the metrics and the page
 };
 
-// Loads and validates the configuration. Both `lvsd --check` and a reload use this function. With `instead`, as
-// in config::load(), the key of the cluster need not be in its file yet.
+// Loads and validates the configuration. Both `lvsd --check` and a reload use this function.
+// `instead`: texts by path, in place of the files on the disk. With them, the key of the cluster need not be in its
+// file yet.
 [[nodiscard]] config::Loaded load(const std::string& path, std::string_view director,
                                   const config::Texts* instead = nullptr);
 
-// As load(), with the files that lvsd was writing when it crashed. run() completes that write.
+// Calls load() with the files that lvsd was writing when it crashed, if there are any. run() completes that write.
 [[nodiscard]] config::Loaded load_at_start(const Options& options);
 
 // The things outside of the configuration that keep it from working, such as programs that cannot run. For
@@ -46,7 +47,8 @@ struct PreflightReport {
 };
 [[nodiscard]] PreflightReport run_preflight(const config::Loaded& loaded, const Options& options);
 
-// Returns `config` with the data planes that its services get on this host. Like run(), it loads IPVS if a service can use it.
+// Returns `config` with the data planes that its services get on this host. Like run(), it loads IPVS if a service can
+// use it.
 [[nodiscard]] model::Config choose_planes(const model::Config& config);
 
 // Runs until SIGTERM, SIGINT or SIGUSR2. Returns the exit status of the process.
@@ -55,11 +57,12 @@ struct PreflightReport {
 struct CheckToRun {
     std::string server;   // "web/10.0.0.11:80"
     std::size_t nth = 1;  // among the checks of the server
-    std::uint32_t mark =
-        0;  // with `via = "service"`: the firewall mark that the running lvsd uses; 0: that of a new one
+    // With `via = "service"`: the firewall mark that the running lvsd uses; 0: that of a new one.
+    std::uint32_t mark = 0;
 };
-// Runs one check once, in lvsd-checker, and prints its result. Returns the exit status: 0 passed, 1 failed, 2 there is no
-// such check. It changes nothing, so lvsd may run meanwhile.
+
+// Runs one check once, in lvsd-checker, and prints its result. Returns the exit status: 0 passed, 1 failed, 2 there is
+// no such check. It changes nothing, so lvsd may run meanwhile.
 [[nodiscard]] int run_check(const Options& options, model::Config config, const CheckToRun& which);
 
 // Lets the warden of the former lvsd know that this one does not start. Without a warden it does nothing.

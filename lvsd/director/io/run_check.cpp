@@ -55,6 +55,7 @@ int run_check(const Options& options, model::Config config, const CheckToRun& wh
         if (const auto found = records_in(resolved->answer, resolved->key); !found.empty())
             addresses[resolved->key] = found;
     };
+
     runner::Runner runner(loop, {.program = options.runner_path});
     CheckDriver checks(loop, options, runner, table, stats, {[](const events::Event&) {}, handle, [] {}, [] {}});
     const auto run_until = [&loop](const auto& is_done, Duration patience) {
@@ -63,6 +64,7 @@ int run_check(const Options& options, model::Config config, const CheckToRun& wh
         }
         loop.restart();
     };
+
     for (const auto& [key, resolve] : host_names_in(config)) {
         ++lookups;
         checks.look_up(key);
@@ -80,7 +82,9 @@ int run_check(const Options& options, model::Config config, const CheckToRun& wh
         fmt::print(stderr, "{}: {}\n", options.config_path, wanted.error());
     }
     checks.stop({});
-    return !wanted ? 2 : result && result->first ? 0 : 1;
+
+    if (!wanted) return 2;
+    return result && result->first ? 0 : 1;
 }
 
 }  // namespace lvs::director

@@ -22,18 +22,13 @@ void Watchdog::answer_watchdog() {
     const auto interval = ServiceManager::watchdog_interval();
     if (!interval) return;
     manager_.keep_alive();
-    watchdog_.expires_after(*interval);
-    watchdog_.async_wait([this](error_code error) {
-        if (!error) answer_watchdog();
-    });
+    watchdog_.start(*interval, [this] { answer_watchdog(); });
 }
 
 // A late timer shows that the loop or the machine was busy.
 void Watchdog::measure_delay() {
     const auto due = monotonic_now() + kProbeInterval;
-    probe_.expires_after(kProbeInterval);
-    probe_.async_wait([this, due](error_code error) {
-        if (error) return;
+    probe_.start(kProbeInterval, [this, due] {
         delay_.observe(monotonic_now() - due);
         measure_delay();
     });

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Monitors the main loop: sends keep-alives to systemd's watchdog, and measures how late a timer fires. Thread: the loop.
+// Monitors the main loop: sends keep-alives to systemd's watchdog, and measures how late a timer fires. Thread: the
+// loop.
 #pragma once
 
 #include "lvsd/base/histogram.hpp"
-#include "lvsd/base/io/asio.hpp"
 #include "lvsd/base/io/runtime.hpp"
+#include "lvsd/base/io/timer.hpp"
 
 namespace lvs::director {
 
@@ -22,8 +23,8 @@ private:
 
     ServiceManager& manager_;
     Histogram& delay_;
-    asio::steady_timer watchdog_;
-    asio::steady_timer probe_;
+    Timer watchdog_;
+    Timer probe_;
 };
 
 }  // namespace lvs::director

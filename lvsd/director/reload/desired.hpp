@@ -48,7 +48,7 @@ struct WriteFiles {
     std::vector<std::uint64_t> known{};
     std::string key{};                        // with `files`: only if its file does not exist
     std::string key_file{};                   // empty: the one in the state directory
-    std::vector<std::uint64_t> restricted{};  // as in cluster::Revision
+    std::vector<std::uint64_t> restricted{};  // the hashes of the texts that not everybody may read
 };
 
 using ConfigEffect = std::variant<ReadConfig, WriteFiles>;

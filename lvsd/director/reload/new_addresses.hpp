@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The guards against a mistyped address. If a new virtual address belongs to another host, a master that took it would cut
-// that host off, and a backup would remove it from its own interface. If a service moves to an address that no director has,
-// it loses its clients. Pure; io/address_probe.hpp asks the network.
+// The guards against a mistyped address. If a new virtual address belongs to another host, a master that took it would
+// cut that host off, and a backup would remove it from its own interface. If a service moves to an address that no
+// director has, it loses its clients. Pure; io/address_probe.hpp asks the network.
 #pragma once
 
 #include <map>
@@ -32,8 +32,8 @@ struct AddressProbe {
                                                          const std::map<IpAddress, std::string>& directors,
                                                          const AddressProbe& probe);
 
-// Returns a sentence for each service that clients reach now, and that `next` moves to addresses of no virtual router and no
-// interface. A new service does not count, because it has no clients to lose.
+// Returns a sentence for each service that clients reach now, and that `next` moves to addresses of no virtual router
+// and no interface. A new service does not count, because it has no clients to lose.
 //
 // `local`: the addresses of this machine's interfaces. If it is empty, nothing is known, and the result is empty.
 [[nodiscard]] std::vector<std::string> unreachable_services(const model::Config& running, const model::Config& next,

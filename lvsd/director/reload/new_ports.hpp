@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The guard against a port on which lvsd-proxy cannot listen. A service that moved there would close its former port, and
-// serve nobody. Pure; io/port_probe.hpp asks the kernel.
+// The guard against a port on which lvsd-proxy cannot listen. A service that moved there would close its former port,
+// and serve nobody. Pure; io/port_probe.hpp asks the kernel.
 #pragma once
 
 #include <map>
@@ -23,8 +23,8 @@ struct PortProbe {
 // Returns a sentence for each address of `next` that lvsd-proxy needs and would not get.
 //
 // `next`: has the data planes of this host.
-// `own`: the addresses that lvsd-proxy serves now. They do not count, because either lvsd has that port, or an alert already
-// says that it has not.
+// `own`: the addresses that lvsd-proxy serves now. They do not count, because either lvsd has that port, or an alert
+// already says that it has not.
 [[nodiscard]] std::vector<std::string> unusable_ports(const model::Config& next, const std::set<Endpoint>& own,
                                                       const PortProbe& probe);
 

@@ -68,13 +68,16 @@ void Planner::begin(Time now, Reload& reload) {
 bool Planner::advance(Time now, Reload& reload, const Observed& observed) {
     using enum Reload::Stage;
     const auto has_result = [](const auto& trial) { return trial.second.has_value(); };
+
     if (reload.stage == resolving && has_addresses(now, reload) && (reload.table || !reload.needs_table)) {
         const bool may_try = reload.reader == Audience::admins;
         if (may_try && reload.role != Reload::Role::follower) reload.trackers = {engine_, reload.next(config_)};
         if (may_try && !reload.applies()) reload.trackers.restrict_to(DryRunPolicy(engine_));
         const bool tries_trackers = !reload.trackers.has_all_results();
+
         make_plan(now, reload, observed, {});
         if (!may_try || (reload.plan.new_checks.empty() && !tries_trackers)) return true;
+
         // Only the plan without trials can show whether it depends on them.
         if (reload.applies() && !reload.plan.depends_on_trials && !tries_trackers) {
             // This reload does not wait for checks, but it repeats what its plan has reported.
@@ -82,6 +85,7 @@ bool Planner::advance(Time now, Reload& reload, const Observed& observed) {
                 make_plan(now, reload, observed, std::exchange(planned_trials_, {}));
             return true;
         }
+
         auto& checks = reload.plan.new_checks;
         checks.resize(std::min(checks.size(), kMaxTrials));
         auto longest = tries_trackers ? kLongestTrial : Duration{};
@@ -92,6 +96,7 @@ bool Planner::advance(Time now, Reload& reload, const Observed& observed) {
         reload.stage = trying;
         reload.deadline = now + std::min(longest + kTrialStart, kLongestTrial);
     }
+
     const bool is_tried = std::ranges::all_of(reload.trials, has_result) && reload.trackers.has_all_results();
     if (reload.stage == trying && (reload.deadline <= now || is_tried)) {
         planned_ = now;
@@ -170,6 +175,7 @@ void Planner::make_plan(Time now, Reload& reload, const Observed& observed, std:
                             .faults = reload.trackers.faults()};
     if (reload.reader == Audience::admins) add_path_faults(facts.faults, *reload.candidate, engine_.config());
     if (!reload.knows_certificates()) facts.uncertified.clear();
+
     auto addresses = config_.names().known_for(host_names_in(reload.next(config_)));
     for (const auto& [key, answer] : reload.answers) {
         if (auto records = records_in(answer.value_or(runner::CommandEnd{}), key); !records.empty())
@@ -178,14 +184,17 @@ void Planner::make_plan(Time now, Reload& reload, const Observed& observed, std:
     }
     const auto resolved = config_.preview(now, reload.next(config_), addresses);
     const auto& next = resolved ? *resolved : reload.next(config_);
+
     add_address_faults(facts.faults, next, reload.candidate->address_probe, observed);
     for (auto& sentence : unreachable_services(engine_.config(), next, reload.candidate->local))
         facts.faults.push_back({std::move(sentence)});
     for (auto& sentence : port_faults(reload, next))
         facts.faults.push_back({std::move(sentence)});
+
     facts.self_check_error = self_check_error_after(now, reload, next, observed, true);
     reload.self_check_error =
         facts.self_check_error.empty() ? "" : self_check_error_after(now, reload, next, observed, false);
+
     reload.plan = engine::make_plan(now, engine_, next, facts);
     if (reload.reader == Audience::admins && !reload.applies()) restrict_new_checks(reload.plan, DryRunPolicy(engine_));
 }

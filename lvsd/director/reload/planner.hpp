@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Makes the plan of a reload: it looks up the host names, and tries the new checks and trackers. It changes nothing that runs.
-// Pure. Owner: the Reloader.
+// Makes the plan of a reload: it looks up the host names, and tries the new checks and trackers. It changes nothing
+// that runs. Pure. Owner: the Reloader.
 #pragma once
 
 #include <string>
@@ -20,8 +20,11 @@ public:
         : config_(config), host_(host), replica_(replica), tls_(tls), self_check_(self_check), out_(out) {}
 
     [[nodiscard]] std::vector<config::Diagnostic> errors_of(const Reload& reload) const;  // empty: it can be planned
+
+    // Asks for the lookups and the kernel's table that the plan needs. The reload must have its candidate.
     void begin(Time now, Reload& reload);
-    // Returns true once, when Reload::plan is complete.
+
+    // Takes the reload through `resolving` and `trying`. Returns true once, when Reload::plan is complete.
     [[nodiscard]] bool advance(Time now, Reload& reload, const Observed& observed);
 
 private:

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// One request for a plan, an apply or a rollback. It goes through these stages, and a dry run ends after `trying`. The stages
-// in brackets are those of a rollout.
+// One request for a plan, an apply or a rollback. It goes through these stages, and a dry run ends after `trying`. The
+// stages in brackets are those of a rollout.
 //
-//   waiting ─► loading ─► [distributing] ─► resolving (host names) ─► trying (checks, trackers) ─► [planned ─► accepted]
-//   ─► probing (this machine) ─► commit ─► [switched]
+//   waiting ─► loading ─► [distributing] ─► resolving (host names) ─► trying (checks, trackers)
+//   ─► [planned ─► accepted] ─► probing (this machine) ─► commit ─► [switched]
 //
-// Files: reloader.cpp (the queue and the stages), planner.cpp (`resolving` and `trying`), rollouts.cpp (the other directors),
-// new_trackers.cpp (the trackers to try), dry_run_policy.cpp (the trials that a dry run leaves out),
+// Files: reloader.cpp (the queue and the stages), planner.cpp (`resolving` and `trying`), rollouts.cpp (the other
+// directors), dry_run_policy.cpp (the trials that a dry run leaves out),
 // new_addresses.cpp (addresses that other hosts have, or nobody), new_ports.cpp (ports that lvsd-proxy cannot have).
 #pragma once
 
@@ -41,17 +41,17 @@ struct Reload {
         std::uint64_t epoch = 0;
         cluster::RevisionId revision = 0;  // 0: none
         Time expires{};
-        std::vector<std::uint64_t> former{};  // as in cluster::Prepare
+        std::vector<std::uint64_t> former{};  // the hashes of the files that the coordinator runs with
         bool may_switch = false, is_finished = false;
     };
     std::optional<RequestId> id;  // absent: nobody waits for a reply
     dbus::Apply command{};        // in the queue its path is never empty
     Purpose purpose = Purpose::apply;
-    std::uint32_t number = 0;            // as in dbus::Rollback
+    std::uint32_t number = 0;            // the configuration of a rollback; 0: the previous one
     Audience reader = Audience::admins;  // the caller; no check runs for one who is no admin
     Role role = Role::alone;
     cluster::Blob files{};    // null: those on the disk
-    cluster::Lineage base{};  // as in cluster::Prepare
+    cluster::Lineage base{};  // a director refuses if this lacks its head; empty: none does
     Participation part{};
     Stage stage = Stage::waiting;
     std::optional<ConfigLoaded> candidate{};
@@ -62,17 +62,21 @@ struct Reload {
     std::optional<ipvs::Table> table{};
     Deadline deadline{};  // ends this stage
     engine::Plan plan{};
-    std::string self_check_error{};  // as in `plan`, but without guesses
+    std::string self_check_error{};  // why the self-check would surely fail afterwards; `plan` also guesses
+
     [[nodiscard]] bool applies() const { return !command.rollout.is_dry_run; }
     [[nodiscard]] const char* verb() const { return purpose == Purpose::rollback ? "rollback" : "apply"; }
+
     // Only an operator who applies the files of this director removes its certificates.
     [[nodiscard]] MissingFiles missing_files() const {
         if (files) return MissingFiles::retain;
         return command.force ? MissingFiles::remove_also_overwritten : MissingFiles::remove;
     }
+
     // A dry run shares no certificate, so only its coordinator knows which ones there would be.
     [[nodiscard]] bool knows_certificates() const { return applies() || role != Role::participant; }
     [[nodiscard]] bool is_signal() const { return !id && role == Role::alone; }
+
     // These two need the candidate.
     [[nodiscard]] const model::Config& next(const RunningConfig& running) const {
         return candidate->is_same ? running.written() : *candidate->loaded.config;

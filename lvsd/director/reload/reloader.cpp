@@ -42,8 +42,10 @@ void Reloader::start(Time now, ConfigLoaded loaded) {
 // The other directors would run checks and quote files, so a user who may not apply gets only this director's plan.
 void Reloader::queue(RequestId id, const dbus::Plan& command, const std::string& user) {
     const dbus::Apply dry_run{.path = command.path, .rollout = {.is_dry_run = true}};
-    if (command.is_authorized) return queue(id, dry_run, user);
-    queue_reload({.id = id, .command = dry_run, .purpose = Reload::Purpose::plan, .reader = Audience::everybody});
+    if (command.is_authorized)
+        queue(id, dry_run, user);
+    else
+        queue_reload({.id = id, .command = dry_run, .purpose = Reload::Purpose::plan, .reader = Audience::everybody});
 }
 
 void Reloader::queue(RequestId id, dbus::Apply command, const std::string& user) {
@@ -79,13 +81,17 @@ void Reloader::on_prepare(Time now, cluster::DirectorId from, const cluster::Pre
         queue_reload(std::move(reload));
 }
 
-// A request counts only those of its own or a higher priority against its limit, and overtakes the others until they begin.
+// A request counts only those of its own or a higher priority against its limit, and overtakes the others until they
+// begin.
 void Reloader::queue_reload(Reload reload) {
     const auto has_lower_priority = [&reload](const Reload& each) { return priority_of(each) < priority_of(reload); };
     const auto ahead = static_cast<std::size_t>(std::ranges::count_if(reloads_, std::not_fn(has_lower_priority)));
-    if (ahead >= (reload.applies() ? kMaxReloads : kMaxPlans))
-        return rollouts_.reply(
-            reload, refuse(ErrorName::not_ready, "too many plans and reloads wait for their files; try again"));
+    if (ahead >= (reload.applies() ? kMaxReloads : kMaxPlans)) {
+        rollouts_.reply(reload,
+                        refuse(ErrorName::not_ready, "too many plans and reloads wait for their files; try again"));
+        return;
+    }
+
     if (reload.command.path.empty()) reload.command.path = config_.path();
     if (reload.is_signal()) ++own_.reload_signals;
     const auto place = std::ranges::find_if(
@@ -93,7 +99,7 @@ void Reloader::queue_reload(Reload reload) {
     reloads_.insert(place, std::move(reload));
 }
 
-// True: reloads must wait.
+// Returns true if reloads must wait.
 bool Reloader::follow_head(Time now) {
     const auto next = cluster_.follow_head(now, out_.effects());
     if (next == ClusterAgent::Next::load_head)
@@ -156,6 +162,7 @@ void Reloader::on_message(Time now, const cluster::Envelope& envelope) {
     if (const auto* prepare = std::get_if<cluster::Prepare>(&envelope.message))
         on_prepare(now, envelope.peer, *prepare);
     if (const auto* vote = std::get_if<cluster::Vote>(&envelope.message)) rollouts_.on_vote(envelope.peer, *vote);
+
     const auto* go = std::get_if<cluster::Switch>(&envelope.message);
     const auto* finish = std::get_if<cluster::Finish>(&envelope.message);
     for (auto& reload : reloads_) {
@@ -181,14 +188,17 @@ void Reloader::update(Time now, const Observed& observed) {
 bool Reloader::advance(Time now, Reload& reload, const Observed& observed) {
     using enum Reload::Stage;
     if (rollouts_.has_left(now, reload)) return true;
+
     if (reload.stage == distributing) reload.stage = resolving;  // the last step has sent the files
     if (reload.stage == waiting && !begin_loading(now, reload)) return true;
     if (reload.stage == loading && reload.candidate && !begin_planning(now, reload)) return true;
+
     const bool has_plan = planner_.advance(now, reload, observed);
     if (has_plan && decide(now, reload)) return true;
     if (reload.stage == planned && rollouts_.accept(now, reload)) return true;
     if (reload.stage == accepted && reload.part.may_switch) begin_probing(reload);
     if (reload.stage != probing || !host_.is_probe_answered()) return false;
+
     host_.end_probe();
     apply(now, reload);
     reload.stage = switched;
@@ -197,11 +207,13 @@ bool Reloader::advance(Time now, Reload& reload, const Observed& observed) {
 
 // Returns false if the reload is refused. An apply waits a moment for members that are about to connect.
 bool Reloader::begin_loading(Time now, Reload& reload) {
-    if (reload.purpose != Reload::Purpose::plan && reload.role == Reload::Role::alone &&
-        reload.command.rollout.scope != dbus::Scope::local && cluster_.replica().is_catching_up()) {
+    const bool involves_members = reload.purpose != Reload::Purpose::plan && reload.role == Reload::Role::alone &&
+                                  reload.command.rollout.scope != dbus::Scope::local;
+    if (involves_members && cluster_.replica().is_catching_up()) {
         if (!reload.deadline) reload.deadline = now + kMemberWait;
         if (reload.deadline > now) return true;
     }
+
     reload.deadline.reset();
     if (!rollouts_.choose_files(now, reload)) return false;
     reload.stage = Reload::Stage::loading;
@@ -220,6 +232,7 @@ bool Reloader::begin_planning(Time now, Reload& reload) {
         refuse_reload(now, reload, errors, refuse(errors, reload.reader));
         return false;
     }
+
     const bool coordinates = reload.role == Reload::Role::coordinator;
     if (coordinates && !rollouts_.begin(now, reload)) return false;
     if (reload.applies() && reload.part.revision != 0) cluster_.history().propose(reload.candidate->files.bundle->hash);
@@ -246,10 +259,12 @@ bool Reloader::decide(Time now, Reload& reload) {
         rollouts_.end_dry_run(reload, why);
         return true;
     }
+
     if (!why.empty()) {
         refuse_reload(now, reload, {config::public_error(reload.command.path, why)}, refuse(ErrorName::guarded, why));
         return true;
     }
+
     reload.stage = Reload::Stage::planned;
     reload.deadline.reset();
     if (reload.part.revision == 0) begin_probing(reload);
@@ -271,6 +286,7 @@ void Reloader::refuse_reload(Time now, const Reload& reload, const std::vector<c
         // Another file says nothing about the next reload or start.
         if (reload.command.path == config_.path() && !reload.files && reload.command.draft.empty())
             last_attempt_.replace({now, text_for(Audience::everybody, why.front())});
+
         for (const auto& diagnostic : why) {
             auto event =
                 events::daemon_event(ev::reload_refused, Level::error, text_for(Audience::everybody, diagnostic));
@@ -290,9 +306,11 @@ void Reloader::apply(Time now, Reload& reload) {
         out_.add(LogWarning{warning});
     for (const auto& change : reload.plan.settings)
         if (change.needs_restart) out_.add(LogWarning{{reload.command.path, 0, 0, to_string(change)}});
+
     const auto changes = reload.changes_text(config_);
     if (reload.role == Reload::Role::alone) rollouts_.record(now, reload, changes);
     commit(now, reload);
+
     auto event = events::daemon_event(ev::reload, Level::notice, "configuration reloaded",
                                       {{"generation", fmt::format("{}", config_.reloads())},
                                        {"changes", changes},
@@ -301,6 +319,7 @@ void Reloader::apply(Time now, Reload& reload) {
     if (reload.plan.needs_force() && reload.role != Reload::Role::follower) event.details.emplace_back("forced", "yes");
     if (reload.number != 0) event.details.emplace_back("rollback", fmt::format("{}", reload.number));
     out_.emit(now, by_user(std::move(event), reload.command.rollout.user));
+
     reload.plan.guard.clear();  // the guard did not apply, or was overridden
     rollouts_.reply(reload, plan_answer(reload.plan, reload.candidate->loaded.warnings, reload.reader));
 }
@@ -319,10 +338,12 @@ void Reloader::take_trials(Time now, const Reload& reload) {
         for (const auto& server : service->servers)
             if (server.state == engine::ServerState::starting)
                 awaited.insert(server.checks.begin(), server.checks.end());
-    for (const auto& [id, trial] : reload.trials)
-        if (trial && trial->passed && awaited.contains(id) && trial->check.check.start == model::Health::unknown &&
-            engine_.has_check(trial->check))
+
+    for (const auto& [id, trial] : reload.trials) {
+        const bool has_passed = trial && trial->passed && awaited.contains(id);
+        if (has_passed && trial->check.check.start == model::Health::unknown && engine_.has_check(trial->check))
             engine_.on_verdict(now, id, {true, trial->reason, trial->weight_percent}, out_.changes());
+    }
 }
 
 // ---- output -----------------------------------------------------------------------------------------------
@@ -330,7 +351,9 @@ void Reloader::take_trials(Time now, const Reload& reload) {
 void Reloader::derive() {
     own_.is_reloading = std::ranges::any_of(reloads_, &Reload::is_signal);
     const bool tries = !reloads_.empty() && reloads_.front().stage == Reload::Stage::trying;
-    if (std::exchange(is_trying_, tries) == tries) return;
+    if (is_trying_ == tries) return;
+    is_trying_ = tries;
+
     own_.trials.replace(tries ? reloads_.front().plan.new_checks : std::vector<engine::CheckWanted>());
     if (tries) std::ranges::copy(reloads_.front().trackers.checks(), std::back_inserter(own_.trials.edit()));
     own_.interface_trials.replace(tries ? reloads_.front().trackers.interfaces() : InterfaceTrials());

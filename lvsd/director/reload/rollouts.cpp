@@ -37,8 +37,10 @@ bool is_same_witness(const std::optional<model::Witness>& one, const std::option
 }  // namespace
 
 void Rollouts::reply(const Reload& reload, dbus::Answer answer) {
-    if (reload.part.revision != 0) return send_vote(reload, std::move(answer));
-    if (reload.id) out_.add(Reply{*reload.id, std::move(answer)});
+    if (reload.part.revision != 0)
+        send_vote(reload, std::move(answer));
+    else if (reload.id)
+        out_.add(Reply{*reload.id, std::move(answer)});
 }
 
 cluster::Revision Rollouts::revision_of(const Reload& reload, std::string summary) {
@@ -46,6 +48,7 @@ cluster::Revision Rollouts::revision_of(const Reload& reload, std::string summar
     auto restricted = reload.candidate->files.restricted;
     for (const auto& entry : cluster_.history().entries())  // the files of a rollback are not on the disk
         if (entry.files == reload.files) restricted = entry.revision.restricted;
+
     return {
         .id = cluster_.replica().random(),
         .user = reload.command.rollout.user,
@@ -70,20 +73,20 @@ std::string Rollouts::lost_update(Time now, const Reload& reload) const {
     const auto& files = reload.candidate->files.bundle;
     const auto* head = cluster_.history().head(now);
     if (head == nullptr || head->files->hash == files->hash) return {};
+
     const auto& revision = head->revision;
     if (reload.role == Reload::Role::alone) {
         if (reload.command.force || !cluster_.history().is_outdated(now, files)) return {};
         return fmt::format(
-            "these files are older than configuration {}, which lvsd has not written yet; see lvsctl status. To go "
-            "back "
-            "to them: lvsctl apply --local --force",
+            "these files are older than configuration {}, which lvsd has not written yet; see lvsctl status. "
+            "To go back to them: lvsctl apply --local --force",
             revision.number);
     }
+
     if (reload.base.empty() || cluster::contains(reload.base, revision.lineage)) return {};
     return fmt::format(
-        "these files do not descend from configuration {} on {} ({}), and would undo it. Make the change there, or "
-        "merge "
-        "the files and run lvsctl apply --force; --local changes only one director",
+        "these files do not descend from configuration {} on {} ({}), and would undo it. Make the change there, "
+        "or merge the files and run lvsctl apply --force; --local changes only one director",
         revision.number, cluster_.replica().name(), revision.summary);
 }
 
@@ -92,6 +95,7 @@ std::string Rollouts::lost_update(Time now, const Reload& reload) const {
 bool Rollouts::choose_files(Time now, Reload& reload) {
     const auto& command = reload.command;
     if (reload.role != Reload::Role::alone || reload.purpose == Reload::Purpose::plan) return true;
+
     if (reload.purpose == Reload::Purpose::rollback) {
         const auto* entry = cluster_.history().find(now, reload.number);
         if (entry == nullptr) {
@@ -102,12 +106,14 @@ bool Rollouts::choose_files(Time now, Reload& reload) {
                              : fmt::format("the history has no configuration {}; see lvsctl history", reload.number)));
             return false;
         }
+
         reload.files = entry->files;
         reload.number = entry->revision.number;
         // Files that came from one director's disk may be right only there.
         if (cluster_.history().head(now)->revision.is_local && entry->revision.is_local)
             reload.command.rollout.scope = Scope::local;
     }
+
     // No file has this text, so the next start would lose it.
     const bool must_write = command.path == model::kStandardInput && command.rollout.scope != Scope::local;
     if (cluster_.replica().members().empty()) reload.command.rollout.scope = Scope::local;
@@ -117,9 +123,10 @@ bool Rollouts::choose_files(Time now, Reload& reload) {
         else if (!command.force)
             reload.base = cluster_.history().base(now);
     }
-    if (command.rollout.scope != Scope::local || reload.files || must_write ||
-        command.rollout.confirm_within != Duration{})
-        reload.role = Reload::Role::coordinator;
+
+    const bool needs_rollout = command.rollout.scope != Scope::local || reload.files || must_write ||
+                               command.rollout.confirm_within != Duration{};
+    if (needs_rollout) reload.role = Reload::Role::coordinator;
     return true;
 }
 
@@ -145,15 +152,18 @@ bool Rollouts::begin(Time now, Reload& reload) {
         reply(reload, refuse(ErrorName::unreachable, absent + "nothing was changed. " + remedy));
         return false;
     }
+
     auto revision =
         revision_of(reload, reload.purpose == Reload::Purpose::rollback ? fmt::format("rollback to {}", reload.number)
                                                                         : reload.changes_text(config_));
     revision.is_local = members.empty();
     if (command.force && reload.purpose == Reload::Purpose::apply)
         revision.lineage = cluster_.branches().merged_heads(now);
+
     if (reload.applies()) tls_.offer(now, reload.candidate->files.certificates);
     reload.part = {cluster_.replica().id(), cluster_.replica().epoch(cluster_.replica().id()), revision.id,
                    now + kLongestRollout};
+
     cluster::Prepare prepare{std::move(revision),
                              reload.candidate->files.bundle,
                              command.force,
@@ -181,6 +191,7 @@ void Rollouts::update(Time now, const std::deque<Reload>& reloads) {
             return reload.role == Reload::Role::follower || reload.part.revision == each.rollout.revision().id;
         });
         if (!each.rollout.has_ended() || is_open) return false;
+
         const auto& failure = each.rollout.failure();
         if (each.rollout.is_dry_run() && !each.own.error) {
             for (const auto& director : each.rollout.directors())
@@ -256,20 +267,22 @@ std::string Rollouts::objection_to_witness(const Reload& reload) const {
            reload.verb() + " --partial --force";
 }
 
-// Why this director refuses the files of a rollout, although they are valid. Empty: it does not.
 std::string Rollouts::objection_to(const Reload& reload) const {
     const auto& disk = reload.candidate->disk;
     const auto& next = reload.next(config_).cluster;
     const auto& name = next.name;
     const bool may_lapse = reload.command.rollout.confirm_within != Duration{};
+
     // A full disk must not stop the way back.
     const bool may_write_later = reload.command.force || reload.purpose == Reload::Purpose::rollback ||
                                  (may_lapse && reload.role == Reload::Role::participant);
     if (!disk.error.empty() && !may_write_later)
         return "cannot " + disk.error +
                "; with --force lvsd writes the files later, and `lvsctl reload` writes no file";
+
     if (reload.role == Reload::Role::participant && !name.empty() && name != cluster_.replica().name())
         return fmt::format("`name` of [cluster] is \"{}\", but all directors get this file; remove that line", name);
+
     const bool has_others = reload.command.rollout.scope != Scope::local;
     if (has_others && !next.channel)
         return "`channel = false` ends the link that this apply needs; run lvsctl apply --local on each director";
@@ -279,11 +292,13 @@ std::string Rollouts::objection_to(const Reload& reload) const {
             "put the new key on all directors and run `lvsctl reload` on each",
             key_place(next),
             next.key_file == config_.files().cluster.key_file ? "another member" : key_place(config_.files().cluster));
+
     if (reload.command.force) return {};
     if (has_others && !reload.self_check_error.empty())
         return fmt::format(
             "{} could not balance traffic afterwards: {}; to do it anyway: lvsctl {} --force, with the same arguments",
             cluster_.replica().name(), reload.self_check_error, reload.verb());
+
     if (disk.edited.empty()) return {};
     const bool is_here = reload.role == Reload::Role::coordinator;
     return fmt::format(
@@ -300,6 +315,7 @@ std::vector<std::string> Rollouts::notes_on(const Reload& reload) const {
         notes = cluster_.unknown_directors(reload.candidate->files);
     else
         notes = engine::warnings(reload.plan);
+
     if (!reload.candidate->disk.error.empty()) notes.push_back("cannot " + reload.candidate->disk.error);
     if (reload.purpose == Reload::Purpose::rollback && reload.command.rollout.scope == Scope::local &&
         !cluster_.replica().members().empty())
@@ -319,8 +335,10 @@ void Rollouts::end_dry_run(const Reload& reload, const std::string& objection) {
     if (reload.part.revision == 0) {
         std::vector<Refusal> refusals;
         if (!objection.empty()) refusals.push_back({cluster_.replica().name(), objection});
-        return reply(reload, dry_run_answer(plan, refusals));
+        reply(reload, dry_run_answer(plan, refusals));
+        return;
     }
+
     cluster::Vote vote{.revision = reload.part.revision, .refusal = objection, .changes = !reload.plan.empty()};
     if (objection.empty()) vote.notes = notes_on(reload);
     cluster_.replica().send(reload.part.coordinator, std::move(vote));
@@ -337,6 +355,7 @@ bool Rollouts::accept(Time now, Reload& reload) {
               refuse(ErrorName::not_ready, cluster_.store_failure() + ", so --confirm would not outlive a restart"));
         return true;
     }
+
     const auto* head = cluster_.history().head(now);
     cluster::Vote vote{.revision = reload.part.revision,
                        .last_number = cluster_.history().last_number(),
@@ -349,6 +368,7 @@ bool Rollouts::accept(Time now, Reload& reload) {
     for (const auto& router : engine_.config().routers)
         vote.masters += engine_.is_master(router.name);
     vote.notes = notes_on(reload);
+
     cluster_.replica().send(reload.part.coordinator, std::move(vote));
     cluster_.set_replaceable(reload.role == Reload::Role::coordinator ? config_.files().texts : reload.part.former);
     reload.stage = Reload::Stage::accepted;

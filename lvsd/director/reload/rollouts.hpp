@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// This director as the coordinator of rollouts (lvsd/cluster/replication/rollout.hpp), and as a voter in them. Pure. Owner: the Reloader.
+// This director as the coordinator of rollouts (lvsd/cluster/replication/rollout.hpp), and as a voter in them. Pure.
+// Owner: the Reloader.
 #pragma once
 
 #include <deque>
@@ -21,29 +22,48 @@ public:
 
     // Answers the caller. In a rollout the answer is this director's vote.
     void reply(const Reload& reload, dbus::Answer answer);
+
+    // Returns a new revision for the reload's candidate. It has no number and no lineage yet.
     [[nodiscard]] cluster::Revision revision_of(const Reload& reload, std::string summary);
-    void record(Time now, const Reload& reload, std::string summary);  // a reload that is no rollout
+
+    // Adds the files of a reload that is no rollout to the history.
+    void record(Time now, const Reload& reload, std::string summary);
+
     // Why the files would undo a configuration that they do not descend from. Empty: they would not, or they may.
     [[nodiscard]] std::string lost_update(Time now, const Reload& reload) const;
+
     // Why the files must not change the witness now. Empty: they do not, or they may.
     [[nodiscard]] std::string objection_to_witness(const Reload& reload) const;
 
-    // Before a reload reads its files.
-    [[nodiscard]] bool choose_files(Time now, Reload& reload);  // and its role; false: it is refused
+    // Sets the files and the role of a reload that is about to load. Returns false if it has refused the reload.
+    [[nodiscard]] bool choose_files(Time now, Reload& reload);
+
     [[nodiscard]] ReadConfig read_request(const Reload& reload) const;
 
-    // The coordinator.
-    [[nodiscard]] bool begin(Time now, Reload& reload);  // false: it is refused
+    // ---- the coordinator ----------------------------------------------------------------------------------
+
+    // Sends the files to the members. Returns false if it has refused the reload.
+    [[nodiscard]] bool begin(Time now, Reload& reload);
+
     void on_vote(cluster::DirectorId from, const cluster::Vote& vote);
     void update(Time now, const std::deque<Reload>& reloads);
     void answer_all();  // lvsd stops
     [[nodiscard]] Deadline deadline() const;
 
-    // Every director of a rollout.
+    // ---- every director of a rollout ----------------------------------------------------------------------
+
+    // Returns the reload with which this director takes part in the rollout of `from`.
     [[nodiscard]] Reload reload_for(Time now, cluster::DirectorId from, cluster::Prepare prepare) const;
+
+    // Returns true if the reload must end, because its rollout has finished, expired or lost its coordinator.
     [[nodiscard]] bool has_left(Time now, Reload& reload) const;
+
+    // Returns why this director refuses the files of a rollout, although they are valid; empty if it does not.
     [[nodiscard]] std::string objection_to(const Reload& reload) const;
-    [[nodiscard]] bool accept(Time now, Reload& reload);  // true: it has ended
+
+    // Votes for the rollout once the history is stored. Returns true if it has refused instead, which ends the reload.
+    [[nodiscard]] bool accept(Time now, Reload& reload);
+
     void end_dry_run(const Reload& reload, const std::string& objection);
 
 private:

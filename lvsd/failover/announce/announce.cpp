@@ -28,6 +28,7 @@ Announcements::Wanted Announcements::wanted(const std::vector<Offer>& offers, Pr
         Preference worst = Preference::full, best = Preference::withdrawn;
         bool has_all = true, has_any = false;
     };
+
     std::map<IpAddress, Range> found;
     std::set<std::string> known;
     for (const auto& offer : offers) {
@@ -43,16 +44,17 @@ Announcements::Wanted Announcements::wanted(const std::vector<Offer>& offers, Pr
         }
     }
     known_ = std::move(known);
-    Wanted out;
+
+    Wanted levels;
     for (const auto& [address, range] : found) {
         const auto past = past_.find(address);
         if (!range.has_all && past == past_.end()) continue;
-        const auto level = !range.has_any              ? past->second.wanted
-                           : range.worst == range.best ? range.worst
-                                                       : std::min(range.best, Preference::low_preference);
-        out.emplace(address, std::min(level, limit));
+
+        auto level = range.worst == range.best ? range.worst : std::min(range.best, Preference::low_preference);
+        if (!range.has_any) level = past->second.wanted;
+        levels.emplace(address, std::min(level, limit));
     }
-    return out;
+    return levels;
 }
 
 Preference Announcements::level_of(Time now, Past& past, Preference wanted) const {
@@ -71,25 +73,29 @@ std::vector<Announced> Announcements::update(Time now, Duration hold_down, const
                                              Preference limit, Preference cap) {
     hold_down_ = hold_down;
     cap_ = cap;
+
     std::map<IpAddress, Past> past;
     std::map<IpAddress, Preference> levels;
     for (const auto& [address, level] : wanted(offers, limit)) {
         const auto before = past_.find(address);
-        auto& each = past[address] = before == past_.end() ? Past{.wanted = level, .below = {}} : before->second;
+        auto& each = past[address];
+        each = before == past_.end() ? Past{.wanted = level, .below = {}} : before->second;
         levels.emplace(address, std::min(level_of(now, each, level), cap));
     }
-    std::vector<Announced> out;
+
+    std::vector<Announced> changes;
     for (const auto& [address, level] : levels_)
         if (!levels.contains(address) && level != Preference::withdrawn)
-            out.push_back({address, level, Preference::withdrawn});
+            changes.push_back({address, level, Preference::withdrawn});
     for (const auto& [address, level] : levels) {
         const auto before = levels_.find(address);
         const auto from = before == levels_.end() ? Preference::withdrawn : before->second;
-        if (from != level) out.push_back({address, from, level});
+        if (from != level) changes.push_back({address, from, level});
     }
+
     past_ = std::move(past);
     levels_ = std::move(levels);
-    return out;
+    return changes;
 }
 
 std::optional<Time> Announcements::deadline() const {

@@ -45,10 +45,12 @@ struct Announced {  // a change
 
 class Announcements {
 public:
+    // Sets the level of each address, and returns the changes.
     // `limit` and `cap` both bound the level of every address. The hold-down applies when `limit` rises, but not when
     // `cap` rises.
     [[nodiscard]] std::vector<Announced> update(Time now, Duration hold_down, const std::vector<Offer>& offers,
                                                 Preference limit = Preference::full, Preference cap = Preference::full);
+
     // When to call update() again if nothing else happens.
     [[nodiscard]] std::optional<Time> deadline() const;
     [[nodiscard]] const std::map<IpAddress, Preference>& levels() const { return levels_; }

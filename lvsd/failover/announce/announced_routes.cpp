@@ -47,10 +47,11 @@ void AnnouncedRoutes::run(Time now, const Call& call, const dbus::Leave& command
     const bool serves = !lifecycle_.is_stop_requested() && announcer().membership() == heartbeat::Membership::joined &&
                         announcer().announces_anything();
     if (serves && !command.force && !call.observed.has_other_member)
-        return out_.refuse(call.id, ErrorName::guarded,
-                           "no other director announces anything, so clients would get no response; to leave anyway: "
-                           "lvsctl leave --force");
-    change_membership(now, call.id, true);
+        out_.refuse(call.id, ErrorName::guarded,
+                    "no other director announces anything, so clients would get no response; to leave anyway: "
+                    "lvsctl leave --force");
+    else
+        change_membership(now, call.id, true);
 }
 
 void AnnouncedRoutes::run(Time now, const Call& call, const dbus::Join&) {
@@ -59,10 +60,16 @@ void AnnouncedRoutes::run(Time now, const Call& call, const dbus::Join&) {
 
 void AnnouncedRoutes::change_membership(Time now, RequestId id, bool leaves) {
     const auto& announcing = engine_.config().announcing;
-    if (!announcing.table && (leaves || !handoff_->has_left))
-        return out_.refuse(id, ErrorName::invalid_argument,
-                           "this director announces nothing: there is no `table` in [announce]");
-    if (lifecycle_.is_stop_requested()) return out_.add(Reply{id, refuse_for_stop()});
+    if (!announcing.table && (leaves || !handoff_->has_left)) {
+        out_.refuse(id, ErrorName::invalid_argument,
+                    "this director announces nothing: there is no `table` in [announce]");
+        return;
+    }
+    if (lifecycle_.is_stop_requested()) {
+        out_.add(Reply{id, refuse_for_stop()});
+        return;
+    }
+
     const std::string action = leaves ? "leave" : "join";
     out_.emit(now, events::daemon_event(ev::override_changed, Level::notice, "this director: " + action,
                                         {{"override", action}}));
@@ -70,6 +77,7 @@ void AnnouncedRoutes::change_membership(Time now, RequestId id, bool leaves) {
         announcer_.edit().leave(now, announcing.leave_timeout);
     else
         announcer_.edit().join();
+
     handoff_.set(&Handoff::has_left, leaves);
     handoff_.reply_when_stored(now, id, member_answer(action, true), member_answer(action, false));
 }
@@ -83,6 +91,7 @@ void AnnouncedRoutes::derive(Time now, const Observed& observed) {
     if (!desired_.is_serving()) return;
     can_balance_.set(self_check_.why().empty());
     if (!derived_.is_behind(sources()) && !has_come(announcer().deadline(), now)) return;
+
     std::vector<events::Event> events;
     if (has_come(announcer().count_due(), now)) {
         ReadServices again;  // for the next count
@@ -91,6 +100,7 @@ void AnnouncedRoutes::derive(Time now, const Observed& observed) {
     }
     announcer_.edit().update(now, engine_, can_balance_.value, events);
     out_.emit(now, std::move(events));
+
     own_.exports.set(announcer().exports());
     membership_.set({announcer().membership(), announcer().membership_reason()});
     derived_.catch_up(sources());

@@ -23,15 +23,19 @@ std::vector<IpAddress> announced_addresses(const model::VirtualService& service)
     return out;
 }
 
+// Returns whether the service has as many servers as its `announce` asks for.
+bool meets_announce_rule(const engine::ServiceStatus& status) {
+    const auto rule = status.config->announce;
+    if (rule == model::Announce::all) return status.state == engine::ServiceState::up;
+    if (rule == model::Announce::quorum) return status.has_quorum;
+    return status.servers_up != 0 || status.config->servers.empty();  // the latter: it only redirects
+}
+
 Preference preference_of(const engine::ServiceStatus& status) {
     using engine::ServiceState;
     if (!status.is_active || status.state == ServiceState::down) return Preference::withdrawn;
-    const auto rule = status.config->announce;
-    const bool can_serve = status.servers_up != 0 || status.config->servers.empty();  // the latter: it only redirects
-    const bool is_full =
-        status.state != ServiceState::sorry && (rule == model::Announce::all      ? status.state == ServiceState::up
-                                                : rule == model::Announce::quorum ? status.has_quorum
-                                                                                  : can_serve);
+
+    const bool is_full = status.state != ServiceState::sorry && meets_announce_rule(status);
     return is_full ? Preference::full : Preference::low_preference;
 }
 
@@ -43,16 +47,14 @@ bool has_results(const engine::ServiceStatus& status) {
 
 events::Event announced_event(const Announced& change) {
     const auto address = to_string(change.address);
-    const bool is_full = change.to == Preference::full;
-    auto out =
-        events::daemon_event(ev::announcement, is_full ? Level::notice : Level::warning,
-                             is_full                              ? fmt::format("{} is announced", address)
-                             : change.to == Preference::withdrawn ? fmt::format("{} is withdrawn", address)
-                                                                  : fmt::format("{} has low preference", address),
-                             {{"address", address}});
-    out.from = std::string(word_of(change.from));
-    out.to = std::string(word_of(change.to));
-    return out;
+    const auto level = change.to == Preference::full ? Level::notice : Level::warning;
+    const auto* verb = change.to == Preference::low_preference ? "has" : "is";
+    const auto text = fmt::format("{} {} {}", address, verb, word_of(change.to));
+
+    auto event = events::daemon_event(ev::announcement, level, text, {{"address", address}});
+    event.from = std::string(word_of(change.from));
+    event.to = std::string(word_of(change.to));
+    return event;
 }
 
 }  // namespace
@@ -79,6 +81,7 @@ std::string summary_of(const std::map<IpAddress, Preference>& levels) {
             list += fmt::format("{}{}{}", list.empty() ? "" : ", ", to_string(address),
                                 level == Preference::full ? "" : " (low preference)");
     }
+
     if (list.size() <= heartbeat::kMaxAnnounced) return list.empty() ? "nothing" : list;
     return fmt::format("{} addresses{}", all, reserves == 0 ? "" : fmt::format(" ({} low preference)", reserves));
 }
@@ -95,8 +98,10 @@ bool adopts_connections(const model::Config& config) {
 
 void Announcer::update(Time now, const engine::Engine& engine, bool is_able, std::vector<events::Event>& out) {
     const auto& wanted = engine.config().announcing;
-    if (std::exchange(table_, wanted.table) != wanted.table) announcements_ = {};
+    if (table_ != wanted.table) announcements_ = {};
+    table_ = wanted.table;
     if (!table_) return;
+
     for (const auto& change :
          announcements_.update(now, wanted.hold_down, offers_of(engine.service_list()),
                                is_able ? Preference::full : Preference::low_preference, withdrawal_.cap()))
@@ -113,7 +118,10 @@ bool has_announced(const std::map<IpAddress, Preference>& levels) {
 }
 
 void Announcer::leave(Time now, Duration timeout) {
-    announces_anything() ? withdrawal_.leave(now, timeout) : withdrawal_.leave_at_once();
+    if (announces_anything())
+        withdrawal_.leave(now, timeout);
+    else
+        withdrawal_.leave_at_once();
 }
 
 void Announcer::on_traffic(Time now, std::uint64_t bytes, std::vector<events::Event>& out) {
@@ -132,19 +140,20 @@ void Announcer::describe(const model::Config& config, status::Cluster& out) cons
 }
 
 std::map<std::string, std::string> Announcer::shown(const engine::Engine& engine, const std::string& failure) const {
-    std::map<std::string, std::string> out;
-    if (!table_) return out;
+    std::map<std::string, std::string> words;
+    if (!table_) return words;
+
     for (const auto& offer : offers_of(engine.service_list())) {
         auto worst = Preference::full;
         for (const auto& address : offer.addresses) {
             const auto found = announcements_.levels().find(address);
             worst = std::min(worst, found == announcements_.levels().end() ? Preference::withdrawn : found->second);
         }
-        out.emplace(offer.service, !failure.empty()                      ? "not announced: " + failure
-                                   : worst == Preference::low_preference ? "announced, low preference"
-                                                                         : std::string(word_of(worst)));
+
+        const std::string word(worst == Preference::low_preference ? "announced, low preference" : word_of(worst));
+        words.emplace(offer.service, failure.empty() ? word : "not announced: " + failure);
     }
-    return out;
+    return words;
 }
 
 }  // namespace lvs::announce

@@ -33,25 +33,32 @@ struct Exports {
 
 class Announcer {
 public:
-    // A director that cannot balance traffic announces at most Preference::low_preference.
+    // Derives the levels from the services, and adds an event for each change.
+    // `is_able`: this director can balance traffic. Otherwise it announces at most Preference::low_preference.
     void update(Time now, const engine::Engine& engine, bool is_able, std::vector<events::Event>& out);
+
     [[nodiscard]] std::optional<Time> deadline() const;
     [[nodiscard]] Exports exports() const { return {table_.value_or(0), announcements_.levels(), membership()}; }
 
-    // See GracefulWithdrawal. The next update() changes the routes.
+    // Begins a GracefulWithdrawal, which waits at most `timeout`. The next update() changes the routes.
     void leave(Time now, Duration timeout);
+
     void join() { withdrawal_.join(); }
     [[nodiscard]] std::optional<Time> count_due() const { return withdrawal_.deadline(); }  // for on_traffic()
     void on_traffic(Time now, std::uint64_t bytes, std::vector<events::Event>& out);
-    // `none` until the first update() with a table.
+
+    // Returns `none` until the first update() with a table.
     [[nodiscard]] heartbeat::Membership membership() const {
         return table_ ? withdrawal_.membership() : heartbeat::Membership::none;
     }
+
     [[nodiscard]] std::string membership_reason() const { return withdrawal_.reason(); }
 
-    // By service: "announced", as the status shows it. `failure`: why the routes could not be written.
+    // Returns the word that the status shows for each service, such as "announced".
+    // `failure`: why the routes could not be written; empty if they were.
     [[nodiscard]] std::map<std::string, std::string> shown(const engine::Engine& engine,
                                                            const std::string& failure) const;
+
     [[nodiscard]] bool announces_anything() const { return has_announced(announcements_.levels()); }
     [[nodiscard]] std::string summary() const { return summary_of(announcements_.levels()); }
     void describe(const model::Config& config, status::Cluster& out) const;

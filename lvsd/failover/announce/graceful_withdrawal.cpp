@@ -13,14 +13,18 @@ using heartbeat::Membership;
 void GracefulWithdrawal::leave(Time now, Duration timeout) {
     if (membership_ == Membership::leaving) end_ = std::min(end_, now + timeout);
     if (membership_ != Membership::joined) return;
+
     membership_ = Membership::leaving;
-    begun_ = polled_ = busy_ = now;
+    begun_ = now;
+    polled_ = now;
+    busy_ = now;
     end_ = now + timeout;
     reason_ = "routers are told to prefer other directors";
 }
 
 void GracefulWithdrawal::leave_at_once() {
-    if (std::exchange(membership_, Membership::left) != Membership::left) reason_ = "nothing was announced";
+    if (membership_ != Membership::left) reason_ = "nothing was announced";
+    membership_ = Membership::left;
 }
 
 std::optional<Time> GracefulWithdrawal::deadline() const {
@@ -31,11 +35,14 @@ std::optional<Time> GracefulWithdrawal::deadline() const {
 // The director has left when `bytes` has not changed for kQuiet, or when the time is up.
 void GracefulWithdrawal::on_traffic(Time now, std::uint64_t bytes) {
     if (membership_ != Membership::leaving) return;
-    const auto seconds_since = [now](Time then) { return (now - then) / std::chrono::seconds(1); };
+
     polled_ = now;
-    if (std::exchange(bytes_, bytes) != bytes) busy_ = now;
+    if (bytes_ != bytes) busy_ = now;
+    bytes_ = bytes;
     const bool is_quiet = now - busy_ >= kQuiet;
     if (is_quiet || now >= end_) membership_ = Membership::left;
+
+    const auto seconds_since = [now](Time then) { return (now - then) / std::chrono::seconds(1); };
     if (is_quiet)
         reason_ = "the traffic has left";
     else if (now >= end_)

@@ -27,27 +27,28 @@ runner::Command claim_command(const model::VirtualRouter& router, const model::C
     std::vector<std::string> addresses;
     for (const auto& each : router.addresses)
         addresses.push_back(to_string(each.address));
-    runner::Command out;
-    out.argv = router.claim;
-    out.environment = {"LVSD_ROUTER=" + router.name, "LVSD_INTERFACE=" + router.interface,
-                       fmt::format("LVSD_ADDRESSES={}", fmt::join(addresses, " "))};
-    out.user = config.notify.user;
-    out.timeout = config.notify.timeout;
-    out.is_sandboxed = config.global.script_sandbox;
-    return out;
+
+    runner::Command command;
+    command.argv = router.claim;
+    command.environment = {"LVSD_ROUTER=" + router.name, "LVSD_INTERFACE=" + router.interface,
+                           fmt::format("LVSD_ADDRESSES={}", fmt::join(addresses, " "))};
+    command.user = config.notify.user;
+    command.timeout = config.notify.timeout;
+    command.is_sandboxed = config.global.script_sandbox;
+    return command;
 }
 
 // The program's output may quote a token, so only the log gets it.
 events::Event claim_event(const std::string& router, ClaimReason reason, const runner::CommandEnd& end) {
     const auto text = end.is_success() ? "has succeeded" : to_string(end);
-    auto out = events::daemon_event(ev::claim, end.is_success() ? Level::notice : Level::error,
-                                    fmt::format("the claim of {} {}", router, text), {{"router", router}});
-    out.subject = events::Subject::router;
-    out.object = router;
-    out.to = end.is_success() ? "claimed" : "failed";
-    out.reason = claim_word(reason);
-    if (!end.is_success() && !end.errors.empty()) out.log_message = out.message + ": " + end.errors;
-    return out;
+    auto event = events::daemon_event(ev::claim, end.is_success() ? Level::notice : Level::error,
+                                      fmt::format("the claim of {} {}", router, text), {{"router", router}});
+    event.subject = events::Subject::router;
+    event.object = router;
+    event.to = end.is_success() ? "claimed" : "failed";
+    event.reason = claim_word(reason);
+    if (!end.is_success() && !end.errors.empty()) event.log_message = event.message + ": " + end.errors;
+    return event;
 }
 
 }  // namespace
@@ -70,9 +71,12 @@ void Claims::on_event(const vrrp::Event& event) {
     const auto router = std::ranges::find(routers, event.router, &model::VirtualRouter::name);
     if (router == routers.end() || router->claim.empty() || event.is_of_removed) return;
     if (event.family != claiming_family(*router)) return;
+
     if (event.kind == vrrp::Event::Kind::contest) claims_[event.router].on_contest();
     if (event.kind != vrrp::Event::Kind::state || event.reason == vrrp::Reason::resumed) return;
-    auto& claim = claims_[event.router] = Claim();
+
+    auto& claim = claims_[event.router];
+    claim = Claim();
     claim.needs_confirmation = event.reason != vrrp::Reason::master_down;  // the former master has just been active
 }
 
@@ -90,12 +94,14 @@ void Claims::on_end(Time now, const ClaimEnded& ended) {
     const auto found = std::ranges::find_if(
         claims_, [&ended](const auto& entry) { return entry.second.run && entry.second.run->id == ended.id; });
     if (found == claims_.end()) return;
+
     auto& [router, claim] = *found;
     const auto reason = claim.run->reason;
     const bool has_failed = !ended.end.is_success();
     const bool had_failed = !claim.error.empty();
     if (has_failed != had_failed || (!has_failed && reason != ClaimReason::refresh))
         out_.emit(now, claim_event(router, reason, ended.end));
+
     claim.run.reset();
     claim.ended = now;
     claim.error = has_failed ? "the program " + to_string(ended.end) : "";
@@ -115,20 +121,24 @@ void Claims::begin(Claim& claim) {
 void Claims::derive(Time now) {
     auto before = std::exchange(claims_, {});
     if (out_.desired().routers.generation == 0) return;  // the roles may be those of the warden, and out of date
+
     ClaimRuns runs;
     std::uint32_t claimed = 0;
     for (const auto& router : engine_.config().routers) {
         if (router.claim.empty() || !engine_.is_master(router.name, claiming_family(router))) continue;
+
         claims_.insert(before.extract(router.name));
         auto& claim = claims_[router.name];
         auto command = claim_command(router, engine_.config());
         if (command != claim.command && !claim.needed) claim.needed = ClaimReason::master;
         claim.command = std::move(command);
         claim.refresh = router.claim_refresh;
+
         if (has_come(claim.next_run(), now)) begin(claim);
         if (claim.run) runs.emplace(claim.run->id, claim.run->command);
         if (claim.ended != Time{} && claim.error.empty()) ++claimed;
     }
+
     own_.claims.set(std::move(runs));
     own_.claimed.set(claimed);
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The `claim` programs of the virtual routers. A provider sends a floating address to the director that has asked last, so
-// the master must be the last one to ask. Pure. Owner: the director.
+// The `claim` programs of the virtual routers. A provider sends a floating address to the director that has asked last,
+// so the master must be the last one to ask. Pure. Owner: the director.
 //
 // - Only a master runs its program, and only one at a time. The program is killed when the role ends.
 // - Only a success that began after the last sign of another master counts.

@@ -13,11 +13,11 @@ constexpr Duration kProbeInterval = std::chrono::seconds(1);
 constexpr Duration kRivalProbeInterval = std::chrono::milliseconds(500);
 constexpr Duration kShortestSweep = std::chrono::seconds(5);  // over all addresses
 constexpr int kMaxUnanswered = 4;
-// A director that takes over announces the address at once. Its claim can arrive before our new role is known here.
+// A director that takes over announces the address at once. Its ARP can arrive before our new role is known here.
 constexpr Duration kRoleDelay = std::chrono::milliseconds(250);
 constexpr Duration kSettled = std::chrono::seconds(3);       // until then the last master may still have the addresses
 constexpr Duration kReportAgain = std::chrono::minutes(10);  // between warnings about one host and address
-constexpr std::size_t kMaxRivals = 1024;                     // a host can claim with any number of MAC addresses
+constexpr std::size_t kMaxRivals = 1024;                     // a host can use any number of MAC addresses
 
 }  // namespace
 
@@ -132,10 +132,12 @@ bool AddressConflicts::follow(Time now, Conflict& conflict, Effects& out) {
         conflict.next_probe = now + kRivalProbeInterval;
         return true;
     }
+
     out.garps.push_back(ours->router);
     if (!conflict.has_replied) return false;
     out.events.push_back(conflict_end_event(ours->router, conflict.address));
-    // If another address of the router is still in conflict, its next claim is reported again.
+
+    // If another address of the router is still in conflict, its next ARP packet is reported again.
     std::erase_if(rivals_, [&](const auto& entry) {
         const auto* other = held(now, entry.first.first);
         return other && other->router == ours->router;

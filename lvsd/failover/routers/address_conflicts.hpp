@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Detects other hosts that use a virtual IPv4 address of this master (RFC 5227). It probes periodically, because such a
-// host may otherwise stay silent. When that host stops claiming the address, neighbours still have its MAC address, so
+// host may otherwise stay silent. When that host stops using the address, neighbours still have its MAC address, so
 // the master sends gratuitous ARP. It sends none before, because two masters would take the clients from each other in
 // turn. Pure.
 #pragma once
@@ -33,9 +33,14 @@ public:
 
     void configure(const model::Config& config);
     void set_masters(Time now, const std::set<std::string>& routers);  // the IPv4 masters
-    // Whether on_arp() would take the sender for a new rival. The caller drops such a claim if this host has sent it.
+
+    // Returns whether on_arp() would take the sender for a new rival. The caller drops such a packet if this host has
+    // sent it.
     [[nodiscard]] bool is_new_rival(Time now, const vrrp::ArpSender& sender) const;
-    bool on_arp(Time now, const vrrp::ArpSender& sender);  // false: it was ignored, and deadline() is unchanged
+
+    // Records the sender of an ARP packet. Returns false if it is no rival; deadline() is then unchanged.
+    bool on_arp(Time now, const vrrp::ArpSender& sender);
+
     [[nodiscard]] Effects step(Time now);
     [[nodiscard]] Time deadline() const;         // when step() is due
     [[nodiscard]] std::string describe() const;  // an address for which another host answers now, or empty
@@ -46,13 +51,13 @@ private:
         vrrp::Mac mac{};  // the router's virtual MAC address
     };
     struct Conflict {
-        IpAddress address;         // the one that was claimed last
+        IpAddress address;         // the one that a rival has used last
         int unanswered = 0;        // probes since then
         bool has_replied = false;  // without a reply, silence does not show that the rival has given the address up
         Time next_probe;
     };
     struct Rival {
-        Time seen;  // its first claim
+        Time seen;  // its first ARP packet
         bool is_reported = false;
     };
 

@@ -78,11 +78,19 @@ std::string motive_text(Motive motive, const std::string& service) {
 
 Motive motive_to_yield(const Stance& own, const Stance& other, bool preempts) {
     const bool is_cut = own.reach != Reach::unknown;
-    if (!other.is_ready || is_cut != (other.reach != Reach::unknown)) return Motive::none;
+    const bool is_comparable = is_cut == (other.reach != Reach::unknown);  // both have a result of probes, or neither
+    if (!other.is_ready || !is_comparable) return Motive::none;
+
+    // No neighbor answers this director, but one answers the other.
     if (own.reach < Reach::neighbors && other.reach >= Reach::neighbors) return Motive::cut_off;
-    if (other.reach < own.reach || other.handicap > own.handicap || lacks_pool(other, own)) return Motive::none;
+
+    // From here on the other must be worse in nothing. Otherwise the two could hand the addresses back and forth.
+    const bool is_worse = other.reach < own.reach || other.handicap > own.handicap || lacks_pool(other, own);
+    if (is_worse) return Motive::none;
+
     const bool has_fallen = is_cut && own.handicap > other.handicap && own.priority < other.priority;
     if (has_fallen && own.priority <= vrrp::kMaxPenalizedPriority) return Motive::priority;
+
     if (other.is_behind) return Motive::none;
     if (has_fallen && preempts) return Motive::priority;
     if (other.reach > own.reach) return Motive::reaches_less;
@@ -117,8 +125,10 @@ void Mastership::derive(Time now) {
     const bool has_news = decided_.catch_up(sources());
     if (!begun_ && !is_on()) return;
     if (!begun_) begun_ = now;
+
     const bool is_new = configured_.catch_up(is_on() ? config_.generation() : 0);
     if (is_new) configure();
+
     const bool must_judge = is_new || (now >= next_judgement_ && judged_.is_behind(engine_.generation()));
     if (must_judge) {
         judged_.catch_up(engine_.generation());
@@ -126,6 +136,7 @@ void Mastership::derive(Time now) {
         for (auto& group : groups_)
             group.health = pool_health_of(group.config, engine_);
     }
+
     if (has_news || must_judge || has_come(next_decision_, now)) decide(now);
 }
 
@@ -133,12 +144,14 @@ void Mastership::derive(Time now) {
 void Mastership::configure() {
     const auto before = std::exchange(groups_, {});
     if (!is_on()) return;
+
     for (auto& next : router_groups_of(engine_.config())) {
         auto former = std::ranges::find(before, next.first().id, [](const Group& each) { return each.own.group; });
         if (former == before.end())
             former = std::ranges::find_if(before, [&next](const Group& each) {
                 return each.own.vrid == next.first().vrid && each.config.first().interface == next.first().interface;
             });
+
         auto& group = groups_.emplace_back(former == before.end() ? Group() : *former);
         group.own.group = next.first().id;
         group.own.vrid = next.first().vrid;
@@ -152,36 +165,44 @@ void Mastership::decide(Time now) {
     std::set<std::string> leaving;
     NeighborProbes probes;
     bool must_renew = false, is_calm = now >= *begun_ + kFirstListen;
+
     for (const auto& router : engine_.config().routers)  // its group may be gone
         if (own_.vetoes.value.contains(router.name)) vetoes[router.name] = {};
+
     for (auto& group : groups_) {
         const auto others = others_in(group);
         read_routers(now, group);
         find_cuts(group, others, probes);
         accept_handover(group, others);
+
         const bool is_due = update_plan(now, group, others);
         const bool is_planned = group.plan.motive < Motive::cut_off;
         if (is_due && !is_planned) yield(now, group);
+
         const auto veto = veto_of(now, group, others);
         for (const auto& election : group.config.elections) {
             if (veto) vetoes[election.router] = *veto;
             if (is_due && is_planned) leaving.insert(election.router);
         }
+
         const auto& own = group.own;
         if (group.is_read || own.is_master) stances.push_back(own);
         must_renew = must_renew || (veto && veto->takeover + veto->preemption > Duration{});
+
         const bool has_master = std::ranges::any_of(others, [](const Other& each) { return each.stance->is_master; });
         const bool is_settled = own.is_master ? !has_master : group.adverts == Adverts::arrive || others.empty();
         is_calm = is_calm && is_settled && !own.is_missed && own.successor == 0 && group.plan.motive == Motive::none;
         for (const auto& other : others)
             is_calm = is_calm && !group.pauses(now, other.partner->id);
     }
+
     if (!probes.interfaces.empty()) probes.directors = director_addresses();
     own_.probes.set(std::move(probes));
     own_.stances.set(std::move(stances));
     if (applied_.catch_up(own_.routers.generation) || must_renew || vetoes != own_.vetoes.value)
         own_.vetoes.replace(std::move(vetoes));
     leaving_.set(std::move(leaving));
+
     next_decision_ = is_calm && !must_renew ? std::nullopt : Deadline(now + kRenewal);
     show(now);
 }
@@ -195,6 +216,7 @@ Mastership::Others Mastership::others_in(const Group& group) const {
                    return &each != &group && each.own.vrid == group.own.vrid;
                });
     };
+
     Others out;
     for (const auto& partner : partners_.value) {
         auto found = partner.stances.find(group.own.group);
@@ -208,21 +230,30 @@ Mastership::Others Mastership::others_in(const Group& group) const {
 void Mastership::read_routers(Time now, Group& group) const {
     auto& own = group.own;
     const std::pair before(own.is_master, group.adverts);
-    group.is_read = own.is_ready = own.wants_to_preempt = true;
-    group.is_one_way = group.has_failed_over = own.is_master = false;
+
+    own.is_ready = true;
+    own.wants_to_preempt = true;
+    own.is_master = false;
+    group.is_read = true;
+    group.is_one_way = false;
+    group.has_failed_over = false;
     group.adverts = Adverts::arrive;
     group.overdue = 0;
     group.patience = heartbeat::kSilence;
     own.handicap = 0;
+
     for (std::size_t i = 0; i < group.config.elections.size(); ++i) {
         const auto& election = group.config.elections[i];
         const auto found = routers_.value.find({election.router, election.family});
         if (found == routers_.value.end()) {
-            group.is_read = own.is_ready = own.wants_to_preempt = false;
+            group.is_read = false;
+            own.is_ready = false;
+            own.wants_to_preempt = false;
             group.adverts = Adverts::awaited;
             own.is_master |= engine_.is_master(election.router, election.family);
             continue;
         }
+
         const auto& machine = found->second.machine;
         own.is_master |= machine.state == vrrp::State::master;
         own.is_ready &= machine.state != vrrp::State::initialize && !machine.held;
@@ -230,22 +261,27 @@ void Mastership::read_routers(Time now, Group& group) const {
         if (i == 0) own.priority = machine.priority;
         own.handicap =
             static_cast<std::uint8_t>(std::max<int>(own.handicap, election.best_priority - machine.priority));
+
         group.is_one_way |= found->second.is_one_way;
         group.has_failed_over |= machine.preempt_suspended;
         group.patience = std::max(group.patience, 3 * machine.interval);
         if (machine.adverts == Adverts::awaited) group.adverts = Adverts::awaited;
         if (machine.adverts == Adverts::overdue) group.overdue |= election_bit(i);
     }
+
     own.is_ready &= desired_.can_get_grants.value;
     if (own.is_master) group.overdue = 0;
     if (group.overdue != 0) group.adverts = Adverts::overdue;
     if (before != std::pair(own.is_master, group.adverts)) group.since = now;
+
     if (group.has_failed_over) own.priority = std::min<std::uint8_t>(own.priority, vrrp::kMaxPenalizedPriority + 1);
     if (now >= group.yielded + heartbeat::kSilence || (own.is_master && !before.first)) own.successor = 0;
     own.misses_adverts = group.overdue != 0;
+
     // A master that has served through a restart trusts its configuration until a member shows a newer one.
     group.has_been_backup |= group.is_read && !own.is_master;
     own.is_behind = own.is_master && !group.has_been_backup ? is_behind_.value : is_stale_.value;
+
     own.drain_time = drain_time_.value;
     own.pools = group.health.pools;
     own.unserved = group.health.unserved;
@@ -263,11 +299,13 @@ void Mastership::find_cuts(Group& group, const Others& others, NeighborProbes& p
         if (stance->is_missed) own.cuts |= group.overdue;
         if (own.is_master && stance->is_master && last_seen >= group.since + kInFlight) own.cuts = UINT64_MAX;
     }
+
     std::optional<Reach> worst;
     const auto& read = reach_.value;
     own.hints.clear();
     for (std::size_t i = 0; i < group.config.elections.size(); ++i) {
         if (((own.cuts | reported) & election_bit(i)) == 0) continue;
+
         const auto& interface = group.config.elections[i].interface;
         auto& hints = probes.interfaces[interface];
         if (!worst) {
@@ -275,6 +313,7 @@ void Mastership::find_cuts(Group& group, const Others& others, NeighborProbes& p
             for (const auto& other : others)
                 hints.insert(other.stance->hints.begin(), other.stance->hints.end());
         }
+
         const auto found = read.interfaces.find(interface);
         worst =
             std::min(worst.value_or(Reach::gateway), found == read.interfaces.end() ? Reach::unknown : found->second);
@@ -300,6 +339,7 @@ Mastership::Plan Mastership::plan_for(Time now, const Group& group, const Other&
     const auto& theirs = *other.stance;
     const bool preempts = group.config.first().preempts;
     if (other.partner->working.empty() || !theirs.is_ready) return {};  // it could not take the hand-over
+
     Plan out{motive_to_yield(own, theirs, preempts), other.partner->id, other.partner->name, {}, kConfirmation};
     const bool is_better = motive_to_yield(theirs, own, preempts) != Motive::none;
     if (theirs.is_master) {
@@ -309,7 +349,8 @@ Mastership::Plan Mastership::plan_for(Time now, const Group& group, const Other&
         out.motive = Motive::second_master;
     } else if (theirs.wants_to_preempt && !is_better && out.motive != Motive::cut_off) {
         // A backup that has just restarted does not know yet that it is mute. But a firewall may also keep the cluster
-        // link off that network for good. So a silent backup gets the time to notice a cut, and to withdraw its request.
+        // link off that network for good. So a silent backup gets the time to notice a cut, and to withdraw its
+        // request.
         const auto is_silent = [&other](const auto& each) { return !other.partner->working.contains(each.interface); };
         const bool may_be_mute = std::ranges::all_of(group.config.elections, is_silent);
         if ((may_be_mute && own.cuts != 0) || group.pauses(now, out.successor)) return {};
@@ -328,6 +369,7 @@ Mastership::Plan Mastership::plan_for(Time now, const Group& group, const Other&
 bool Mastership::update_plan(Time now, Group& group, const Others& others) const {
     for (const auto& other : others)
         if (other.stance->is_master) group.attempts.erase(other.partner->id);
+
     Plan best;
     const Other* successor = nullptr;
     const auto order = [](const Plan& plan, const Other& other) {
@@ -341,7 +383,9 @@ bool Mastership::update_plan(Time now, Group& group, const Others& others) const
             best = std::move(plan);
             successor = &other;
         }
-    if (std::exchange(group.plan, best) != best) group.planned = now;
+
+    if (group.plan != best) group.planned = now;
+    group.plan = best;
     if (successor == nullptr || (best.motive <= Motive::reaches_less && now < group.next_yield)) return false;
     return best.wait == Duration{} || successor->last_seen >= group.planned + best.wait;
 }
@@ -352,6 +396,7 @@ std::string Mastership::objection_to_switchover() const {
         std::erase_if(backups, [](const Other& each) { return !each.stance->is_ready; });
         const auto is_worse = [&group](const Other& each) { return has_fewer_pools(*each.stance, group.own); };
         if (!group.own.is_master || backups.empty() || !std::ranges::all_of(backups, is_worse)) continue;
+
         const auto& backup = backups.front();
         for (std::size_t pool = 0; pool < group.config.pools.size(); ++pool)
             if (is_unserved(backup.stance->unserved, pool) && !is_unserved(group.own.unserved, pool))
@@ -386,9 +431,11 @@ void Mastership::yield(Time now, Group& group) {
         group.is_held_down = true;
         group.calm_since = now;
     }
+
     out_.add(RouterCommand{router, RouterCommand::Action::yield});
     group.yielded = now;
-    group.own.successor = group.defers_to = plan.successor;
+    group.own.successor = plan.successor;
+    group.defers_to = plan.successor;
     group.defers_until = now + group.patience;
 }
 
@@ -398,7 +445,10 @@ void Mastership::accept_handover(Group& group, const Others& others) {
     const bool is_named = group.is_read && std::ranges::any_of(others, [this](const Other& each) {
                               return !each.stance->is_master && each.stance->successor == id_;
                           });
-    if (std::exchange(group.is_named, is_named) || !is_named) return;
+    const bool is_newly_named = is_named && !group.is_named;
+    group.is_named = is_named;
+    if (!is_newly_named) return;
+
     group.defers_until = {};
     out_.add(RouterCommand{group.config.first().router, RouterCommand::Action::take_over});
 }
@@ -409,6 +459,7 @@ void Mastership::defer_to_master(Time now, Group& group, const Others& others) c
         group.defers_until = {};
         return;
     }
+
     const auto former = std::ranges::find(partners_.value, group.defers_to, &heartbeat::Partner::id);
     if (former != partners_.value.end() && former->state == heartbeat::PeerState::stopped && now < group.defers_until) {
         const auto lease = former->is_restarting ? engine_.config().global.restart_lease : Duration{};
@@ -417,6 +468,7 @@ void Mastership::defer_to_master(Time now, Group& group, const Others& others) c
     for (const auto& [partner, stance, last_seen] : others)
         if (partner->id == group.defers_to && !stance->is_master && stance->successor == 0 && !is_yielding)
             group.defers_until = {};
+
     for (const auto& [partner, stance, last_seen] : others) {
         const bool has_outlived_adverts =
             (stance->is_missed && last_seen >= group.since) || last_seen >= group.since + kInFlight;
@@ -428,12 +480,13 @@ void Mastership::defer_to_master(Time now, Group& group, const Others& others) c
 
 // The wait is limited, because the better backup may have a reason not to take over.
 Time Mastership::defer_to_backup(Time now, Group& group, const Others& others) const {
-    if (group.own.is_master || group.is_named || group.adverts == Adverts::arrive || !group.own.is_ready ||
-        now < group.defers_until)
+    const bool is_taken = group.own.is_master || group.is_named || group.adverts == Adverts::arrive;
+    if (is_taken || !group.own.is_ready || now < group.defers_until)
         group.vacant_since.reset();
     else if (!group.vacant_since)
         group.vacant_since = now;
-    if (group.own.is_master || group.is_named || group.adverts == Adverts::arrive) return {};
+    if (is_taken) return {};
+
     for (const auto& other : others) {
         const auto& working = other.partner->working;
         const bool is_apart = !working.empty() && std::ranges::any_of(group.config.elections, [&](const auto& each) {
@@ -460,9 +513,11 @@ vrrp::Veto Mastership::veto_preemption(Time now, Group& group, const Other* mast
     const auto& own = group.own;
     vrrp::Veto out;
     if (own.is_master && own.successor == 0) {
-        group.is_worse = group.is_held_down = false;
+        group.is_worse = false;
+        group.is_held_down = false;
         return out;
     }
+
     // While the master's lvsd restarts, the last comparison counts.
     group.is_worse &= !own.unserved.empty();
     bool has_fallen = false;
@@ -475,8 +530,10 @@ vrrp::Veto Mastership::veto_preemption(Time now, Group& group, const Other* mast
                         (own.reach != Reach::unknown && own.reach < theirs.reach);
         if (theirs.drain_time > Duration{}) out.preempt_notice = theirs.drain_time + kNoticeMargin;
     }
+
     if (group.is_worse || out.is_strict || own.misses_adverts) group.calm_since = now;
     if (now >= group.calm_since + group.hold_down) group.is_held_down = false;
+
     const bool is_unheard = group.is_one_way && master == nullptr;
     if (out.is_strict || own.is_behind || is_unheard || ((group.is_worse || group.is_held_down) && !has_fallen))
         out.preemption = kPreemptionVeto;
@@ -504,6 +561,7 @@ void Mastership::show(Time now) {
         for (const auto& interface : partner.lost)
             problems.push_back(
                 {status::Cause::network_lost, partner.name + " runs, but does not answer there", interface});
+
     for (auto& group : groups_) {
         const auto& router = group.config.first().router;
         std::string missed;
@@ -518,9 +576,11 @@ void Mastership::show(Time now) {
             if (group.own.misses_adverts && stance->is_master && now < group.defers_until)
                 missed = fmt::format("the adverts of {} from {} do not arrive", router, partner->name);
         }
+
         group.missed_since = missed.empty() ? std::nullopt : std::optional(group.missed_since.value_or(now));
         if (group.missed_since && now >= *group.missed_since + group.patience)  // unicast copies may mend it sooner
             problems.push_back({status::Cause::adverts_lost, missed});
+
         if (!outranks_master || !group.config.first().preempts || !notes.empty()) continue;
         if (group.is_worse)
             notes.push_back(router + " does not preempt, because only the master has servers for one of its services");
@@ -528,6 +588,7 @@ void Mastership::show(Time now) {
             notes.push_back(fmt::format("{} has yielded, and does not preempt until this director has been well for {}",
                                         router, to_string(group.hold_down)));
     }
+
     problems_.set(std::move(problems));
     notes_.set(std::move(notes));
 }

@@ -2,17 +2,19 @@
 //
 // One master, as long as the directors can talk on any network. It needs the cluster's key. Pure. Owner: the director.
 //
-// Each director sends a heartbeat::Stance for each RouterGroup. VRRP still elects; this part adds vetoes and hand-overs.
+// Each director sends a heartbeat::Stance for each RouterGroup. VRRP still elects; this part adds vetoes and
+// hand-overs.
 //
-//   - A backup whose adverts are overdue says so, and the master answers. Only a word that the master has sent after that
-//     causes a veto. So a dead master is replaced as fast as without this part.
+//   - A backup whose adverts are overdue says so, and the master answers. Only a word that the master has sent after
+//     that causes a veto. So a dead master is replaced as fast as without this part.
 //   - While a network is cut, all directors ask their neighbors on it (neighbors.hpp).
 //   - A master yields if motive_to_yield() lasts. It names its successor, which takes over at once.
 //   - If there are two masters, the worse one yields. Backups that cannot elect by adverts let the best one go first.
 //   - Of several backups, one that is behind or lacks servers goes last.
 //   - A backup does not preempt if it would yield again. After a yield it must also be as good as the master for a
 //     hold-down time, which doubles with each yield. Only a master that is cut off yields twice within that time.
-//   - A backup that asked to preempt, and then did not take over, must wait for its next attempt. That time doubles, too.
+//   - A backup that asked to preempt, and then did not take over, must wait for its next attempt. That time doubles,
+//     too.
 #pragma once
 
 #include <map>
@@ -49,14 +51,15 @@ public:
     void on_routers(RoutersRead read) { routers_.set(std::move(read.routers)); }
     void on_reach(ReachRead read) { reach_.set(std::move(read)); }
     void on_partners(heartbeat::Partners partners);
-    void set_stale(bool is_stale) { is_stale_.set(is_stale); }      // as in ClusterAgent; then it does not preempt
-    void set_behind(bool is_behind) { is_behind_.set(is_behind); }  // as in ClusterAgent
+    void set_stale(bool is_stale) { is_stale_.set(is_stale); }      // a stale director does not preempt
+    void set_behind(bool is_behind) { is_behind_.set(is_behind); }  // ClusterAgent::is_behind()
     void set_other_members(std::size_t count) { other_members_.set(count); }
     void set_drain_time(Duration time) { drain_time_.set(time); }  // above 0, a backup asks before it preempts
 
     // Why a service would lose its servers in a switchover. Empty: none would, as far as this director knows.
     [[nodiscard]] std::string objection_to_switchover() const;
-    // The routers of a planned move. Each stays master until let_go(), which takes its group along. Call derive() after it.
+    // The routers of a planned move. Each stays master until let_go(), which takes its group along. Call derive() after
+    // it.
     [[nodiscard]] std::set<std::string> leaving() const { return leaving_.value; }
     void let_go(Time now, const std::string& router);
     void derive(Time now);

@@ -59,11 +59,13 @@ void Moves::advance(Time now, const IpAddress& address, Move& move, const proxy:
     const auto counted = open.find(address);
     const bool is_empty = counted != open.end() && counted->second == 0;
     if (move.stage >= Stage::drained || (!is_empty && now < move.until)) return;
+
     if (is_empty || move.stage == Stage::resetting) {
         move.stage = Stage::drained;
         move.until = Time::max();
         return;
     }
+
     move.stage = Stage::resetting;
     move.until = now + kResetTime;
     if (counted != open.end()) out_.emit(now, reset_event(move.router, address, counted->second));
@@ -73,6 +75,7 @@ void Moves::update(Time now, const Names& leaving, const proxy::OpenConnections&
     auto next = held_addresses(leaving);
     for (auto& [address, move] : next)
         move.until = now + proxy::kMoveDrain;
+
     for (auto [address, move] : moves_.value) {
         if (move.stage == Stage::gone) {
             if (now < move.until) next[address] = move;
@@ -83,6 +86,7 @@ void Moves::update(Time now, const Names& leaving, const proxy::OpenConnections&
             next[address] = {move.router, move.ports, Stage::gone, now + kAfterMove};
         }
     }
+
     proxy::Moves desired;
     for (const auto& [address, move] : next) {
         const auto action = move.stage == Stage::draining ? proxy::Move::Action::drain : proxy::Move::Action::reset;

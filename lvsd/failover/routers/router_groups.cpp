@@ -22,9 +22,11 @@ RouterGroup::Election election_in(const model::VirtualRouter& router, Family fam
     for (const auto* list : {&router.addresses, &router.excluded})
         for (const auto& each : *list)
             if (each.address.family() == family) lowest = std::min(each.address, lowest.value_or(each.address));
+
     int best = router.priority.value();
     for (const auto& track : router.track)
         if (best != vrrp::kOwner && track.weight > 0) best = std::min<int>(best + track.weight, vrrp::kOwner - 1);
+
     const auto vrid = static_cast<std::uint8_t>(router.vrid.value());
     return {vrid,          heartbeat::router_id(vrid, lowest.value_or(IpAddress())),
             router.name,   router.interface,
@@ -70,6 +72,7 @@ std::pair<model::Health, Duration> judge_pool(const RouterGroup::Pool& pool, con
     if (service == nullptr) return {model::Health::unknown, {}};
     const auto* members =
         pool.position < service->pool_servers.size() ? &service->pool_servers[pool.position] : nullptr;
+
     auto best = model::Health::down;
     auto lag = kShortestLag;
     for (std::size_t i = 0; i < (members != nullptr ? members->size() : service->servers.size()); ++i) {
@@ -108,16 +111,17 @@ std::vector<std::string> ServiceRouters::of(const model::VirtualService& service
 }
 
 std::vector<RouterGroup> router_groups_of(const model::Config& config) {
-    std::vector<RouterGroup> out(config.sync_groups.size());
+    std::vector<RouterGroup> all(config.sync_groups.size());
     std::map<std::string, std::size_t> places;  // by router
-    for (std::size_t i = 0; i < out.size(); ++i)
+    for (std::size_t i = 0; i < all.size(); ++i)
         for (const auto& name : config.sync_groups[i].routers)
             places[name] = i;
     for (const auto& router : config.routers) {
-        if (places.try_emplace(router.name, out.size()).second) out.emplace_back();
+        if (places.try_emplace(router.name, all.size()).second) all.emplace_back();
         for (const auto family : {Family::ipv4, Family::ipv6})
-            if (has_election(router, family)) out[places[router.name]].elections.push_back(election_in(router, family));
+            if (has_election(router, family)) all[places[router.name]].elections.push_back(election_in(router, family));
     }
+
     const ServiceRouters routers(config);
     for (const auto& service : config.services) {
         const auto pools = group_pools_of(service);
@@ -125,35 +129,38 @@ std::vector<RouterGroup> router_groups_of(const model::Config& config) {
         for (const auto& name : routers.of(service))
             if (const auto place = places.find(name); place != places.end()) groups.insert(place->second);
         for (const auto group : groups)
-            std::ranges::copy(pools, std::back_inserter(out[group].pools));
+            std::ranges::copy(pools, std::back_inserter(all[group].pools));
     }
-    std::erase_if(out, [](const RouterGroup& group) { return group.elections.empty(); });
+
+    std::erase_if(all, [](const RouterGroup& group) { return group.elections.empty(); });
     std::multiset<std::uint64_t> ids;
-    for (auto& group : out) {
+    for (auto& group : all) {
         std::ranges::sort(group.elections, {}, [](const auto& each) { return std::pair(each.vrid, each.id); });
         std::ranges::sort(group.pools, {}, &RouterGroup::Pool::id);
         ids.insert(group.first().id);
     }
-    std::erase_if(out, [&ids](const RouterGroup& group) {
+
+    std::erase_if(all, [&ids](const RouterGroup& group) {
         return ids.count(group.first().id) > 1 ||
                std::ranges::count(group.elections, int{vrrp::kOwner}, &RouterGroup::Election::best_priority) != 0;
     });
-    return out;
+    return all;
 }
 
 PoolHealth pool_health_of(const RouterGroup& group, const engine::Engine& engine) {
-    PoolHealth out{.pools = 1};
+    PoolHealth result{.pools = 1};
     for (std::size_t i = 0; i < group.pools.size(); ++i) {
-        out.pools = mixed(out.pools + group.pools[i].id) | 1U;
+        result.pools = mixed(result.pools + group.pools[i].id) | 1U;
         const auto [health, lag] = judge_pool(group.pools[i], engine);
         if (health == model::Health::unknown) return {};
         if (health == model::Health::up) continue;
+
         const auto byte = i / 8 % heartbeat::kMaxUnserved;
-        if (out.unserved.size() <= byte) out.unserved.resize(byte + 1);
-        out.unserved[byte] = static_cast<char>(out.unserved[byte] | 1 << i % 8);
-        out.lags[i] = lag;
+        if (result.unserved.size() <= byte) result.unserved.resize(byte + 1);
+        result.unserved[byte] = static_cast<char>(result.unserved[byte] | 1 << i % 8);
+        result.lags[i] = lag;
     }
-    return out;
+    return result;
 }
 
 bool is_unserved(const std::string& unserved, std::size_t pool) {

@@ -45,16 +45,21 @@ struct RouterGroup {
     std::vector<Pool> pools;
     [[nodiscard]] const Election& first() const { return elections.front(); }
 };
-// Leaves out a group with an address owner, which cannot yield, and groups that other directors could not tell apart.
+
+// Returns the groups of a configuration. It leaves out a group with an address owner, which cannot yield, and groups
+// that other directors could not tell apart.
 [[nodiscard]] std::vector<RouterGroup> router_groups_of(const model::Config& config);
 
 struct PoolHealth {
-    std::uint64_t pools = 0;  // as in heartbeat::Stance
-    std::string unserved{};   // likewise
+    std::uint64_t pools = 0;  // a hash of the group's list of pools; 0: their health is not known
+    std::string unserved{};   // one bit for each pool that has no server; is_unserved() reads it
     // By position in RouterGroup::pools, for the unserved ones: how much later another director's checks may notice it.
     std::map<std::size_t, Duration> lags{};
 };
+
+// Returns which pools of the group have no server. The result is empty while the health of one is not known.
 [[nodiscard]] PoolHealth pool_health_of(const RouterGroup& group, const engine::Engine& engine);
+
 [[nodiscard]] bool is_unserved(const std::string& unserved, std::size_t pool);
 
 }  // namespace lvs::director

@@ -56,17 +56,17 @@ std::set<std::string> follow_routers(const std::set<std::string>& held,
                                      const std::vector<model::RouterIdentity>& before,
                                      const std::vector<model::RouterIdentity>& after) {
     auto waiting = held;
-    std::set<std::string> out;
+    std::set<std::string> followed;
     const auto predecessors = model::predecessors(before, after);
     for (std::size_t i = 0; i < after.size(); ++i) {
         if (!predecessors[i]) continue;
         const auto& former = before[*predecessors[i]].name;
-        if (held.contains(former)) out.insert(after[i].name);
+        if (held.contains(former)) followed.insert(after[i].name);
         waiting.erase(former);
         waiting.erase(after[i].name);
     }
-    out.merge(waiting);
-    return out;
+    followed.merge(waiting);
+    return followed;
 }
 
 }  // namespace
@@ -77,9 +77,11 @@ void VirtualRouters::on_event(Time now, const vrrp::Event& event) {
     auto shown = event_of(event, router == routers.end() ? nullptr : &*router);
     if (router != routers.end()) shown.details.emplace_back("priority", fmt::format("{}", router->priority.value()));
     out_.emit(event.time, out_.transitions().on_event(event, std::move(shown)));
+
     if (event.kind != vrrp::Event::Kind::state) return;
     replica_.redial();  // a cable may be back
     if (event.is_of_removed) return;
+
     if (event.to == vrrp::State::master) {
         lost_.erase(event.router);
         moves_.on_master(event.router, event.family);
@@ -88,7 +90,8 @@ void VirtualRouters::on_event(Time now, const vrrp::Event& event) {
     on_role(now, {event.router, event.family, event.to == vrrp::State::master});
 }
 
-// The events of a sync group follow that of the member which has caused them. The two families of a router are a group, too.
+// The events of a sync group follow that of the member which has caused them. The two families of a router are a group,
+// too.
 void VirtualRouters::on_loss(Time now, const vrrp::Event& event) {
     const bool follows = event.reason == vrrp::Reason::group && lost_.contains(event.router);
     if (!follows && may_be_brief(event.reason)) return;
@@ -122,8 +125,11 @@ void VirtualRouters::on_phase(Time now, Phase phase) {
 // A master sends its connections before it gives up its role.
 void VirtualRouters::run(Time now, const Call& call, const dbus::OverrideRouter& command) {
     const bool verifies = command.action == dbus::RouterAction::switchover;
-    if (const auto why = mastership_.objection_to_switchover(); verifies && !why.empty())
-        return out_.refuse(call.id, ErrorName::guarded, "this director stays master: " + why);
+    if (const auto why = mastership_.objection_to_switchover(); verifies && !why.empty()) {
+        out_.refuse(call.id, ErrorName::guarded, "this director stays master: " + why);
+        return;
+    }
+
     const bool is_master = engine_.is_master(command.router);
     if (verifies || (command.action == dbus::RouterAction::failover && is_master)) {
         out_.add(SendConnections{call.id, verifies});
@@ -175,21 +181,31 @@ void VirtualRouters::steer(Time now, const Waiting& request, const Observed& obs
     const std::string action(to_string(command.action));
     const bool holds = command.action == dbus::RouterAction::hold;
     const bool releases = command.action == dbus::RouterAction::release;
+
     const auto& config = engine_.config();
     const bool is_known = std::ranges::count(config.routers, router, &model::VirtualRouter::name) != 0;
     if (!is_known && !(releases && handoff_->held.contains(router))) {
         std::vector<std::string_view> names;
         for (const auto& each : config.routers)
             names.push_back(each.name);
-        return out_.refuse(id, ErrorName::no_such_router,
-                           "there is no virtual router " + router + suggest(router, names));
+        out_.refuse(id, ErrorName::no_such_router, "there is no virtual router " + router + suggest(router, names));
+        return;
     }
-    if (!desired_.is_serving() || (is_known && !observed.routers_run))
-        return out_.refuse(id, ErrorName::not_ready, "the virtual routers are not started yet");
-    using enum RouterCommand::Action;
-    out_.add(RouterCommand{router, holds ? hold : releases ? release : failover});
+    if (!desired_.is_serving() || (is_known && !observed.routers_run)) {
+        out_.refuse(id, ErrorName::not_ready, "the virtual routers are not started yet");
+        return;
+    }
+
+    auto order = RouterCommand::Action::failover;
+    if (holds) order = RouterCommand::Action::hold;
+    if (releases) order = RouterCommand::Action::release;
+    out_.add(RouterCommand{router, order});
     out_.emit(now, by_user(router_command_event(router, action), user));
-    if (!holds && !releases) return out_.add(Reply{id, router_answer(router, action, true)});
+    if (!holds && !releases) {
+        out_.add(Reply{id, router_answer(router, action, true)});
+        return;
+    }
+
     auto held = handoff_->held;
     for (const auto& name : group_of(config, router)) {
         if (holds)
@@ -207,12 +223,14 @@ void VirtualRouters::derive(const Versioned<bool>& is_stale) {
     const auto& config = engine_.config();
     record_holds();
     mastership_.set_drain_time(desired_.proxy.value.empty() ? Duration{} : proxy::kMoveDrain + Moves::kResetTime);
+
     if (masters_.catch_up(config_.reloads() + last_role_.generation)) {
         std::set<std::string> masters;
         for (const auto& router : config.routers)
             if (engine_.is_master(router.name, Family::ipv4)) masters.insert(router.name);
         own_.masters.set(std::move(masters));
     }
+
     if (!desired_.is_serving()) return;
     if (routers_.catch_up(config_.reloads() + is_stale.generation))
         own_.routers.replace({routers_of(config, is_stale.value), handoff_->held});
@@ -232,6 +250,7 @@ void VirtualRouters::record_holds() {
         const auto held = follow_routers(handoff_->held, handoff_->routers, identities_of(config.routers));
         handoff_.set(&Handoff::held, held);
     }
+
     if (handoff_->held.empty())
         handoff_.set(&Handoff::routers, {});
     else if (is_reloaded || handoff_->routers.empty())

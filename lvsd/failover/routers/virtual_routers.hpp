@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The virtual routers: their configuration, their roles, and the operator's holds and failovers. Pure. Owner: the director.
+// The virtual routers: their configuration, their roles, and the operator's holds and failovers. Pure. Owner: the
+// director.
 #pragma once
 
 #include <deque>
@@ -29,7 +30,7 @@ public:
     // Drains the routers that are about to give up their role, and then carries out their commands and yields.
     void update_moves(Time now, const Observed& observed, bool is_stopping);
     [[nodiscard]] bool are_all_drained() const;
-    void derive(const Versioned<bool>& is_stale);  // as in ClusterAgent
+    void derive(const Versioned<bool>& is_stale);  // the routers of a stale director do not preempt
     void record_transitions();
 
     [[nodiscard]] Deadline deadline() const override { return moves_.deadline(); }

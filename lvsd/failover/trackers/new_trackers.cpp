@@ -98,7 +98,8 @@ void NewTrackers::try_trackers(const Groups& groups, const engine::Engine& engin
     }
 }
 
-// A master also depends on the other routers of its sync group. The masters would all fail together, so a fault names one.
+// A master also depends on the other routers of its sync group. The masters would all fail together, so a fault names
+// one.
 void NewTrackers::try_members(const std::vector<Member>& group, const engine::Engine& engine) {
     std::vector<std::string> masters;
     std::set<std::string> former_groups_of_masters;
@@ -171,23 +172,25 @@ bool NewTrackers::has_all_results() const {
 }
 
 std::vector<engine::PlanFault> NewTrackers::faults() const {
-    std::vector<engine::PlanFault> out;
+    std::vector<engine::PlanFault> found;
     for (const auto& [id, tried] : tried_) {
         const auto& [tracker, routers, result] = tried;
         if (result && result->good != tracker.invert) continue;
-        const auto why = !result ? "it gave no result within 10s" : tracker.invert ? "it has `invert`" : result->why;
+
+        std::string why = "it gave no result within 10s";
+        if (result) why = tracker.invert ? "it has `invert`" : result->why;
         const auto what = tracker.name.empty() ? "a router would hold back its sync group"
                                                : "tracker " + tracker.name + " would be down";
         for (const auto& [router, is_master] : routers)
-            out.push_back({fmt::format("{} ({}), so this director could not {} master of {}", what, why,
-                                       is_master ? "stay" : "become", router),
-                           is_master});
+            found.push_back({fmt::format("{} ({}), so this director could not {} master of {}", what, why,
+                                         is_master ? "stay" : "become", router),
+                             is_master});
     }
 
     for (const auto& name : untried_)
-        out.push_back({.sentence = fmt::format("tracker {} was not tried: {}", name, DryRunPolicy::kReason),
-                       .needs_force = false});
-    return out;
+        found.push_back({.sentence = fmt::format("tracker {} was not tried: {}", name, DryRunPolicy::kReason),
+                         .needs_force = false});
+    return found;
 }
 
 }  // namespace lvs::director

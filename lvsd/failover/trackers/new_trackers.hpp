@@ -26,7 +26,9 @@ public:
     [[nodiscard]] const InterfaceTrials& interfaces() const { return interfaces_; }
     void on_trial(const TrialRun& run);  // the first result counts
     [[nodiscard]] bool has_all_results() const;
-    // A tracker without a result counts as down. Only a master needs force: if it stays, the addresses have a director.
+
+    // Returns a fault for each router that a tracker would keep from being master. A tracker without a result counts as
+    // down. Only a master needs force: if it stays, the addresses have a director.
     [[nodiscard]] std::vector<engine::PlanFault> faults() const;
 
 private:

@@ -19,15 +19,18 @@ constexpr std::array<Duration, 6> kFaultDelays{std::chrono::seconds(3),
 }  // namespace
 
 model::Config with_balancing(const model::Config& config, bool tracks_self_check) {
-    model::Config out;
-    out.routers = config.routers;
-    out.sync_groups = config.sync_groups;
-    out.trackers = config.trackers;
-    if (!tracks_self_check) return out;
-    auto& tracker = out.trackers.emplace_back();
-    tracker.name = tracker.target = kBalancing;
+    model::Config result;
+    result.routers = config.routers;
+    result.sync_groups = config.sync_groups;
+    result.trackers = config.trackers;
+    if (!tracks_self_check) return result;
+
+    auto& tracker = result.trackers.emplace_back();
+    tracker.name = kBalancing;
+    tracker.target = kBalancing;
     tracker.kind = model::TrackerKind::service;
-    for (auto& router : out.routers) {
+
+    for (auto& router : result.routers) {
         if (router.priority.value() == vrrp::kOwner) continue;  // its priority never changes
         auto weight = vrrp::priority_penalty(router.priority);
         for (const auto& track : router.track)  // positive weights must not make up for it
@@ -35,15 +38,18 @@ model::Config with_balancing(const model::Config& config, bool tracks_self_check
         const bool shows_penalty = router.priority.value() > vrrp::kMaxPenalizedPriority;
         router.track.push_back({kBalancing, shows_penalty ? weight : 0});  // 0: a fault
     }
-    return out;
+    return result;
 }
 
 void SelfCheck::configure(const model::Config& config, bool is_stock) {
     const bool has_others = !config.routers.empty() || config.announcing.table;
     has_services_ = !config.services.empty() && has_others && config.global.track_self_check;
     needs_ipvs_ = has_services_ && config.uses(model::Planes::ipvs);
-    needs_checks_ = needs_forwarding4_ = needs_forwarding6_ = false;
+    needs_checks_ = false;
+    needs_forwarding4_ = false;
+    needs_forwarding6_ = false;
     if (!has_services_) return;
+
     for (const auto& service : config.services)
         for (const auto& server : service.servers) {
             needs_checks_ = needs_checks_ || !server.checks.empty();
@@ -68,6 +74,7 @@ bool SelfCheck::update(Time now, const Inputs& inputs) {
     using Fault = status::SelfCheckFault;
     constexpr std::array kKinds{Fault::ipvs,       Fault::checks, Fault::forwarding,
                                 Fault::forwarding, Fault::proxy,  Fault::forwarding};
+
     fault_ = Fault::none;
     std::string why;
     for (std::size_t i = 0; i < kFaults; ++i) {
@@ -80,6 +87,7 @@ bool SelfCheck::update(Time now, const Inputs& inputs) {
         if (fault_ == Fault::none) fault_ = kKinds[i];
         why += (why.empty() ? "" : "; ") + words[i];
     }
+
     has_updated_ = true;
     const bool changed = why.empty() != why_.empty();
     if (changed || !why.empty()) why_ = std::move(why);

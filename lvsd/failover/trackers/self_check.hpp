@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Whether this director can balance traffic. While it cannot, its virtual routers have a priority so low that any
-// director that can takes over. If none can, the priorities keep their order and one director holds the addresses. Pure.
+// director that can takes over. If none can, the priorities keep their order and one director holds the addresses.
+// Pure.
 #pragma once
 
 #include <array>
@@ -20,7 +21,8 @@ namespace lvs::director {
 // The tracker that lvsd adds to every virtual router. No tracker of the configuration can have a "/" in its name.
 inline constexpr const char* kBalancing = "lvsd/balancing";
 
-// Routers, groups and trackers of `config`, without its services. With `tracks_self_check`, every router depends on kBalancing.
+// Returns the routers, groups and trackers of `config`, without its services. With `tracks_self_check`, every router
+// depends on kBalancing.
 [[nodiscard]] model::Config with_balancing(const model::Config& config, bool tracks_self_check);
 
 class SelfCheck {

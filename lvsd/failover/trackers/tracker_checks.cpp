@@ -50,6 +50,7 @@ TrackerChecks::Checks::iterator TrackerChecks::find(model::CheckId id) {
 bool TrackerChecks::on_result(const CheckResult& result) {
     const auto found = find(result.id);
     if (found == checks_.end()) return false;
+
     const auto& verdict = result.verdict;
     const bool lacks_role = model::asks_for_primary(found->first) && model::is_obstacle(verdict.finding.condition) &&
                             verdict.finding.role != model::ReportedRole::primary;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The checks of trackers. They run beside those of the servers, but the engine does not know them. Pure. Owner: HealthMonitor.
+// The checks of trackers. They run beside those of the servers, but the engine does not know them. Pure. Owner:
+// HealthMonitor.
 #pragma once
 
 #include <map>

@@ -59,7 +59,8 @@ void Lease::release() {
 bool Lease::take_lowering(Time now) {
     if (successor_ || !lowering_ || now < *lowering_) return false;
     lowering_.reset();
-    return has_lowered_ = true;
+    has_lowered_ = true;
+    return true;
 }
 
 }  // namespace lvs::warden

@@ -34,7 +34,8 @@ struct WardenConfig {  // the settings of a warden
 // Absent: there is nothing to guard, and no warden runs.
 [[nodiscard]] std::optional<WardenConfig> warden_config_of(const model::Config& config);
 
-// The warden takes lvsd for hanging after this time. It then only withdraws routes, so without a table the time is long.
+// The warden takes lvsd for hanging after this time. It then only withdraws routes, so without a table the time is
+// long.
 [[nodiscard]] Duration longest_silence(const WardenConfig& config);
 
 // The warden waits this long for a new lvsd that has taken the handoff, even beyond the lease.

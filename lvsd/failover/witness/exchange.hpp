@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// One exchange with etcd, as lvsd asks lvsd-witness for it. Each director has one key below the cluster's prefix. The key is
-// attached to an etcd lease, and its value names the virtual addresses that the director claims.
+// One exchange with etcd, as lvsd asks lvsd-witness for it. Each director has one key below the cluster's prefix. The
+// key is attached to an etcd lease, and its value names the virtual addresses that the director has locked.
 #pragma once
 
 #include <cstdint>

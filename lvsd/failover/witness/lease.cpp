@@ -14,7 +14,8 @@ constexpr unsigned kPutsPerStamp = 3;  // other directors may write all the time
 // etcd cannot change the ttl of a lease, so the key moves to a new one.
 void Lease::configure(Time now, std::string name, Duration ttl) {
     name_ = std::move(name);
-    if (std::exchange(ttl_, ttl) != ttl) id_ = 0;
+    if (ttl_ != ttl) id_ = 0;
+    ttl_ = ttl;
     for (auto& [address, end] : ends_)
         end = std::min(end, now + ttl);
 }
@@ -32,10 +33,12 @@ const Record* Lease::holder_of(const IpAddress& address) const {
 
 std::optional<Record> Lease::next_record(const Addresses& wanted, const Addresses& granted) const {
     if (id_ == 0) return std::nullopt;
+
     Record next{own_, name_, wanted, id_};
     std::erase_if(next.addresses, [this](const IpAddress& address) { return holder_of(address) != nullptr; });
     const auto* present = own_record();
     if (present == nullptr) return next;
+
     // An exact copy of this machine has the same key. So only the heir of its grants takes a key from another lease.
     const auto is_granted = [&granted](const IpAddress& address) { return granted.contains(address); };
     if (present->lease != id_ && !present->addresses.empty() && std::ranges::none_of(present->addresses, is_granted))
@@ -48,12 +51,15 @@ std::optional<Request> Lease::update(Time stamp, const Addresses& wanted, const 
     if (open_) return std::nullopt;
     auto put = next_record(wanted, granted);
     if (stamp == asked_ && (!put || !failure_.empty() || puts_ == kPutsPerStamp)) return std::nullopt;
-    if (std::exchange(asked_, stamp) != stamp) puts_ = 0;
+
+    if (asked_ != stamp) puts_ = 0;
+    asked_ = stamp;
     if (put) {
         ++puts_;
         is_in_doubt_ = true;
         std::erase_if(ends_, [&put](const auto& entry) { return !put->addresses.contains(entry.first); });
     }
+
     open_ = ttl_;
     return Request{++serial_, id_, ttl_, std::move(put), view_.revision};
 }
@@ -63,12 +69,17 @@ void Lease::on_answer(const Answer& answer) {
     const auto ttl = *std::exchange(open_, std::nullopt);
     failure_ = answer.view ? "" : answer.view.error();
     if (!answer.view) return;
+
     view_ = *answer.view;
     answered_ = asked_;
     if (ttl == ttl_) id_ = view_.lease;
     if (view_.has_put) is_in_doubt_ = false;
+
     const auto* present = own_record();
-    if (present == nullptr) return ends_.clear();
+    if (present == nullptr) {
+        ends_.clear();
+        return;
+    }
     if (present->lease != view_.lease) return;
     for (const auto& address : present->addresses) {
         if (holder_of(address) != nullptr)  // etcd was restored, so its revisions have gone back

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// This director's lease in etcd, and the addresses that its key claims. Pure.
+// This director's lease in etcd, and the addresses that its key locks. Pure.
 //
 // A director adds an address only if no other key has it, and etcd refuses the write if a key has changed since. So no
-// two keys have the same address. The time of a lease counts from before the request, so it ends here before it does in etcd.
+// two keys have the same address. The time of a lease counts from before the request, so it ends here before it does in
+// etcd.
 #pragma once
 
 #include <map>
@@ -19,8 +20,8 @@ public:
     explicit Lease(DirectorId own) : own_(own) {}
     void configure(Time now, std::string name, Duration ttl);
 
-    // Returns the next request, if one is due: once for each `stamp`, which is not in the future, and at once if the key
-    // must change. `granted`: the addresses that this director may hold now.
+    // Returns the next request, if one is due: once for each `stamp`, which is not in the future, and at once if the
+    // key must change. `granted`: the addresses that this director may hold now.
     [[nodiscard]] std::optional<Request> update(Time stamp, const Addresses& wanted, const Addresses& granted);
     void on_answer(const Answer& answer);
 

@@ -11,8 +11,8 @@ void Promises::begin_round(Time now) {
     recent_stamps_.erase(recent_stamps_.begin(), recent_stamps_.lower_bound(stamp_ - kPromise));
 }
 
-heartbeat::Vote Promises::claim(heartbeat::Standing standing, std::vector<IpAddress> addresses) const {
-    return {.kind = heartbeat::Vote::Kind::claim,
+heartbeat::Vote Promises::request(heartbeat::Standing standing, std::vector<IpAddress> addresses) const {
+    return {.kind = heartbeat::Vote::Kind::request,
             .stamp = stamp_.time_since_epoch(),
             .standing = standing,
             .addresses = std::move(addresses),
@@ -45,6 +45,7 @@ std::set<DirectorId> Promises::voters() const {
 void Promises::on_promise(DirectorId from, const heartbeat::Vote& promise) {
     const Time stamp(promise.stamp);
     if (!others_.contains(from) || !recent_stamps_.contains(stamp)) return;
+
     known_to_[from] = promise.directors;
     const auto all = voters();
     for (const auto& address : promise.addresses) {
@@ -52,6 +53,7 @@ void Promises::on_promise(DirectorId from, const heartbeat::Vote& promise) {
         if (stamp <= entry.void_stamp) continue;
         entry.given.erase(from);
         entry.received[from] = std::max(entry.received[from], stamp + kPromise);
+
         auto end = Time::max();
         for (const auto voter : all)
             end = std::min(end, entry.received[voter]);

@@ -2,8 +2,9 @@
 //
 // The promises between the directors, for each address. Pure.
 //
-// A promise says: "I do not hold this address, I forget all promises that I got for it, and for kPromise I will not take it
-// by the lease." Its receiver counts that time from its claim, and its sender from the answer, so the sender's ends later.
+// A promise says: "I do not hold this address, I forget all promises that I got for it, and for kPromise I will not
+// take it by the lease." Its receiver counts that time from its request, and its sender from the answer, so the
+// sender's ends later.
 // If the receiver promises the address in turn, the first promise is void. So a planned move waits for no timeout.
 #pragma once
 
@@ -24,10 +25,10 @@ public:
     void set_directors(std::set<DirectorId> others) { others_ = std::move(others); }
 
     [[nodiscard]] bool knows(DirectorId director) const { return others_.contains(director); }
-    void begin_round(Time now);  // the next claims get a new stamp
+    void begin_round(Time now);  // the next requests get a new stamp
     [[nodiscard]] Time stamp() const { return stamp_; }
-    [[nodiscard]] heartbeat::Vote claim(heartbeat::Standing standing, std::vector<IpAddress> addresses) const;
-    void on_arp(DirectorId from, const heartbeat::Vote& vote) { known_to_[from] = vote.directors; }
+    [[nodiscard]] heartbeat::Vote request(heartbeat::Standing standing, std::vector<IpAddress> addresses) const;
+    void on_request(DirectorId from, const heartbeat::Vote& vote) { known_to_[from] = vote.directors; }
     [[nodiscard]] heartbeat::Vote give(Time now, DirectorId to, Duration stamp, std::vector<IpAddress> addresses);
     void on_promise(DirectorId from, const heartbeat::Vote& promise);
     void on_release(DirectorId from);
@@ -35,13 +36,14 @@ public:
 
     // The end of the promise of all other directors. A director that knows no other one has none.
     [[nodiscard]] Time end_of(const IpAddress& address) const;
-    // The end of this director's own promises. `is_held`: it has a grant, so no former process has promised the address.
+    // The end of this director's own promises. `is_held`: it has a grant, so no former process has promised the
+    // address.
     [[nodiscard]] Time bound_until(const IpAddress& address, bool is_held) const;
 
 private:
     struct Entry {
         std::map<DirectorId, Time> given{}, received{};  // their ends
-        Time void_stamp{};                               // promises for claims up to this one do not count
+        Time void_stamp{};                               // promises for requests up to this one do not count
         Time end{};
     };
     [[nodiscard]] std::set<DirectorId> voters() const;
@@ -49,7 +51,7 @@ private:
 
     DirectorId own_;
     Time started_, stamp_;
-    std::set<Time> recent_stamps_;  // a claim from before a reboot can have any other time
+    std::set<Time> recent_stamps_;  // a request from before a reboot can have any other time
     std::set<DirectorId> others_;
     std::map<DirectorId, std::vector<DirectorId>> known_to_;  // as in their last votes
     std::set<DirectorId> stopped_;                            // at some time since `started_`

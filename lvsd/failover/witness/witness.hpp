@@ -11,7 +11,8 @@
 //   - all other directors promise it, or
 //   - it has the lease, and its own promises have ended.
 // It neither promises an address nor gives up the lease while the kernel may have that address. Two holders would need
-// the same lease, or one of them would have broken its promise. A grant ends model::kKernelRemoval before its reason does.
+// the same lease, or one of them would have broken its promise. A grant ends model::kKernelRemoval before its reason
+// does.
 //
 // The clocks must run at the same rate; their times do not matter. Everything but io/ is pure. Owner: the director.
 #pragma once
@@ -45,16 +46,16 @@ public:
     // The operator knows that the silent directors are off. It does not count against one that is known to serve.
     void set_forced(bool is_forced) { is_forced_ = is_forced; }
 
-    void on_grant_request(Time now, model::GrantRequest demand);
+    void on_grant_request(Time now, model::GrantRequest request);
     void on_ballot(Time now, const heartbeat::Ballot& ballot, Effects& out);
     void on_answer(const Answer& answer) { lease_.on_answer(answer); }
     void update(Time now, Effects& out);  // after every input, and at deadline()
     [[nodiscard]] Time deadline() const { return next_round_; }
 
     [[nodiscard]] const model::Grants& grants() const { return grants_; }
-    [[nodiscard]] const Addresses& demanded() const { return demanded_; }
+    [[nodiscard]] const Addresses& requested() const { return requested_; }
     [[nodiscard]] const Lease& lease() const { return lease_; }
-    // The demanded addresses without a grant, and since when.
+    // The requested addresses without a grant, and since when.
     [[nodiscard]] const std::map<IpAddress, Time>& waiting() const { return waiting_; }
     [[nodiscard]] bool is_served_elsewhere(Time now, const IpAddress& address) const;
     struct Reasons {  // each holds for all grants, and there is at least one
@@ -72,16 +73,16 @@ private:
     [[nodiscard]] bool may_force(Time now, const IpAddress& address) const;
     [[nodiscard]] bool is_leased_to_stranger(Time now, const IpAddress& address) const;
     [[nodiscard]] Time end_for(Time now, const IpAddress& address) const;
-    void on_arp(Time now, DirectorId from, const heartbeat::Vote& claim, Effects& out);
+    void on_promise_request(Time now, DirectorId from, const heartbeat::Vote& vote, Effects& out);
     void update_grants(Time now);
-    void send_claims(Time now, Effects& out);
+    void request_promises(Time now, Effects& out);
     void update_lease(Time now, Effects& out);
 
     DirectorId own_;
     Promises promises_;
     Lease lease_;
-    model::GrantRequest demand_;
-    Addresses demanded_;
+    model::GrantRequest request_;
+    Addresses requested_;
     model::Grants grants_, inherited_;
     std::map<IpAddress, Withdrawal> withdrawn_;  // the kernel may still have these
     std::map<IpAddress, Time> waiting_;

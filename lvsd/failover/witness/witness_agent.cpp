@@ -36,12 +36,15 @@ std::string first_of(const std::vector<IpAddress>& addresses) {
 
 // ---- inputs -----------------------------------------------------------------------------------------------
 
-void WitnessAgent::on_grant_request(Time now, model::GrantRequest demand) {
+void WitnessAgent::on_grant_request(Time now, model::GrantRequest request) {
     if (!settings()) return;
     ++inputs_;
-    if (arbiter_) return arbiter_->on_grant_request(now, std::move(demand));
-    arbiter_.emplace(now, replica_.id(), demand);
-    begun_ = now;
+    if (arbiter_) {
+        arbiter_->on_grant_request(now, std::move(request));
+    } else {
+        arbiter_.emplace(now, replica_.id(), request);
+        begun_ = now;
+    }
 }
 
 void WitnessAgent::on_partners(const heartbeat::Partners& partners) {
@@ -67,18 +70,26 @@ void WitnessAgent::on_answer(const witness::Answer& answer) {
 }
 
 void WitnessAgent::run(Time now, const Call& call, const dbus::Takeover& command) {
-    if (!arbiter_)
-        return out_.refuse(call.id, ErrorName::refused, "there is no witness, so a backup takes over by itself");
+    if (!arbiter_) {
+        out_.refuse(call.id, ErrorName::refused, "there is no witness, so a backup takes over by itself");
+        return;
+    }
+
     const auto addresses = unserved(now, {});
-    if (addresses.empty())
-        return out_.refuse(call.id, ErrorName::refused,
-                           "this director waits for no address that nobody serves; lvsctl routers shows the masters, "
-                           "and lvsctl switchover moves them");
-    if (!command.force)
-        return out_.refuse(call.id, ErrorName::guarded,
-                           fmt::format("another director may still have {}; make sure that the others are switched "
-                                       "off, and then add --force",
-                                       first_of(addresses)));
+    if (addresses.empty()) {
+        out_.refuse(call.id, ErrorName::refused,
+                    "this director waits for no address that nobody serves; lvsctl routers shows the masters, "
+                    "and lvsctl switchover moves them");
+        return;
+    }
+    if (!command.force) {
+        out_.refuse(call.id, ErrorName::guarded,
+                    fmt::format("another director may still have {}; make sure that the others are switched "
+                                "off, and then add --force",
+                                first_of(addresses)));
+        return;
+    }
+
     out_.emit(now, events::daemon_event(ev::override_changed, Level::notice, "this director: takeover",
                                         {{"override", "takeover"}}));
     handoff_.set(&Handoff::is_forced, true);
@@ -128,6 +139,7 @@ void WitnessAgent::update(Time now) {
     updated_.catch_up(inputs_ + config_.reloads());
     configure(now);
     if (arbiter_) arbiter_->update(now, effects_);
+
     auto [ballots, request] = std::exchange(effects_, {});
     for (auto& ballot : ballots)
         out_.add(std::move(ballot));
@@ -135,6 +147,7 @@ void WitnessAgent::update(Time now) {
         on_answer({request->serial, std::unexpected("a clone does not use the witness")});
     else if (request)
         out_.add(*std::move(request));
+
     find_expiring(now);
     own_.grants.set(arbiter_ ? std::optional(arbiter_->grants()) : std::nullopt);
     own_.can_get_grants.set(!arbiter_ || handoff_->is_forced || why_no_lease(now).empty() ||
@@ -148,11 +161,13 @@ void WitnessAgent::configure(Time now) {
         handoff_.set(&Handoff::is_forced, false);
     }
     if (!arbiter_) return;
+
     std::set<cluster::DirectorId> ids;
     for (const auto& [id, other] : others())
         ids.insert(id);
     arbiter_->set_directors(std::move(ids));
     arbiter_->configure(now, replica_.name(), settings()->ttl);
+
     // The operator's word is about one outage.
     const auto reasons = arbiter_->reasons(now);
     const bool has_nothing_to_serve = arbiter_->grants().ends.empty() && unserved(now, {}).empty();
@@ -163,17 +178,23 @@ void WitnessAgent::configure(Time now) {
 // It compares with the former grants, too, because lvsd may have slept through their end.
 void WitnessAgent::find_expiring(Time now) {
     next_expiry_.reset();
-    if (!arbiter_) return expiring_.clear();
+    if (!arbiter_) {
+        expiring_.clear();
+        return;
+    }
+
     const auto& grants = arbiter_->grants();
     witness::Addresses ending;
     if (const auto& former = own_.grants.value)
         for (const auto& [address, end] : former->ends)
             if (std::max(end, grants.end_of(address)) <= now + kSessionClosing) ending.insert(address);
     if (!ending.empty()) expired_ = now;
+
     std::erase_if(expiring_, [&](const IpAddress& address) {
         return grants.ends.contains(address) || now >= expired_ + witness::kRenewal;
     });
     expiring_.merge(ending);
+
     for (const auto& [address, end] : grants.ends)
         next_expiry_ = earliest({next_expiry_, if_after(now, end - kSessionClosing), end});
 }
@@ -192,7 +213,7 @@ std::string WitnessAgent::why_no_promise(Time now) const {
     const auto all = others();
     std::vector<std::string> silent;
     for (const auto& [id, other] : all) {
-        // A master that claims nothing has no witness in its configuration, so it promises nothing either.
+        // A master that requests nothing has no witness in its configuration, so it promises nothing either.
         const bool votes = last_ballots_.contains(id) && now < last_ballots_.at(id) + witness::kRecent;
         if (!other.answers || (other.is_master && !votes)) silent.push_back(other.name);
     }
@@ -220,29 +241,31 @@ std::vector<IpAddress> WitnessAgent::unserved(Time now, Duration at_least) const
 
 status::Problems WitnessAgent::find_problems(Time now) const {
     using status::Cause;
-    status::Problems out;
+    status::Problems problems;
     const auto no_lease = why_no_lease(now);
     const auto addresses = unserved(now, kLongestFailover);
     if (!addresses.empty() && !no_lease.empty() && !handoff_->is_forced) {
         const auto no_promise = why_no_promise(now);
         const auto detail = fmt::format("{}; witness: {}", no_promise.empty() ? "no promise" : no_promise, no_lease);
-        out.push_back({Cause::no_lease, detail, first_of(addresses)});
+        problems.push_back({Cause::no_lease, detail, first_of(addresses)});
     }
-    if (handoff_->is_forced) out.push_back({Cause::takeover_forced});
-    add_error(out, Cause::witness_failed, no_lease);
-    if (replica_.key().empty()) out.push_back({Cause::witness_without_key});
-    if (!no_lease.empty()) return out;
+
+    if (handoff_->is_forced) problems.push_back({Cause::takeover_forced});
+    add_error(problems, Cause::witness_failed, no_lease);
+    if (replica_.key().empty()) problems.push_back({Cause::witness_without_key});
+    if (!no_lease.empty()) return problems;
+
     // During a move, and for a ttl after a failure, a member's key may still have the address.
     const auto members = others();
-    for (const auto& address : arbiter_->demanded()) {
+    for (const auto& address : arbiter_->requested()) {
         const auto* holder = arbiter_->lease().holder_of(address);
         const auto waiting = arbiter_->waiting().find(address);
         const bool is_stuck = waiting != arbiter_->waiting().end() && now > waiting->second + 2 * settings()->ttl;
         if (holder == nullptr || (members.contains(holder->director) && !is_stuck)) continue;
-        out.push_back({Cause::leased_elsewhere, holder->name, to_string(address)});
+        problems.push_back({Cause::leased_elsewhere, holder->name, to_string(address)});
         break;
     }
-    return out;
+    return problems;
 }
 
 void WitnessAgent::show(Time now) {
@@ -255,7 +278,11 @@ void WitnessAgent::show(Time now) {
     if (arbiter_ && problems.empty() && !problems_.value.empty())
         out_.emit(now, events::daemon_event(ev::vrrp_problem, Level::notice, "the witness works again"));
     problems_.set(std::move(problems));
-    if (!arbiter_) return shown_.set({});
+
+    if (!arbiter_) {
+        shown_.set({});
+        return;
+    }
     const auto reasons = arbiter_->reasons(now);
     const auto answered = arbiter_->lease().answered();
     shown_.set({.configured = true,

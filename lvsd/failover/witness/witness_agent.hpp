@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Runs the witness::Arbiter while the configuration has [cluster.witness], and explains its state. Pure. Owner: the director.
+// Runs the witness::Arbiter while the configuration has [cluster.witness], and explains its state. Pure. Owner: the
+// director.
 #pragma once
 
 #include <map>
@@ -18,7 +19,7 @@ public:
                  DesiredWitness& own)
         : config_(config), replica_(replica), handoff_(handoff), out_(out), own_(own) {}
 
-    void on_grant_request(Time now, model::GrantRequest demand);
+    void on_grant_request(Time now, model::GrantRequest request);
     void on_partners(const heartbeat::Partners& partners);
     void on_ballot(Time now, const heartbeat::Ballot& ballot);
     void on_answer(const witness::Answer& answer);

@@ -21,9 +21,12 @@ struct Departure {
     bool is_forwarded = false;    // it passes the rest of the hook "forward" instead of "output"
     bool may_be_tracked = false;  // false: it is "untracked"
 };
+
+// Returns the base chain that surely drops the packet, or nothing if the packet can pass.
 [[nodiscard]] std::optional<std::string> chain_that_stops(const Ruleset& ruleset, const Departure& departure);
 
-// For the segments that follow `syn` while net.ipv4.vs.conntrack is 0. They are "new" or "invalid".
+// Returns the base chain that surely drops the segments that follow `syn` while net.ipv4.vs.conntrack is 0. They are
+// "new" or "invalid" then.
 [[nodiscard]] std::optional<std::string> dropping_chain_after(const Ruleset& ruleset, const Arrival& syn);
 
 }  // namespace lvs::firewall

@@ -57,13 +57,17 @@ class Walk {
 public:
     Walk(const Table& table, const Packet& packet) : table_(table), packet_(packet) {}
 
-    // `after`: the outcome for the packets that get to the end of the chain. Each chain is evaluated at most four times.
+    // `after`: the outcome for the packets that get to the end of the chain.
+    // Each chain is evaluated at most four times.
     Outcome follow(std::string_view name, const Outcome& after) {
         // The kernel refuses loops. The first value would end one.
         const auto [found, is_new] = known_.try_emplace({name, after.passes, after.ends}, Outcome{.passes = true});
         if (is_new) found->second = evaluate(name, {.passes = after.passes, .ends = after.ends, .returns = true});
-        auto out = found->second;
-        return std::exchange(out.returns, false) ? united(out, after) : out;
+
+        auto outcome = found->second;
+        if (!outcome.returns) return outcome;
+        outcome.returns = false;
+        return united(outcome, after);
     }
 
 private:
@@ -83,10 +87,11 @@ private:
             reached.emplace_back(&rule, std::move(reading));
             if (is_final(reached.back().second)) break;
         }
-        auto out = end;
+
+        auto outcome = end;
         for (auto each = reached.rbegin(); each != reached.rend(); ++each)
-            out = outcome_of(each->second, {stored_name, each->first}, out, end);
-        return out;
+            outcome = outcome_of(each->second, {stored_name, each->first}, outcome, end);
+        return outcome;
     }
 
     Outcome outcome_of(const Reading& reading, Culprit here, const Outcome& next, const Outcome& end) {
@@ -191,11 +196,13 @@ public:
         const End client{.least_port = least_port};
         const End service = key != nullptr ? End{key->address.address, key->address.port} : End{};
         const End server{path.server.address, path.server.port};
+
         const Packet in{.family = ipvs::family_of(path.service),
                         .protocol = key != nullptr ? static_cast<std::uint8_t>(key->protocol) : std::uint8_t{0},
                         .states = states};
         // IPVS takes a new entry off the packet.
         const auto out = with_states(in, (states & kNew) != 0 ? (states & ~kNew) | kUntracked : states);
+
         arrive(with_ends(in, client, service), NF_INET_LOCAL_IN, kIpvsInput);
         if (path.forward == Forward::tun) {
             encapsulate(path, in.family);
@@ -268,9 +275,11 @@ std::uint32_t states_of(const Path& path, Tracking tracking) {
 
 Culprit blocker_in(const BaseChain& base, const Passage& passage) {
     const auto& chain = base.chain;
-    if (!chain.is_nat)
-        return chain.priority < passage.first || chain.priority > passage.last ? Culprit{}
-                                                                               : base.follow(passage.packet).blocker;
+    if (!chain.is_nat) {
+        const bool is_passed = chain.priority >= passage.first && chain.priority <= passage.last;
+        return is_passed ? base.follow(passage.packet).blocker : Culprit{};
+    }
+
     // A chain for NAT sees the first packet of an entry. The module notices by itself which flows it translates.
     const bool sees_all = passage.hook == NF_INET_PRE_ROUTING && (passage.packet.states & kNew) != 0;
     if (!sees_all || passage.skips_nat) return {};
@@ -315,39 +324,45 @@ bool treats_segments_alike(const Ruleset& ruleset, const Path& path, std::uint16
 
 Judgement judge_clients(const Ruleset& ruleset, Tracking tracking, const Path& path, std::uint16_t least_port,
                         const std::optional<End>& source) {
-    Judgement out{.least_port = least_port};
+    Judgement judgement{.least_port = least_port};
     for (const auto states : {states_of(path, tracking), kUntracked}) {
         const Traversal traversal(path, states, least_port, source);
         for (const auto& passage : traversal.passages()) {
-            merge(out, judge_passage(ruleset, passage));
-            if (!out.blocker.empty()) return out;
+            merge(judgement, judge_passage(ruleset, passage));
+            if (!judgement.blocker.empty()) return judgement;
         }
         if (tracking.is_on || !ruleset.has_notrack) break;
     }
+
     const auto* key = std::get_if<ipvs::AddressKey>(&path.service);
     if (key == nullptr || key->protocol == Protocol::tcp)
-        out.is_steady_only = tracking.is_on || !treats_segments_alike(ruleset, path, least_port, source);
-    return out;
+        judgement.is_steady_only = tracking.is_on || !treats_segments_alike(ruleset, path, least_port, source);
+    return judgement;
 }
 
 // A rule for a port of the director also matches the replies to that source port. Halves the ports of `source` until
 // the blocks with such rules are found. Their flows take the whole stack, unless they are more than a quarter.
-void judge_source(const Ruleset& ruleset, Tracking tracking, const Path& path, End source, Judgement& out) {
+void judge_source(const Ruleset& ruleset, Tracking tracking, const Path& path, End source, Judgement& judgement) {
     constexpr int kBlock = 1024, kLeastBlocks = 48;
-    if (!out.blocker.empty()) return;
-    const auto part = judge_clients(ruleset, tracking, path, out.least_port, source);
+    if (!judgement.blocker.empty()) return;
+
+    const auto part = judge_clients(ruleset, tracking, path, judgement.least_port, source);
     // Few flows have a port of the first block. A rule for the SYNs of SSH must not slow the others down.
-    const bool slows_others = source.port == 0 && part.is_steady_only && !out.is_steady_only;
-    if (part.blocker.empty() && !slows_others) return merge(out, part);
-    if (source.open_bits < kBlock) {
-        out.source_ports &= ~(std::uint64_t{1} << (source.port / kBlock));
-        if (std::popcount(out.source_ports) < kLeastBlocks) out.blocker = part.blocker;
+    const bool slows_others = source.port == 0 && part.is_steady_only && !judgement.is_steady_only;
+    if (part.blocker.empty() && !slows_others) {
+        merge(judgement, part);
         return;
     }
+    if (source.open_bits < kBlock) {
+        judgement.source_ports &= ~(std::uint64_t{1} << (source.port / kBlock));
+        if (std::popcount(judgement.source_ports) < kLeastBlocks) judgement.blocker = part.blocker;
+        return;
+    }
+
     source.open_bits = static_cast<std::uint16_t>(source.open_bits / 2);
-    judge_source(ruleset, tracking, path, source, out);
+    judge_source(ruleset, tracking, path, source, judgement);
     source.port = static_cast<std::uint16_t>(source.port + source.open_bits + 1);
-    judge_source(ruleset, tracking, path, source, out);
+    judge_source(ruleset, tracking, path, source, judgement);
 }
 
 // ---- packets that are surely dropped ----------------------------------------------------------------------
@@ -368,21 +383,23 @@ bool may_skip_conntrack(const Ruleset& ruleset, const Packet& packet) {
 
 // The result points into `arrival`.
 Packet packet_of(const Ruleset& ruleset, const Arrival& arrival) {
-    const auto state = arrival.is_established ? kEstablished : arrival.is_invalid ? kInvalid : kNew;
-    Packet out{.family = arrival.family,
-               .protocol = arrival.protocol,
-               .source = {arrival.source, arrival.source_port},
-               .destination = {arrival.destination, arrival.port},
-               .states = state,
-               .is_syn = state == kNew,
-               .may_have_mark = true,
-               .interface = arrival.interface,
-               .interface_index = arrival.interface_index,
-               .out_interface = arrival.out_interface,
-               .out_interface_index = arrival.out_interface_index,
-               .may_be_translated = arrival.is_established};
-    if ((state == kNew || arrival.is_for_ipvs) && may_skip_conntrack(ruleset, out)) out.states |= kUntracked;
-    return out;
+    auto state = arrival.is_invalid ? kInvalid : kNew;
+    if (arrival.is_established) state = kEstablished;
+
+    Packet packet{.family = arrival.family,
+                  .protocol = arrival.protocol,
+                  .source = {arrival.source, arrival.source_port},
+                  .destination = {arrival.destination, arrival.port},
+                  .states = state,
+                  .is_syn = state == kNew,
+                  .may_have_mark = true,
+                  .interface = arrival.interface,
+                  .interface_index = arrival.interface_index,
+                  .out_interface = arrival.out_interface,
+                  .out_interface_index = arrival.out_interface_index,
+                  .may_be_translated = arrival.is_established};
+    if ((state == kNew || arrival.is_for_ipvs) && may_skip_conntrack(ruleset, packet)) packet.states |= kUntracked;
+    return packet;
 }
 
 std::optional<std::string> first_drop(const Ruleset& ruleset, const std::vector<Passage>& passages) {
@@ -474,15 +491,17 @@ Judgement judge(const Ruleset& ruleset, Tracking tracking, const Path& path) {
     const auto* key = std::get_if<ipvs::AddressKey>(&path.service);
     if (tracking.is_on && (!model::is_nat(path.forward) || (key != nullptr && key->protocol == Protocol::sctp)))
         return {"net.ipv4.vs.conntrack is 1, and then only TCP and UDP with NAT can use it"};
-    Judgement out;
+
+    Judgement judgement;
     const auto any_source = path.sources.empty() ? std::optional(End{.least_port = 1024}) : std::nullopt;
     for (const auto least_port : std::array<std::uint16_t, 3>{1, 1024, 32768}) {
-        out = judge_clients(ruleset, tracking, path, least_port, any_source);
-        if (out.blocker.empty()) break;
+        judgement = judge_clients(ruleset, tracking, path, least_port, any_source);
+        if (judgement.blocker.empty()) break;
     }
+
     for (const auto& source : path.sources)
-        judge_source(ruleset, tracking, path, {.address = source, .open_bits = UINT16_MAX}, out);
-    return out;
+        judge_source(ruleset, tracking, path, {.address = source, .open_bits = UINT16_MAX}, judgement);
+    return judgement;
 }
 
 }  // namespace lvs::firewall

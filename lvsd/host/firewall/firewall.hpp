@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// lvs_firewall: evaluates the rules of nftables. dropping_chain() finds packets that they drop, for `lvsd --check`. judge()
-// decides whether the established packets of a server may skip them on the fast path of our module.
+// lvs_firewall: evaluates the rules of nftables. dropping_chain() finds packets that they drop, for `lvsd --check`.
+// judge() decides whether the established packets of a server may skip them on the fast path of our module.
 //
-// The module lets a flow skip the rules for a second after one of its packets has passed them. So a rule matters only if
-// a flow that the firewall accepts can reach it. Such a rule is a blocker if it counts, limits, logs or changes the
+// The module lets a flow skip the rules for a second after one of its packets has passed them. So a rule matters only
+// if a flow that the firewall accepts can reach it. Such a rule is a blocker if it counts, limits, logs or changes the
 // packet, if it can drop some packets of the flow and not others, or if lvsd does not know one of its expressions. A
 // match that lvsd cannot decide, such as the address of the client, may go either way.
 //
@@ -42,9 +42,11 @@ struct Arrival {
     std::uint32_t out_interface_index = 0;
     bool is_for_ipvs = false;  // so the chains behind IPVS do not see it like this
 };
-// The base chain that surely drops the packet, as nft(8) names it: "inet filter input". Nothing: the packet can pass, NAT
-// can redirect it, or it can reach an expression that lvsd does not know.
+
+// The base chain that surely drops the packet, as nft(8) names it: "inet filter input". Nothing: the packet can pass,
+// NAT can redirect it, or it can reach an expression that lvsd does not know.
 [[nodiscard]] std::optional<std::string> dropping_chain(const Ruleset& ruleset, const Arrival& arrival);
+
 // The rule whose NAT surely redirects a new packet for this host: "ip nat DOCKER handle 7".
 [[nodiscard]] std::optional<std::string> redirecting_rule(const Ruleset& ruleset, const Arrival& arrival);
 
@@ -64,6 +66,7 @@ struct Path {
     std::vector<IpAddress> sources{};  // with full NAT; empty: any address, with any port from 1024 on
     friend auto operator<=>(const Path&, const Path&) = default;
 };
+
 // The paths of the owned services, in the order of the table.
 [[nodiscard]] std::vector<Path> paths_of(const ipvs::Table& table, const ipvs::Owned& owned);
 
@@ -78,8 +81,9 @@ struct Judgement {
 };
 using Judgements = std::map<ipvs::ServiceKey, Judgement>;
 
-// The cost is linear in the number of rules.
+// Decides whether the established packets of the path may skip the rules. The cost is linear in the number of rules.
 [[nodiscard]] Judgement judge(const Ruleset& ruleset, Tracking tracking, const Path& path);
+
 // Combines two judgements: the result holds for both paths.
 void merge(Judgement& into, const Judgement& other);
 

@@ -35,22 +35,34 @@ public:
             {"exthdr", &Machine::exthdr},
             {"hash", &Machine::hash},
         }};
+
         const Attributes data(expression.data);
         const std::string_view name = expression.name;
-        for (const auto& [known, step] : kSteps)
-            if (name == known) return (this->*step)(data);
+        for (const auto& [known, step] : kSteps) {
+            if (name != known) continue;
+            (this->*step)(data);
+            return;
+        }
         if (is_notrack(expression)) return;
-        if (name == "match") return read_match(data, packet_, out_);
-        if (name == "target") return read_target(data, out_);
-        if (name == "fib") return fib(data);
-        if (name == "rt") return store(data.number(NFTA_RT_DREG), Value::by_flow(kRegister));
-        if (name == "numgen") return store(data.number(NFTA_NG_DREG), Value::by_packet(4));
-        if (name == "log") return out_.add_effect(kLogs);
-        if (is_among(name, "counter last")) return out_.add_effect(kCounts);
-        if (name == "objref" && data.number(NFTA_OBJREF_IMM_TYPE) == NFT_OBJECT_COUNTER)
-            return out_.add_effect(kCounts);
-        if (is_among(name, "limit quota connlimit dynset objref")) return out_.add_limit();
-        if (name == "reject")
+
+        const bool is_named_counter = name == "objref" && data.number(NFTA_OBJREF_IMM_TYPE) == NFT_OBJECT_COUNTER;
+        if (name == "match")
+            read_match(data, packet_, out_);
+        else if (name == "target")
+            read_target(data, out_);
+        else if (name == "fib")
+            fib(data);
+        else if (name == "rt")
+            store(data.number(NFTA_RT_DREG), Value::by_flow(kRegister));
+        else if (name == "numgen")
+            store(data.number(NFTA_NG_DREG), Value::by_packet(4));
+        else if (name == "log")
+            out_.add_effect(kLogs);
+        else if (is_among(name, "counter last") || is_named_counter)
+            out_.add_effect(kCounts);
+        else if (is_among(name, "limit quota connlimit dynset objref"))
+            out_.add_limit();
+        else if (name == "reject")
             out_.verdicts.push_back({Match::yes, {NF_DROP}});
         else if (is_among(name, "nat masq redir"))
             out_.translates = true;
@@ -112,8 +124,11 @@ private:
     void bitwise(const Attributes& data) {
         const auto mask = data.value(NFTA_BITWISE_MASK), flip = data.value(NFTA_BITWISE_XOR);
         auto octets = load(data.number(NFTA_BITWISE_SREG), data.number(NFTA_BITWISE_LEN)).octets;
-        if (mask.size() != octets.size() || flip.size() != octets.size())  // a shift, or two registers
-            return store(data.number(NFTA_BITWISE_DREG), Value::by_packet(octets.size()));
+        if (mask.size() != octets.size() || flip.size() != octets.size()) {  // a shift, or two registers
+            store(data.number(NFTA_BITWISE_DREG), Value::by_packet(octets.size()));
+            return;
+        }
+
         for (std::size_t at = 0; at < octets.size(); ++at) {
             octets[at].unknown &= mask[at];
             octets[at].bits =
@@ -136,27 +151,42 @@ private:
     }
 
     void payload(const Attributes& data) {
-        if (data.has(NFTA_PAYLOAD_SREG)) return out_.add_effect(kChanges);
+        if (data.has(NFTA_PAYLOAD_SREG)) {
+            out_.add_effect(kChanges);
+            return;
+        }
+
         const std::size_t offset = data.number(NFTA_PAYLOAD_OFFSET);
         const auto size = std::min<std::size_t>(data.number(NFTA_PAYLOAD_LEN), registers_.size());
         const auto base = data.number(NFTA_PAYLOAD_BASE);
-        store(data.number(NFTA_PAYLOAD_DREG), base == NFT_PAYLOAD_NETWORK_HEADER ? packet_.network_header(offset, size)
-                                              : base == NFT_PAYLOAD_TRANSPORT_HEADER
-                                                  ? packet_.transport_header(offset, size)
-                                                  : Value::by_packet(size));
+        const auto to = data.number(NFTA_PAYLOAD_DREG);
+        if (base == NFT_PAYLOAD_NETWORK_HEADER)
+            store(to, packet_.network_header(offset, size));
+        else if (base == NFT_PAYLOAD_TRANSPORT_HEADER)
+            store(to, packet_.transport_header(offset, size));
+        else
+            store(to, Value::by_packet(size));
     }
 
     void exthdr(const Attributes& data) {
         const auto op = data.number(NFTA_EXTHDR_OP), to = data.number(NFTA_EXTHDR_DREG);
-        if (!data.has(NFTA_EXTHDR_DREG)) return out_.add_effect(kChanges);
-        const bool tests_presence = (data.number(NFTA_EXTHDR_FLAGS) & NFT_EXTHDR_F_PRESENT) != 0;
-        if (op == NFT_EXTHDR_OP_IPV6 || op == NFT_EXTHDR_OP_IPV4) {
-            // The packet has no extension header and no option. But IPv6 also finds the transport header this way.
-            if (op == NFT_EXTHDR_OP_IPV4 || !is_transport(data.number(NFTA_EXTHDR_TYPE)))
-                return tests_presence ? store(to, Value::of_host(0)) : out_.add_test(Match::no);
+        if (!data.has(NFTA_EXTHDR_DREG)) {
+            out_.add_effect(kChanges);
+            return;
         }
-        if (!tests_presence) out_.add_test(Match::by_packet);
-        store(to, Value::by_packet(kRegister));
+
+        // The packet has no extension header and no option. But IPv6 also finds the transport header this way.
+        const bool is_missing =
+            op == NFT_EXTHDR_OP_IPV4 || (op == NFT_EXTHDR_OP_IPV6 && !is_transport(data.number(NFTA_EXTHDR_TYPE)));
+        const bool tests_presence = (data.number(NFTA_EXTHDR_FLAGS) & NFT_EXTHDR_F_PRESENT) != 0;
+        if (!is_missing) {
+            if (!tests_presence) out_.add_test(Match::by_packet);
+            store(to, Value::by_packet(kRegister));
+        } else if (tests_presence) {
+            store(to, Value::of_host(0));
+        } else {
+            out_.add_test(Match::no);
+        }
     }
 
     [[nodiscard]] bool is_transport(std::uint32_t protocol) const {
@@ -182,6 +212,7 @@ private:
         if (key == NFT_META_IIFNAME && !packet_.interface.empty()) return name_value(packet_.interface);
         if (key == NFT_META_OIF && packet_.out_interface_index != 0) return Value::of_host(packet_.out_interface_index);
         if (key == NFT_META_OIFNAME && !packet_.out_interface.empty()) return name_value(packet_.out_interface);
+
         switch (key) {
             case NFT_META_NFPROTO:
                 return Value::of(Bytes{is_v4 ? std::uint8_t{NFPROTO_IPV4} : std::uint8_t{NFPROTO_IPV6}});
@@ -217,22 +248,34 @@ private:
 
     void meta(const Attributes& data) {
         const auto key = data.number(NFTA_META_KEY);
-        if (!data.has(NFTA_META_DREG)) return out_.add_effect(kChanges);
-        if (key == NFT_META_SKUID || key == NFT_META_SKGID) return out_.add_test(Match::no);  // it has no socket
-        store(data.number(NFTA_META_DREG), meta_value(key));
+        if (!data.has(NFTA_META_DREG))
+            out_.add_effect(kChanges);
+        else if (key == NFT_META_SKUID || key == NFT_META_SKGID)
+            out_.add_test(Match::no);  // it has no socket
+        else
+            store(data.number(NFTA_META_DREG), meta_value(key));
     }
 
     void ct(const Attributes& data) {
         const auto key = data.number(NFTA_CT_KEY), to = data.number(NFTA_CT_DREG);
+        if (!data.has(NFTA_CT_DREG)) {
+            out_.add_effect(kChanges);
+            return;
+        }
+        if (key == NFT_CT_STATE) {
+            store(to, Value::of_host(packet_.states, std::has_single_bit(packet_.states) ? 0 : packet_.states, true));
+            return;
+        }
+
         const auto has_entry = packet_.has_state(kNew | kEstablished);
-        if (!data.has(NFTA_CT_DREG)) return out_.add_effect(kChanges);
-        if (key == NFT_CT_STATE)
-            return store(
-                to, Value::of_host(packet_.states, std::has_single_bit(packet_.states) ? 0 : packet_.states, true));
         out_.add_test(has_entry);
+
         // The module does not offload a flow that conntrack translates.
-        if (key == NFT_CT_STATUS && !packet_.may_be_translated)
-            return store(to, Value::of_host(0, ~std::uint32_t{IPS_NAT_MASK}));
+        if (key == NFT_CT_STATUS && !packet_.may_be_translated) {
+            store(to, Value::of_host(0, ~std::uint32_t{IPS_NAT_MASK}));
+            return;
+        }
+
         const bool varies = key == NFT_CT_PKTS || key == NFT_CT_BYTES || key == NFT_CT_AVGPKT ||
                             key == NFT_CT_EXPIRATION || key >= NFT_CT_ID;
         store(to, varies ? Value::by_packet(kRegister) : Value::by_flow(kRegister));
@@ -244,6 +287,7 @@ private:
             out_.unknown = "lookup";
             return;
         }
+
         const auto& set = found->second;
         const auto key = load(data.number(NFTA_LOOKUP_SREG), set.key_size);
         auto is_member = set.is_open ? key.undecided() : Match::no;
@@ -254,8 +298,12 @@ private:
             is_member = either(is_member, match);
             if (element.verdict && match != Match::no) verdicts.emplace_back(match, *element.verdict);
         }
+
         const bool inverts = (data.number(NFTA_LOOKUP_FLAGS) & NFT_LOOKUP_F_INV) != 0;
-        out_.add_lookup(is_member, inverts, set.limits ? kLimits : set.counts ? kCounts : "");
+        std::string_view effect = set.counts ? kCounts : "";
+        if (set.limits) effect = kLimits;
+        out_.add_lookup(is_member, inverts, effect);
+
         if (set.has_verdicts)
             out_.verdicts = std::move(verdicts);
         else if (data.has(NFTA_LOOKUP_DREG))
@@ -293,7 +341,10 @@ void Reading::add_limit() {
 
 void Reading::add_lookup(Match is_member, bool inverts, std::string_view what) {
     if (!inverts) add_test(is_member);
-    if (is_member != Match::no && !what.empty()) what == kLimits ? add_limit() : add_effect(what);
+    if (is_member != Match::no && what == kLimits)
+        add_limit();
+    else if (is_member != Match::no && !what.empty())
+        add_effect(what);
     if (inverts) add_test(inverted(is_member));
 }
 

@@ -28,10 +28,13 @@ struct Reading {
 
     void add_test(Match match);
     void add_effect(std::string_view what);
+
     // A limit: an effect, and a test that some packets fail.
     void add_limit();
+
     // A lookup in a set whose members have an effect.
     void add_lookup(Match is_member, bool inverts, std::string_view what);
+
     [[nodiscard]] bool is_over() const;  // no packet gets further
 };
 

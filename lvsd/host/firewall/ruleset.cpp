@@ -39,13 +39,18 @@ void note_expressions(Set& set, const Attributes& owner, int one, int several) {
     if (owner.has(one)) all.push_back(owner.nest(one));
     for (const auto& expression : all) {
         const auto name = expression.text(NFTA_EXPR_NAME);
-        (name == "counter" || name == "last" ? set.counts : set.limits) = true;
+        if (name == "counter" || name == "last")
+            set.counts = true;
+        else
+            set.limits = true;
     }
 }
 
 Bytes predecessor(Bytes number) {
-    for (auto octet = number.rbegin(); octet != number.rend(); ++octet)
-        if ((*octet)-- != 0) break;
+    for (auto octet = number.rbegin(); octet != number.rend(); ++octet) {
+        --*octet;
+        if (*octet != 0xff) break;  // no borrow
+    }
     return number;
 }
 
@@ -156,11 +161,14 @@ void Ruleset::add_rule(std::uint8_t family, const Attributes& message) {
         rule.expressions.push_back({std::string(each.text(NFTA_EXPR_NAME)), {data.begin(), data.end()}});
         has_notrack |= is_notrack(rule.expressions.back());
         has_flow_offload |= rule.expressions.back().name == "flow_offload";
+
         if (table == nullptr || rule.expressions.back().name != "dynset") continue;
         auto& set = table->sets[std::string(Attributes(data).text(NFTA_DYNSET_SET_NAME))];
-        set.is_open = set.is_inexact = true;
+        set.is_open = true;
+        set.is_inexact = true;
         note_expressions(set, Attributes(data), NFTA_DYNSET_EXPR, NFTA_DYNSET_EXPRESSIONS);
     }
+
     if (table == nullptr) return;
     table->is_iptables &= std::ranges::count(rule.expressions, "counter", &Expression::name) == 1;
     table->chains[std::string(message.text(NFTA_RULE_CHAIN))].rules.push_back(std::move(rule));
@@ -180,11 +188,15 @@ bool Ruleset::covers_elements(std::uint8_t family, const Attributes& message) co
 void add_elements(Set& set, const Attributes& message) {
     for (const auto& each : message.list(NFTA_SET_ELEM_LIST_ELEMENTS)) {
         note_expressions(set, each, NFTA_SET_ELEM_EXPR, NFTA_SET_ELEM_EXPRESSIONS);
-        if (set.elements.size() >= kMaxElements && !set.has_verdicts) set.is_open = set.is_inexact = true;
+        if (set.elements.size() >= kMaxElements && !set.has_verdicts) {
+            set.is_open = true;
+            set.is_inexact = true;
+        }
         if (set.is_open && !set.has_verdicts) {
             set.elements.clear();
             continue;
         }
+
         const auto key = each.value(NFTA_SET_ELEM_KEY);
         Element element{key, key, verdict_in(each.nest(NFTA_SET_ELEM_DATA))};
         if ((each.number(NFTA_SET_ELEM_FLAGS) & NFT_SET_ELEM_INTERVAL_END) != 0) element.first.clear();
@@ -204,6 +216,7 @@ void join_intervals(Set& set) {
         return std::tuple<bool, const Bytes&, bool>(each.last.empty(), each.last, !each.first.empty());
     });
     if (!set.has_intervals) return;
+
     for (std::size_t at = 0; at < all.size(); ++at) {
         if (all[at].first.empty()) continue;
         const bool has_end = at + 1 < all.size() && !all[at + 1].last.empty();

@@ -45,7 +45,8 @@ struct Verdict {
     std::int32_t code = 0;  // NF_ACCEPT, NFT_JUMP, ...
     std::string chain{};
 };
-// `data` has NFTA_DATA_*. Nothing: it is a value.
+
+// Returns the verdict in a nest of NFTA_DATA_*, or nothing if the nest has a value.
 [[nodiscard]] std::optional<Verdict> verdict_in(const Attributes& data);
 
 struct Expression {
@@ -75,8 +76,8 @@ struct Set {
     std::vector<Element> elements;
     std::size_t key_size = 0, data_size = 0;  // octets
     bool is_open = false;  // it can have other members, too: packets add them, or they were too many to store
-    bool is_inexact =
-        false;  // a key between `first` and `last` need not be a member: it expires, or has several ranges
+    // A key between `first` and `last` need not be a member: it expires, or has several ranges.
+    bool is_inexact = false;
     bool has_verdicts = false;
     bool has_intervals = false;
     bool counts = false;  // a lookup runs a counter of the element
@@ -105,12 +106,16 @@ struct Ruleset {
     // Whether it still describes the firewall after the elements of `message` were added or removed.
     [[nodiscard]] bool covers_elements(std::uint8_t family, const Attributes& message) const;
 };
+
+// Adds the elements of one message of a dump. A set with too many stores none and becomes open, unless it has verdicts.
 void add_elements(Set& set, const Attributes& message);
-// Call it after the last element. The kernel lists the start and the end of an interval as two elements.
+
+// Joins the start and the end of each interval, which the kernel lists as two elements. Call it after the last element.
 void join_intervals(Set& set);
 
 // Whether `name` is one of the words in `list`, which are separated by blanks.
 [[nodiscard]] bool is_among(std::string_view name, std::string_view list);
+
 // Whether the expression exempts the packet from connection tracking.
 [[nodiscard]] bool is_notrack(const Expression& expression);
 

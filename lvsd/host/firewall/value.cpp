@@ -70,6 +70,7 @@ Match Value::undecided() const {
 
 Match Value::is_within(const Bytes& first, const Bytes& last) const {
     if (first.size() != octets.size() || last.size() != octets.size()) return Match::by_packet;
+
     const bool is_single = first == last;
     Bytes low, high;
     for (std::size_t at = 0; at < octets.size(); ++at) {
@@ -77,6 +78,7 @@ Match Value::is_within(const Bytes& first, const Bytes& last) const {
         low.push_back(octets[at].bits);
         high.push_back(octets[at].bits | octets[at].unknown);
     }
+
     if (is_single && !never.empty() && std::ranges::mismatch(never, first).in1 == never.end()) return Match::no;
     if (least.size() == low.size()) low = std::max(low, least);
     if (high < first || low > last) return Match::no;
@@ -94,6 +96,7 @@ Value Packet::network_header(std::size_t offset, std::size_t size) const {
     header.octets[0] = is_v4 ? Octet{0x45, 0, false} : Octet{0x60, 0x0f, true};
     if (is_v4) place(header, 6, {{{0, 0xc0, true}, {0, 0, false}}});  // no fragment
     place(header, is_v4 ? 9 : 6, protocol_value());
+
     for (const auto* end : {&source, &destination}) {
         const bool is_known = end->address && end->address->family() == family;
         place(header, addresses + (end == &source ? 0 : length),
@@ -105,15 +108,17 @@ Value Packet::network_header(std::size_t offset, std::size_t size) const {
 Value Packet::transport_header(std::size_t offset, std::size_t size) const {
     constexpr std::uint8_t kTcp = 6, kUdp = 17, kSctp = 132, kSyn = 0x02, kAck = 0x10, kSynFinRst = 0x07;
     if (protocol != 0 && protocol != kTcp && protocol != kUdp && protocol != kSctp) return Value::by_packet(size);
+
     auto header = Value::by_packet(14);
     for (const auto* end : {&source, &destination})
         place(header, end == &source ? 0 : 2, port_value(*end));
     if (protocol == kTcp && !has_any_flags)
         header.octets[13] = {is_syn ? kSyn : kAck, static_cast<std::uint8_t>(~(kAck | kSynFinRst)), true};
-    auto out = part_of(header, offset, size);
+
+    auto field = part_of(header, offset, size);
     if (size == 2 && (offset == 0 || offset == 2))
-        out.least = port_bytes((offset == 0 ? source : destination).least_port);
-    return out;
+        field.least = port_bytes((offset == 0 ? source : destination).least_port);
+    return field;
 }
 
 Match Packet::has_state(std::uint32_t any_of) const {

@@ -17,6 +17,8 @@ enum class Match : std::uint8_t {
     by_packet,  // the packets of one flow can differ
     no,
 };
+
+// These three are AND, OR and NOT for results that may be undecided.
 [[nodiscard]] Match both(Match a, Match b);
 [[nodiscard]] Match either(Match a, Match b);
 [[nodiscard]] Match inverted(Match match, bool inverts = true);
@@ -35,11 +37,13 @@ struct Value {
     [[nodiscard]] static Value of(View bytes);
     [[nodiscard]] static Value by_flow(std::size_t size) { return {std::vector(size, Octet{.varies = false})}; }
     [[nodiscard]] static Value by_packet(std::size_t size) { return {std::vector(size, Octet{})}; }
+
     // A number in host order, of which the bits `unknown` are not known.
     [[nodiscard]] static Value of_host(std::uint32_t bits, std::uint32_t unknown = 0, bool varies = false);
 
     // The result of a test that the known bits do not decide.
     [[nodiscard]] Match undecided() const;
+
     // Compares as big-endian numbers. Both bounds belong to the range.
     [[nodiscard]] Match is_within(const Bytes& first, const Bytes& last) const;
 };
@@ -64,8 +68,8 @@ struct Packet {
     bool has_any_flags = false;   // TCP: every segment of a connection, also with SYN, FIN or RST
     bool may_have_mark = false;
     std::string_view interface {};      // the incoming one; empty: any except lo
-    std::uint32_t interface_index = 0;  // 0: likewise
-    std::string_view out_interface{};   // the same for the outgoing one
+    std::uint32_t interface_index = 0;  // 0: any except lo
+    std::string_view out_interface{};   // the outgoing one; empty: any except lo
     std::uint32_t out_interface_index = 0;
     bool is_for_this_host = false;   // false: unknown
     bool may_be_translated = false;  // by the NAT of conntrack

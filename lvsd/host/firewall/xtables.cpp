@@ -74,11 +74,12 @@ Match match_conntrack(const Packet& packet, const xt_conntrack_mtinfo2& info) {
                                  ((info.state_mask & XT_CONNTRACK_STATE_UNTRACKED) != 0 ? kUntracked : 0);
     if (packet.may_be_translated && (info.state_mask & (XT_CONNTRACK_STATE_SNAT | XT_CONNTRACK_STATE_DNAT)) != 0)
         return Match::by_flow;
-    auto out = Match::yes;
+
+    auto match = Match::yes;
     if ((info.match_flags & XT_CONNTRACK_STATE) != 0)
-        out = inverted(packet.has_state(states), (info.invert_flags & XT_CONNTRACK_STATE) != 0);
-    if ((info.match_flags & ~(XT_CONNTRACK_STATE | XT_CONNTRACK_STATE_ALIAS)) == 0) return out;
-    return both(out, (info.match_flags & XT_CONNTRACK_EXPIRES) != 0 ? Match::by_packet : Match::by_flow);
+        match = inverted(packet.has_state(states), (info.invert_flags & XT_CONNTRACK_STATE) != 0);
+    if ((info.match_flags & ~(XT_CONNTRACK_STATE | XT_CONNTRACK_STATE_ALIAS)) == 0) return match;
+    return both(match, (info.match_flags & XT_CONNTRACK_EXPIRES) != 0 ? Match::by_packet : Match::by_flow);
 }
 
 Match match_addrtype(const Packet& packet, const xt_addrtype_info_v1& info) {
@@ -97,6 +98,7 @@ std::optional<Match> test_of(std::string_view name, const Attributes& data, cons
     if (name == "conntrack" && (revision == 2 || revision == 3))
         return match_conntrack(packet, info_of<xt_conntrack_mtinfo2>(data));
     if (name == "addrtype" && revision == 1) return match_addrtype(packet, info_of<xt_addrtype_info_v1>(data));
+
     if (is_among(name, "rt frag hbh dst")) return Match::no;  // extension headers
     if (is_among(name, "addrtype connmark devgroup iprange mark owner physdev pkttype policy rpfilter"))
         return Match::by_flow;
@@ -109,20 +111,27 @@ std::optional<Match> test_of(std::string_view name, const Attributes& data, cons
 
 void read_match(const Attributes& data, const Packet& packet, Reading& out) {
     const auto name = data.text(NFTA_MATCH_NAME);
-    if (const auto match = test_of(name, data, packet)) return out.add_test(*match);
-    if (is_among(name, "connlimit hashlimit limit quota recent statistic")) return out.add_limit();
-    if (name == "nfacct") return out.add_effect(kCounts);
-    // lvsd does not read ipset, whose members can have counters.
-    if (name == "set" && data.number(NFTA_MATCH_REV) != 0)
-        return out.add_lookup(Match::by_flow, (info_of<xt_set_info>(data).flags & IPSET_INV_MATCH) != 0, kCounts);
-    out.unknown = name.empty() ? "match" : name;
+    if (const auto match = test_of(name, data, packet)) {
+        out.add_test(*match);
+    } else if (is_among(name, "connlimit hashlimit limit quota recent statistic")) {
+        out.add_limit();
+    } else if (name == "nfacct") {
+        out.add_effect(kCounts);
+    } else if (name == "set" && data.number(NFTA_MATCH_REV) != 0) {
+        // lvsd does not read ipset, whose members can have counters.
+        out.add_lookup(Match::by_flow, (info_of<xt_set_info>(data).flags & IPSET_INV_MATCH) != 0, kCounts);
+    } else {
+        out.unknown = name.empty() ? "match" : name;
+    }
 }
 
 void read_target(const Attributes& data, Reading& out) {
     const auto name = data.text(NFTA_TARGET_NAME);
-    if (is_among(name, "LOG NFLOG")) return out.add_effect(kLogs);
-    if (is_among(name, "CHECKSUM CLASSIFY CONNMARK CT DSCP HL MARK TCPMSS TOS TTL")) return out.add_effect(kChanges);
-    if (name == "REJECT")
+    if (is_among(name, "LOG NFLOG"))
+        out.add_effect(kLogs);
+    else if (is_among(name, "CHECKSUM CLASSIFY CONNMARK CT DSCP HL MARK TCPMSS TOS TTL"))
+        out.add_effect(kChanges);
+    else if (name == "REJECT")
         out.verdicts.push_back({Match::yes, {NF_DROP}});
     else if (is_among(name, "DNAT MASQUERADE NETMAP REDIRECT SNAT"))
         out.translates = true;

@@ -22,9 +22,12 @@ bool detect_late_binding(LateBinding& late, const model::Config& config, bool ha
     // The lookup can fail for lack of file descriptors, and that must not end the bound connections. Only our module
     // has this version file.
     if (is_wanted && found == 0 && late.is_known && ::access("/sys/module/ip_vs/version", F_OK) == 0) return false;
-    const bool is_new = std::exchange(late.extension, found) != found || !late.is_known;
+
+    const bool is_new = found != late.extension || !late.is_known;
+    late.extension = found;
     if (is_new) late.is_known = found != 0 && ipvs::join_late_binding(found);
     if (!late.is_known) return false;
+
     late.is_forwarding = {forwards(Family::ipv4), forwards(Family::ipv6)};
     const bool may_be_used =
         (late.is_forwarding[0] || late.is_forwarding[1]) && std::ranges::any_of(config.services, model::may_bind_late);

@@ -26,11 +26,13 @@ public:
         const auto begun = thread_cpu_time();
         const bool has_changed = changes_.read(ruleset_) == firewall::Changes::Kind::rules;
         if (may_repeat && !has_changed && monotonic_now() < due_) return found_;
+
         if (has_changed || is_doubtful_) {
             auto read = firewall::read_nftables();
             is_doubtful_ = !read && !ruleset_.tables.empty();
             ruleset_ = std::move(read).value_or(firewall::Ruleset{});
         }
+
         auto found = find_obstacles(ways, ruleset_, preflight::read_network(), preflight::Search::total);
         is_doubtful_ |= !found.empty();  // a table ends with its owner, and no notification says so
         found_ = {std::move(found), thread_cpu_time() - begun};
@@ -52,6 +54,7 @@ const preflight::Obstacles& ObstacleWatch::poll(const model::Config& config, std
     if (config.services.empty()) lasting_.clear();
     if (config.services.empty() || is_running_ || (generation == generation_ && monotonic_now() < next_))
         return lasting_;
+
     const bool may_repeat = generation == generation_ && !last_.empty() && lasting_.size() == last_.size();
     generation_ = generation;
     is_running_ = true;
@@ -65,10 +68,12 @@ void ObstacleWatch::finish(Round round) {
     is_running_ = false;
     for (auto& [service, obstacle] : round.obstacles)
         obstacle.since = last_.contains(service) ? last_.at(service).since : monotonic_now();
+
     lasting_ = round.obstacles;
     const auto unconfirmed =
         std::erase_if(lasting_, [this](const auto& entry) { return !last_.contains(entry.first); });
     last_ = std::move(round.obstacles);
+
     next_ = monotonic_now();
     const int pause = last_.empty() ? kLongSearchPause : kShortSearchPause;
     if (unconfirmed == 0) next_ += std::max<Duration>(pause * round.cost, std::chrono::milliseconds(1500));

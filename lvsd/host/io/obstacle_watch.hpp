@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Searches for obstacles (lvsd/host/preflight/obstacles.hpp) on a thread of its own: every two seconds, but with at most a
-// hundredth of a processor. An obstacle counts from the second search in a row, because a firewall is loaded in steps.
+// Searches for obstacles (lvsd/host/preflight/obstacles.hpp) on a thread of its own: every two seconds, but with at
+// most a hundredth of a processor. An obstacle counts from the second search in a row, because a firewall is loaded in
+// steps.
 //
 // Owner: the main loop. Thread: the loop.
 #pragma once

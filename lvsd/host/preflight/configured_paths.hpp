@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The paths that lvsd uses while it runs. The parser reads all other files of a configuration, and lists them in its Sources.
+// The paths that lvsd uses while it runs.
+// The parser reads all other files of a configuration, and lists them in its Sources.
 #pragma once
 
 #include <cstdint>

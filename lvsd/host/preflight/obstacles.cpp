@@ -17,7 +17,8 @@ using model::Forward;
 using Found = std::optional<Obstacle>;
 using Names = std::set<std::string>;
 
-// They stand for the ports of the clients, and of full NAT. An unknown port would pass any rule such as `dport 22 accept`.
+// They stand for the ports of the clients, and of full NAT.
+// An unknown port would pass any rule such as `dport 22 accept`.
 constexpr std::array<std::uint16_t, 5> kClientPorts{1531, 20011, 35023, 50021, 63029};
 
 // `chain_for(port)` gives the chain that drops a packet. This gives it only if all those ports have one.
@@ -108,10 +109,12 @@ private:
         if (auto found = vrf_of(holder)) return found;
         if (auto found = missing_source(entrance)) return found;
         if (holder.empty() || entrance.address.address.is_loopback() || entrance.address.port == 0) return std::nullopt;
+
         auto packet = packet_of_service();
         packet.destination = entrance.address.address;
         packet.port = entrance.address.port;
         if (auto found = port_forward(packet, holder)) return found;
+
         // Any other address may be there for the programs of this host.
         if (entrance.interface.empty()) return std::nullopt;
         const auto chain = firewall::dropping_chain(ruleset_, packet);
@@ -146,12 +149,14 @@ private:
     [[nodiscard]] Found missing_source(const Way::Entrance& entrance) const {
         if (way_.sources.empty() || !is_ipvs() || has_router(way_)) return std::nullopt;
         if (network_.route({.to = entrance.address.address}).kind != FoundRoute::Kind::local) return std::nullopt;
+
         auto missing = way_.sources;
         std::erase_if(missing, [this](const IpAddress& source) {
             const auto kind = network_.route({.to = source}).kind;
             return kind == FoundRoute::Kind::local || kind == FoundRoute::Kind::unknown;
         });
         if (missing.empty()) return std::nullopt;
+
         const auto first = to_string(missing.front());
         return Obstacle{Obstacle::Kind::responses,
                         fmt::format("this director lacks {} of `source_addresses`, so it takes no responses", first),
@@ -177,6 +182,7 @@ private:
         Names names{holder};
         for (const auto& [name, each] : network_.interfaces)
             if (each.is_uplink) names.insert(name);
+
         std::optional<std::string> rule;
         for (const auto& name : with_macvlans(names)) {
             packet.interface = name;
@@ -211,10 +217,12 @@ private:
         if (!network_.conntrack || way_.protocol != model::Protocol::tcp) return std::nullopt;
         const auto is_direct = [this](const Way::Server& each) { return !is_nat(each.forward) && is_remote(each); };
         if (std::ranges::none_of(way_.servers, is_direct)) return std::nullopt;
+
         auto packet = packet_of_service();
         packet.destination = service.address;
         packet.port = service.port;
         if (firewall::dropping_chain(ruleset_, packet)) return std::nullopt;  // the port is closed
+
         packet.is_invalid = true;
         const auto chain = firewall::dropping_chain(ruleset_, packet);
         if (!chain) return std::nullopt;
@@ -230,6 +238,7 @@ private:
         // These addresses of RFC 5737 and RFC 3849 stand for the Internet.
         const auto far = *IpAddress::parse(vip.is_v4() ? "203.0.113.254" : "2001:db8:ffff::1");
         if (network_.route({.to = far}).kind != FoundRoute::Kind::none) return std::nullopt;
+
         const auto route_from = [&](const IpAddress& source) {
             return network_.route({far, source, network_.addresses.contains(source) ? "" : "lo"});
         };
@@ -238,6 +247,7 @@ private:
                                       (server.forward == Forward::fullnat && network_.module == Network::Module::stock);
             return is_forwarded && is_remote(server) && route_from(server.address.address).hops.empty();
         };
+
         const auto route = route_from(vip);
         if (route.hops.empty() || std::ranges::none_of(way_.servers, lacks_route)) return std::nullopt;
         return Obstacle{Obstacle::Kind::route,
@@ -256,9 +266,11 @@ private:
                 ? FoundRoute{}
                 : network_.route({.to = address, .tcp_port = is_ipvs() ? std::uint16_t{0} : server.address.port});
         if (route.kind == FoundRoute::Kind::local || address.is_loopback()) return std::nullopt;
+
         const bool lacks_route = route.kind == FoundRoute::Kind::none || route.kind == FoundRoute::Kind::by_default;
         auto hidden = lacks_route ? hidden_route(server, route) : std::nullopt;
         if (hidden && hidden->is_total) return hidden;
+
         if (!is_ipvs() || address.family() != way_.family || ruleset_.tables.empty()) return hidden;
         if (auto found = stopped_requests(server)) return found;
         if (!is_nat(server.forward)) return hidden;
@@ -281,6 +293,7 @@ private:
 
     [[nodiscard]] Found stopped_requests(const Way::Server& server) const {
         if (server.forward == Forward::tun || server.address.address.is_unspecified()) return std::nullopt;
+
         auto packet = departure();
         const bool is_direct = !is_nat(server.forward);
         packet.destination = is_direct ? end_of_service() : firewall::End{server.address.address, server.address.port};
@@ -289,6 +302,7 @@ private:
             return firewall::chain_that_stops(ruleset_, packet);
         });
         if (!chain) return std::nullopt;
+
         return Obstacle{
             Obstacle::Kind::responses,
             fmt::format("the firewall drops the requests that IPVS sends to the real servers (chain {})", *chain),
@@ -299,6 +313,7 @@ private:
     [[nodiscard]] Found stopped_responses(const Way::Server& server) const {
         const bool is_full = server.forward == Forward::fullnat;
         if (is_full && network_.module == Network::Module::unknown) return std::nullopt;
+
         auto packet = departure();
         packet.source = end_of_service();
         packet.is_forwarded = !is_full || network_.module == Network::Module::stock;
@@ -307,6 +322,7 @@ private:
             return firewall::chain_that_stops(ruleset_, packet);
         });
         if (!chain) return std::nullopt;
+
         return Obstacle{
             Obstacle::Kind::responses,
             fmt::format("the firewall drops the responses that IPVS sends to the clients (chain {})", *chain),
@@ -324,6 +340,7 @@ private:
         for (const auto& [name, each] : network_.interfaces)
             if (!each.vrf.empty() && vrfs.insert(each.vrf).second)
                 queries.push_back({.to = address, .interface = each.vrf});
+
         const auto is_shared = [&plain](const auto& hop) { return plain.hops.contains(hop); };
         for (std::size_t i = 0; i < queries.size(); ++i) {
             const auto other = network_.route(queries[i]);
@@ -331,11 +348,14 @@ private:
             const bool counts =
                 other.kind == FoundRoute::Kind::specific || (is_check && other.kind == FoundRoute::Kind::by_default);
             if (!counts || std::ranges::any_of(other.hops, is_shared)) continue;
+
             const auto vrf = interface(other.hops.begin()->first).vrf;
-            // A VRF for management often has a route to all inner networks. A check shows whether the default route works.
+            // A VRF for management often has a route to all inner networks.
+            // A check shows whether the default route works.
             const bool may_work =
                 !is_check && !vrf.empty() && !plain.hops.empty() && other.hops.begin()->second.has_value();
             if (may_work && !server.checks.empty()) continue;
+
             const auto instead = plain.hops.empty() ? "have no route" : "take the default route " + first_hop(plain);
             return Obstacle{Obstacle::Kind::route,
                             fmt::format("only {} leads to {} ({}); the clients {}",
@@ -351,22 +371,25 @@ private:
     [[nodiscard]] Found dropped_responses(const Way::Server& server, const FoundRoute& route) const {
         const bool is_full = server.forward == Forward::fullnat;
         if (is_full && network_.module == Network::Module::unknown) return std::nullopt;
+
         auto packet = packet_of_service();
         if (!server.address.address.is_unspecified()) packet.source = server.address.address;
         packet.source_port = server.address.port;
         packet.is_forwarded = !is_full || network_.module == Network::Module::stock;
         packet.is_established = network_.conntrack || (is_full && packet.is_forwarded);
         packet.is_invalid = way_.protocol != model::Protocol::udp;  // conntrack has not seen the SYN
+
         const auto chain = for_all_ports([&](std::uint16_t port) {
             packet.port = port;
             return dropping_chain(packet, route);
         });
         if (!chain) return std::nullopt;
-        const auto* why = packet.is_established ? ""
-                          : is_full
-                              ? "; with full NAT they are addressed to this director, and no `ct state` rule knows them"
-                          : packet.is_invalid ? ", which have `ct state invalid` while net.ipv4.vs.conntrack is 0"
-                                              : "";
+
+        const char* why = "";
+        if (!packet.is_established && is_full)
+            why = "; with full NAT they are addressed to this director, and no `ct state` rule knows them";
+        else if (!packet.is_established && packet.is_invalid)
+            why = ", which have `ct state invalid` while net.ipv4.vs.conntrack is 0";
         return Obstacle{Obstacle::Kind::responses,
                         fmt::format("the firewall drops the responses of the real servers (chain {}){}", *chain, why),
                         accepting_command(*chain, 's', listed(way_.servers, "SERVERS"), server.address.port),
@@ -387,6 +410,7 @@ private:
         }
         if (ins.empty()) ins.emplace();
         if (outs.empty() || !packet.is_forwarded) outs = Names{std::string()};
+
         std::optional<std::string> chain;
         for (const auto& in : with_macvlans(ins))
             for (const auto& out : outs) {
@@ -459,19 +483,21 @@ Way::Server way_to(const model::RealServer& server, model::Protocol protocol) {
 
 std::vector<Way> ways_of(const model::Config& config) {
     const auto holders = holders_of(config);
-    std::vector<Way> out;
+    std::vector<Way> ways;
     for (const auto& service : config.services) {
         Way way{service.name, service.family, service.protocol, service.plane, service.source_addresses};
         for (const auto& at : addresses_of(service))
             way.entrances.push_back({at, holders.contains(at.address) ? holders.at(at.address) : ""});
+
         const auto is_virtual = [&holders](const IpAddress& source) { return holders.contains(source); };
         if (!way.entrances.empty() && !has_router(way) && std::ranges::any_of(way.sources, is_virtual))
             way.sources.clear();  // a backup lacks them, and that is no fault
+
         for (const auto& server : service.servers)
             way.servers.push_back(way_to(server, service.protocol));
-        out.push_back(std::move(way));
+        ways.push_back(std::move(way));
     }
-    return out;
+    return ways;
 }
 
 Obstacles find_obstacles(const std::vector<Way>& ways, const firewall::Ruleset& ruleset, const Network& network,
@@ -482,12 +508,13 @@ Obstacles find_obstacles(const std::vector<Way>& ways, const firewall::Ruleset& 
     };
     auto running = network;
     running.conntrack |= network.module == Network::Module::stock && std::ranges::any_of(ways, needs_conntrack);
-    Obstacles out;
+
+    Obstacles obstacles;
     for (const auto& way : ways) {
         auto found = WayWalk(way, ruleset, running, search).run();
-        if (found && (found->is_total || search == Search::all)) out.emplace(way.service, std::move(*found));
+        if (found && (found->is_total || search == Search::all)) obstacles.emplace(way.service, std::move(*found));
     }
-    return out;
+    return obstacles;
 }
 
 }  // namespace lvs::preflight

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// A check goes from the director to a server. A client takes another way: through the firewall, the VRF of its interface,
-// and the routes of IPVS. This file follows that way, and finds the obstacles that no check would meet. `lvsd --check`
-// refuses them, and the running lvsd shows such a service as down. Pure; io/network.hpp reads the facts.
+// A check goes from the director to a server. A client takes another way: through the firewall, the VRF of its
+// interface, and the routes of IPVS. This file follows that way, and finds the obstacles that no check would meet.
+// `lvsd --check` refuses them, and the running lvsd shows such a service as down. Pure; io/network.hpp reads the facts.
 #pragma once
 
 #include <map>
@@ -67,6 +67,8 @@ struct Way {
     std::vector<Entrance> entrances{};  // empty: a firewall mark
     std::vector<Server> servers{};
 };
+
+// Returns the way of each service, in the order of the configuration.
 [[nodiscard]] std::vector<Way> ways_of(const model::Config& config);
 
 struct Obstacle {
@@ -76,13 +78,16 @@ struct Obstacle {
     bool is_total = true;           // false: other addresses or servers work, or the clients may need no response
     Time since{};                   // the running lvsd sets it
 
-    // Whether another director should take over. A closed port may be meant, and routes that lvsd does not expect may work.
+    // Whether another director should take over.
+    // A closed port may be meant, and routes that lvsd does not expect may work.
     [[nodiscard]] bool is_fault() const { return kind == Kind::port_forward || kind == Kind::responses; }
     friend bool operator==(const Obstacle&, const Obstacle&) = default;
 };
 using Obstacles = std::map<std::string, Obstacle>;  // by service
 
 enum class Search : std::uint8_t { all, total };  // `total` stops at the first address and server that work
+
+// Returns at most one obstacle for each service. With Search::total it returns only those that stop all clients.
 [[nodiscard]] Obstacles find_obstacles(const std::vector<Way>& ways, const firewall::Ruleset& ruleset,
                                        const Network& network, Search search);
 

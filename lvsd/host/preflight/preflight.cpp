@@ -49,6 +49,7 @@ public:
             check_tunnels();
             check_kube_proxy();
         }
+
         check_priorities();
         check_adverts();
         check_channel();
@@ -57,6 +58,7 @@ public:
         check_invalid();
         check_ftp();
         check_nat();
+
         for (const auto& service : config_.services)
             if (auto warning = hidden_clients_warning(service)) add(*std::move(warning));
         if (has_few_buckets(config_, facts_) && facts_.connections > 2 * facts_.buckets)
@@ -86,6 +88,7 @@ private:
         std::vector<std::string_view> known;
         for (const auto& [name, is_strict] : facts_.interfaces)
             if (name != "lo") known.emplace_back(name);
+
         std::set<std::string_view> told;
         const auto check = [&](const std::string& table, const std::string& interface) {
             if (interface.empty() || facts_.interfaces.contains(interface) || !told.insert(interface).second) return;
@@ -94,6 +97,7 @@ private:
             add(model::HostFault::missing_interface,
                 fmt::format("[virtual_router.{}]: this machine has no interface {} now{}", table, interface, hint));
         };
+
         for (const auto& router : config_.routers) {
             check(router.name, router.interface);
             for (const auto* list : {&router.addresses, &router.excluded})
@@ -115,6 +119,7 @@ private:
                     "[virtual_service.{}]: no virtual router and no interface has {}, so no client reaches {}; add "
                     "it to the `addresses` of a virtual router",
                     services.first, to_string(address), several("this service", services.second)));
+
         for (const auto& service : config_.services)
             for (const auto& source : service.source_addresses)
                 if (!holders_.contains(source) && !facts_.local.contains(source))
@@ -128,23 +133,27 @@ private:
     }
 
     void check_loops() {
-        for (const auto& service : config_.services)
-            for (const auto& at :
-                 service.runs_on(model::Planes::proxy) ? addresses_of(service) : std::vector<Endpoint>())
-                for (const auto& server : service.servers)
-                    if (const auto& [address, port] = server.address;
-                        at.address.is_unspecified() && at.address.family() == address.family() &&
-                        (server.follows_port || port == at.port) &&
-                        (facts_.local.contains(address) || holders_.contains(address)))
+        for (const auto& service : config_.services) {
+            if (!service.runs_on(model::Planes::proxy)) continue;
+
+            for (const auto& at : addresses_of(service))
+                for (const auto& server : service.servers) {
+                    const auto& [address, port] = server.address;
+                    const bool listens_there = at.address.is_unspecified() && at.address.family() == address.family() &&
+                                               (server.follows_port || port == at.port);
+                    if (listens_there && (facts_.local.contains(address) || holders_.contains(address)))
                         add(fmt::format(
                             "[virtual_service.{}]: server {} is this service itself, which listens on all addresses; "
                             "give one of them another port",
                             service.name, to_string(Endpoint{address, at.port})));
+                }
+        }
     }
 
     // A strict rp_filter is harmless on the interface of the default route, and while it has dropped no packet.
     void check_filter() {
         if (facts_.filtered == 0 || facts_.default_routes.empty()) return;
+
         std::set<std::string> told;
         for (const auto& service : config_.services)
             for (const auto& at : addresses_of(service)) {
@@ -154,6 +163,7 @@ private:
                 if (found == facts_.interfaces.end() || !found->second ||
                     facts_.default_routes.contains(found->first) || !told.insert(found->first).second)
                     continue;
+
                 add(fmt::format("[virtual_service.{}]: rp_filter is 1 on {} and the default route is on {}, so clients "
                                 "from other networks get no response on {}; {} packets were dropped",
                                 service.name, found->first, *facts_.default_routes.begin(), found->first,
@@ -171,10 +181,12 @@ private:
             for (const auto& server : service.servers) {
                 const auto out = facts_.tunnels.find(server.address.address);
                 if (server.forward != model::Forward::tun || out == facts_.tunnels.end()) continue;
+
                 for (const auto& at : addresses_of(service)) {
                     const auto in = holders_.find(at.address);
                     if (in == holders_.end() || !facts_.mtus.contains(in->second) || !facts_.mtus.contains(out->second))
                         continue;
+
                     const auto wide = facts_.mtus.at(in->second), narrow = facts_.mtus.at(out->second);
                     if (narrow >= wide || !told.insert(out->second).second) continue;
                     add(fmt::format("[virtual_service.{}]: clients send packets of {} bytes on {}, but the tunnel on "
@@ -224,6 +236,7 @@ private:
                                                    .destination = is_unicast ? std::nullopt : group,
                                                    .interface = router.interface});
                 if (!chain || !told.insert(*chain).second) continue;
+
                 add(model::HostFault::adverts_dropped,
                     fmt::format("[virtual_router.{}]: the firewall drops adverts of other directors on {} (IP protocol "
                                 "112, chain {}), so both directors would be master",
@@ -237,12 +250,14 @@ private:
         if (!config_.cluster.channel || config_.routers.empty()) return;
         const auto& interface = config_.routers.front().interface;
         const auto port = config_.cluster.port;
+
         if (const auto chain = dropping_chain({.protocol = kTcp, .port = port, .interface = interface});
             chain && !config_.cluster.key_file.empty())
             add(fmt::format("[cluster]: the firewall drops the replication link on {} (TCP port {}, chain {}), so "
                             "overrides and configurations may not reach this director",
                             interface, port, *chain),
                 fmt::format("nft insert rule {} tcp dport {} accept", *chain, port));
+
         const auto chain = dropping_chain({.protocol = kUdp, .port = port, .interface = interface});
         if (!chain) return;
         add(fmt::format(
@@ -260,10 +275,10 @@ private:
         if (const auto* mixed = ipvs::mixed_service(config_); mixed != nullptr && ipvs::wants_sync(config_))
             add(fmt::format(
                 "[virtual_service.{}]: a server is of another IP family than its service, so the kernel synchronises "
-                "no "
-                "connections at all, and a failover breaks them; give the server an address of the service's family, "
-                "or set `connections = false` in [sync]",
+                "no connections at all, and a failover breaks them; give the server an address of the service's "
+                "family, or set `connections = false` in [sync]",
                 mixed->name));
+
         const auto daemons = sync_daemons();
         if (daemons.empty()) return;
         const auto& interface = daemons.begin()->second.interface;
@@ -294,22 +309,24 @@ private:
             const auto which = invalid_packets(service, misses_beginning);
             const auto all = addresses_of(service);
             if (all.empty() || which.empty() || service.protocol != model::Protocol::tcp) continue;
+
             firewall::Arrival packet{
                 .family = service.family, .protocol = kTcp, .port = all[0].port, .destination = all[0].address};
             if (packet.port == 0 || dropping_chain(packet)) continue;
             packet.is_invalid = true;
             const auto chain = dropping_chain(packet);
             if (!chain) continue;
-            return add(
-                fmt::format("[virtual_service.{}]: the firewall drops packets with `ct state invalid` (chain {}). {}; "
+
+            add(fmt::format("[virtual_service.{}]: the firewall drops packets with `ct state invalid` (chain {}). {}; "
                             "accept the packets of virtual services before that rule",
                             service.name, *chain, which),
                 fmt::format("nft insert rule {} tcp dport {} accept", *chain, packet.port));
+            return;
         }
     }
 
-    // The interface on which the clients of a virtual address arrive. Empty: unknown, because a virtual MAC has a device
-    // of its own, and an interface without a router can be a dummy.
+    // The interface on which the clients of a virtual address arrive. Empty: unknown, because a virtual MAC has a
+    // device of its own, and an interface without a router can be a dummy.
     [[nodiscard]] std::string client_interface(const IpAddress& address) const {
         const auto& holder = holders_.at(address);
         bool has_router = false;
@@ -337,11 +354,14 @@ private:
                                                    .destination = at.address,
                                                    .interface = client_interface(at.address)});
                 if (!chain) continue;
+
                 auto& dropped = by_chain[*chain];
-                if (++dropped.count > 1) continue;
+                ++dropped.count;
+                if (dropped.count > 1) continue;
                 dropped.service = service.name;
                 dropped.command = fmt::format("nft insert rule {} {} dport {} accept", *chain, protocol, at.port);
             }
+
         for (const auto& [chain, dropped] : by_chain)
             add(fmt::format("[virtual_service.{}]: the firewall drops connections of clients to {} (chain {})",
                             dropped.service, several("this service", dropped.count), chain),
@@ -367,8 +387,7 @@ private:
         check_forwarding();
         if (facts_.conntrack && facts_.ruleset.has_flow_offload)
             add("nftables has a flowtable and net.ipv4.vs.conntrack is 1: connections through IPVS can hang, because "
-                "their "
-                "packets bypass it; do not add the traffic of virtual services to the flowtable");
+                "their packets bypass it; do not add the traffic of virtual services to the flowtable");
     }
 
     void check_forwarding() {
@@ -386,6 +405,7 @@ private:
             const auto service = std::ranges::find_if(config_.services, needs);
             const bool forwards = family == Family::ipv4 ? facts_.forwards4 : facts_.forwards6;
             if (forwards || service == config_.services.end()) continue;
+
             const auto* sysctl = family == Family::ipv4 ? "net.ipv4.ip_forward" : "net.ipv6.conf.all.forwarding";
             add(model::HostFault::forwarding_off,
                 fmt::format("[virtual_service.{}]: {} is 0, but this service uses NAT, so its clients get no response",
@@ -423,6 +443,7 @@ std::string kube_proxy_flag(const model::Config& config) {
             addresses.insert(at.address);
     }
     if (!uses_ipvs) return {};
+
     std::vector<std::string> list;
     for (const auto& address : addresses)
         if (list.size() < kMax) list.push_back(fmt::format("{}/{}", to_string(address), address.max_prefix_length()));
@@ -441,18 +462,21 @@ std::vector<std::string> hints(const model::Config& config, const HostFacts& hos
         {53, "Unbound needs a higher `wait-limit`, and BIND one `cookie-secret`"},
         {69, "a TFTP server must answer from its port 69"},
         {123, "ntpsec must not limit the rate of the source address"}};
-    std::vector<std::string> out;
+
+    std::vector<std::string> sentences;
     if (has_few_buckets(config, host_facts) && host_facts.buckets <= kDebianBuckets)
-        out.push_back(fmt::format("the kernel's IPVS module has only {} buckets, and is slow with more connections: {}",
-                                  host_facts.buckets, kMoreBuckets));
+        sentences.push_back(
+            fmt::format("the kernel's IPVS module has only {} buckets, and is slow with more connections: {}",
+                        host_facts.buckets, kMoreBuckets));
+
     for (const auto& service : config.services)
         for (const auto& server : service.servers) {
             if (service.protocol != model::Protocol::udp || server.forward != model::Forward::fullnat) continue;
             if (const auto need = needs.extract(server.address.port))
-                out.push_back(fmt::format("[virtual_service.{}]: with full NAT, {}; see fullnat.md", service.name,
-                                          need.mapped()));
+                sentences.push_back(fmt::format("[virtual_service.{}]: with full NAT, {}; see fullnat.md", service.name,
+                                                need.mapped()));
         }
-    return out;
+    return sentences;
 }
 
 void UnassignedAddresses::configure(const model::Config& config) {

@@ -34,15 +34,18 @@ struct HostFacts {
 
 // The virtual addresses, and their interfaces.
 [[nodiscard]] std::map<IpAddress, std::string> holders_of(const model::Config& config);
+
 // kube-proxy makes this device in IPVS mode. In that mode it deletes all IPVS services that it does not know.
 inline constexpr const char* kKubeProxyDevice = "kube-ipvs0";
-// The flag that makes kube-proxy spare our IPVS services: "--ipvs-exclude-cidrs=192.0.2.10/32". After 8 addresses the list
-// ends with "...". Empty: no service uses IPVS.
+
+// The flag that makes kube-proxy spare our IPVS services: "--ipvs-exclude-cidrs=192.0.2.10/32". After 8 addresses the
+// list ends with "...". Empty: no service uses IPVS.
 [[nodiscard]] std::string kube_proxy_flag(const model::Config& config);
 
-// The warnings, with `path` as their file. Pure.
+// Returns a warning, with `path` as its file, for each fault that this machine has with this configuration. Pure.
 [[nodiscard]] std::vector<config::Diagnostic> host_warnings(const model::Config& config, const HostFacts& host_facts,
                                                             const std::string& path);
+
 // Sentences about things that may be fine, so that they are no warnings. Pure.
 [[nodiscard]] std::vector<std::string> hints(const model::Config& config, const HostFacts& host_facts);
 
@@ -50,9 +53,12 @@ inline constexpr const char* kKubeProxyDevice = "kube-ipvs0";
 class UnassignedAddresses {
 public:
     void configure(const model::Config& config);
+
     // Checks the next batch of addresses, so the cost per call is bounded. Returns true if the result has changed and
     // deserves a new snapshot. With many unassigned addresses it returns false, to avoid a snapshot every second.
     bool poll(bool (*is_local)(const IpAddress&));
+
+    // Returns the first address of the service that poll() has found unassigned, if there is one.
     [[nodiscard]] std::optional<IpAddress> of(const model::VirtualService& service) const;
 
 private:

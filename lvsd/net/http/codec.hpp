@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// A codec is the proxy's end of one connection. It turns the peer's bytes into messages, and messages into bytes for the
-// peer. It knows nothing of routes or servers. Each version of HTTP has a codec, and plain TCP has one, too.
+// A codec is the proxy's end of one connection. It turns the peer's bytes into messages, and messages into bytes for
+// the peer. It knows nothing of routes or servers. Each version of HTTP has a codec, and plain TCP has one, too.
 //
 // Pure. A codec calls nobody, so every function may be called while a message of it is handled.
 #pragma once
@@ -21,10 +21,15 @@ public:
     [[nodiscard]] std::size_t size() const { return bytes.size() - sent_ + piped; }
     [[nodiscard]] bool is_empty() const { return size() == 0; }
     [[nodiscard]] std::uint64_t total_sent() const { return total_sent_; }
+
     // Frees the memory of the sent bytes, because most connections are idle most of the time.
     void on_sent(std::size_t size) {
         total_sent_ += size;
-        piped != 0 ? piped -= size : sent_ += size;
+        if (piped != 0)
+            piped -= size;
+        else
+            sent_ += size;
+
         if (sent_ == bytes.size()) {
             std::string().swap(bytes);
             sent_ = 0;
@@ -67,11 +72,14 @@ public:
 
     // ---- from the peer
     // Returns the next message and consumes its bytes. Call it until it returns nothing. Messages can come without
-    // bytes after skip() and time_out(), and from a multiplexed codec after any call. Bytes that are left then must be offered again later. `is_last`: the peer has closed after them.
+    // bytes after skip() and time_out(), and from a multiplexed codec after any call. Bytes that are left then must be
+    // offered again later. `is_last`: the peer has closed after them.
     // A client's new stream begins with a Head, or with a Reset that has a status.
     [[nodiscard]] virtual std::optional<Event> decode(std::string_view& bytes, bool is_last) = 0;
+
     [[nodiscard]] virtual bool wants_input() const { return true; }
-    // Only multiplexed: the stream's Data so far has been passed on, so the peer may send more.
+
+    // Says that the stream's Data so far has been passed on, so the peer may send more. Only a multiplexed codec acts.
     virtual void grant(StreamId /*stream*/) {}
 
     // ---- to the peer; a stream that has ended ignores these calls
@@ -79,15 +87,19 @@ public:
     virtual void send(StreamId stream, const Data& data) = 0;
     virtual void send(StreamId /*stream*/, const Trailers& /*trailers*/) {}
     virtual void send(StreamId stream, End end) = 0;
+
     // After the End of a response, `no_error` says that the rest of the request is not needed.
     virtual void send(StreamId stream, const Reset& reset) = 0;
+
     virtual void flush() {}  // moves waiting messages into `output`, as far as it has room
     [[nodiscard]] virtual bool has_room(StreamId /*stream*/) const {
         return output.piped == 0 && output.size() < kRoom;
     }
     [[nodiscard]] virtual bool has_unsent(StreamId /*stream*/) const { return !output.is_empty(); }
+
     // Rises while the peer takes messages.
     [[nodiscard]] virtual std::uint64_t progress() const { return output.total_sent(); }
+
     Output output;
 
     // ---- splice(2)
@@ -97,8 +109,10 @@ public:
 
     // ---- the connection
     [[nodiscard]] State state() const { return state_; }
+
     // True: streams have flow control and reset codes of their own, and several can be open.
     [[nodiscard]] bool is_multiplexed() const { return is_multiplexed_; }
+
     virtual void drain() {}  // the connection ends after the requests that it has, or after the next one
 
     // ---- only to a client

@@ -20,6 +20,7 @@ std::optional<Event> Http1Codec::parse(std::string_view& bytes, bool is_last) {
             state_ = State::closed;
     }
     if (!message) return std::nullopt;
+
     if (std::holds_alternative<End>(*message)) end_direction(in_);
     return Event{stream_, *std::move(message)};
 }
@@ -27,7 +28,11 @@ std::optional<Event> Http1Codec::parse(std::string_view& bytes, bool is_last) {
 void Http1Codec::end_direction(Phase& phase) {
     phase = phase == Phase::tunnel ? Phase::tunnel_done : Phase::done;
     if (out_ == Phase::tunnel_done) state_ = in_ == Phase::tunnel_done ? State::closed : State::half_closed;
-    is_upgraded_ ? upgrade() : on_end();
+
+    if (is_upgraded_)
+        upgrade();
+    else
+        on_end();
 }
 
 void Http1Codec::upgrade() {
@@ -85,11 +90,14 @@ std::optional<Event> Http1ServerCodec::decode(std::string_view& bytes, bool is_l
         if (is_last && state_ == State::lingering) state_ = State::closed;
         return std::nullopt;
     }
+
     // The second condition stops a client that pipelines many requests and reads no response.
     if (in_ == Phase::done || (in_ == Phase::head && !has_room(stream_))) return std::nullopt;
-    auto event = std::exchange(is_late_, false) ? Event{stream_, invalid(408, "the headers came too slowly")}
-                                                : parse(bytes, is_last);
+
+    auto event = is_late_ ? Event{stream_, invalid(408, "the headers came too slowly")} : parse(bytes, is_last);
+    is_late_ = false;
     if (!event) return event;
+
     if (const auto* head = head_of(event->message)) begin_stream(head);
     if (std::holds_alternative<Reset>(event->message) && in_ == Phase::head) begin_stream(nullptr);
     event->stream = stream_;
@@ -112,10 +120,12 @@ void Http1ServerCodec::time_out() {
 void Http1ServerCodec::send(StreamId stream, const Head& head) {
     const bool is_http10 = parser_.is_http10();
     if (!is_current(stream) || (head.status < 200 && is_http10)) return;
+
     auto& out = output.bytes;
     if (out.empty()) out.reserve(head.fields.bytes() + 128 + std::min<std::uint64_t>(head.length.value_or(0), 16384));
     append(out, {"HTTP/1.1 ", fmt::format_int(head.status).c_str(), " ", head.reason, "\r\n"});
     write_fields(head, !is_http10);
+
     if (head.status >= 200) {
         out_ = Phase::body;
         ends_by_close_ = head.has_body && !head.length && is_http10;
@@ -124,6 +134,7 @@ void Http1ServerCodec::send(StreamId stream, const Head& head) {
         if (says_close_ || is_http10) out += says_close_ ? "Connection: close\r\n" : "Connection: keep-alive\r\n";
     }
     out += "\r\n";
+
     if (head.status != 101) return;
     out_ = Phase::done;
     upgrade();
@@ -138,7 +149,8 @@ void Http1ServerCodec::on_end() {
     } else if (says_close_) {
         state_ = client_closes_ ? State::closed : State::lingering;
     } else {
-        in_ = out_ = Phase::head;
+        in_ = Phase::head;
+        out_ = Phase::head;
     }
 }
 
@@ -157,11 +169,13 @@ void Http1ClientCodec::send(StreamId /*stream*/, const Head& head) {
     write_fields(head, true);
     if (head.accepts_trailers) out += "TE: trailers\r\nConnection: TE\r\n";
     out += "\r\n";
+
     in_ = Phase::head;
     out_ = Phase::body;
     parser_.set_answers_head(head.method == "HEAD");
     asks_upgrade_ = !head.upgrade.empty();
     has_request_body_ = head.has_body;
+
     // Many servers do not read the body of these methods, and take it for the beginning of the next request.
     const auto bodiless = {"GET", "HEAD", "OPTIONS", "DELETE", "TRACE"};
     may_have_leftovers_ |= asks_upgrade_ || (head.has_body && std::ranges::count(bodiless, head.method) != 0);
@@ -173,8 +187,10 @@ std::optional<Event> Http1ClientCodec::decode(std::string_view& bytes, bool is_l
         bytes = {};
         return std::nullopt;
     }
+
     auto event = parse(bytes, is_last);
     if (!event) return event;
+
     if (const auto* head = head_of(event->message)) {
         if (head->status == 101 && !asks_upgrade_)
             event->message = invalid(502, "the server switched protocols unasked");
@@ -189,12 +205,15 @@ std::optional<Event> Http1ClientCodec::decode(std::string_view& bytes, bool is_l
 void Http1ClientCodec::on_response(const Head& head) {
     if (head.status == 101) {
         in_ = Phase::done;
-        return upgrade();
+        upgrade();
+        return;
     }
     if (head.status < 200) return;
+
     in_ = Phase::body;
     // After an early response nobody knows whether the server reads the rest of the request.
     is_persistent_ = is_persistent_ && !head.closes && out_ == Phase::done && output.is_empty();
+
     // A careless server sends the omitted body all the same, or redirects and refuses without reading the request's.
     may_have_leftovers_ |=
         parser_.omits_body() || (head.status >= 300 && has_request_body_) || authenticates_connection(head.fields);

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // HTTP/1.1 (RFC 9112) to a client and to a server. A connection has one stream at a time; pipelined requests wait in
-// turn. After status 101, each direction becomes a tunnel when its message has ended: more Data follows, and a second End.
+// turn. After status 101, each direction becomes a tunnel when its message has ended: more Data follows, and a second
+// End.
 #pragma once
 
 #include "lvsd/net/http/codec.hpp"
@@ -9,6 +10,7 @@
 
 namespace lvs::http {
 
+// The part that both sides share: the phases of the two directions, the framing of bodies, and tunnels.
 class Http1Codec : public Codec {
 public:
     using Codec::send;
@@ -66,7 +68,10 @@ private:
 // The proxy is the client: it writes requests and reads responses.
 class Http1ClientCodec final : public Http1Codec {
 public:
-    Http1ClientCodec() : Http1Codec(Http1Parser::Reads::responses, kResponseLimits) { in_ = out_ = Phase::done; }
+    Http1ClientCodec() : Http1Codec(Http1Parser::Reads::responses, kResponseLimits) {
+        in_ = Phase::done;
+        out_ = Phase::done;
+    }
     using Http1Codec::send;
     [[nodiscard]] std::optional<Event> decode(std::string_view& bytes, bool is_last) override;
     void send(StreamId stream, const Head& head) override;

@@ -23,12 +23,15 @@ std::optional<Message> Http1Parser::next(std::string_view& bytes) {
             return End{};
         }
         if (bytes.empty()) return std::nullopt;
+
         if (at_ == At::body) {
             const Data data{bytes.substr(0, static_cast<std::size_t>(std::min<std::uint64_t>(left_, bytes.size())))};
             bytes.remove_prefix(data.size());
             skip(data.size());
             return data;
         }
+
+        // The fast path takes all whole field lines of the usual form at once.
         if (at_ == At::fields && line_.empty()) {
             const auto before = head_->fields.size();
             const auto size = head_->fields.add_lines(bytes.substr(0, limits_.size - size_), limits_.fields - lines_);
@@ -37,6 +40,8 @@ std::optional<Message> Http1Parser::next(std::string_view& bytes) {
             lines_ += head_->fields.size() - before;
             if (bytes.empty()) return std::nullopt;
         }
+
+        // Any other line is taken alone. It counts towards the limit before it is stored.
         const auto end = bytes.find('\n');
         auto line = bytes.substr(0, end);
         bytes.remove_prefix(std::min(line.size() + 1, bytes.size()));
@@ -46,6 +51,8 @@ std::optional<Message> Http1Parser::next(std::string_view& bytes) {
         } else if (size_ + (end == bytes.npos ? 1 : 0) > limits_.size) {
             return fail(at_ == At::start_line ? 414 : 431, "the headers are too large");
         }
+
+        // An incomplete line waits in `line_` for its rest.
         if (end == bytes.npos) {
             line_.append(line);
             return std::nullopt;
@@ -56,6 +63,7 @@ std::optional<Message> Http1Parser::next(std::string_view& bytes) {
             return message;
         }
     }
+
     bytes = {};
     return std::nullopt;
 }
@@ -95,6 +103,7 @@ std::optional<Message> Http1Parser::on_line(std::string_view line) {
         return fail(400, "a line ends without CR");
     else
         is_doubtful_ = true;
+
     if (at_ == At::fields && line.empty()) return end_head();
     if (at_ == At::trailers && line.empty()) {
         enter(At::end);
@@ -103,6 +112,7 @@ std::optional<Message> Http1Parser::on_line(std::string_view line) {
         finish_trailers(trailers->fields);
         return Trailers{std::move(trailers->fields)};
     }
+
     switch (at_) {
         case At::start_line:
             if (line.empty() && (lines_++ == 0 || !is_strict_)) return std::nullopt;  // RFC 9112 2.2
@@ -124,10 +134,12 @@ std::optional<Message> Http1Parser::on_line(std::string_view line) {
 std::optional<Reset> Http1Parser::read_request_line(std::string_view line) {
     const auto first = line.find(' '), last = line.rfind(' ');
     if (first == last) return fail(400, "the request line is invalid");
+
     const auto version = line.substr(last + 1);
     is_http10_ = version == "HTTP/1.0";
     if (!is_http10_ && version != "HTTP/1.1")
         return fail(version.starts_with("HTTP/") && is_text(version) ? 505 : 400, "the version is not HTTP/1");
+
     head_->method = line.substr(0, first);
     head_->target = line.substr(first + 1, last - first - 1);
     return std::nullopt;
@@ -141,9 +153,11 @@ std::optional<Reset> Http1Parser::read_status_line(std::string_view line) {
         line.remove_prefix(word.size());
         return word;
     };
+
     const auto version = take_word(), status = take_word();
     const auto number = status.size() == 3 ? parse_number(status) : std::nullopt;
     if (!is_same(version.substr(0, 7), "HTTP/1.") || !number) return fail(502, "the response is not HTTP/1");
+
     is_http10_ = version.ends_with(".0");
     head_->status = static_cast<int>(*number);
     if (is_text(line)) head_->reason = trimmed(line);
@@ -152,11 +166,14 @@ std::optional<Reset> Http1Parser::read_status_line(std::string_view line) {
 
 std::optional<Reset> Http1Parser::read_field(std::string_view line) {
     if (++lines_ > limits_.fields) return fail(431, "there are too many headers");
+
     if (!head_) head_ = std::make_unique<Head>();
     auto& fields = head_->fields;
     const auto colon = line.find(':');
     if (colon != line.npos && fields.add(line.substr(0, colon), trimmed(line.substr(colon + 1)))) return std::nullopt;
     if (is_strict_) return fail(400, "a header is invalid");
+
+    // The invalid line of a response is repaired or left out.
     is_doubtful_ = true;
     if ((line[0] == ' ' || line[0] == '\t') && fields.size() != 0) {  // a folded line, RFC 9112 5.2
         const auto last = fields.all().back();
@@ -176,9 +193,11 @@ std::optional<Reset> Http1Parser::read_chunk_size(std::string_view line) {
         is_doubtful_ |= trimmed(digits) != digits;
         digits = trimmed(digits);
     }
+
     const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), left_, 16);
     if (error != std::errc{} || end != digits.data() + digits.size() || digits.size() > 16 || !is_text(line))
         return fail(400, "the size of a chunk is invalid");
+
     enter(left_ == 0 ? At::trailers : At::body);
     return std::nullopt;
 }
@@ -192,11 +211,14 @@ Message Http1Parser::end_head() {
         return fail(400, "the version needs other headers");
     if (is_strict_ && is_http10_) head_->upgrade.clear();
     is_doubtful_ |= hop.is_doubtful || (is_http10_ && hop.is_chunked);
+
+    // Without chunks and without a length, a request has no body, and a response ends with the connection.
     framing_ = hop.is_chunked ? Framing::chunked : head_->length || is_strict_ ? Framing::length : Framing::until_close;
     left_ = framing_ == Framing::until_close ? kEndless : head_->length.value_or(0);
     head_->has_body = (hop.is_chunked || left_ != 0) && (is_strict_ || may_have_body(head_->status, answers_head_));
     omits_body_ = !head_->has_body && (answers_head_ || hop.is_chunked || head_->length.value_or(0) != 0);
     head_->closes |= (is_http10_ && !hop.keeps_alive) || (head_->has_body && framing_ == Framing::until_close);
+
     if (head_->status == 101)
         begin_tunnel();
     else if (!is_strict_ && head_->status < 200)

@@ -3,8 +3,9 @@
 // An HTTP/1.1 parser (RFC 9112). It turns the bytes of one direction into messages, however they are cut.
 //
 // For requests it is stricter than most servers, to prevent request smuggling. It refuses white space before a colon,
-// folded lines, a bare CR or LF, and chunk sizes with signs, spaces or more than 16 digits; message.hpp checks the rest.
-// In a response it accepts a bare LF, folded lines and stray white space, and then marks the connection as not reusable.
+// folded lines, a bare CR or LF, and chunk sizes with signs, spaces or more than 16 digits; message.hpp checks the
+// rest. In a response it accepts a bare LF, folded lines and stray white space, and then marks the connection as not
+// reusable.
 //
 // Debian 12 and 13 have no parser in common that refuses all of this: llhttp is only in 13, http-parser has no
 // maintainer any more, and Boost.Beast joins folded lines. So lvsd has its own parser, with a fuzz target.
@@ -22,10 +23,11 @@ public:
     Http1Parser(Reads reads, HeadLimits limits, Tolerance tolerance = Tolerance::proxy)
         : limits_(limits), tolerance_(tolerance), is_strict_(reads == Reads::requests) {}
 
-    // Consumes `bytes` up to the end of the next message. Without a result it has consumed all. After a Reset the parser
-    // consumes everything and returns nothing.
+    // Consumes `bytes` up to the end of the next message. Without a result it has consumed all. After a Reset the
+    // parser consumes everything and returns nothing.
     [[nodiscard]] std::optional<Message> next(std::string_view& bytes);
-    // The sender has closed. True: that ends the body.
+
+    // Call it when the sender has closed. Returns true if that ends the body. The parser then returns no more messages.
     [[nodiscard]] bool on_close();
 
     void set_limits(HeadLimits limits) { limits_ = limits; }
@@ -37,11 +39,13 @@ public:
     void skip(std::size_t size);
 
     [[nodiscard]] bool is_in_head() const { return at_ <= At::fields && size_ != 0; }
-    // About the latest head:
+
+    // Returns whether the latest head has the version 1.0.
     [[nodiscard]] bool is_http10() const { return is_http10_; }
-    [[nodiscard]] bool omits_body() const {
-        return omits_body_;
-    }  // the response describes a body that it must not have
+
+    // Returns whether the latest response describes a body that it must not have.
+    [[nodiscard]] bool omits_body() const { return omits_body_; }
+
     // The server has broken a rule, so its next response might not begin where the parser expects it.
     [[nodiscard]] bool is_doubtful() const { return is_doubtful_; }
 

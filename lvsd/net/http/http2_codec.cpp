@@ -62,8 +62,8 @@ std::int32_t wire_id(StreamId stream) {
     return static_cast<std::int32_t>(stream);
 }
 
-// nghttp2 allocates 16 KiB for the frames of each connection, and writes only the beginning. Memory that others have used
-// before would stay resident, so its whole pages go back to the kernel.
+// nghttp2 allocates 16 KiB for the frames of each connection, and writes only the beginning. Memory that others have
+// used before would stay resident, so its whole pages go back to the kernel.
 void* reallocate(void* old, std::size_t size, void* /*data*/) {
     static const std::size_t page = ::getauxval(AT_PAGESZ);
     void* const out = std::realloc(old, size);
@@ -112,6 +112,7 @@ struct Http2Codec::Callbacks {
             // The GOAWAY may still wait for room. It tells the client that no server has seen this request.
             if (!codec.is_draining_) codec.streams_[frame->hd.stream_id].window = kUploadWindow;
         }
+
         codec.block_ = codec.find(frame->hd.stream_id) == nullptr ? nullptr : std::make_unique<Block>();
         if (codec.block_) codec.block_->head->fields.reserve(1000);
         return 0;
@@ -138,6 +139,7 @@ struct Http2Codec::Callbacks {
 
         auto* state = codec.find(stream);
         if (state == nullptr) return 0;
+
         if (frame->hd.type == NGHTTP2_RST_STREAM) {
             // A server that refuses a stream gets its repetition on another connection.
             codec.is_draining_ |= !codec.is_server_ && frame->rst_stream.error_code == NGHTTP2_REFUSED_STREAM;
@@ -148,6 +150,7 @@ struct Http2Codec::Callbacks {
             if (!message) return malformed(codec, stream);
             codec.events_.emplace_back(stream, *std::move(message));
         }
+
         if (!ends_stream(frame)) return 0;
         if (!state->has_head) return malformed(codec, stream);
         state->has_input_ended = true;
@@ -200,9 +203,11 @@ struct Http2Codec::Callbacks {
                              std::uint32_t* flags, nghttp2_data_source* /*source*/, void* self) {
         const auto* state = of(self).find(stream);
         if (state == nullptr || (state->unframed().empty() && !state->has_output_ended)) return NGHTTP2_ERR_DEFERRED;
+
         *flags |= NGHTTP2_DATA_FLAG_NO_COPY;
         const auto size = state->unframed().size();
         if (size > room || !state->has_output_ended) return static_cast<ssize_t>(std::min(room, size));
+
         *flags |= NGHTTP2_DATA_FLAG_EOF;
         if (state->trailers.size() != 0) {
             const auto fields = as_fields({}, state->trailers);
@@ -216,11 +221,16 @@ struct Http2Codec::Callbacks {
                           std::size_t size, nghttp2_data_source* /*source*/, void* self) {
         auto& codec = of(self);
         auto& state = codec.streams_.at(frame->hd.stream_id);
+
         // A large body fills the output, which would be copied each time that it grows.
         if (size == kFrameData && state.unframed().size() > 2 * kFrameData)
             codec.output.bytes.reserve(kMaxOutput + kFrameHeader + kFrameData);
         append(codec.output.bytes, {as_text(header, kFrameHeader), state.unframed().substr(0, size)});
-        state.borrowed.empty() ? state.content.on_sent(size) : state.borrowed.remove_prefix(size);
+
+        if (state.borrowed.empty())
+            state.content.on_sent(size);
+        else
+            state.borrowed.remove_prefix(size);
         codec.progress_ += size;
         return codec.output.size() < kMaxOutput ? 0 : NGHTTP2_ERR_PAUSE;
     }
@@ -235,9 +245,11 @@ Http2Codec::Http2Codec(Role role, HeadLimits limits, std::uint32_t streams, bool
       is_server_(role == Role::server),
       is_encrypted_(is_encrypted) {
     is_multiplexed_ = true;
+
     nghttp2_session_callbacks* callbacks = nullptr;
     nghttp2_option* options = nullptr;
     LVS_ASSERT(nghttp2_session_callbacks_new(&callbacks) == 0 && nghttp2_option_new(&options) == 0);
+
     nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks, Callbacks::on_begin);
     nghttp2_session_callbacks_set_on_header_callback(callbacks, Callbacks::on_field);
     nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, Callbacks::on_frame);
@@ -246,6 +258,7 @@ Http2Codec::Http2Codec(Role role, HeadLimits limits, std::uint32_t streams, bool
     nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, Callbacks::on_close);
     nghttp2_session_callbacks_set_send_data_callback(callbacks, Callbacks::write_data);
     nghttp2_session_callbacks_set_error_callback2(callbacks, Callbacks::on_error);
+
     nghttp2_option_set_no_auto_window_update(options, 1);
     nghttp2_option_set_no_closed_streams(options, 1);
     nghttp2_option_set_no_http_messaging(options, 1);
@@ -256,11 +269,13 @@ Http2Codec::Http2Codec(Role role, HeadLimits limits, std::uint32_t streams, bool
     // It counts each read that has a part of such a frame's header (findings/nghttp2-split-continuation.sh).
     if (nghttp2_option_set_max_continuations != nullptr)
         nghttp2_option_set_max_continuations(options, kMaxContinuations * kFrameHeader);
+
     if (streams == 0) streams = kDefaultStreams;
     const auto create = is_server_ ? nghttp2_session_server_new3 : nghttp2_session_client_new3;
     LVS_ASSERT(create(&session_, callbacks, this, options, &allocator) == 0);
     nghttp2_session_callbacks_del(callbacks);
     nghttp2_option_del(options);
+
     using Settings = std::vector<nghttp2_settings_entry>;
     const auto settings = is_server_ ? Settings{{NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, streams}}
                                      : Settings{{NGHTTP2_SETTINGS_ENABLE_PUSH, 0},
@@ -279,6 +294,7 @@ std::optional<Event> Http2Codec::decode(std::string_view& bytes, bool is_last) {
             if (auto& event = events_[next_event_++]; event.stream != 0) return std::move(event);
         std::vector<Event>().swap(events_);
         next_event_ = 0;
+
         const auto input = std::exchange(bytes, {});
         if (input.empty() || state_ != State::open) break;
         events_.reserve(4);
@@ -289,6 +305,7 @@ std::optional<Event> Http2Codec::decode(std::string_view& bytes, bool is_last) {
             state_ = State::closed;
         }
     }
+
     if (is_last) state_ = State::closed;
     return std::nullopt;
 }
@@ -304,16 +321,19 @@ bool Http2Codec::wants_input() const {
 
 void Http2Codec::flush() {
     if (state_ != State::open) return;
+
     // curl 7.88 loses a response if the reset is in the same TLS record.
     if (output.is_empty())
         for (const auto stream : std::exchange(late_resets_, {}))
             if (find(stream) != nullptr) submit_reset(stream, ErrorCode::no_error);
+
     for (ssize_t size = 1; size > 0 && output.size() < kMaxOutput;) {
         const std::uint8_t* bytes = nullptr;
         size = nghttp2_session_mem_send(session_, &bytes);
         if (size > 0) output.bytes.append(as_text(bytes, static_cast<std::size_t>(size)));
         if (size < 0) state_ = State::closed;
     }
+
     // A client sends frames while it reads the last response. A closed socket would answer them with a TCP reset.
     if (state_ == State::open && nghttp2_session_want_read(session_) == 0 && nghttp2_session_want_write(session_) == 0)
         state_ = is_server_ ? State::lingering : State::closed;
@@ -324,7 +344,10 @@ void Http2Codec::announce_drain() {
 }
 
 void Http2Codec::drain() {
-    if (std::exchange(is_draining_, true) || !is_server_) return;
+    if (is_draining_) return;
+    is_draining_ = true;
+    if (!is_server_) return;
+
     nghttp2_submit_goaway(session_, NGHTTP2_FLAG_NONE, nghttp2_session_get_last_proc_stream_id(session_),
                           NGHTTP2_NO_ERROR, nullptr, 0);
 }
@@ -357,9 +380,18 @@ void Http2Codec::add_field(std::string_view name, std::string_view value) {
     block.size += name.size() + value.size() + 4;
     block.is_too_large |= block.size > limits_.size || fields.size() > limits_.fields;
     if (block.is_too_large) return;
-    if (name.starts_with(':')) return add_pseudo_field(name, value);
+
+    if (name.starts_with(':')) {
+        add_pseudo_field(name, value);
+        return;
+    }
+
     block.has_other_fields = true;
-    if (!is_server_) return add_leniently(fields, name, value);
+    if (!is_server_) {
+        add_leniently(fields, name, value);
+        return;
+    }
+
     block.is_malformed |= trimmed(value).size() != value.size();
     if (name == "cookie") {
         append(block.cookies, {block.cookies.empty() ? "" : "; ", value});
@@ -374,12 +406,20 @@ void Http2Codec::add_field(std::string_view name, std::string_view value) {
 // RFC 9113 8.3
 void Http2Codec::add_pseudo_field(std::string_view name, std::string_view value) {
     auto& block = *block_;
-    auto* member = !is_server_            ? (name == ":status" ? &block.status : nullptr)
-                   : name == ":method"    ? &block.head->method
-                   : name == ":path"      ? &block.head->target
-                   : name == ":authority" ? &block.head->authority
-                   : name == ":scheme"    ? &block.scheme
-                                          : nullptr;
+    std::string* member = nullptr;
+    if (is_server_) {
+        if (name == ":method")
+            member = &block.head->method;
+        else if (name == ":path")
+            member = &block.head->target;
+        else if (name == ":authority")
+            member = &block.head->authority;
+        else if (name == ":scheme")
+            member = &block.scheme;
+    } else if (name == ":status") {
+        member = &block.status;
+    }
+
     block.has_pseudo_fields = true;
     block.is_malformed |= member == nullptr || !member->empty() || value.empty() || block.has_other_fields;
     if (member != nullptr) *member = value;
@@ -394,11 +434,13 @@ std::optional<Message> Http2Codec::end_block(StreamState& state, bool ends_strea
         return std::nullopt;
     if (block.is_too_large || head.fields.size() > limits_.fields)
         return invalid(is_server_ ? 431 : 502, "the headers are too large");
+
     if (is_trailers) {
         if (!ends_stream || block.has_pseudo_fields) return std::nullopt;
         finish_trailers(head.fields);
         return Trailers{std::move(head.fields)};
     }
+
     HopByHop hop;
     if (is_server_) {
         const bool has_path = head.target.starts_with('/') || head.target == "*";
@@ -418,6 +460,7 @@ std::optional<Message> Http2Codec::end_block(StreamState& state, bool ends_strea
         // gRPC needs trailers, and in HTTP/1.1 only a body without a length can have them.
         if (head.has_body && head.length && is_grpc(head.fields)) head.length.reset();
     }
+
     const bool promises_body =
         head.length.value_or(0) != 0 && (is_server_ || may_have_body(head.status, state.is_head));
     if (promises_body && ends_stream) return std::nullopt;
@@ -429,7 +472,11 @@ void Http2Codec::on_reset(StreamId stream, const Reset& reset) {
     const auto first = streams_.at(stream).first_event;
     const bool is_unseen = is_server_ && first >= next_event_ && first < events_.size() &&
                            events_[first].stream == stream && head_of(events_[first].message) != nullptr;
-    if (!is_unseen) return events_.push_back({stream, reset});
+    if (!is_unseen) {
+        events_.push_back({stream, reset});
+        return;
+    }
+
     for (auto& event : std::span(events_).subspan(first))
         if (event.stream == stream) event = {0, End{}};
 }
@@ -437,8 +484,11 @@ void Http2Codec::on_reset(StreamId stream, const Reset& reset) {
 void Http2Codec::grant(StreamId stream) {
     auto* state = find(stream);
     if (state == nullptr || state->owed == 0 || state->has_input_ended) return;
+
     state->granted += state->owed;
     nghttp2_session_consume_stream(session_, wire_id(stream), std::exchange(state->owed, 0));
+
+    // The window of an upload grows when half of it has been passed on.
     if (!is_server_ || state->granted < state->window / 2) return;
     const auto more = std::min({3 * state->window, kMaxUploadWindow - state->window, kUploadBudget - grown_});
     state->granted = 0;
@@ -453,6 +503,7 @@ void Http2Codec::grant(StreamId stream) {
 void Http2Codec::send(StreamId stream, const Head& head) {
     auto* state = find(stream);
     if (state == nullptr) return;
+
     const fmt::format_int status(head.status), length(head.length.value_or(0));
     auto fields =
         is_server_ ? as_fields({as_field(":status", status.c_str())}, head.fields)
@@ -461,6 +512,7 @@ void Http2Codec::send(StreamId stream, const Head& head) {
                                 as_field("te", "trailers")},
                                head.fields);
     if (head.length) fields.push_back(as_field("content-length", length.c_str()));
+
     const nghttp2_data_provider provider{.source = {}, .read_callback = Callbacks::read_data};
     const auto* body = head.has_body ? &provider : nullptr;
     if (!is_server_) {
@@ -481,6 +533,7 @@ void Http2Codec::send(StreamId stream, const Data& data) {
     auto* state = find(stream);
     if (state == nullptr) return;
     nghttp2_session_resume_data(session_, wire_id(stream));
+
     auto rest = data.bytes;
     // Whole frames go straight to the output. A small body waits, because it may share its frame with the End.
     if (state->content.is_empty() && rest.size() >= kFrameData) {
@@ -507,11 +560,13 @@ void Http2Codec::send(StreamId stream, End /*end*/) {
 void Http2Codec::send(StreamId stream, const Reset& reset) {
     auto* state = find(stream);
     if (state == nullptr) return;
+
     if (is_server_ && state->has_output_ended && reset.code == ErrorCode::no_error) {
         state->is_unwanted = true;
         if (state->is_end_sent) late_resets_.push_back(stream);
         return;
     }
+
     if (is_server_) flush();  // nghttp2 would drop the part of the response that came before the reset
     if (find(stream) != nullptr) submit_reset(stream, reset.code);
 }

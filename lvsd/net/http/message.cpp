@@ -48,8 +48,8 @@ constexpr char lower(char c) {
     return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
 }
 
-// The first control character or tab; `end` if there is none. Cookies make most of a browser's request, so this checks 16
-// bytes at a time.
+// The first control character or tab; `end` if there is none. Cookies make most of a browser's request, so this checks
+// 16 bytes at a time.
 inline const char* find_control(const char* at, const char* end) {
     using Block = std::uint8_t __attribute__((vector_size(16)));
     static_assert(std::endian::native == std::endian::little);
@@ -59,6 +59,7 @@ inline const char* find_control(const char* at, const char* end) {
         const auto [low, high] = std::bit_cast<std::array<std::uint64_t, 2>>((block <= 0x1f) | (block == 0x7f));
         if ((low | high) != 0) return at + (low != 0 ? std::countr_zero(low) / 8 : 8 + std::countr_zero(high) / 8);
     }
+
     while (at != end && *at != '\t' && is_of(*at, kText))
         ++at;
     return at;
@@ -84,6 +85,7 @@ inline Known known_of(std::string_view name) {
         {"proxy-authenticate", authentication},
         {"proxy-authorization", authentication},
     };
+
     static constexpr std::string_view kFamily = "x-forwarded-";
     // For each first letter, a bit for each size. Most names need no comparison.
     static constexpr auto kSizes = [] {
@@ -93,6 +95,7 @@ inline Known known_of(std::string_view name) {
         out['x' & 31] |= ~0U << kFamily.size();
         return out;
     }();
+
     if ((kSizes[name[0] & 31] >> std::min<std::size_t>(name.size(), 31) & 1U) == 0) return other;
     for (const auto& [text, known] : kNames)
         if (text.size() == name.size() && is_same(text, name)) return known;
@@ -133,6 +136,7 @@ bool take_connection_fields(Head& head, HopByHop& hop) {
         });
         return true;
     });
+
     if (!named.empty())
         head.fields.erase_if([&named](const Field& field) {
             return std::ranges::any_of(named, [&field](std::string_view name) { return is_same(name, field.name); });
@@ -144,6 +148,7 @@ bool take_connection_fields(Head& head, HopByHop& hop) {
 bool split_target(Head& head) {
     if (head.target.starts_with('/')) return true;
     if (head.target == "*") return head.method == "OPTIONS";
+
     for (const std::string_view scheme : {"http://", "https://"}) {
         if (!is_same(std::string_view(head.target).substr(0, scheme.size()), scheme)) continue;
         const auto slash = std::min(head.target.find_first_of("/?", scheme.size()), head.target.size());
@@ -161,6 +166,7 @@ bool take_authority(Head& head, std::string_view host_field) {
     if (!host_field.empty() && host_field != head.authority) return false;
     auto host = normalise_host(head.authority);
     if (!host) return false;
+
     if (!head.target.starts_with('/')) {
         if (!split_target(head)) return false;
         host = normalise_host(head.authority);
@@ -187,15 +193,18 @@ std::size_t Fields::add_lines(std::string_view text, std::size_t limit) {
     for (; limit != 0; --limit) {
         const char* const line_end = find_control(line, end);
         if (end - line_end < 2 || line_end[0] != '\r' || line_end[1] != '\n') break;
+
         const char* colon = line;
         while (is_of(*colon, kToken))  // the CR ends it
             ++colon;
         if (colon == line || colon[0] != ':' || colon[1] != ' ' || colon[2] == ' ' || line_end[-1] == ' ') break;
+
         const std::string_view name(line, colon), value(colon + 2, line_end);
         entries_.emplace_back(text_.size() + static_cast<std::size_t>(line - begin), name.size(), value.size(),
                               known_of(name));
         line = line_end + 2;
     }
+
     const auto size = static_cast<std::size_t>(line - begin);
     text_.reserve(text_.size() + size + kRoomForOwn);
     text_.append(begin, size);
@@ -269,6 +278,7 @@ std::optional<Reset> finish_request(Head& head, HopByHop& hop) {
     if (head.method.empty() || !consists_of(head.method, kToken) || !consists_of(head.target, kTarget))
         return invalid(400, "the method or the target is invalid");
     if (head.method == "CONNECT") return invalid(501, "CONNECT is not supported");
+
     std::string_view host;
     for (const auto& [name, value, known] : head.fields.all()) {
         if (known == Known::host) {
@@ -283,8 +293,10 @@ std::optional<Reset> finish_request(Head& head, HopByHop& hop) {
             each_word(value, [&head](std::string_view word) { head.accepts_trailers |= is_same(word, "trailers"); });
         }
     }
+
     if (head.length && hop.is_chunked) return invalid(400, "the request has a length and a transfer coding");
     if (!take_authority(head, host)) return invalid(400, "the host or the target is invalid");
+
     bool upgrades = take_connection_fields(head, hop);
     // HTTP/2 requests in a tunnel would bypass the routes.
     each_word(head.upgrade, [&upgrades](std::string_view word) { upgrades = upgrades && !is_same(word, "h2c"); });

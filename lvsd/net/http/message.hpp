@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// HTTP messages without a version (RFC 9110 6). A request or a response is a Head, any number of Data, perhaps Trailers,
-// and an End. A Reset can replace any of them. Interim responses are further Heads before the final one.
+// HTTP messages without a version (RFC 9110 6). A request or a response is a Head, any number of Data, perhaps
+// Trailers, and an End. A Reset can replace any of them. Interim responses are further Heads before the final one.
 //
 // Every codec validates its input here: Fields::add() checks the characters, and finish_request() and finish_response()
 // check the meaning. Requests are held to the letter, to prevent request smuggling. Responses come from the operator's
@@ -57,11 +57,16 @@ struct Field {
 class Fields {
 public:
     enum class Case : std::uint8_t { any, lower };  // the letters that a name may have
-    // False: the name is no token, or the value has a control character. Then nothing is added.
+
+    // Adds a field. Returns false, and adds nothing, if the name is no token or the value has a control character.
     [[nodiscard]] bool add(std::string_view name, std::string_view value, Case letters = Case::any);
+
     // Adds up to `limit` lines of the usual form "Name: value\r\n", with the checks of add(). Returns their bytes.
     [[nodiscard]] std::size_t add_lines(std::string_view text, std::size_t limit);
+
+    // Adds a field without any check. The caller vouches for its name and value.
     void add_valid(const Field& field);
+
     void reserve(std::size_t bytes);
     void pop_back() { entries_.pop_back(); }
     template <class Predicate>
@@ -145,7 +150,7 @@ struct Reset {
 
 using Message = std::variant<std::unique_ptr<Head>, Data, Trailers, End, Reset>;  // a Head is too large to move often
 
-// Null: the message is no Head.
+// Returns the Head in the message, or null if the message is no Head.
 [[nodiscard]] inline Head* head_of(const Message& message) {
     const auto* head = std::get_if<std::unique_ptr<Head>>(&message);
     return head == nullptr ? nullptr : head->get();
@@ -174,23 +179,32 @@ enum class Tolerance : std::uint8_t {
 // itself into the members of `head` and `hop`. The codec sets `has_body`. A result says why the head is invalid.
 [[nodiscard]] std::optional<Reset> finish_request(Head& head, HopByHop& hop);
 [[nodiscard]] std::optional<Reset> finish_response(Head& head, HopByHop& hop, Tolerance tolerance = Tolerance::proxy);
+
 // Removes the fields that must not come after the body (RFC 9110 6.5.1).
 void finish_trailers(Fields& fields);
 
-// False: the response has no body, whatever its fields say (RFC 9110 6.4.1).
+// Returns false if the response has no body, whatever its fields say (RFC 9110 6.4.1).
 [[nodiscard]] inline bool may_have_body(int status, bool answers_head) {
     return !answers_head && status >= 200 && status != 204 && status != 304;
 }
 
 // ---- text ---------------------------------------------------------------------------------------------------
 
-[[nodiscard]] bool is_same(std::string_view a, std::string_view b);  // ignores case
-// Also takes "_" for "-". CGI, PHP and WSGI do that with the names of fields, so a rule for one name must catch both.
+// Compares two texts, and ignores the case of ASCII letters.
+[[nodiscard]] bool is_same(std::string_view a, std::string_view b);
+
+// Compares like is_same(), and also takes "_" for "-". CGI, PHP and WSGI do that with the names of fields, so a rule
+// for one name must catch both.
 [[nodiscard]] bool is_alike(std::string_view a, std::string_view b);
-[[nodiscard]] bool is_text(std::string_view text);  // no control character but the tab
+
+// Returns whether the text has no control character but the tab.
+[[nodiscard]] bool is_text(std::string_view text);
+
+// Appends all parts, with at most one allocation.
 void append(std::string& out, std::initializer_list<std::string_view> parts);
 
-// Adds a field of a server. Control characters become spaces (RFC 9110 5.5), and a field with an invalid name is left out.
+// Adds a field of a server. Control characters become spaces (RFC 9110 5.5), and a field with an invalid name is left
+// out.
 void add_leniently(Fields& fields, std::string_view name, std::string_view value);
 
 // True: a field offers or uses a scheme that authenticates the connection and not the request: NTLM, Negotiate

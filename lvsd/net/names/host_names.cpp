@@ -37,11 +37,19 @@ std::string describe_failed_lookup(const model::HostKey& key, const runner::Comm
         return end.how == runner::CommandEnd::How::exited && end.number == static_cast<int>(status);
     };
     if (ended_with(no_address)) return fmt::format("{} has no {} address; {}", key.name, to_string(key.family), result);
-    const auto why = ended_with(no_name)     ? "the name does not exist"
-                     : ended_with(no_answer) ? "no name server gave a response"
-                     : ended_with(too_many)  ? "it has too many addresses"
-                     : answer_in(end, key)   ? "the name server no longer answers by TCP"
-                                             : "lvsd-resolver " + to_string(end);
+
+    std::string why;
+    if (ended_with(no_name))
+        why = "the name does not exist";
+    else if (ended_with(no_answer))
+        why = "no name server gave a response";
+    else if (ended_with(too_many))
+        why = "it has too many addresses";
+    else if (answer_in(end, key))
+        why = "the name server no longer answers by TCP";
+    else
+        why = "lvsd-resolver " + to_string(end);
+
     const auto where = key.name_servers.empty() ? "" : " at " + key.name_servers;
     return fmt::format("{} cannot be looked up{}, {}: {}", key.name, where, result, why);
 }
@@ -53,23 +61,26 @@ std::vector<model::HostRecord> records_in(const runner::CommandEnd& answer, cons
 }
 
 model::HostAddresses HostNames::known_for(const Wanted& wanted) const {
-    model::HostAddresses out;
+    model::HostAddresses addresses;
     for (const auto& [key, records] : known()) {
         if (wanted.contains(key)) {
-            out[key] = records;
+            addresses[key] = records;
             continue;
         }
+
         const model::HostKey first{key.name, key.family, key.is_srv};
         for (auto next = wanted.lower_bound(first); next != wanted.end() && next->first.name == key.name; ++next)
-            if (next->first.family == key.family && next->first.is_srv == key.is_srv) out.emplace(next->first, records);
+            if (next->first.family == key.family && next->first.is_srv == key.is_srv)
+                addresses.emplace(next->first, records);
     }
-    return out;
+    return addresses;
 }
 
 void HostNames::configure(const Wanted& wanted) {
     const auto is_unwanted = [&wanted](const auto& entry) { return !wanted.contains(entry.first); };
     std::erase_if(names_, is_unwanted);
     if (auto next = known_for(wanted); next != known()) known_.edit() = std::move(next);
+
     waiting_ = 0;
     for (const auto& [key, resolve] : wanted) {
         auto& name = names_[key];
@@ -92,16 +103,20 @@ void HostNames::on_answer(Time now, const model::HostKey& key, const runner::Com
     using Transport = resolver::Answer::Transport;
     const auto found = names_.find(key);
     if (found == names_.end() || !found->second.is_asked) return;
+
     auto& name = found->second;
     name.is_asked = false;
     if (!name.was_answered) --waiting_;
     name.was_answered = true;
+
     auto answer = answer_in(end, key);
     if (answer && name.needs_tcp && answer->transport == Transport::tcp_failed) answer.reset();
+
     const auto shortest = std::max(kShortestPause, std::ssize(names_) * kPausePerName);
     const Duration pause = answer ? std::min<Duration>(seconds(answer->ttl), kLongestPause) : kAfterFailure;
     if (!answer || name.resolve == model::Resolve::follow) name.due = now + std::max(pause, shortest);
     due_ = std::min(due_, name.due);
+
     const auto emit = [&](Level level, std::string message) {
         out.push_back(events::daemon_event(ev::host_name, level, std::move(message), {{"host", key.name}}));
     };
@@ -114,6 +129,7 @@ void HostNames::on_answer(Time now, const model::HostKey& key, const runner::Com
         if (!had_failed) emit(Level::warning, name.failure);
         return;
     }
+
     name.needs_tcp = answer->transport == Transport::tcp;
     const bool is_new = current == known().end() || current->second != answer->records;
     name.failure.clear();
@@ -122,18 +138,19 @@ void HostNames::on_answer(Time now, const model::HostKey& key, const runner::Com
 }
 
 std::vector<model::HostKey> HostNames::take_due(Time now) {
-    std::vector<model::HostKey> out;
-    if (now < due_) return out;
+    std::vector<model::HostKey> keys;
+    if (now < due_) return keys;
+
     due_ = Time::max();
     for (auto& [key, name] : names_) {
         if (name.due <= now) {
             name.is_asked = true;
             name.due = Time::max();
-            out.push_back(key);
+            keys.push_back(key);
         }
         due_ = std::min(due_, name.due);
     }
-    return out;
+    return keys;
 }
 
 std::vector<std::string> HostNames::failures() const {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The addresses of host names and SRV records: those of servers (`resolve`), and those of the witness. lvsd-resolver does
-// each lookup (lvsd/net/names/resolver.hpp), so lvsd never waits for a name service and never parses DNS.
+// The addresses of host names and SRV records: those of servers (`resolve`), and those of the witness. lvsd-resolver
+// does each lookup (lvsd/net/names/resolver.hpp), so lvsd never waits for a name service and never parses DNS.
 //
 // A name keeps its last addresses until an answer has others. It is asked again after its TTL, but after 30 seconds at
 // the latest, because Docker gives ten minutes to addresses that can change at any time.
@@ -20,7 +20,7 @@ namespace lvs::director {
 
 inline constexpr Duration kLookupTimeout = std::chrono::seconds(10);
 
-// Empty: the lookup has failed.
+// Returns the records in the output of lvsd-resolver. The list is empty if the lookup has failed.
 [[nodiscard]] std::vector<model::HostRecord> records_in(const runner::CommandEnd& answer, const model::HostKey& key);
 
 class HostNames {
@@ -31,11 +31,14 @@ public:
 
     // Replaces the names. The caller has begun a lookup for each of them.
     void configure(const Wanted& wanted);
+
     // The known addresses of these names. A name that moves to other name servers has its former ones.
     [[nodiscard]] model::HostAddresses known_for(const Wanted& wanted) const;
-    // Ignores an answer that only a plan has asked for.
+
+    // Takes the result of a lookup, and appends its events to `out`. It ignores an answer that only a plan asked for.
     void on_answer(Time now, const model::HostKey& key, const runner::CommandEnd& answer,
                    std::vector<events::Event>& out);
+
     [[nodiscard]] std::vector<model::HostKey> take_due(Time now);  // the names to look up again
     [[nodiscard]] std::optional<Time> deadline() const {
         return due_ == Time::max() ? std::nullopt : std::optional(due_);
@@ -44,9 +47,15 @@ public:
     [[nodiscard]] bool empty() const { return names_.empty(); }
     [[nodiscard]] const model::HostAddresses& known() const { return known_.value; }
     [[nodiscard]] std::uint64_t generation() const { return known_.generation; }  // rises when known() changes
-    [[nodiscard]] bool is_waiting() const { return waiting_ != 0; }  // the first lookup of some name has not ended
-    [[nodiscard]] bool is_waiting_for_address() const;               // and that name has none from the former lvsd
-    [[nodiscard]] std::vector<std::string> failures() const;  // a sentence for each name whose last lookup has failed
+
+    // Returns whether the first lookup of some name has not ended yet.
+    [[nodiscard]] bool is_waiting() const { return waiting_ != 0; }
+
+    // Returns whether some name waits for its first lookup, and has no address from the former lvsd either.
+    [[nodiscard]] bool is_waiting_for_address() const;
+
+    // Returns a sentence for each name whose last lookup has failed.
+    [[nodiscard]] std::vector<std::string> failures() const;
 
 private:
     struct Name {

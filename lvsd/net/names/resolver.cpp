@@ -64,23 +64,24 @@ std::string print_answer(const Answer& answer) {
 
 // An answer counts only if it prints as the same text again.
 std::optional<Answer> parse_answer(std::string_view output, const model::HostKey& key) {
-    Answer out;
+    Answer answer;
     for (auto line : lines_of(output)) {
         const auto first = take_word(line);
         const auto number = [&line] { return parse_number(take_word(line)).value_or(0); };
         if (first == "ttl") {
-            out.ttl = static_cast<std::uint32_t>(number());
-            out.transport = static_cast<Answer::Transport>(number() % 3);
+            answer.ttl = static_cast<std::uint32_t>(number());
+            answer.transport = static_cast<Answer::Transport>(number() % 3);
         } else if (const auto address = IpAddress::parse(first)) {
-            auto& record = out.records.emplace_back(*address);
+            auto& record = answer.records.emplace_back(*address);
             for (auto* field : {&record.port, &record.priority, &record.weight})
                 *field = static_cast<std::uint16_t>(number());
             record.target = normalise_host(take_word(line)).value_or("");
             if (key.is_srv != (record.port != 0 && !record.target.empty())) return std::nullopt;
         }
     }
-    tidy(out.records, key.family);
-    return !out.records.empty() && print_answer(out) == output ? std::optional(std::move(out)) : std::nullopt;
+
+    tidy(answer.records, key.family);
+    return !answer.records.empty() && print_answer(answer) == output ? std::optional(std::move(answer)) : std::nullopt;
 }
 
 }  // namespace lvs::resolver

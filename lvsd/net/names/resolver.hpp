@@ -35,7 +35,7 @@ struct Answer {
     friend bool operator==(const Answer&, const Answer&) = default;
 };
 
-// False for an unspecified, a multicast and an IPv4-mapped address.
+// Returns whether a server can have this address: it is not unspecified, multicast or IPv4-mapped.
 [[nodiscard]] bool is_server_address(const IpAddress& address);
 
 // The addresses of both families that `hosts`, a text in the format of hosts(5), gives to `name`. Case does not matter.
@@ -46,6 +46,7 @@ void tidy(std::vector<model::HostRecord>& records, Family family);
 
 // A line for each record, "192.0.2.11" or "192.0.2.11 8080 10 5 a.example.org", and then one such as "ttl 30 1".
 [[nodiscard]] std::string print_answer(const Answer& answer);
+
 // Returns nothing unless `output` is a whole answer of that form, with at least one record, and tidy.
 [[nodiscard]] std::optional<Answer> parse_answer(std::string_view output, const model::HostKey& key);
 

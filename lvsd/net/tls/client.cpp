@@ -46,8 +46,8 @@ void set_system_authorities(std::string text) {
 void trust_system(SSL_CTX* context) {
     static const TrustStore authorities = [] {
         TrustStore store(X509_STORE_new());
-        static_cast<void>(
-            add_authorities(store.get(), std::exchange(system_text, {})));  // without any, nobody is trusted
+        // Without any authority, nobody is trusted.
+        static_cast<void>(add_authorities(store.get(), std::exchange(system_text, {})));
         return store;
     }();
     SSL_CTX_set1_cert_store(context, authorities.get());

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The client's side of TLS, for the checks, lvsd-proxy and the witness: whom it trusts, which certificate it presents, and
-// which name it expects. It has no socket; io/connector.hpp adds one.
+// The client's side of TLS, for the checks, lvsd-proxy and the witness: whom it trusts, which certificate it presents,
+// and which name it expects. It has no socket; io/connector.hpp adds one.
 #pragma once
 
 #include <string>
@@ -35,8 +35,8 @@ void set_system_authorities(std::string text);
 // Makes the context trust the system's authorities. All contexts share them, and the first call decodes them.
 void trust_system(SSL_CTX* context);
 
-// Sends `name` in the handshake unless it is an address (RFC 6066 3). With `is_verified`, the server's certificate must be
-// issued for it. An IPv6 address may have brackets. Returns false if OpenSSL refuses the name.
+// Sends `name` in the handshake unless it is an address (RFC 6066 3). With `is_verified`, the server's certificate must
+// be issued for it. An IPv6 address may have brackets. Returns false if OpenSSL refuses the name.
 [[nodiscard]] bool set_server_name(SSL* connection, const std::string& name, bool is_verified);
 
 }  // namespace lvs::tls

@@ -27,7 +27,7 @@ std::string text_of(const X509_NAME* name, int part) {
 
 // The DNS names, or the common name if there is none (RFC 6125 6.4.4).
 std::vector<std::string> names_of(X509* certificate) {
-    std::vector<std::string> out;
+    std::vector<std::string> hosts;
     const NamesPtr names(
         static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)));
     for (int i = 0; names && i < sk_GENERAL_NAME_num(names.get()); ++i) {
@@ -35,12 +35,13 @@ std::vector<std::string> names_of(X509* certificate) {
         if (name->type != GEN_DNS) continue;
         const auto* text = reinterpret_cast<const char*>(ASN1_STRING_get0_data(name->d.dNSName));
         if (auto plain = normalise_pattern({text, static_cast<std::size_t>(ASN1_STRING_length(name->d.dNSName))}))
-            out.push_back(*std::move(plain));
+            hosts.push_back(*std::move(plain));
     }
-    if (!out.empty()) return out;
+    if (!hosts.empty()) return hosts;
+
     auto common = normalise_pattern(text_of(X509_get_subject_name(certificate), NID_commonName));
-    if (common && !common->empty()) out.push_back(*std::move(common));
-    return out;
+    if (common && !common->empty()) hosts.push_back(*std::move(common));
+    return hosts;
 }
 
 // The organisation and the common name: "Let's Encrypt R11".
@@ -64,6 +65,7 @@ TlsKey key_for(const X509* certificate, std::string_view text) {
     thread_local EVP_PKEY* decoded = nullptr;
     thread_local const std::unique_ptr<OSSL_DECODER_CTX, Freer<OSSL_DECODER_CTX_free>> decoder(
         OSSL_DECODER_CTX_new_for_pkey(&decoded, "DER", nullptr, nullptr, EVP_PKEY_KEYPAIR, nullptr, nullptr));
+
     unsigned char* der = nullptr;
     long size = 0;
     if (decoder && PEM_bytes_read_bio(&der, &size, nullptr, PEM_STRING_EVP_PKEY, pem::memory(text).get(),
@@ -73,9 +75,10 @@ TlsKey key_for(const X509* certificate, std::string_view text) {
         OSSL_DECODER_from_data(decoder.get(), &next, &left);
         OPENSSL_clear_free(der, static_cast<std::size_t>(size));
     }
-    TlsKey out(std::exchange(decoded, nullptr));
+
+    TlsKey key(std::exchange(decoded, nullptr));
     // This decoder does not see the PEM label, so it may have guessed the wrong type.
-    return out && X509_check_private_key(certificate, out.get()) == 1 ? std::move(out) : pem::read_key(text);
+    return key && X509_check_private_key(certificate, key.get()) == 1 ? std::move(key) : pem::read_key(text);
 }
 
 }  // namespace

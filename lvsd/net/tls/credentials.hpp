@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Turns PEM text into the credentials of TLS: a certificate with its key, and trusted authorities. The checks, lvsd-proxy,
-// the witness and ACME all read their files here, so a file means the same to each of them.
+// Turns PEM text into the credentials of TLS: a certificate with its key, and trusted authorities. The checks,
+// lvsd-proxy, the witness and ACME all read their files here, so a file means the same to each of them.
 //
 // It opens no file. An error's context says what is wrong with the text, in words that can follow "but".
 #pragma once
@@ -28,8 +28,9 @@ struct Certificate {
 // Returns a context for TLS 1.2 and later. It ignores OpenSSL's configuration file, which no sandbox could open.
 [[nodiscard]] TlsContext new_context(const SSL_METHOD* method);
 
-// Returns the first certificate of the text, with the others as its chain, and with its private key. Fails if one of them
-// is missing or damaged, if the key has a passphrase or belongs to another certificate, or if OpenSSL finds one too weak.
+// Returns the first certificate of the text, with the others as its chain, and with its private key. Fails if one of
+// them is missing or damaged, if the key has a passphrase or belongs to another certificate, or if OpenSSL finds one
+// too weak.
 [[nodiscard]] Result<Certificate> read_certificate(std::string_view text);
 
 // Makes the connection present this certificate. Fails if OpenSSL refuses a part of it.

@@ -27,6 +27,7 @@ inline int no_passphrase(char* /*buffer*/, int /*size*/, int /*writing*/, void* 
     return -1;
 }
 
+// Returns a BIO that reads `text`. It makes no copy, so the text must outlive it.
 [[nodiscard]] inline std::unique_ptr<BIO, Freer<BIO_free_all>> memory(std::string_view text) {
     return {BIO_new_mem_buf(text.data(), static_cast<int>(text.size())), Freer<BIO_free_all>()};
 }
@@ -36,6 +37,7 @@ struct Chain {
     bool is_damaged = false;  // the certificate after these cannot be read
 };
 
+// Returns the certificates of the text in their order, up to the first damaged one.
 [[nodiscard]] inline Chain read_chain(std::string_view text) {
     Chain out;
     const auto bio = memory(text);
@@ -46,7 +48,7 @@ struct Chain {
     return out;
 }
 
-// Null: the text has no private key, or the key has a passphrase.
+// Returns the first private key of the text. It is null if there is none, or if the key has a passphrase.
 [[nodiscard]] inline TlsKey read_key(std::string_view text) {
     TlsKey key(PEM_read_bio_PrivateKey(memory(text).get(), nullptr, no_passphrase, nullptr));
     ERR_clear_error();

@@ -38,11 +38,14 @@ public:
         if (loss.read != Loss::Read::nothing) final_status_ = 502;
         if (!loss.was_idle || ++repeats_ >= kMaxRepeats) failed_.push_back(server_);
     }
+
     // RFC 9113 8.7. A server that ends each connection after a few streams refuses the others again and again.
     void on_refused(bool was_first_stream) {
         state_ = State::unconnected;
         if (++refusals_ >= kMaxRefusals || (was_first_stream && ++repeats_ >= kMaxRepeats)) failed_.push_back(server_);
     }
+
+    // Lets the failed servers be tried again. They still count in failures().
     void forget_failed() {
         forgotten_ = static_cast<std::uint8_t>(failures());
         failed_.clear();
@@ -52,10 +55,18 @@ public:
     [[nodiscard]] const Endpoint& server() const { return server_; }  // the latest one, as configured
     [[nodiscard]] const std::vector<Endpoint>& failed() const { return failed_; }
     [[nodiscard]] std::size_t failures() const { return forgotten_ + failed_.size(); }
-    [[nodiscard]] bool was_unread() const { return final_status_ == 503; }  // by every server
-    [[nodiscard]] bool has_lost_idle() const { return has_lost_idle_; }     // see Loss::was_idle
-    [[nodiscard]] int final_status() const { return final_status_; }        // for the client, if no server is left
-    [[nodiscard]] bool has_reached_nobody() const {                         // although it has tried
+
+    // Returns true if no server has read any part of the request.
+    [[nodiscard]] bool was_unread() const { return final_status_ == 503; }
+
+    // Returns true if an attempt has met a reused connection that ended before it received anything.
+    [[nodiscard]] bool has_lost_idle() const { return has_lost_idle_; }
+
+    // Returns the status for the client if no server is left: 503, or 502 if a server may have read the request.
+    [[nodiscard]] int final_status() const { return final_status_; }
+
+    // Returns true if servers have failed, none has read the request, and the latest attempt is not connected.
+    [[nodiscard]] bool has_reached_nobody() const {
         return !failed_.empty() && state_ != State::connected && final_status_ == 503;
     }
 

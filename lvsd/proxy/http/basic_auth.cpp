@@ -37,9 +37,11 @@ std::optional<PasswordCheck> password_check(const Realm& realm, const http::Fiel
     fields.each_known([&](const http::Field& field) {
         if (http::is_same(field.name, "authorization") && ++count == 1) credentials = credentials_in(field.value);
     });
+
     const auto colon = credentials.find(':');
     const auto& hashes = realm.users.hashes;
     if (count != 1 || colon == credentials.npos || hashes.empty()) return std::nullopt;
+
     const auto user = hashes.find(credentials.substr(0, colon));
     const bool is_unknown = user == hashes.end();
     return PasswordCheck{credentials.substr(colon + 1), (is_unknown ? hashes.begin() : user)->second, is_unknown};

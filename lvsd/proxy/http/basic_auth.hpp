@@ -18,7 +18,9 @@ struct Realm {
     std::string challenge;  // the value of WWW-Authenticate
     model::Users users;
 };
-[[nodiscard]] std::shared_ptr<const Realm> realm_of(const model::BasicAuth& auth);  // null: it is not given
+
+// Returns null if `basic_auth` is not given.
+[[nodiscard]] std::shared_ptr<const Realm> realm_of(const model::BasicAuth& auth);
 
 // The question whether a password has a hash.
 struct PasswordCheck {
@@ -26,10 +28,11 @@ struct PasswordCheck {
     bool is_decoy = false;  // the user is unknown. The check fails, but takes as long as that of a known one
     friend bool operator==(const PasswordCheck&, const PasswordCheck&) = default;
 };
-// Absent: the request has no credentials that could be right.
+
+// Returns the check for the request's Authorization field, or nullopt if it has no credentials that could be right.
 [[nodiscard]] std::optional<PasswordCheck> password_check(const Realm& realm, const http::Fields& fields);
 
-// Its time does not show where the texts differ.
+// Compares two texts in a time that does not show where they differ.
 [[nodiscard]] bool is_same_secret(std::string_view given, std::string_view secret);
 
 // The checks that have passed. A removed user or a new password has no hash in here, so nothing needs to expire.

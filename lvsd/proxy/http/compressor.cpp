@@ -100,18 +100,22 @@ bool Compressor::begin(http::Head& response) {
     const bool is_whole = response.status >= 200 && response.status <= 203;
     const bool is_unchanged = response.status == 304;
     if (!is_whole && !is_unchanged && response.status != 206) return false;
+
     const auto type = first_value(response, "content-type");
     const bool has_events = type.starts_with("text/event-stream");
     if (!is_listed_type(settings_.types, type) && !(is_unchanged && type.empty())) return false;
     if (is_whole && response.length && *response.length < std::max(settings_.min_size, 1U)) return false;
     if (!may_transform(response)) return false;
+
     if (!has_item(response, "vary", "accept-encoding") && !has_item(response, "vary", "*"))
         response.fields.add_valid({"Vary", "Accept-Encoding"});
     if (!accepts_gzip_) return false;
+
     if (is_unchanged && std::ranges::count(split_words(cached_tags_, ", "), first_value(response, "etag")) == 0) {
         weaken_etag(response);
         response.length.reset();
     }
+
     if (!is_whole || (!response.has_body && !is_head_)) return false;
     if (response.has_body && !open(has_events ? kEventWindow : response.length.value_or(kFullWindow))) return false;
     weaken_etag(response);
@@ -128,6 +132,7 @@ bool Compressor::open(std::uint64_t window) {
     const int memory_level = bits - 7;
     const std::size_t bytes = (1U << (bits + 2)) + (1U << (memory_level + 9)) + 6000;
     if (memory_ + bytes > kMaxMemory) return false;
+
     zlib_ = std::make_unique<z_stream>();
     own_memory_ = bytes;
     memory_ += bytes;

@@ -27,10 +27,15 @@ public:
     Compressor(const Compressor&) = delete;
     Compressor& operator=(const Compressor&) = delete;
 
-    // Changes the final head. True: the body must go through the following functions.
+    // Changes the final head of the response. Returns true if the body must go through write().
     [[nodiscard]] bool begin(http::Head& response);
+
     void write(std::string_view bytes);
-    [[nodiscard]] std::string flush();  // with these bytes, the client can read all that was written
+
+    // Returns the next compressed bytes. With them, the client can read all that was written.
+    [[nodiscard]] std::string flush();
+
+    // Returns the last compressed bytes.
     [[nodiscard]] std::string finish();
 
 private:

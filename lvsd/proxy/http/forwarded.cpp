@@ -33,19 +33,21 @@ IpAddress unmapped(const IpAddress& address) {
 // Each trusted proxy has appended the address of its own client. Anything before that may be made up.
 std::optional<Relayed> relayed_by(const model::Networks& trusted, const IpAddress& peer, const http::Fields& fields) {
     if (!trusted.contains(peer)) return std::nullopt;
-    Relayed out{peer, {}};
+
+    Relayed relayed{peer, {}};
     std::string chain;
     fields.each_known([&](const http::Field& field) {
         if (field.known == http::Known::x_forwarded_for) http::append(chain, {chain.empty() ? "" : ",", field.value});
         if (auto schemes = field.value; field.known == http::Known::x_forwarded_proto)
-            out.is_https = http::is_same(take_last(schemes), "https");
+            relayed.is_https = http::is_same(take_last(schemes), "https");
     });
-    for (std::string_view rest = chain; !rest.empty() && trusted.contains(out.client);) {
+
+    for (std::string_view rest = chain; !rest.empty() && trusted.contains(relayed.client);) {
         const auto address = forwarded_address(take_last(rest));
         if (!address) break;
-        out.client = *address;
+        relayed.client = *address;
     }
-    return out;
+    return relayed;
 }
 
 }  // namespace lvs::proxy

@@ -13,10 +13,12 @@ namespace lvs::proxy {
 // The IPv4 address in an IPv4-mapped IPv6 address, or else the address itself.
 [[nodiscard]] IpAddress unmapped(const IpAddress& address);
 
+// The client of a request, as trusted proxies report it.
 struct Relayed {
     IpAddress client;
     std::optional<bool> is_https;  // absent: the proxies do not say
 };
+
 // Reads X-Forwarded-For and X-Forwarded-Proto. Absent: `peer` is no trusted proxy.
 [[nodiscard]] std::optional<Relayed> relayed_by(const model::Networks& trusted, const IpAddress& peer,
                                                 const http::Fields& fields);

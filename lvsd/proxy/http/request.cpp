@@ -67,7 +67,9 @@ void Request::send_end(const http::Channel& server) const {
 
 // A response or the body has begun, so the client no longer waits for status 100.
 void Request::release() {
-    if (std::exchange(replay_, Replay::never) == Replay::never) return;
+    if (replay_ == Replay::never) return;
+    replay_ = Replay::never;
+
     if (phase_ == Phase::awaits_continue) phase_ = Phase::body;
     static_cast<void>(std::exchange(head_->fields, {}));
     std::string().swap(body_);

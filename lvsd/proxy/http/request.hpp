@@ -42,7 +42,7 @@ private:
     std::string relayed_;  // `address_` as text, if a trusted proxy has named it
 };
 
-// It retains its fields and its body until release(), so that it can be sent again.
+// A request retains its fields and its body until release(), so that it can be sent again.
 class Request {
 public:
     enum class Phase : std::uint8_t {
@@ -78,17 +78,27 @@ public:
         if (!written_target_.empty()) head_->target = written_target_;
     }
     void save_head() { written_head_ = std::make_unique<const http::Head>(*head_); }  // for ${header:NAME}
-    void classify();                               // finds its Replay, and whether it awaits status 100
-    void send(const http::Channel& server) const;  // all that has come so far
+
+    // Finds the request's Replay, and whether it awaits status 100.
+    void classify();
+
+    // Sends all of the request that has come so far.
+    void send(const http::Channel& server) const;
+
     void send_end(const http::Channel& server) const;
+
+    // Frees the fields and the body. Afterwards the request cannot be sent again.
     void release();
 
     [[nodiscard]] const Sender& sender() const { return sender_; }
     [[nodiscard]] http::Head& head() { return *head_; }
     [[nodiscard]] const http::Head& head() const { return *head_; }
+
+    // Returns the target as the client has written it.
     [[nodiscard]] std::string_view written_target() const {
         return written_target_.empty() ? head_->target : written_target_;
     }
+
     [[nodiscard]] Variables variables() const;
     [[nodiscard]] std::uint64_t number() const { return number_; }
     [[nodiscard]] std::uint64_t size() const { return size_; }  // bytes of Data

@@ -30,6 +30,7 @@ const model::ErrorPage* error_page(const ServiceConfig& service, const Route* ro
 http::Head render(LocalReply& reply, const ServiceConfig& service, const Route* route) {
     http::Head head;
     head.status = reply.status;
+
     const bool needs_page = reply.body.empty() && (reply.status >= 400 || !reply.location.empty());
     const auto* page = needs_page ? error_page(service, route, reply.status) : nullptr;
     if (page != nullptr) {
@@ -41,6 +42,7 @@ http::Head render(LocalReply& reply, const ServiceConfig& service, const Route* 
         if (needs_page) reply.body = fmt::format("{} {}\n", reply.status, reason_phrase(reply.status));
         if (!reply.body.empty()) head.fields.add_valid({"Content-Type", "text/plain"});
     }
+
     if (!reply.location.empty()) head.fields.add_valid({"Location", reply.location});
     if (!reply.challenge.empty()) head.fields.add_valid({"WWW-Authenticate", reply.challenge});
     if (reply.retry_after != Duration{})

@@ -57,8 +57,10 @@ struct LocalReply {
 
 // The page of the route, which may be null, or else of the service. Null: neither has one.
 [[nodiscard]] const model::ErrorPage* error_page(const ServiceConfig& service, const Route* route, int status);
+
 // Returns the head, and gives the reply its body. `route` may be null.
 [[nodiscard]] http::Head render(LocalReply& reply, const ServiceConfig& service, const Route* route);
+
 [[nodiscard]] std::string_view reason_phrase(int status);
 
 }  // namespace lvs::proxy

@@ -26,9 +26,11 @@ void rewrite_headers(Request& request, const Rewrite& rules, const model::ProxyS
     const auto& sender = request.sender();
     auto& head = request.head();
     auto& fields = head.fields;
+
     if (head.authority.empty()) head.authority = to_string(sender.origin().destination);
     rules.remove(fields);
     if (rules.replaces()) rules.replace(head, request.variables());
+
     std::string chain;  // the addresses that trusted proxies have sent
     if (settings.x_forwarded)
         fields.erase_known_if([&](const http::Field& field) {
@@ -36,6 +38,7 @@ void rewrite_headers(Request& request, const Rewrite& rules, const model::ProxyS
             return field.known == x_forwarded_for || field.known == x_forwarded_proto ||
                    (field.known == forwarded && (!sender.is_relayed() || field.name.contains('_')));
         });
+
     const auto& peer = sender.origin().address;
     if (settings.x_forwarded && !rules.sets("x-forwarded-for"))
         fields.add_valid({"X-Forwarded-For", chain.append(peer)});
@@ -45,6 +48,7 @@ void rewrite_headers(Request& request, const Rewrite& rules, const model::ProxyS
         fields.add_valid(
             {"Forwarded", fmt::format("for={};host=\"{}\";proto={}", peer.contains(':') ? "\"[" + peer + "]\"" : peer,
                                       head.authority, sender.origin().is_encrypted ? "https" : "http")});
+
     if (rules.adds()) rules.add(head, request.variables());
 }
 
@@ -161,11 +165,16 @@ private:
 
     void act(const model::ToPool& action) {
         const auto& route = *to_.route;
-        if (action.monitor != 0) return report_health(action.monitor);
+        if (action.monitor != 0) {
+            report_health(action.monitor);
+            return;
+        }
         if ((route.rewrite && !rewrite_path()) || !accepts_length()) return;
+
         if (!action.sticky_cookie.empty())
             to_.sticky = route.pool->server_of(http::cookie_of(head_.fields, action.sticky_cookie));
         if (route.pool->config().scheduling.method == Scheduling::Method::hash) to_.hash = key_of(route.hash_by);
+
         if (goes_as_written_) request_.restore_target();
         if (route.settings.compression.is_on)
             to_.compressor = std::make_unique<Compressor>(route.settings.compression, head_, config_.compressor_memory);
@@ -187,14 +196,19 @@ private:
         const auto groups = path_groups();
         const auto target = new_target(groups);
         if (!target) return;
+
         const auto& url = to_.route->location;
-        if (head_.host.empty() && (url.has(model::Variable::host) || url.has(model::Variable::authority)))
-            return refuse(400);
+        if (head_.host.empty() && (url.has(model::Variable::host) || url.has(model::Variable::authority))) {
+            refuse(400);
+            return;
+        }
+
         auto values = request_.variables();
         values.groups = &groups;
         values.target = *target == "*" ? std::string_view("/") : *target;
         const bool is_get = head_.method == "GET" || head_.method == "HEAD";
-        const int usual = action.url != "https" ? 302 : is_get ? 301 : 308;
+        const int permanent = is_get ? 301 : 308;
+        const int usual = action.url == "https" ? permanent : 302;
         auto& reply = answer(action.status != 0 ? action.status : usual);
         expand(reply.location, url, values);
     }
@@ -267,10 +281,15 @@ private:
         using enum model::RequestKey::Kind;
         if (key.kind == client || config_.mode != Mode::http) return std::nullopt;
         if (key.kind == path) return hash_of(head_.path());
-        const auto values = key.kind == header  ? values_of_field(head_, key.name)
-                            : key.kind == query ? values_in_query(head_.query(), key.name)
-                                                : std::vector{std::string(http::cookie_of(head_.fields, key.name))};
+        const auto values = values_of(key);
         return values.empty() || values.front().empty() ? std::nullopt : std::optional(hash_of(values.front()));
+    }
+
+    // The values of a header, of a parameter of the query, or of a cookie.
+    std::vector<std::string> values_of(const model::RequestKey& key) const {
+        if (key.kind == model::RequestKey::Kind::header) return values_of_field(head_, key.name);
+        if (key.kind == model::RequestKey::Kind::query) return values_in_query(head_.query(), key.name);
+        return {std::string(http::cookie_of(head_.fields, key.name))};
     }
 
     Regex::Groups path_groups() const {
@@ -310,6 +329,7 @@ void rewrite_response(http::Head& head, const Request& request, const Destinatio
     const auto& route = *to.route;
     const auto name = sticky_cookie(route.action);
     if (route.response.is_empty() && name.empty()) return;
+
     const auto key = stats_key(address);
     const auto* server = route.pool ? route.pool->find(key) : nullptr;
     if (!route.response.is_empty()) {
@@ -319,6 +339,7 @@ void rewrite_response(http::Head& head, const Request& request, const Destinatio
         values.server = shown;
         route.response.apply_to_response(head, values);
     }
+
     if (name.empty() || key == to.sticky || address == Endpoint{}) return;
     const auto value = server == nullptr || server->cookie.empty() ? fmt::format("{:x}", key) : server->cookie;
     head.fields.add_valid({"Set-Cookie", fmt::format("{}={}; Path=/; HttpOnly{}", name, value,

@@ -30,7 +30,8 @@ struct Destination {
     Rejection rejection = Rejection::none;
 };
 
-// Sets `out`, counts the request for `rate_limit`, and rewrites it. Absent: it needs a login, a server or a file.
+// Finds the request's Destination, counts the request for `rate_limit`, and rewrites it. Returns the reply of
+// lvsd-proxy itself, or nullopt if the request needs a login, a server or a file.
 [[nodiscard]] std::optional<LocalReply> dispatch(ServiceConfig& config, SharedMemory& memory, Time now,
                                                  Request& request, Destination& out);
 

@@ -43,34 +43,51 @@ void Stream::on_request(Time now, http::Message&& message) {
     active_ = now;
     if (auto* head = std::get_if<std::unique_ptr<http::Head>>(&message)) {
         request_.on_head(std::move(*head), config_->settings.trusted_proxies);
-        return begin();
+        begin();
+        return;
     }
     if (const auto* reset = std::get_if<http::Reset>(&message)) {
         request_.on_invalid();
-        return reset->status != 0 ? fail(*reset) : on_client_lost();
+        if (reset->status != 0)
+            fail(*reset);
+        else
+            on_client_lost();
+        return;
     }
+
     if (!request_.expects_data()) return;
-    if (const auto* data = std::get_if<http::Data>(&message)) return on_request_data(*data);
-    auto* trailers = std::get_if<http::Trailers>(&message);
-    if (trailers == nullptr) return on_request_end();
-    const auto size = trailers->fields.bytes() + 32 * trailers->fields.size();  // RFC 9113 6.5.2
-    if (route().settings.server_protocol == model::ServerProtocol::http2 && size > kMaxSharedTrailers)
-        return fail(http::invalid(431, "the trailers are too large"));
-    route().request.remove(trailers->fields);
-    request_.on_trailers(std::move(*trailers));
+    if (const auto* data = std::get_if<http::Data>(&message)) {
+        on_request_data(*data);
+    } else if (auto* trailers = std::get_if<http::Trailers>(&message)) {
+        const auto size = trailers->fields.bytes() + 32 * trailers->fields.size();  // RFC 9113 6.5.2
+        if (route().settings.server_protocol == model::ServerProtocol::http2 && size > kMaxSharedTrailers) {
+            fail(http::invalid(431, "the trailers are too large"));
+            return;
+        }
+        route().request.remove(trailers->fields);
+        request_.on_trailers(std::move(*trailers));
+    } else {
+        on_request_end();
+    }
 }
 
 void Stream::begin() {
     if (const auto& challenges = config_->challenges; !challenges.empty() && config_->mode == Mode::http) {
         const auto found = challenges.find(request_.head().path());
-        if (found != challenges.end()) return respond(200, "application/octet-stream", found->second);
+        if (found != challenges.end()) {
+            respond(200, "application/octet-stream", found->second);
+            return;
+        }
     }
+
     auto reply = dispatch(*config_, *memory_, active_, request_, destination_);
     if (destination_.route != nullptr) access_.route = route().part;
-    if (reply) return respond(*std::move(reply));
-    if (config_->mode == Mode::http) return;
-    request_.begin_tunnel();
-    response_.expect_tunnel();
+    if (reply) {
+        respond(*std::move(reply));
+    } else if (config_->mode != Mode::http) {
+        request_.begin_tunnel();
+        response_.expect_tunnel();
+    }
 }
 
 void Stream::on_password(bool is_right) {
@@ -78,19 +95,28 @@ void Stream::on_password(bool is_right) {
     const auto& realm = *checks.back().first;
     checks.pop_back();
     if (is_right && !checks.empty()) return;
+
     const auto login = std::move(destination_.login);
-    if (!is_right) return respond(unauthorized(realm, "the user or the password is wrong"));
-    if (login->reply) respond(*std::move(login->reply));
+    if (!is_right)
+        respond(unauthorized(realm, "the user or the password is wrong"));
+    else if (login->reply)
+        respond(*std::move(login->reply));
 }
 
 void Stream::on_request_data(const http::Data& data) {
     request_.count(data);
     if (request_.phase() != Request::Phase::tunnel) {
-        if (const auto& length = request_.head().length; length && request_.size() > *length)
-            return abort({ErrorCode::protocol, 0, "the request is longer than its Content-Length"});
+        if (const auto& length = request_.head().length; length && request_.size() > *length) {
+            abort({ErrorCode::protocol, 0, "the request is longer than its Content-Length"});
+            return;
+        }
         const auto limit = route().settings.max_body;
-        if (limit != 0 && request_.size() > limit) return fail(http::invalid(413, "the request exceeds max_body"));
+        if (limit != 0 && request_.size() > limit) {
+            fail(http::invalid(413, "the request exceeds max_body"));
+            return;
+        }
     }
+
     if (attempts_.state() == Attempts::State::connected && (data.piped != 0 || request_.size() > kMaxRetained))
         request_.release();
     request_.retain(data);
@@ -99,8 +125,11 @@ void Stream::on_request_data(const http::Data& data) {
 
 void Stream::on_request_end() {
     const auto& length = request_.head().length;
-    if (request_.phase() != Request::Phase::tunnel && length && request_.size() != *length)
-        return abort({ErrorCode::protocol, 0, "the request is shorter than its Content-Length"});
+    if (request_.phase() != Request::Phase::tunnel && length && request_.size() != *length) {
+        abort({ErrorCode::protocol, 0, "the request is shorter than its Content-Length"});
+        return;
+    }
+
     request_.end();
     if (server_.codec == nullptr) return;
     request_.send_end(server_);
@@ -150,35 +179,54 @@ void Stream::on_server_lost(const Loss& loss) {
 
 void Stream::on_no_server(std::string_view reason) {
     // With 503, anybody who guesses passwords could make the route count as failing.
-    if (awaits_login()) return respond({.status = 429, .reason = reason});
+    if (awaits_login()) {
+        respond({.status = 429, .reason = reason});
+        return;
+    }
+
     const auto& page = config_->settings.maintenance_page;
     const int status = attempts_.final_status();
     if (attempts_.failed().empty()) {
         access_.reason = reason;
         failure_ = RequestFailure::no_server;
     }
+
     if (status == 503 && config_->mode == Mode::http && !page.empty() && error_page(*config_, &route(), 503) == nullptr)
-        return respond(503, "text/html; charset=utf-8", page);
-    respond({.status = status, .reason = access_.reason});
+        respond(503, "text/html; charset=utf-8", page);
+    else
+        respond({.status = status, .reason = access_.reason});
 }
 
 void Stream::on_file(const std::string* text) {
-    text != nullptr ? respond(200, "text/plain", *text) : respond({.status = 404});
+    if (text != nullptr)
+        respond(200, "text/plain", *text);
+    else
+        respond({.status = 404});
 }
 
 // ---- the response -------------------------------------------------------------------------------------------
 
 void Stream::on_response(Time now, http::Message&& message) {
     active_ = now;
-    if (const auto* reset = std::get_if<http::Reset>(&message)) return on_response_reset(*reset);
-    if (auto* head = http::head_of(message)) return on_response_head(*head);
+    if (const auto* reset = std::get_if<http::Reset>(&message)) {
+        on_response_reset(*reset);
+        return;
+    }
+    if (auto* head = http::head_of(message)) {
+        on_response_head(*head);
+        return;
+    }
+
     if (response_.phase() != Response::Phase::body) return;
     if (const auto* data = std::get_if<http::Data>(&message)) {
         if (response_.length() == 0U) return;  // the response must not have a body
         access_.bytes += data->size();
         if (response_.length() && access_.bytes > *response_.length())
-            return abort({ErrorCode::internal, 0, "the response is longer than its Content-Length"});
-        may_compress() ? destination_.compressor->write(data->bytes) : client_.send(*data);
+            abort({ErrorCode::internal, 0, "the response is longer than its Content-Length"});
+        else if (may_compress())
+            destination_.compressor->write(data->bytes);
+        else
+            client_.send(*data);
     } else if (auto* trailers = std::get_if<http::Trailers>(&message)) {
         route().response.remove(trailers->fields);
         if (may_compress()) finish_compressor();
@@ -193,11 +241,14 @@ void Stream::on_response_head(http::Head& head) {
     if (head.status < 200 || head.status == 204) head.length.reset();  // RFC 9110 8.6
     if (head.status < 200 && head.status != 101) {
         route().response.remove(head.fields);
-        return client_.send(head);
+        client_.send(head);
+        return;
     }
+
     response_.on_head(head);
     access_.status = head.status;
     if (head.status >= 500) failure_ = RequestFailure::server_error;
+
     head.closes = !request_.has_ended() && response_.kind() == Response::Kind::stops_upload;
     rewrite_response(head, request_, destination_, attempts_.server());
     if (may_compress() && !destination_.compressor->begin(head)) destination_.compressor.reset();
@@ -206,8 +257,11 @@ void Stream::on_response_head(http::Head& head) {
 }
 
 void Stream::on_response_end() {
-    if (response_.length() && access_.bytes != *response_.length())
-        return abort({ErrorCode::internal, 0, "the response is shorter than its Content-Length"});
+    if (response_.length() && access_.bytes != *response_.length()) {
+        abort({ErrorCode::internal, 0, "the response is shorter than its Content-Length"});
+        return;
+    }
+
     if (may_compress()) finish_compressor();
     response_.end();
     client_.send(http::End{});
@@ -257,9 +311,12 @@ bool Stream::awaits_upload() const {
 }
 
 void Stream::on_time(Time now) {
-    if (awaits_login() && now - access_.since >= config_->settings.queue_timeout)
-        return on_no_server("the password was not checked within queue_timeout");
+    if (awaits_login() && now - access_.since >= config_->settings.queue_timeout) {
+        on_no_server("the password was not checked within queue_timeout");
+        return;
+    }
     if (now - active_ < timeout()) return;
+
     const bool awaits_client = awaits_upload();
     if (!awaits_client) {
         attempts_.on_server_failed();
@@ -280,8 +337,10 @@ void Stream::on_client_lost() {
 
 // Responds with the status, unless a response has begun.
 void Stream::fail(const http::Reset& reset) {
-    if (response_.phase() != Response::Phase::head) return abort({ErrorCode::internal, 0, reset.reason});
-    respond({.status = reset.status, .reason = reset.reason});
+    if (response_.phase() != Response::Phase::head)
+        abort({ErrorCode::internal, 0, reset.reason});
+    else
+        respond({.status = reset.status, .reason = reset.reason});
 }
 
 // A client that has its whole response only learns that the rest of its request is not needed.
@@ -297,7 +356,11 @@ void Stream::abort(const http::Reset& reset) {
 }
 
 void Stream::respond(LocalReply&& reply) {
-    if (config_->mode != Mode::http) return abort({ErrorCode::internal, reply.status, reply.reason});
+    if (config_->mode != Mode::http) {
+        abort({ErrorCode::internal, reply.status, reply.reason});
+        return;
+    }
+
     access_.reason = reply.reason;
     auto head = render(reply, *config_, destination_.route);
     if (reply.kind == LocalReply::Kind::action)
@@ -329,9 +392,11 @@ void Stream::send_own(http::Head& head, std::string_view text) {
     if (http::may_have_body(head.status, false)) head.length = text.size();
     head.has_body = request_.head().method != "HEAD" && !text.empty();
     head.closes = !request_.has_ended();
+
     client_.send(head);
     if (head.has_body) client_.send(http::Data{text});
     client_.send(http::End{});
+
     access_.bytes = head.has_body ? text.size() : 0;
     response_.end();
     abort({});

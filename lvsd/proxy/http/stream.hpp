@@ -8,11 +8,12 @@
 //   Attempts      the servers that were tried                              attempts.hpp
 //   Response      how far it is, and its promised length                   response.hpp
 //
-// The Balancer chooses the server. The Stream keeps a small request until the response begins, so that it can be sent again:
+// The Balancer chooses the server. The Stream keeps a small request until the response begins, so that it can be sent
+// again:
 //   - any request, if it is certain that the server has not read it;
 //   - an idempotent request without a body (RFC 9110 9.2.2), if the connection ends without a response.
-// Any other request fails. If it has only met a reused connection that the server was closing, the client gets the signal
-// that it would get without a proxy, and decides by itself.
+// Any other request fails. If it has only met a reused connection that the server was closing, the client gets the
+// signal that it would get without a proxy, and decides by itself.
 //
 // A response can end before the request. After a success the upload goes on; otherwise the client is told to stop.
 #pragma once
@@ -45,7 +46,9 @@ public:
     void on_server_lost(const Loss& loss);
     void on_progress(Time now) { active_ = now; }  // a slow peer has taken bytes
     void on_time(Time now);
-    void set_config(std::shared_ptr<ServiceConfig> config);  // only Mode::tcp
+
+    // Continues with the configuration of a reload. Call it only with Mode::tcp.
+    void set_config(std::shared_ptr<ServiceConfig> config);
 
     // ---- `basic_auth`; it comes before the server
     [[nodiscard]] bool awaits_login() const { return destination_.login != nullptr; }
@@ -58,12 +61,19 @@ public:
 
     // ---- the server
     [[nodiscard]] bool needs_server() const { return server_.codec == nullptr && !has_ended(); }
+
     // Sends the request so far. `address` is as configured, and `port` is the one of the connection.
     void attach(http::Channel server, const Endpoint& address, std::uint16_t port);
+
     void on_connected();
     void forget_failed_servers() { attempts_.forget_failed(); }
-    void on_no_server(std::string_view reason);  // `reason` counts unless a server has failed
-    void on_file(const std::string* text);       // for a route with `webroot`; null: there is no such file
+
+    // Answers the client with an error. The log gets `reason`, unless a server has failed.
+    void on_no_server(std::string_view reason);
+
+    // Answers a request for a route with `webroot`. `text` is null if there is no such file.
+    void on_file(const std::string* text);
+
     // Whether the request should take the risk of a connection that has been idle for this long.
     [[nodiscard]] bool may_reuse(Duration idle) const;
 
@@ -80,10 +90,16 @@ public:
     [[nodiscard]] Pool& pool() const { return *route().pool; }  // only if it has needed a server
     [[nodiscard]] Time last_active() const { return active_; }
     [[nodiscard]] bool is_tunnel() const { return response_.kind() == Response::Kind::tunnel; }
-    [[nodiscard]] bool awaits_upload() const;  // the server could take more of the request, and the client owes it
-    [[nodiscard]] bool has_left_upload() const { return has_left_upload_; }  // the stream has ended in that state
+
+    // Returns true if the server could take more of the request, and the client owes it.
+    [[nodiscard]] bool awaits_upload() const;
+
+    // Returns true if the stream has ended while awaits_upload() was true.
+    [[nodiscard]] bool has_left_upload() const { return has_left_upload_; }
+
     // Both messages have ended, but the last bytes of an upload or of a tunnel still wait in a codec.
     [[nodiscard]] bool is_flushing() const;
+
     [[nodiscard]] bool is_over() const { return has_ended() && !is_flushing(); }
 
 private:

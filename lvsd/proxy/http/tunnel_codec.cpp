@@ -21,10 +21,16 @@ std::optional<Event> TunnelCodec::decode(std::string_view& bytes, bool is_last) 
         return std::nullopt;
     }
     if (!has_head_) return read_head(bytes, is_last);
-    if (std::exchange(owes_hello_, false)) return Event{kOnlyStream, Data{hello_}};
+
+    if (owes_hello_) {
+        owes_hello_ = false;
+        return Event{kOnlyStream, Data{hello_}};
+    }
     if (!hello_.empty()) std::string().swap(hello_);
+
     if (!bytes.empty()) return Event{kOnlyStream, Data{std::exchange(bytes, {})}};
     if (!is_last) return std::nullopt;
+
     has_input_ended_ = true;
     if (state_ == State::half_closed) state_ = State::closed;
     return Event{kOnlyStream, End{}};
@@ -33,6 +39,7 @@ std::optional<Event> TunnelCodec::decode(std::string_view& bytes, bool is_last) 
 std::optional<Event> TunnelCodec::read_head(std::string_view& bytes, bool is_last) {
     auto head = std::make_unique<Head>();
     head->has_body = true;
+
     if (peer_ == Peer::tls_client) {
         hello_.append(std::exchange(bytes, {}));
         auto hello = proxy::read_hello({reinterpret_cast<const std::uint8_t*>(hello_.data()), hello_.size()});
@@ -43,6 +50,7 @@ std::optional<Event> TunnelCodec::read_head(std::string_view& bytes, bool is_las
         head->host = std::move(hello.name);
         owes_hello_ = true;
     }
+
     has_head_ = true;
     return Event{kOnlyStream, std::move(head)};
 }

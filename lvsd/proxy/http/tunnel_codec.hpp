@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The codec of a connection that is passed on unchanged. It has one stream: the bytes are Data, a half-close is End, and
-// a Reset becomes a TCP reset. A client's stream begins with a Head, which has only the server name of TLS, or nothing.
+// The codec of a connection that is passed on unchanged. It has one stream: the bytes are Data, a half-close is End,
+// and a Reset becomes a TCP reset. A client's stream begins with a Head, which has only the server name of TLS, or
+// nothing.
 #pragma once
 
 #include "lvsd/net/http/codec.hpp"

@@ -8,8 +8,9 @@
 namespace lvs::proxy {
 namespace {
 
-// Absent: unknown. bind() alone succeeds with ip_nonlocal_bind, so this asks for a route, which sends no packet. IPv4 has
-// no route from a foreign address. IPv6 chooses the destination as the source if the host has it (RFC 6724, rule 1).
+// Absent: unknown. bind() alone succeeds with ip_nonlocal_bind, so this asks for a route, which sends no packet. IPv4
+// has no route from a foreign address. IPv6 chooses the destination as the source if the host has it
+// (RFC 6724, rule 1).
 std::optional<bool> is_assigned(const IpAddress& address) {
     const Fd probe(::socket(address.is_v4() ? AF_INET : AF_INET6, SOCK_DGRAM | SOCK_CLOEXEC, 0));
     if (!probe) return std::nullopt;
@@ -29,7 +30,8 @@ void AddressWatch::on_client(const IpAddress& local) {
 
 std::vector<IpAddress> AddressWatch::find_lost(Time now, const std::set<IpAddress>& used) {
     std::erase_if(addresses_, [&used](const auto& entry) { return !used.contains(entry.first); });
-    std::vector<IpAddress> out;
+
+    std::vector<IpAddress> lost;
     for (auto& [address, watched] : addresses_) {
         const auto assigned = is_assigned(address);
         if (!assigned.has_value()) continue;
@@ -37,10 +39,10 @@ std::vector<IpAddress> AddressWatch::find_lost(Time now, const std::set<IpAddres
             watched = {.was_assigned = true};
         } else if (watched.was_assigned) {
             if (!watched.missing_since) watched.missing_since = now;
-            if (now - *watched.missing_since >= kPatience) out.push_back(address);
+            if (now - *watched.missing_since >= kPatience) lost.push_back(address);
         }
     }
-    return out;
+    return lost;
 }
 
 }  // namespace lvs::proxy

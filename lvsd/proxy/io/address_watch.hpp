@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Finds the addresses that have clients, but that this host has lost. It needs neither privileges nor lvsd, which may be dead.
+// Finds the addresses that have clients, but that this host has lost. It needs neither privileges nor lvsd, which may
+// be dead.
 //
 // Owner: the Worker.
 #pragma once
@@ -19,8 +20,11 @@ public:
     // Connections outlive a shorter loss, such as a flap of the link, or an election after a reload.
     static constexpr Duration kPatience = std::chrono::seconds(4);
 
+    // Begins to watch the local address of a new client.
     void on_client(const IpAddress& local);
-    // Call it every second. `used`: the local addresses of all clients.
+
+    // Returns the addresses that have been missing for kPatience. Call it every second.
+    // `used`: the local addresses of all clients.
     [[nodiscard]] std::vector<IpAddress> find_lost(Time now, const std::set<IpAddress>& used);
 
 private:

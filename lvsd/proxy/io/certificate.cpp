@@ -45,12 +45,14 @@ TlsContext new_context() {
     SSL_CTX_set_mode(context.get(), SSL_MODE_NO_AUTO_CHAIN);
     SSL_CTX_set_options(context.get(), SSL_OP_NO_RENEGOTIATION | SSL_OP_IGNORE_UNEXPECTED_EOF |
                                            SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA);
+
     SSL_CTX_set_ciphersuites(context.get(),
                              "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256");
     SSL_CTX_set_dh_auto(context.get(), 1);  // `ciphers` may have DHE
     SSL_CTX_set_tlsext_servername_callback(context.get(), acknowledge_name);
     SSL_CTX_set_read_ahead(context.get(), 1);  // one system call for a record, not two
     SSL_CTX_set_alpn_select_cb(context.get(), choose_protocol, nullptr);
+
     Tickets::prepare(context.get());
     static constexpr unsigned char kSession[] = "lvsd";
     SSL_CTX_set_session_id_context(context.get(), kSession, sizeof kSession);
@@ -87,10 +89,11 @@ bool client_can_use(SSL* connection, const Certificate& certificate) {
 std::string cipher_fault(const std::string& ciphers) {
     const auto context = new_context();
     const auto selects = [&context](const std::string& list) {
-        const bool out = SSL_CTX_set_cipher_list(context.get(), list.c_str()) == 1;
+        const bool has_cipher = SSL_CTX_set_cipher_list(context.get(), list.c_str()) == 1;
         ERR_clear_error();
-        return out;
+        return has_cipher;
     };
+
     auto spaced = ciphers;
     std::ranges::replace_if(
         spaced, [](char c) { return c == ':' || c == ',' || c == ';'; }, ' ');
@@ -126,6 +129,7 @@ Certificates::Certificates(const model::TlsSettings& settings, std::vector<tls::
     if (settings.min_version == model::TlsVersion::v1_3) SSL_CTX_set_min_proto_version(context_.get(), TLS1_3_VERSION);
     SSL_CTX_set_cipher_list(context_.get(), settings.ciphers.c_str());
     SSL_CTX_set_cert_cb(context_.get(), on_client_hello, this);
+
     if (const auto& authorities = settings.client_ca.text) {
         const bool is_required = settings.client_certificate == model::ClientCertificate::required;
         SSL_CTX_set_verify(context_.get(), SSL_VERIFY_PEER | (is_required ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0),
@@ -137,15 +141,18 @@ Certificates::Certificates(const model::TlsSettings& settings, std::vector<tls::
         policy_ = hash_of(*authorities) + (is_required ? 1 : 0);
     }
     ERR_clear_error();
+
     std::unordered_map<std::string_view, const Entry*> decoded;
     if (former != nullptr)
         for (const auto& entry : former->all_)
             if (entry.decoded) decoded.emplace(entry.text.pem, &entry);
+
     all_.reserve(texts.size());
     for (auto& text : texts) {
         const auto& entry = all_.emplace_back(Entry{std::move(text)});
         if (const auto found = decoded.find(entry.text.pem); found != decoded.end())
             entry.decoded = found->second->decoded;
+
         const auto join = [&entry](Group& group) {
             if (group.size() < tls::kCertificatesPerName) group.push_back(&entry);
         };
@@ -167,22 +174,23 @@ std::vector<const Certificate*> Certificates::candidates(const char* server_name
     std::array groups{&group_of(name), &group_of(wildcard_of(name))};
     if (const auto& names = all_.front().text.names; groups[0]->empty() && groups[1]->empty())
         groups = {&defaults_, names.empty() ? &defaults_ : &group_of(names.front())};
+
     const auto rank = [now = std::time(nullptr)](const Certificate* each) {
         return std::pair(each->info.expires < now || each->info.begins > now, is_rsa(*each));
     };
-    std::vector<const Certificate*> out;
+    std::vector<const Certificate*> ranked;
     for (const auto* group : groups) {
-        const auto begin = std::ssize(out);
+        const auto begin = std::ssize(ranked);
         for (const auto* entry : *group) {
             if (!entry->decoded)
                 if (auto read = tls::read_certificate(entry->text.pem))
                     entry->decoded = std::make_shared<const Certificate>(*std::move(read));
-            if (entry->decoded) out.push_back(entry->decoded.get());
+            if (entry->decoded) ranked.push_back(entry->decoded.get());
         }
-        std::ranges::stable_sort(out.begin() + begin, out.end(), {}, rank);
+        std::ranges::stable_sort(ranked.begin() + begin, ranked.end(), {}, rank);
     }
-    std::ranges::stable_sort(out, {}, [&rank](const Certificate* each) { return rank(each).first; });
-    return out;
+    std::ranges::stable_sort(ranked, {}, [&rank](const Certificate* each) { return rank(each).first; });
+    return ranked;
 }
 
 // If the client can use none, OpenSSL sends it the alert that says why.

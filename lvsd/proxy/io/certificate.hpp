@@ -3,7 +3,8 @@
 // TLS termination for clients. Uses OpenSSL.
 //
 // lvsd reads and checks the files on a thread of its own. lvsd-proxy gets each text with its names, and decodes a text
-// in the first handshake that needs it. That costs less than the handshake, so no number of certificates stops the loop.
+// in the first handshake that needs it. That costs less than the handshake, so no number of certificates stops the
+// loop.
 //
 // A client gets the first certificate that it can use: of those with its server name, then of those with the wildcard
 // of that name. Within each group, valid ones come before expired ones, and then ECDSA comes before RSA. If no
@@ -39,11 +40,15 @@ public:
                  const Certificates* former);
     Certificates(const Certificates&) = delete;
     Certificates& operator=(const Certificates&) = delete;
-    // The caller still owns the socket. This object must live until the handshake is done. With
-    // Alpn::none the handshake chooses no protocol, because only the server knows which ones it speaks.
+
+    // With Alpn::none the handshake chooses no protocol, because only the server knows which ones it speaks.
     enum class Alpn : std::uint8_t { none, http1, http2 };
+
+    // Prepares the handshake with a client. Returns null if OpenSSL fails. The caller still owns the socket. This
+    // object must live until the handshake is done.
     [[nodiscard]] TlsConnection accept(int socket, Alpn highest = Alpn::http2) const;
-    // It changes with `client_ca`. A session from before such a change must not be resumed.
+
+    // Returns a number that changes with `client_ca`. A session from before such a change must not be resumed.
     [[nodiscard]] std::uint64_t policy() const { return policy_; }
 
 private:
@@ -65,6 +70,7 @@ private:
 
 // After the handshake: whether both sides chose HTTP/2 (ALPN).
 [[nodiscard]] bool speaks_http2(const SSL* connection);
+
 // After the handshake: the subject of the client's certificate; absent: it has none. Fails if the certificate has
 // expired, as that of a resumed session can.
 [[nodiscard]] Result<std::optional<std::string>> client_subject(const SSL* connection);

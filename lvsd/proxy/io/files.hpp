@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The files that lvsd opens for lvsd-proxy, by the rule of lvsd/base/io/resolved_path.hpp. These functions can block on the disk.
+// The files that lvsd opens for lvsd-proxy, by the rule of lvsd/base/io/resolved_path.hpp. These functions can block on
+// the disk.
 #pragma once
 
 #include "lvsd/base/io/fd.hpp"
@@ -16,8 +17,10 @@ struct LogFile {
     std::uint64_t inode = 0;
     friend bool operator==(const LogFile& a, const LogFile& b) { return a.inode == b.inode; }
 };
+
 // Opens a regular file for appending, or creates it.
 [[nodiscard]] Result<LogFile> open_log(const std::string& path);
+
 // Whether open_log() would succeed in this process. It creates and changes nothing.
 [[nodiscard]] Result<void> check_log(const std::string& path);
 

@@ -45,23 +45,30 @@ LogWriter::~LogWriter() {
     thread_.join();
 }
 
+inline void LogWriter::wake_thread() {
+    if (!is_idle_) return;
+    is_idle_ = false;
+    changed_.notify_all();
+}
+
 void LogWriter::add(const File& file, std::string_view line) {
     const std::lock_guard lock(mutex_);
     if (bytes_ + line.size() > kMaxBytes) {
         ++dropped_;
         return;
     }
+
     auto batch = std::ranges::find(batches_, file, &Batch::file);
     if (batch == batches_.end()) batch = batches_.insert(batch, {file});
     batch->lines += line;
     bytes_ += line.size();
-    if (std::exchange(is_idle_, false)) changed_.notify_all();
+    wake_thread();
 }
 
 void LogWriter::close(File file) {
     const std::lock_guard lock(mutex_);
     batches_.push_back({std::move(file)});
-    if (std::exchange(is_idle_, false)) changed_.notify_all();
+    wake_thread();
 }
 
 std::uint64_t LogWriter::dropped() const {
@@ -79,13 +86,14 @@ std::string LogWriter::take_for_journal(std::string_view& lines) {
         next_second_ = now + std::chrono::seconds(1);
         journal_room_ = kJournalLines;
     }
-    std::string out;
+
+    std::string taken;
     for (; !lines.empty() && journal_room_ != 0; --journal_room_) {
         const auto line = lines.substr(0, lines.find('\n') + 1);
-        out.append("<7>").append(line);  // sd-daemon(3)
+        taken.append("<7>").append(line);  // sd-daemon(3)
         lines.remove_prefix(line.size());
     }
-    return out;
+    return taken;
 }
 
 // Other processes write to standard error, too. A pipe keeps only PIPE_BUF bytes together.
@@ -108,6 +116,7 @@ void LogWriter::run() {
             changed_.notify_all();
             changed_.wait(lock, [this] { return !is_idle_ || must_end_; });
         }
+
         auto batches = std::exchange(batches_, {});
         const auto bytes = bytes_;
         lock.unlock();
@@ -117,11 +126,12 @@ void LogWriter::run() {
         lock.lock();
         bytes_ -= bytes;
         dropped_ += lost;
+
         if (const auto count = dropped_ - reported; count != 0) {
             lock.unlock();
-            if (write({nullptr, "lvsd-proxy: " + std::to_string(count) + " lines of the access log were dropped\n"}) ==
-                0)
-                reported += count;
+            const auto unwritten =
+                write({nullptr, "lvsd-proxy: " + std::to_string(count) + " lines of the access log were dropped\n"});
+            if (unwritten == 0) reported += count;
             lock.lock();
         }
         changed_.wait_for(lock, kGatherTime, [this] { return must_end_; });

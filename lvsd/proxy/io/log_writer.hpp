@@ -5,8 +5,8 @@
 // If kMaxBytes wait, further lines are dropped and counted. Standard error gets their number when the thread can write
 // again, and it gets the lines that a file refuses.
 //
-// The journal needs more care, because it has lvsd's events. It gets at most kJournalLines in a second, with the priority
-// "debug": journald limits the rate of that priority separately, so these lines suppress no event.
+// The journal needs more care, because it has lvsd's events. It gets at most kJournalLines in a second, with the
+// priority "debug": journald limits the rate of that priority separately, so these lines suppress no event.
 //
 // Owner: the worker. Create it before install_seccomp(), which forbids new threads.
 #pragma once
@@ -35,17 +35,27 @@ public:
     LogWriter(const LogWriter&) = delete;
     LogWriter& operator=(const LogWriter&) = delete;
 
-    void use_journal() { has_journal_ = true; }         // standard error leads to it
-    void add(const File& file, std::string_view line);  // it ends with a newline
-    void close(File file);                              // after its lines; close(2) can block, too
-    [[nodiscard]] std::uint64_t dropped() const;        // lines, since the start
-    bool flush(Duration timeout);                       // true: no line waits
+    // Applies the rules for the journal from now on. Call it if standard error leads to the journal.
+    void use_journal() { has_journal_ = true; }
+
+    // Queues a line, which must end with a newline.
+    void add(const File& file, std::string_view line);
+
+    // Lets the thread release the file after its lines, because close(2) can block, too.
+    void close(File file);
+
+    // Returns the number of lines that were dropped since the start.
+    [[nodiscard]] std::uint64_t dropped() const;
+
+    // Waits until no line waits. Returns false if that takes longer than `timeout`.
+    bool flush(Duration timeout);
 
 private:
     struct Batch {
         File file;
         std::string lines{};
     };
+    void wake_thread();  // the caller holds the mutex
     void run();
     [[nodiscard]] std::uint64_t write(const Batch& batch);  // returns the number of lines that are lost
     [[nodiscard]] std::string take_for_journal(std::string_view& lines);

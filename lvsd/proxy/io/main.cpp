@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// lvsd-proxy: the process that serves virtual services with routes or with `forward = "proxy"`. lvsd starts it, with the
-// link to lvsd as file descriptor 3. It does not work alone.
+// lvsd-proxy: the process that serves virtual services with routes or with `forward = "proxy"`. lvsd starts it, with
+// the link to lvsd as file descriptor 3. It does not work alone.
 //
 //   lvsd-proxy --parent PID --user NAME
 #include <malloc.h>
@@ -32,10 +32,12 @@ Result<void> serve(const WorkerArguments& arguments) {
     mallopt(M_MMAP_THRESHOLD, 4 << 20);
     mallopt(M_TRIM_THRESHOLD, 16 << 20);
     mallopt(M_ARENA_MAX, 1);  // the C library opens a file when it shrinks the heap of another thread
+
     static proxy::LogWriter log_writer;
     static proxy::Proxy worker{log_writer};
     if (auto opened = worker.open(max_files); !opened) return opened;
     if (auto installed = install_seccomp(lvs::Sandbox::proxy); !installed) return installed;
+
     auto result = worker.run();
     log_writer.flush(kLastLines);
     return result;

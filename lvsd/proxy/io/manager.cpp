@@ -22,7 +22,7 @@ namespace {
 constexpr int kBacklog = 4096;
 constexpr unsigned kMaxDefaultWorkers = 16;
 constexpr Duration kDropAlert = std::chrono::minutes(10);     // how long the alert for dropped log lines lasts
-constexpr Duration kShortageAlert = std::chrono::minutes(1);  // likewise, for a wire::Shortage
+constexpr Duration kShortageAlert = std::chrono::minutes(1);  // how long the alert for a wire::Shortage lasts
 
 Supervisor::Program program_of(const ProxyManager::Options& options) {
     return {.path = options.program,
@@ -96,6 +96,7 @@ std::vector<Fd> ProxyManager::memory_for_handoff() const {
 void ProxyManager::start() {
     if (!memory_) open_memory();
     if (!memory_) return;
+
     const auto program = program_of(options_);
     for (unsigned i = 0; i < worker_count_; ++i) {
         ProxyWorker::Callbacks callbacks{
@@ -151,19 +152,21 @@ void ProxyManager::stop() {
 // "*:443" and "192.0.2.10:443" can both listen only with SO_REUSEPORT. The option is set just for this moment, because
 // it would let another program take a share of the clients.
 Result<Fd> ProxyManager::listen_beside_own(const Endpoint& address) const {
-    auto out = listen_on(address);
-    if (out || out.error().code != std::errc::address_in_use) return out;
+    auto listener = listen_on(address);
+    if (listener || listener.error().code != std::errc::address_in_use) return listener;
+
     std::vector<int> sockets;
     for (const auto& [other, socket] : listeners_)
         if (model::overlap(address, other)) sockets.push_back(socket.get());
-    if (sockets.empty()) return out;
+    if (sockets.empty()) return listener;
+
     for (const int socket : sockets)
         set_option(socket, SOL_SOCKET, SO_REUSEPORT, 1);
-    out = listen_on(address, true);
-    if (out) sockets.push_back(out->get());
+    listener = listen_on(address, true);
+    if (listener) sockets.push_back(listener->get());
     for (const int socket : sockets)
         set_option(socket, SOL_SOCKET, SO_REUSEPORT, 0);
-    return out;
+    return listener;
 }
 
 // Opens the missing listening sockets, and adds each address that has one to `out`.
@@ -175,6 +178,7 @@ void ProxyManager::listen(const Service& service, std::set<Endpoint>& out) {
             if (!listener) {
                 const bool lacks_family = listener.error().code == std::errc::address_family_not_supported;
                 if (lacks_family && address.address.is_unspecified() && has_listener) continue;  // "*" without IPv6
+
                 const bool is_new = refused_[address].code != listener.error().code;
                 refused_[address] = listener.error();
                 if (is_new) callbacks_.on_refused(service.name, listener.error());
@@ -199,10 +203,12 @@ void ProxyManager::configure(std::vector<Service> services) {
     const auto before = listeners_.size();
     if (workers_.empty() && !services.empty()) start();
     lacks_slots_ = slots_ && !slots_->update(monotonic_now(), services);
+
     std::erase_if(services, [](const Service& service) { return service.is_leaving; });
     for (auto& service : services)
         use_log_dir(service.settings, options_.log_dir);
     note_needs(services);
+
     std::set<Endpoint> in_use, wanted;
     std::map<std::string, std::set<std::uint64_t>> parts;
     for (auto& service : services) {
@@ -213,6 +219,7 @@ void ProxyManager::configure(std::vector<Service> services) {
     }
     set_listener_options();
     send(sent_.configure(std::move(services), in_use), workers_);
+
     auto removed = std::exchange(stats_, {});
     for (const auto& [name, known] : sent_.by_name()) {
         stats_.insert(removed.extract(known.id));
@@ -221,6 +228,7 @@ void ProxyManager::configure(std::vector<Service> services) {
     for (const auto& [id, stats] : removed)
         dropped_.add_active(stats);
     dropped_.retain(monotonic_now(), {});
+
     std::erase_if(refused_, [&](const auto& entry) { return !wanted.contains(entry.first); });
     const auto closed = std::erase_if(listeners_, [&](const auto& entry) { return !in_use.contains(entry.first); });
     if (closed != 0 || listeners_.size() != before) ++listener_generation_;
@@ -312,7 +320,8 @@ void ProxyManager::send_all(unsigned number) {
 void ProxyManager::send_bind_socket(ProxyWorker& worker) const {
     if (!worker.is_ready() || !callbacks_.join_late_binding) return;
     std::vector<Fd> socket;
-    if (socket.emplace_back(callbacks_.join_late_binding())) worker.send(wire::BindSocket{}, std::move(socket));
+    socket.push_back(callbacks_.join_late_binding());
+    if (socket.front()) worker.send(wire::BindSocket{}, std::move(socket));
 }
 
 void ProxyManager::join_late_binding() const {
@@ -331,11 +340,13 @@ Result<void> ProxyManager::on_report(unsigned worker, const wire::Report& report
             (found == stats_.end() ? dropped_ : found->second).add(monotonic_now(), worker, part, counts);
         }
     }
+
     if (const auto* shortage = std::get_if<wire::Shortage>(&report)) {
         note(shortage->holders, holders_);
         note(shortage->overloaded, overloaded_);
         note(shortage->stalled, stalled_);
     }
+
     if (const auto* wish = std::get_if<wire::WantSockets>(&report)) give_sockets(*workers_[worker], wish->is_v6);
     if (std::holds_alternative<wire::WantFiles>(report)) give_files(worker);
     return {};
@@ -404,6 +415,7 @@ void ProxyManager::note_needs(const std::vector<Service>& services) {
     is_transparent_ = false;
     optional_.clear();
     late_.clear();
+
     for (const auto& service : services) {
         if (service.is_optional) optional_.insert(service.addresses.begin(), service.addresses.end());
         if (service.binds_late) late_.insert(service.addresses.begin(), service.addresses.end());
@@ -413,6 +425,7 @@ void ProxyManager::note_needs(const std::vector<Service>& services) {
             if (const auto* webroot = std::get_if<model::Webroot>(&route.action))
                 folders_.insert(webroot->directory + route.match.paths.at(0));
     }
+
     if (folders != folders_) folder_error_.clear();
     if (!is_transparent_) socket_error_.clear();
     if (logs != log_paths_) reopen_logs();
@@ -430,11 +443,12 @@ std::string ProxyManager::resource_error() const {
 void ProxyManager::give_sockets(ProxyWorker& worker, bool is_v6) {
     constexpr std::size_t kAtOnce = 64;
     if (!is_transparent_ || worker.unsent() != 0) return;  // the worker will ask again
+
     std::vector<Fd> sockets;
     socket_error_.clear();
-    for (const int on = 1; sockets.size() < kAtOnce && socket_error_.empty();) {
+    while (sockets.size() < kAtOnce && socket_error_.empty()) {
         Fd fd(::socket(is_v6 ? AF_INET6 : AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-        const auto set = [&fd, &on](int name) { return setsockopt(fd.get(), IPPROTO_IP, name, &on, sizeof on) == 0; };
+        const auto set = [&fd](int name) { return set_option(fd.get(), IPPROTO_IP, name, 1); };
         if (fd && set(IP_TRANSPARENT) && set(IP_BIND_ADDRESS_NO_PORT))
             sockets.push_back(std::move(fd));
         else
@@ -445,12 +459,15 @@ void ProxyManager::give_sockets(ProxyWorker& worker, bool is_v6) {
 
 void ProxyManager::give_files(unsigned worker) {
     if (!reading_.insert(worker).second) return;
+
     const auto read = [folders = folders_] {
-        std::pair<wire::Files, std::string> out;
+        std::pair<wire::Files, std::string> files_and_error;
         for (const auto& folder : folders)
-            if (const auto done = read_folder(folder, out.first); !done) out.second = to_string(done.error());
-        return out;
+            if (const auto done = read_folder(folder, files_and_error.first); !done)
+                files_and_error.second = to_string(done.error());
+        return files_and_error;
     };
+
     blocking_worker_.run(read, [this, worker](auto result) {
         reading_.erase(worker);
         folder_error_ = result.second;
@@ -459,16 +476,19 @@ void ProxyManager::give_files(unsigned worker) {
 }
 
 void ProxyManager::reopen_logs() {
-    if ((log_paths_.empty() && logs_.empty() && log_error_.empty()) || std::exchange(opens_logs_, true)) return;
+    if (opens_logs_ || (log_paths_.empty() && logs_.empty() && log_error_.empty())) return;
+    opens_logs_ = true;
+
     const auto open_all = [paths = log_paths_] {
-        std::pair<std::map<std::string, LogFile>, std::string> out;
+        std::pair<std::map<std::string, LogFile>, std::string> logs_and_error;
         for (const auto& path : paths)
             if (auto file = open_log(path))
-                out.first.emplace(path, *std::move(file));
+                logs_and_error.first.emplace(path, *std::move(file));
             else
-                out.second = to_string(file.error());
-        return out;
+                logs_and_error.second = to_string(file.error());
+        return logs_and_error;
     };
+
     blocking_worker_.run(open_all, [this](auto result) {
         opens_logs_ = false;
         log_error_ = result.second;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// lvsd-proxy serves the virtual services that have routes or `forward = "proxy"`. With routes it reads HTTP or the first
-// message of TLS, and chooses a server by host, path or server name. Without routes it passes TCP on.
+// lvsd-proxy serves the virtual services that have routes or `forward = "proxy"`. With routes it reads HTTP or the
+// first message of TLS, and chooses a server by host, path or server name. Without routes it passes TCP on.
 //
 //   lvsd (this class)      opens the listening sockets, and sends the servers and their weights to the workers
 //         │  wire.hpp
@@ -13,10 +13,12 @@
 // Rules
 //   - A change of routes, servers or weights is a message. It restarts no process and touches no connection.
 //     Only the deadline of a server ends its TCP connections (slot_table.hpp), or the move of their address (move.hpp).
-//   - lvsd keeps the listening sockets. If a process dies, its connections are lost; new ones wait for the next process.
+//   - lvsd keeps the listening sockets. If a process dies, its connections are lost; new ones wait for the next
+//     process.
 //   - If lvsd ends without stop(), the processes finish their connections. The next lvsd gets the listening sockets.
 //   - The sockets are bound before the host has the address (IP_FREEBIND), so a backup is ready when it becomes master.
-//   - The processes have no privileges and cannot open files (lvsd/base/io/sandbox.hpp). lvsd does that for them (files.hpp).
+//   - The processes have no privileges and cannot open files (lvsd/base/io/sandbox.hpp). lvsd does that for them
+//     (files.hpp).
 //
 // Owner: main. Thread: the loop's.
 #pragma once
@@ -39,8 +41,8 @@
 
 namespace lvs::proxy {
 
-// Binds a socket as for a service, and closes it again. It fails if a program, perhaps this one, listens on the TCP address,
-// or if the port needs a privilege. Any thread may call it.
+// Binds a socket as for a service, and closes it again. It fails if a program, perhaps this one, listens on the TCP
+// address, or if the port needs a privilege. Any thread may call it.
 [[nodiscard]] Result<void> try_bind(const Endpoint& endpoint);
 
 using ProxyWorker = Worker<wire::Protocol>;
@@ -66,48 +68,77 @@ public:
     ProxyManager(const ProxyManager&) = delete;
     ProxyManager& operator=(const ProxyManager&) = delete;
 
-    // Call it before the first configure(). 0: one for each processor that this process may use.
+    // Sets the number of workers. 0 means one for each processor that this process may use, up to 16. Call it before
+    // the first configure().
     void set_workers(unsigned count);
+
     // Takes the complete list of services and sends the changes to the workers. The first service starts the workers.
     void configure(std::vector<Service> services);
+
     // `services` is the list of the latest configure() with these changes. Sends only the servers that differ.
     void update_pools(const std::vector<Service>& services, const PoolChanges& changes);
+
     void set_ticket_secrets(std::vector<std::string> secrets);
     void set_moves(Moves moves);
-    void set_blocked(std::vector<Prefix> networks);               // as for BlockTable::write()
-    [[nodiscard]] std::vector<ClientCount> read_clients() const;  // a client has a count from each worker
+
+    // Replaces the blocked networks. They must be sorted, and none may contain another.
+    void set_blocked(std::vector<Prefix> networks);
+
+    // Returns the heaviest clients. A client can have a count from each worker.
+    [[nodiscard]] std::vector<ClientCount> read_clients() const;
+
     [[nodiscard]] const OpenConnections& open_connections() const { return counter_.open(); }
+
     // Gives each worker a new socket for late binding. Call it when the kernel module has been loaded.
     void join_late_binding() const;
+
     // The error of an address that cannot be listened on. configure() tries again.
     [[nodiscard]] std::optional<Error> refusal() const;
+
     // Why clients get no answer: an address cannot be listened on, or all workers keep failing. Empty: neither.
     [[nodiscard]] std::string error() const;
+
     // Opens the access logs anew, because one may have been rotated. Call it every second.
     void reopen_logs();
-    // `former`: the processes of former lvsd that still run. Call it every second.
+
+    // Shows the workers that an lvsd runs, and frees the rows of processes that have ended. Call it every second.
+    // `former`: the processes of former lvsd that still run.
     void renew(std::vector<std::uint32_t> former);
+
     // Whether total() includes all connections of these processes.
     [[nodiscard]] bool counts_all_of(const std::vector<std::uint32_t>& former) const;
-    [[nodiscard]] bool shares_memory_with(std::uint32_t pid) const;  // only then its sessions can be ended
+
+    // Returns true if this process has a row in the SharedMemory. Only then can its sessions be ended.
+    [[nodiscard]] bool shares_memory_with(std::uint32_t pid) const;
+
     // The error of a log, a folder or a socket that the workers need, or empty.
     [[nodiscard]] std::string resource_error() const;
+
     // If a worker has lacked descriptors in the last minute: the names of the services that had the most.
     [[nodiscard]] std::vector<std::string> descriptor_holders() const { return recent(holders_); }
+
     // The names of the services that have lost waiting requests in the last minute.
     [[nodiscard]] std::vector<std::string> overloaded_services() const { return recent(overloaded_); }
-    // Likewise, those whose `max_connections` has left no place for `queue_timeout`.
+
+    // The names of the services whose `max_connections` has left no place for `queue_timeout` in the last minute.
     [[nodiscard]] std::vector<std::string> stalled_services() const { return recent(stalled_); }
-    // The active requests of a server include those that came through a removed service.
+
+    // Returns the counters of one part of a service. The active requests of a server include those that came through a
+    // removed service.
     [[nodiscard]] StatsTable::Total total(const std::string& service, std::uint64_t part) const;
+
     [[nodiscard]] const std::map<Endpoint, Fd>& listeners() const { return listeners_; }
     [[nodiscard]] std::uint64_t listener_generation() const { return listener_generation_; }  // rises when they change
     [[nodiscard]] std::vector<Fd> memory_for_handoff() const;  // empty without a listener
     [[nodiscard]] std::vector<pid_t> pids() const;
+
     // Takes over the listening sockets with their accept queues, and memory_for_handoff() in its order, from the
     // previous lvsd. Call it before the first configure().
     void adopt(std::vector<Fd> descriptors);
-    void detach();  // the processes take no more clients, and end when their connections have ended
+
+    // Lets the processes go on alone. They take no more clients, and end when their connections have ended.
+    void detach();
+
     void stop();
     [[nodiscard]] const std::map<Endpoint, Error>& refused() const { return refused_; }  // it cannot listen there
 

@@ -18,10 +18,12 @@ class MemoryFiles {
 public:
     // Makes an empty SharedMemory with its format and a random seed. It needs /proc.
     [[nodiscard]] static Result<MemoryFiles> create();
+
     // Continues with for_handoff() of the former lvsd. It fails if that has had no memory, or another format.
     [[nodiscard]] static Result<MemoryFiles> adopt(std::vector<Fd> files);
 
     [[nodiscard]] SharedMemory& memory() const { return *memory_; }
+
     // Both return new descriptors: that of the control part, and then that of the counters.
     [[nodiscard]] std::vector<Fd> for_worker() const { return with_counters(read_only_control_); }
     [[nodiscard]] std::vector<Fd> for_handoff() const { return with_counters(control_); }

@@ -41,46 +41,52 @@ void drop_destination(const IpAddress& address, std::vector<sock_filter>& out) {
 // The filter of a TCP socket sees a segment from its TCP header on.
 std::vector<sock_filter> syn_filter(const std::vector<IpAddress>& addresses) {
     constexpr std::uint32_t kFlags = 13;
-    std::vector<sock_filter> out{BPF_STMT(BPF_LD | BPF_B | BPF_ABS, kFlags),
-                                 BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, TH_SYN, 1, 0), kPassSegment};
+    std::vector<sock_filter> filter{BPF_STMT(BPF_LD | BPF_B | BPF_ABS, kFlags),
+                                    BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, TH_SYN, 1, 0), kPassSegment};
+
     if (addresses.size() > kMaxCompared) {
-        out.push_back(kDropSegment);
-        return out;
+        filter.push_back(kDropSegment);
+        return filter;
     }
+
     for (const auto& address : addresses)
-        drop_destination(address, out);
-    out.push_back(kPassSegment);
-    return out;
+        drop_destination(address, filter);
+    filter.push_back(kPassSegment);
+    return filter;
 }
 
 // Empty after an error.
 OpenConnections read_open_connections(const Moves& moves) {
     netlink::Socket diag;
     if (!diag.open({.protocol = NETLINK_SOCK_DIAG, .timeout = std::chrono::milliseconds(500)})) return {};
-    OpenConnections out;
+
+    OpenConnections counts;
     std::set<Family> families;
     for (const auto& [address, move] : moves) {
-        out[address] = 0;
+        counts[address] = 0;
         families.insert(address.family());
     }
-    const auto add = [&moves, &out](nlmsghdr& message) {
+
+    const auto add = [&moves, &counts](nlmsghdr& message) {
         if (message.nlmsg_len < NLMSG_LENGTH(sizeof(inet_diag_msg))) return;
         const auto& found = *static_cast<const inet_diag_msg*>(NLMSG_DATA(&message));
         const auto* bytes = reinterpret_cast<const std::uint8_t*>(found.id.idiag_src);
         const auto move = moves.find(IpAddress::from_bytes({bytes, found.idiag_family == AF_INET ? 4U : 16U}));
-        if (move != moves.end() && move->second.ports.contains(ntohs(found.id.idiag_sport))) ++out[move->first];
+        if (move != moves.end() && move->second.ports.contains(ntohs(found.id.idiag_sport))) ++counts[move->first];
     };
+
     inet_diag_req_v2 request{};
     request.sdiag_protocol = IPPROTO_TCP;
     // In the other states the client has acknowledged all bytes, and their end.
     for (const auto state : {TCP_SYN_RECV, TCP_ESTABLISHED, TCP_CLOSE_WAIT, TCP_FIN_WAIT1, TCP_CLOSING, TCP_LAST_ACK})
         request.idiag_states |= 1U << state;
+
     for (const auto family : families) {
         request.sdiag_family = family == Family::ipv4 ? AF_INET : AF_INET6;
         const auto message = netlink::bytes_of(netlink::make_message(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, request));
         if (diag.request(message, add).error != 0) return {};
     }
-    return out;
+    return counts;
 }
 
 }  // namespace
@@ -91,6 +97,7 @@ void ignore_syns(int listener, const IpAddress& address, const Moves& moves) {
     if (address.is_unspecified())
         for (const auto& [each, move] : moves)
             if (each.family() == address.family()) moving.push_back(each);
+
     auto filter = syn_filter(moving);
     const sock_fprog program{static_cast<unsigned short>(filter.size()), filter.data()};
     const bool is_attached = !moving.empty() && set_option(listener, SOL_SOCKET, SO_ATTACH_FILTER, program);
@@ -109,10 +116,7 @@ void ConnectionCounter::set_moves(const Moves& moves) {
 }
 
 void ConnectionCounter::count_after(Duration delay) {
-    timer_.expires_after(delay);
-    timer_.async_wait([this](error_code error) {
-        if (!error) count();
-    });
+    timer_.start(delay, [this] { count(); });
 }
 
 void ConnectionCounter::count() {

@@ -7,16 +7,18 @@
 #include <functional>
 
 #include "lvsd/base/io/blocking_worker.hpp"
+#include "lvsd/base/io/timer.hpp"
 #include "lvsd/proxy/move.hpp"
 
 namespace lvs::proxy {
 
-// From now on, the socket that listens on `address` ignores the SYNs for these moves, and no others. A handshake that has
-// begun goes on.
+// From now on, the socket that listens on `address` ignores the SYNs for these moves, and no others. A handshake that
+// has begun goes on.
 void ignore_syns(int listener, const IpAddress& address, const Moves& moves);
 
-// Counts the connections of moving addresses again and again. It asks the kernel, because no worker knows of handshakes,
-// of the accept queue, or of a response that waits in a closed socket. Without sock_diag(7) there is no count.
+// Counts the connections of moving addresses again and again. It asks the kernel, because no worker knows of
+// handshakes, of the accept queue, or of a response that waits in a closed socket. Without sock_diag(7) there is no
+// count.
 class ConnectionCounter {
 public:
     ConnectionCounter(asio::io_context& loop, std::function<void()> on_change);
@@ -31,7 +33,7 @@ private:
     Moves moves_;
     std::uint64_t generation_ = 0;  // rises with each set_moves()
     OpenConnections open_;
-    asio::steady_timer timer_;
+    Timer timer_;
     BlockingWorker reader_;
 };
 

@@ -29,16 +29,17 @@ std::string md5_of(const std::string& text) {
 std::string md5crypt_text(const std::string& digest) {
     constexpr std::string_view kDigits = "./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
     constexpr std::array<std::size_t, kMd5Size> kOrder{12, 6, 0, 13, 7, 1, 14, 8, 2, 15, 9, 3, 5, 10, 4, 11};
-    std::string out;
+
+    std::string text;
     unsigned bits = 0, count = 0;
     for (const auto at : kOrder) {
         bits |= unsigned{static_cast<unsigned char>(digest[at])} << count;
         for (count += 8; count >= 6; count -= 6) {
-            out += kDigits[bits % 64];
+            text += kDigits[bits % 64];
             bits /= 64;
         }
     }
-    return out + kDigits[bits];
+    return text + kDigits[bits];
 }
 
 // The default of htpasswd is the md5crypt of crypt(5) with another prefix. That is hashed too, so libcrypt cannot help.
@@ -48,12 +49,14 @@ std::string apr1_hash(const std::string& password, std::string_view setting) {
     const auto head = std::string(kApr1) + salt;
     auto digest = md5_of(password + salt + password);
     if (digest.empty()) return {};
+
     auto text = password + head;
     for (std::size_t i = 0; i < password.size(); ++i)
         text += digest[i % kMd5Size];
     for (auto size = password.size(); size != 0; size /= 2)
         text += size % 2 != 0 ? '\0' : password.front();
     digest = md5_of(text);
+
     for (int step = 0; step < 1000 && !digest.empty(); ++step) {
         text = step % 2 != 0 ? password : digest;
         if (step % 3 != 0) text += salt;
@@ -103,11 +106,13 @@ void PasswordThread::run() {
     std::unique_lock lock(mutex_);
     has_started_ = true;
     changed_.notify_all();
+
     for (;;) {
         changed_.wait(lock, [this] { return check_ || must_end_; });
         if (must_end_) return;
         const auto check = *check_;
         check_.reset();
+
         lock.unlock();
         const bool is_right = has_hash(check, *scratch);
         lock.lock();

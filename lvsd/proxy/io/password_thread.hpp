@@ -21,8 +21,11 @@ public:
     PasswordThread(const PasswordThread&) = delete;
     PasswordThread& operator=(const PasswordThread&) = delete;
 
-    void start(const PasswordCheck& check);           // only after the result of the previous one was taken
-    [[nodiscard]] std::optional<bool> take_result();  // whether the password has the hash; absent: not yet
+    // Begins a check. Call it only after the result of the previous one was taken.
+    void start(const PasswordCheck& check);
+
+    // Returns whether the password has the hash, or nullopt if no result waits.
+    [[nodiscard]] std::optional<bool> take_result();
 
 private:
     void run();

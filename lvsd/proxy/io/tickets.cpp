@@ -59,6 +59,7 @@ int Tickets::on_ticket(SSL* connection, unsigned char* name, unsigned char* iv, 
     static const EVP_CIPHER* const aes = EVP_CIPHER_fetch(nullptr, "AES-256-CBC", nullptr);
     const auto* self = static_cast<const Tickets*>(SSL_get_ex_data(connection, tickets_index()));
     if (self == nullptr) return 0;
+
     const auto has_name = [name](const Key& key) { return std::equal(name, name + kTicketName, key.name.begin()); };
     const auto key = encrypts != 0 ? self->keys_.begin() : std::ranges::find_if(self->keys_, has_name);
     if (key == self->keys_.end()) return 0;
@@ -66,12 +67,14 @@ int Tickets::on_ticket(SSL* connection, unsigned char* name, unsigned char* iv, 
         std::copy_n(key->name.begin(), kTicketName, name);
         if (RAND_bytes(iv, kTicketIv) != 1) return -1;
     }
+
     char digest[] = "SHA256";
     const std::array parameters{OSSL_PARAM_construct_utf8_string(OSSL_MAC_PARAM_DIGEST, digest, 0),
                                 OSSL_PARAM_construct_end()};
     if (EVP_MAC_init(mac, key->mac.data(), key->mac.size(), parameters.data()) != 1 ||
         EVP_CipherInit_ex(cipher, aes, nullptr, key->cipher.data(), iv, encrypts) != 1)
         return -1;
+
     // A client of TLS 1.3 uses each ticket only once.
     return encrypts == 0 && (key != self->keys_.begin() || SSL_version(connection) >= TLS1_3_VERSION) ? 2 : 1;
 }

@@ -15,9 +15,12 @@ namespace lvs::proxy {
 
 class Tickets {
 public:
+    // Makes the connections of this context take the keys of their tickets from the object that attach() gives them.
     static void prepare(SSL_CTX* context);
+
     // The first secret encrypts, and all decrypt. An empty list changes nothing: a handshake may be under way.
     void set_secrets(const std::vector<std::string>& secrets);
+
     // Call it before the handshake. A session resumes only in a service of the same name.
     void attach(SSL* connection, const std::string& service, std::uint64_t policy = 0) const;
 

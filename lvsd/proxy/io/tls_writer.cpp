@@ -33,18 +33,20 @@ std::size_t records_to_fill(int socket) {
 
 void TlsWriter::attach(SSL* connection, int socket) {
     static const BIO_METHOD* const method = [] {
-        auto* out = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "TlsWriter");
-        LVS_ASSERT(out != nullptr);
-        BIO_meth_set_write(out, on_record);
-        BIO_meth_set_ctrl(out, [](BIO*, int command, long, void*) { return command == BIO_CTRL_FLUSH ? 1L : 0L; });
-        return out;
+        auto* created = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "TlsWriter");
+        LVS_ASSERT(created != nullptr);
+        BIO_meth_set_write(created, on_record);
+        BIO_meth_set_ctrl(created, [](BIO*, int command, long, void*) { return command == BIO_CTRL_FLUSH ? 1L : 0L; });
+        return created;
     }();
+
     auto* bio = BIO_new(method);
     LVS_ASSERT(bio != nullptr);
     BIO_set_data(bio, this);
     BIO_set_init(bio, 1);
     SSL_set0_wbio(connection, bio);
     SSL_clear_mode(connection, SSL_MODE_ENABLE_PARTIAL_WRITE);  // else it stops after each record
+
     connection_ = connection;
     socket_ = socket;
 }
@@ -65,6 +67,7 @@ bool TlsWriter::encrypt(std::string_view text) {
         text = text.substr(0, count * kRecordText);
         records_.reserve(records_.size() + text.size() + count * kRecordOverhead);
     }
+
     if (SSL_write_ex(connection_, text.data(), text.size(), &uncounted_) == 1) return true;
     ERR_clear_error();
     uncounted_ = 0;
@@ -94,6 +97,7 @@ bool TlsWriter::flush() {
         return false;
     }
     if (records_.empty()) return true;
+
     const auto size = ::send(socket_, records_.data(), records_.size(), MSG_NOSIGNAL);
     if (size < 0) return false;
     total_sent_ += static_cast<std::size_t>(size);

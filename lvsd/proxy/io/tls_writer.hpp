@@ -27,11 +27,13 @@ public:
     TlsWriter(const TlsWriter&) = delete;
     TlsWriter& operator=(const TlsWriter&) = delete;
 
-    // Call it before the handshake. `socket` must not block.
+    // Takes over the output of the connection. Call it before the handshake. `socket` must not block.
     void attach(SSL* connection, int socket);
+
     // Returns how many bytes of `text` count as sent; the next call must begin with the others. If that is not all,
     // errno says why. The peer can read no more than was counted, and the last byte counts only when the socket has it.
     [[nodiscard]] std::size_t send(std::string_view text);
+
     // Sends the waiting records. False: some are left, and errno says why.
     [[nodiscard]] bool flush();
 

@@ -15,6 +15,14 @@ using std::chrono::seconds;
 
 constexpr std::int64_t kDeadlinePollMs = 100;  // nothing wakes a worker when lvsd changes a deadline or a move
 
+// `awaits_others`: the worker waits for a change that no event of epoll announces.
+std::int64_t longest_wait_ms(const Balancer& balancer, bool awaits_others) {
+    if (balancer.ready_count() != 0) return 0;
+    if (awaits_others) return 1;
+    if (balancer.has_moves()) return Balancer::kMoveInterval.count();
+    return balancer.clients() != 0 ? kDeadlinePollMs : 1000;
+}
+
 }  // namespace
 
 Proxy::Proxy(LogWriter& log) : log_(log) {}
@@ -43,13 +51,16 @@ void Proxy::unwatch(Source& source) {
 }
 
 Result<void> Proxy::run() {
-    for (epoll_event event{}; !balancer_ && !is_over_ && !is_draining_;)
+    for (epoll_event event{}; !balancer_ && !is_draining_;)
         if (epoll_wait(epoll_.get(), &event, 1, -1) == 1) on_link();
-    next_second_ = (now_ = monotonic_now()) + seconds(1);
-    while (balancer_ && !is_over_ && (!is_draining_ || balancer_->clients() != 0)) {
+
+    now_ = monotonic_now();
+    next_second_ = now_ + seconds(1);
+    while (balancer_ && (!is_draining_ || balancer_->clients() != 0)) {
         poll();
         released_.clear();
     }
+
     if (error_) return std::unexpected(*error_);
     return {};
 }
@@ -59,21 +70,20 @@ void Proxy::poll() {
     std::array<epoll_event, 1024> events;
     const auto wait = std::chrono::ceil<std::chrono::milliseconds>(next_second_ - now_).count();
     const bool awaits_others = balancer.has_queue() || !undialled_.empty() || !yielding_.empty() || !limited_.empty();
-    const std::int64_t longest = balancer.ready_count() != 0 ? 0
-                                 : awaits_others             ? 1
-                                 : balancer.has_moves()      ? Balancer::kMoveInterval.count()
-                                 : balancer.clients() != 0   ? kDeadlinePollMs
-                                                             : 1000;
+    const auto longest = longest_wait_ms(balancer, awaits_others);
+
     // SIGCONT interrupts the call. Data that arrived during the stop must be read before a timeout is judged.
     const auto count =
         static_cast<int>(TEMP_FAILURE_RETRY(epoll_wait(epoll_.get(), events.data(), static_cast<int>(events.size()),
                                                        static_cast<int>(std::clamp<std::int64_t>(wait, 0, longest)))));
+
     const auto last_turn = std::exchange(now_, monotonic_now());
     if (!yielding_.empty()) share_.on_yielded(now_ - last_turn);
     balancer.set_time(now_);
     balancer.apply_deadlines();
     balancer.apply_blocks();
     if (!yielding_.empty()) resume_yielding();
+
     for (const auto& event : std::span(events).first(static_cast<std::size_t>(std::max(count, 0)))) {
         auto* source = static_cast<Source*>(event.data.ptr);
         if (source == nullptr) {
@@ -82,19 +92,25 @@ void Proxy::poll() {
             static_cast<Socket*>(source)->on_events(event.events);
             balancer.wake(static_cast<Socket*>(source)->connection);
         } else if (source->fd) {  // not closed in this turn
-            source->kind == Source::Kind::listener ? accept(static_cast<Listener&>(*source)) : handle_bind_requests();
+            if (source->kind == Source::Kind::listener)
+                accept(static_cast<Listener&>(*source));
+            else
+                handle_bind_requests();
         }
     }
+
     for (auto* server : std::exchange(undialled_, {}))
         balancer.wake(*server);
     // Each connection wakes a few others. The limit lets a fast transfer delay no new event.
     for (auto steps = 4 * balancer.ready_count() + 16; steps != 0 && balancer.ready_count() != 0; --steps)
         serve(*balancer.next_ready());
+
     if (!limited_.empty()) resume_limited();
     if (balancer.has_logins()) check_passwords();
     balancer.apply_moves();
     balancer.serve_queue();
     if (balancer.wants_files() && link_.send(wire::WantFiles{})) balancer.on_files_requested();
+
     if (now_ >= next_second_) balancer.on_second();
     log_records();
     if (now_ >= next_second_) on_second(now_);
@@ -112,14 +128,17 @@ void Proxy::on_second(Time now) {
     lacks_pipes_ = false;
     share_.on_second();
     if (is_draining_ && balancer_->clients() == balancer_->tcp_clients()) memory_->counts_all[row_] = 1;
+
     for (auto& pool : socket_pools_)
         pool.is_requested = false;  // ask again if lvsd could not create sockets
     for (auto* listener : std::exchange(paused_, {}))
         if (const auto watched = watch(*listener, kAccept); !watched) error_ = watched.error();
+
     server_tls_.expire(now);
     start_keepalives();
     find_unacknowledged();
     find_lost_addresses();
+
     report();
     report_shortage();
 }

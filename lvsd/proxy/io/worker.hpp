@@ -2,11 +2,12 @@
 //
 // The worker process. It drives a Balancer with sockets and epoll, and never blocks. The Balancer decides.
 //
-// Every socket is registered once, edge-triggered. A flag remembers whether it may have more to read or room to write, so a
-// small request costs two reads, two writes and two waits. A turn serves the connections in the order in which they became
-// ready. So it reads all servers of an HTTP/2 client before it writes to that client once.
+// Every socket is registered once, edge-triggered. A flag remembers whether it may have more to read or room to write,
+// so a small request costs two reads, two writes and two waits. A turn serves the connections in the order in which
+// they became ready. So it reads all servers of an HTTP/2 client before it writes to that client once.
 //
-// Without TLS, large bodies and tunnels move through a pipe, with splice(2). A socket has a pipe only while bytes wait in it.
+// Without TLS, large bodies and tunnels move through a pipe, with splice(2). A socket has a pipe only while bytes wait
+// in it.
 //
 // When lvsd has ended, the process accepts no more clients and closes each connection after its next response, or
 // after kDrainTimeout. Connections with `forward = "proxy"` go on as long as a later lvsd has the SharedMemory, through
@@ -42,8 +43,10 @@ public:
     ~Proxy();
     Proxy(const Proxy&) = delete;
     Proxy& operator=(const Proxy&) = delete;
+
     // Call it before install_seccomp(). `max_files`: how many descriptors this process may have.
     [[nodiscard]] Result<void> open(std::uint32_t max_files);
+
     // Runs until lvsd and the last client are gone, and then returns success.
     [[nodiscard]] Result<void> run();
 
@@ -124,7 +127,6 @@ private:
     Time now_{};
     Time next_second_{};
     std::size_t max_clients_ = 0;
-    bool is_over_ = false;
     bool is_draining_ = false;  // lvsd has gone
     std::optional<Error> error_;
     PasswordThread passwords_;

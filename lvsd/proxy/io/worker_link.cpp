@@ -58,9 +58,11 @@ void Proxy::handle(wire::Put& command) {
     if (command.tls) service->take(*command.tls);
     update_service(*service, command);
     balancer_->publish_clients(*service);
+
     std::erase_if(late_, [&service](const auto& entry) { return entry.second == service.get(); });
     for (const auto& address : command.late)
         late_[address] = service.get();
+
     if (!sockets_.empty()) {
         stop_listening(*service);
         service->addresses.clear();
@@ -133,7 +135,9 @@ void Proxy::handle(wire::BindSocket& /*order*/) {
 }
 
 void Proxy::close_bind_socket() {
-    if (bind_socket_ != nullptr) release(*std::exchange(bind_socket_, nullptr));
+    if (bind_socket_ == nullptr) return;
+    release(*bind_socket_);
+    bind_socket_ = nullptr;
 }
 
 // The kernel asks again if a bind request or a verdict is lost.
@@ -144,12 +148,14 @@ void Proxy::handle_bind_requests() {
         if (size <= 0) return;
         const auto bind_request = read_bind_request({buffer_.data(), static_cast<std::size_t>(size)});
         if (!bind_request) continue;
+
         const auto found = late_.find(bind_request->service);
         auto verdict = found == late_.end() ? LateBinder::Verdict{}
                                             : binder_.decide(*memory_, now_, *found->second->config, *bind_request);
         if (!verdict) continue;
         const auto message = verdict_message(*bind_request, verdict->server);
         static_cast<void>(::send(bind_socket_->fd.get(), message.data(), message.size(), MSG_DONTWAIT));
+
         if (!verdict->server || verdict->is_repeated) continue;
         auto& service = *found->second;
         if (bind_request->failed.empty()) ++service.counts[verdict->access.route].responses[0];
@@ -167,10 +173,12 @@ void Proxy::report() {
         for (const auto& [id, service] : services_)
             for (const auto& [part, counts] : std::exchange(service->counts, {}))
                 unreported_.push_back({id, part, counts});
+
     std::erase_if(services_, [](const auto& entry) {
         return entry.second->addresses.empty() && entry.second.use_count() == 1 && entry.second->counts.empty();
     });
     balancer_->set_service_count(services_.size());
+
     do {
         const auto some = std::span(unreported_).last(std::min(unreported_.size(), wire::kMaxCounted));
         const auto drops = log_.dropped() - reported_drops_;
@@ -183,23 +191,27 @@ void Proxy::report() {
 void Proxy::report_shortage() {
     constexpr std::size_t kMaxHolders = 4;
     const auto is_recent = [this](std::optional<Time> time) { return time && now_ - *time < std::chrono::seconds(2); };
-    wire::Shortage out;
+
+    wire::Shortage shortage;
     bool is_full = false;
     for (const auto& [id, service] : services_) {
         is_full |= is_recent(service->full);
-        if (!is_recent(service->overloaded) || out.overloaded.size() == wire::kMaxCounted) continue;
-        out.overloaded.push_back(id);
-        if (is_recent(service->stalled)) out.stalled.push_back(id);
+        if (!is_recent(service->overloaded) || shortage.overloaded.size() == wire::kMaxCounted) continue;
+        shortage.overloaded.push_back(id);
+        if (is_recent(service->stalled)) shortage.stalled.push_back(id);
     }
+
     if (is_full) {
         std::vector<std::pair<std::size_t, std::uint32_t>> held;
         for (const auto& [id, service] : services_)
             held.emplace_back(service->clients + service->servers, id);
         std::sort(held.rbegin(), held.rend());
         for (const auto& [count, id] : held)
-            if (out.holders.size() < kMaxHolders && 4 * count >= held.front().first) out.holders.push_back(id);
+            if (shortage.holders.size() < kMaxHolders && 4 * count >= held.front().first)
+                shortage.holders.push_back(id);
     }
-    if (out != wire::Shortage{}) static_cast<void>(link_.send(out));
+
+    if (shortage != wire::Shortage{}) static_cast<void>(link_.send(shortage));
 }
 
 // ---- the log ------------------------------------------------------------------------------------------------
@@ -207,22 +219,32 @@ void Proxy::report_shortage() {
 // Without an access log, the errors of the proxy still get a line, but clients cannot flood the journal with them.
 void Proxy::log_records() {
     constexpr std::size_t kErrorsPerSecond = 100;
-    for (const auto& [service, config, client, access] : balancer_->take_records())
-        if (config->settings.access_log != AccessLog::off)
+    for (const auto& [service, config, client, access] : balancer_->take_records()) {
+        if (config->settings.access_log != AccessLog::off) {
             log(*service, *config, client, access);
-        else if (++errors_ <= kErrorsPerSecond)
+            continue;
+        }
+        ++errors_;
+        if (errors_ <= kErrorsPerSecond)
             log_.add(nullptr, access_line(AccessLog::text, service->name, client, access, now_));
+    }
+
     if (now_ < next_second_) return;
-    if (const auto all = std::exchange(errors_, 0); all > kErrorsPerSecond)
+    if (errors_ > kErrorsPerSecond)
         log_.add(nullptr, fmt::format("{} more requests failed in this second; `access_log` lists all\n",
-                                      all - kErrorsPerSecond));
+                                      errors_ - kErrorsPerSecond));
+    errors_ = 0;
 }
 
 void Proxy::log(const ServiceState& service, const ServiceConfig& config, std::string_view client,
                 const Access& access) {
     const auto file = logs_.find(config.settings.access_log_file);
     auto line = access_line(config.settings.access_log, service.name, client, access, now_);
-    if (file == logs_.end()) return log_.add(nullptr, line);
+    if (file == logs_.end()) {
+        log_.add(nullptr, line);
+        return;
+    }
+
     timestamps_.add_to(line, config.settings.access_log, Duration(read_clock_ns(CLOCK_REALTIME)));
     log_.add(file->second, line);
 }

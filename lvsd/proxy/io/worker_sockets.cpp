@@ -63,15 +63,27 @@ std::string_view text_of(int error) {
 // takes only a few clients of a burst. It takes one even beyond its share, because no other worker was woken for that.
 void Proxy::accept(Listener& listener) {
     auto& service = *listener.service;
-    if (!balancer_->has_room_for_client(service)) return pause(listener);
+    if (!balancer_->has_room_for_client(service)) {
+        pause(listener);
+        return;
+    }
+
     const bool is_shared = memory_->row_count() > 1;
     if (is_shared) {
         unwatch(listener);
-        if (!watch(listener, kAccept)) return pause(listener);
+        if (!watch(listener, kAccept)) {
+            pause(listener);
+            return;
+        }
     }
+
     for (int left = is_shared ? kSharedAcceptsPerTurn : kAcceptsPerTurn;
          left != 0 && balancer_->has_room_for_client(service); --left) {
-        if (!balancer_->reserve_client(service)) return wait_for_place(listener);
+        if (!balancer_->reserve_client(service)) {
+            wait_for_place(listener);
+            return;
+        }
+
         sockaddr_storage from{};
         socklen_t size = sizeof from;
         Fd fd(accept4(listener.fd.get(), reinterpret_cast<sockaddr*>(&from), &size, SOCK_NONBLOCK | SOCK_CLOEXEC));
@@ -82,10 +94,12 @@ void Proxy::accept(Listener& listener) {
         }
         add_client(listener, std::move(fd), endpoint_of(from));
         publish_load();
+
         // The first test saves a system call.
         if (share_.should_yield(0) && share_.should_yield(waiting_clients(listener.fd.get()))) {
             unwatch(listener);
-            return yielding_.push_back(&listener);
+            yielding_.push_back(&listener);
+            return;
         }
     }
 }
@@ -98,9 +112,11 @@ void Proxy::add_client(Listener& listener, Fd fd, const Endpoint& from) {
                                      listener.address, service.certificates != nullptr);
     addresses_.on_client(client.local.address);
     auto& socket = add_source(std::make_unique<Socket>(std::move(fd), client));
+
     for (const auto& network : client.config->settings.proxy_protocol_from)
         socket.owes_header |= contains(network, client.origin.source.address);
     if (!socket.owes_header && !balancer_->admit(client)) return;
+
     socket.certificates = service.certificates;
     client.tls_policy = service.tls_policy;
     if (socket.certificates) {
@@ -109,6 +125,7 @@ void Proxy::add_client(Listener& listener, Fd fd, const Endpoint& from) {
         socket.begin_tls(socket.certificates->accept(socket.fd.get(), client.is_tcp() ? Alpn::none : version));
     }
     if (socket.tls) tickets_.attach(socket.tls.get(), service.name, socket.certificates->policy());
+
     // A service that has connected to itself would do so for ever.
     const bool is_loop = client.is_tcp() && is_wildcard && is_server_of(*client.config, client.local);
     if (is_loop || (socket.certificates && !socket.tls) || !watch(socket, kStream))
@@ -145,6 +162,7 @@ void Proxy::resume_limited() {
         const bool is_wanted = waiting_clients(listener->fd.get()) != 0;
         listener->last_limited = is_wanted ? now_ : Time{};
         if (is_wanted && now_ - listener->crowded >= service.config->settings.queue_timeout) service.overloaded = now_;
+
         if (is_wanted && !balancer_->reserve_client(service)) {
             if (now_ - listener->last_place >= service.config->settings.queue_timeout) service.stalled = now_;
             limited_.push_back(listener);
@@ -173,24 +191,43 @@ Fd Proxy::take_transparent_socket(bool is_v6) {
 
 void Proxy::dial(ServerConnection& server) {
     const auto fail = [&](int error) { balancer_->on_failed(server, text_of(error), false); };
-    if (server.from && server.from->is_unspecified())
-        return fail(EADDRNOTAVAIL);  // bind() would choose our own address
+    if (server.from && server.from->is_unspecified()) {
+        fail(EADDRNOTAVAIL);  // bind() would choose our own address
+        return;
+    }
+
     const bool is_v6 = !server.to.address.is_v4();
+    const int family = is_v6 ? AF_INET6 : AF_INET;
     auto fd = server.from ? take_transparent_socket(is_v6)
-                          : Fd(::socket(is_v6 ? AF_INET6 : AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-    if (!fd && !server.from && !is_shortage(errno)) return fail(errno);
+                          : Fd(::socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+    if (!fd && !server.from && !is_shortage(errno)) {
+        fail(errno);
+        return;
+    }
     if (!fd) {
         if (!server.from) balancer_->close_idle_servers();
-        return undialled_.push_back(&server);
+        undialled_.push_back(&server);
+        return;
     }
+
     if (server.from) {
         const auto from = socket_address({*server.from, 0});
-        if (::bind(fd.get(), from.get(), from.size) != 0) return fail(errno);
+        if (::bind(fd.get(), from.get(), from.size) != 0) {
+            fail(errno);
+            return;
+        }
     }
+
     // Our module refuses at once if it forwards a connection with the same ports. The next socket gets another port.
     const auto to = socket_address(server.to);
-    if (::connect(fd.get(), to.get(), to.size) != 0 && errno != EINPROGRESS)
-        return errno == ECONNREFUSED && server.from ? undialled_.push_back(&server) : fail(errno);
+    if (::connect(fd.get(), to.get(), to.size) != 0 && errno != EINPROGRESS) {
+        if (errno == ECONNREFUSED && server.from)
+            undialled_.push_back(&server);
+        else
+            fail(errno);
+        return;
+    }
+
     set_option(fd.get(), IPPROTO_TCP, TCP_NODELAY, 1);
     if (!watch(add_source(std::make_unique<Socket>(std::move(fd), server)), kStream)) fail(ENOMEM);
 }
@@ -199,10 +236,17 @@ void Proxy::finish_connect(Socket& socket) {
     int error = 0;
     socklen_t size = sizeof error;
     if (socket.has_failed && getsockopt(socket.fd.get(), SOL_SOCKET, SO_ERROR, &error, &size) != 0) error = errno;
-    if (error != 0)
+    if (error != 0) {
         balancer_->on_failed(socket.connection, text_of(error), false);
-    else if (auto& server = static_cast<ServerConnection&>(socket.connection); socket.can_write)
-        server.tls ? shake_hands(socket) : balancer_->on_connected(server);
+        return;
+    }
+    if (!socket.can_write) return;
+
+    auto& server = static_cast<ServerConnection&>(socket.connection);
+    if (server.tls)
+        shake_hands(socket);
+    else
+        balancer_->on_connected(server);
 }
 
 // One step of the TLS handshake with a server.
@@ -211,14 +255,21 @@ void Proxy::shake_hands(Socket& socket) {
     const auto fail = [&](std::string_view reason) { balancer_->on_failed(server, reason, false); };
     const auto& [settings, key, name, header] = *server.tls;
     const bool is_http2 = server.codec->is_multiplexed();
+
     if (!socket.tls) {
         if (!header.empty() &&
-            ::send(socket.fd.get(), header.data(), header.size(), MSG_NOSIGNAL) != std::ssize(header))
-            return fail(text_of(errno));
+            ::send(socket.fd.get(), header.data(), header.size(), MSG_NOSIGNAL) != std::ssize(header)) {
+            fail(text_of(errno));
+            return;
+        }
         socket.begin_tls(server_tls_.connect(now_, socket.fd.get(),
                                              {settings, key, server.to, name, server.home != nullptr, is_http2}));
-        if (!socket.tls) return fail("TLS cannot begin with these settings and this name");
+        if (!socket.tls) {
+            fail("TLS cannot begin with these settings and this name");
+            return;
+        }
     }
+
     const int result = SSL_do_handshake(socket.tls.get());
     if (result != 1) {
         const int error = SSL_get_error(socket.tls.get(), result);
@@ -226,7 +277,11 @@ void Proxy::shake_hands(Socket& socket) {
         return;
     }
     ERR_clear_error();
-    if (is_http2 && !speaks_http2(socket.tls.get())) return fail("the server does not offer HTTP/2");
+
+    if (is_http2 && !speaks_http2(socket.tls.get())) {
+        fail("the server does not offer HTTP/2");
+        return;
+    }
     socket.can_read = true;  // OpenSSL may have read ahead
     balancer_->on_connected(server);
 }
@@ -244,12 +299,20 @@ void Proxy::serve(Connection& connection) {
     auto& balancer = *balancer_;
     if (connection.socket < 0) {
         std::erase(undialled_, &connection);
-        return connection.forced != Ending::none ? balancer.remove(connection)
-                                                 : dial(static_cast<ServerConnection&>(connection));
+        if (connection.forced != Ending::none)
+            balancer.remove(connection);
+        else
+            dial(static_cast<ServerConnection&>(connection));
+        return;
     }
+
     auto& socket = socket_of(connection);
     if (!connection.is_client && !connection.is_open && connection.forced == Ending::none) finish_connect(socket);
-    if (!connection.is_client && !connection.is_open) return end(socket);
+    if (!connection.is_client && !connection.is_open) {
+        end(socket);
+        return;
+    }
+
     if (socket.has_ended && connection.is_client) Balancer::on_hangup(connection);
     balancer.advance(connection);
     const bool reads = socket.can_read && balancer.wants_input(connection);
@@ -257,6 +320,7 @@ void Proxy::serve(Connection& connection) {
     // The buffer was too small. A second read lets the other side send both parts at once.
     if (reads && !socket.tls && socket.can_read && !socket.has_ended && balancer.wants_input(connection)) read(socket);
     if (socket.can_write && socket.error == 0 && connection.forced == Ending::none) write(socket);
+
     // After an error the socket may still hold bytes, such as a server's response to an upload that it refuses.
     if (socket.has_failed && connection.forced == Ending::none) {
         if (connection.has_input_ended || (connection.is_client && !reads))
@@ -269,18 +333,25 @@ void Proxy::serve(Connection& connection) {
 
 void Proxy::read(Socket& socket) {
     auto& connection = socket.connection;
-    if (socket.owes_header) return read_proxy_header(socket);
+    if (socket.owes_header) {
+        read_proxy_header(socket);
+        return;
+    }
     if (splice_in(socket)) return;
+
     const auto size = socket.tls ? receive_tls(socket) : ::recv(socket.fd.get(), buffer_.data(), buffer_.size(), 0);
     if (size > 0) {
         // After a short read the socket is empty, and epoll tells when it has more.
         if (!socket.tls) socket.can_read = size == std::ssize(buffer_) || socket.has_ended || socket.has_urgent;
         socket.on_read(size);
-        return balancer_->on_received(connection, {buffer_.data(), static_cast<std::size_t>(size)});
+        balancer_->on_received(connection, {buffer_.data(), static_cast<std::size_t>(size)});
+        return;
     }
+
     if (size < 0 && !would_block()) socket.on_error(errno);
     socket.can_read = false;
     if (size < 0 && socket.error == 0) return;
+
     // EPIPE means that the peer had closed in order before it refused our bytes. That is a failure only for a tunnel.
     const bool is_http_server = !connection.is_client && static_cast<ServerConnection&>(connection).home != nullptr;
     const bool has_failed = is_http_server ? socket.error != 0 && socket.error != EPIPE : socket.has_failed;
@@ -301,6 +372,7 @@ void Proxy::read_proxy_header(Socket& socket) {
         if (header.state == ProxyHeader::State::refused || socket.has_ended) balancer_->on_failed(client, {}, false);
         return;
     }
+
     static_cast<void>(::recv(socket.fd.get(), buffer_.data(), header.size, 0));
     socket.owes_header = false;
     if (header.ends) Balancer::on_proxy_header(client, header.ends->first, header.ends->second);
@@ -309,7 +381,7 @@ void Proxy::read_proxy_header(Socket& socket) {
     balancer_->wake(client);
 }
 
-// As recv(2).
+// Decrypts into `buffer_`, and goes on with a client's handshake. The result and errno are those of recv(2).
 ssize_t Proxy::receive_tls(Socket& socket) {
     constexpr std::int64_t kShort = 4096;  // OpenSSL asks the socket for 16 KiB
     auto* tls = socket.tls.get();
@@ -317,6 +389,7 @@ ssize_t Proxy::receive_tls(Socket& socket) {
     const auto size = tls_result(tls, SSL_read(tls, buffer_.data(), static_cast<int>(buffer_.size())));
     const auto taken = static_cast<std::int64_t>(BIO_number_read(SSL_get_rbio(tls)) - before);
     socket.can_read = taken <= size || taken > kShort || SSL_has_pending(tls) == 1 || socket.has_ended;
+
     if (!socket.connection.is_open && SSL_is_init_finished(tls) == 1) {
         const int error = errno;
         ERR_clear_error();  // a handshake can succeed and leave errors
@@ -340,6 +413,7 @@ bool Proxy::splice_in(Socket& from) {
         Balancer::await_target(from.connection);
         return true;
     }
+
     auto pipe = take_pipe();
     if (!pipe.in) return false;
     const auto size = ::splice(from.fd.get(), nullptr, pipe.in.get(), nullptr, std::min<std::uint64_t>(left, kPipeSize),
@@ -350,6 +424,7 @@ bool Proxy::splice_in(Socket& from) {
         balancer_->on_spliced(from.connection, static_cast<std::size_t>(size));
         return true;
     }
+
     if (size < 0 && !would_block()) from.on_error(errno);
     spare_pipes_.push_back(std::move(pipe));
     from.can_read = size == 0 || from.has_ended;
@@ -357,26 +432,29 @@ bool Proxy::splice_in(Socket& from) {
 }
 
 Proxy::Pipe Proxy::take_pipe() {
-    Pipe out;
+    Pipe taken;
     if (!spare_pipes_.empty()) {
-        out = std::move(spare_pipes_.back());
+        taken = std::move(spare_pipes_.back());
         spare_pipes_.pop_back();
-        return out;
+        return taken;
     }
+
     std::array<int, 2> ends{};
-    if (pipes_ >= kMaxPipes || lacks_pipes_ || ::pipe2(ends.data(), O_NONBLOCK | O_CLOEXEC) != 0) return out;
-    out = {Fd(ends[0]), Fd(ends[1])};
+    if (pipes_ >= kMaxPipes || lacks_pipes_ || ::pipe2(ends.data(), O_NONBLOCK | O_CLOEXEC) != 0) return taken;
+    taken = {Fd(ends[0]), Fd(ends[1])};
     lacks_pipes_ = ::fcntl(ends[1], F_SETPIPE_SZ, kPipeSize) < 0;
     if (lacks_pipes_) return {};
     ++pipes_;
-    return out;
+    return taken;
 }
 
 void Proxy::write(Socket& socket) {
     if (!socket.connection.is_open || socket.connection.output().is_empty()) return;
     const auto size = send(socket);
-    if (size > 0) return balancer_->on_sent(socket.connection, static_cast<std::size_t>(size));
-    if (!would_block()) socket.on_error(errno);
+    if (size > 0)
+        balancer_->on_sent(socket.connection, static_cast<std::size_t>(size));
+    else if (!would_block())
+        socket.on_error(errno);
 }
 
 // As send(2), for the output of the connection. After a short write, epoll tells when the socket has room.
@@ -390,6 +468,7 @@ ssize_t Proxy::send(Socket& socket) {
         if (socket.can_write) spare_pipes_.push_back(std::move(socket.pipe));
         return sent;
     }
+
     if (!socket.tls) {
         sent = ::send(socket.fd.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
     } else {
@@ -417,13 +496,15 @@ void Proxy::end(Socket& socket) {
     auto& connection = socket.connection;
     const auto ending = Balancer::ending(connection);
     if (ending == Ending::none) return;
+
     const int fd = socket.fd.get();
     if (ending == Ending::reset) {
         // A server's last words, such as an error message, reach the client before the reset.
         if (connection.forced == Ending::none && queued_bytes(fd, SIOCOUTQNSD) != 0) return;
         set_option(fd, SOL_SOCKET, SO_LINGER, linger{.l_onoff = 1, .l_linger = 0});
     } else if (socket.tls && connection.is_open && socket.error == 0) {
-        if (!std::exchange(socket.is_tls_shut, true)) {
+        if (!socket.is_tls_shut) {
+            socket.is_tls_shut = true;
             static_cast<void>(SSL_shutdown(socket.tls.get()));
             ERR_clear_error();
             flush_tls(socket);
@@ -431,10 +512,13 @@ void Proxy::end(Socket& socket) {
         // Without close_notify, the peer must take the data for truncated.
         if (connection.forced == Ending::none && !socket.has_failed && socket.tls_writer.unsent() != 0) return;
     }
+
     if (ending == Ending::shut_down) {
-        if (!std::exchange(socket.is_shut, true)) ::shutdown(fd, SHUT_WR);
+        if (!socket.is_shut) ::shutdown(fd, SHUT_WR);
+        socket.is_shut = true;
         return;
     }
+
     if (socket.pipe.in) --pipes_;
     release(socket);
     balancer_->remove(connection);
@@ -447,6 +531,7 @@ void Proxy::find_unacknowledged() {
         auto& server = static_cast<ServerConnection&>(connection);
         if (server.home == nullptr || !server.silent_since || now_ - *server.silent_since < kLeastConnectTimeout)
             continue;
+
         tcp_info info{};
         socklen_t size = sizeof info;
         if (getsockopt(server.socket, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 && info.tcpi_retransmits != 0)
@@ -462,14 +547,17 @@ void Proxy::find_lost_addresses() {
         balancer_->on_address_lost(address);
 }
 
-// A peer of a TCP connection that has vanished is noticed after two minutes. Most connections end before they need that.
+// A peer of a TCP connection that has vanished is noticed after two minutes. Most connections end before they need
+// that.
 void Proxy::start_keepalives() {
     for (const auto& connection : balancer_->connections()) {
         if (!connection->is_client) continue;
         const auto& client = static_cast<const ClientConnection&>(*connection);
         const auto* server =
             client.is_tcp() && !client.streams.empty() ? client.streams.begin()->second.server : nullptr;
-        if (server == nullptr || !server->is_open || std::exchange(socket_of(client).has_keepalive, true)) continue;
+        if (server == nullptr || !server->is_open || socket_of(client).has_keepalive) continue;
+
+        socket_of(client).has_keepalive = true;
         for (const int fd : {client.socket, server->socket}) {
             set_option(fd, IPPROTO_TCP, TCP_KEEPIDLE, 60);
             set_option(fd, IPPROTO_TCP, TCP_KEEPINTVL, 10);

@@ -67,6 +67,7 @@ struct Proxy::Socket : Source {
         tls = std::move(with);
         if (tls) tls_writer.attach(tls.get(), fd.get());
     }
+
     // A large read promises more of them. A few bytes are cheaper to copy.
     void on_read(ssize_t size) {
         if (size >= 8192)
@@ -74,11 +75,15 @@ struct Proxy::Socket : Source {
         else if (size > 0 && splices != 0)
             --splices;
     }
+
     // The kernel reports an error only once, so the socket remembers it.
     void on_error(int number) {
-        can_read = has_ended = has_failed = true;
+        can_read = true;
+        has_ended = true;
+        has_failed = true;
         if (error == 0) error = number;
     }
+
     Connection& connection;
     std::shared_ptr<const Certificates> certificates;
     TlsWriter tls_writer;
@@ -105,7 +110,9 @@ template <class T>
 T& Proxy::add_source(std::unique_ptr<T> source) {
     const auto at = static_cast<std::size_t>(source->fd.get());
     if (at >= sources_.size()) sources_.resize(at + 1);
-    return static_cast<T&>(*(sources_[at] = std::move(source)));
+    auto& owner = sources_[at];
+    owner = std::move(source);
+    return static_cast<T&>(*owner);
 }
 
 }  // namespace lvs::proxy

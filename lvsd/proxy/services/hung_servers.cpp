@@ -13,9 +13,11 @@ namespace lvs::director {
 void HungServers::update(Time now, const engine::ServiceStatus& status, const Totals& total_of) {
     const auto former = std::exchange(servers_, {});
     if (status.late != engine::Late::no || total_of(proxy::kWholeService).active == 0) return;
+
     for (const auto& server : status.servers)
         if (const auto total = total_of(proxy::stats_key(server.address)); total.active != 0)
             servers_[server.address] = {.opened = total.flow.opened, .waiting = total.active};
+
     for (std::size_t pool = 0; pool < status.pools.size(); ++pool)
         for (const auto position : status.pool_servers[pool]) {
             const auto found = servers_.find(status.servers[position].address);
@@ -26,6 +28,7 @@ void HungServers::update(Time now, const engine::ServiceStatus& status, const To
             found->second.ended += total.duration.count();
             found->second.opened -= std::min(found->second.opened, total.active);  // uploads that wait for their client
         }
+
     for (auto& [address, server] : servers_) {
         const auto before = former.find(address);
         const bool is_silent = before != former.end() && before->second.answered == server.answered;

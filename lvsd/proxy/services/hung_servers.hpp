@@ -16,13 +16,15 @@ class HungServers {
 public:
     using Totals = std::function<proxy::StatsTable::Total(std::uint64_t part)>;
     void update(Time now, const engine::ServiceStatus& status, const Totals& total_of);
-    // Whether ten requests wait for the servers in use of this pool, and each has owed a response at least since `time`.
+
+    // Returns true if at least ten requests wait for the servers in use of this pool, and each of these servers has
+    // owed a response at least since `time`.
     [[nodiscard]] bool has_hung_since(Time time, const engine::ServiceStatus& status, std::size_t pool) const;
 
 private:
     struct Server {
-        std::uint64_t opened = 0, answered = 0,
-                      ended = 0;    // requests in all pools; `ended`: they await no head any more
+        // These count the requests in all pools. `ended`: they await no head any more.
+        std::uint64_t opened = 0, answered = 0, ended = 0;
         std::uint64_t earlier = 0;  // open at its last response; perhaps their worker has died, or their pool is gone
         std::uint64_t waiting = 0;  // the other open ones
         Time since{};               // the first of those

@@ -48,6 +48,7 @@ void judge_failure(Outliers::Part& part, bool binds_late) {
     const auto requests = sum.duration.count() + (binds_late ? sum.responses[0] : 0);
     const auto errors = sum.responses[5];
     const auto lost = errors + (binds_late ? 0 : sum.responses[0]);
+
     const auto reaches = [requests](std::uint64_t count, std::uint64_t least, std::uint64_t percent) {
         return count >= least && 100 * count >= percent * requests;
     };
@@ -96,6 +97,7 @@ struct Neighbourhood {
         if (own.errors >= kFewest && own.share >= kLeastShare && own.share >= kShareFactor * *share)
             return fmt::format("{:.0f} % of its requests fail, and {:.0f} % of its neighbours'", 100 * own.share,
                                100 * *share);
+
         const auto median = median_of_others(medians, own.share < 0.5 ? std::optional(own.median) : std::nullopt);
         if (!median || own.median <= *median) return "";
         const double least = Histogram::kBounds.at(own.median - 1), theirs = Histogram::kBounds.at(*median);
@@ -128,7 +130,9 @@ struct Outliers::Step {
         if (key == proxy::kWholeService) total = connections_as_requests(total);
         auto node = former.extract(key);
         if (node.empty() && total.duration.count() == 0) return nullptr;
-        auto& part = parts[key] = node.empty() ? Part() : std::move(node.mapped());
+
+        auto& part = parts[key];
+        part = node.empty() ? Part() : std::move(node.mapped());
         take_sample(now, part, total);
         return &part;
     }
@@ -137,18 +141,22 @@ struct Outliers::Step {
         const bool ejects = !fault.empty() && status.config->passive_check;
         if (ejects) {
             if (now - part.last_ejected > 2 * kLongestEjection) part.ejections = 0;
-            part.ejected_until = now + std::min(++part.ejections * kEjectionStep, kLongestEjection);
+            ++part.ejections;
+            part.ejected_until = now + std::min(part.ejections * kEjectionStep, kLongestEjection);
             part.last_ejected = now;
         }
-        const bool was_well = std::exchange(part.fault, std::move(fault)).empty();
-        if (!ejects && was_well == part.fault.empty()) return;
-        const auto what = part.fault.empty() ? "is no outlier any more in"
-                          : ejects ? fmt::format("is ejected for {} from", to_string(*part.ejected_until - now))
-                                   : "is an outlier in";
+
+        const bool was_well = part.fault.empty();
+        const bool is_well = fault.empty();
+        part.fault = std::move(fault);
+        if (!ejects && was_well == is_well) return;
+
+        std::string what = is_well ? "is no outlier any more in" : "is an outlier in";
+        if (ejects) what = fmt::format("is ejected for {} from", to_string(*part.ejected_until - now));
         out.push_back(
-            events::daemon_event(ev::server_outlier, part.fault.empty() ? Level::notice : Level::warning,
+            events::daemon_event(ev::server_outlier, is_well ? Level::notice : Level::warning,
                                  fmt::format("server {} {} pool {} of {}{}{}", to_string(server), what, pool,
-                                             status.config->name, part.fault.empty() ? "" : ": ", part.fault),
+                                             status.config->name, is_well ? "" : ": ", part.fault),
                                  {{"service", status.config->name}, {"server", to_string(server)}, {"pool", pool}}));
     }
 
@@ -161,6 +169,7 @@ struct Outliers::Step {
         const bool hangs = to != nullptr && hung.has_hung_since(now - patience, status, to->pool);
         if (hangs) part = &parts[key];
         if (part == nullptr) return false;
+
         judge_failure(*part, status.late != engine::Late::no);
         part->hangs = hangs;
         part->is_failing = to != nullptr && (part->is_failing || hangs);
@@ -177,6 +186,7 @@ struct Outliers::Step {
             const bool serves = status.servers[position].effective_weight != 0;
             auto* part = sample(proxy::stats_key(key, proxy::stats_key(server)));
             if (part == nullptr) continue;
+
             if (part->ejected_until && (now >= *part->ejected_until || !status.config->passive_check)) {
                 part->ejected_until.reset();
                 part->recent.clear();
@@ -188,6 +198,7 @@ struct Outliers::Step {
                 part->judged = {};
             }
             if (part->ejected_until) continue;
+
             if (now - part->judged >= kLongWindow || !serves) set_fault(*part, server, name, "");
             const Sample own(*part);
             if (own.requests < kFewest) continue;
@@ -195,6 +206,7 @@ struct Outliers::Step {
             all.shares.push_back(own.share);
             if (own.share < 0.5) all.medians.push_back(own.median);
         }
+
         std::ranges::sort(all.shares);
         std::ranges::sort(all.medians);
         for (const auto& [server, part, own] : judged)
@@ -212,12 +224,15 @@ void Outliers::update(Time now, const engine::Engine& engine, const ProxyTotals&
     for (const auto* status : engine.service_list()) {
         const auto& config = *status->config;
         if (!config.runs_on(model::Planes::proxy) || status->is_leaving) continue;
+
         Step step{now, *status, total_of, services_[config.name], std::move(former[config.name]), out};
         if (!config.runs_on(model::Planes::http)) {
             if (auto* whole = step.sample(proxy::kWholeService)) judge_failure(*whole, false);
             continue;
         }
-        auto& hung = hung_[config.name] = std::move(former_hung[config.name]);
+
+        auto& hung = hung_[config.name];
+        hung = std::move(former_hung[config.name]);
         hung.update(now, *status, [&](std::uint64_t part) { return total_of(config.name, part); });
         std::set<std::uint32_t> used;
         for (const auto& route : config.routes)
@@ -225,6 +240,7 @@ void Outliers::update(Time now, const engine::Engine& engine, const ProxyTotals&
         for (const auto pool : used)
             step.update_pool(pool);
     }
+
     std::vector<Outlier> found;
     for (const auto& [service, parts] : services_)
         for (const auto& [key, part] : parts)
@@ -255,7 +271,6 @@ bool Outliers::is_ejected(const std::string& service, std::uint64_t part) const 
     return found != nullptr && found->ejected_until;
 }
 
-// In a route, a request without a status is one that its client has given up.
 status::Responses Outliers::responses(const std::string& service, std::uint64_t part, const proxy::Counts& total,
                                       bool is_route) const {
     const auto errors_in = [is_route](const proxy::Counts& counts) {
@@ -266,6 +281,7 @@ status::Responses Outliers::responses(const std::string& service, std::uint64_t 
         const auto wrapped = std::fmod(value, Seconds(status::Responses::kLongestTime).count());
         return std::chrono::duration_cast<std::chrono::microseconds>(Seconds(wrapped > 0 ? wrapped : 0));
     };
+
     const auto latest = recent(service, part);
     const auto count = latest.duration.count();
     const auto mean = time_of(count == 0 ? 0 : latest.duration.seconds / static_cast<double>(count));

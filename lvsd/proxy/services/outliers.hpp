@@ -3,9 +3,10 @@
 // Finds the servers that serve a pool far worse than its other servers do, although they pass their checks. It reads
 // the counters of lvsd-proxy once a second. Pure.
 //
-// The recent requests of a server are those of the last 10 seconds, or of up to a minute until there are 20. It is judged
-// if it and a neighbour have 5, and compared with the lower median of its neighbours. It is an outlier if
-//   - at least 5 and at least 20 % of its requests end with 5xx or without a response, and that is 5 times their share, or
+// The recent requests of a server are those of the last 10 seconds, or of up to a minute until there are 20. It is
+// judged if it and a neighbour have 5, and compared with the lower median of its neighbours. It is an outlier if
+//   - at least 5 and at least 20 % of its requests end with 5xx or without a response, and that is 5 times their
+//     share, or
 //   - most of its responses take more than 250 ms, and more than 4 times as long as most of theirs.
 //
 // With `passive_check` an outlier is ejected from the pool for 30 seconds, and each further time for 30 more, up to 5
@@ -14,7 +15,8 @@
 // It also finds the routes that fail, and the services in TCP or TLS mode. One fails if
 //   - at least 10 and at least 40 % of its recent requests end with 5xx, or all of at least 5, or
 //   - at least 10 and at least 90 % end with 5xx or because their client gives up.
-// It goes on failing until these shares are below 20 % and 80 %. A route also fails if its servers have hung for half its `timeout`.
+// It goes on failing until these shares are below 20 % and 80 %. A route also fails if its servers have hung for half
+// its `timeout`.
 #pragma once
 
 #include <deque>
@@ -51,14 +53,25 @@ public:
         bool is_failing = false, hangs = false;  // not for a server
     };
 
+    // Reads the counters, and judges the routes and servers. Appends an event for each server that becomes an outlier,
+    // is ejected, or is no outlier any more.
     void update(Time now, const engine::Engine& engine, const ProxyTotals& total_of, std::vector<events::Event>& out);
+
     // Rises when a failure, a fault or an ejection begins or ends.
     [[nodiscard]] std::uint64_t generation() const { return outliers_.generation; }
-    [[nodiscard]] const Part* find(const std::string& service,
-                                   std::uint64_t part) const;  // null: it has had no request
+
+    // Returns null if the part has had no request.
+    [[nodiscard]] const Part* find(const std::string& service, std::uint64_t part) const;
+
     [[nodiscard]] bool is_failing(const std::string& service, std::uint64_t part) const;
+
+    // Returns the sum of the part's recent requests.
     [[nodiscard]] proxy::Counts recent(const std::string& service, std::uint64_t part) const;
+
     [[nodiscard]] bool is_ejected(const std::string& service, std::uint64_t part) const;
+
+    // Returns the totals and the recent requests of a part for the status. With `is_route`, a request without a status
+    // is no error, because its client has given it up.
     [[nodiscard]] status::Responses responses(const std::string& service, std::uint64_t part,
                                               const proxy::Counts& total, bool is_route) const;
 

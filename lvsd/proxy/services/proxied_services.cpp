@@ -33,33 +33,36 @@ status::NamedCounters by_status(const proxy::Counts& counts) {
 status::HttpRoute shown_route(const model::VirtualService& config, const model::HttpRoute& route,
                               const proxy::Counts& counts) {
     const auto& action = route.action;
-    status::HttpRoute out;
-    out.name = name_of(route);
-    out.host = host_patterns(route.match).front();
-    out.path = route.match.paths.empty() ? "" : route.match.paths.front();
-    out.action = action_key(action);
-    out.scheduler = config.scheduler;
+    status::HttpRoute shown;
+    shown.name = name_of(route);
+    shown.host = host_patterns(route.match).front();
+    shown.path = route.match.paths.empty() ? "" : route.match.paths.front();
+    shown.action = action_key(action);
+    shown.scheduler = config.scheduler;
     if (const auto* pool = pool_of(config, route)) {
-        out.action = route.match.passes_tls() ? "tls" : "http";
-        out.pool = pool->name;
-        out.is_persistent = pool->group.persistence || config.persistence;
-        out.scheduler = pool->scheduler;
-        out.servers.assign(pool->servers.begin(), pool->servers.end());
+        shown.action = route.match.passes_tls() ? "tls" : "http";
+        shown.pool = pool->name;
+        shown.is_persistent = pool->group.persistence || config.persistence;
+        shown.scheduler = pool->scheduler;
+        shown.servers.assign(pool->servers.begin(), pool->servers.end());
     }
-    out.sticky_cookie = sticky_cookie(action);
-    out.match = route.match;
-    out.match.clients.sorted.clear();
-    std::ranges::fill(out.match.headers, kHidden);
-    std::ranges::fill(out.match.query, kHidden);
-    if (std::holds_alternative<model::Redirect>(action)) out.redirect = kHidden;
-    if (!route.path.rewrite.empty()) out.rewrite = kHidden;
-    out.strips_prefix = route.path.strips_prefix;
-    out.respond = fixed_status(action);
-    out.monitor = monitored_servers(action);
-    out.access = status::access_of(route.rules);
-    out.requests = by_status(counts);
-    out.duration = counts.duration;
-    return out;
+
+    shown.sticky_cookie = sticky_cookie(action);
+    shown.match = route.match;
+    shown.match.clients.sorted.clear();
+    std::ranges::fill(shown.match.headers, kHidden);
+    std::ranges::fill(shown.match.query, kHidden);
+    if (std::holds_alternative<model::Redirect>(action)) shown.redirect = kHidden;
+    if (!route.path.rewrite.empty()) shown.rewrite = kHidden;
+
+    shown.strips_prefix = route.path.strips_prefix;
+    shown.respond = fixed_status(action);
+    shown.monitor = monitored_servers(action);
+    shown.access = status::access_of(route.rules);
+
+    shown.requests = by_status(counts);
+    shown.duration = counts.duration;
+    return shown;
 }
 
 // A scheduler that only IPVS has acts as wlc. lvsd/config warns of that.
@@ -77,18 +80,21 @@ proxy::PoolConfig pool_config(const model::VirtualService& config, const model::
     using enum proxy::Scheduling::Method;
     const auto& group = pool.group;
     const auto first = std::get<Endpoint>(config.match);
-    proxy::PoolConfig out;
-    out.id = out.part = proxy::pool_key(pool.name);
-    out.group = group.name;
-    out.queue_timeout = group.queue_timeout.value_or(config.proxy.queue_timeout);
-    auto& how = out.scheduling;
+
+    proxy::PoolConfig configured;
+    configured.part = proxy::pool_key(pool.name);
+    configured.id = configured.part;
+    configured.group = group.name;
+    configured.queue_timeout = group.queue_timeout.value_or(config.proxy.queue_timeout);
+
+    auto& how = configured.scheduling;
     how.method = method_of(pool.scheduler);
     how.persistence = group.persistence.value_or(config.persistence.value_or(Duration{}));
     how.persistence_zone =
         group.persistence ? hash_of(group.name) : proxy::pool_key(persistence_name(pool)) ^ proxy::stats_key(first);
     how.persistence_network = {first.address, std::min(config.persistence_prefix, first.address.max_prefix_length())};
     how.shares_turns = how.persistence != Duration{} || how.method == lc || how.method == wlc;
-    return out;
+    return configured;
 }
 
 proxy::Member member_of(const model::RealServer& config, const engine::ServerStatus& status, std::int32_t weight) {
@@ -115,32 +121,35 @@ std::vector<std::uint32_t> weights_in(const engine::ServiceStatus& status, std::
 std::set<Endpoint> ejected_from(const engine::ServiceStatus& status, std::size_t pool, const Outliers& outliers) {
     const auto& config = *status.config;
     if (!config.passive_check) return {};
+
     const auto key = proxy::pool_key(config.pools[pool].name);
-    std::set<Endpoint> out;
+    std::set<Endpoint> ejected;
     bool has_others = false;
     const auto weights = weights_in(status, pool);
     for (std::size_t i = 0; i < weights.size(); ++i) {
         const auto& server = status.servers[status.pool_servers[pool][i]];
         if (outliers.is_ejected(config.name, proxy::stats_key(key, proxy::stats_key(server.address))))
-            out.insert(server.address);
+            ejected.insert(server.address);
         else
             has_others |= weights[i] != 0 && status.uses(pool, server);
     }
-    return has_others ? out : std::set<Endpoint>();
+    return has_others ? ejected : std::set<Endpoint>();
 }
 
 std::vector<proxy::Member> pool_members(const engine::ServiceStatus& status, std::size_t pool,
                                         const Outliers& outliers) {
     const auto& config = *status.config;
     const auto ejected = ejected_from(status, pool, outliers);
-    std::vector<proxy::Member> out;
+
+    std::vector<proxy::Member> members;
     bool is_served = false;
     for (const auto position : status.pool_servers[pool]) {
         const auto& server = status.servers[position];
-        const auto& use = config.pools[pool].servers[out.size()];
+        const auto& use = config.pools[pool].servers[members.size()];
         const bool is_used = status.uses(pool, server) && !ejected.contains(server.address);
         const auto weight = is_used ? engine::weight_in_pool(use, server, server.effective_weight) : 0;
-        auto& member = out.emplace_back(member_of(config.servers[position], server, weight));
+
+        auto& member = members.emplace_back(member_of(config.servers[position], server, weight));
         member.limit = use.upper_threshold.value_or(member.limit);
         member.has_own_count = use.upper_threshold || config.proxy.separates_limits;
         member.is_last_resort =
@@ -149,13 +158,14 @@ std::vector<proxy::Member> pool_members(const engine::ServiceStatus& status, std
             server.has_sessions && status.sticky_pools.contains(pool) && !server.failed_pools.contains(pool);
         is_served |= weight != 0;
     }
-    if (!config.sorry_server) return out;
+
+    if (!config.sorry_server) return members;
     const auto& sorry = status.servers.at(config.servers.size());
     const bool can_serve = sorry.state == engine::ServerState::sorry || sorry.state == engine::ServerState::standby;
-    out.push_back(
+    members.push_back(
         {.address = sorry.address, .weight = can_serve && !is_served ? 1U : 0U, .host = config.sorry_server->host});
-    out.back().is_last_resort = true;
-    return out;
+    members.back().is_last_resort = true;
+    return members;
 }
 
 // After a reload, the number of a route may mean another one. Its waiting requests must not get that one's servers.
@@ -169,6 +179,7 @@ std::uint64_t id_with_secrets(std::uint64_t id, const model::RouteMatch& match) 
 void add_routes(proxy::Service& out, const engine::ServiceStatus& status, const Outliers& outliers) {
     const auto& config = *status.config;
     out.mode = config.runs_on(model::Planes::tls) ? proxy::Mode::tls : proxy::Mode::http;
+
     for (std::size_t i = 0; i < config.pools.size(); ++i) {
         auto& pool = out.pools.emplace_back(pool_config(config, config.pools[i]));
         pool.servers = pool_members(status, i, outliers);
@@ -181,6 +192,7 @@ void add_routes(proxy::Service& out, const engine::ServiceStatus& status, const 
             if (pool.scheduling.shares_turns || server.limit != 0) out.deadlines.emplace(key, Time::max());
         }
     }
+
     for (const auto& route : config.routes) {
         out.routes.push_back({route.match, route.action, route.path, route.rules, route.settings, name_of(route)});
         out.parts.insert(out.routes.back().key());
@@ -201,6 +213,7 @@ void set_tcp_servers(proxy::Service& out, const engine::ServiceStatus& status) {
     auto& members = out.pools.front().servers;
     members.clear();
     out.deadlines.clear();
+
     for (std::size_t i = 0; i < status.servers.size(); ++i) {
         const auto& server = status.servers[i];
         auto& deadline = out.deadlines[proxy::stats_key(server.address)];
@@ -277,6 +290,7 @@ std::vector<Endpoint> show_pool(const engine::ServiceStatus& status, std::size_t
     const auto& name = config.pools[pool].name;
     const auto key = proxy::pool_key(name);
     const auto ejected = ejected_from(status, pool, outliers);
+
     std::vector<Endpoint> standby;
     bool has_limit = false;
     const auto weights = weights_in(status, pool);
@@ -287,12 +301,14 @@ std::vector<Endpoint> show_pool(const engine::ServiceStatus& status, std::size_t
         const bool is_ejected = ejected.contains(server.address);
         if (server.effective_weight != 0 && (is_ejected || weights[i] == 0 || !status.uses(pool, server)))
             standby.push_back(server.address);
+
         const auto part = proxy::stats_key(key, proxy::stats_key(server.address));
         const auto counts = total_of(config.name, part);
         const auto fault = server.failed_pools.find(pool);
         const bool is_down = server.state == engine::ServerState::up && fault != server.failed_pools.end() &&
                              fault->second.health == model::Health::down;
         if (counts.duration.count() == 0 && !is_down) continue;
+
         const auto* outlier = outliers.find(config.name, part);
         auto& own = out.servers.at(position);
         const auto& added = own.pools.emplace_back(status::ServerInPool{
@@ -303,6 +319,7 @@ std::vector<Endpoint> show_pool(const engine::ServiceStatus& status, std::size_t
             own.reason +=
                 fmt::format("; {} pool {}: {}", is_ejected ? "ejected from" : "an outlier in", name, added.outlier);
     }
+
     show_queue(name, has_limit, total_of(config.name, key), out);
     return standby;
 }
@@ -311,35 +328,41 @@ std::vector<Endpoint> show_pool(const engine::ServiceStatus& status, std::size_t
 
 std::vector<proxy::Service> proxied_services(const engine::Engine& engine, const CertificateFiles& certificates,
                                              const Outliers& outliers) {
-    std::vector<proxy::Service> out;
+    std::vector<proxy::Service> services;
     for (const auto* status : engine.service_list()) {
         const auto& config = *status->config;
         if (!is_for_workers(*status)) continue;
-        auto& service = out.emplace_back();
+
+        auto& service = services.emplace_back();
         service.name = config.name;
         for (const auto& key : status->keys)
             service.addresses.push_back(std::get<ipvs::AddressKey>(key).address);
         service.is_leaving = status->is_leaving;
         service.drain_timeout = engine::outlives_removal(config) ? config.drain_timeout : Duration{};
         service.is_starting = awaits_first_server(*status);
+
         service.binds_late = status->late == engine::Late::open;
         service.settings = config.proxy;
         // A client can make the module hand its connection to lvsd-proxy. That must not change the address that the
         // server sees.
         service.settings.transparent |= service.binds_late && forward_of(config) != model::Forward::fullnat;
+
         for (const auto& server : status->servers)
             service.parts.insert(proxy::stats_key(server.address));
         service.is_encrypted = config.ends_tls();
         service.tls = {config.tls, certificates.texts(config)};
-        config.runs_on(model::Planes::layer7) ? add_routes(service, *status, outliers) : add_tcp_pool(service, *status);
+        if (config.runs_on(model::Planes::layer7))
+            add_routes(service, *status, outliers);
+        else
+            add_tcp_pool(service, *status);
     }
-    return out;
+    return services;
 }
 
 std::optional<proxy::PoolChanges> update_pools(std::vector<proxy::Service>& services,
                                                const std::vector<engine::ChangedPools>& changed,
                                                const Outliers& outliers) {
-    proxy::PoolChanges out;
+    proxy::PoolChanges changes;
     std::size_t next = 0;
     for (const auto& [status, pools] : changed) {
         if (!is_for_workers(*status)) continue;
@@ -349,15 +372,17 @@ std::optional<proxy::PoolChanges> update_pools(std::vector<proxy::Service>& serv
             return std::nullopt;
         if (pools.empty()) continue;
         if (service.is_starting != awaits_first_server(*status)) return std::nullopt;
+
         if (service.mode == proxy::Mode::tcp)
             set_tcp_servers(service, *status);
         else
             for (const auto pool : pools)
                 service.pools.at(pool).servers = pool_members(*status, pool, outliers);
-        out.emplace(position, pools);
+        changes.emplace(position, pools);
     }
+
     if (next < services.size() && services[next].is_leaving) return std::nullopt;  // it has drained
-    return out;
+    return changes;
 }
 
 void show_routes(const engine::ServiceStatus& status, const ProxyTotals& total_of, status::Service& out,
@@ -370,6 +395,7 @@ void show_routes(const engine::ServiceStatus& status, const ProxyTotals& total_o
         out.responses = outliers.responses(config.name, proxy::kWholeService, connections_as_requests(whole), true);
     if (outliers.is_failing(config.name, proxy::kWholeService))
         out.failure = "the servers refuse or ignore its connections";
+
     std::uint64_t to_servers = 0;  // with the connections of former processes
     for (auto& server : out.servers) {
         const auto total = total_of(config.name, proxy::stats_key(server.address));
@@ -377,6 +403,7 @@ void show_routes(const engine::ServiceStatus& status, const ProxyTotals& total_o
         server.active_connections += static_cast<std::uint32_t>(total.active);
         to_servers += total.active;
     }
+
     if (config.runs_on(model::Planes::tcp)) {
         out.active_connections += to_servers;
         for (std::size_t i = 0; i < config.servers.size(); ++i)
@@ -384,15 +411,18 @@ void show_routes(const engine::ServiceStatus& status, const ProxyTotals& total_o
         const auto has_limit = [](const model::RealServer& server) { return server.upper_threshold != 0; };
         const bool limits_sorry = config.sorry_server && has_limit(*config.sorry_server);
         if (limits_sorry) out.servers.at(config.servers.size()).upper_threshold = config.sorry_server->upper_threshold;
-        return show_queue(config.group.name, limits_sorry || std::ranges::any_of(config.servers, has_limit),
-                          total_of(config.name, proxy::pool_key("")), out);
+        show_queue(config.group.name, limits_sorry || std::ranges::any_of(config.servers, has_limit),
+                   total_of(config.name, proxy::pool_key("")), out);
+        return;
     }
+
     out.active_connections += whole.active;
     out.merges_slashes = config.proxy.merges_slashes;
     out.trusted_proxies = config.proxy.trusted_proxies.written;
     std::vector<std::vector<Endpoint>> standby(config.pools.size());
     for (std::size_t i = 0; i < status.pools.size(); ++i)
         standby[i] = show_pool(status, i, total_of, outliers, out);
+
     out.routes.reserve(config.routes.size());
     for (const auto& route : config.routes) {
         const auto key = proxy::stats_key(name_of(route));
@@ -401,9 +431,11 @@ void show_routes(const engine::ServiceStatus& status, const ProxyTotals& total_o
         shown.responses = outliers.responses(config.name, key, total, true);
         shown.is_failing = outliers.is_failing(config.name, key);
         if (shown.is_failing) shown.failure = failure_of(out, shown, outliers);
+
         auto share = shown.responses;
         if (!takes_servers(route) || shown.monitor != 0) share.errors = share.recent_errors = 0;
         if (is_http) out.responses.add(share);
+
         const auto* to = std::get_if<model::ToPool>(&route.action);
         if (to == nullptr || to->pool >= status.pools.size()) continue;
         shown.standby = standby[to->pool];
@@ -428,6 +460,7 @@ std::optional<status::LateBindingStatus> LateBinding::shown(const engine::Servic
     const auto& config = *status.config;
     if (status.late == engine::Late::open) return status::LateBindingStatus{.is_used = true, .summary = "used"};
     if (!model::decides_once(config)) return std::nullopt;
+
     if (const auto blocker = model::late_binding_blocker(config); !blocker.empty())
         return unused(Blocker::setting, "the service has " + blocker);
     if (extension == 0) return unused(Blocker::no_module, "lvsd's IPVS module is not loaded");

@@ -13,6 +13,8 @@
 
 namespace lvs::director {
 
+// Returns the services that lvsd-proxy must serve, in the order of the engine's list. Removed TCP services that still
+// drain are among them.
 [[nodiscard]] std::vector<proxy::Service> proxied_services(const engine::Engine& engine,
                                                            const CertificateFiles& certificates,
                                                            const Outliers& outliers = {});
@@ -34,8 +36,13 @@ struct LateBinding {
     std::array<bool, 2> is_forwarding{};  // IPv4 and IPv6
     bool has_early_demux = false;         // net.ipv4.tcp_early_demux must be 0, and lvsd cannot set it
 
+    // Returns which services of this family can use late binding.
     [[nodiscard]] engine::LateBindingSupport support(Family family) const;
+
+    // Returns whether the service uses late binding, and if not, why. Returns nullopt if it cannot apply, because the
+    // first bytes of a connection do not choose the server for all of it.
     [[nodiscard]] std::optional<status::LateBindingStatus> shown(const engine::ServiceStatus& status) const;
+
     friend bool operator==(const LateBinding&, const LateBinding&) = default;
 };
 

@@ -22,8 +22,10 @@ void ProxyWriter::update() {
         services_.catch_up(config_.generation() + tls_.generation() + outliers_.generation());
     const bool has_other_weights = weights_.catch_up(engine_.generation());
     if (!has_other_services && !has_other_weights) return;
+
     // The first value counts even if it is empty: the former lvsd may have left listening sockets.
     if (!config_.resolution().needs_proxy && desired.value.empty() && desired.generation != 0) return;
+
     const auto changed = engine_.take_changed_pools();
     auto pools = has_other_services ? std::nullopt : update_pools(desired.value, changed, outliers_);
     if (pools)

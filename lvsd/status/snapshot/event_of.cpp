@@ -61,17 +61,18 @@ Event router_waiting(const vrrp::Event& event, const model::VirtualRouter* route
 
 Event event_of(const engine::ServerChanged& change) {
     const auto address = to_string(change.server);
-    auto out =
+    auto event =
         make(ev::server_state, change.to == engine::ServerState::down ? Level::warning : Level::notice, Subject::server,
              change.service + " " + address, fmt::format("{} is {}", address, engine::to_string(change.to)));
-    out.from = engine::to_string(change.from);
-    out.to = engine::to_string(change.to);
-    out.reason = change.reason;
-    out.details = {{"service", change.service}, {"server", address}};
-    if (change.is_sorry) out.details.emplace_back("sorry", "true");
+    event.from = engine::to_string(change.from);
+    event.to = engine::to_string(change.to);
+    event.reason = change.reason;
+
+    event.details = {{"service", change.service}, {"server", address}};
+    if (change.is_sorry) event.details.emplace_back("sorry", "true");
     if (change.is_transition)
-        out.details.emplace_back("transition", change.to == engine::ServerState::down ? "DOWN" : "UP");
-    return out;
+        event.details.emplace_back("transition", change.to == engine::ServerState::down ? "DOWN" : "UP");
+    return event;
 }
 
 Event event_of(const engine::ServiceChanged& change) {
@@ -144,31 +145,32 @@ Event event_of(const engine::OverrideMoved& change) {
 }
 
 Event event_of(const vrrp::Event& event, const model::VirtualRouter* router) {
-    Event out;
+    Event shown;
     switch (event.kind) {
         case vrrp::Event::Kind::state:
-            out = router_state(event);
+            shown = router_state(event);
             break;
         case vrrp::Event::Kind::waiting:
-            out = router_waiting(event, router);
+            shown = router_waiting(event, router);
             break;
         case vrrp::Event::Kind::contest:
         case vrrp::Event::Kind::problem:
-            out = make(ev::vrrp_problem, Level::warning, Subject::router, event.router, describe(event, router));
+            shown = make(ev::vrrp_problem, Level::warning, Subject::router, event.router, describe(event, router));
             break;
     }
-    out.reason = describe(event, router);
-    out.details = {{"router", event.router}, {"family", word(event.family)}};
-    if (router != nullptr) out.details.emplace_back("interface", router->interface);
+    shown.reason = describe(event, router);
+
+    shown.details = {{"router", event.router}, {"family", word(event.family)}};
+    if (router != nullptr) shown.details.emplace_back("interface", router->interface);
     if (event.kind == vrrp::Event::Kind::problem && event.problem == vrrp::Problem::discarded) {
-        if (event.address) out.details.emplace_back("sender", to_string(*event.address));
-        out.details.emplace_back("discard", to_string(event.discard));
+        if (event.address) shown.details.emplace_back("sender", to_string(*event.address));
+        shown.details.emplace_back("discard", to_string(event.discard));
     }
     if (event.kind == vrrp::Event::Kind::state) {
-        out.details.emplace_back("effective_priority", fmt::format("{}", event.priority));
-        out.details.emplace_back("explanation", vrrp::explain(event.reason, event.other));
+        shown.details.emplace_back("effective_priority", fmt::format("{}", event.priority));
+        shown.details.emplace_back("explanation", vrrp::explain(event.reason, event.other));
     }
-    return out;
+    return shown;
 }
 
 Event router_problem(const Error& error) {
@@ -217,22 +219,23 @@ Event event_of(const ipvs::Applied& applied) {
 
 std::vector<Event> events_of(const ipvs::Drifted& drifted, const ViaLabel& via_of) {
     constexpr std::size_t kMax = 20;  // after a flush of a large table, the log need not list every entry
-    std::vector<Event> out;
+    std::vector<Event> reports;
     const auto& repairs = drifted.repairs;
     for (std::size_t i = 0; i < std::min(repairs.size(), kMax); ++i) {
         const auto text = ipvs::to_string(repairs[i]);
-        out.push_back(
+        reports.push_back(
             table_event(ev::ipvs_drift, Level::warning, "another program changed the IPVS table; repairing: " + text));
-        out.back().details = {{"repair", text}};
+        reports.back().details = {{"repair", text}};
         if (const auto* via = via_of ? via_of(repairs[i].service) : nullptr)
-            out.back().details.emplace_back("for", *via);
+            reports.back().details.emplace_back("for", *via);
     }
-    if (repairs.size() <= kMax) return out;
-    out.push_back(table_event(ev::ipvs_drift, Level::warning,
-                              fmt::format("another program changed the IPVS table; repairing: {} more, {} in all",
-                                          repairs.size() - kMax, repairs.size())));
-    out.back().details = {{"repairs", fmt::format("{}", repairs.size())}};
-    return out;
+
+    if (repairs.size() <= kMax) return reports;
+    reports.push_back(table_event(ev::ipvs_drift, Level::warning,
+                                  fmt::format("another program changed the IPVS table; repairing: {} more, {} in all",
+                                              repairs.size() - kMax, repairs.size())));
+    reports.back().details = {{"repairs", fmt::format("{}", repairs.size())}};
+    return reports;
 }
 
 Event event_of(const ipvs::Recovered& /*recovered*/) {
@@ -241,18 +244,20 @@ Event event_of(const ipvs::Recovered& /*recovered*/) {
 
 std::vector<Event> events_of(const ipvs::Adopted& taken) {
     constexpr std::size_t kMax = 20;
-    std::vector<Event> out;
+    std::vector<Event> reports;
     const auto count = taken.services.size();
     for (std::size_t i = 0; i < std::min(count, kMax); ++i) {
         const auto service = ipvs::to_string(taken.services[i]);
-        out.push_back(table_event(ev::ipvs_taken_over, Level::warning,
-                                  "another program made this IPVS service; taking it over: " + service));
-        out.back().details = {{"entry", service}};
+        reports.push_back(table_event(ev::ipvs_taken_over, Level::warning,
+                                      "another program made this IPVS service; taking it over: " + service));
+        reports.back().details = {{"entry", service}};
     }
+
     if (count > kMax)
-        out.push_back(table_event(ev::ipvs_taken_over, Level::warning,
-                                  fmt::format("taking over {} more IPVS services of another program", count - kMax)));
-    return out;
+        reports.push_back(
+            table_event(ev::ipvs_taken_over, Level::warning,
+                        fmt::format("taking over {} more IPVS services of another program", count - kMax)));
+    return reports;
 }
 
 Event event_of(const ipvs::SysctlChange& kept) {

@@ -23,47 +23,71 @@ namespace lvs::director {
 [[nodiscard]] events::Event event_of(const engine::OverrideEnded& change);
 [[nodiscard]] events::Event event_of(const engine::OverrideMoved& change);
 [[nodiscard]] events::Event event_of(const engine::ServerFailed& change);
+
+// Returns the event for a change of a server's override. `action` names the change: "enable", "add", "depose".
 [[nodiscard]] events::Event override_event(const engine::ServerId& which, const std::string& action,
                                            const std::string& reason);
-// `router`: the configuration of the event's router, if it is known.
+
+// Returns the event for a report of VRRP. `router` is the configuration of its router, or null if that is not known.
 [[nodiscard]] events::Event event_of(const vrrp::Event& event, const model::VirtualRouter* router = nullptr);
 
+// Reports that lvsd-proxy resets its remaining connections to an address that moves to another director.
 [[nodiscard]] events::Event reset_event(const std::string& router, const IpAddress& address, std::size_t connections);
+
+// Reports an operator's command for a router, such as "hold".
 [[nodiscard]] events::Event router_command_event(const std::string& router, const std::string& action);
+
+// Reports that the host with this MAC address also has a virtual address.
 [[nodiscard]] events::Event conflict_event(const std::string& router, const std::string& interface,
                                            const IpAddress& address, const vrrp::Mac& mac);
+
 [[nodiscard]] events::Event conflict_end_event(const std::string& router, const IpAddress& address);
 [[nodiscard]] events::Event event_of(const ipvs::Applied& applied);
+
 // Names the server whose checks use an IPVS entry, as Engine::via() does. Null: the entry is an ordinary service.
 using ViaLabel = std::function<const std::string*(const ipvs::ServiceKey&)>;
-// One event for each entry, up to a limit.
+
+// Returns one event for each repaired entry, up to a limit, and one more for the rest.
 [[nodiscard]] std::vector<events::Event> events_of(const ipvs::Drifted& drifted, const ViaLabel& via_of = {});
+
 [[nodiscard]] events::Event event_of(const ipvs::Recovered& recovered);
-// One event for each service, up to a limit.
+
+// Returns one event for each adopted service, up to a limit, and one more for the rest.
 [[nodiscard]] std::vector<events::Event> events_of(const ipvs::Adopted& taken);
+
 [[nodiscard]] events::Event event_of(const ipvs::SysctlChange& kept);
 [[nodiscard]] events::Event helper_event(const std::string& failure);
+
+// Reports that lvsd cannot write a table of nftables. With an empty `error` it reports that the table is right again;
+// `is_repair` then says that another program had changed it.
 [[nodiscard]] events::Event nft_table_event(std::string_view name, const std::string& error, bool is_repair);
+
 // An empty `failure` means that synchronisation works again.
 [[nodiscard]] events::Event sync_event(const std::string& failure);
+
 // `count` new connections were refused.
 [[nodiscard]] events::Event refused_connections(std::uint64_t count, const ipvs::Limits& limits);
+
 // The first event is about the table as a whole. Then there is one for each refused command.
 [[nodiscard]] std::vector<events::Event> events_of(const ipvs::Failed& failed);
+
 [[nodiscard]] std::string describe(const ipvs::Failed& failed);
 
 // `services` is the number of services with `passive_check`, which the stock IPVS module does not support.
 [[nodiscard]] events::Event passive_event(std::size_t services);
 
+// These report that a process of lvsd-checker, lvsd-runner or lvsd-proxy runs, or has ended for `reason`.
 [[nodiscard]] events::Event worker_event(bool up, const std::string& reason);
 [[nodiscard]] events::Event runner_event(bool up, const std::string& reason);
 [[nodiscard]] events::Event proxy_event(bool up, const std::string& reason);
-// `from` is empty for the first verdict.
+
+// Reports the new state of a check. `from` is empty for the first verdict.
 [[nodiscard]] events::Event check_event(const std::string& kind, const std::string& target, std::string_view from,
                                         std::string_view to, const std::string& reason);
 
 [[nodiscard]] events::Event event_of(const model::Tracker& tracker, const model::TrackerResult& result);
-// `why` is empty if this director can balance traffic.
+
+// Reports why this director cannot balance traffic. An empty `why` means that it can again.
 [[nodiscard]] events::Event self_check_event(const std::string& why);
 
 [[nodiscard]] events::Event router_problem(const Error& error);  // concerns the whole VRRP service

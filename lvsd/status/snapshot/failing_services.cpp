@@ -29,6 +29,7 @@ const status::Certificate* expired_certificate(const model::VirtualService& serv
                    uses_certificate(service, other);
         });
     };
+
     for (const auto& each : snapshot.certificates)
         if (each.expires != status::WallTime{} && each.expires <= snapshot.taken && uses_certificate(service, each) &&
             !std::ranges::all_of(each.names, is_covered))
@@ -64,15 +65,18 @@ void mark_failing_services(const Readings& readings, const engine::Engine& engin
         mark_if_ipsec_drops(readings, engine, service, problems);
         if (service.mode == status::ServiceMode::ipvs) mark_if_kernel_fails(readings, service);
         if (service.mode == status::ServiceMode::ipvs || service.is_leaving) continue;
+
         if (readings.is_proxy_down) status::mark_as_failing(service, "lvsd-proxy does not run");
         if (std::ranges::count(problems, status::Problem{status::Cause::max_connections, "", service.name}) != 0)
             status::mark_as_failing(service, "it is at `max_connections`");
         for (const auto& address : service.addresses)
             if (readings.without_listener.contains(address))
                 status::mark_as_failing(service, "lvsd cannot listen on " + to_string(address));
+
         const auto& config = *engine.service(service.name)->config;
         const auto* expired = config.ends_tls() ? expired_certificate(config, snapshot) : nullptr;
         if (expired == nullptr && !readings.without_certificate.contains(service.name)) continue;
+
         std::string why = "its certificates are missing, damaged or expired";
         if (expired != nullptr)
             why = fmt::format("the certificate for {} from {} has expired", expired->names.front(),
@@ -87,7 +91,9 @@ void FailingSince::fill(status::Snapshot& snapshot) {
     for (auto& service : snapshot.services) {
         const bool is_failing = service.state == status::ServiceState::failing;
         if (!is_failing && !before.contains(service.name)) continue;
-        auto& last = last_[service.name] = before[service.name];
+
+        auto& last = last_[service.name];
+        last = before[service.name];
         if (last.is_failing != is_failing) last = {is_failing, snapshot.taken};
         service.since = is_failing ? last.time : std::max(service.since, last.time);
     }

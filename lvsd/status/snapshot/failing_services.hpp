@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Finds the services whose clients fail because of this director. lvsd/status/alerts.hpp finds those that fail because of
-// their servers. The state `failing` is only shown: it moves no address and withdraws no route. Pure.
+// Finds the services whose clients fail because of this director. lvsd/status/alerts.hpp finds those that fail because
+// of their servers. The state `failing` is only shown: it moves no address and withdraws no route. Pure.
 #pragma once
 
 #include <map>
@@ -11,7 +11,8 @@
 
 namespace lvs::director {
 
-// Also adds a problem for each service that lacks a valid certificate.
+// Gives the state `failing` to the services whose clients fail because of this director. It also adds a problem for
+// each service that lacks a valid certificate, or whose packets IPsec drops.
 void mark_failing_services(const Readings& readings, const engine::Engine& engine, status::Snapshot& snapshot,
                            status::Problems& problems);
 

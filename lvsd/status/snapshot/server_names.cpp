@@ -21,9 +21,11 @@ void ServerNames::add_to(events::Event& event) const {
         if (name == "service") key.first = value;
         if (name == "server") key.second = value;
     }
+
     const auto& names = removed_.contains(key) ? removed_ : names_;
     const auto found = names.find(key);
     if (found == names.end()) return;
+
     event.details.emplace_back("server_name", found->second);
     if (const auto at = event.message.find(key.second); at != std::string::npos)
         event.message.insert(at, found->second + ' ');

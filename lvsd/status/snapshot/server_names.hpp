@@ -15,8 +15,9 @@ namespace lvs::director {
 class ServerNames {
 public:
     void configure(const model::Config& config);
-    // If the details `service` and `server` are those of a server with a name: adds the detail `server_name`, and puts the
-    // name before the address in the message.
+
+    // If the details `service` and `server` are those of a server with a name: adds the detail `server_name`, and puts
+    // the name before the address in the message.
     void add_to(events::Event& event) const;
 
 private:

@@ -77,16 +77,18 @@ std::string reason(const vrrp::RouterStatus& status) {
         if (device_fault(status).empty()) return std::string(why);
         return fmt::format("{}; {}", why, device_fault(status));
     }
-    std::string out(vrrp::to_string(status.waiting));
-    if (status.waiting != vrrp::Waiting::fault) return out;
+
+    std::string text(vrrp::to_string(status.waiting));
+    if (status.waiting != vrrp::Waiting::fault) return text;
+
     std::string_view separator = ": ";
     for (const auto& track : status.tracks) {
         if (track.weight != 0 || track.health == model::Health::up) continue;
-        out.append(separator).append(track.tracker);
+        text.append(separator).append(track.tracker);
         separator = ", ";
     }
-    if (!status.missing_device.empty()) out.append(separator).append(device_fault(status));
-    return out;
+    if (!status.missing_device.empty()) text.append(separator).append(device_fault(status));
+    return text;
 }
 
 // Why a router that became master for lack of adverts has discarded some. Empty: it has not, or is no such master.
@@ -101,7 +103,7 @@ std::vector<std::string> discards_of_lone_master(const vrrp::RouterStatus& statu
     return out;
 }
 
-// The same reason as a sentence.
+// The reason for a router's state, as a sentence.
 std::string explanation(const model::VirtualRouter& router, const vrrp::RouterStatus& status,
                         const std::vector<status::RouterTracker>& trackers) {
     for (const auto& [name, health, weight, why] : trackers)
@@ -109,6 +111,7 @@ std::string explanation(const model::VirtualRouter& router, const vrrp::RouterSt
             return fmt::format("tracker {} is {}{}{}", name, health, why.empty() ? "" : ": ", why);
     if (status.waiting == vrrp::Waiting::fault && !status.missing_device.empty()) return device_fault(status);
     if (status.waiting != vrrp::Waiting::none) return vrrp::describe_waiting(status.waiting, &router);
+
     auto why = status.since == Time{} ? "starting" : vrrp::explain(status.reason, status.other);
     for (const auto& reason : discards_of_lone_master(status))
         why += fmt::format("; adverts were discarded ({})", reason);
@@ -121,6 +124,7 @@ using Faults = std::map<std::string, std::string>;
 void add_details(status::RouterInstance& out, const vrrp::RouterStatus& status, const Faults& faults, Wall wall) {
     out.held = status.held;
     out.preempt_suspended = status.preempt_suspended;
+
     for (const auto& track : status.tracks) {
         const auto fault = faults.find(track.tracker);
         out.trackers.push_back({track.tracker, std::string(to_string(track.health)), track.weight,
@@ -128,6 +132,7 @@ void add_details(status::RouterInstance& out, const vrrp::RouterStatus& status, 
     }
     for (const auto& peer : status.peers)
         out.peers.push_back({peer.address, peer.priority, wall(peer.last_seen)});
+
     out.late_adverts = status.late_adverts;
     out.worst_lateness = status.latest_advert;
     out.stalls = status.counters.stalls;
@@ -146,42 +151,46 @@ status::Problems with_failures_of(const vrrp::Snapshot& known, status::Problems 
 }
 
 status::VrrpStatus vrrp_status(const vrrp::Snapshot& known) {
-    status::VrrpStatus out;
-    out.realtime = known.realtime;
-    out.memory_locked = known.memory_locked;
-    out.wakeups = known.wakeups;
+    status::VrrpStatus shown;
+    shown.realtime = known.realtime;
+    shown.memory_locked = known.memory_locked;
+
+    shown.wakeups = known.wakeups;
     for (std::size_t i = 0; i < known.lateness.classes.size(); ++i)
         if (i > 0 && vrrp::Lateness::kBounds.at(i - 1) >= std::chrono::milliseconds(5))
-            out.late_wakeups += known.lateness.classes.at(i);
-    out.worst_lateness = known.lateness.worst;
-    out.events_lost = known.events_lost;
-    out.ignored = discards(known.discarded);
-    return out;
+            shown.late_wakeups += known.lateness.classes.at(i);
+    shown.worst_lateness = known.lateness.worst;
+
+    shown.events_lost = known.events_lost;
+    shown.ignored = discards(known.discarded);
+    return shown;
 }
 
 status::RouterInstance instance(const model::VirtualRouter& router, const vrrp::RouterStatus& status,
                                 const Faults& faults, Wall wall) {
-    status::RouterInstance out;
-    out.family = status.family;
-    out.state = router_state(status);
-    out.fault = router_fault(status.waiting);
-    out.ignores_all_adverts = !discards_of_lone_master(status).empty();
-    out.reason = reason(status);
-    out.since = wall(status.since);
-    out.priority = router.priority.value();
-    out.effective_priority = status.priority.value();
-    out.advert_interval = router.advert_interval;
-    out.master_interval = status.interval;
-    out.master = status.state == vrrp::State::master ? status.source : status.master;
+    status::RouterInstance shown;
+    shown.family = status.family;
+    shown.state = router_state(status);
+    shown.fault = router_fault(status.waiting);
+    shown.ignores_all_adverts = !discards_of_lone_master(status).empty();
+    shown.reason = reason(status);
+    shown.since = wall(status.since);
+
+    shown.priority = router.priority.value();
+    shown.effective_priority = status.priority.value();
+    shown.advert_interval = router.advert_interval;
+    shown.master_interval = status.interval;
+    shown.master = status.state == vrrp::State::master ? status.source : status.master;
     for (const auto* list : {&router.addresses, &router.excluded})
         for (const auto& address : *list)
-            if (address.address.family() == status.family) out.addresses.push_back(address);
-    out.transitions = status.counters.became_master;
-    out.adverts_sent = status.counters.adverts_sent;
-    out.adverts_received = status.counters.adverts_received;
-    add_details(out, status, faults, wall);
-    out.explanation = explanation(router, status, out.trackers);
-    return out;
+            if (address.address.family() == status.family) shown.addresses.push_back(address);
+
+    shown.transitions = status.counters.became_master;
+    shown.adverts_sent = status.counters.adverts_sent;
+    shown.adverts_received = status.counters.adverts_received;
+    add_details(shown, status, faults, wall);
+    shown.explanation = explanation(router, status, shown.trackers);
+    return shown;
 }
 
 std::vector<status::Router> routers(const model::Config& config, const vrrp::Snapshot& vrrp, const Faults& faults,
@@ -189,13 +198,15 @@ std::vector<status::Router> routers(const model::Config& config, const vrrp::Sna
     std::map<std::string, std::vector<vrrp::RouterStatus>> known;
     for (const auto& status : vrrp.routers)
         known[status.name].push_back(status);
+
     std::map<std::string, std::string> groups;
     for (const auto& group : config.sync_groups)
         for (const auto& member : group.routers)
             groups[member] = group.name;
-    std::vector<status::Router> out;
+
+    std::vector<status::Router> all;
     for (const auto& router : config.routers) {
-        auto& shown = out.emplace_back();
+        auto& shown = all.emplace_back();
         shown.name = router.name;
         shown.interface = router.interface;
         shown.vrid = router.vrid.value();
@@ -203,7 +214,7 @@ std::vector<status::Router> routers(const model::Config& config, const vrrp::Sna
         for (const auto& status : known[router.name])
             shown.instances.push_back(instance(router, status, faults, wall));
     }
-    return out;
+    return all;
 }
 
 void add(ipvs::Counters& sum, const ipvs::Counters& more) {
@@ -237,27 +248,29 @@ status::CheckState check_state(model::Health value) {
 }
 
 status::Check check(const engine::CheckWanted& wanted, const checkers::CheckInfo* info, Wall wall) {
-    status::Check out;
-    out.kind = wanted.check.kind;
-    out.target = to_string(wanted.target);
+    status::Check shown;
+    shown.kind = wanted.check.kind;
+    shown.target = to_string(wanted.target);
     if (wanted.via_mark)
-        out.target += fmt::format(" to {}, mark {}", to_string(wanted.via_mark->server), wanted.via_mark->mark);
-    if (info == nullptr) return out;
-    out.state = check_state(info->last.state);
-    out.since = wall(info->last.at);
+        shown.target += fmt::format(" to {}, mark {}", to_string(wanted.via_mark->server), wanted.via_mark->mark);
+    if (info == nullptr) return shown;
+
+    shown.state = check_state(info->last.state);
+    shown.since = wall(info->last.at);
     const bool has_run = info->status.at != Time{};
-    out.reason = has_run ? info->status.reason : info->last.reason;
-    out.latency = has_run ? info->status.latency : info->last.latency;
-    out.lag = info->status.lag;
-    out.last_run = wall(has_run ? info->status.at : info->last.at);
-    out.runs = info->status.runs;
-    out.failures = info->status.failures;
-    out.certificate_days = info->status.certificate_days;
-    if (info->last.weight_percent) out.weight_percent = *info->last.weight_percent;
-    out.output = info->output;
+    shown.reason = has_run ? info->status.reason : info->last.reason;
+    shown.latency = has_run ? info->status.latency : info->last.latency;
+    shown.lag = info->status.lag;
+    shown.last_run = wall(has_run ? info->status.at : info->last.at);
+
+    shown.runs = info->status.runs;
+    shown.failures = info->status.failures;
+    shown.certificate_days = info->status.certificate_days;
+    if (info->last.weight_percent) shown.weight_percent = *info->last.weight_percent;
+    shown.output = info->output;
     for (const auto& change : info->history)
-        out.history.push_back({wall(change.at), check_state(change.state), change.latency, change.reason});
-    return out;
+        shown.history.push_back({wall(change.at), check_state(change.state), change.latency, change.reason});
+    return shown;
 }
 
 std::vector<status::Override> overrides(const engine::Overrides& given, Wall wall, bool has_members) {
@@ -296,53 +309,58 @@ public:
 
     status::Service operator()(const engine::ServiceStatus& status) const {
         const auto& config = *status.config;
-        status::Service out;
-        out.name = config.name;
+        status::Service service;
+        service.name = config.name;
         if (std::holds_alternative<Endpoint>(config.match)) {
-            out.addresses = addresses_of(config);
-            out.protocol = model::to_string(config.protocol);
+            service.addresses = addresses_of(config);
+            service.protocol = model::to_string(config.protocol);
         } else {
-            out.fwmark = std::get<Fwmark>(config.match).value();
+            service.fwmark = std::get<Fwmark>(config.match).value();
         }
-        out.family = config.family;
-        out.mode = std::visit(ModeOfPlane{}, config.plane);
-        out.scheduler = config.scheduler;
-        out.forward = config.runs_on(model::Planes::proxy) && status.late != engine::Late::open
-                          ? "proxy"
-                          : model::to_string(forward_of(config));
-        out.state = status.state;
-        out.reason = status.reason;
-        out.is_leaving = status.is_leaving;
-        out.is_active = status.is_active;
-        out.since = wall_(status.since);
+        service.family = config.family;
+        service.mode = std::visit(ModeOfPlane{}, config.plane);
+        service.scheduler = config.scheduler;
+        service.forward = config.runs_on(model::Planes::proxy) && status.late != engine::Late::open
+                              ? "proxy"
+                              : model::to_string(forward_of(config));
+
+        service.state = status.state;
+        service.reason = status.reason;
+        service.is_leaving = status.is_leaving;
+        service.is_active = status.is_active;
+        service.since = wall_(status.since);
         if (readings_.obstacles != nullptr && readings_.obstacles->contains(config.name)) {
             const auto& obstacle = readings_.obstacles->at(config.name);
-            out.state = status::ServiceState::down;
-            out.reason = obstacle.text;
-            out.since = wall_(obstacle.since);
+            service.state = status::ServiceState::down;
+            service.reason = obstacle.text;
+            service.since = wall_(obstacle.since);
         }
-        out.servers_up = status.servers_up;
-        out.quorum = config.quorum;
-        out.has_quorum = status.has_quorum;
-        out.servers_total = static_cast<std::uint32_t>(config.servers.size());
+
+        service.servers_up = status.servers_up;
+        service.quorum = config.quorum;
+        service.has_quorum = status.has_quorum;
+        service.servers_total = static_cast<std::uint32_t>(config.servers.size());
+
         const auto entries = kernel_entries(status);
         ipvs::Counters counters;
         for (const auto* entry : entries)
             add(counters, entry->second.counters);
-        out.traffic = traffic(counters);
+        service.traffic = traffic(counters);
+
         const auto may_alert = [](const engine::ServerStatus& each) {
             return each.role == engine::Role::primary || !each.obstacle.empty();
         };
         if (readings_.extent == Extent::summary && entries.empty() && std::ranges::none_of(status.servers, may_alert))
-            return out;
-        out.servers.reserve(status.servers.size());
+            return service;
+
+        service.servers.reserve(status.servers.size());
         for (const auto& server : status.servers)
-            add_server(out, server, entries);
-        for (std::size_t i = 0; i < out.servers.size() && !status.servers[i].is_leaving; ++i) {
+            add_server(service, server, entries);
+        for (std::size_t i = 0; i < service.servers.size() && !status.servers[i].is_leaving; ++i) {
             const auto& server = status.servers[i].is_sorry ? *config.sorry_server : config.servers.at(i);
-            out.servers[i].name = server.name.empty() ? server.host : server.name;
+            service.servers[i].name = server.name.empty() ? server.host : server.name;
         }
-        return out;
+        return service;
     }
 
 private:
@@ -357,53 +375,60 @@ private:
     }
 
     void add_server(status::Service& service, const engine::ServerStatus& status, const Entries& entries) const {
-        auto& out = service.servers.emplace_back();
-        out.address = status.address;
-        out.is_sorry = status.is_sorry;
-        out.state = status.state;
-        out.reason = status.reason;
-        out.since = wall_(status.since);
-        if (readings_.has_former_proxy && service.mode != status::ServiceMode::ipvs &&
-            status.state == engine::ServerState::draining)
-            out.reason += "; a former lvsd-proxy still has connections, and they are not counted";
-        out.weight = static_cast<std::uint32_t>(status.weight);
-        out.effective_weight = static_cast<std::uint32_t>(status.effective_weight);
-        out.forward = service.forward == "proxy" ? service.forward : std::string(model::to_string(status.forward));
-        out.overrides = overrides(status.overrides, wall_, has_members_);
-        out.is_added = readings_.added != nullptr && !readings_.added->empty() && !status.is_sorry &&
-                       readings_.added->contains({service.name, status.address});
-        out.is_deposed = status.deposed_by && !status.is_leaving;
-        if (!status.is_leaving) out.obstacle = status.obstacle;
-        out.is_primary = status.role == engine::Role::primary && !status.is_leaving;
+        auto& server = service.servers.emplace_back();
+        server.address = status.address;
+        server.is_sorry = status.is_sorry;
+        server.state = status.state;
+        server.reason = status.reason;
+        server.since = wall_(status.since);
+        const bool drains_in_proxy =
+            service.mode != status::ServiceMode::ipvs && status.state == engine::ServerState::draining;
+        if (readings_.has_former_proxy && drains_in_proxy)
+            server.reason += "; a former lvsd-proxy still has connections, and they are not counted";
+
+        server.weight = static_cast<std::uint32_t>(status.weight);
+        server.effective_weight = static_cast<std::uint32_t>(status.effective_weight);
+        server.forward = service.forward == "proxy" ? service.forward : std::string(model::to_string(status.forward));
+        server.overrides = overrides(status.overrides, wall_, has_members_);
+        server.is_added = readings_.added != nullptr && !readings_.added->empty() && !status.is_sorry &&
+                          readings_.added->contains({service.name, status.address});
+        server.is_deposed = status.deposed_by && !status.is_leaving;
+        if (!status.is_leaving) server.obstacle = status.obstacle;
+        server.is_primary = status.role == engine::Role::primary && !status.is_leaving;
+
         for (const auto id : status.checks) {
             const auto* info = readings_.check_info ? readings_.check_info(id) : nullptr;
-            auto& shown = out.checks.emplace_back(check(*engine_.check(id), info, wall_));
+            auto& shown = server.checks.emplace_back(check(*engine_.check(id), info, wall_));
             const bool is_down =
                 shown.state == status::CheckState::down && info->last.advice != checkers::Advice::standby;
             if (is_down || id == status.hindered_check)
-                shown.command = check_command(*engine_.check(id), {service.name, status.address}, out.checks.size(),
+                shown.command = check_command(*engine_.check(id), {service.name, status.address}, server.checks.size(),
                                               readings_.daemon.config.path);
         }
+
         ipvs::Counters counters;
         for (const auto* entry : entries) {
             const auto& dests = entry->second.dests;
             const auto dest = dests.find(engine::dest_key(entry->first, status));
             if (dest == dests.end()) continue;
-            out.active_connections += dest->second.active_connections;
-            out.inactive_connections += dest->second.inactive_connections;
-            out.upper_threshold = dest->second.settings.upper_threshold;
-            out.lower_threshold = dest->second.settings.lower_threshold;
+
+            server.active_connections += dest->second.active_connections;
+            server.inactive_connections += dest->second.inactive_connections;
+            server.upper_threshold = dest->second.settings.upper_threshold;
+            server.lower_threshold = dest->second.settings.lower_threshold;
             add(counters, dest->second.counters);
-            out.source_port_exhausted += dest->second.source_port_exhausted;
+            server.source_port_exhausted += dest->second.source_port_exhausted;
+
             if (readings_.failed_clients == nullptr) continue;
             const auto failures = readings_.failed_clients->of(entry->first, dest->first);
-            out.unanswered += failures.unanswered;
-            out.last_source_port_exhausted =
-                std::max(out.last_source_port_exhausted, wall_(failures.last_source_port_exhausted));
+            server.unanswered += failures.unanswered;
+            server.last_source_port_exhausted =
+                std::max(server.last_source_port_exhausted, wall_(failures.last_source_port_exhausted));
         }
-        out.traffic = traffic(counters);
-        service.active_connections += out.active_connections;
-        service.inactive_connections += out.inactive_connections;
+
+        server.traffic = traffic(counters);
+        service.active_connections += server.active_connections;
+        service.inactive_connections += server.inactive_connections;
     }
 
     const engine::Engine& engine_;
@@ -433,36 +458,40 @@ std::int64_t steady_offset(std::int64_t before_ns, std::int64_t measured_ns) {
 
 status::Snapshot build_snapshot(const Readings& readings, const engine::Engine& engine, const LateBinding& late,
                                 const std::map<std::string, std::string>& announced) {
-    status::Snapshot out;
-    out.taken = readings.taken;
-    out.server_traffic = readings.server_traffic;
-    out.daemon = readings.daemon;
-    out.daemon.version = LVSD_VERSION;
-    out.cluster = readings.cluster;
-    out.daemon.ipvs.services = engine.desired().size() - engine.vias();
-    out.daemon.ipvs.via_entries = engine.vias();
+    status::Snapshot snapshot;
+    snapshot.taken = readings.taken;
+    snapshot.server_traffic = readings.server_traffic;
+    snapshot.daemon = readings.daemon;
+    snapshot.daemon.version = LVSD_VERSION;
+    snapshot.cluster = readings.cluster;
+
+    snapshot.daemon.ipvs.services = engine.desired().size() - engine.vias();
+    snapshot.daemon.ipvs.via_entries = engine.vias();
     for (const auto& [key, service] : engine.desired())
-        if (engine.via(key) == nullptr) out.daemon.ipvs.servers += service.dests.size();
+        if (engine.via(key) == nullptr) snapshot.daemon.ipvs.servers += service.dests.size();
+
     const vrrp::Snapshot none;
     const auto& vrrp = readings.vrrp ? *readings.vrrp : none;
-    if (readings.vrrp) out.daemon.vrrp = vrrp_status(vrrp);
-    out.routers = routers(engine.config(), vrrp, readings.faults, {readings.wall_offset_ns});
+    if (readings.vrrp) snapshot.daemon.vrrp = vrrp_status(vrrp);
+    snapshot.routers = routers(engine.config(), vrrp, readings.faults, {readings.wall_offset_ns});
     if (const auto fault = interface_fault(vrrp);
-        fault && out.daemon.self_check_fault == status::SelfCheckFault::none) {
-        out.daemon.self_check_fault = status::SelfCheckFault::interface;
-        out.daemon.self_check_error = *fault;
+        fault && snapshot.daemon.self_check_fault == status::SelfCheckFault::none) {
+        snapshot.daemon.self_check_fault = status::SelfCheckFault::interface;
+        snapshot.daemon.self_check_error = *fault;
     }
+
     const Outliers no_outliers;
     const ServiceBuilder build(engine, readings);
-    out.services.reserve(engine.config().services.size());
+    snapshot.services.reserve(engine.config().services.size());
     for (const auto* status : engine.service_list()) {
-        auto& service = out.services.emplace_back(build(*status));
+        auto& service = snapshot.services.emplace_back(build(*status));
         const auto& config = *status->config;
         service.is_persistent = config.persistence.has_value();
         service.access = status::access_of(config.proxy.rules);
         if (readings.extent == Extent::full && readings.proxy_totals && config.runs_on(model::Planes::proxy))
             show_routes(*status, readings.proxy_totals, service,
                         readings.outliers != nullptr ? *readings.outliers : no_outliers);
+
         if (readings.unassigned_address != nullptr)
             service.unassigned_address = readings.unassigned_address->of(config);
         if (readings.fast_shares != nullptr) service.fast_path = readings.fast_shares->of(status->keys);
@@ -471,20 +500,23 @@ status::Snapshot build_snapshot(const Readings& readings, const engine::Engine& 
             (config.runs_on(model::Planes::layer4) || status->late == engine::Late::open))
             service.full_nat = readings.full_nat->at(config.name);
         service.late_binding = late.shown(*status);
-        if (config.passive_check && config.runs_on(model::Planes::layer4) && out.daemon.ipvs.module == "stock")
+
+        if (config.passive_check && config.runs_on(model::Planes::layer4) && snapshot.daemon.ipvs.module == "stock")
             service.reason += "; `passive_check` needs lvsd's IPVS module";
         if (const auto found = announced.find(config.name); found != announced.end()) {
             service.announced = found->second;
             service.reason += "; " + found->second;
         }
     }
-    out.daemon.absent_overrides = absent_overrides(engine);
-    out.certificates = readings.certificates;
+
+    snapshot.daemon.absent_overrides = absent_overrides(engine);
+    snapshot.certificates = readings.certificates;
+
     auto problems = with_failures_of(vrrp, readings.problems);
-    mark_failing_services(readings, engine, out, problems);
-    status::sum_up(out, problems, readings.host);
-    if (readings.extent == Extent::summary) std::erase_if(out.daemon.alerts, std::not_fn(status::is_local));
-    return out;
+    mark_failing_services(readings, engine, snapshot, problems);
+    status::sum_up(snapshot, problems, readings.host);
+    if (readings.extent == Extent::summary) std::erase_if(snapshot.daemon.alerts, std::not_fn(status::is_local));
+    return snapshot;
 }
 
 }  // namespace lvs::director

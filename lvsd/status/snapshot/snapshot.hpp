@@ -21,8 +21,9 @@
 
 namespace lvs::director {
 
-// A summary costs the same with 2 and with 5,000 routes. It has the facts for the other directors and for `systemctl status`.
-// It lacks the routes, their servers and traffic outside the kernel, and the alerts that other directors find themselves.
+// A summary costs the same with 2 and with 5,000 routes. It has the facts for the other directors and for
+// `systemctl status`. It lacks the routes, their servers and traffic outside the kernel, and the alerts that other
+// directors find themselves.
 enum class Extent : std::uint8_t { full, summary };
 
 // The facts that only the drivers know. A part that is null or absent does not run.
@@ -30,7 +31,7 @@ struct Readings {
     HostCommands host = kWithSystemd;
     status::WallTime taken{};
     std::int64_t wall_offset_ns = 0;  // wall clock minus monotonic, see steady_offset()
-    bool server_traffic = true;       // as in status::Snapshot
+    bool server_traffic = true;       // whether metrics and D-Bus objects show the traffic of each server
     status::Daemon daemon{};          // the process, the checker, IPVS, and the configuration on disk
     status::Cluster cluster{};
     status::Problems problems{};
@@ -63,10 +64,11 @@ struct Readings {
 
 // The routers alone, with monotonic times and without the reasons of their trackers.
 [[nodiscard]] std::vector<status::Router> router_states(const model::Config& config, const vrrp::Snapshot& vrrp);
-// Why the first such router cannot use one of its interfaces. Absent: all routers can.
+
+// Returns why a router cannot use one of its interfaces, for the first such router. Absent: all routers can.
 [[nodiscard]] std::optional<std::string> interface_fault(const vrrp::Snapshot& vrrp);
 
-// `announced`: by service, the state of its announcement.
+// Returns the state with its alerts and totals. `announced` has, by service, the state of its announcement.
 [[nodiscard]] status::Snapshot build_snapshot(const Readings& readings, const engine::Engine& engine,
                                               const LateBinding& late = {},
                                               const std::map<std::string, std::string>& announced = {});

@@ -26,6 +26,7 @@ std::string last_word(const Transitions::Notified& notified, const std::string& 
 void Transitions::configure(const model::Config& config) {
     Notified next;
     configure_routers(config, next);
+
     services_.clear();
     for (const auto& service : config.services) {
         if (service.notify.empty()) continue;
@@ -37,6 +38,7 @@ void Transitions::configure(const model::Config& config) {
             next[object] = last_word(notified_.value, object, starts_down ? "DOWN" : "UP");
         }
     }
+
     notified_.set(std::move(next));
 }
 
@@ -45,6 +47,7 @@ void Transitions::configure_routers(const model::Config& config, Notified& next)
     auto former = std::exchange(routers_, {});
     const auto before = std::exchange(identities_, identities_of(config.routers));
     const auto predecessors = model::predecessors(before, identities_);
+
     for (std::size_t i = 0; i < config.routers.size(); ++i) {
         const auto& each = config.routers[i];
         const auto& former_name = predecessors[i] ? before[*predecessors[i]].name : each.name;
@@ -86,6 +89,7 @@ void Transitions::mark(engine::Changes& changes) {
     for (auto& change : changes) {
         if (auto* quorum = std::get_if<engine::QuorumChanged>(&change))
             quorum->is_transition = replace_word("quorum " + quorum->service, quorum->held ? "UP" : "DOWN");
+
         auto* server = std::get_if<engine::ServerChanged>(&change);
         if (server == nullptr || !services_.contains(server->service)) continue;
         const bool is_up = server->to == ServerState::up || server->to == ServerState::standby;
@@ -159,13 +163,16 @@ void Transitions::advance_group(const std::string& name, Events& out) {
 }
 
 Transitions::Events Transitions::on_event(const vrrp::Event& event, events::Event shown) {
-    Events out{std::move(shown)};
+    Events emitted{std::move(shown)};
     const bool is_waiting = event.kind == vrrp::Event::Kind::waiting && event.waiting != vrrp::Waiting::none;
-    if (event.kind != vrrp::Event::Kind::state && !is_waiting) return out;
+    if (event.kind != vrrp::Event::Kind::state && !is_waiting) return emitted;
+
     const auto found = routers_.find(event.router);
     if (found == routers_.end() && event.reason == vrrp::Reason::stopped)  // for the program of [notify]
-        out.front().details.emplace_back("transition", "STOP");
-    if (event.is_of_removed || found == routers_.end() || !found->second.families.contains(event.family)) return out;
+        emitted.front().details.emplace_back("transition", "STOP");
+    if (event.is_of_removed || found == routers_.end() || !found->second.families.contains(event.family))
+        return emitted;
+
     auto& router = found->second;
     auto standing = event.to == vrrp::State::master ? Standing::master : Standing::backup;
     if (event.to == vrrp::State::initialize)
@@ -173,12 +180,13 @@ Transitions::Events Transitions::on_event(const vrrp::Event& event, events::Even
     set_standing(router, event.family, standing);
     router.effective_priority = event.priority;
     router.has_resumed = event.reason == vrrp::Reason::resumed;
+
     if (const auto word = advance(event.router); !word.empty()) {
-        if (is_waiting) out.front().details.emplace_back("effective_priority", std::to_string(event.priority));
-        out.front().details.emplace_back("transition", std::string(word));
+        if (is_waiting) emitted.front().details.emplace_back("effective_priority", std::to_string(event.priority));
+        emitted.front().details.emplace_back("transition", std::string(word));
     }
-    advance_group(event.router, out);
-    return out;
+    advance_group(event.router, emitted);
+    return emitted;
 }
 
 Transitions::Events Transitions::on_role(const std::string& name, Family family, bool is_master) {

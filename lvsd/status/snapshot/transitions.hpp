@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Decides when keepalived would call a notify program. Such an event gets the detail `transition`, and so the program gets
-// LVSD_TRANSITION: MASTER, BACKUP, FAULT or STOP for a router; UP or DOWN for a server and for a quorum.
+// Decides when keepalived would call a notify program. Such an event gets the detail `transition`, and so the program
+// gets LVSD_TRANSITION: MASTER, BACKUP, FAULT or STOP for a router; UP or DOWN for a server and for a quorum.
 //
-// No object gets the same word twice in a row, not even across a restart. The two families of a router count as one, and a
-// fault counts for the whole sync group. Only objects with a program have transitions. Pure. Owner: Output.
+// No object gets the same word twice in a row, not even across a restart. The two families of a router count as one,
+// and a fault counts for the whole sync group. Only objects with a program have transitions. Pure. Owner: Output.
 #pragma once
 
 #include <cstdint>
@@ -35,8 +35,14 @@ public:
 
     // Returns `shown`, and then an event for each other router of the sync group that has a transition.
     [[nodiscard]] Events on_event(const vrrp::Event& event, events::Event shown);
-    [[nodiscard]] Events on_role(const std::string& name, Family family, bool is_master);  // makes up for lost events
-    [[nodiscard]] Events on_stop();  // for routers in FAULT, which stop without an event
+
+    // Makes up for lost events of VRRP: returns the transitions if the role differs from that of the last event.
+    [[nodiscard]] Events on_role(const std::string& name, Family family, bool is_master);
+
+    // Returns the transitions of the routers in FAULT, which stop without an event.
+    [[nodiscard]] Events on_stop();
+
+    // Sets `is_transition` in the changes of quorums and servers.
     void mark(engine::Changes& changes);
 
 private:

@@ -38,27 +38,32 @@ std::string readable(const json::value& plan) {
     return out.empty() ? "Nothing would change.\n" : out;
 }
 
+const char* director_result_text(const json::value& director, bool is_new) {
+    const auto& result = director.at("result");
+    if (result == "absent") return "cannot be reached, and catches up when it returns";
+    if (result == "unwritten") return "applied, but its files are not written yet; see lvsctl status there";
+    return is_new || director.at("changes") == true ? "applied" : "has it already";
+}
+
 std::string applied_text(const json::value& answer) {
     const auto* found = answer.as_object().if_contains("directors");
-    const auto directors = found != nullptr ? found->as_array() : json::array();
+    const auto directors = list_in(answer, "directors");
     const bool is_new = found != nullptr && answer.at("revision") != 0;
-    auto out = answer.at("changes").as_bool()   ? readable(answer)
-               : is_new && directors.size() > 1 ? "Nothing changed on this director.\n"
-                                                : "Nothing changed.\n";
+    const auto* unchanged =
+        is_new && directors.size() > 1 ? "Nothing changed on this director.\n" : "Nothing changed.\n";
+    auto text = answer.at("changes").as_bool() ? readable(answer) : unchanged;
+
     for (const auto& each : directors) {
         const auto name = text_of(each.at("name"));
-        const auto result = each.at("result") == "absent" ? "cannot be reached, and catches up when it returns"
-                            : each.at("result") == "unwritten"
-                                ? "applied, but its files are not written yet; see lvsctl status there"
-                            : is_new || each.at("changes") == true ? "applied"
-                                                                   : "has it already";
-        if (directors.size() > 1 || each.at("result") != "applied") out += fmt::format("{}: {}\n", name, result);
+        if (directors.size() > 1 || each.at("result") != "applied")
+            text += fmt::format("{}: {}\n", name, director_result_text(each, is_new));
         for (const auto& note : each.at("notes").as_array())
-            out += fmt::format("{}: {}\n", name, text_of(note));
+            text += fmt::format("{}: {}\n", name, text_of(note));
     }
-    if (found == nullptr || answer.at("confirm_within_us") == 0) return out;
+
+    if (found == nullptr || answer.at("confirm_within_us") == 0) return text;
     const Duration span = std::chrono::microseconds(answer.at("confirm_within_us").to_number<std::int64_t>());
-    return out + fmt::format("lvsd goes back in {}, unless you run: lvsctl confirm\n", to_string(span));
+    return text + fmt::format("lvsd goes back in {}, unless you run: lvsctl confirm\n", to_string(span));
 }
 
 // A new revision has written files, even if no setting differs.
@@ -76,17 +81,17 @@ void print_warnings(const Context& context, const json::value& plan) {
             fmt::print(stderr, "lvsctl: warning: {}\n", text_of(warning));
 }
 
-// This director's plan, and the word of those directors that accept it.
+// Returns this director's plan, and the notes of the other directors.
 std::string dry_run_text(const json::value& answer) {
-    auto out = readable(answer);
+    auto text = readable(answer);
     for (const auto& each : list_in(answer, "directors")) {
         const auto name = text_of(each.at("name"));
         if (each.at("result") == "accepts" && each.at("changes") == true && answer.at("changes") == false)
-            out += name + " has another configuration, and would change.\n";
+            text += name + " has another configuration, and would change.\n";
         for (const auto& note : each.at("notes").as_array())
-            out += fmt::format("{}: {}\n", name, text_of(note));
+            text += fmt::format("{}: {}\n", name, text_of(note));
     }
-    return out;
+    return text;
 }
 
 std::string refusal_lines(const json::value& answer, std::string_view lead) {
@@ -108,6 +113,7 @@ public:
         const auto call = file_.empty() ? MethodCall{"Plan", {file_}} : apply_call(context.draft, {{"dry_run", true}});
         const auto answer = ask_patiently(context.source, call, "the plan");
         if (!answer) return report_error(answer.error());
+
         const auto plan = json::parse(*answer);
         print_warnings(context, plan);
         const int printed = context.json
@@ -138,9 +144,8 @@ protected:
             ->check(is_not_zero());
     }
     [[nodiscard]] CallOptions options() const {
-        CallOptions out{{"scope", std::string(is_local_     ? "local"
-                                              : is_partial_ ? "partial"
-                                                            : "cluster")},
+        const auto* shared_scope = is_partial_ ? "partial" : "cluster";
+        CallOptions out{{"scope", std::string(is_local_ ? "local" : shared_scope)},
                         {"confirm_us", microseconds(confirm_)}};
         if (force_) out["force"] = true;
         if (is_dry_run_) out["dry_run"] = true;
@@ -237,12 +242,14 @@ int show_revision(const Context& context, std::uint32_t number) {
     const auto answer = ask(context.source, {"ReadRevision", {number}});
     if (!answer) return report_error(answer.error());
     if (context.json) return report_json(*answer);
+
     const auto revision = json::parse(*answer);
     const auto previous = revision.at("previous").to_number<std::uint32_t>();
-    std::string out;
+    std::string text;
     for (const auto& file : revision.at("files").as_array()) {
         const auto name = file.at("name") == "" ? "lvsd.toml" : text_of(file.at("name"));
-        if (file.at("hidden").as_bool()) out += name + " differs; it may hold a secret\n";
+        if (file.at("hidden").as_bool()) text += name + " differs; it may hold a secret\n";
+
         const auto before = memory_file(std::string(file.at("old").as_string()));
         const auto after = memory_file(std::string(file.at("new").as_string()));
         const auto label = [&name](std::uint32_t of) {
@@ -252,11 +259,12 @@ int show_revision(const Context& context, std::uint32_t number) {
             "diff", {"-ut", "-F", "^\\[", "--label", label(previous), "--label", label(number),
                      fmt::format("/proc/self/fd/{}", before.get()), fmt::format("/proc/self/fd/{}", after.get())});
         if (!diff.err.empty() || diff.status < 0) return report_failure("diff has failed: " + diff.err);
-        out += printable_lines(diff.out);
+        text += printable_lines(diff.out);
     }
-    if (out.empty())
-        out = previous == 0 ? "It is empty.\n" : fmt::format("It has the files of configuration {}.\n", previous);
-    return print_paged(out, context.use_pager);
+
+    if (text.empty())
+        text = previous == 0 ? "It is empty.\n" : fmt::format("It has the files of configuration {}.\n", previous);
+    return print_paged(text, context.use_pager);
 }
 
 struct History : Command {
@@ -269,10 +277,12 @@ struct History : Command {
     }
     int run(const Context& context) override {
         if (number != 0) return show_revision(context, number);
+
         const auto overview = fetch_overview(context.source, {});
         if (!overview) return report_error(overview.error());
         if (context.json)
             return report_json(json::serialize(json::parse(status::to_json(*overview)).at("cluster").at("history")));
+
         const auto view = view_of_terminal();
         Table table({{"NUMBER", true}, {"TIME"}, {"USER"}, {"DIRECTOR"}, {"STATE"}, {"SUMMARY"}});
         for (const auto& each : overview->cluster.history)
@@ -309,6 +319,7 @@ int report_dry_run(const Context& context, const std::string& answer) {
     report_changed(false);
     print_warnings(context, whole);
     const int printed = context.json ? report_json(answer) : print(dry_run_text(whole));
+
     auto refusals = refusal_lines(whole, "");
     if (refusals.empty()) return printed;
     refusals.pop_back();

@@ -28,24 +28,27 @@ protected:
         };
         std::array<char, 256> host{};
         (void)::gethostname(host.data(), host.size() - 1);
+
         const auto done = run_helper("lvsd-backup", {action, absolute(file_), absolute(config_), absolute(state_dir_),
                                                      context.source.socket, director_.empty() ? host.data() : director_,
                                                      context.source.person.empty() ? "root" : context.source.person,
                                                      is_dry_run_ ? "dry-run" : "run"});
         if (done.status != 0) return report_failure(done.err.empty() ? "lvsd-backup was killed" : done.err);
         if (is_dry_run_) return report_dry_run(context, done.out);
+
         report_changed(true);
         if (context.json) return report_json(done.out);
+
         const auto summary = boost::json::parse(done.out);
         const auto taken = static_cast<std::time_t>(summary.at("taken_us").as_int64() / 1'000'000);
-        auto out = fmt::format("{} the state of {} as of {:%Y-%m-%d %H:%M} UTC, and these files:\n", verb,
-                               text_of(summary.at("director")), fmt::gmtime(taken));
+        auto text = fmt::format("{} the state of {} as of {:%Y-%m-%d %H:%M} UTC, and these files:\n", verb,
+                                text_of(summary.at("director")), fmt::gmtime(taken));
         for (const auto& file : summary.at("files").as_array())
-            out += "  " + text_of(file) + '\n';
+            text += "  " + text_of(file) + '\n';
         for (const auto& note : summary.at("notes").as_array())
-            out += text_of(note) + '\n';
-        if (!context.host.empty()) out += fmt::format("The archive is on {}: {}\n", context.host, absolute(file_));
-        return print(out + last_line + '\n');
+            text += text_of(note) + '\n';
+        if (!context.host.empty()) text += fmt::format("The archive is on {}: {}\n", context.host, absolute(file_));
+        return print(text + last_line + '\n');
     }
 
     void use_places_of(const status::Overview& running) {

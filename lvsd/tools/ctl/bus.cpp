@@ -33,7 +33,8 @@ struct BusError {
     ~BusError() { sd_bus_error_free(&error); }
 };
 
-// The timeout of sd_bus_call() begins only after the handshake, for which it would wait minutes. Returns as sd-bus does.
+// The timeout of sd_bus_call() begins only after the handshake, for which it would wait minutes.
+// Returns a negative errno after an error.
 int finish_handshake(sd_bus* bus, std::uint64_t timeout_us) {
     int r = timeout_us == 0 ? sd_bus_get_method_call_timeout(bus, &timeout_us) : 0;
     while (r >= 0 && sd_bus_is_open(bus) > 0 && sd_bus_is_ready(bus) == 0) {
@@ -51,6 +52,7 @@ Result<Connection> Connection::open_socket(const std::string& path) {
     sd_bus* raw = nullptr;
     if (sd_bus_new(&raw) < 0) return fail(std::errc::not_enough_memory, "socket " + path);
     BusPtr bus(raw);
+
     const auto address = "unix:path=" + escape_address(path);
     int r = sd_bus_set_address(raw, address.c_str());
     if (r >= 0) r = sd_bus_start(raw);
@@ -79,11 +81,13 @@ std::expected<MessagePtr, CallFailure> Connection::request(const char* method, c
     // polkit may ask the user for a password through the user's authentication agent.
     if (r >= 0) r = sd_bus_message_set_allow_interactive_authorization(raw, 1);
     if (r >= 0 && fill) r = fill(raw);
+
     BusError error;
     sd_bus_message* reply = nullptr;
     if (r >= 0) r = finish_handshake(bus_.get(), deadline_us);
     if (r >= 0) r = sd_bus_call(bus_.get(), raw, deadline_us, &error.error, &reply);
     if (r >= 0) return MessagePtr(reply);
+
     const std::string message = error.error.message != nullptr ? error.error.message : "";
     const std::string_view name = error.error.name != nullptr ? error.error.name : "";
     std::string refusal;
@@ -106,6 +110,7 @@ Result<void> Connection::subscribe(const char* signal) {
         const auto done = call("Subscribe");
         return done ? Result<void>() : std::unexpected(done.error());
     }
+
     const auto ignore = [](sd_bus_message*, void*, sd_bus_error*) { return 0; };  // wait_signal() reads it
     // The connection to the bus outlives lvsd, so the bus must tell when lvsd loses its name.
     const auto gone = fmt::format("type='signal',sender='{}',member='NameOwnerChanged',arg0='{}'", kBus, kName);
@@ -124,6 +129,7 @@ Result<MessagePtr> Connection::wait_signal() {
         if (message && sd_bus_message_is_signal(message.get(), kManager, signal_.c_str()) > 0) return message;
         if (message && sd_bus_message_is_signal(message.get(), kBus, "NameOwnerChanged") > 0)
             return fail_errno(ECONNRESET, where_);
+
         if (r == 0) r = sd_bus_wait(bus_.get(), UINT64_MAX);
         if (r < 0 && r != -EINTR) return fail_errno(-r, where_);
     }

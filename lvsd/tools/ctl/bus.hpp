@@ -28,17 +28,23 @@ public:
     // Connects as the source says. The error names the socket or the bus.
     [[nodiscard]] static Result<Connection> open(const Source& source);
 
-    // Calls a method of the Manager. `fill` appends the arguments; without it the call has none.
-    using Fill = std::function<int(sd_bus_message*)>;  // returns a negative errno after an error
+    // Appends the arguments to a call. Returns a negative errno after an error.
+    using Fill = std::function<int(sd_bus_message*)>;
     static constexpr std::uint64_t kDeadlineUs = 10'000'000;
+
+    // Calls a method of the Manager, and returns the reply. Without `fill` the call has no arguments.
     [[nodiscard]] std::expected<MessagePtr, CallFailure> request(const char* method, const Fill& fill = {},
                                                                  std::uint64_t deadline_us = kDeadlineUs) const;
-    // The same, for callers that need not know whether lvsd itself refused.
+
+    // Calls a method of the Manager, for callers that need not know whether lvsd itself refused.
     [[nodiscard]] Result<MessagePtr> call(const char* method, const Fill& fill = {}) const;
-    [[nodiscard]] const std::string& where() const { return where_; }  // for errors: "socket /run/lvsd/lvsd.sock"
+
+    // Names the connection for errors: "socket /run/lvsd/lvsd.sock".
+    [[nodiscard]] const std::string& where() const { return where_; }
 
     // Makes wait_signal() return the Manager's signals of this name.
     [[nodiscard]] Result<void> subscribe(const char* signal);
+
     // Waits for the next signal. An error means that the connection to lvsd is lost.
     [[nodiscard]] Result<MessagePtr> wait_signal();
 

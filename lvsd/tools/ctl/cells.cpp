@@ -30,16 +30,14 @@ Style style_of(ServerState value) {
         case ServerState::up:
             return Style::good;
         case ServerState::starting:
-            return Style::warn;
-        case ServerState::down:
-            return Style::bad;
         case ServerState::draining:
         case ServerState::drained:
             return Style::warn;
-        case ServerState::standby:
-            return Style::dim;
+        case ServerState::down:
         case ServerState::sorry:
             return Style::bad;
+        case ServerState::standby:
+            return Style::dim;
     }
     return Style::plain;
 }
@@ -52,7 +50,6 @@ Style style_of(ServiceState value) {
             return Style::warn;
         case ServiceState::failing:
         case ServiceState::sorry:
-            return Style::bad;
         case ServiceState::down:
             return Style::bad;
     }
@@ -103,6 +100,7 @@ std::string rate_text(std::uint64_t bytes_per_second) {
         value /= 1000;
         ++unit;
     }
+
     if (unit == 0) return fmt::format("{} B/s", bytes_per_second);
     return fmt::format("{:.1f} {}", value, kUnits[unit]);
 }
@@ -126,11 +124,10 @@ std::string weight_text(const Server& server) {
 std::array<Cell, 3> response_cells(const status::Responses& responses) {
     const auto [requests, errors, recent, recent_errors, time, total_time] = responses;
     if (recent == 0) return {number_cell(requests), Cell{"-", Style::dim}, Cell{"-", Style::dim}};
+
     const auto percent = (100 * recent_errors + recent - 1) / recent;
-    return {number_cell(requests),
-            Cell{fmt::format("{}%", percent), percent == 0   ? Style::dim
-                                              : percent < 20 ? Style::warn
-                                                             : Style::bad},
+    const auto severity = percent < 20 ? Style::warn : Style::bad;
+    return {number_cell(requests), Cell{fmt::format("{}%", percent), percent == 0 ? Style::dim : severity},
             Cell{latency_text(time)}};
 }
 
@@ -185,6 +182,7 @@ std::string short_span(Duration span) {
     using std::chrono::duration_cast;
     auto seconds = std::max<std::int64_t>(duration_cast<std::chrono::seconds>(span).count(), 0);
     constexpr std::array<std::pair<std::int64_t, char>, 4> kUnits{{{86400, 'd'}, {3600, 'h'}, {60, 'm'}, {1, 's'}}};
+
     for (std::size_t i = 0; i < kUnits.size(); ++i) {
         const auto [size, letter] = kUnits[i];
         if (seconds < size) continue;

@@ -31,6 +31,7 @@ Cell order_cell(const status::Certificate& certificate, status::WallTime now) {
 std::string certificates_table(const status::Snapshot& snapshot, const View& view) {
     if (snapshot.certificates.empty())
         return "lvsd has no certificate; a service gets them from `certificates` or `acme`\n";
+
     Table table({{"NAMES"}, {"ISSUER"}, {"EXPIRES"}, {"ORIGIN"}, {"REASON"}});
     for (const auto& each : snapshot.certificates) {
         const auto origin =

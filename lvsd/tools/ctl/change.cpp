@@ -49,6 +49,7 @@ int change_servers(const Context& context, const MethodCall& call, const std::st
     const auto before = state_for_json(context, services);
     const auto answer = ask(context.source, call);
     if (!answer) return report_error(answer.error());
+
     const auto whole = json::parse(*answer);
     if (context.json) {
         const auto after = state_for_json(context, services);
@@ -58,11 +59,12 @@ int change_servers(const Context& context, const MethodCall& call, const std::st
         }));
         return report_json(*answer);
     }
+
     if (action == "drain") warn_of_empty_services(context, services.pattern, whole.at("servers").as_array());
-    std::string out;
+    std::string text;
     for (const auto& server : whole.at("servers").as_array())
-        out += fmt::format("{}: {}/{}\n", action, text_of(server.at("service")), text_of(server.at("server")));
-    return print(out + arrival_text(whole));
+        text += fmt::format("{}: {}/{}\n", action, text_of(server.at("service")), text_of(server.at("server")));
+    return print(text + arrival_text(whole));
 }
 
 // The names of the directors in this state of CountConnections().
@@ -78,6 +80,7 @@ int wait_until_drained(const Context& context, const std::string& target, bool i
     constexpr Duration kLongestSilence = std::chrono::seconds(30);
     const auto cut = timeout == Duration{} ? Time::max() : monotonic_now() + timeout;
     auto all_answered = monotonic_now();
+
     for (std::string shown;; std::this_thread::sleep_for(std::chrono::milliseconds(200))) {
         const auto answer = ask(context.source, {"CountConnections", {target, CallOptions{{"local", is_local}}}});
         if (!answer) return report_error(answer.error());
@@ -85,20 +88,24 @@ int wait_until_drained(const Context& context, const std::string& target, bool i
         if (const auto names = names_in(directors, "in-use"); !names.empty())
             return report_failure(
                 fmt::format("{} gets new connections on {}: the drain has ended there", target, names));
+
         std::string line;
         for (const auto& each : directors)
             if (each.at("state") == "draining")
                 line += fmt::format(", {} connections on {}", json::serialize(each.at("connections")),
                                     text_of(each.at("name")));
         if (const auto names = names_in(directors, "counting"); !names.empty()) line += ", no count yet on " + names;
+
         const auto silent = names_in(directors, "unknown");
         if (silent.empty()) all_answered = monotonic_now();
         if (!silent.empty() && line.empty() && monotonic_now() >= std::min(cut, all_answered + kLongestSilence))
             return report_failure(fmt::format(
                 "no answer from {}, so {} may still have connections there; see lvsctl cluster", silent, target));
         if (!silent.empty()) line += ", no answer from " + silent;
+
         if (line.empty()) return context.json ? kDone : print("drained: " + printable(target) + '\n');
-        if (std::exchange(shown, line) != line) fmt::print(stderr, "waiting: {}\n", line.substr(2));
+        if (line != shown) fmt::print(stderr, "waiting: {}\n", line.substr(2));
+        shown = line;
     }
 }
 
@@ -280,9 +287,11 @@ public:
     int run(const Context& context) override {
         if (router_.empty())
             if (const int status = find_the_only_one(context); status != 0) return status;
+
         const auto before = state_for_json(context);
         const auto answer = ask(context.source, {"OverrideRouter", {router_, std::string(action_)}, kLong});
         if (!answer) return report_error(answer.error());
+
         report_changed(!before || changes_router(*before, router_, action_));
         if (context.json) return report_json(*answer);
         warn_unless_stored(json::parse(*answer));
@@ -293,6 +302,7 @@ private:
     int find_the_only_one(const Context& context) {
         const auto described = fetch_description(context.source);
         if (!described) return report_error(described.error());
+
         const auto whole = json::parse(*described);
         const auto& routers = whole.at("routers").as_array();
         if (routers.empty()) return report_failure("lvsd has no virtual routers", kUsage);
@@ -300,6 +310,7 @@ private:
             return report_failure(
                 fmt::format("lvsd has {} virtual routers: name one of them (see lvsctl routers)", routers.size()),
                 kUsage);
+
         router_ = json::value_to<std::string>(routers.front().at("name"));
         return 0;
     }
@@ -334,16 +345,21 @@ int change_membership(const Context& context, const MethodCall& order, status::M
     const auto before = state_for_json(context);
     const auto answer = ask(context.source, order);
     if (!answer) return report_error(answer.error());
+
     report_json(*answer);
     report_changed(!before || (before->cluster.membership != goal &&
                                before->cluster.membership != (goal == left ? leaving : starting)));
     warn_unless_stored(json::parse(*answer));
+
     for (std::string shown;; std::this_thread::sleep_for(std::chrono::milliseconds(100))) {
         const auto overview = fetch_overview(context.source, {});
         if (!overview) return report_error(overview.error());
-        const auto& cluster = overview->cluster;
+
         const auto line = printable(member_text(*overview)) + '\n';
-        if (!context.json && std::exchange(shown, line) != line && print(line) != 0) return kFailed;
+        if (!context.json && line != shown && print(line) != 0) return kFailed;
+        shown = line;
+
+        const auto& cluster = overview->cluster;
         if (cluster.membership == leaving || cluster.membership == starting) continue;
         if (cluster.membership == goal || cluster.membership == none) return kDone;
         return report_failure("somebody else has given the opposite order meanwhile");
@@ -443,6 +459,7 @@ std::string arrival_text(const json::value& answer) {
     warn_unless_stored(answer);
     const auto* directors = answer.as_object().if_contains("directors");
     if (directors == nullptr || directors->as_array().size() == 1) return {};
+
     std::string arrived, missing;
     for (const auto& each : directors->as_array()) {
         auto& names = each.at("arrived").as_bool() ? arrived : missing;

@@ -13,14 +13,20 @@ namespace lvs::ctl {
 
 inline constexpr std::uint64_t kLong = 120'000'000;  // microseconds; lvsd needs long to plan a large file
 
-// As ask(), with a long deadline. On a terminal it says after two seconds what it waits for.
+// Asks lvsd with the deadline kLong. On a terminal it says after two seconds what it waits for.
 [[nodiscard]] Result<std::string> ask_patiently(const Source& source, MethodCall question, std::string_view waits_for);
 
-[[nodiscard]] std::uint64_t microseconds(const std::string& span);  // the span is valid; empty: 0
-[[nodiscard]] CLI::Validator is_not_zero();                         // on D-Bus a span of 0 means "never"
-[[nodiscard]] std::string text_of(const boost::json::value& text);  // printable
+// Converts a duration that is_duration() has accepted. An empty text gives 0.
+[[nodiscard]] std::uint64_t microseconds(const std::string& span);
+
+// Refuses a duration of 0, because on D-Bus it means "never".
+[[nodiscard]] CLI::Validator is_not_zero();
+
+// Returns a JSON string after printable(). Throws if the value is no string.
+[[nodiscard]] std::string text_of(const boost::json::value& text);
 
 void declare_dry_run(CLI::App& app, bool& is_dry_run);
+
 // Prints the answer of a dry run. Returns kFailed if a director would refuse the command.
 [[nodiscard]] int report_dry_run(const Context& context, const std::string& answer);
 

@@ -15,36 +15,37 @@ std::string span_in(const boost::json::value& microseconds) {
 }
 
 Table table_of_clients(const boost::json::array& clients) {
-    Table out({{"CLIENT"},
-               {"SERVICE"},
-               {"OPEN", true},
-               {"CONNS", true},
-               {"REQUESTS", true},
-               {"BYTES", true},
-               {"LIMITED", true},
-               {"DENIED", true}},
-              {"DENIED", "BYTES"});
+    Table table({{"CLIENT"},
+                 {"SERVICE"},
+                 {"OPEN", true},
+                 {"CONNS", true},
+                 {"REQUESTS", true},
+                 {"BYTES", true},
+                 {"LIMITED", true},
+                 {"DENIED", true}},
+                {"DENIED", "BYTES"});
+
     for (const auto& client : clients) {
         const auto service = text_of(client.at("service"));
         std::vector<Cell> row{Cell{text_of(client.at("client"))}, Cell{service.empty() ? "-" : service}};
         for (const auto* name : {"open", "connections", "requests", "bytes", "limited", "denied"})
             row.push_back(number_cell(client.at(name).to_number<std::uint64_t>()));
-        out.add(std::move(row));
+        table.add(std::move(row));
     }
-    return out;
+    return table;
 }
 
 Table table_of_blocks(const boost::json::array& blocks) {
-    Table out({{"CLIENT"}, {"LEFT", true}, {"USER"}, {"ON"}, {"REASON"}});
+    Table table({{"CLIENT"}, {"LEFT", true}, {"USER"}, {"ON"}, {"REASON"}});
     for (const auto& block : blocks) {
         const auto& left = block.at("left_us");
-        out.add({{text_of(block.at("client"))},
-                 {left.is_null() ? "no end" : span_in(left)},
-                 {text_of(block.at("user"))},
-                 {text_of(block.at("director"))},
-                 {text_of(block.at("reason"))}});
+        table.add({{text_of(block.at("client"))},
+                   {left.is_null() ? "no end" : span_in(left)},
+                   {text_of(block.at("user"))},
+                   {text_of(block.at("director"))},
+                   {text_of(block.at("reason"))}});
     }
-    return out;
+    return table;
 }
 
 std::string render_clients(const boost::json::value& answer, const View& view) {
@@ -53,18 +54,20 @@ std::string render_clients(const boost::json::value& answer, const View& view) {
     };
     const auto where =
         fmt::format("of {} in the last {}", text_of(answer.at("director")), span_in(answer.at("span_us")));
+
     const auto& heaviest = answer.at("heaviest").as_array();
-    auto out = heaviest.empty() ? fmt::format("No clients {}.\n", where)
-                                : section("The heaviest clients " + where, table_of_clients(heaviest));
+    auto text = heaviest.empty() ? fmt::format("No clients {}.\n", where)
+                                 : section("The heaviest clients " + where, table_of_clients(heaviest));
     if (!answer.at("complete").as_bool())
-        out +=
+        text +=
             fmt::format("The counts of IPVS are too low: the kernel has listed only {} of its connections in time.\n",
                         serialize(answer.at("ipvs_entries")));
+
     if (const auto& limited = answer.at("limited").as_array(); !limited.empty())
-        out += '\n' + section("Limited by rate_limit or max_client_connections", table_of_clients(limited));
+        text += '\n' + section("Limited by rate_limit or max_client_connections", table_of_clients(limited));
     if (const auto& blocked = answer.at("blocked").as_array(); !blocked.empty())
-        out += '\n' + section("Blocked", table_of_blocks(blocked));
-    return out;
+        text += '\n' + section("Blocked", table_of_blocks(blocked));
+    return text;
 }
 
 // Names the other directors that get clients.
@@ -117,15 +120,17 @@ protected:
         const auto text = ask(context.source, {method, {client_, std::move(options)}, kLong});
         if (!text) return report_error(text.error());
         if (is_dry_run_) return report_dry_run(context, *text);
+
         const auto answer = boost::json::parse(*text);
         const bool has_changed = answer.at("changes").as_bool();
         report_changed(has_changed);
         if (context.json) return report_json(*text);
+
         warn_of_other_directors(context);
-        auto out = fmt::format("{} {}\n", text_of(answer.at("client")), has_changed ? done : unchanged);
+        auto lines = fmt::format("{} {}\n", text_of(answer.at("client")), has_changed ? done : unchanged);
         for (const auto& other : answer.at("overlapping").as_array())
-            out += text_of(other) + " stays blocked\n";
-        return print(out + arrival_text(answer));
+            lines += text_of(other) + " stays blocked\n";
+        return print(lines + arrival_text(answer));
     }
 
 private:

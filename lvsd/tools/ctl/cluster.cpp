@@ -45,6 +45,7 @@ struct ListMembers : Command {
     int run(const Context& context) override {
         const auto overview = fetch_overview(context.source, {});
         if (!overview) return report_error(overview.error());
+
         const auto& cluster = overview->cluster;
         if (context.json) {
             const auto members = json::parse(status::to_json(cluster.members()));
@@ -55,6 +56,7 @@ struct ListMembers : Command {
             return print(
                 printable(cluster.name) +
                 " is in no cluster; enter one with lvsctl cluster join, or make a new one with lvsctl cluster init\n");
+
         const auto view = view_of_terminal();
         Table table({{"MEMBER"}, {"ADDRESS"}, {"LINK"}, {"REASON"}});
         table.add(
@@ -80,6 +82,7 @@ public:
         const auto answer = change_cluster(context, {"ClusterInit", {address_}}, "the disk");
         if (!answer) return report_error(answer.error());
         if (context.json) return report_json(*answer);
+
         const auto whole = json::parse(*answer);
         const Duration life = std::chrono::microseconds(whole.at("expires_us").to_number<std::int64_t>());
         const auto address = text_of(whole.at("address"));
@@ -116,16 +119,19 @@ public:
                 "expected only ADDRESS; the token goes to standard input, because every user can read "
                 "arguments. If you gave a token here, end it on the other director: lvsctl cluster rekey",
                 kUsage);
+
         if (::isatty(STDIN_FILENO) != 0)
             fmt::print(stderr, "The token from lvsctl cluster init on {}: ", printable(words_[0]));
         std::string token;
         if (!(std::cin >> token))
             return report_failure(
                 "expected a token on standard input; lvsctl cluster init on the other director prints one", kUsage);
+
         const auto answer = change_cluster(context, {"ClusterJoin", {words_[0], token, CallOptions{{"force", force_}}}},
                                            "the other director");
         if (!answer) return report_error(answer.error());
         if (context.json) return report_json(*answer);
+
         const auto whole = json::parse(*answer);
         std::string members, notes;
         for (const auto& member : whole.at("members").as_array())

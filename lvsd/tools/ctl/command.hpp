@@ -41,7 +41,8 @@ public:
     virtual ~Command() = default;
     virtual void declare(CLI::App& app) = 0;
     virtual int run(const Context& context) = 0;
-    // A configuration that main.cpp reads on the caller's machine; empty: none.
+
+    // Returns the path of a configuration that main.cpp reads on the caller's machine. Empty: there is none.
     [[nodiscard]] virtual std::string draft_path() const { return {}; }
 };
 
@@ -77,7 +78,7 @@ std::unique_ptr<Command> make_command() {
 
 [[nodiscard]] const CLI::Validator& is_duration();
 
-// Says so on standard error, if the caller may list the blocks.
+// Warns on standard error if the client is blocked. It stays silent if the caller may not list the blocks.
 void warn_if_blocked(const Context& context, const IpAddress& client);
 
 // Fetches the whole state. After an error it prints the error on standard error and returns nothing.

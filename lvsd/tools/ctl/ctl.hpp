@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// lvs_ctl: the parts of lvsctl. lvsctl calls a running lvsd over D-Bus (lvsd/api/dbus/api.md) and shows the answer. It links
-// only the pure parts of the daemon, such as the types of the state and their JSON.
+// lvs_ctl: the parts of lvsctl. lvsctl calls a running lvsd over D-Bus (lvsd/api/dbus/api.md) and shows the answer.
+// It links only the pure parts of the daemon, such as the types of the state and their JSON.
 //
 //   main          the command line; tables of commands (command.hpp)
 //   bus, fetch    connect to lvsd (private socket or system bus), call it       block, with a deadline
@@ -52,16 +52,20 @@ struct Source {
 using CallOptions =
     std::map<std::string, std::variant<std::string, bool, std::uint32_t, std::uint64_t, model::DraftFiles>>;  // a{sv}
 using Argument = std::variant<std::string, bool, std::uint32_t, CallOptions>;
-struct MethodCall {  // a call of a Manager method that returns a string
+
+// A call of a method of the Manager that returns a string.
+struct MethodCall {
     const char* method = "";
     std::vector<Argument> arguments = {};
     std::uint64_t deadline_us = 10'000'000;
 };
+
 // Returns the answer. The error code operation_canceled means that lvsd refused; its reason is the error's context.
 [[nodiscard]] Result<std::string> ask(const Source& source, const MethodCall& question);
 
 // Returns the JSON of Describe(). The error names the socket or bus that was tried.
 [[nodiscard]] Result<std::string> fetch_description(const Source& source);
+
 [[nodiscard]] Result<status::Overview> fetch_overview(const Source& source, const status::Selection& selection,
                                                       std::uint64_t deadline_us = MethodCall{}.deadline_us);
 
@@ -90,10 +94,13 @@ public:
     // terminal, in the order of dropping.
     explicit Table(std::vector<Column> columns, std::vector<std::string_view> minor = {})
         : columns_(std::move(columns)), minor_(std::move(minor)) {}
+
     void add(std::vector<Cell> row);  // one cell per column
+
     // Every column is as wide as its widest cell. If that is wider than `width`, sentences go below their rows, then
     // the minor columns are dropped, and then the widest ones are cut. With `one_line_each`, sentences are cut instead.
     [[nodiscard]] Lines lines(std::size_t width, bool one_line_each = false) const;
+
     [[nodiscard]] std::string render(bool color, std::size_t width = kAnyWidth) const;
 
 private:
@@ -106,15 +113,20 @@ private:
 
 // Appends the text, broken between words. The first line begins with `lead`, the others with `indent` spaces.
 void wrap(Lines& out, const Cell& text, std::size_t width, std::string_view lead = "", std::size_t indent = 2);
-// The text with at most `width` characters; "~" stands for the rest.
+
+// Cuts the text to at most `width` characters; "~" stands for the rest.
 [[nodiscard]] std::string shorten(std::string_view utf8, std::size_t width);
+
 // `color` turns ANSI colours on.
 [[nodiscard]] std::string to_text(const Lines& lines, bool color);
 [[nodiscard]] std::string paint(std::string_view text, Style style, bool color);
+
 // Replaces control characters, including C1, by '?'.
 [[nodiscard]] std::string printable(std::string_view utf8);
-// The same for a text of several lines: line ends stay.
+
+// Replaces control characters by '?', except for line ends.
 [[nodiscard]] std::string printable_lines(std::string_view utf8);
+
 // The width of the text on a terminal, with one column per character.
 [[nodiscard]] std::size_t display_width(std::string_view utf8);
 
@@ -126,13 +138,16 @@ struct View {
     std::size_t width = kAnyWidth;  // the terminal's width
 };
 
-// This director, the others, the alerts, the totals, and the services of the overview.
+// Renders `lvsctl status`: this director, the others, the alerts, the totals, and the services of the overview.
 [[nodiscard]] std::string render_brief(const status::Overview& overview, const View& view);
-// One service with its servers.
+
+// Renders one service with its servers.
 [[nodiscard]] std::string render_service(const status::Service& service, const View& view);
-// Everything: `lvsctl status --all`.
+
+// Renders `lvsctl status --all`, with every router, service and server.
 [[nodiscard]] std::string render_status(const status::Snapshot& snapshot, const View& view);
-// A time span in its two largest units: "3d4h", "12m", "0s".
+
+// Writes a time span in its two largest units: "3d4h", "12m", "0s".
 [[nodiscard]] std::string short_span(Duration span);
 
 }  // namespace lvs::ctl

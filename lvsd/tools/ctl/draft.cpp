@@ -39,12 +39,14 @@ Result<model::DraftFiles> read_draft(const std::string& path) {
     const bool is_input = path == model::kStandardInput || path == "/dev/stdin";
     const auto text = is_input ? read_input(config::kMaxFileSize) : config::read_main_file(path);
     if (!text) return unreadable_draft(path, text.error());
+
     if (is_input || !fs::is_regular_file(path)) {
         if (text->empty()) return fail(std::errc::invalid_argument, "the input is empty; expected a configuration");
         return model::DraftFiles{{model::kStandardInput, *text}};
     }
+
     const auto main = fs::absolute(path).lexically_normal();
-    model::DraftFiles out{{main.string(), *text, config::is_restricted(path)}};
+    model::DraftFiles draft{{main.string(), *text, config::is_restricted(path)}};
     auto bytes = text->size();
     for (const auto& pattern : config::included_patterns(*text)) {
         if (pattern.starts_with('/')) continue;
@@ -55,10 +57,10 @@ Result<model::DraftFiles> read_draft(const std::string& path) {
             if (bytes > kMaxDraft)
                 return fail(std::errc::file_too_large,
                             fmt::format("{} and its included files have more than {} bytes", path, kMaxDraft));
-            out.push_back({included, *more, config::is_restricted(included)});
+            draft.push_back({included, *more, config::is_restricted(included)});
         }
     }
-    return out;
+    return draft;
 }
 
 std::string encode_draft(const model::DraftFiles& draft) {
@@ -75,11 +77,12 @@ Result<model::DraftFiles> receive_draft() {
     const auto files = boost::json::parse(read_input(2 * kMaxDraft).value_or(""), error, {}, options);
     if (!files.is_array() || files.as_array().empty())
         return fail(std::errc::bad_message, "the file has not arrived over SSH");
-    model::DraftFiles out;
+
+    model::DraftFiles draft;
     for (const auto& file : files.as_array())
-        out.push_back({std::string(file.at("path").as_string()), std::string(file.at("text").as_string()),
-                       file.at("restricted").as_bool()});
-    return out;
+        draft.push_back({std::string(file.at("path").as_string()), std::string(file.at("text").as_string()),
+                         file.at("restricted").as_bool()});
+    return draft;
 }
 
 }  // namespace lvs::ctl

@@ -10,11 +10,16 @@
 
 namespace lvs::ctl {
 
-// `path` may be "-" or a pipe. An empty text from those is an error, because the program that should write it has failed.
+// Reads a configuration file, and the files that it includes by a relative pattern.
+//
+// `path` may be "-" or a pipe. An empty text from those is an error, because the program that should write it has
+// failed.
 [[nodiscard]] Result<model::DraftFiles> read_draft(const std::string& path);
 
-// From one lvsctl to the standard input of another one.
+// Encodes a draft for the standard input of the lvsctl on another host.
 [[nodiscard]] std::string encode_draft(const model::DraftFiles& draft);
+
+// Reads the result of encode_draft() from standard input.
 [[nodiscard]] Result<model::DraftFiles> receive_draft();
 
 }  // namespace lvs::ctl

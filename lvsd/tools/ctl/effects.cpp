@@ -13,16 +13,17 @@ struct ServerSettings {
 };
 
 ServerSettings settings_in(const status::Snapshot& snapshot, std::string_view name, std::string_view address) {
-    ServerSettings out;
+    ServerSettings settings;
     const auto service = std::ranges::find(snapshot.services, name, &status::Service::name);
-    if (service == snapshot.services.end()) return out;
+    if (service == snapshot.services.end()) return settings;
     const auto server = std::ranges::find(service->servers, address,
                                           [](const status::Server& each) { return to_string(each.address); });
-    if (server == service->servers.end()) return out;
-    out.server = &*server;
+    if (server == service->servers.end()) return settings;
+
+    settings.server = &*server;
     for (const auto& route : service->routes)
-        if (std::ranges::count(route.servers, server->address) != 0) out.routes.push_back(route.name);
-    return out;
+        if (std::ranges::count(route.servers, server->address) != 0) settings.routes.push_back(route.name);
+    return settings;
 }
 
 // lvsd converts its times to the wall clock for each snapshot, so they vary a little.
@@ -37,6 +38,7 @@ bool has_server_changed(const status::Snapshot& before, const status::Snapshot& 
     const auto [was, former_routes] = settings_in(before, service, server);
     const auto [is, routes] = settings_in(after, service, server);
     if (was == nullptr || is == nullptr) return true;
+
     const bool is_drained = was->state == status::ServerState::drained;  // a deadline has no connection to cut
     const auto is_same = [is_drained](const status::Override& a, const status::Override& b) {
         return std::tie(a.kind, a.weight, a.reason, a.is_local) == std::tie(b.kind, b.weight, b.reason, b.is_local) &&

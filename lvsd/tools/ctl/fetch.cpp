@@ -21,7 +21,7 @@ std::pair<const char*, std::uint64_t> on_bus(std::uint64_t number) {
     return {"t", number};
 }
 
-// These return as sd-bus does.
+// These return a negative errno after an error.
 int append_option(sd_bus_message* call, const char* name, const auto& value) {
     return sd_bus_message_append(call, "{sv}", name, on_bus(value).first, on_bus(value).second);
 }
@@ -30,6 +30,7 @@ int append_option(sd_bus_message* call, const char* name, const model::DraftFile
     if (r >= 0) r = sd_bus_message_append(call, "s", name);
     if (r >= 0) r = sd_bus_message_open_container(call, 'v', "a(sayb)");
     if (r >= 0) r = sd_bus_message_open_container(call, 'a', "(sayb)");
+
     for (const auto& file : files) {
         if (r >= 0) r = sd_bus_message_open_container(call, 'r', "sayb");
         if (r >= 0) r = sd_bus_message_append(call, "s", file.path.c_str());
@@ -37,6 +38,7 @@ int append_option(sd_bus_message* call, const char* name, const model::DraftFile
         if (r >= 0) r = sd_bus_message_append(call, "b", int{file.is_restricted});
         if (r >= 0) r = sd_bus_message_close_container(call);
     }
+
     for (int open = 3; r >= 0 && open > 0; --open)
         r = sd_bus_message_close_container(call);
     return r;
@@ -65,20 +67,23 @@ std::expected<std::string, CallFailure> ask_at(const Source& source, const Metho
             source.bus == BusKind::socket ? call_warden(source.socket, std::chrono::seconds(1)) : std::nullopt;
         return std::unexpected(CallFailure{connection.error(), warden ? warden->sentence : ""});
     }
+
     const std::string_view method = question.method;
     if (!source.person.empty() && method != "Describe" && method != "Overview") {  // an older lvsd lacks SetUser()
         const auto named =
             connection->request("SetUser", [&](sd_bus_message* call) { return AppendArgument{call}(source.person); });
         if (!named && named.error().error.code == std::errc::timed_out) return std::unexpected(named.error());
     }
+
     const auto fill = [&question](sd_bus_message* call) {
         int r = 0;
         for (const auto& argument : question.arguments)
-            if (r = std::visit(AppendArgument{call}, argument); r < 0) break;
+            if (r >= 0) r = std::visit(AppendArgument{call}, argument);
         return r;
     };
     const auto reply = connection->request(question.method, fill, question.deadline_us);
     if (!reply) return std::unexpected(reply.error());
+
     const char* text = nullptr;
     const int r = sd_bus_message_read(reply->get(), "s", &text);
     if (r < 0) return std::unexpected(CallFailure{fail_errno(-r, connection->where()).error(), ""});

@@ -13,7 +13,8 @@ namespace lvs::ctl {
 namespace {
 
 // Some engines replace an unhealthy container. So an urgent alert does not count if this director does its work, and
-// the fault is that of a server, of a certificate, of the other director, of a file that is not loaded, or of the past hour.
+// the fault is that of a server, of a certificate, of the other director, of a file that is not loaded, or of the past
+// hour.
 bool is_own_failure(const status::Alert& alert) {
     using Kind = status::AlertKind;
     constexpr std::array kElsewhere{Kind::no_standby,    Kind::service_down,   Kind::two_primaries,
@@ -34,10 +35,12 @@ public:
         report_json(R"({"healthy":false})");
         const auto overview = fetch_overview(context.source, {});
         if (!overview) return report_error(overview.error());
+
         const auto& alerts = overview->daemon.alerts;
         if (const auto failure = std::ranges::find_if(alerts, is_own_failure); failure != alerts.end() && !is_live_)
             return report_failure(fmt::format("unhealthy: {}{}{}", failure->summary,
                                               failure->detail.empty() ? "" : ": ", failure->detail));
+
         if (context.json) return report_json(R"({"healthy":true})");
         const auto others = alerts.empty() ? "" : fmt::format("; alerts in lvsctl status: {}", alerts.size());
         return print(fmt::format("{}{}\n", is_live_ ? "lvsd answers" : "this director works", others));

@@ -150,6 +150,7 @@ std::string servers_table(const Snapshot& snapshot, const Filter& filter, const 
                  {"OVERRIDE"},
                  {"REASON"}},
                 {"INACTIVE", "METHOD", "OUT", "IN", "CONN/S", "SINCE"});
+
     const auto tail = for_servers(snapshot, filter, [&](const Service& service, const Server& server) {
         table.add({{service.name, Style::bold},
                    {server.title() + (server.is_sorry ? " (sorry)" : "")},
@@ -178,6 +179,7 @@ Style tone_of_tracker(std::string_view state) {
 // The trackers of the routers that were asked for by name. Both IP families of a router have the same trackers.
 std::string trackers_table(const Snapshot& snapshot, const Filter& filter, const View& view) {
     if (filter.routers.empty()) return "";
+
     Table table({{"ROUTER"}, {"TRACKER"}, {"STATE"}, {"WEIGHT", true}, {"REASON"}});
     bool any = false;
     for (const auto& router : snapshot.routers) {
@@ -213,6 +215,7 @@ std::string routers_table(const Snapshot& snapshot, const Filter& filter, const 
                  {"ADDRESSES"},
                  {"REASON"}},
                 {"SENT", "RECEIVED", "TIMES MASTER", "INTERVAL", "VRID", "INTERFACE", "MASTER"});
+
     const auto tail = for_instances(snapshot, filter, [&](const Router& router, const RouterInstance& instance) {
         table.add({{router.name, Style::bold},
                    {std::string(to_string(instance.family))},
@@ -238,10 +241,15 @@ namespace {
 std::string one_line(std::string_view text) {
     while (text.ends_with('\n'))
         text.remove_suffix(1);
-    std::string out;
-    for (const char c : text)
-        c == '\n' ? out += " | " : out += c;
-    return out;
+
+    std::string line;
+    for (const char c : text) {
+        if (c == '\n')
+            line += " | ";
+        else
+            line += c;
+    }
+    return line;
 }
 
 // Adds the earlier changes of a check, newest first, and the output of its script. The newest change is left out: the
@@ -262,6 +270,7 @@ void add_history(Table& table, const Check& check, const View& view) {
                    blank(),
                    {change.reason, Style::dim}});
     }
+
     if (!check.output.empty())
         table.add({blank(),
                    blank(),
@@ -293,6 +302,7 @@ std::string checks_table(const Service& service, CheckDetail detail, const View&
                  {"FAILED", true},
                  {"REASON"}},
                 {"LAG", "RUNS", "LAST RUN", "TARGET", "FAILED"});
+
     for (const auto& server : service.servers) {
         for (const auto& check : server.checks) {
             table.add({{server.title()},

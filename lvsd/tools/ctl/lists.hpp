@@ -4,8 +4,8 @@
 // lvs_ctl.
 //
 // A JSON list has one object per row. The object begins with the names of its parents (`service`, `router`).
-// Then it has the members that Describe() gives it (lvsd/api/dbus/api.md), without the objects that have a list of their
-// own.
+// Then it has the members that Describe() gives it (lvsd/api/dbus/api.md), without the objects that have a list of
+// their own.
 #pragma once
 
 #include <string>
@@ -28,12 +28,14 @@ struct Filter {
 
 // Returns the names by which a person can mean a server: NAME[:PORT] and ADDRESS[:PORT], each also after SERVICE/.
 [[nodiscard]] std::vector<std::string> names_of(const status::Service& service, const status::Server& server);
+
 // Returns whether one of those names matches one of the patterns, or there is no pattern.
 [[nodiscard]] bool has_name(const status::Service& service, const status::Server& server,
                             const std::vector<std::string>& patterns);
 
 // `history` adds the earlier changes of each check, and the output of its script.
 enum class CheckDetail : std::uint8_t { last_result, history };
+
 // Returns the checks of the servers of `service`; the text is empty if they have none.
 [[nodiscard]] std::string checks_table(const status::Service& service, CheckDetail detail, const View& view);
 

@@ -18,12 +18,15 @@ namespace {
 
 // Reads a file from its beginning, and closes it.
 std::string take_text(int fd) {
-    std::string out;
+    std::string text;
     std::array<char, 65536> chunk{};
-    for (ssize_t got = 0; (got = ::pread(fd, chunk.data(), chunk.size(), static_cast<off_t>(out.size()))) > 0;)
-        out.append(chunk.data(), static_cast<std::size_t>(got));
+    for (;;) {
+        const auto got = ::pread(fd, chunk.data(), chunk.size(), static_cast<off_t>(text.size()));
+        if (got <= 0) break;
+        text.append(chunk.data(), static_cast<std::size_t>(got));
+    }
     ::close(fd);
-    return out;
+    return text;
 }
 
 LvsdOutput run_and_wait(const std::string& program, std::vector<std::string> arguments) {
@@ -34,9 +37,11 @@ LvsdOutput run_and_wait(const std::string& program, std::vector<std::string> arg
         ::dup2(err, STDERR_FILENO);
         ::_exit(become(program, std::move(arguments)));
     }
+
     int status = 0;
     while (child > 0 && ::waitpid(child, &status, 0) < 0 && errno == EINTR) {
     }
+
     LvsdOutput result{child > 0 && WIFEXITED(status) ? WEXITSTATUS(status) : -1, take_text(out), take_text(err)};
     if (result.err.ends_with('\n')) result.err.pop_back();
     return result;
@@ -58,6 +63,7 @@ int become(const std::string& program, std::vector<std::string> arguments) {
     for (auto& argument : arguments)
         argv.push_back(argument.data());
     argv.push_back(nullptr);
+
     ::execvp(argv.front(), argv.data());
     fmt::print(stderr, "lvsctl: cannot run {}: {}\n", arguments.front(), std::strerror(errno));
     return kFailed;

@@ -11,7 +11,8 @@
 
 namespace lvs::ctl {
 
-// Returns the path of lvsd or lvsd-import: beside lvsctl or in ../sbin. Otherwise it returns `name`, for a search in PATH.
+// Returns the path of lvsd or lvsd-import: beside lvsctl or in ../sbin. Otherwise it returns `name`, for a search
+// in PATH.
 [[nodiscard]] std::string find_program(const std::string& name);
 
 // Becomes `PROGRAM ARGUMENTS`. Returns only if the program cannot be started: kFailed, after a message.
@@ -21,11 +22,14 @@ struct LvsdOutput {
     int status = -1;       // its exit status; -1: it was killed, or not started
     std::string out, err;  // standard output; standard error without the last line end
 };
+
 // Runs `lvsd ARGUMENTS`, and waits for its end.
 [[nodiscard]] LvsdOutput run_lvsd(std::vector<std::string> arguments);
-// The same for a program in the folder of lvsd's helpers.
+
+// Runs a program from the folder of lvsd's helpers, and waits for its end.
 [[nodiscard]] LvsdOutput run_helper(const std::string& name, std::vector<std::string> arguments);
-// The same for any program, by its path or from PATH.
+
+// Runs any program, by its path or from PATH, and waits for its end.
 [[nodiscard]] LvsdOutput run_tool(const std::string& name, std::vector<std::string> arguments);
 
 // A file without a name that child processes inherit. It is invalid after an error.

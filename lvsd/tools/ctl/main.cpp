@@ -94,9 +94,13 @@ void add_example(CLI::App& app, std::string_view example) {
 CLI::App* place_of(Frame& frame, const std::string& name) {
     auto*& app = frame.by_name[name];
     if (app != nullptr) return app;
+
     const auto space = name.find(' ');
-    if (space == std::string::npos) return app = frame.app.add_subcommand(name);
-    return app = place_of(frame, name.substr(0, space))->add_subcommand(name.substr(space + 1))->group("Subcommands");
+    if (space == std::string::npos)
+        app = frame.app.add_subcommand(name);
+    else
+        app = place_of(frame, name.substr(0, space))->add_subcommand(name.substr(space + 1))->group("Subcommands");
+    return app;
 }
 
 void declare_commands(Frame& frame) {
@@ -105,6 +109,7 @@ void declare_commands(Frame& frame) {
         for (std::string name; names >> name;)
             place_of(frame, name)->group(section.heading);
     }
+
     for (const auto table : kTables)
         for (const auto& row : table()) {
             auto* app = place_of(frame, std::string(row.name))->description(std::string(row.summary));
@@ -114,6 +119,7 @@ void declare_commands(Frame& frame) {
                 add_example(*app, row.example);
                 continue;
             }
+
             auto* command = frame.commands.emplace_back(row.make()).get();
             app->add_flag("--json", frame.context.json, "print JSON for programs");
             command->declare(*app);
@@ -129,16 +135,19 @@ int run(Frame& frame, std::span<char*> words) {
     source.bus = frame.system ? ctl::BusKind::system : ctl::BusKind::socket;
     if (source.socket.empty()) source.socket = find_socket();
     frame.context.use_pager = !frame.no_pager;
+
     const bool is_by_ssh = !frame.ssh_person.empty();
     const bool is_for_host = frame.app.count("--host") != 0 && !is_by_ssh;
     if (is_for_host && frame.context.host.empty())
         return ctl::report_failure("--host is empty; expected [USER@]HOST[:PORT]", ctl::kUsage);
     source.person = status::to_utf8(is_by_ssh ? frame.ssh_person : ctl::person_of_session());
+
     if (const auto path = frame.chosen->draft_path(); !path.empty()) {
         auto draft = is_by_ssh ? ctl::receive_draft() : ctl::read_draft(path);
         if (!draft) return ctl::report_failure(draft.error().context);
         frame.context.draft = *std::move(draft);
     }
+
     if (is_for_host) return ctl::run_over_ssh(frame.context.host, words.subspan(1), frame.context);
     return frame.chosen->run(frame.context);
 }

@@ -54,6 +54,7 @@ void report_changed(bool has_changed) {
 std::string outcome_json() {
     const auto& [document, error, has_changed] = outcome();
     if (!error && !has_changed) return document.empty() ? "" : document + '\n';
+
     boost::system::error_code ignored;
     auto parsed = boost::json::parse(document, ignored);
     auto& out = parsed.is_object() ? parsed.get_object() : parsed.emplace_object();

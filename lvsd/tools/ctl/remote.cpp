@@ -60,12 +60,14 @@ std::string person_of_session() {
 int run_over_ssh(const std::string& host, std::span<char*> words, const Context& context) {
     const bool has_terminal =
         context.draft.empty() && !context.json && ::isatty(STDIN_FILENO) == 1 && ::isatty(STDOUT_FILENO) == 1;
+
     const auto& person = context.source.person;
     auto line = fmt::format("lvsctl {}={}", kSshOption, for_remote_shell(person.empty() ? own_user() : person));
     for (const char* word : words)
         line += ' ' + for_remote_shell(word);
     auto ssh = ssh_words(host, has_terminal);
     ssh.push_back(line);
+
     // Without a draft the input is empty, so that ssh leaves the input of a shell's loop alone.
     const auto input = memory_file(context.draft.empty() ? "" : encode_draft(context.draft));
     const auto child = input ? ::fork() : -1;
@@ -77,6 +79,7 @@ int run_over_ssh(const std::string& host, std::span<char*> words, const Context&
         fmt::print(stderr, "lvsctl: cannot run ssh: {}\n", std::strerror(errno));
         ::_exit(kSshFailed);
     }
+
     int ended = 0;
     while (::waitpid(child, &ended, 0) < 0 && errno == EINTR) {
     }

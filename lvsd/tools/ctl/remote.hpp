@@ -14,6 +14,7 @@ namespace lvs::ctl {
 // The other lvsctl gets this option with the person. It then ignores --host, and takes a draft from its standard input.
 inline constexpr const char* kSshOption = "--by-ssh";
 
+// Runs this command line on another host.
 // `host` is [USER@]HOST[:PORT], and `words` are the arguments of this process. Returns the exit status.
 [[nodiscard]] int run_over_ssh(const std::string& host, std::span<char*> words, const Context& context);
 

@@ -24,10 +24,12 @@ public:
         if (!answer) return report_error(answer.error());
         report_changed(true);
         report_json(*answer);
+
         const auto document = boost::json::parse(*answer);
         std::set<std::string> hosts;
         for (const auto& host : document.at("hosts").as_array())
             hosts.insert(text_of(host));
+
         if (waits_) return await_orders(context, hosts);
         if (context.json) return kDone;
         return print(fmt::format("Ordering {}. `lvsctl certificates` shows the result.\n", fmt::join(hosts, ", ")));
@@ -41,6 +43,7 @@ private:
             std::this_thread::sleep_for(std::chrono::milliseconds(500));
             const auto snapshot = fetch_snapshot(context);
             if (!snapshot) return kFailed;
+
             const auto& all = snapshot->certificates;
             for (const auto& host : std::exchange(open, {})) {
                 const auto found = std::ranges::find_if(

@@ -56,14 +56,17 @@ public:
     int run(const Context& context) override {
         wait_for_counters(context);
         if (!name_.empty()) return show_named(context);
+
         if (context.json) {
             const auto json = fetch_description(context.source);
             return json ? report_json(*json) : report_error(json.error());
         }
+
         if (all_) {
             const auto snapshot = fetch_snapshot(context);
             return snapshot ? print_paged(render_status(*snapshot, view_of_terminal()), context.use_pager) : kFailed;
         }
+
         const auto overview = fetch_overview(context.source, {.pattern = {}, .count = kServices});
         return overview ? print_paged(render_brief(*overview, view_of_terminal(kWidth)), context.use_pager)
                         : report_error(overview.error());
@@ -256,6 +259,7 @@ std::optional<status::Snapshot> fetch_snapshot(const Context& context) {
         report_error(json.error());
         return std::nullopt;
     }
+
     auto snapshot = status::parse_json(*json);
     if (snapshot) return std::move(*snapshot);
     report_failure(to_string(snapshot.error()) + "\nlvsd and lvsctl may have different versions: run lvsctl version.");

@@ -17,12 +17,13 @@ std::string ipvs_text(const IpvsStatus& ipvs, bool has_services) {
     if (!has_services && ipvs.services == 0) return "IPVS: not used, there are no services";
     if (ipvs.available && ipvs.module.empty()) return "IPVS: not used, lvsd-proxy serves all services";
     if (!ipvs.available && ipvs.refused == 0) return "IPVS: not available";
-    auto out =
+
+    auto text =
         fmt::format("IPVS: {} {}, {} services, {} servers", ipvs.module, ipvs.version, ipvs.services, ipvs.servers);
-    if (ipvs.via_entries != 0) out += fmt::format(", {} entries for checks with `via`", ipvs.via_entries);
-    if (ipvs.refused != 0) out += fmt::format(", {} refused by the kernel (lvsd tries again)", ipvs.refused);
-    if (!ipvs.sync.empty()) out += fmt::format(", connections shared on {}", ipvs.sync);
-    return out;
+    if (ipvs.via_entries != 0) text += fmt::format(", {} entries for checks with `via`", ipvs.via_entries);
+    if (ipvs.refused != 0) text += fmt::format(", {} refused by the kernel (lvsd tries again)", ipvs.refused);
+    if (!ipvs.sync.empty()) text += fmt::format(", connections shared on {}", ipvs.sync);
+    return text;
 }
 
 std::string checker_text(const Checker& checker) {
@@ -53,10 +54,12 @@ void append_directors(Lines& out, const Snapshot& snapshot, const View& view) {
          view.width);
     if (!snapshot.routers.empty() && cluster.membership != status::Membership::none)
         wrap(out, {member_text(snapshot)}, view.width);
+
     for (const auto& peer : cluster.peers()) {
         wrap(out, peer_cell(peer, view.now), view.width);
         if (peer.connections) wrap(out, connections_cell(daemon.totals.ipvs_connections(), peer), view.width);
     }
+
     wrap(out,
          {fmt::format("{}; checks: {}", ipvs_text(daemon.ipvs, daemon.totals.services != 0),
                       checker_text(daemon.checker))},
@@ -72,7 +75,11 @@ void append_directors(Lines& out, const Snapshot& snapshot, const View& view) {
 
 void append_alerts(Lines& out, const std::vector<Alert>& alerts, std::size_t max, const View& view) {
     out.emplace_back();
-    if (alerts.empty()) return wrap(out, {"No alerts.", Style::good}, view.width);
+    if (alerts.empty()) {
+        wrap(out, {"No alerts.", Style::good}, view.width);
+        return;
+    }
+
     wrap(out, {"ALERTS", Style::bold}, view.width);
     for (const auto& alert : std::span(alerts).first(std::min(max, alerts.size()))) {
         wrap(out, alert_cell(alert, view.now), view.width);
@@ -94,6 +101,7 @@ void append_absent_overrides(Lines& out, const std::vector<std::string>& servers
 std::string brief_routers(const std::vector<Router>& routers, const View& view) {
     constexpr std::size_t kMax = 4;
     if (routers.empty()) return {};
+
     Table table({{"ROUTER"}, {"FAMILY"}, {"STATE"}, {"SINCE", true}, {"ADDRESSES"}, {"REASON"}});
     for (const auto& router : std::span(routers).first(std::min(kMax, routers.size())))
         for (const auto& instance : router.instances)
@@ -103,6 +111,7 @@ std::string brief_routers(const std::vector<Router>& routers, const View& view) 
                        since_cell(instance.since, view.now),
                        {addresses_text(instance.addresses)},
                        {instance.explanation, Style::dim}});
+
     auto lines = table.lines(view.width);
     if (routers.size() > kMax)
         wrap(lines, {fmt::format("... and {} more: lvsctl routers", routers.size() - kMax)}, view.width);
@@ -112,6 +121,7 @@ std::string brief_routers(const std::vector<Router>& routers, const View& view) 
 std::string brief_services(const Overview& overview, const View& view) {
     const auto& totals = overview.daemon.totals;
     if (totals.services == 0) return {};
+
     Table table(
         {{"SERVICE"}, {"ADDRESS"}, {"STATE"}, {"SINCE", true}, {"SERVERS", true}, {"ACTIVE", true}, {"CONN/S", true}},
         {"ACTIVE", "SINCE"});
@@ -123,6 +133,7 @@ std::string brief_services(const Overview& overview, const View& view) {
                    {fmt::format("{}/{} up", service.servers_up, service.servers_total)},
                    number_cell(service.active_connections),
                    number_cell(service.traffic.connection_rate)});
+
     auto lines = table.lines(view.width);
     if (const auto more = overview.matching - overview.services.size(); more != 0)
         wrap(lines, {fmt::format("... and {} more: lvsctl status NAME, lvsctl status --all, lvsctl top", more)},
@@ -158,6 +169,7 @@ std::string routers_text(const std::vector<Router>& routers, const View& view) {
                  {"ADDRESSES"},
                  {"REASON"}},
                 {"VRID", "INTERFACE", "MASTER"});
+
     for (const auto& router : routers)
         for (const auto& instance : router.instances)
             table.add({{router.name, Style::bold},
@@ -194,6 +206,7 @@ std::string reason_text(const Server& server) {
     for (const auto& check : server.checks)
         if (check.certificate_days && (!days || *check.certificate_days < *days)) days = check.certificate_days;
     if (!days || *days >= kSoon) return server.reason;
+
     const auto what = *days < 0 ? fmt::format("certificate expired {} d ago", -*days)
                                 : fmt::format("certificate expires in {} d", *days);
     return server.reason.empty() ? what : server.reason + "; " + what;
@@ -226,6 +239,7 @@ std::string services_text(const std::vector<Service>& services, const View& view
                  {"IN", true},
                  {"REASON"}},
                 {"INACTIVE", "METHOD", "IN", "ACTIVE"});
+
     for (const auto& service : services) {
         add_service(table, service, view);
         for (const auto& server : service.servers)
@@ -243,6 +257,7 @@ std::string overrides_text(const Snapshot& snapshot, const View& view) {
         table.add({{kind, Style::dim}, {object, Style::bold}, {what, Style::warn}, {reason, Style::dim}});
         any = true;
     };
+
     for (const auto& router : snapshot.routers)
         for (const auto& instance : router.instances)
             if (instance.held || instance.preempt_suspended)
@@ -268,6 +283,7 @@ std::string member_text(const Snapshot& snapshot) {
 std::string role_text(const Snapshot& snapshot) {
     if (snapshot.routers.empty() && snapshot.cluster.membership != status::Membership::none)
         return member_text(snapshot);
+
     std::size_t all = 0, masters = 0, backups = 0;
     for (const auto& router : snapshot.routers)
         for (const auto& instance : router.instances) {
@@ -275,6 +291,7 @@ std::string role_text(const Snapshot& snapshot) {
             masters += instance.state == RouterState::master ? 1 : 0;
             backups += instance.state == RouterState::backup ? 1 : 0;
         }
+
     const auto& name = snapshot.cluster.name.empty() ? snapshot.daemon.hostname : snapshot.cluster.name;
     const bool knows_routers = std::ranges::count(snapshot.daemon.alerts, AlertKind::starting, &Alert::kind) == 0;
     if (all == 0) return name + (knows_routers && snapshot.routers.empty() ? " has no virtual router" : " is starting");
@@ -325,6 +342,7 @@ Table table_of_servers(std::span<const Server> servers, WallTime now, bool has_r
     columns.push_back({"REASON"});
     Table table(columns, has_routes ? std::vector<std::string_view>{"SINCE", "REQUESTS", "WEIGHT"}
                                     : std::vector<std::string_view>{"SINCE", "CONN/S"});
+
     for (const auto& server : servers) {
         auto reason = reason_text(server);
         if (!server.overrides.empty() || server.is_added) reason += " [" + ctl::overrides_text(server, now) + "]";
@@ -350,13 +368,14 @@ Table table_of_routes(const Service& service) {
     for (const auto& server : service.servers)
         for (const auto& each : server.pools)
             by_pool[each.pool].emplace_back(&server, &each);
+
     for (const auto& route : service.routes) {
         const auto [requests, errors, time] = response_cells(route.responses);
         table.add({{route.name, Style::bold}, {target_text(route)}, requests, errors, time, {}});
         for (const auto& [server, each] : std::exchange(by_pool[route.pool], {})) {
             const auto cells = response_cells(each->responses);
-            const auto note =
-                !each->down.empty() ? "down: " + each->down : (each->is_ejected ? "ejected: " : "") + each->outlier;
+            const auto* ejected = each->is_ejected ? "ejected: " : "";
+            const auto note = each->down.empty() ? ejected + each->outlier : "down: " + each->down;
             if (route.servers.size() > 1 || !note.empty())
                 table.add({{}, {server->title()}, cells[0], cells[1], cells[2], {note, Style::warn}});
         }
@@ -396,10 +415,12 @@ std::string render_service(const Service& service, const View& view) {
     if (service.unassigned_address)
         wrap(head, {"no virtual router and no interface has " + to_string(*service.unassigned_address), Style::bad},
              view.width);
+
     if (service.late_binding) wrap(head, {"late binding: " + service.late_binding->summary}, view.width);
     if (service.full_nat) wrap(head, {"full NAT: " + service.full_nat->summary}, view.width);
     if (service.fast_path) wrap(head, {fast_path_text(*service.fast_path)}, view.width);
     if (service.maglev) wrap(head, {fmt::format("Maglev table: checksum {}", *service.maglev)}, view.width);
+
     return to_text(head, view.color) + '\n' +
            table_of_servers(service.servers, view.now, reads_http(service)).render(view.color, view.width) +
            (reads_http(service) ? '\n' + table_of_routes(service).render(view.color, view.width) : "") +
@@ -413,11 +434,12 @@ std::string render_status(const Snapshot& snapshot, const View& view) {
     wrap(head, {fmt::format("configuration {} from {}", config.generation, config.path)}, view.width);
     append_alerts(head, snapshot.daemon.alerts, SIZE_MAX, view);
     append_absent_overrides(head, snapshot.daemon.absent_overrides, SIZE_MAX, view);
-    auto out = to_text(head, view.color);
-    if (const auto overrides = overrides_text(snapshot, view); !overrides.empty()) out += '\n' + overrides;
-    if (!snapshot.routers.empty()) out += '\n' + routers_text(snapshot.routers, view);
-    if (!snapshot.services.empty()) out += '\n' + services_text(snapshot.services, view);
-    return out;
+
+    auto text = to_text(head, view.color);
+    if (const auto overrides = overrides_text(snapshot, view); !overrides.empty()) text += '\n' + overrides;
+    if (!snapshot.routers.empty()) text += '\n' + routers_text(snapshot.routers, view);
+    if (!snapshot.services.empty()) text += '\n' + services_text(snapshot.services, view);
+    return text;
 }
 
 }  // namespace lvs::ctl

@@ -86,21 +86,27 @@ public:
     int run(const Context& context) override {
         const auto before = fetch_snapshot(context);
         if (!before) return kFailed;
+
         const auto routers = mastered_in(*before);
         report_json(boost::json::serialize(
             boost::json::object{{"routers", boost::json::array(routers.begin(), routers.end())}}));
         report_changed(false);
+
         if (routers.empty()) return say(context, "This director is not master.");
         if (before->cluster.peers().empty()) return refuse("no other director is known", kAlone);
         if (const auto blocker = blocker_in(*before); !blocker.empty()) return refuse(blocker, kFailed);
         warn_of_losses(*before);
+
         for (const auto& router : routers) {
             say(context, fmt::format("Handing over {}...", router));
+
             // With the first router, lvsd verifies that the connections of all routers have arrived.
-            const std::string action = &router == routers.data() ? "switchover" : "failover";
+            const bool is_first = &router == routers.data();
+            const std::string action = is_first ? "switchover" : "failover";
             const auto answer = ask(context.source, {"OverrideRouter", {router, action}, kTellingUs});
-            report_changed(answer || &router != routers.data());
+            report_changed(answer || !is_first);
             if (answer) continue;
+
             const int status = report_error(answer.error());
             for (const auto& done : std::ranges::subrange(routers.data(), &router))
                 fmt::print(stderr, "lvsctl: {0} is handed over already; lvsctl release {0} takes it back\n",
@@ -128,6 +134,7 @@ private:
             if (has_moved && are_claimed(*snapshot)) return say(context, "Another director is master now.");
             std::this_thread::sleep_for(std::chrono::milliseconds(100));
         }
+
         if (has_moved)
             return report_failure(
                 fmt::format("another director is master, but its claim has not succeeded within {}, so clients may not "

@@ -117,27 +117,29 @@ void Table::add(std::vector<Cell> row) {
 
 // The widths of the first `count` columns. 0: the column is not shown.
 std::vector<std::size_t> Table::widths(std::size_t count, std::size_t width) const {
-    std::vector<std::size_t> out;
+    std::vector<std::size_t> sizes;
     for (std::size_t i = 0; i < count; ++i) {
-        out.push_back(display_width(columns_[i].title));
+        sizes.push_back(display_width(columns_[i].title));
         for (const auto& row : rows_)
-            out[i] = std::max(out[i], display_width(row[i].text));
+            sizes[i] = std::max(sizes[i], display_width(row[i].text));
     }
+
     for (const auto title : minor_)
         for (std::size_t i = 0; i < count; ++i)
-            if (columns_[i].title == title && total_of(out) > width + kGap) out[i] = 0;
-    while (total_of(out) > width + kGap)
-        --*std::max_element(out.rbegin(), out.rend());
-    return out;
+            if (columns_[i].title == title && total_of(sizes) > width + kGap) sizes[i] = 0;
+    while (total_of(sizes) > width + kGap)
+        --*std::max_element(sizes.rbegin(), sizes.rend());
+    return sizes;
 }
 
 Lines Table::lines(std::size_t width, bool one_line_each) const {
     const bool has_sentences = columns_.back().title == "REASON";
     const auto shown = widths(columns_.size() - (has_sentences ? 1 : 0), width);
     const auto room = width - std::min(width, total_of(shown));
-    Lines out;
+
+    Lines rendered;
     const auto append = [&](const std::vector<Cell>& row, bool may_wrap) {
-        auto& line = out.emplace_back();
+        auto& line = rendered.emplace_back();
         std::size_t spaces = 0;  // padding before the next piece
         for (std::size_t i = 0; i < shown.size(); ++i) {
             if (shown[i] == 0) continue;
@@ -147,19 +149,24 @@ Lines Table::lines(std::size_t width, bool one_line_each) const {
             line.push_back({std::move(text), row[i].style});
             spaces = kGap + (columns_[i].right ? 0 : fill);
         }
+
         if (!has_sentences) return;
-        if (may_wrap && display_width(row.back().text) > room) return wrap(out, row.back(), width, "    ", 4);
+        if (may_wrap && display_width(row.back().text) > room) {
+            wrap(rendered, row.back(), width, "    ", 4);
+            return;
+        }
         if (!may_wrap && room < columns_.back().title.size()) return;
         line.push_back({std::string(spaces, ' ')});
         line.push_back({shorten(row.back().text, room), row.back().style});
     };
+
     std::vector<Cell> titles;
     for (const auto& column : columns_)
         titles.push_back({std::string(column.title), Style::dim});
     append(titles, false);
     for (const auto& row : rows_)
         append(row, !one_line_each);
-    return out;
+    return rendered;
 }
 
 std::string Table::render(bool color, std::size_t width) const {

@@ -54,6 +54,7 @@ bool page(const std::string& command, const std::string& text) {
     std::unique_ptr<std::FILE, PipeCloser> pipe(::popen(command.c_str(), "w"));
     if (!pipe) return false;
     std::fwrite(text.data(), 1, text.size(), pipe.get());
+
     constexpr int kNotFound = 127;  // the shell's exit status
     const int status = ::pclose(pipe.release());
     return !(WIFEXITED(status) && WEXITSTATUS(status) == kNotFound);

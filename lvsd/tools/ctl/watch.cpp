@@ -31,8 +31,10 @@ int parse_details(sd_bus_message* m, events::Details& out) {
     int r = sd_bus_message_enter_container(m, 'a', "{ss}");
     const char* name = nullptr;
     const char* value = nullptr;
-    while (r > 0 && (r = sd_bus_message_read(m, "{ss}", &name, &value)) > 0)
-        out.emplace_back(name, value);
+    while (r > 0) {
+        r = sd_bus_message_read(m, "{ss}", &name, &value);
+        if (r > 0) out.emplace_back(name, value);
+    }
     return r >= 0 ? sd_bus_message_exit_container(m) : r;
 }
 
@@ -44,6 +46,7 @@ int parse_event(sd_bus_message* m, WatchedEvent& out) {
     const int r = sd_bus_message_read(m, "ttssssssss", &event.sequence, &time_us, &text[0], &text[1], &text[2],
                                       &text[3], &text[4], &text[5], &text[6], &text[7]);
     if (r <= 0) return r < 0 ? r : -EBADMSG;
+
     event.time = status::WallTime(std::chrono::microseconds(time_us));
     out.name = text[0];
     event.level = level_of(text[1]);
@@ -60,7 +63,10 @@ int parse_answer(sd_bus_message* m, Read& out) {
     std::uint64_t started = 0;
     int r = sd_bus_message_read(m, "ttt", &started, &out.oldest, &out.newest);
     if (r >= 0) r = sd_bus_message_enter_container(m, 'a', "(ttssssssssa{ss})");
-    while (r > 0 && (r = sd_bus_message_enter_container(m, 'r', "ttssssssssa{ss}")) > 0) {
+
+    while (r > 0) {
+        r = sd_bus_message_enter_container(m, 'r', "ttssssssssa{ss}");
+        if (r <= 0) break;
         r = parse_event(m, out.events.emplace_back());
         if (r >= 0) r = sd_bus_message_exit_container(m);
     }

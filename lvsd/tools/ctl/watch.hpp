@@ -36,21 +36,30 @@ struct EventFilter {
 
 // Returns the value of the detail `name`, or an empty text.
 [[nodiscard]] std::string detail_in(const events::Event& event, std::string_view name);
+
+// These parse the words of an event. An unknown word gives Level::notice, or Subject::table.
 [[nodiscard]] Level level_of(std::string_view word);
 [[nodiscard]] events::Subject subject_of(std::string_view word);
+
 [[nodiscard]] std::string event_time(status::WallTime time);  // "2026-11-22 15:04:05.123"
 
 // The last events of lvsd, the oldest first. In watch.cpp.
 [[nodiscard]] Result<std::vector<WatchedEvent>> past_events(const Source& source, std::uint64_t count,
                                                             std::uint64_t deadline_us = MethodCall{}.deadline_us);
+
 [[nodiscard]] bool passes(const EventFilter& filter, const WatchedEvent& watched);
+
+// Returns an event as one line, such as this one:
 // "2026-11-22 15:04:05.123  42  warning  server-state  10.0.0.7:80 is down (up, connection refused)
 //                           service=web"
 [[nodiscard]] std::string watch_line(const WatchedEvent& watched, const View& view);
+
 [[nodiscard]] Cell event_cell(const events::Event& event);  // as a sentence
+
 // The last few events of these services, virtual routers and servers ("web 10.0.0.7:80"), as sentences.
 [[nodiscard]] std::string last_events_text(const std::vector<WatchedEvent>& events, const std::set<std::string>& names,
                                            const View& view);
+
 [[nodiscard]] std::string watch_json(const WatchedEvent& watched);
 
 }  // namespace lvs::ctl

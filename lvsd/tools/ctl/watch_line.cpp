@@ -85,6 +85,7 @@ std::string watch_line(const WatchedEvent& watched, const View& view) {
     for (const auto& [key, value] : event.details)
         add(key, value);
     add("reason", event.reason);
+
     return fmt::format("{}  {:>5}  {:<7}  {:<15}  {}{}\n", event_time(event.time), event.sequence,
                        to_string(event.level), printable(watched.name),
                        paint(printable(event.message), style_of(event.level), view.color),
@@ -105,16 +106,17 @@ std::string last_events_text(const std::vector<WatchedEvent>& events, const std:
         if (names.contains(event.object) || names.contains(owner)) found.push_back(&event);
     }
     if (found.empty()) return {};
-    Lines out(1);
-    wrap(out, {"LAST EVENTS", Style::dim}, view.width);
+
+    Lines lines(1);
+    wrap(lines, {"LAST EVENTS", Style::dim}, view.width);
     for (const auto* event : std::span(found).last(std::min(kMax, found.size()))) {
         const auto age = fmt::format("{:>6} ago  ", short_span(view.now - event->time));
         auto cell = event_cell(*event);
         for (const auto& [key, value] : event->details)
             if (key == "user") cell.text += fmt::format(" (by {})", value);
-        wrap(out, cell, view.width, age, age.size());
+        wrap(lines, cell, view.width, age, age.size());
     }
-    return to_text(out, view.color);
+    return to_text(lines, view.color);
 }
 
 std::string watch_json(const WatchedEvent& watched) {

@@ -28,10 +28,12 @@ char read_escape(std::string_view& text) {
         text.remove_prefix(static_cast<std::size_t>(end - text.data()));
         return static_cast<char>(number);
     }
+
     const bool is_control = text.starts_with('c') && text.size() > 1;
     const char c = text[is_control ? 1 : 0];
     text.remove_prefix(is_control ? 2 : 1);
     if (is_control) return static_cast<char>(c & 0x1f);
+
     const auto letter = std::string_view("abEfnrtv").find(c);
     return letter == std::string_view::npos ? c : "\a\b\033\f\n\r\t\v"[letter];
 }
@@ -93,6 +95,7 @@ private:
         const auto slash = file.path.rfind('/');
         const auto folder = slash == std::string::npos ? std::string() : file.path.substr(0, slash + 1);
         const auto outer = std::exchange(folder_, folder);
+
         std::uint32_t line = 0;
         std::string definition;  // a parameter definition that spans several lines
         for (const auto text : lines_of(file.text)) {
@@ -105,12 +108,14 @@ private:
                 take(part, {number, line}, depth);
                 continue;
             }
+
             definition += goes_on ? part.substr(0, part.size() - 1) : part;
             if (goes_on)
                 definition += '\n';
             else
                 take(std::exchange(definition, {}), {number, line}, depth);
         }
+
         take(definition, {number, line}, depth);
         folder_ = outer;
     }
@@ -131,18 +136,29 @@ private:
     void take(std::string_view line, Place place, std::size_t depth) {
         line = trim(line);
         if (line.empty() || has_stopped_) return;
+
         bytes_ += line.size();
-        if (++statements_ > kMaxStatements || bytes_ > kMaxBytes || depth > kMaxNesting) return stop(place);
+        ++statements_;
+        if (statements_ > kMaxStatements || bytes_ > kMaxBytes || depth > kMaxNesting) {
+            stop(place);
+            return;
+        }
+
         if (line.starts_with('@')) {
             const auto blank = std::min(line.find_first_of(" \t"), line.size());
-            if (is_for_this_host(line.substr(1, blank - 1))) return take(line.substr(blank), place, depth + 1);
-            return draft_.note(
-                {}, {}, fmt::format("this is the file of host {}, without the @ lines for other hosts", options_.host));
+            if (is_for_this_host(line.substr(1, blank - 1)))
+                take(line.substr(blank), place, depth + 1);
+            else
+                draft_.note(
+                    {}, {},
+                    fmt::format("this is the file of host {}, without the @ lines for other hosts", options_.host));
+            return;
         }
         if (line.starts_with('~')) {
             draft_.unsafe(place, {}, "lines that begin with ~SEQ or ~LST are left out; write them out");
             return;
         }
+
         if (define(line)) return;
         if (include(line, place, depth)) return;
         if (const auto replaced = replace(line); replaced != line) {
@@ -155,6 +171,7 @@ private:
                 place, {},
                 "keepalived takes ${_ENV NAME} from its environment and draws ${_RANDOM} when it starts; write "
                 "the value");
+
         while (!line.empty() && !has_stopped_) {
             const auto brace = find_unquoted(line, "{}");
             add_words(trim(line.substr(0, brace)), place);
@@ -197,12 +214,13 @@ private:
 
     // Replaces ${NAME}, and $NAME before a blank. An undefined name stays.
     [[nodiscard]] std::string replace(std::string_view line) const {
-        std::string out;
+        std::string replaced;
         while (!line.empty()) {
             const auto dollar = std::min(line.find('$'), line.size());
-            out += line.substr(0, dollar);
+            replaced += line.substr(0, dollar);
             line.remove_prefix(dollar);
             if (line.empty()) break;
+
             const bool has_braces = line.substr(1).starts_with('{');
             std::size_t end = has_braces ? 2 : 1;
             while (end < line.size() && is_name_char(line[end]))
@@ -210,12 +228,14 @@ private:
             const auto name = line.substr(has_braces ? 2 : 1, end - (has_braces ? 2 : 1));
             const bool is_closed = has_braces ? end < line.size() && line[end] == '}'
                                               : end == line.size() || line[end] == ' ' || line[end] == '\t';
-            const auto value = is_closed && !name.empty() && out.size() < kMaxBytes ? value_of(name) : std::nullopt;
+
+            const auto value =
+                is_closed && !name.empty() && replaced.size() < kMaxBytes ? value_of(name) : std::nullopt;
             if (has_braces && is_closed) ++end;
-            out += value ? std::string_view(*value) : line.substr(0, end);
+            replaced += value ? std::string_view(*value) : line.substr(0, end);
             line.remove_prefix(end);
         }
-        return out;
+        return replaced;
     }
 
     // Handles an include line; false: the line is something else. As in keepalived, a missing file is skipped.
@@ -225,13 +245,19 @@ private:
         const auto blank = line.find_first_of(" \t");
         if (blank == std::string_view::npos || std::ranges::find(kWords, line.substr(0, blank)) == kWords.end())
             return false;
+
         const std::string pattern(trim(line.substr(blank)));
         const auto path = pattern.starts_with('/') ? pattern : folder_ + pattern;
         const auto found = options_.read_files ? options_.read_files(path) : std::vector<SourceFile>();
         if (found.empty())
             draft_.unsafe(place, {}, fmt::format("the included file {} cannot be read and is left out", path));
+
         for (const auto& file : found) {
-            if (++files_ > kMaxFiles || depth >= kMaxNesting) return stop(place), true;
+            ++files_;
+            if (files_ > kMaxFiles || depth >= kMaxNesting) {
+                stop(place);
+                break;
+            }
             read_file(file, depth + 1);
         }
         return true;
@@ -250,11 +276,18 @@ private:
     // A { may be on the line after its keyword.
     void add_brace(char brace, Place place) {
         auto& statements = *open_.back();
-        if (brace == '}') return open_.size() > 1 ? open_.pop_back() : draft_.note(place, {}, "a } without {");
-        if (open_.size() > kMaxNesting) return stop(place);
-        if (statements.empty() || statements.back().has_block) statements.emplace_back(Words{""}, place);
-        statements.back().has_block = true;
-        open_.push_back(&statements.back().block);
+        if (brace == '}') {
+            if (open_.size() > 1)
+                open_.pop_back();
+            else
+                draft_.note(place, {}, "a } without {");
+        } else if (open_.size() > kMaxNesting) {
+            stop(place);
+        } else {
+            if (statements.empty() || statements.back().has_block) statements.emplace_back(Words{""}, place);
+            statements.back().has_block = true;
+            open_.push_back(&statements.back().block);
+        }
     }
 
     const Options& options_;
@@ -270,7 +303,7 @@ private:
 }  // namespace
 
 std::optional<Words> split_escaped(std::string_view text) {
-    Words out;
+    Words words;
     bool is_in_word = false;
     char quote = '\0';
     while (!text.empty()) {
@@ -280,14 +313,19 @@ std::optional<Words> split_escaped(std::string_view text) {
             is_in_word = false;
             continue;
         }
-        if (!std::exchange(is_in_word, true)) out.emplace_back();
+
+        if (!is_in_word) words.emplace_back();
+        is_in_word = true;
+
         if (c == '\\' && text.empty()) return std::nullopt;
-        if (quote != '\0' ? c == quote : c == '"' || c == '\'')
-            quote = quote != '\0' ? '\0' : c;
+        if (quote == '\0' && (c == '"' || c == '\''))
+            quote = c;
+        else if (quote != '\0' && c == quote)
+            quote = '\0';
         else
-            out.back() += c == '\\' ? read_escape(text) : c;
+            words.back() += c == '\\' ? read_escape(text) : c;
     }
-    return quote == '\0' ? std::optional(std::move(out)) : std::nullopt;
+    return quote == '\0' ? std::optional(std::move(words)) : std::nullopt;
 }
 
 std::vector<Statement> read_blocks(const SourceFile& file, const Options& options, Draft& draft) {

@@ -64,6 +64,7 @@ Handlers connection_handlers(Connection& out, const Scope& scope) {
             if (!into) scope.leave_out(s, "expected an address");
         };
     };
+
     return {{"connect_ip", address(check.address)},
             {"connect_port",
              [&](const Statement& s) {
@@ -108,36 +109,40 @@ void add_regex_options(const Statement& s, std::string& letters) {
 }
 
 std::optional<Params> url_in(const Statement& url, const Scope& scope) {
-    Params out;
+    Params params;
     std::vector<StatusRange> statuses;
     std::string regex;
     std::string options;
     bool is_negated = false;
     const Handlers handlers{
-        {"path", [&](const Statement& s) { out.insert_or_assign("path", as_utf8(s.take())); }},
-        {"virtualhost", [&](const Statement& s) { out.insert_or_assign("host", as_utf8(s.take())); }},
+        {"path", [&](const Statement& s) { params.insert_or_assign("path", as_utf8(s.take())); }},
+        {"virtualhost", [&](const Statement& s) { params.insert_or_assign("host", as_utf8(s.take())); }},
         {"status_code", [&](const Statement& s) { add_statuses(s, statuses); }},
         {"regex",
          [&](const Statement& s) {
-             s.size() == 2 ? void(regex = as_utf8(s.take()))
-                           : scope.ignore(s, "expected one pattern, in quotes if it has spaces");
+             if (s.size() == 2)
+                 regex = as_utf8(s.take());
+             else
+                 scope.ignore(s, "expected one pattern, in quotes if it has spaces");
          }},
         {"regex_no_match", [&](const Statement&) { is_negated = true; }},
         {"regex_options", [&](const Statement& s) { add_regex_options(s, options); }}};
     each_statement(block_of(url, scope), Block::url, handlers, scope);
-    if (!out.contains("path")) {
+
+    if (!params.contains("path")) {
         scope.ignore(url, "it has no path");
         return std::nullopt;
     }
-    if (!statuses.empty()) out.emplace("status", statuses);
+    if (!statuses.empty()) params.emplace("status", statuses);
+
     if (regex.empty()) {
         if (is_negated || !options.empty())
             scope.note(url.place, "keepalived ignores regex_no_match and regex_options without regex");
-        return out;
+        return params;
     }
     if (!options.empty()) regex = fmt::format("(?{}){}", options, regex);
-    out.emplace("body_regex", is_negated ? fmt::format("\\A(?![\\s\\S]*(?:{}))", regex) : regex);
-    return out;
+    params.emplace("body_regex", is_negated ? fmt::format("\\A(?![\\s\\S]*(?:{}))", regex) : regex);
+    return params;
 }
 
 class CheckImporter {
@@ -149,24 +154,27 @@ public:
     std::vector<model::Check> read(const CheckTimes& outer) {
         auto handlers = time_handlers(times_, Block::check, scope_);
         if (!is("script")) handlers.merge(connection_handlers(own_, scope_));
-        handlers.merge(is("http") || is("https") ? http_handlers()
-                       : is("script")            ? script_handlers()
-                                                 : other_handlers());
+        if (is("http") || is("https"))
+            handlers.merge(http_handlers());
+        else
+            handlers.merge(is("script") ? script_handlers() : other_handlers());
         each_statement(block_of(statement_, scope_), Block::check, handlers, scope_);
+
         times_ = times_.over(outer);
         if (!settle()) return {};
         if (hosts_.empty() || own_ != Connection()) hosts_.insert(hosts_.begin(), own_);
         if (urls_.empty()) urls_.emplace_back();
-        std::vector<model::Check> out;
+
+        std::vector<model::Check> checks;
         for (const auto& host : hosts_)
             for (const auto& url : urls_) {
-                auto& check = out.emplace_back(host.check);
+                auto& check = checks.emplace_back(host.check);
                 check.kind = defaults_.kind;
                 check.params = url;
                 check.params.insert(params_.begin(), params_.end());
                 set_times(check, host.timeout);
             }
-        return out;
+        return checks;
     }
 
 private:
@@ -208,6 +216,7 @@ private:
                          handlers.merge(time_handlers(times_, Block::check, scope_));
                          each_statement(block_of(s, scope_), Block::check, handlers, scope_);
                      }}};
+
         if (is("dns"))
             return {{"name",
                      [this](const Statement& s) {
@@ -215,6 +224,7 @@ private:
                              scope_.ignore(s, "the first one counts");
                      }},
                     {"type", [this](const Statement& s) { set_record_type(s); }}};
+
         if (!is("udp")) return {};
         return {{"payload", [this](const Statement& s) { set_payload(s); }},
                 {"require_reply", [this](const Statement& s) {
@@ -228,9 +238,13 @@ private:
         std::string type = s.take();
         std::ranges::transform(type, type.begin(),
                                [](char c) { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 32) : c; });
-        if (is_among(type, "RRSIG DNSKEY")) return scope_.leave_out(s, "lvsd does not ask for this type");
-        if (!is_among(type, "A NS CNAME SOA MX TXT AAAA")) return scope_.ignore(s, "it knows no such type");
-        params_.insert_or_assign("type", type);
+
+        if (is_among(type, "RRSIG DNSKEY"))
+            scope_.leave_out(s, "lvsd does not ask for this type");
+        else if (!is_among(type, "A NS CNAME SOA MX TXT AAAA"))
+            scope_.ignore(s, "it knows no such type");
+        else
+            params_.insert_or_assign("type", type);
     }
 
     void set_payload(const Statement& s) {
@@ -250,13 +264,16 @@ private:
             scope_.ignore(statement_, is_http ? "it has no url with a path" : "it has no misc_path");
             return false;
         }
+
         if (is_http && !times_.host.empty()) params_.emplace("host", times_.host);
         if (is("https")) params_.emplace("verify", false);
         if (is("dns"))
             params_.insert(
                 {{"name", std::string(".")}, {"type", std::string("SOA")}, {"protocol", std::string("udp")}});
-        if (is("icmp") && std::exchange(own_.check.port, {}))
+        if (is("icmp") && own_.check.port) {
+            own_.check.port.reset();
             scope_.note(statement_.place, "PING_CHECK has no use for connect_port");
+        }
         if (is("script")) {
             warn_if_disabled(command_, user_, statement_.place, globals_, scope_);
             params_.emplace("command", command_);
@@ -271,6 +288,7 @@ private:
         check.timeout = timeout.value_or(std::min<Duration>(inherited, std::chrono::hours(1)));
         check.rise = 1;
         check.fall = static_cast<std::uint32_t>(times_.retry.value_or(defaults_.retry) + 1);
+
         const auto delay = times_.retry_delay.value_or(defaults_.delay);
         if (check.fall > 1 && delay < check.interval) check.fast_interval = delay;
         if (check.fall > 1 && delay > check.interval)
@@ -280,6 +298,7 @@ private:
                             lvs::to_string(delay)));
         if (check.fall == 1 && times_.retry_delay)
             scope_.at("check").note(statement_.place, "delay_before_retry has no effect without retries");
+
         if (times_.alpha.value_or(false)) check.start = model::Health::down;
     }
 
@@ -307,31 +326,33 @@ CheckTimes CheckTimes::over(const CheckTimes& outer) const {
 Handlers time_handlers(CheckTimes& times, Block block, const Scope& scope) {
     constexpr Duration kShortest = std::chrono::milliseconds(10);
     const bool is_inner = block == Block::check;
-    Handlers out{{"delay_loop",
-                  [&, kShortest](const Statement& s) {
-                      if (const auto time = seconds_in(s, std::chrono::microseconds(1), Duration::max(), scope))
-                          times.interval = scope.fit(*time, kShortest, kDay, s);
-                  }},
-                 {"delay_before_retry",
-                  [&, kShortest](const Statement& s) {
-                      if (const auto time = seconds_in(s, {}, Duration::max(), scope))
-                          times.retry_delay = std::max(*time, kShortest);
-                  }},
-                 {"retry",
-                  [&, is_inner](const Statement& s) {
-                      const auto retry =
-                          number_in(s, is_inner ? 0 : 1, 0xffffffff, scope, is_inner ? Digits::leading : Digits::only);
-                      if (retry) times.retry = scope.fit(*retry, 0, 999, s);
-                  }},
-                 {"alpha", [&, block](const Statement& s) {
-                      if (const auto value = block == Block::service ? true : bool_in(s, scope)) times.alpha = value;
-                  }}};
-    if (is_inner) return out;
-    out.emplace("connect_timeout", [&](const Statement& s) {
+    Handlers handlers{{"delay_loop",
+                       [&, kShortest](const Statement& s) {
+                           if (const auto time = seconds_in(s, std::chrono::microseconds(1), Duration::max(), scope))
+                               times.interval = scope.fit(*time, kShortest, kDay, s);
+                       }},
+                      {"delay_before_retry",
+                       [&, kShortest](const Statement& s) {
+                           if (const auto time = seconds_in(s, {}, Duration::max(), scope))
+                               times.retry_delay = std::max(*time, kShortest);
+                       }},
+                      {"retry",
+                       [&, is_inner](const Statement& s) {
+                           const auto retry = number_in(s, is_inner ? 0 : 1, 0xffffffff, scope,
+                                                        is_inner ? Digits::leading : Digits::only);
+                           if (retry) times.retry = scope.fit(*retry, 0, 999, s);
+                       }},
+                      {"alpha", [&, block](const Statement& s) {
+                           if (const auto value = block == Block::service ? true : bool_in(s, scope))
+                               times.alpha = value;
+                       }}};
+    if (is_inner) return handlers;
+
+    handlers.emplace("connect_timeout", [&](const Statement& s) {
         if (const auto time = timeout_in(s, scope)) times.timeout = time;
     });
-    out.emplace("virtualhost", [&](const Statement& s) { times.host = as_utf8(s.take()); });
-    return out;
+    handlers.emplace("virtualhost", [&](const Statement& s) { times.host = as_utf8(s.take()); });
+    return handlers;
 }
 
 std::vector<model::Check> checks_in(const Statement& statement, const CheckTimes& times, const Globals& globals,

@@ -52,6 +52,7 @@ std::string Draft::service_name(const model::VirtualService& service) {
                                                                                  {5432, "postgres"},
                                                                                  {6379, "redis"},
                                                                                  {6443, "kube-api"}}};
+
     if (const auto* mark = std::get_if<Fwmark>(&service.match))
         return name("virtual_service", fmt::format("mark-{}", mark->value()));
     const auto port = std::get<Endpoint>(service.match).port;
@@ -67,12 +68,13 @@ void Draft::add(Place place, const Target& target, bool matters, std::string tex
         matters = true;
         text = "there are too many remarks; those from here on are missing";
     }
+
     text = as_utf8(text);
     std::ranges::replace_if(
         text, [](char c) { return static_cast<unsigned char>(c) < 0x20 || c == 0x7f; }, '?');
-    const auto line = place.line == 0
-                          ? ""
-                          : fmt::format(" (line {}{})", place.line, place.file == 0 ? "" : " of " + file(place.file));
+
+    const auto of_file = place.line == 0 || place.file == 0 ? "" : " of " + file(place.file);
+    const auto line = place.line == 0 ? "" : fmt::format(" (line {}{})", place.line, of_file);
     comments_.push_back({target.table, target.key, fmt::format("{}{}{}", matters ? "LOOK: " : "", text, line)});
     remarks_.push_back({files_.empty() ? "" : file(place.file), place.line, matters, std::move(text)});
 }

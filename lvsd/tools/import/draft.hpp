@@ -16,7 +16,7 @@
 namespace lvs::import_from {
 
 struct Place {
-    std::uint32_t file = 0;  // as Draft::add_file() numbers them
+    std::uint32_t file = 0;  // a result of Draft::add_file()
     std::uint32_t line = 0;  // from 1; 0: the file as a whole
 };
 
@@ -44,24 +44,32 @@ public:
     // Whether the loss of a statement, or of one of its words, is unsafe. Null: the present format has no access rules.
     bool (*may_protect)(const Statement&) = nullptr;
 
+    // Registers a file, and returns its number for Place::file.
     std::uint32_t add_file(const std::string& path);
     [[nodiscard]] const std::string& file(std::uint32_t number) const { return files_.at(number); }
 
     // Adds a remark about a difference that does not change the behaviour.
     void note(Place place, const Target& target, std::string text) { add(place, target, false, std::move(text)); }
+
     // Adds a remark that the result behaves differently from the original, or lacks a feature.
     void warn(Place place, const Target& target, std::string text) { add(place, target, true, std::move(text)); }
+
     // Adds a remark that the result may admit something that the original refused. lvsd then refuses the result.
     void unsafe(Place place, const Target& target, const std::string& text) {
         is_unsafe_ = true;
         warn(place, target, "UNSAFE: " + text);
     }
+
     [[nodiscard]] bool is_unsafe() const { return is_unsafe_; }
 
+    // Shortens a name, and replaces the characters that lvsd refuses by '-'. An empty name becomes "unnamed".
     [[nodiscard]] static std::string valid_name(std::string_view wanted);
-    // A valid name like `wanted` that no other object of the section has.
+
+    // Reserves and returns a valid name like `wanted` that no other object of the section has.
     [[nodiscard]] std::string name(std::string_view section, std::string_view wanted);
-    [[nodiscard]] std::string service_name(const model::VirtualService& service);  // named after its port
+
+    // Reserves and returns a name for the service, after its port or its firewall mark.
+    [[nodiscard]] std::string service_name(const model::VirtualService& service);
 
     [[nodiscard]] const std::vector<Remark>& remarks() const { return remarks_; }
     [[nodiscard]] const std::vector<config::Comment>& comments() const { return comments_; }

@@ -24,8 +24,8 @@ namespace lvs::import_from {
 // Sets `fallback` of a service with the scheduler sh or mh from its flags, as IPVS has it.
 void settle_fallback(model::VirtualService& service, Draft& draft);
 
-// For Draft::may_protect. In haproxy.cfg every statement may protect, unless it is known to be harmless. keepalived ignores
-// unknown words, and has few protections.
+// For Draft::may_protect. In haproxy.cfg every statement may protect, unless it is known to be harmless. keepalived
+// ignores unknown words, and has few protections.
 [[nodiscard]] bool may_protect_in_haproxy(const Statement& statement);
 [[nodiscard]] bool may_protect_in_keepalived(const Statement& statement);
 

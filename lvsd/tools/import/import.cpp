@@ -24,9 +24,9 @@ void add_complaints(const std::vector<config::Diagnostic>& diagnostics, Imported
 }
 
 std::vector<Statement> translate(Format format, const SourceFile& file, const Options& options, Draft& draft) {
-    draft.may_protect = format == Format::haproxy      ? may_protect_in_haproxy
-                        : format == Format::keepalived ? may_protect_in_keepalived
-                                                       : nullptr;
+    draft.may_protect = format == Format::haproxy ? may_protect_in_haproxy : nullptr;
+    if (format == Format::keepalived) draft.may_protect = may_protect_in_keepalived;
+
     if (format == Format::keepalived) return import_keepalived(file, options, draft);
     if (format == Format::haproxy) return import_haproxy(file, options, draft);
     return format == Format::ldirectord ? import_ldirectord(file, draft) : import_ipvsadm(file, draft);
@@ -39,6 +39,7 @@ Format recognise(std::string_view text) {
         const auto content = trim(line);
         if (content.empty() || content.starts_with('#')) continue;
         if (content.starts_with('-')) return Format::ipvsadm;
+
         const auto word = lower(content.substr(0, content.find_first_of(" \t={#")));
         if (is_among(word, "global defaults frontend backend listen resolvers peers userlist")) return Format::haproxy;
         const bool is_assignment = trim(content.substr(word.size())).starts_with('=');
@@ -72,18 +73,20 @@ Imported import_texts(const std::vector<std::pair<Format, SourceFile>>& files, s
         is_recognised = is_recognised && draft.is_recognised;
     }
     settle_mail(draft);
+
     const auto read_file = [&options](const std::string& path) -> Result<std::string> {
         auto found = options.read_files ? options.read_files(path) : std::vector<SourceFile>();
         if (found.size() != 1) return fail(std::errc::no_such_file_or_directory, "");
         return std::move(found.front().text);
     };
-    Imported out{as_utf8(config::print_brief(draft.config, kinds, draft.comments())), draft.remarks()};
-    if (draft.is_unsafe()) out.toml.insert(0, "unsafe_import = true\n");
-    const auto parsed = config::parse(out.toml, "lvsd.toml", kinds, read_file);
-    out.is_valid = parsed.config.has_value();
-    out.is_recognised = is_recognised;
-    add_complaints(parsed.diagnostics, out);
-    return out;
+    Imported imported{as_utf8(config::print_brief(draft.config, kinds, draft.comments())), draft.remarks()};
+    if (draft.is_unsafe()) imported.toml.insert(0, "unsafe_import = true\n");
+
+    const auto parsed = config::parse(imported.toml, "lvsd.toml", kinds, read_file);
+    imported.is_valid = parsed.config.has_value();
+    imported.is_recognised = is_recognised;
+    add_complaints(parsed.diagnostics, imported);
+    return imported;
 }
 
 }  // namespace lvs::import_from

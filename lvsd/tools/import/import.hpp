@@ -9,14 +9,15 @@
 //
 // No word of the input vanishes: it is translated, or a remark explains it. statement.hpp has the account.
 //
-// The import fails closed. If it may have lost a protection, the result has the key `unsafe_import`, which lvsd refuses.
+// The import fails closed. If it may have lost a protection, the result has the key `unsafe_import`, which lvsd
+// refuses.
 //
 // A Draft is a model::Config under construction. config::print_brief() writes it, and config::parse() reads the result
 // again as `lvsd --check` does. If lvsd refuses the result, comments at its top list the errors.
 //
 // The import follows the behaviour of the original, not its author's intention. If keepalived ignores a line, the
-// import ignores it too and adds a remark. tests/netns/config/test_import_keywords.py and tests/vm/daemon/test_import_tables.py compare
-// the results with Debian's keepalived.
+// import ignores it too and adds a remark. tests/netns/config/test_import_keywords.py and
+// tests/vm/daemon/test_import_tables.py compare the results with Debian's keepalived.
 //
 // Everything here is pure: texts and included files go in, text and remarks come out. Hostile input costs bounded time
 // and memory: kMaxStatements, kMaxNesting, kMaxFiles. files.cpp alone reads files and asks for users.
@@ -43,11 +44,14 @@ inline constexpr std::size_t kMaxNesting = 16;
 inline constexpr std::size_t kMaxFiles = 1000;
 
 enum class Format { keepalived, ldirectord, ipvsadm, haproxy };
+
+// Guesses the format from the first line that is neither empty nor a comment. The default is keepalived.
 [[nodiscard]] Format recognise(std::string_view text);
 
 struct SourceFile {
     std::string path, text;
 };
+
 // The files that a path with wildcards names, sorted. Empty: there are none.
 using ReadFiles = std::function<std::vector<SourceFile>(const std::string& pattern)>;
 
@@ -88,17 +92,20 @@ struct Imported {
     std::vector<Remark> remarks;
     bool is_valid = false;      // lvsd accepts it
     bool is_recognised = true;  // false: the text is not in this format
+
+    // Returns whether the result is invalid, the format was not recognised, or a remark matters.
     [[nodiscard]] bool needs_review() const;
 };
 
 [[nodiscard]] Imported import_text(Format format, const SourceFile& file, std::span<const KindSpec> kinds,
                                    const Options& options);
+
 // Makes one configuration of several files, such as keepalived.conf and haproxy.cfg.
 [[nodiscard]] Imported import_texts(const std::vector<std::pair<Format, SourceFile>>& files,
                                     std::span<const KindSpec> kinds, Options options);
 
-// Reads and imports the files and the files that they include. Fails if a file cannot be read or has none of the formats,
-// or if two have the same one.
+// Reads and imports the files and the files that they include. Fails if a file cannot be read or has none of the
+// formats, or if two have the same one.
 [[nodiscard]] Result<Imported> import_files(const std::vector<std::string>& paths, std::span<const KindSpec> kinds,
                                             std::string host);
 

@@ -40,9 +40,12 @@ std::optional<IpAddress> instance_address(Instance& out, const Statement& line, 
 void add_peer(Instance& out, const Statement& line) {
     const auto address = instance_address(out, line, 0);
     if (!address) return;
-    if (std::ranges::find(out.router.peers, *address, &model::Peer::address) != out.router.peers.end())
-        return out.scope.drop(line, line.size() > 1,
-                              fmt::format("the peer {} is listed twice; the first counts", line.text()));
+    if (std::ranges::find(out.router.peers, *address, &model::Peer::address) != out.router.peers.end()) {
+        out.scope.drop(line, line.size() > 1,
+                       fmt::format("the peer {} is listed twice; the first counts", line.text()));
+        return;
+    }
+
     auto& peer = out.router.peers.emplace_back(model::Peer{*address});
     out.peers_without_ttl.insert(*address);
     for (std::size_t i = 1; i < line.size(); i += 2) {
@@ -59,8 +62,10 @@ void add_peer(Instance& out, const Statement& line) {
 
 Handlers address_handlers(Instance& out) {
     const auto source = [&out](const Statement& s) {
-        if (const auto address = instance_address(out, s, 1))
-            (address->is_v4() ? out.router.source4 : out.router.source6) = *address;
+        const auto address = instance_address(out, s, 1);
+        if (!address) return;
+        auto& into = address->is_v4() ? out.router.source4 : out.router.source6;
+        into = *address;
     };
     const auto each = [&out](auto& into, auto read, const char* key) {
         return [&out, &into, read, key](const Statement& s) {
@@ -72,6 +77,7 @@ Handlers address_handlers(Instance& out) {
         const auto entry = address_in(line, scope);
         return entry && has_family(out, entry->value.address, line) ? entry : std::nullopt;
     };
+
     return {{"unicast_src_ip", source},
             {"mcast_src_ip",
              [&out, source](const Statement& s) {
@@ -85,7 +91,10 @@ Handlers address_handlers(Instance& out) {
              }},
             {"native_ipv6",
              [&](const Statement& s) {
-                 if (out.family == Family::ipv4) return out.scope.ignore(s, "the instance has IPv4 addresses");
+                 if (out.family == Family::ipv4) {
+                     out.scope.ignore(s, "the instance has IPv4 addresses");
+                     return;
+                 }
                  out.family = Family::ipv6;
                  out.version = 3;
              }},
@@ -99,8 +108,10 @@ Handlers address_handlers(Instance& out) {
 void read_authentication(Instance& out, const Statement& statement) {
     out.authentication = &statement;
     const auto type = [&](const Statement& s) {
-        if (!is_among(s.peek(), "PASS AH")) return out.scope.ignore(s, "expected PASS or AH");
-        out.auth_type = s.take();
+        if (is_among(s.peek(), "PASS AH"))
+            out.auth_type = s.take();
+        else
+            out.scope.ignore(s, "expected PASS or AH");
     };
     each_statement(block_of(statement, out.scope), Block::other,
                    {{"auth_type", type}, {"auth_pass", [&](const Statement& s) { out.password = s.take(); }}},
@@ -123,12 +134,16 @@ Handlers election_handlers(Instance& out) {
             if (const auto value = bool_in(s, scope)) into = value;
         };
     };
+
     return {
         {"state",
          [&](const Statement& s) {
-             if (s.take_if(1, "MASTER")) return void(out.is_master_first = true);
-             if (!s.take_if(1, "BACKUP")) return scope.ignore(s, "expected MASTER or BACKUP");
-             if (out.is_master_first) scope.ignore(s, "`state MASTER` came first");
+             if (s.take_if(1, "MASTER"))
+                 out.is_master_first = true;
+             else if (!s.take_if(1, "BACKUP"))
+                 scope.ignore(s, "expected MASTER or BACKUP");
+             else if (out.is_master_first)
+                 scope.ignore(s, "`state MASTER` came first");
          }},
         {"interface", [&](const Statement& s) { router.interface = s.take(); }},
         {"virtual_router_id",
@@ -138,10 +153,11 @@ Handlers election_handlers(Instance& out) {
         {"version",
          [&](const Statement& s) {
              const auto version = number_in(s, 2, 3, scope);
-             if (version &&
-                 (out.version.value_or(*version) != *version || (version == 2 && out.family == Family::ipv6)))
-                 return scope.ignore(s, "an earlier line has set another version");
-             if (version) out.version = version;
+             if (!version) return;
+             if (out.version.value_or(*version) != *version || (version == 2 && out.family == Family::ipv6))
+                 scope.ignore(s, "an earlier line has set another version");
+             else
+                 out.version = version;
          }},
         {"priority",
          [&](const Statement& s) { out.priority = number_in(s, 1, 255, scope, Digits::only).value_or(100); }},
@@ -185,6 +201,7 @@ void settle_version(Instance& out, const Globals& globals) {
     if (is_v6 && out.version == 2)
         out.scope.warn(place, "`version 2`: lvsd speaks only version 3 with IPv6; change it on all directors");
     router.version = is_v6 ? 3 : static_cast<std::uint8_t>(out.version.value_or(globals.version));
+
     const Duration step = router.version == 2 ? std::chrono::milliseconds(1000) : std::chrono::milliseconds(10);
     const auto rounded = std::max(step, (router.advert_interval + step / 2) / step * step);
     const auto interval = out.scope.at("advert_interval");
@@ -194,6 +211,7 @@ void settle_version(Instance& out, const Globals& globals) {
     if (out.advert != nullptr)
         router.advert_interval =
             interval.fit(rounded, step, std::chrono::milliseconds(40950) / step * step, *out.advert);
+
     if (router.version == 3 && !is_v6 && out.has_v2_checksum.value_or(globals.has_v2_checksum)) {
         router.checksum = model::AdvertChecksum::message;
         out.scope.at("checksum")
@@ -201,24 +219,30 @@ void settle_version(Instance& out, const Globals& globals) {
     } else if (router.version == 3 && !is_v6) {
         router.checksum = model::AdvertChecksum::pseudo_header;
     }
+
     if (out.listed.empty() && !out.needs_no_address && (router.version == 3 || *out.is_strict))
         out.scope.warn(place, "keepalived does not start: in version 3 or strict mode it needs a virtual address");
 }
 
 void settle_password(Instance& out) {
     if (out.authentication == nullptr) return;
-    const auto* why = *out.is_strict            ? "strict mode has none, so its adverts have no password"
-                      : out.router.version == 3 ? "VRRP version 3 has none"
-                      : out.auth_type.empty() || out.password.empty() ? "it needs both auth_type and auth_pass"
-                                                                      : nullptr;
-    if (why != nullptr) return out.scope.ignore(*out.authentication, why);
-    if (out.auth_type == "AH")
-        return out.scope.leave_out(*out.authentication, "auth_type AH has no counterpart; use PASS on all directors");
-    out.router.password = password_text(out.password);
-    const auto scope = out.scope.at("password");
-    if (out.password.size() > std::tuple_size_v<model::Password>)
-        scope.note({}, "keepalived uses the first eight characters");
-    if (out.password.starts_with('\'')) scope.note({}, "for keepalived, single quotes are part of the password");
+
+    const auto& line = *out.authentication;
+    if (*out.is_strict) {
+        out.scope.ignore(line, "strict mode has none, so its adverts have no password");
+    } else if (out.router.version == 3) {
+        out.scope.ignore(line, "VRRP version 3 has none");
+    } else if (out.auth_type.empty() || out.password.empty()) {
+        out.scope.ignore(line, "it needs both auth_type and auth_pass");
+    } else if (out.auth_type == "AH") {
+        out.scope.leave_out(line, "auth_type AH has no counterpart; use PASS on all directors");
+    } else {
+        out.router.password = password_text(out.password);
+        const auto scope = out.scope.at("password");
+        if (out.password.size() > std::tuple_size_v<model::Password>)
+            scope.note({}, "keepalived uses the first eight characters");
+        if (out.password.starts_with('\'')) scope.note({}, "for keepalived, single quotes are part of the password");
+    }
 }
 
 void warn_of_foreign_source(const Instance& of, const Options& host) {
@@ -228,6 +252,7 @@ void warn_of_foreign_source(const Instance& of, const Options& host) {
                       fmt::format("this machine does not have {}: keepalived sends from it all the same, and lvsd "
                                   "waits for it; remove the source address",
                                   to_string(*source)));
+
     const auto owners = source && host.interfaces_with ? host.interfaces_with(*source) : Words();
     if (!owners.empty() && std::ranges::count(owners, of.router.interface) == 0)
         of.scope.at("interface")
@@ -243,20 +268,26 @@ void settle_preemption(Instance& out) {
     router.priority = *Priority::make(out.priority.value_or(out.is_master_first ? 255 : 100));
     if (!out.priority && out.is_master_first)
         out.scope.at("priority").note(place, "what keepalived takes for `state MASTER` without a priority");
+
     const bool is_master = (out.is_master_first && !*out.is_strict) || out.is_owner();
-    if (is_master && !std::exchange(router.preempt, true))
+    if (is_master && !router.preempt) {
+        router.preempt = true;
         out.scope.note(place,
                        out.is_owner()
                            ? "keepalived ignores nopreempt with priority 255"
                            : "keepalived ignores nopreempt with `state MASTER`; add preempt = false if you want it");
-    if ((is_master || !router.preempt || *out.is_strict) && std::exchange(router.preempt_delay, {}) != Duration(0))
+    }
+    if ((is_master || !router.preempt || *out.is_strict) && router.preempt_delay != Duration(0)) {
+        router.preempt_delay = {};
         out.scope.note(place,
                        "keepalived ignores preempt_delay with `state MASTER`, nopreempt, priority 255 or strict mode");
+    }
     if (!router.preempt && router.priority.value() <= 8)
         out.scope.at("priority")
             .note(place,
                   "a priority of 8 or less means \"cannot serve\" to lvsd, so a director with 9 or "
                   "more may take over in spite of nopreempt");
+
     const bool accepts = out.accepts.value_or(!*out.is_strict) && !(*out.is_strict && router.version == 2);
     if (!accepts && !out.is_owner())
         out.scope.unsafe(place, fmt::format("{}: keepalived drops packets for the virtual addresses, and lvsd accepts "
@@ -286,10 +317,12 @@ void settle_peers(Instance& out) {
     auto& router = out.router;
     auto own = router.source4 ? router.source4 : router.source6;
     if (!own && !router.addresses.empty()) own = router.addresses.front().address;
+
     for (auto& peer : router.peers) {
         const std::size_t bytes = peer.address.is_v4() ? 3 : 8;
         const bool is_near = own && std::ranges::equal(own->bytes().first(bytes), peer.address.bytes().first(bytes));
         if ((is_near && peer.address.is_v4()) || !out.peers_without_ttl.contains(peer.address)) continue;
+
         peer.min_ttl = 1;
         out.scope.at("peers").note(
             {}, peer.address.is_v4()

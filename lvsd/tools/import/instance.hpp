@@ -36,8 +36,11 @@ struct Instance {
 
 // The handlers of all keywords but those of trackers and programs. `out` must outlive them.
 [[nodiscard]] Handlers instance_handlers(Instance& out);
+
 // Sets the version, the intervals, the password, the priority and preemption of the router.
 void settle_election(Instance& out, const Globals& globals);
-void settle_peers(Instance& out);  // needs the addresses of the router
+
+// Lowers `min_ttl` for the peers whose adverts may not have TTL 255. The router must have its addresses already.
+void settle_peers(Instance& out);
 
 }  // namespace lvs::import_from

@@ -40,26 +40,44 @@ bool read_match(const Statement& line, std::size_t& at, TableLine& out) {
     if (is_among(option, "-f --fwmark-service")) {
         const auto mark = Fwmark::make(parse_integer(line.take(++at)).value_or(0));
         if (mark) service.match = *mark;
-        return out.has_match = mark.has_value();
+        out.has_match = mark.has_value();
+        return out.has_match;
     }
+
     const auto endpoint = endpoint_in(line.take(++at));
     if (!endpoint) return false;
     service.match = *endpoint;
     service.family = endpoint->address.family();
-    service.protocol = is_among(option, "-t --tcp-service") ? model::Protocol::tcp
-                       : option == "--sctp-service"         ? model::Protocol::sctp
-                                                            : model::Protocol::udp;
-    return out.has_match = true;
+    service.protocol = is_among(option, "-t --tcp-service") ? model::Protocol::tcp : model::Protocol::udp;
+    if (option == "--sctp-service") service.protocol = model::Protocol::sctp;
+    out.has_match = true;
+    return true;
 }
 
 bool read_service_option(const Statement& line, std::size_t& at, TableLine& out) {
     const auto& option = line.peek(at);
     auto& service = out.service;
-    if (is_among(option, "-s --scheduler")) return !(service.scheduler = line.take(++at)).empty();
-    if (is_among(option, "-M --netmask")) return (out.mask = parse_mask(line.take(++at))).has_value();
-    if (is_among(option, "-o --ops")) return service.one_packet = true;
-    if (option == "--pe") return !(service.persistence_engine = line.take(++at)).empty();
-    if (is_among(option, "-b --sched-flags")) return !(service.scheduler_flags = split_flags(line.take(++at))).empty();
+    if (is_among(option, "-s --scheduler")) {
+        service.scheduler = line.take(++at);
+        return !service.scheduler.empty();
+    }
+    if (is_among(option, "-M --netmask")) {
+        out.mask = parse_mask(line.take(++at));
+        return out.mask.has_value();
+    }
+    if (is_among(option, "-o --ops")) {
+        service.one_packet = true;
+        return true;
+    }
+    if (option == "--pe") {
+        service.persistence_engine = line.take(++at);
+        return !service.persistence_engine.empty();
+    }
+    if (is_among(option, "-b --sched-flags")) {
+        service.scheduler_flags = split_flags(line.take(++at));
+        return !service.scheduler_flags.empty();
+    }
+
     if (!is_among(option, "-p --persistent")) return false;
     const bool has_time = at + 1 < line.size() && !line.peek(at + 1).starts_with('-');
     const auto seconds = has_time ? bounded(line.take(++at), 1, 31 * 24 * 3600) : 360;  // the manual page says 300
@@ -73,15 +91,19 @@ bool read_server_option(const Statement& line, std::size_t& at, TableLine& out) 
     if (is_among(option, "-r --real-server")) {
         const auto endpoint = endpoint_in(line.take(++at));
         if (endpoint) server.address = *endpoint;
-        return out.has_server = endpoint.has_value();
+        out.has_server = endpoint.has_value();
+        return out.has_server;
     }
+
     if (is_among(option, "-w --weight -x --u-threshold -y --l-threshold --tun-port")) {
         const bool is_upper = is_among(option, "-x --u-threshold");
         const bool is_lower = is_among(option, "-y --l-threshold");
         const auto number = bounded(line.take(++at), 0, is_upper || is_lower ? 0x7fffffff : 65535);
         if (!number) return false;
-        if (is_upper || is_lower)
-            (is_upper ? server.upper_threshold : server.lower_threshold) = static_cast<std::uint32_t>(*number);
+        if (is_upper)
+            server.upper_threshold = static_cast<std::uint32_t>(*number);
+        else if (is_lower)
+            server.lower_threshold = static_cast<std::uint32_t>(*number);
         else if (option == "--tun-port")
             server.tunnel.port = static_cast<std::uint16_t>(*number);
         else
@@ -93,10 +115,12 @@ bool read_server_option(const Statement& line, std::size_t& at, TableLine& out) 
         server.tunnel.type = type->value;
     } else if (is_among(option, "--tun-nocsum --tun-csum --tun-remcsum")) {
         using enum model::TunnelChecksum;
-        server.tunnel.checksum = option == "--tun-csum" ? checksum : option == "--tun-remcsum" ? remote : none;
+        server.tunnel.checksum = option == "--tun-csum" ? checksum : none;
+        if (option == "--tun-remcsum") server.tunnel.checksum = remote;
     } else if (is_among(option, "-m --masquerading -i --ipip -g --gatewaying")) {
         using enum model::Forward;
-        server.forward = is_among(option, "-m --masquerading") ? nat : is_among(option, "-i --ipip") ? tun : dr;
+        server.forward = is_among(option, "-m --masquerading") ? nat : dr;
+        if (is_among(option, "-i --ipip")) server.forward = tun;
     } else {
         return false;
     }
@@ -104,16 +128,16 @@ bool read_server_option(const Statement& line, std::size_t& at, TableLine& out) 
 }
 
 void add_table_service(const Statement& line, TableLine& read, Draft& draft) {
-    auto& out = read.service;
-    out.name = draft.service_name(out);
-    out.persistence_prefix = out.family == Family::ipv4 ? 32 : 128;
-    if (read.mask && out.persistence)
-        out.persistence_prefix = *read.mask;
+    auto& service = read.service;
+    service.name = draft.service_name(service);
+    service.persistence_prefix = service.family == Family::ipv4 ? 32 : 128;
+    if (read.mask && service.persistence)
+        service.persistence_prefix = *read.mask;
     else if (read.mask)
-        draft.note(line.place, {"virtual_service." + out.name, ""}, "-M has no effect without -p");
-    settle_fallback(out, draft);
-    out.on_failure = model::usual_on_failure(out, draft.config.global.expire_quiescent_template);
-    draft.config.services.push_back(std::move(out));
+        draft.note(line.place, {"virtual_service." + service.name, ""}, "-M has no effect without -p");
+    settle_fallback(service, draft);
+    service.on_failure = model::usual_on_failure(service, draft.config.global.expire_quiescent_template);
+    draft.config.services.push_back(std::move(service));
 }
 
 void add_table_server(const Statement& line, TableLine& read, Draft& draft) {
@@ -122,7 +146,11 @@ void add_table_server(const Statement& line, TableLine& read, Draft& draft) {
     const auto service = std::ranges::find_if(draft.config.services, [&key](const VirtualService& other) {
         return other.match == key.match && other.family == key.family && other.protocol == key.protocol;
     });
-    if (service == draft.config.services.end()) return Scope(draft).leave_out(line, "its service is not above it");
+    if (service == draft.config.services.end()) {
+        Scope(draft).leave_out(line, "its service is not above it");
+        return;
+    }
+
     if (service->servers.empty()) service->forward = server.forward;
     const auto* endpoint = std::get_if<Endpoint>(&service->match);
     const std::uint16_t own = endpoint != nullptr ? endpoint->port : std::uint16_t{0};
@@ -136,7 +164,12 @@ void add_table_server(const Statement& line, TableLine& read, Draft& draft) {
 void read_table_line(const Statement& line, Draft& draft) {
     const Scope scope(draft);
     const bool is_service = is_among(line.take(0), "-A --add-service");
-    if (!is_service && !is_among(line.keyword(), "-a --add-server")) return scope.leave_out(line, "expected -A or -a");
+    if (!is_service && !is_among(line.keyword(), "-a --add-server")) {
+        scope.leave_out(line, "expected -A or -a");
+        return;
+    }
+
+    const auto read_other = is_service ? read_service_option : read_server_option;
     TableLine read;
     read.server.forward = model::Forward::dr;    // the default of ipvsadm
     read.service.forward = read.server.forward;  // until the service has a server
@@ -144,12 +177,20 @@ void read_table_line(const Statement& line, Draft& draft) {
         const auto& option = line.take(at);
         const bool is_match =
             is_among(option, "-t --tcp-service -u --udp-service --sctp-service -f --fwmark-service -6 --ipv6");
-        if (!(is_match ? read_match : is_service ? read_service_option : read_server_option)(line, at, read))
-            return scope.leave_out(
-                line, fmt::format("{} is unknown here or has a wrong value; write addresses as numbers", option));
+        const auto read_option = is_match ? read_match : read_other;
+        if (!read_option(line, at, read)) {
+            scope.leave_out(line,
+                            fmt::format("{} is unknown here or has a wrong value; write addresses as numbers", option));
+            return;
+        }
     }
-    if (!read.has_match || (!is_service && !read.has_server)) return scope.leave_out(line, "an address is missing");
-    (is_service ? add_table_service : add_table_server)(line, read, draft);
+
+    if (!read.has_match || (!is_service && !read.has_server))
+        scope.leave_out(line, "an address is missing");
+    else if (is_service)
+        add_table_service(line, read, draft);
+    else
+        add_table_server(line, read, draft);
 }
 
 }  // namespace
@@ -171,6 +212,7 @@ void settle_fallback(VirtualService& service, Draft& draft) {
 std::optional<Endpoint> endpoint_in(std::string_view text) {
     if (const auto endpoint = parse_endpoint(text)) return endpoint;
     if (const auto address = IpAddress::parse(text)) return Endpoint{*address, 0};
+
     const auto colon = text.rfind(':');
     if (colon == std::string_view::npos) return std::nullopt;
     auto host = text.substr(0, colon);
@@ -182,21 +224,23 @@ std::optional<Endpoint> endpoint_in(std::string_view text) {
 
 std::vector<Statement> import_ipvsadm(const SourceFile& file, Draft& draft) {
     Place place{draft.add_file(file.path), 0};
-    std::vector<Statement> out;
+    std::vector<Statement> statements;
     for (const auto text : lines_of(file.text)) {
-        if (++place.line > kMaxStatements) {
+        ++place.line;
+        if (place.line > kMaxStatements) {
             draft.warn(place, {}, "the file is too long; the rest is left out");
             break;
         }
         if (auto words = split_command(text); !words.empty() && !trim(text).starts_with('#'))
-            read_table_line(out.emplace_back(std::move(words), place), draft);
+            read_table_line(statements.emplace_back(std::move(words), place), draft);
     }
-    draft.is_recognised = out.empty() || std::ranges::any_of(out, [](const Statement& line) {
+
+    draft.is_recognised = statements.empty() || std::ranges::any_of(statements, [](const Statement& line) {
                               return is_among(line.keyword(), "-A --add-service");
                           });
     if (!draft.config.services.empty())
         draft.warn({}, {}, "the table has no checks: every server counts as up; add `check` to each service");
-    return out;
+    return statements;
 }
 
 }  // namespace lvs::import_from

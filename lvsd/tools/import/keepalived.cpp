@@ -45,6 +45,7 @@ bool read_alert_defaults(Globals& out) {
         if (word == "smtp_alert_vrrp") out.alerts_routers = parse_bool(line->peek());
         if (word == "smtp_alert_checker") out.alerts_checks = parse_bool(line->peek());
     }
+
     if (!out.alerts_routers) out.alerts_routers = of_all;
     if (!out.alerts_checks) out.alerts_checks = of_all;
     return has_recipient && has_server;
@@ -61,7 +62,8 @@ void read_mail_line(const Statement& line, Mail& mail, const Scope& scope) {
         if (!mail.server.empty() && parse_number(line.peek(2)) && parse_port(line.peek(2)))
             mail.server = (mail.server.contains(':') ? '[' + mail.server + ']' : mail.server) + ':' + line.take(2);
     } else if (is_among(word, "notification_email_from smtp_helo_name")) {
-        (word == "smtp_helo_name" ? mail.helo : mail.from) = mail_word(line, 1, scope);
+        auto& into = word == "smtp_helo_name" ? mail.helo : mail.from;
+        into = mail_word(line, 1, scope);
     } else if (word == "smtp_connect_timeout") {
         scope.drop(line, false, "smtp_connect_timeout: `timeout` limits the time for the whole mail");
     } else if (word == "no_email_faults") {
@@ -79,6 +81,7 @@ void read_mail(const Globals& globals, Draft& draft) {
     std::string words;
     for (const auto* line : globals.mail_lines)
         if (!is_among(line->keyword() + ",", words)) words += line->keyword() + ", ";
+
     for (const auto* line : globals.mail_lines)
         if (sends)
             read_mail_line(*line, *globals.mail, Scope(draft, {"notify", "command"}));
@@ -105,7 +108,10 @@ void read_global_block(const Statement& statement, bool is_late, Globals& out, c
          [&](const Statement& s) { out.has_v2_checksum = bool_in(s, scope).value_or(out.has_v2_checksum); }},
         {"script_user",
          [&](const Statement& s) {
-             if (s.size() < 2) return scope.ignore(s, "expected a user");
+             if (s.size() < 2) {
+                 scope.ignore(s, "expected a user");
+                 return;
+             }
              out.script_user = user_in(s, 1);
              out.lacks_script_user = false;
          }},
@@ -124,10 +130,12 @@ void read_global_block(const Statement& statement, bool is_late, Globals& out, c
         {"vrrp_garp_master_delay", [&](const Statement& s) { read_garp(s, out.garp_delay, scope); }},
         {"vrrp_garp_master_refresh", [&](const Statement& s) { read_garp(s, out.garp_refresh, scope); }},
     };
+
     const auto mail_words = split_command(kMailWords);
     for (const auto& word : mail_words)  // read_mail() takes the arguments
         handlers.emplace(word, [&](const Statement& s) { out.mail_lines.push_back(&s); });
     each_statement(block_of(statement, scope), Block::globals, handlers, scope);
+
     for (const auto& line : statement.block)
         if (is_late && is_among(line.keyword(), "script_user vrrp_garp_master_delay vrrp_garp_master_refresh"))
             scope.warn(line.place,
@@ -157,6 +165,7 @@ std::optional<Duration> seconds_in(const Statement& statement, Duration least, D
     std::erase(word, '.');
     const auto micros = leading_number(word);
     const auto time = exact.value_or(std::chrono::microseconds(micros));
+
     if (time < least || time > max) {
         scope.ignore(statement, max == Duration::max() ? "expected a positive number of seconds"
                                                        : fmt::format("expected seconds without a unit, from {} to {}",
@@ -182,18 +191,20 @@ void read_garp(const Statement& statement, std::optional<Duration>& into, const 
 
 void read_alert(const Statement& statement, std::optional<bool>& into, const Globals& globals, const Scope& scope) {
     if (globals.mail == nullptr)
-        return scope.drop(statement, false,
-                          "smtp_alert: keepalived sends no mail without notification_email and smtp_server");
-    if (const auto value = bool_in(statement, scope)) into = value;
+        scope.drop(statement, false, "smtp_alert: keepalived sends no mail without notification_email and smtp_server");
+    else if (const auto value = bool_in(statement, scope))
+        into = value;
 }
 
 std::vector<Statement> import_keepalived(const SourceFile& file, const Options& options, Draft& draft) {
     auto statements = read_blocks(file, options, draft);
     const Scope scope(draft);
+
     Globals globals;
     globals.options = &options;
     if (options.has_user) globals.lacks_script_user = !options.has_user("keepalived_script");
     if (options.has_user && !globals.lacks_script_user) globals.script_user = "keepalived_script";
+
     bool is_late = false;
     Handlers handlers{{"global_defs", [&](const Statement& s) { read_global_block(s, is_late, globals, scope); }}};
     const auto parts = split_command(kParts);
@@ -203,6 +214,7 @@ std::vector<Statement> import_keepalived(const SourceFile& file, const Options& 
                               return handlers.contains(s.keyword()) || is_keyword(s.keyword(), Block::root);
                           });
     each_statement(statements, Block::root, handlers, scope);
+
     if (read_alert_defaults(globals)) globals.mail = &draft.mails.emplace_back();
     import_routers(statements, globals, draft);
     import_services(statements, globals, draft);

@@ -42,9 +42,12 @@ enum class Block : std::uint8_t { root, globals, instance, group, service, serve
 using Handlers = std::map<std::string_view, std::function<void(const Statement&)>>;
 void each_statement(const std::vector<Statement>& statements, Block block, const Handlers& handlers,
                     const Scope& scope);
+
 // The statements between the braces. Adds a LOOK if the braces are missing.
 [[nodiscard]] const std::vector<Statement>& block_of(const Statement& statement, const Scope& scope);
-[[nodiscard]] bool is_keyword(std::string_view word, Block block);  // one of those that no handler takes
+
+// Returns whether keywords.cpp lists the word for this block: keepalived knows it, but no handler takes it.
+[[nodiscard]] bool is_keyword(std::string_view word, Block block);
 
 // ---- values
 //
@@ -58,7 +61,8 @@ enum class Digits : std::uint8_t { leading, only };
 [[nodiscard]] std::optional<Duration> seconds_in(const Statement& statement, Duration least, Duration max,
                                                  const Scope& scope);
 [[nodiscard]] std::optional<bool> bool_in(const Statement& statement, const Scope& scope);  // no argument: true
-// garp_master_delay and garp_master_refresh, within the limits of lvsd.
+
+// Reads garp_master_delay or garp_master_refresh, within the limits of lvsd.
 void read_garp(const Statement& statement, std::optional<Duration>& into, const Scope& scope);
 
 // ---- addresses, routes and rules, in the syntax of ip(8). For a line that is left out, these return nullopt.
@@ -75,7 +79,9 @@ struct Entry {
 [[nodiscard]] std::optional<Entry<model::Rule>> rule_in(const Statement& line, const Scope& scope);
 
 inline constexpr std::size_t kMaxAddresses = 4096;  // per service
-// "192.0.2.1", "192.0.2.1-10", "192.0.2.1-192.0.2.10", "192.0.2.0/29". Empty: no range, or too long a range.
+
+// Expands "192.0.2.1", "192.0.2.1-10", "192.0.2.1-192.0.2.10" or "192.0.2.0/29".
+// Empty: the text is no range, or the range is too long.
 [[nodiscard]] std::vector<IpAddress> addresses_in(std::string_view text);
 
 // ---- programs
@@ -83,6 +89,7 @@ inline constexpr std::size_t kMaxAddresses = 4096;  // per service
 // Takes "/path argument 'another one'". env(1) finds a program without a path.
 [[nodiscard]] std::optional<Words> program_in(const Statement& statement, const Scope& scope);
 [[nodiscard]] std::string user_in(const Statement& statement, std::size_t at);  // takes "USER [GROUP]"
+
 // Adds a LOOK if keepalived would not run the program on this machine, or if its text needs keepalived.
 // An empty `user` is the global one.
 void warn_if_disabled(const Words& argv, const std::string& user, Place place, const Globals& globals,
@@ -97,6 +104,7 @@ struct Programs {
     };
     std::vector<Program> list;
 };
+
 // Takes "notify_master PROGRAM [USER [GROUP]]".
 void add_program(Programs& programs, std::string when, const Statement& statement, const Globals& globals,
                  const Scope& scope);
@@ -109,10 +117,15 @@ struct NotifyName {
     std::string type;  // "INSTANCE", "GROUP"
     std::string name;
 };
+
 // These return a shell script that runs the programs.
 [[nodiscard]] std::string router_script(const Programs& programs, const NotifyName& name, const Globals& globals);
 [[nodiscard]] std::string service_script(const Programs& programs, const Globals& globals);
-void lift_sandbox(Draft& draft);  // if the draft has a script
+
+// Turns `script_sandbox` off if the draft has a script.
+void lift_sandbox(Draft& draft);
+
+// Adds the events to [notify]. The first call also sets its user and its timeout.
 void use_notify(Draft& draft, const Globals& globals, std::initializer_list<std::string_view> events);
 
 // Takes the smtp_alert of a block.
@@ -148,8 +161,10 @@ public:
     // Reads track_script or the like, with lines "NAME [weight N [reverse]]". It knows only the definitions so far.
     void read_uses(const Statement& statement, std::vector<Use>& uses, const Scope& scope);
     [[nodiscard]] Known& interface(const std::string& name);
+
     // True, with a remark, for a tracker of HAProxy if lvsd replaces that, too.
     [[nodiscard]] bool leaves_out(const Use& use, const Scope& scope) const;
+
     [[nodiscard]] model::Track track(const Use& use, const Scope& scope);  // adds the tracker to the draft
     void note_unused() const;
 
@@ -172,13 +187,18 @@ struct CheckTimes {
     std::optional<std::int64_t> retry;
     std::optional<bool> alpha;
     std::string host;  // virtualhost
+
+    // Returns these settings, with those of `outer` in place of the missing ones.
     [[nodiscard]] CheckTimes over(const CheckTimes& outer) const;
 };
-// `times` and `scope` must outlive the handlers.
+
+// Returns the handlers that fill `times`. `times` and `scope` must outlive the handlers.
 [[nodiscard]] Handlers time_handlers(CheckTimes& times, Block block, const Scope& scope);
+
 // The checks of one TCP_CHECK or the like. A check without a port has that of its server.
 [[nodiscard]] std::vector<model::Check> checks_in(const Statement& statement, const CheckTimes& times,
                                                   const Globals& globals, const Scope& scope);
+
 [[nodiscard]] bool is_check(std::string_view keyword);  // "TCP_CHECK"
 
 }  // namespace lvs::import_from

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The words of keepalived 2.2 and 2.3, and some of 2.4, that have no counterpart. Each gets a remark; none is dropped silently.
+// The words of keepalived 2.2 and 2.3, and some of 2.4, that have no counterpart. Each gets a remark; none is
+// dropped silently.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -171,8 +172,8 @@ const Keywords* find_keywords(std::string_view word, Block block) {
     return found == kKeywords.end() ? nullptr : &*found;
 }
 
-// keepalived logs an unknown word and goes on with the next line. It then takes the } of an unknown block for the end of
-// the block around it.
+// keepalived logs an unknown word and goes on with the next line. It then takes the } of an unknown block for the end
+// of the block around it.
 void drop_unknown(const Statement& statement, Block block, const Handlers& handlers, const Scope& scope) {
     Words known;
     for (const auto& [word, handler] : handlers)
@@ -180,9 +181,12 @@ void drop_unknown(const Statement& statement, Block block, const Handlers& handl
     for (const auto& row : kKeywords)
         if (row.block == block) std::ranges::move(split_command(row.words), std::back_inserter(known));
     const auto hint = suggest(statement.keyword(), std::vector<std::string_view>(known.begin(), known.end()), '`');
-    if (!statement.has_block)
-        return scope.drop(statement, false,
-                          fmt::format("keepalived ignores the unknown word `{}`{}", statement.keyword(), hint));
+
+    if (!statement.has_block) {
+        scope.drop(statement, false,
+                   fmt::format("keepalived ignores the unknown word `{}`{}", statement.keyword(), hint));
+        return;
+    }
     scope.drop(
         statement, true,
         fmt::format("keepalived 2.2 ignores the unknown block `{}` and the rest of the block around it; here only "
@@ -198,6 +202,7 @@ bool may_protect_in_keepalived(const Statement& statement) {
         return each.keyword() == "mode" && is_among(each.peek(), "permissive receive-only");
     };
     if (word == "auth_hmac") return std::ranges::none_of(statement.block, is_permissive);
+
     // A startup script often loads a firewall.
     if (is_among(word, "net_namespace net_namespace_ipvs vrf startup_script")) return true;
     for (std::size_t at = 0; at < statement.size(); ++at)
@@ -223,6 +228,7 @@ void each_statement(const std::vector<Statement>& statements, Block block, const
         std::vector<const Statement*> statements;
     };
     std::map<const Keywords*, Dropped> dropped;  // one note for the words of a row
+
     for (const auto& statement : statements) {
         const auto& word = statement.keyword();
         if (const auto found = handlers.find(word); found != handlers.end()) {
@@ -242,6 +248,7 @@ void each_statement(const std::vector<Statement>& statements, Block block, const
             drop_unknown(statement, block, handlers, scope);
         }
     }
+
     for (const auto& [row, group] : dropped)
         for (const auto* statement : group.statements)
             scope.drop(*statement, false,

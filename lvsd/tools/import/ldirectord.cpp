@@ -67,7 +67,7 @@ bool is_pattern(std::string_view text) {
 
 // The settings of the lines, of which the last one of each key counts. Drops those that need no translation.
 Settings settings_of(const std::vector<Statement>& lines, const Scope& scope) {
-    Settings out;
+    Settings settings;
     for (const auto& line : lines) {
         const auto& key = line.keyword();
         if (is_among(key, kProcessKeys))
@@ -81,11 +81,13 @@ Settings settings_of(const std::vector<Statement>& lines, const Scope& scope) {
             scope.drop(line, true, "emailalert: add mail-notify to [notify], as mail.md shows");
         else if (key == "fallbackcommand")
             scope.leave_out(line, "`notify` runs a program for each event");
+
         if (is_among(key, "virtual virtual6 real real6")) continue;
-        if (const auto* earlier = std::exchange(out[key], &line); earlier != nullptr && !earlier->is_taken(0))
+        const auto* earlier = std::exchange(settings[key], &line);
+        if (earlier != nullptr && !earlier->is_taken(0))
             scope.drop(*earlier, false, fmt::format("a later line replaces {}", earlier->text()));
     }
-    return out;
+    return settings;
 }
 
 class VirtualImporter {
@@ -94,16 +96,22 @@ public:
         : source_(source), common_(common), draft_(draft), scope_(draft), own_(settings_of(source.block, scope_)) {}
 
     void run() {
-        if (!read_address()) return scope_.leave_out(source_, "write its address as a number");
+        if (!read_address()) {
+            scope_.leave_out(source_, "write its address as a number");
+            return;
+        }
+
         const auto name = text("servicename");
         service_.name = name.empty() ? draft_.service_name(service_) : draft_.name("virtual_service", name);
         scope_ = Scope(draft_, {"virtual_service." + service_.name, ""});
+
         read_service();
         const auto check = read_check();
         for (const auto& line : source_.block)
             if (is_among(line.keyword(), "real real6")) add_servers(line, check);
         add_fallback();
         if (!service_.forward) service_.forward = model::Forward::dr;  // it has no server; "gate" is the default
+
         for (const auto& [key, line] : own_)
             if (is_among(key, kCheckKeys) && !line->is_taken(0))
                 scope_.drop(*line, false, fmt::format("the check has no use for {}", line->text()));
@@ -154,6 +162,7 @@ private:
             (void)text("protocol", "fwm");
             return true;
         }
+
         const auto endpoint = endpoint_in(source_.peek());
         if (!endpoint) return false;
         service_.match = *endpoint;
@@ -170,10 +179,12 @@ private:
             scope_.at("on_failure")
                 .note({},
                       "ldirectord 4 removes a failed server, although its manual says that quiescent is the default");
+
         service_.scheduler = text("scheduler");
         if (service_.scheduler.empty()) service_.scheduler = "wrr";
         service_.scheduler_flags = split_flags(text("schedflags"));
         settle_fallback(service_, draft_);
+
         if (const auto time = number(find("persistent"), 31 * 24 * 3600))
             service_.persistence = std::chrono::seconds(*time);
         if (service_.family == Family::ipv6) service_.persistence_prefix = 128;
@@ -181,9 +192,12 @@ private:
             scope_.drop(*mask, false, "netmask has no effect without persistent");
         else if (mask != nullptr && parse_mask(mask->peek()))
             service_.persistence_prefix = *parse_mask(text("netmask"));
+
         service_.one_packet = text("ops", "yes no") == "yes";
-        if (service_.protocol != model::Protocol::udp && std::exchange(service_.one_packet, false))
+        if (service_.protocol != model::Protocol::udp && service_.one_packet) {
+            service_.one_packet = false;
             scope_.note(source_.place, "ops has no effect without UDP");
+        }
     }
 
     // ---- checks
@@ -199,21 +213,22 @@ private:
             scope_.warn(source_.place,
                         fmt::format("checktype={} has no counterpart; here every check negotiates", type));
         if (!is_among(type, "connect ping external external-perl")) type = "negotiate";
-        model::Check out;
+
+        model::Check check;
         if (type == "ping" || (type == "connect" && service_.protocol == model::Protocol::udp)) {
-            out.kind = "icmp";
+            check.kind = "icmp";
             if (number(find("checkcount"), 1000).value_or(1) != 1)
                 scope_.warn(source_.place, "checkcount: a check sends one ping; raise `fall`");
         } else if (type.starts_with("external")) {
             if (type != "external") scope_.warn(source_.place, "external-perl: lvsd runs the file as a program");
-            set_command(out);
+            set_command(check);
         } else {
-            out.kind = "tcp";
-            if (type == "negotiate" && !negotiate(out)) return std::nullopt;
-            if (const auto port = number(find("checkport"), 65535)) out.port = static_cast<std::uint16_t>(*port);
+            check.kind = "tcp";
+            if (type == "negotiate" && !negotiate(check)) return std::nullopt;
+            if (const auto port = number(find("checkport"), 65535)) check.port = static_cast<std::uint16_t>(*port);
         }
-        set_times(out, type == "negotiate");
-        return out;
+        set_times(check, type == "negotiate");
+        return check;
     }
 
     // Either timeout of the service comes before both global ones.
@@ -225,6 +240,7 @@ private:
              {find_in(own_, first), find_in(own_, second), find_in(common_, first), find_in(common_, second)})
             if (!timeout) timeout = number(line, 3600);
         out.timeout = std::chrono::seconds(timeout.value_or(is_negotiation ? 30 : 5));
+
         const auto* fork = find_in(common_, "fork");
         const bool forks = fork != nullptr && fork->peek() == "yes";  // otherwise all services have one interval
         out.interval = std::chrono::seconds(
@@ -255,6 +271,7 @@ private:
                         "ldirectord does not check these servers: it knows no service to negotiate with");
             return false;
         }
+
         const auto known = std::ranges::find(kApplications, service, &Application::service);
         if (known != kApplications.end()) usual_port_ = known->port;
         if (known != kApplications.end() && !known->kind.empty())
@@ -262,6 +279,7 @@ private:
         else
             scope_.at("check").warn(
                 source_.place, fmt::format("ldirectord talks to the service ({}); this check only connects", service));
+
         if (out.kind.starts_with("http")) set_http(out, text("request"), text("receive"));
         if (service == "simpletcp" || service == "dns") set_exchange(out, text("request"), text("receive"));
         return true;
@@ -270,6 +288,7 @@ private:
     void set_exchange(model::Check& out, std::string request, const std::string& receive) const {
         const auto scope = scope_.at("check");
         if (request.starts_with('/')) request.erase(0, 1);
+
         if (out.kind == "dns") {
             out.params["name"] = request.empty() ? std::string(".") : request;
             if (request.empty()) out.params["type"] = std::string("SOA");
@@ -280,6 +299,7 @@ private:
                            "`answer`");
             return;
         }
+
         if (service_.protocol == model::Protocol::udp) out.kind = "udp";
         for (auto at = request.find("\\n"); at != std::string::npos; at = request.find("\\n", at + 1))
             request.replace(at, 2, "\n");
@@ -296,6 +316,7 @@ private:
             scope.warn(source_.place, fmt::format("only the path of {} is left", request));
             request = request.substr(std::min(request.find('/', scheme + 3), request.size()));
         }
+
         out.params["path"] = request.starts_with('/') ? request : "/" + request;
         out.params.erase("body_regex");
         if (!receive.empty()) out.params["body_regex"] = receive;
@@ -321,18 +342,20 @@ private:
             scope_.at("servers").leave_out(line, "write its address as a number");
             return {};
         }
+
         model::RealServer server;
-        server.forward = line.take_if(2, "masq")   ? model::Forward::nat
-                         : line.take_if(2, "ipip") ? model::Forward::tun
-                                                   : model::Forward::dr;
+        server.forward = model::Forward::dr;
+        if (line.take_if(2, "masq")) server.forward = model::Forward::nat;
+        if (line.take_if(2, "ipip")) server.forward = model::Forward::tun;
         line.take_if(2, "gate");
         server.address = {first->address, last->port};
-        std::vector out{server};
+
+        std::vector servers{server};
         while (server.address.address != last->address) {
             server.address.address = IpAddress::from_v4(server.address.address.v4() + 1);
-            out.push_back(server);
+            servers.push_back(server);
         }
-        return out;
+        return servers;
     }
 
     // Only NAT changes the port of a packet. False: the service has this server already.
@@ -342,10 +365,12 @@ private:
         if (written != 0 && written != server.address.port)
             scope_.at("servers").note(
                 line.place, "only NAT changes the port of a packet; the port of a server counts for its check");
+
         for (auto& check : server.checks) {
             const auto port = written != 0 ? written : usual_port_;
             if (!check.port && port != 0 && port != server.address.port && check.kind != "icmp") check.port = port;
         }
+
         const bool is_new = std::ranges::count(service_.servers, server.address, &model::RealServer::address) == 0;
         if (!is_new)
             scope_.at("servers").warn(line.place,
@@ -364,14 +389,15 @@ private:
             if (i == 3 && parse_integer(word)) {
                 options.weight = *Weight::make(scope_.fit(*parse_integer(line.take(i)), 0, 65535, line));
             } else if (limit >= 0) {
-                (line.take(i).starts_with('u') ? options.upper_threshold : options.lower_threshold) =
-                    static_cast<std::uint32_t>(limit);
+                auto& threshold = line.take(i).starts_with('u') ? options.upper_threshold : options.lower_threshold;
+                threshold = static_cast<std::uint32_t>(limit);
             } else if (word.starts_with('"') && line.peek(i + 1).starts_with('"') && check &&
                        check->kind.starts_with("http")) {
                 set_http(*check, unquoted(line.take(i)), unquoted(line.take(i + 1)));
                 ++i;
             }
         }
+
         for (auto& server : servers) {
             server.weight = options.weight;
             server.upper_threshold = options.upper_threshold;
@@ -386,8 +412,10 @@ private:
         const auto* line = find(service_.family == Family::ipv6 ? "fallback6" : "fallback");
         if (line == nullptr) return;
         auto servers = servers_in(*line);
-        if (servers.size() > 1) return scope_.leave_out(*line, "expected one address");
-        if (!servers.empty() && settle_port(servers.front(), *line)) service_.sorry_server = servers.front();
+        if (servers.size() > 1)
+            scope_.leave_out(*line, "expected one address");
+        else if (!servers.empty() && settle_port(servers.front(), *line))
+            service_.sorry_server = servers.front();
     }
 
     const Statement& source_;
@@ -402,15 +430,19 @@ private:
 // The settings of a service are the block of its `virtual`. There, # begins a comment anywhere in a line.
 std::vector<Statement> read_settings(const SourceFile& file, Draft& draft) {
     Place place{draft.add_file(file.path), 0};
-    std::vector<Statement> out;
+    std::vector<Statement> statements;
     for (const auto text : lines_of(file.text)) {
-        if (++place.line > kMaxStatements) {
+        ++place.line;
+        if (place.line > kMaxStatements) {
             draft.unsafe(place, {}, "the file is too long; the rest is left out");
             break;
         }
-        const bool is_inner = (text.starts_with(' ') || text.starts_with('\t')) && !out.empty() && out.back().has_block;
+
+        const bool is_inner =
+            (text.starts_with(' ') || text.starts_with('\t')) && !statements.empty() && statements.back().has_block;
         const auto content = trim(is_inner ? text.substr(0, text.find('#')) : text);
         if (content.empty() || content.starts_with('#')) continue;
+
         const auto equals = std::min(content.find('='), content.size());
         Words words{std::string(trim(content.substr(0, equals)))};
         const auto value = trim(content.substr(std::min(equals + 1, content.size())));
@@ -418,10 +450,11 @@ std::vector<Statement> read_settings(const SourceFile& file, Draft& draft) {
             split_server(value, words);
         else
             words.emplace_back(value);
-        auto& added = (is_inner ? out.back().block : out).emplace_back(std::move(words), place);
+
+        auto& added = (is_inner ? statements.back().block : statements).emplace_back(std::move(words), place);
         added.has_block = !is_inner && is_among(added.keyword(), "virtual virtual6");
     }
-    return out;
+    return statements;
 }
 
 }  // namespace
@@ -430,12 +463,14 @@ std::vector<Statement> import_ldirectord(const SourceFile& file, Draft& draft) {
     auto statements = read_settings(file, draft);
     const Scope scope(draft);
     const auto common = settings_of(statements, scope);
+
     for (const auto& statement : statements) {
         if (statement.has_block) VirtualImporter(statement, common, draft).run();
         if (statement.keyword() != "cleanstop" || !is_among(statement.peek(), "yes no")) continue;
         statement.take(0);
         draft.config.global.on_stop = statement.take() == "no" ? model::OnStop::keep : model::OnStop::remove;
     }
+
     for (const auto& [key, line] : common)
         if (is_among(key, kInheritedKeys) && !line->is_taken(0))
             scope.drop(*line, false, fmt::format("no service uses {}", line->text()));

@@ -65,33 +65,41 @@ std::optional<Endpoint> endpoint_of(const Statement& s, const Scope& scope) {
 // "type gue port 6080 csum". If one word is wrong, keepalived uses none of them.
 std::optional<model::Tunnel> tunnel_in(const Statement& s) {
     using enum model::TunnelChecksum;
-    model::Tunnel out;
+    model::Tunnel tunnel;
     for (std::size_t i = 2; i < s.size(); ++i) {
         const auto& word = s.take(i);
         const auto type =
             std::ranges::find(model::kTunnelTypes, s.peek(i + 1), [](const auto& known) { return known.text; });
         if (word == "type" && type != model::kTunnelTypes.end()) {
-            out.type = type->value;
+            tunnel.type = type->value;
             s.take(++i);
         } else if (word == "port") {
-            out.port = port_in(s, ++i).value_or(0);
-            if (out.port == 0) return std::nullopt;
+            tunnel.port = port_in(s, ++i).value_or(0);
+            if (tunnel.port == 0) return std::nullopt;
         } else if (is_among(word, "nocsum csum remcsum")) {
-            out.checksum = word == "csum" ? checksum : word == "remcsum" ? remote : none;
+            tunnel.checksum = word == "csum" ? checksum : none;
+            if (word == "remcsum") tunnel.checksum = remote;
         } else {
             return std::nullopt;
         }
     }
-    const bool is_gue = out.type == model::TunnelType::gue;
+
+    const bool is_gue = tunnel.type == model::TunnelType::gue;
     const bool has_checksum =
-        is_gue || out.checksum == none || (out.type == model::TunnelType::gre && out.checksum == checksum);
-    return is_gue == (out.port != 0) && has_checksum ? std::optional(out) : std::nullopt;
+        is_gue || tunnel.checksum == none || (tunnel.type == model::TunnelType::gre && tunnel.checksum == checksum);
+    return is_gue == (tunnel.port != 0) && has_checksum ? std::optional(tunnel) : std::nullopt;
 }
 
 void read_method(const Statement& s, std::optional<Method>& into, const Scope& scope) {
-    if (!is_among(s.peek(), "NAT DR TUN")) return scope.ignore(s, "expected NAT, DR or TUN, in capitals");
+    if (!is_among(s.peek(), "NAT DR TUN")) {
+        scope.ignore(s, "expected NAT, DR or TUN, in capitals");
+        return;
+    }
+
     if (!into) into = Method();
-    into->forward = s.take() == "NAT" ? Forward::nat : s.peek() == "DR" ? Forward::dr : Forward::tun;
+    into->forward = s.take() == "NAT" ? Forward::nat : Forward::tun;
+    if (s.peek() == "DR") into->forward = Forward::dr;
+
     if (into->forward != Forward::tun)
         into->tunnel = {};
     else if (const auto tunnel = tunnel_in(s))
@@ -116,8 +124,11 @@ public:
     // A group with firewall marks becomes several services.
     void run(std::map<std::string, Group>& groups) {
         if (!read_match(groups)) return;
-        if (std::ranges::find(statement_.block, "real_server", &Statement::keyword) == statement_.block.end())
-            return scope_.ignore(statement_, "it has no real server");
+        if (std::ranges::find(statement_.block, "real_server", &Statement::keyword) == statement_.block.end()) {
+            scope_.ignore(statement_, "it has no real server");
+            return;
+        }
+
         std::vector<VirtualService> services;
         if (!matches_.endpoints.empty()) {
             services.emplace_back().match = matches_.endpoints.front();
@@ -128,8 +139,10 @@ public:
             services.emplace_back().match = mark;
         for (auto& service : services)
             service.name = draft_.service_name(service);
+
         scope_ = Scope(draft_, {"virtual_service." + services.front().name, ""});
         read();
+
         auto mark = matches_.marks.begin();
         for (auto& service : services) {
             const auto own = std::holds_alternative<Fwmark>(service.match) ? (mark++)->second : std::nullopt;
@@ -165,11 +178,13 @@ private:
         handlers.merge(quorum_handlers());
         handlers.merge(time_handlers(times_, Block::service, scope_));
         each_statement(statement_.block, Block::service, handlers, scope_);
+
         for (auto& server : servers_)
             read_checks(server);
         settle_family();
         settle_protocol();
         settle_quorum();
+
         const auto inhibited = static_cast<std::size_t>(
             std::ranges::count_if(servers_, [this](const auto& one) { return one.inhibits.value_or(inhibits_); }));
         if (inhibited != 0 && inhibited == servers_.size())
@@ -188,9 +203,12 @@ private:
              [this](const Statement& s) {
                  const auto found = std::ranges::find(model::kProtocols, lower(s.take()),
                                                       [](const auto& known) { return known.text; });
-                 if (found == model::kProtocols.end()) return scope_.ignore(s, "expected TCP, UDP or SCTP");
-                 if (matches_.endpoints.empty()) return scope_.ignore(s, "a firewall mark has no protocol");
-                 protocol_ = found->value;
+                 if (found == model::kProtocols.end())
+                     scope_.ignore(s, "expected TCP, UDP or SCTP");
+                 else if (matches_.endpoints.empty())
+                     scope_.ignore(s, "a firewall mark has no protocol");
+                 else
+                     protocol_ = found->value;
              }},
             {"ops", [this](const Statement&) { service_.one_packet = true; }},
             {"persistence_timeout",
@@ -208,9 +226,10 @@ private:
              [this](const Statement& s) {
                  const auto family = s.take() == "inet6" ? Family::ipv6 : Family::ipv4;
                  if (!is_among(s.peek(), "inet inet6") || family_.value_or(family) != family)
-                     return scope_.drop(s, matches_.statement != nullptr,
-                                        fmt::format("{} is not the family of the service", s.text()));
-                 family_ = family;
+                     scope_.drop(s, matches_.statement != nullptr,
+                                 fmt::format("{} is not the family of the service", s.text()));
+                 else
+                     family_ = family;
              }},
             {"inhibit_on_failure", [this](const Statement&) { inhibits_ = true; }},
             {"weight", [this](const Statement& s) { weight_ = weight_of(s, 1, scope_).value_or(weight_); }},
@@ -220,7 +239,10 @@ private:
              }},
             {"sorry_server_lvs_method",
              [this](const Statement& s) {
-                 sorry_ ? read_method(s, sorry_->method, scope_) : scope_.ignore(s, "no sorry_server is above it");
+                 if (sorry_)
+                     read_method(s, sorry_->method, scope_);
+                 else
+                     scope_.ignore(s, "no sorry_server is above it");
              }},
             {"real_server", [this](const Statement& s) { read_server(s); }},
         };
@@ -229,20 +251,23 @@ private:
     // A flag is a bit, and its name counts only for the scheduler so far.
     Handlers scheduler_handlers() {
         const auto scheduler = [this](const Statement& s) {
-            if (!is_among(s.peek(), "rr wrr lc wlc lblc lblcr sh mh dh fo ovf sed nq twos"))
-                return scope_.ignore(s, "it knows no such scheduler");
-            service_.scheduler = s.take();
+            if (is_among(s.peek(), "rr wrr lc wlc lblc lblcr sh mh dh fo ovf sed nq twos"))
+                service_.scheduler = s.take();
+            else
+                scope_.ignore(s, "it knows no such scheduler");
         };
-        Handlers out{{"lb_algo", scheduler}, {"lvs_sched", scheduler}};
+
+        Handlers handlers{{"lb_algo", scheduler}, {"lvs_sched", scheduler}};
         for (const std::string_view flag :
              {"flag-1", "flag-2", "flag-3", "sh-port", "sh-fallback", "mh-port", "mh-fallback"})
-            out.emplace(flag, [this, flag](const Statement& s) {
+            handlers.emplace(flag, [this, flag](const Statement& s) {
                 auto& flags = service_.scheduler_flags;
                 if (!flag.starts_with("flag-") && !flag.starts_with(service_.scheduler + "-"))
-                    return scope_.ignore(s, "its scheduler is not set above it");
-                if (std::ranges::find(flags, flag) == flags.end()) flags.emplace_back(flag);
+                    scope_.ignore(s, "its scheduler is not set above it");
+                else if (std::ranges::find(flags, flag) == flags.end())
+                    flags.emplace_back(flag);
             });
-        return out;
+        return handlers;
     }
 
     Handlers quorum_handlers() {
@@ -267,40 +292,44 @@ private:
     void read_server(const Statement& block) {
         const auto address = endpoint_of(block, scope_);
         if (!address) return;
-        if (std::ranges::find(servers_, *address, &ServerBlock::address) != servers_.end())
-            return scope_.ignore(block, "the server is listed twice, and the first counts");
-        auto& out = servers_.emplace_back(ServerBlock{&block, *address, method_});
+        if (std::ranges::find(servers_, *address, &ServerBlock::address) != servers_.end()) {
+            scope_.ignore(block, "the server is listed twice, and the first counts");
+            return;
+        }
+
+        auto& server = servers_.emplace_back(ServerBlock{&block, *address, method_});
         const auto threshold = [this](std::uint32_t& into) {
             return [this, &into](const Statement& s) {
                 into = static_cast<std::uint32_t>(number_in(s, 0, 0xffffffff, scope_).value_or(into));
             };
         };
-        auto handlers = time_handlers(out.times, Block::server, scope_);
+        auto handlers = time_handlers(server.times, Block::server, scope_);
         handlers.merge(Handlers{
             {"weight",
              [&](const Statement& s) {
-                 if (const auto weight = weight_of(s, 0, scope_)) out.weight = weight;
+                 if (const auto weight = weight_of(s, 0, scope_)) server.weight = weight;
              }},
-            {"lvs_method", [&](const Statement& s) { read_method(s, out.method, scope_); }},
+            {"lvs_method", [&](const Statement& s) { read_method(s, server.method, scope_); }},
             {"inhibit_on_failure",
              [&](const Statement& s) {
-                 if (const auto value = bool_in(s, scope_)) out.inhibits = value;
+                 if (const auto value = bool_in(s, scope_)) server.inhibits = value;
              }},
-            {"smtp_alert", [&](const Statement& s) { read_alert(s, out.alerts, globals_, scope_); }},
-            {"uthreshold", threshold(out.upper_threshold)},
-            {"lthreshold", threshold(out.lower_threshold)},
-            {"notify_up", [&](const Statement& s) { add_program(out.programs, "up", s, globals_, scope_); }},
-            {"notify_down", [&](const Statement& s) { add_program(out.programs, "down", s, globals_, scope_); }}});
+            {"smtp_alert", [&](const Statement& s) { read_alert(s, server.alerts, globals_, scope_); }},
+            {"uthreshold", threshold(server.upper_threshold)},
+            {"lthreshold", threshold(server.lower_threshold)},
+            {"notify_up", [&](const Statement& s) { add_program(server.programs, "up", s, globals_, scope_); }},
+            {"notify_down", [&](const Statement& s) { add_program(server.programs, "down", s, globals_, scope_); }}});
         for (const auto& line : block.block)
             if (is_check(line.keyword()))
-                handlers.emplace(line.keyword(), [&](const Statement& s) { out.check_blocks.push_back(&s); });
+                handlers.emplace(line.keyword(), [&](const Statement& s) { server.check_blocks.push_back(&s); });
         each_statement(block_of(block, scope_), Block::server, handlers, scope_);
-        if (out.lower_threshold <= out.upper_threshold) return;
+
+        if (server.lower_threshold <= server.upper_threshold) return;
         scope_.warn(
             block.place,
             fmt::format("the kernel refuses {}, because lthreshold is above uthreshold; here it has no lower threshold",
                         block.text()));
-        out.lower_threshold = 0;
+        server.lower_threshold = 0;
     }
 
     void read_checks(ServerBlock& server) {
@@ -325,24 +354,26 @@ private:
     [[nodiscard]] RealServer server_for(const VirtualService& service, const ServerBlock& block) const {
         const auto* endpoint = std::get_if<Endpoint>(&service.match);
         const std::uint16_t own = endpoint != nullptr ? endpoint->port : std::uint16_t{0};
-        RealServer out;
-        out.forward = method_of(block).forward;
-        out.tunnel = method_of(block).tunnel;
-        const bool has_own_port = block.address.port != 0 && out.forward == Forward::nat;
-        out.address = {block.address.address, has_own_port ? block.address.port : own};
-        if (block.address.port != 0 && block.address.port != out.address.port)
+        RealServer server;
+        server.forward = method_of(block).forward;
+        server.tunnel = method_of(block).tunnel;
+
+        const bool has_own_port = block.address.port != 0 && server.forward == Forward::nat;
+        server.address = {block.address.address, has_own_port ? block.address.port : own};
+        if (block.address.port != 0 && block.address.port != server.address.port)
             scope_.at("servers").note(
                 block.statement->place,
                 "only NAT changes the port of a packet; the port of a server counts for its checks");
-        out.follows_port = !has_own_port && std::ranges::any_of(service.more, [own](const Endpoint& other) {
+        server.follows_port = !has_own_port && std::ranges::any_of(service.more, [own](const Endpoint& other) {
             return other.port != own;
         });
-        out.upper_threshold = block.upper_threshold;
-        out.lower_threshold = block.lower_threshold;
-        out.checks = block.checks;
-        for (auto& check : out.checks)
-            if (check.port == out.address.port) check.port.reset();
-        return out;
+
+        server.upper_threshold = block.upper_threshold;
+        server.lower_threshold = block.lower_threshold;
+        server.checks = block.checks;
+        for (auto& check : server.checks)
+            if (check.port == server.address.port) check.port.reset();
+        return server;
     }
 
     // ---- contradictory settings, resolved as keepalived does
@@ -359,6 +390,7 @@ private:
         };
         std::erase_if(servers_, is_foreign);
         if (sorry_ && is_foreign(*sorry_)) sorry_.reset();
+
         const auto is_v6 = [](const ServerBlock& server) { return server.address.address.is_v6(); };
         if (!family_ && matches_.statement == nullptr && std::ranges::all_of(servers_, is_v6)) family_ = Family::ipv6;
     }
@@ -367,13 +399,17 @@ private:
         const auto place = statement_.place;
         if (!protocol_ && !matches_.endpoints.empty())
             scope_.at("protocol").note(place, "keepalived takes UDP, as `protocol` is missing");
-        if (protocol_.value_or(model::Protocol::udp) != model::Protocol::udp &&
-            std::exchange(service_.one_packet, false))
+        if (protocol_.value_or(model::Protocol::udp) != model::Protocol::udp && service_.one_packet) {
+            service_.one_packet = false;
             scope_.note(place, "keepalived ignores `ops` without UDP");
+        }
+
         if (!service_.persistence && std::ranges::count(matches_.endpoints, 0, &Endpoint::port) != 0)
             service_.persistence = std::chrono::minutes(6);
-        if (!service_.persistence && !std::exchange(service_.persistence_engine, {}).empty())
+        if (!service_.persistence && !service_.persistence_engine.empty()) {
+            service_.persistence_engine.clear();
             scope_.note(place, "keepalived ignores persistence_engine without persistence");
+        }
     }
 
     void settle_quorum() {
@@ -384,6 +420,7 @@ private:
             scope_.at("quorum").note(statement_.place, "keepalived lowers the quorum to the weight of all servers");
             service_.quorum = static_cast<std::uint32_t>(weight);
         }
+
         if (service_.quorum_hysteresis == 0 || service_.quorum_hysteresis < service_.quorum) return;
         scope_.at("quorum_hysteresis").note(statement_.place, "keepalived lowers the hysteresis below the quorum");
         service_.quorum_hysteresis = std::max(service_.quorum, 1U) - 1;
@@ -394,7 +431,8 @@ private:
         const bool is_v4 = family == Family::ipv4;
         const bool fits =
             granularity_ != nullptr && parse_mask(granularity_->peek()) && granularity_->peek().contains('.') == is_v4;
-        return fits ? *parse_mask(granularity_->take()) : is_v4 ? 32 : 128;
+        if (fits) return *parse_mask(granularity_->take());
+        return is_v4 ? 32 : 128;
     }
 
     // ---- the result
@@ -416,6 +454,7 @@ private:
             }
             service.servers.push_back(std::move(server));
         }
+
         if (sorry_) service.sorry_server = server_for(service, *sorry_);
         if (!sorry_ || is_new(*service.sorry_server)) return;
         scope_.leave_out(*sorry_->statement, "it is a real server as well");
@@ -445,6 +484,7 @@ private:
         service.tunnel = method_.value_or(Method()).tunnel;
         service.persistence_prefix = prefix_for(service.family);
         settle_fallback(service, draft_);
+
         const bool has_router = add_quorum_router();
         auto programs = has_router ? Programs() : programs_;
         add_servers(service, programs);
@@ -457,6 +497,7 @@ private:
             service.notify = {"/bin/sh", "-c", script};
             use_notify(draft_, globals_, {"server-state", "service-quorum"});
         }
+
         const auto& added = draft_.config.services.emplace_back(std::move(service));
         if (!has_router) return;
         auto& router = draft_.config.routers.back();
@@ -486,9 +527,11 @@ private:
             }
             return std::nullopt;
         };
+
         auto address = address_of("quorum-up", "add");
         const auto removed = address_of("quorum-down", "del");
         if (!address || address != removed || address->device.size() > 15) return false;
+
         model::VirtualRouter router;
         router.interface = std::exchange(address->device, {});
         std::set<Vrid> taken;
@@ -496,6 +539,7 @@ private:
             if (other.interface == router.interface) taken.insert(other.vrid);
         while (taken.contains(router.vrid) && router.vrid.value() < 255)
             router.vrid = *Vrid::make(router.vrid.value() + 1);
+
         router.name = draft_.name("virtual_router", "quorum");
         router.advert_interval = std::chrono::milliseconds(100);
         router.addresses = {*address};
@@ -527,33 +571,34 @@ private:
 };
 
 Group read_server_group(const Statement& statement, const Scope& scope) {
-    Group out;
-    out.statement = &statement;
+    Group group;
+    group.statement = &statement;
     std::set<Endpoint> seen;
     for (const auto& line : block_of(statement, scope)) {
         if (line.take_if(0, "fwmark")) {
             const auto mark = Fwmark::make(parse_integer(line.take()).value_or(0));
-            const auto family = line.take_if(2, "inet6")  ? std::optional(Family::ipv6)
-                                : line.take_if(2, "inet") ? std::optional(Family::ipv4)
-                                                          : std::nullopt;
+            std::optional<Family> family;
+            if (line.take_if(2, "inet6")) family = Family::ipv6;
+            if (line.take_if(2, "inet")) family = Family::ipv4;
             if (mark)
-                out.marks.emplace_back(*mark, family);
+                group.marks.emplace_back(*mark, family);
             else
                 scope.leave_out(line, "expected a decimal mark above 0");
             continue;
         }
+
         const auto addresses = addresses_in(line.take(0));
         const auto port = port_in(line, 1);
-        if (addresses.empty() || !port || out.endpoints.size() + addresses.size() > kMaxAddresses) {
+        if (addresses.empty() || !port || group.endpoints.size() + addresses.size() > kMaxAddresses) {
             scope.leave_out(line,
                             fmt::format("expected an address or a range, and a port; a group has at most {} addresses",
                                         kMaxAddresses));
             continue;
         }
         for (const auto& address : addresses)
-            if (seen.insert({address, *port}).second) out.endpoints.push_back({address, *port});
+            if (seen.insert({address, *port}).second) group.endpoints.push_back({address, *port});
     }
-    return out;
+    return group;
 }
 
 }  // namespace
@@ -568,11 +613,13 @@ void import_services(const std::vector<Statement>& statements, const Globals& gl
         else
             groups.emplace(statement.peek(), read_server_group(statement, scope));
     }
+
     for (const auto& statement : statements) {
         if (statement.keyword() != "virtual_server") continue;
         (void)block_of(statement, scope);
         ServiceImporter(statement, globals, draft).run(groups);
     }
+
     for (const auto& [name, group] : groups)
         if (!group.is_used) scope.ignore(*group.statement, "no virtual server uses it");
 }

@@ -40,6 +40,7 @@ std::string mail_word(const Statement& statement, std::size_t at, const Scope& s
 void settle_mail(Draft& draft) {
     std::erase_if(draft.mails, [](const Mail& mail) { return mail.only.empty(); });
     if (draft.mails.empty()) return;
+
     const auto& mail = draft.mails.front();
     const Scope scope(draft, {"notify", "command"});
     std::set<std::string> items;
@@ -51,6 +52,7 @@ void settle_mail(Draft& draft) {
     join_items(items, "vrrp-state", draft.config.routers);
     join_items(items, "service-quorum", draft.config.services);
     join_items(items, "server-state", draft.config.services);
+
     auto& notify = draft.config.notify;
     add_events(items, notify);
     notify.timeout = std::max<Duration>(notify.timeout, std::chrono::seconds(30));

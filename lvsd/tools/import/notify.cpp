@@ -63,18 +63,19 @@ std::string case_of(std::string_view variable, const std::vector<std::pair<std::
 }  // namespace
 
 std::optional<Words> program_in(const Statement& statement, const Scope& scope) {
-    auto out = split_escaped(statement.take());
-    if (!out || out->empty()) {
+    auto argv = split_escaped(statement.take());
+    if (!argv || argv->empty()) {
         scope.ignore(statement, "expected a command");
         return std::nullopt;
     }
-    if (out->front().starts_with('<'))
+
+    if (argv->front().starts_with('<'))
         scope.warn(statement.place, fmt::format("{}: keepalived gives this to sh; use \"/bin/bash\", \"-c\", \"...\"",
                                                 statement.text()));
-    else if (std::ranges::any_of(*out, is_shell_syntax))
+    else if (std::ranges::any_of(*argv, is_shell_syntax))
         scope.warn(statement.place, "keepalived starts no shell, nor does lvsd: use \"/bin/sh\", \"-c\", \"...\"");
-    if (!out->front().starts_with('/')) out->insert(out->begin(), "/usr/bin/env");
-    return out;
+    if (!argv->front().starts_with('/')) argv->insert(argv->begin(), "/usr/bin/env");
+    return argv;
 }
 
 // lvsd runs a program with the groups of its user, so another group stays in the account.
@@ -114,17 +115,24 @@ void warn_if_disabled(const Words& argv, const std::string& user, Place place, c
     else if (globals.has_script_security && user.empty() && globals.lacks_script_user)
         why = "enable_script_security needs script_user or a user keepalived_script";
     if (why.empty()) return;
+
     const auto text = fmt::format(
         "keepalived disables {} and goes on without it, because {}. lvsd tries to run "
         "it, and a failure counts; fix it or remove it",
         program, why);
-    globals.has_script_security&& state != ProgramState::missing ? scope.unsafe(place, text) : scope.warn(place, text);
+    if (globals.has_script_security && state != ProgramState::missing)
+        scope.unsafe(place, text);
+    else
+        scope.warn(place, text);
 }
 
 void add_program(Programs& programs, std::string when, const Statement& statement, const Globals& globals,
                  const Scope& scope) {
-    if (std::ranges::find(programs.list, when, &Programs::Program::when) != programs.list.end())
-        return scope.ignore(statement, "the first program counts");
+    if (std::ranges::find(programs.list, when, &Programs::Program::when) != programs.list.end()) {
+        scope.ignore(statement, "the first program counts");
+        return;
+    }
+
     auto argv = program_in(statement, scope);
     if (!argv) return;
     auto user = user_in(statement, 2);
@@ -137,14 +145,17 @@ void add_program(Programs& programs, std::string when, const Statement& statemen
 void settle_claim(Programs& programs, model::VirtualRouter& router, const Globals& globals, const Scope& scope) {
     const auto contest = std::ranges::find(programs.list, "contest", &Programs::Program::when);
     if (contest == programs.list.end()) return;
+
     const auto command = command_of(*contest, globals);
     router.claim_refresh = {};
     if (command != commands_when(programs, "master", globals)) {
         router.claim = {"/bin/sh", "-c", case_of("$LVSD_REASON", {{"other-master", command + " || true"}})};
-        return scope.note({},
-                          "notify_master_rx_lower_pri: it runs after any sign of another master, also after a "
-                          "preemption. For the address of a cloud see cloud.md");
+        scope.note({},
+                   "notify_master_rx_lower_pri: it runs after any sign of another master, also after a "
+                   "preemption. For the address of a cloud see cloud.md");
+        return;
     }
+
     router.claim = command == shell_command(contest->argv) ? contest->argv : Words{"/bin/sh", "-c", command};
     std::erase_if(programs.list, [](const auto& each) { return each.when == "master"; });
     scope.note({},
@@ -169,7 +180,8 @@ std::string service_script(const Programs& programs, const Globals& globals) {
     std::vector<std::pair<std::string, std::string>> branches{
         {"service-quorum.UP", commands_when(programs, "quorum-up", globals)},
         {"service-quorum.DOWN", commands_when(programs, "quorum-down", globals)}};
-    auto out = case_of("$LVSD_EVENT.$LVSD_TRANSITION", branches);
+    auto quorum = case_of("$LVSD_EVENT.$LVSD_TRANSITION", branches);
+
     branches.clear();
     for (const auto& program : programs.list)
         if (program.when == "up" || program.when == "down")
@@ -177,7 +189,7 @@ std::string service_script(const Programs& programs, const Globals& globals) {
                 fmt::format("server-state.{}.{}", shell_word(program.server), program.when == "up" ? "UP" : "DOWN"),
                 command_of(program, globals));
     const auto servers = case_of("$LVSD_EVENT.$LVSD_SERVER.$LVSD_TRANSITION", branches);
-    return out + (out.empty() || servers.empty() ? "" : "; ") + servers;
+    return quorum + (quorum.empty() || servers.empty() ? "" : "; ") + servers;
 }
 
 void lift_sandbox(Draft& draft) {
@@ -191,6 +203,7 @@ void lift_sandbox(Draft& draft) {
             has_scripts |= std::ranges::count(server.checks, "script", &model::Check::kind) != 0;
     }
     if (!has_scripts) return;
+
     config.global.script_sandbox = false;
     draft.note({}, {"global", "script_sandbox"},
                "scripts run as before: outside the sandbox, with their environment and their background jobs");

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The lines of virtual_server_group, virtual_ipaddress, virtual_routes and virtual_rules. keepalived skips a word of an address that it does
-// not know, but rejects such a route or rule as a whole.
+// The lines of virtual_server_group, virtual_ipaddress, virtual_routes and virtual_rules. keepalived skips a word of an
+// address that it does not know, but rejects such a route or rule as a whole.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -27,6 +27,7 @@ bool read_address_option(const Statement& line, std::size_t at, model::VirtualAd
     const bool is_v4 = out.address.is_v4();
     if (value.empty() || (word == "dev" && !out.device.empty()) || (word == "label" && value.size() > kLongestLabel))
         return false;
+
     if (word == "brd" || word == "broadcast") {
         if (!is_v4 || (!is_among(value, "+ -") && !IpAddress::parse(value))) return false;
         if (!is_usual_broadcast(out, value)) return true;
@@ -65,11 +66,22 @@ bool assign(T& into, const std::optional<T>& value) {
     return value.has_value();
 }
 
+// These two overwrite `into` in any case, and return whether it has a value now.
+template <class T>
+bool overwrite(std::optional<T>& into, const std::optional<T>& value) {
+    into = value;
+    return into.has_value();
+}
+bool overwrite(std::string& into, const std::string& value) {
+    into = value;
+    return !into.empty();
+}
+
 // False: the word is no option with a value, or the value is wrong.
 bool read_route_option(const std::string& word, const std::string& value, model::Route& out) {
-    if (word == "via" || word == "gw") return (out.via = IpAddress::parse(value)).has_value();
-    if (word == "src") return (out.source = IpAddress::parse(value)).has_value();
-    if (word == "dev" || word == "oif") return !(out.device = value).empty();
+    if (word == "via" || word == "gw") return overwrite(out.via, IpAddress::parse(value));
+    if (word == "src") return overwrite(out.source, IpAddress::parse(value));
+    if (word == "dev" || word == "oif") return overwrite(out.device, value);
     if (is_among(word, "metric priority preference")) return assign(out.metric, unsigned_in(value));
     if (word == "mtu") return unsigned_in(value).value_or(0) <= 65520 && assign(out.mtu, unsigned_in(value));
     return word == "table" && assign(out.table, table_in(value));
@@ -77,11 +89,11 @@ bool read_route_option(const std::string& word, const std::string& value, model:
 
 bool read_rule_option(const std::string& word, const std::string& value, model::Rule& out) {
     if (word == "from" && value == "all") return !out.to && !out.from;  // keepalived rejects it after a prefix
-    if (word == "from") return (out.from = parse_prefix(value)).has_value();
-    if (word == "to") return (out.to = parse_prefix(value)).has_value();
-    if (word == "iif" || word == "dev") return !(out.input = value).empty();
-    if (word == "oif") return !(out.output = value).empty();
-    if (word == "fwmark") return (out.mark = unsigned_in(value)).has_value();
+    if (word == "from") return overwrite(out.from, parse_prefix(value));
+    if (word == "to") return overwrite(out.to, parse_prefix(value));
+    if (word == "iif" || word == "dev") return overwrite(out.input, value);
+    if (word == "oif") return overwrite(out.output, value);
+    if (word == "fwmark") return overwrite(out.mark, unsigned_in(value));
     if (word == "table" || word == "lookup") return assign(out.table, table_in(value));
     return is_among(word, "priority preference order") && assign(out.priority, unsigned_in(value)) && out.priority != 0;
 }
@@ -119,13 +131,15 @@ std::vector<IpAddress> addresses_in(std::string_view text) {
         first = prefix->address;
         last = IpAddress::from_v4(first->v4() + size - 1);
     } else {
-        first = last = IpAddress::parse(text);
+        first = IpAddress::parse(text);
+        last = first;
     }
     if (!first || !last || first->family() != last->family() || *last < *first) return {};
-    std::vector<IpAddress> out{*first};
-    while (out.back() != *last && out.size() < kMaxAddresses)
-        out.push_back(next(out.back()));
-    return out.back() == *last ? out : std::vector<IpAddress>();
+
+    std::vector<IpAddress> addresses{*first};
+    while (addresses.back() != *last && addresses.size() < kMaxAddresses)
+        addresses.push_back(next(addresses.back()));
+    return addresses.back() == *last ? addresses : std::vector<IpAddress>();
 }
 
 std::optional<Entry<model::VirtualAddress>> address_in(const Statement& line, const Scope& scope) {
@@ -144,14 +158,16 @@ std::optional<Entry<model::VirtualAddress>> address_in(const Statement& line, co
         scope.leave_out(line, "expected an address");
         return std::nullopt;
     }
-    Entry<model::VirtualAddress> out{*prefix, &line};
+
+    Entry<model::VirtualAddress> entry{*prefix, &line};
     for (std::size_t i = 1; i < line.size(); ++i) {
-        if (line.take_if(i, "no_track")) out.is_tracked = false;
-        if (prefix->address.is_v6() && line.take_if(i, "-nodad")) out.value.dad = true;
+        if (line.take_if(i, "no_track")) entry.is_tracked = false;
+        if (prefix->address.is_v6() && line.take_if(i, "-nodad")) entry.value.dad = true;
         if (!is_among(line.peek(i), "dev label scope brd broadcast peer preferred_lft")) continue;
-        if (!read_address_option(line, i++, out.value, scope)) return leave_out_at(line, i - 1, scope);
+        if (!read_address_option(line, i, entry.value, scope)) return leave_out_at(line, i, scope);
+        ++i;
     }
-    return out;
+    return entry;
 }
 
 std::optional<Entry<model::Route>> route_in(const Statement& line, const Scope& scope) {
@@ -159,8 +175,9 @@ std::optional<Entry<model::Route>> route_in(const Statement& line, const Scope& 
     constexpr std::string_view kTuning =
         "mtu advmss hoplimit rtt rttvar reordering window cwnd ssthresh rto_min initcwnd initrwnd features quickack "
         "congctl pref realms fastopen_no_cookie scope protocol";
-    Entry<model::Route> out{{}, &line};
-    auto& route = out.value;
+
+    Entry<model::Route> entry{{}, &line};
+    auto& route = entry.value;
     std::string to;
     for (std::size_t i = 0; i < line.size(); ++i) {
         const auto& word = line.peek(i);
@@ -174,7 +191,7 @@ std::optional<Entry<model::Route>> route_in(const Statement& line, const Scope& 
         } else if (line.take_if(i, "onlink")) {
             route.onlink = true;
         } else if (line.take_if(i, "no_track")) {
-            out.is_tracked = false;
+            entry.is_tracked = false;
         } else if (!is_among(word, "add append prepend") || to.empty()) {
             if (type != model::kRouteTypes.end()) route.type = type->value;
             if (type != model::kRouteTypes.end() || word == "to") line.take(i++);
@@ -184,19 +201,22 @@ std::optional<Entry<model::Route>> route_in(const Statement& line, const Scope& 
             to = line.take(i);
         }
     }
+
     if (to.empty() || (route.type == model::RouteType::unicast && !route.via && route.device.empty())) {
         scope.leave_out(line, "expected a destination, and `via` or `dev`");
         return std::nullopt;
     }
+
     const bool is_v6 = to == "default6" || (route.via && route.via->is_v6()) || (route.source && route.source->is_v6());
     route.to = parse_prefix(to).value_or(Prefix{is_v6 ? *IpAddress::parse("::") : IpAddress(), 0});
-    return out;
+    return entry;
 }
 
 std::optional<Entry<model::Rule>> rule_in(const Statement& line, const Scope& scope) {
-    Entry<model::Rule> out{{}, &line};
-    auto& rule = out.value;
+    Entry<model::Rule> entry{{}, &line};
+    auto& rule = entry.value;
     rule.priority = 0;
+
     int actions = 0;
     for (std::size_t i = 0; i < line.size(); ++i) {
         const auto& word = line.take(i);
@@ -205,7 +225,7 @@ std::optional<Entry<model::Rule>> rule_in(const Statement& line, const Scope& sc
             actions += word == "table" || word == "lookup" ? 1 : 0;
             line.take(++i);
         } else if (word == "no_track") {
-            out.is_tracked = false;
+            entry.is_tracked = false;
         } else if (action != model::kRuleActions.end() && action->value != model::RuleAction::lookup) {
             rule.action = action->value;
             ++actions;
@@ -213,13 +233,15 @@ std::optional<Entry<model::Rule>> rule_in(const Statement& line, const Scope& sc
             return leave_out_at(line, i, scope);
         }
     }
+
     if (actions != 1 || (!rule.from && !rule.to && rule.input.empty() && rule.output.empty() && !rule.mark)) {
         scope.leave_out(line, "expected a condition, and one table or action");
         return std::nullopt;
     }
+
     if (const auto& shown = rule.from ? rule.from : rule.to) rule.family = shown->address.family();
     rule.priority = static_cast<std::uint32_t>(scope.fit(rule.priority, 0, 32765, line));
-    return out;
+    return entry;
 }
 
 }  // namespace lvs::import_from

@@ -36,7 +36,8 @@ const std::string& Statement::take(std::size_t at) const {
 
 bool Statement::take_if(std::size_t at, std::string_view word) const {
     if (at >= size() || words_[at] != word) return false;
-    return is_taken_[at] = true;
+    is_taken_[at] = true;
+    return true;
 }
 
 void Statement::take_all() const {
@@ -70,8 +71,10 @@ void Scope::drop(const Statement& statement, bool matters, std::string text) con
 
 void Scope::ignore(const Statement& statement, std::string_view why) const {
     const auto text = statement.text();
-    if (text.find("${") != std::string::npos) return leave_out(statement, why);  // keepalived may know the value
-    drop(statement, false, fmt::format("keepalived ignores {}: {}", text, why));
+    if (text.find("${") != std::string::npos)
+        leave_out(statement, why);  // keepalived may know the value
+    else
+        drop(statement, false, fmt::format("keepalived ignores {}: {}", text, why));
 }
 
 void Scope::leave_out(const Statement& statement, std::string_view why) const {
@@ -97,6 +100,7 @@ void report_untaken(const std::vector<Statement>& statements, Draft& draft) {
             Scope(draft).drop(statement, true, fmt::format("{} is left out", statement.text()));
             continue;
         }
+
         std::string rest;
         for (std::size_t i = 1; i < statement.size(); ++i)
             if (!statement.is_taken(i)) rest += " " + statement.peek(i);

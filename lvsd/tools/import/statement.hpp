@@ -27,7 +27,9 @@ public:
     [[nodiscard]] std::size_t size() const { return words_.size(); }
     [[nodiscard]] const std::string& peek(std::size_t at = 1) const;  // leaves the word in the account
     [[nodiscard]] const std::string& keyword() const { return peek(0); }
-    // Call these only for a word that reaches the result.
+
+    // These remove a word from the account; take_if() does so only if it equals `word`, and returns whether it does.
+    // Call them only for a word that reaches the result.
     const std::string& take(std::size_t at = 1) const;
     bool take_if(std::size_t at, std::string_view word) const;
 
@@ -52,11 +54,13 @@ public:
     explicit Scope(Draft& draft, Target target = {}) : draft_(&draft), target_(std::move(target)) {}
     [[nodiscard]] Scope at(std::string key) const { return Scope(*draft_, {target_.table, std::move(key)}); }
 
-    // As in Draft. These take no word.
+    // These add a remark about this part of the result; Draft describes the three kinds. They take no word.
     void note(Place place, std::string text) const { draft_->note(place, target_, std::move(text)); }
     void warn(Place place, std::string text) const { draft_->warn(place, target_, std::move(text)); }
     void unsafe(Place place, const std::string& text) const { draft_->unsafe(place, target_, text); }
-    void report_loss(const Statement& statement, const std::string& text) const;  // warn() or unsafe()
+
+    // Calls unsafe() if the statement may protect something, and warn() otherwise. It takes no word.
+    void report_loss(const Statement& statement, const std::string& text) const;
 
     // These take all words of the statement and of its block.
     void drop(const Statement& statement, bool matters, std::string text) const;

@@ -16,10 +16,13 @@ constexpr std::string_view kBlanks = " \t\r\v\f";
 // The length of the first UTF-8 character, or 0 if it is invalid. Overlong forms and surrogates are invalid.
 std::size_t character_length(std::string_view text) {
     const auto first = static_cast<unsigned char>(text.front());
-    const std::size_t length = first < 0x80 ? 1 : first >= 0xc2 && first < 0xe0 ? 2 : first >> 4U == 0xe ? 3 : 4;
-    if (first >= 0x80 && (first < 0xc2 || first > 0xf4)) return 0;
+    if (first < 0x80) return 1;
+    if (first < 0xc2 || first > 0xf4) return 0;
+
+    const auto length = static_cast<std::size_t>(std::countl_one(first));
     if (text.size() < length) return 0;
-    const auto second = length > 1 ? static_cast<unsigned char>(text[1]) : 0U;
+
+    const auto second = static_cast<unsigned char>(text[1]);
     const bool overlong = (first == 0xe0 && second < 0xa0) || (first == 0xf0 && second < 0x90);
     const bool no_character = (first == 0xed && second >= 0xa0) || (first == 0xf4 && second >= 0x90);
     const auto follows = [](char c) { return (static_cast<unsigned char>(c) & 0xc0U) == 0x80; };
@@ -40,7 +43,7 @@ std::string lower(std::string_view text) {
 }
 
 Words split_command(std::string_view text) {
-    Words out;
+    Words words;
     std::string word;
     bool has_word = false;
     char quote = '\0';
@@ -49,18 +52,23 @@ Words split_command(std::string_view text) {
         if (c == '\\' && quote != '\'' && i + 1 < text.size()) {
             word += text[++i];
             has_word = true;
-        } else if (quote != '\0' ? c == quote : c == '"' || c == '\'') {
-            quote = quote != '\0' ? '\0' : c;
+        } else if (quote == '\0' && (c == '"' || c == '\'')) {
+            quote = c;
             has_word = true;
+        } else if (quote != '\0' && c == quote) {
+            quote = '\0';
         } else if (quote == '\0' && kBlanks.find(c) != std::string_view::npos) {
-            if (std::exchange(has_word, false)) out.push_back(std::exchange(word, {}));
+            if (has_word) words.push_back(std::move(word));
+            word.clear();
+            has_word = false;
         } else {
             word += c;
             has_word = true;
         }
     }
-    if (has_word) out.push_back(std::move(word));
-    return out;
+
+    if (has_word) words.push_back(std::move(word));
+    return words;
 }
 
 std::string shell_command(const Words& words) {
@@ -83,15 +91,17 @@ std::optional<Duration> parse_seconds(std::string_view text) {
     const auto point = text.find('.');
     const auto whole = point == 0 ? std::optional<std::uint64_t>(0) : parse_number(text.substr(0, point));
     if (!whole || *whole > kYear) return std::nullopt;
-    Duration out = std::chrono::seconds(*whole);
+    Duration whole_seconds = std::chrono::seconds(*whole);
+
     auto rest = point == std::string_view::npos ? std::string_view() : text.substr(point + 1);
     rest = rest.substr(0, 6);
     const auto parts = rest.empty() ? std::optional<std::uint64_t>(0) : parse_number(rest);
     if (!parts) return std::nullopt;
+
     auto micros = *parts;
     for (auto digits = rest.size(); digits < 6; ++digits)
         micros *= 10;
-    return out + std::chrono::microseconds(micros);
+    return whole_seconds + std::chrono::microseconds(micros);
 }
 
 std::optional<bool> parse_bool(std::string_view word) {
@@ -117,6 +127,7 @@ std::optional<std::uint16_t> parse_port(std::string_view text) {
          {"syslog", 514},  {"submission", 587}, {"ldaps", 636},       {"imaps", 993},  {"pop3s", 995},
          {"radius", 1812}, {"squid", 3128},     {"http-proxy", 3128}, {"mysql", 3306}, {"postgresql", 5432},
          {"sip", 5060},    {"http-alt", 8080}}};
+
     if (const auto number = parse_number(text))
         return *number <= 65535 ? std::optional(static_cast<std::uint16_t>(*number)) : std::nullopt;
     const auto found = std::ranges::find(kNames, text, [](const auto& entry) { return entry.first; });

@@ -25,12 +25,16 @@ using Words = std::vector<std::string>;
 [[nodiscard]] std::optional<std::int64_t> parse_integer(std::string_view text);  // with a sign
 [[nodiscard]] std::optional<Duration> parse_seconds(std::string_view text);      // "2", "0.25"; at most a year
 [[nodiscard]] std::optional<bool> parse_bool(std::string_view word);             // "on", "no"; empty: true
+
 // Whether `word` is one of the words of `list`, which blanks separate.
 [[nodiscard]] bool is_among(std::string_view word, std::string_view list);
+
 // Parses a port number, or a common service name such as "http".
 [[nodiscard]] std::optional<std::uint16_t> parse_port(std::string_view text);
-// "255.255.255.0" -> 24; a prefix length is returned unchanged.
+
+// Parses a netmask or a prefix length: "255.255.255.0" and "24" both give 24. Absent: it is neither, or it is 0.
 [[nodiscard]] std::optional<std::uint8_t> parse_mask(std::string_view text);
+
 [[nodiscard]] bool is_utf8(std::string_view text);
 [[nodiscard]] std::string as_utf8(std::string_view text);  // invalid bytes become '?'
 

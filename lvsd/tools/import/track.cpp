@@ -26,6 +26,7 @@ std::string process_of(const Words& command) {
     if (at >= command.size()) return {};
     const auto program = base_name(command[at++]);
     if (program != "killall" && program != "pidof" && program != "pgrep") return {};
+
     bool has_signal = program != "killall";
     std::string name;
     for (; at < command.size(); ++at) {
@@ -42,6 +43,7 @@ std::string process_of(const Words& command) {
             name = word;
         }
     }
+
     const bool is_pattern = name.find_first_of("^$*+?[]()|\\ ") != std::string::npos;
     return has_signal && !is_pattern ? name : "";
 }
@@ -68,10 +70,14 @@ void read_process(const Statement& statement, Trackers::Known& known, const Scop
     const auto by_name = [&](const Statement& s) {
         scope.leave_out(s, "lvsd finds a process by its name or its program file");
     };
+
     const Handlers handlers{
         {"process",
          [&](const Statement& s) {
-             if (!tracker.target.empty()) return scope.ignore(s, "the first one counts");
+             if (!tracker.target.empty()) {
+                 scope.ignore(s, "the first one counts");
+                 return;
+             }
              tracker.target = s.take();
              if (tracker.target.find('/') != std::string::npos)
                  scope.warn(
@@ -82,7 +88,10 @@ void read_process(const Statement& statement, Trackers::Known& known, const Scop
          }},
         {"weight",
          [&](const Statement& s) {
-             known.weight.value != 0 ? scope.ignore(s, "the first one counts") : read_weight(s, 1, known.weight);
+             if (known.weight.value != 0)
+                 scope.ignore(s, "the first one counts");
+             else
+                 read_weight(s, 1, known.weight);
          }},
         {"quorum",
          [&](const Statement& s) {
@@ -90,7 +99,8 @@ void read_process(const Statement& statement, Trackers::Known& known, const Scop
          }},
         {"quorum_max",
          [&](const Statement& s) {
-             if (!(tracker.invert = s.take_if(1, "0"))) scope.leave_out(s, "lvsd does not count processes");
+             tracker.invert = s.take_if(1, "0");
+             if (!tracker.invert) scope.leave_out(s, "lvsd does not count processes");
          }},
         {"full_command", by_name},
         {"param_match", by_name},
@@ -108,19 +118,26 @@ void read_tracked_file(const Statement& statement, Trackers::Known& known, const
     known.weight.value = 1;
     known.remarks.emplace_back(true,
                                "keepalived takes an empty file or other text for 0, lvsd only \"0\" and \"down\"");
-    const Handlers handlers{
-        {"file",
-         [&](const Statement& s) {
-             tracker.target.empty() ? void(tracker.target = s.take()) : scope.ignore(s, "the first one counts");
-         }},
-        {"weight",
-         [&](const Statement& s) {
-             known.weight.value != 1 ? scope.ignore(s, "the first one counts") : read_weight(s, 1, known.weight);
-         }},
-        {"init_file", [&](const Statement& s) {
-             const bool is_zero = s.size() == 1 || (s.size() == 2 && s.peek() == "0");
-             scope.drop(s, !is_zero, "init_file: lvsd does not write the file; a missing file counts as 0");
-         }}};
+
+    const Handlers handlers{{"file",
+                             [&](const Statement& s) {
+                                 if (tracker.target.empty())
+                                     tracker.target = s.take();
+                                 else
+                                     scope.ignore(s, "the first one counts");
+                             }},
+                            {"weight",
+                             [&](const Statement& s) {
+                                 if (known.weight.value != 1)
+                                     scope.ignore(s, "the first one counts");
+                                 else
+                                     read_weight(s, 1, known.weight);
+                             }},
+                            {"init_file", [&](const Statement& s) {
+                                 const bool is_zero = s.size() == 1 || (s.size() == 2 && s.peek() == "0");
+                                 scope.drop(s, !is_zero,
+                                            "init_file: lvsd does not write the file; a missing file counts as 0");
+                             }}};
     each_statement(block_of(statement, scope), Block::other, handlers, scope);
 }
 
@@ -132,6 +149,7 @@ void use_process(Trackers::Known& known, const std::string& process) {
     known.remarks.emplace_back(is_part,
                                fmt::format("replaces the script `{}`{}", command,
                                            is_part ? ", which also finds longer names; write the whole name" : ""));
+
     tracker.kind = TrackerKind::process;
     tracker.target = process;
     tracker.script.clear();
@@ -147,6 +165,7 @@ void Trackers::read_script(const Statement& statement, Known& known, const Scope
     tracker.kind = TrackerKind::script;
     std::optional<Duration> timeout;
     bool starts_down = false;
+
     const auto seconds = [&](const Statement& s) -> std::optional<Duration> {
         const auto number = number_in(s, 0, 4294, scope);
         if (!number) return std::nullopt;
@@ -169,6 +188,7 @@ void Trackers::read_script(const Statement& statement, Known& known, const Scope
         {"rise", [&](const Statement& s) { tracker.rise = times(s); }},
         {"fall", [&](const Statement& s) { tracker.fall = times(s); }}};
     each_statement(block_of(statement, scope), Block::other, handlers, scope);
+
     if (starts_down)
         known.remarks.emplace_back(tracker.rise > 1, "init_fail: in lvsd the first run decides on the first state");
     tracker.script = known.argv;
@@ -179,12 +199,16 @@ void Trackers::read_script(const Statement& statement, Known& known, const Scope
 
 void Trackers::define(const Statement& statement) {
     const auto& word = statement.keyword();
-    const auto* list = word == "vrrp_script"          ? "track_script"
-                       : word == "vrrp_track_process" ? "track_process"
-                                                      : "track_file";
+    const auto* list = word == "vrrp_script" ? "track_script" : "track_file";
+    if (word == "vrrp_track_process") list = "track_process";
+
     const auto& name = statement.take();
     const Scope scope(draft_, {"tracker." + name, ""});
-    if (known_.contains({list, name})) return scope.ignore(statement, "the first one of this name counts");
+    if (known_.contains({list, name})) {
+        scope.ignore(statement, "the first one of this name counts");
+        return;
+    }
+
     Known known;
     known.tracker.name = name;
     known.definition = &statement;
@@ -194,14 +218,17 @@ void Trackers::define(const Statement& statement) {
         read_process(statement, known, scope);
     else
         read_tracked_file(statement, known, scope);
+
     if (known.tracker.target.empty() && known.tracker.script.empty())
-        return scope.ignore(statement, "it names no script, process or file");
-    known_.emplace(std::pair(list, name), std::move(known));
+        scope.ignore(statement, "it names no script, process or file");
+    else
+        known_.emplace(std::pair(list, name), std::move(known));
 }
 
 Trackers::Known& Trackers::interface(const std::string& name) {
     auto& known = known_[{"track_interface", name}];
-    known.tracker.name = known.tracker.target = name;
+    known.tracker.name = name;
+    known.tracker.target = name;
     return known;
 }
 
@@ -223,22 +250,25 @@ void Trackers::read_uses(const Statement& statement, std::vector<Use>& uses, con
     }
 }
 
-// "weight 10 reverse" is the weight -10 of the opposite condition.
 bool Trackers::leaves_out(const Use& use, const Scope& scope) const {
     auto& known = *use.known;
     const auto command = shell_command(known.argv);
     const bool is_process = known.tracker.kind == TrackerKind::process && known.tracker.target == "haproxy";
     if (!globals_.options->replaces_haproxy || (!is_process && !command.contains("haproxy"))) return false;
+
     known.names[false] = known.tracker.name;
     const auto text =
         fmt::format("`{}` watched HAProxy, and is left out: a director gives way by itself if lvsd-proxy fails",
                     known.tracker.name);
     const bool is_plain = is_process || command.contains("systemctl") || command.contains("service ");
-    is_plain ? scope.note(use.line->place, text)
-             : scope.warn(use.line->place, text + "; the script may check more than that");
+    if (is_plain)
+        scope.note(use.line->place, text);
+    else
+        scope.warn(use.line->place, text + "; the script may check more than that");
     return true;
 }
 
+// "weight 10 reverse" is the weight -10 of the opposite condition.
 model::Track Trackers::track(const Use& use, const Scope& scope) {
     auto& known = *use.known;
     const auto weight = use.weight.is_reverse ? -use.weight.value : use.weight.value;
@@ -249,17 +279,26 @@ model::Track Trackers::track(const Use& use, const Scope& scope) {
                        fmt::format("lvsd only checks whether the number in the file of `{}` is 0", known.tracker.name));
         is_inverted = weight == 0 ? !is_inverted : weight < 0;  // a file that says 1 is "up"
     }
+
     auto& name = known.names[is_inverted];
     if (!name.empty()) return {name, weight};
+    name = draft_.name("tracker", known.tracker.name + (is_inverted ? "-reverse" : ""));
+
     auto tracker = known.tracker;
-    tracker.name = name = draft_.name("tracker", known.tracker.name + (is_inverted ? "-reverse" : ""));
+    tracker.name = name;
     if (is_inverted) tracker.invert = !tracker.invert;
+
     const Scope own(draft_, {"tracker." + name, ""});
     if (tracker.user == "root")
         own.at("user").note({}, "as keepalived runs it; another user is safer if the program works with it");
     if (!known.argv.empty()) warn_if_disabled(known.argv, known.user, known.definition->place, globals_, own);
-    for (const auto& [matters, text] : known.remarks)
-        matters ? own.warn(known.definition->place, text) : own.note(known.definition->place, text);
+    for (const auto& [matters, text] : known.remarks) {
+        if (matters)
+            own.warn(known.definition->place, text);
+        else
+            own.note(known.definition->place, text);
+    }
+
     draft_.config.trackers.push_back(std::move(tracker));
     return {name, weight};
 }

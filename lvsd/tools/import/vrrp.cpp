@@ -40,10 +40,14 @@ void settle_address(const Instance& of, Entry<VirtualAddress>& entry) {
     const auto scope = of.scope.at("addresses");
     const auto& line = *entry.line;
     if (address.device == of.router.interface || is_vmac(of, address.device)) address.device.clear();
+
     const auto& device = address.device.empty() ? of.router.interface : address.device;
-    if (!address.label.empty() && !address.label.starts_with(device))
-        scope.warn(line.place, fmt::format("the label `{}` is left out, as it does not begin with {}",
-                                           std::exchange(address.label, {}), device));
+    if (!address.label.empty() && !address.label.starts_with(device)) {
+        scope.warn(line.place,
+                   fmt::format("the label `{}` is left out, as it does not begin with {}", address.label, device));
+        address.label.clear();
+    }
+
     if (!entry.is_tracked && !address.device.empty())
         address.no_track = true;
     else if (!entry.is_tracked)
@@ -55,10 +59,11 @@ void drop_weight(Instance& of, const Entry<VirtualAddress>& entry) {
     for (auto& use : of.uses) {
         const auto& tracker = use.known->tracker;
         if (tracker.kind != TrackerKind::interface || tracker.target != entry.value.device) continue;
-        if (std::exchange(use.weight, {}).value != 0)
+        if (use.weight.value != 0)
             of.scope.at("track").note(
                 entry.line->place,
                 fmt::format("keepalived ignores the weight of {}, because an address names it", tracker.target));
+        use.weight = {};
     }
 }
 
@@ -75,6 +80,7 @@ public:
             if (word == "vrrp_instance" && has_new_name(statement)) read_instance(statement);
             if (word == "vrrp_sync_group" && has_new_name(statement)) read_group(statement);
         }
+
         for (auto& group : groups_)
             find_members(group);
         for (auto& instance : instances_)
@@ -108,20 +114,25 @@ private:
 
     void read_instance(const Statement& statement) {
         const auto name = draft_.name("virtual_router", statement.peek());
-        auto& out = instances_.emplace_back(Instance{statement, Scope(draft_, {"virtual_router." + name, ""})});
-        out.router.name = name;
-        out.router.startup_delay = globals_.startup_delay;
-        out.garp_delay = globals_.garp_delay;
-        out.garp_refresh = globals_.garp_refresh;
-        auto handlers = instance_handlers(out);
-        handlers.merge(shared_handlers(out.programs, out.uses, out.alerts, out.scope));
+        auto& instance = instances_.emplace_back(Instance{statement, Scope(draft_, {"virtual_router." + name, ""})});
+        instance.router.name = name;
+        instance.router.startup_delay = globals_.startup_delay;
+        instance.garp_delay = globals_.garp_delay;
+        instance.garp_refresh = globals_.garp_refresh;
+
+        auto handlers = instance_handlers(instance);
+        handlers.merge(shared_handlers(instance.programs, instance.uses, instance.alerts, instance.scope));
         handlers.emplace("notify_master_rx_lower_pri", [&](const Statement& s) {
-            add_program(out.programs, "contest", s, globals_, out.scope.at("claim"));
+            add_program(instance.programs, "contest", s, globals_, instance.scope.at("claim"));
         });
-        each_statement(block_of(statement, out.scope), Block::instance, handlers, out.scope);
-        if (out.vrid) return void(by_name_.emplace(statement.peek(), &out));
-        out.scope.leave_out(statement, "it has no virtual_router_id from 1 to 255");
-        instances_.pop_back();
+        each_statement(block_of(statement, instance.scope), Block::instance, handlers, instance.scope);
+
+        if (instance.vrid) {
+            by_name_.emplace(statement.peek(), &instance);
+        } else {
+            instance.scope.leave_out(statement, "it has no virtual_router_id from 1 to 255");
+            instances_.pop_back();
+        }
     }
 
     void settle(Instance& out) {
@@ -132,6 +143,7 @@ private:
             router.interface = "eth0";
             out.scope.at("interface").warn(place, "the instance has no interface, but lvsd needs one");
         }
+
         if (out.vmac_name.size() > 15)
             out.scope.at("virtual_mac")
                 .warn(place, fmt::format("{} is too long for the name of a device", out.vmac_name));
@@ -140,10 +152,14 @@ private:
         else if (router.virtual_mac)
             out.scope.at("virtual_mac")
                 .note(place, "lvsd names the device vrrp4.VRID.N or vrrp6.VRID.N, not vrrp.VRID");
+
         settle_election(out, globals_);
-        if (router.version == 2 && !std::exchange(has_version_2_, true))
+        if (router.version == 2 && !has_version_2_) {
+            has_version_2_ = true;
             out.scope.at("version").note(
                 {}, "what keepalived speaks unless told otherwise; keep it while a director runs keepalived");
+        }
+
         settle_addresses(out);
         settle_peers(out);
         settle_weights(out);
@@ -159,6 +175,7 @@ private:
             for (auto& entry : *list) {
                 settle_address(out, entry);
                 if (entry.is_tracked) drop_weight(out, entry);
+
                 const auto& address = entry.value;
                 const auto [first, is_new] = seen.emplace(address.address, address);
                 if (!is_new)
@@ -176,33 +193,38 @@ private:
     // The excluded addresses of the other family get a second router that tracks the first.
     VirtualRouter& companion_of(Instance& of, Family family) {
         if (of.companion) return *of.companion;
+
         model::Tracker tracker;
         tracker.name = draft_.name("tracker", of.router.name);
         tracker.kind = TrackerKind::router;
         tracker.target = of.router.name;
-        VirtualRouter out;
-        out.name = draft_.name("virtual_router", of.router.name + (family == Family::ipv6 ? "-ipv6" : "-ipv4"));
-        out.interface = of.router.interface;
-        out.vrid = of.router.vrid;
-        out.track = {{tracker.name, 0}};
-        Scope(draft_, {"virtual_router." + out.name, ""})
+
+        VirtualRouter companion;
+        companion.name = draft_.name("virtual_router", of.router.name + (family == Family::ipv6 ? "-ipv6" : "-ipv4"));
+        companion.interface = of.router.interface;
+        companion.vrid = of.router.vrid;
+        companion.track = {{tracker.name, 0}};
+        Scope(draft_, {"virtual_router." + companion.name, ""})
             .warn(of.statement.place,
                   fmt::format("the excluded {} addresses of {} follow it some seconds later, by a multicast election "
                               "of their own; once both directors run lvsd, move them into its `addresses`",
                               to_string(family), of.router.name));
         draft_.config.trackers.push_back(std::move(tracker));
-        return *(of.companion = std::move(out));
+        of.companion = std::move(companion);
+        return *of.companion;
     }
 
     // Finds the router for a route or rule. As in keepalived, the instance depends on the interfaces that it names.
     template <class T>
     VirtualRouter* router_for(Instance& of, const Entry<T>& entry, Family family,
                               std::initializer_list<std::string> devices) {
-        auto* out = family == of.family.value_or(Family::ipv4) ? &of.router : of.companion ? &*of.companion : nullptr;
-        if (out == nullptr) {
+        auto* router = of.companion ? &*of.companion : nullptr;
+        if (family == of.family.value_or(Family::ipv4)) router = &of.router;
+        if (router == nullptr) {
             of.scope.leave_out(*entry.line, fmt::format("lvsd needs a virtual {} address for it", to_string(family)));
             return nullptr;
         }
+
         if (!entry.is_tracked)
             of.scope.note(entry.line->place,
                           "no_track: the router does not depend on the interface of this route or rule");
@@ -216,7 +238,7 @@ private:
             of.scope.at("track").note(entry.line->place,
                                       fmt::format("keepalived tracks {}, because a route or rule names it", device));
         }
-        return out;
+        return router;
     }
 
     void settle_routes(Instance& out) {
@@ -227,6 +249,7 @@ private:
             if (auto* router = router_for(out, entry, route.to.address.family(), {route.device}))
                 router->routes.push_back(route);
         }
+
         for (auto& entry : out.rules) {
             auto& rule = entry.value;
             auto& next = next_rules_.try_emplace(rule.family, 16384).first->second;  // keepalived counts down from here
@@ -245,6 +268,7 @@ private:
         const auto scope = out.scope.at("track");
         const bool is_grouped = out.group != nullptr && !out.group->has_weights;
         const auto* where = is_grouped ? "in a sync group" : "with priority 255";
+
         Uses uses;
         for (auto use : out.uses) {
             const auto& tracker = use.known->tracker;
@@ -270,14 +294,18 @@ private:
     // ---- groups
 
     void read_group(const Statement& statement) {
-        auto& out = groups_.emplace_back(RouterGroup{statement, Scope(draft_, {"sync_group." + statement.peek(), ""})});
-        auto handlers = shared_handlers(out.programs, out.uses, out.alerts, out.scope);
+        auto& group =
+            groups_.emplace_back(RouterGroup{statement, Scope(draft_, {"sync_group." + statement.peek(), ""})});
+        auto handlers = shared_handlers(group.programs, group.uses, group.alerts, group.scope);
         handlers.emplace("group", [&](const Statement& s) {
-            out.names != nullptr ? out.scope.ignore(s, "the first one counts") : void(out.names = &s);
+            if (group.names != nullptr)
+                group.scope.ignore(s, "the first one counts");
+            else
+                group.names = &s;
         });
         for (const auto* word : {"sync_group_tracking_weight", "global_tracking"})
-            handlers.emplace(word, [&](const Statement&) { out.has_weights = true; });
-        each_statement(block_of(statement, out.scope), Block::group, handlers, out.scope);
+            handlers.emplace(word, [&](const Statement&) { group.has_weights = true; });
+        each_statement(block_of(statement, group.scope), Block::group, handlers, group.scope);
     }
 
     void find_members(RouterGroup& group) {
@@ -317,12 +345,19 @@ private:
     }
 
     void settle_group(RouterGroup& group) {
-        if (group.members.empty()) return group.scope.ignore(group.statement, "it has no members");
+        if (group.members.empty()) {
+            group.scope.ignore(group.statement, "it has no members");
+            return;
+        }
+
         const bool has_owner = std::ranges::any_of(group.members, &Instance::is_owner);
         for (auto use : group.uses) {
-            if (has_owner && std::exchange(use.weight.value, 0) != 0)
+            if (has_owner && use.weight.value != 0) {
+                use.weight.value = 0;
                 group.scope.note(use.line->place,
                                  fmt::format("keepalived takes weight 0 for {} with priority 255", use.line->text()));
+            }
+
             for (auto* member : group.members) {
                 const auto own = std::ranges::find(member->uses, use.known, &Trackers::Use::known);
                 const bool is_own_interface = use.known == &trackers_.interface(member->router.interface);
@@ -339,17 +374,21 @@ private:
                                     use.line->text(), member->router.name));
             }
         }
+
         share_weights(group);
         group.members.front()->group_script =
             router_script(group.programs, {"GROUP", group.statement.peek()}, globals_);
-        if (group.members.size() < 2)
-            return group.scope.note(
+        if (group.members.size() < 2) {
+            group.scope.note(
                 group.statement.place,
                 fmt::format("{} has one member, which gets its trackers and programs", group.statement.text()));
-        auto& out = draft_.config.sync_groups.emplace_back();
-        out.name = draft_.name("sync_group", group.statement.peek());
+            return;
+        }
+
+        auto& sync_group = draft_.config.sync_groups.emplace_back();
+        sync_group.name = draft_.name("sync_group", group.statement.peek());
         for (const auto* member : group.members)
-            out.routers.push_back(member->router.name);
+            sync_group.routers.push_back(member->router.name);
     }
 
     // The mail of a group becomes one for each member.
@@ -367,6 +406,7 @@ private:
             else if (use.weight.value > 0 && !use.weight.is_reverse &&
                      router.priority.value() < 254)  // as while HAProxy ran
                 router.priority = Priority::make(std::min(router.priority.value() + use.weight.value, 254)).value();
+
         settle_claim(instance.programs, router, globals_, instance.scope.at("claim"));
         if (!router.claim.empty()) use_notify(draft_, globals_, {"vrrp-state"});
         auto script = router_script(instance.programs, {"INSTANCE", instance.statement.peek()}, globals_);
@@ -375,6 +415,7 @@ private:
             router.notify = {"/bin/sh", "-c", script};
             use_notify(draft_, globals_, {"vrrp-state"});
         }
+
         if (sends_mail(instance)) globals_.mail->only.insert("vrrp-state/" + router.name);
         draft_.config.routers.push_back(std::move(router));
         if (instance.companion) draft_.config.routers.push_back(std::move(*instance.companion));

@@ -7,7 +7,8 @@
 namespace lvs::run {
 namespace {
 
-// As in routing, the longest prefix wins. A server of direct routing has the VIP on `lo`, which reaches no other director.
+// As in routing, the longest prefix wins. A server of direct routing has the VIP on `lo`, which reaches no other
+// director.
 std::optional<std::string> interface_towards(const IpAddress& vip, std::span<const LocalAddress> local) {
     std::optional<std::string> found;
     int longest = -1;

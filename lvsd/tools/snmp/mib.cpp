@@ -102,6 +102,7 @@ Columns columns_of(const status::Service& service) {
     row[9] =
         choice(service.scheduler,
                {"rr", "wrr", "lc", "wlc", "lblc", "lblcr", "dh", "sh", "sed", "nq", "fo", "ovf", "mh", "twos"}, 99);
+
     const auto& addresses = service.addresses;
     if (addresses.empty())  // Type, and the columns of this type
         row.insert({{2, integer(1)}, {4, gauge(service.fwmark)}});
@@ -109,6 +110,7 @@ Columns columns_of(const status::Service& service) {
         row.insert({{2, integer(2)}, {6, octets(addresses.front().address)}, {7, gauge(addresses.front().port)}});
     else
         row.insert({{2, integer(3)}, {3, text(service.name)}});
+
     add_traffic(row, service.traffic, {27, 28, 38});
     return row;
 }
@@ -125,6 +127,7 @@ Columns columns_of(const status::Server& server) {
         {16, gauge(server.inactive_connections)},            // StatsInactiveConns
         {40, forwarding(server.forward)},                    // ForwardingMethod
     };
+
     if (!server.is_sorry) {
         row[6] = truth(server.state != down && server.state != starting);                      // Status
         row[7] = integer(server.overrides.empty() ? server.weight : server.effective_weight);  // Weight
@@ -169,6 +172,7 @@ public:
 
     View build(const status::Snapshot& status) {
         out_.objects = {{keepalived({1, 1, 0}), text("lvsd v" + status.daemon.version)}, router_id_};
+
         std::map<std::string, std::vector<const status::Router*>> groups;
         for (const auto& router : status.routers)
             groups[router.sync_group].push_back(&router);
@@ -177,6 +181,7 @@ public:
             const auto& members = groups.at(router.sync_group);
             if (!router.sync_group.empty() && members.front() == &router) add_group(router.sync_group, members);
         }
+
         for (const auto& service : status.services)
             if (!service.is_leaving) add_service(service);
         std::ranges::sort(out_.objects, {}, &Object::oid);
@@ -239,6 +244,7 @@ private:
         for (const auto& instance : router.instances)
             for (const auto& prefix : instance.addresses)
                 has_all = add_address(router, prefix) && has_all;
+
         const auto first = router.instances.empty() ? status::RouterInstance() : router.instances.front();
         Columns columns{
             {2, text(router.name)},                                   // Name
@@ -252,6 +258,7 @@ private:
             {10, text(router.interface)},                             // PrimaryInterface
         };
         if (!router.sync_group.empty()) columns[18] = text(router.sync_group);
+
         const auto row = add({2, 3}, {}, router.name, std::move(columns));
         auto& watched = watch(row, 4, {2, 10, 0, 2}, row.for_trap({2, 4, 5}));
         watched.is_router = true;
@@ -272,6 +279,7 @@ private:
         if (service.addresses.size() > 1) add_address_group(service);
         const auto row = add({3, 3}, {}, service.name, columns_of(service));
         const auto identity = service.addresses.size() == 1 ? Oid{2, 5, 6, 7, 8} : Oid{2, 3, 4, 8};
+
         bool is_starting = false;
         for (const auto& server : service.servers)  // keepalived numbers it first
             if (server.is_sorry) add({3, 4}, row.index, "sorry " + to_string(server.address), columns_of(server));
@@ -283,6 +291,7 @@ private:
             watched.is_known = server.state != status::ServerState::starting;
             is_starting |= !watched.is_known;
         }
+
         auto& watched = watch(row, 23, {3, 5, 0, 2}, row.for_trap(joined(identity, {23, 22, 21, 20})));
         watched.is_known = service.has_quorum || !is_starting;
     }

@@ -4,8 +4,8 @@
 //
 //   lvsd ──status──► io/reader.cpp ──► mib.cpp, traps.cpp ──► io/agent.cpp ──AgentX──► snmpd
 //
-// io/main.cpp is lvsd-snmp. Its reader and its agent have a thread each, so no request waits for lvsd. It reads only what
-// every user may read, and changes nothing. lvsd does not know it.
+// io/main.cpp is lvsd-snmp. Its reader and its agent have a thread each, so no request waits for lvsd. It reads only
+// what every user may read, and changes nothing. lvsd does not know it.
 #pragma once
 
 #include <cstdint>
@@ -81,8 +81,10 @@ class Traps {
 public:
     // The traps for the changes since the last call. The first view has none. Without lvsd, pass an empty view.
     [[nodiscard]] std::vector<Trap> on_view(const View& view);
-    // One mteTriggerRising of RFC 2981 when a kind has more urgent alerts than before, and one mteTriggerFalling when it
-    // has none left. `alerts` null: lvsd does not answer. That is the kind "unreachable", and ends no other alert.
+
+    // Returns one mteTriggerRising of RFC 2981 when a kind has more urgent alerts than before, and one
+    // mteTriggerFalling when it has none left.
+    // `alerts` is null if lvsd does not answer. That is the kind "unreachable", and ends no other alert.
     [[nodiscard]] std::vector<Trap> on_alerts(Time now, const std::vector<status::Alert>* alerts,
                                               const std::string& router_id);
 

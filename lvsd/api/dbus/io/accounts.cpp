@@ -25,22 +25,23 @@ std::optional<gid_t> find_our_group() {
 }
 
 // This blocks.
-Account with_names(Account out) {
+Account with_names(Account account) {
     std::vector<char> room(kEntryMax);
     passwd user{};
     passwd* found_user = nullptr;
-    if (::getpwuid_r(out.credentials.user, &user, room.data(), room.size(), &found_user) == 0 &&
+    if (::getpwuid_r(account.credentials.user, &user, room.data(), room.size(), &found_user) == 0 &&
         found_user != nullptr) {
-        out.name = user.pw_name;
-        if (!out.name.starts_with('@')) out.names.push_back(out.name);
+        account.name = user.pw_name;
+        if (!account.name.starts_with('@')) account.names.push_back(account.name);
     }
-    for (const auto id : out.credentials.groups) {
+
+    for (const auto id : account.credentials.groups) {
         group entry{};
         group* found = nullptr;
         if (::getgrgid_r(id, &entry, room.data(), room.size(), &found) == 0 && found != nullptr)
-            out.names.push_back(fmt::format("@{}", entry.gr_name));
+            account.names.push_back(fmt::format("@{}", entry.gr_name));
     }
-    return out;
+    return account;
 }
 
 // Returns as sd-bus does.
@@ -57,21 +58,22 @@ int read_group_ids(sd_bus_message* answer, std::vector<gid_t>& out) {
 
 // D-Bus Specification, "org.freedesktop.DBus.GetConnectionCredentials".
 std::optional<Credentials> read_credentials(sd_bus_message* answer) {
-    Credentials out{.user = kNoUser};
+    Credentials client{.user = kNoUser};
     int r = sd_bus_message_enter_container(answer, 'a', "{sv}");
     while (r >= 0 && sd_bus_message_enter_container(answer, 'e', "sv") > 0) {
         const char* key = "";
         if (sd_bus_message_read(answer, "s", &key) < 0) return std::nullopt;
         if (std::string_view(key) == "UnixUserID")
-            r = sd_bus_message_read(answer, "v", "u", &out.user);
+            r = sd_bus_message_read(answer, "v", "u", &client.user);
         else if (std::string_view(key) == "UnixGroupIDs")
-            r = read_group_ids(answer, out.groups);
+            r = read_group_ids(answer, client.groups);
         else
             r = sd_bus_message_skip(answer, "v");
         if (r >= 0) r = sd_bus_message_exit_container(answer);
     }
-    if (r < 0 || out.user == kNoUser) return std::nullopt;
-    return out;
+
+    if (r < 0 || client.user == kNoUser) return std::nullopt;
+    return client;
 }
 
 }  // namespace
@@ -87,25 +89,31 @@ std::optional<Credentials> Accounts::credentials_of(int socket) const {
     ucred peer{};
     socklen_t length = sizeof(peer);
     if (::getsockopt(socket, SOL_SOCKET, SO_PEERCRED, &peer, &length) != 0) return std::nullopt;
-    Credentials out{peer.pid, peer.uid, std::vector<gid_t>(kGroupsMax)};
+
+    Credentials client{peer.pid, peer.uid, std::vector<gid_t>(kGroupsMax)};
     length = kGroupsMax * sizeof(gid_t);
-    if (::getsockopt(socket, SOL_SOCKET, SO_PEERGROUPS, out.groups.data(), &length) != 0) length = 0;
-    out.groups.resize(length / sizeof(gid_t));
-    out.groups.push_back(peer.gid);
-    out.is_in_group = has_our_group(out);
-    return out;
+    if (::getsockopt(socket, SOL_SOCKET, SO_PEERGROUPS, client.groups.data(), &length) != 0) length = 0;
+    client.groups.resize(length / sizeof(gid_t));
+    client.groups.push_back(peer.gid);
+    client.is_in_group = has_our_group(client);
+    return client;
 }
 
 void Accounts::find_names(const Credentials& client, const Done& done) {
     const Account nameless{client, client.user == 0 ? "root" : fmt::format("uid {}", client.user)};
     const auto place = search_places_.take(client);
-    if (client.user == 0 || !place) return done(nameless);
-    searches_.push_back(std::make_shared<Search>(Search{asio::steady_timer(loop_, kNameTimeout), done, place}));
+    if (client.user == 0 || !place) {
+        done(nameless);
+        return;
+    }
+
+    searches_.push_back(std::make_shared<Search>(Search{Timer(loop_), done, place}));
     const std::weak_ptr<Search> weak = searches_.back();
     const auto finish = [weak](const Account& account) {
         if (const auto search = weak.lock(); search && search->done) std::exchange(search->done, nullptr)(account);
     };
-    searches_.back()->timer.async_wait([finish, nameless](ErrorCode) { finish(nameless); });
+
+    searches_.back()->timer.start(kNameTimeout, [finish, nameless] { finish(nameless); });
     worker_.run([nameless] { return with_names(nameless); },
                 [this, finish, weak](const Account& account) {
                     finish(account);
@@ -117,17 +125,26 @@ void Accounts::find_names(const Credentials& client, const Done& done) {
 // once, so only the calls that are in its queue now can arrive before the answer.
 void Accounts::find_sender(sd_bus_message* call, const OnSender& done) {
     const char* sender = sd_bus_message_get_sender(call);
-    if (sender == nullptr) return done(std::nullopt);
+    if (sender == nullptr) {
+        done(std::nullopt);
+        return;
+    }
+
     auto& question = questions_.try_emplace(sender, Question{this, sender}).first->second;
-    if (question.calls.size() >= kWaitingMax) return done(std::nullopt);
+    if (question.calls.size() >= kWaitingMax) {
+        done(std::nullopt);
+        return;
+    }
     question.calls.push_back(done);
     if (question.slot) return;
+
     sd_bus_slot* slot = nullptr;
     const int r = sd_bus_call_method_async(sd_bus_message_get_bus(call), &slot, "org.freedesktop.DBus",
                                            "/org/freedesktop/DBus", "org.freedesktop.DBus", "GetConnectionCredentials",
                                            on_credentials, &question, "s", sender);
     question.slot.reset(slot);
     if (r >= 0) return;
+
     questions_.erase(sender);
     done(std::nullopt);
 }
@@ -136,6 +153,7 @@ int Accounts::on_credentials(sd_bus_message* answer, void* userdata, sd_bus_erro
     const auto question = std::move(*static_cast<Question*>(userdata));
     auto& self = *question.owner;
     self.questions_.erase(question.sender);
+
     const char* sender = sd_bus_message_get_sender(answer);
     const bool is_from_bus = sender != nullptr && std::string_view(sender) == "org.freedesktop.DBus";
     auto client = is_from_bus ? read_credentials(answer) : std::nullopt;

@@ -17,13 +17,14 @@
 #include "lvsd/api/dbus/io/places.hpp"
 #include "lvsd/base/base.hpp"
 #include "lvsd/base/io/blocking_worker.hpp"
+#include "lvsd/base/io/timer.hpp"
 
 namespace lvs::dbus {
 
 struct Account {
     Credentials credentials{};
     std::string name{};                // "uid 1000" if it is not known in time
-    std::vector<std::string> names{};  // as in Caller
+    std::vector<std::string> names{};  // for `may_drain`: "deploy", and "@web-team" for each group
 };
 
 class Accounts {
@@ -35,10 +36,15 @@ public:
 
     explicit Accounts(asio::io_context& loop);
 
+    // Returns the peer of a Unix socket (SO_PEERCRED in unix(7)), or nothing if the kernel does not name it.
     [[nodiscard]] std::optional<Credentials> credentials_of(int socket) const;
-    // These two call `done` once, at once or later.
+
+    // Looks up the names of the user and the groups. It calls `done` once, at once or within kNameTimeout.
     void find_names(const Credentials& client, const Done& done);
-    void find_sender(sd_bus_message* call, const OnSender& done);  // on the bus
+
+    // Asks the bus who has sent `call`. It calls `done` once, at once or later.
+    void find_sender(sd_bus_message* call, const OnSender& done);
+
     // These two drop the waiting calls without an answer.
     void on_bus_lost() { questions_.clear(); }
     void stop() { searches_.clear(); }
@@ -51,7 +57,7 @@ private:
         std::unique_ptr<sd_bus_slot, Freer<sd_bus_slot_unref>> slot{};
     };
     struct Search {
-        asio::steady_timer timer;
+        Timer timer;
         Done done;  // null: it has timed out
         Place place;
     };

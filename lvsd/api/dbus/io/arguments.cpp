@@ -77,30 +77,42 @@ void Arguments::read_options(const std::vector<Option>& known) {
     std::vector<std::string_view> names;
     for (const auto& option : known)
         names.push_back(option.name);
+
     std::set<std::string> given;
     check(sd_bus_message_enter_container(call_, 'a', "{sv}"));
     while (!error_ && check(sd_bus_message_enter_container(call_, 'e', "sv"))) {
         const auto name = text();
         const auto option = std::ranges::find(known, name, &Option::name);
-        if (option == known.end())
-            return refuse(fmt::format("there is no option {}; expected one of {}", name, fmt::join(names, ", ")));
-        if (!given.insert(name).second) return refuse(fmt::format("the option {} is given twice", name));
+        if (option == known.end()) {
+            refuse(fmt::format("there is no option {}; expected one of {}", name, fmt::join(names, ", ")));
+            return;
+        }
+        if (!given.insert(name).second) {
+            refuse(fmt::format("the option {} is given twice", name));
+            return;
+        }
+
         read_value(*option);
         check(sd_bus_message_exit_container(call_));
     }
 }
 
 void Arguments::read_files(model::DraftFiles& out) {
-    if (sd_bus_message_enter_container(call_, 'v', "a(sayb)") <= 0)
-        return refuse("the option files has a wrong type; expected a(sayb)");
+    if (sd_bus_message_enter_container(call_, 'v', "a(sayb)") <= 0) {
+        refuse("the option files has a wrong type; expected a(sayb)");
+        return;
+    }
+
     check(sd_bus_message_enter_container(call_, 'a', "(sayb)"));
     while (!error_ && check(sd_bus_message_enter_container(call_, 'r', "sayb"))) {
         auto& file = out.emplace_back();
         file.path = text();
+
         const void* bytes = nullptr;
         std::size_t size = 0;
         if (check(sd_bus_message_read_array(call_, 'y', &bytes, &size)) && size != 0)
             file.text.assign(static_cast<const char*>(bytes), size);
+
         int is_restricted = 0;
         check(sd_bus_message_read(call_, "b", &is_restricted));
         file.is_restricted = is_restricted != 0;
@@ -131,8 +143,10 @@ void Arguments::read_value(const Option& option) {
     if (const auto* span = std::get_if<Duration*>(&option.value)) {
         constexpr std::uint64_t kLongest = 50ULL * 365 * 86'400 * 1'000'000;  // its end must fit into a Time
         const auto us = read_up_to(UINT64_MAX);
-        if (us > kLongest) return refuse(fmt::format("the option {} is at most 50 years; 0 means never", option.name));
-        **span = std::chrono::microseconds(us);
+        if (us > kLongest)
+            refuse(fmt::format("the option {} is at most 50 years; 0 means never", option.name));
+        else
+            **span = std::chrono::microseconds(us);
     }
 }
 

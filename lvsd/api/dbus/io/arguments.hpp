@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Reads the arguments of a method in their order. sd-bus has checked the signature, but not the contents of the options.
-// After an error, values are empty. Private to lvs_dbus.
+// Reads the arguments of a method in their order. sd-bus has checked the signature, but not the contents of the
+// options. After an error, values are empty. Private to lvs_dbus.
 #pragma once
 
 #include <fmt/format.h>
@@ -17,7 +17,8 @@ class Arguments {
 public:
     struct Option {
         std::string_view name;
-        // The D-Bus types are b, s, t (microseconds), u and a(sayb). The value stays as it is if the caller omits the option.
+        // The D-Bus types are b, s, t (microseconds), u and a(sayb).
+        // The value stays as it is if the caller omits the option.
         std::variant<bool*, std::string*, Duration*, std::optional<std::uint32_t>*, model::DraftFiles*> value;
     };
 
@@ -25,10 +26,11 @@ public:
 
     [[nodiscard]] std::string text();
     [[nodiscard]] std::uint32_t number();
+
     // Reads an a{sv}. An unknown name is an error, because a misspelt `local` must not change all directors.
     void read_options(const std::vector<Option>& known);
 
-    // `name` is that of the argument, for the error.
+    // Returns the value that `word` names, and refuses an unknown word. `name` is that of the argument, for the error.
     template <model::Worded E>
     [[nodiscard]] E choice(std::string_view name, const std::string& word) {
         const auto value = model::from_word<E>(word);
@@ -37,7 +39,9 @@ public:
         return value.value_or(E{});
     }
 
+    // Records `why` as the error of the call, unless it has one already.
     void refuse(std::string why);
+
     [[nodiscard]] const std::optional<std::string>& error() const { return error_; }  // the first one
     [[nodiscard]] sd_bus_message* call() const { return call_; }
 

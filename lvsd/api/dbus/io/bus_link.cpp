@@ -39,11 +39,14 @@ Result<void> BusLink::connect() {
     const int opened = sd_bus_open_system_with_description(&raw, "lvsd");  // does not wait for the answer
     BusPtr bus(raw);
     if (opened < 0) return fail_errno(-opened, "connect to the system bus");
+
     Fd socket(::fcntl(sd_bus_get_fd(raw), F_DUPFD_CLOEXEC, 3));
     if (!socket) return fail_errno(errno, "connect to the system bus");
+
     int r = sd_bus_add_filter(raw, nullptr, on_name_signal, this);
     if (r >= 0) r = sd_bus_request_name_async(raw, nullptr, kBusName, SD_BUS_NAME_QUEUE, on_name_reply, this);
     if (r < 0) return fail_errno(-r, "ask for the bus name");
+
     link_ = std::make_shared<Link>(loop_, published_, Link::Role::bus, std::move(bus), std::move(socket), Fd(),
                                    [this](const std::string& why) { on_lost(why); });
     published_.polkit.use_bus(link_);
@@ -56,15 +59,14 @@ void BusLink::on_lost(const std::string& why) {
     has_name_ = false;
     published_.polkit.on_bus_lost();
     published_.accounts->on_bus_lost();
+
     if (!complained_)
         log(Level::warning, ev::bus_lost, "no system bus, retrying",
             {{"reason", why}, {"next", to_string(retry_delay_)}});
     complained_ = true;
-    retry_.expires_after(retry_delay_);
+
+    retry_.start(retry_delay_, [this] { start(); });
     retry_delay_ = std::min(retry_delay_ * 2, kRetryMax);
-    retry_.async_wait([this, weak = std::weak_ptr(alive_)](ErrorCode error) {
-        if (!error && weak.lock()) start();
-    });
 }
 
 void BusLink::on_name(bool ours) {
@@ -87,6 +89,7 @@ int BusLink::on_name_reply(sd_bus_message* m, void* userdata, sd_bus_error* /*er
         if (sd_bus_message_read(m, "u", &code) >= 0 && code == kPrimaryOwner) self->on_name(true);
         return 0;
     }
+
     const std::string why = refusal->message != nullptr ? refusal->message : refusal->name;
     asio::post(self->loop_, [self, why, weak = std::weak_ptr(self->alive_)] {  // not from inside sd_bus_process
         if (weak.lock()) self->on_lost("bus name refused: " + why);

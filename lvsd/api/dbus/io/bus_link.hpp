@@ -32,10 +32,10 @@ private:
 
     asio::io_context& loop_;
     Published& published_;
-    asio::steady_timer retry_;
+    Timer retry_;
     Duration retry_delay_ = kRetryFirst;
     std::shared_ptr<Link> link_;         // a running handler also holds a reference
-    std::shared_ptr<const bool> alive_;  // null when stopped: a retry in flight does nothing
+    std::shared_ptr<const bool> alive_;  // null when stopped: a posted handler does nothing
     bool has_name_ = false;
     bool complained_ = false;  // the current outage has been logged
 };

@@ -23,10 +23,7 @@ void CallScheduler::arm() {
     const auto deadline = queue_.deadline();
     if (!deadline) return;
 
-    timer_.expires_after(*deadline - monotonic_now());
-    timer_.async_wait([this](ErrorCode error) {
-        if (!error) serve_next();
-    });
+    timer_.start(*deadline - monotonic_now(), [this] { serve_next(); });
 }
 
 void CallScheduler::serve_next() {

@@ -7,7 +7,7 @@
 
 #include "lvsd/api/dbus/call_queue.hpp"
 #include "lvsd/api/dbus/io/places.hpp"
-#include "lvsd/base/io/asio.hpp"
+#include "lvsd/base/io/timer.hpp"
 
 namespace lvs::dbus {
 
@@ -29,7 +29,7 @@ private:
     void serve_next();
 
     CallQueue queue_;
-    asio::steady_timer timer_;
+    Timer timer_;
 };
 
 }  // namespace lvs::dbus

@@ -62,8 +62,8 @@ public:
     // Replaces the snapshot that clients see, and sends signals for the differences. O(n); never null.
     void update(std::shared_ptr<const status::Snapshot> snapshot);
 
-    // Whether a client has shown that it wants the signals of update(): it has subscribed, or has read properties on the bus.
-    // The bus does not say when such a client leaves.
+    // Whether a client has shown that it wants the signals of update(): it has subscribed, or has read properties on
+    // the bus. The bus does not say when such a client leaves.
     [[nodiscard]] bool is_watched() const;
 
     // Sets the source of Manager.Trend(). It must outlive this object.
@@ -71,8 +71,10 @@ public:
 
     // Sets the event stream for Manager.ReadEvents() and the signal Event. The stream must outlive this object.
     void show_events(const events::Stream& stream);
+
     // Answers Manager.Timeline(), at once or later.
     void on_timeline(std::function<void(const events::Query&, Reply)> handler);
+
     // Sends the new events of the stream to the subscribers.
     void on_event();
 

@@ -58,17 +58,16 @@ std::string signal(const sd_bus_vtable& row) {
 }
 
 std::string property(const sd_bus_vtable& row) {
-    const auto flags = row.flags;
-    const char* emits = (flags & SD_BUS_VTABLE_PROPERTY_CONST) != 0          ? "const"
-                        : (flags & SD_BUS_VTABLE_PROPERTY_EMITS_CHANGE) != 0 ? nullptr  // the default
-                                                                             : "false";
     const auto begin = fmt::format("  <property name=\"{}\" type=\"{}\" access=\"read\"", row.x.property.member,
                                    row.x.property.signature);
-    if (emits == nullptr) return begin + "/>\n";
+    const bool is_constant = (row.flags & SD_BUS_VTABLE_PROPERTY_CONST) != 0;
+    const bool emits_change = (row.flags & SD_BUS_VTABLE_PROPERTY_EMITS_CHANGE) != 0;
+    if (emits_change && !is_constant) return begin + "/>\n";  // the default needs no annotation
+
     return fmt::format(
         "{}>\n   <annotation name=\"org.freedesktop.DBus.Property.EmitsChangedSignal\" value=\"{}\"/>\n"
         "  </property>\n",
-        begin, emits);
+        begin, is_constant ? "const" : "false");
 }
 
 }  // namespace

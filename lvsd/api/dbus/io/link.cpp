@@ -40,11 +40,13 @@ Link::Link(asio::io_context& loop, Published& published, Role role, BusPtr bus, 
       published_(published),
       role_(role),
       bus_(std::move(bus)),
-      socket_(loop, socket.release()),
+      socket_(loop),
       feed_(std::move(feed)),
       timer_(loop),
       stall_timer_(loop),
-      on_closed_(std::move(on_closed)) {}
+      on_closed_(std::move(on_closed)) {
+    LVS_ASSERT(socket_.open(std::move(socket)));
+}
 
 Result<void> Link::start() {
     subscribed_ = role_ == Role::bus;
@@ -59,8 +61,7 @@ void Link::stop() {
     closed_ = true;
     timer_.cancel();
     stall_timer_.cancel();
-    ErrorCode ignored;
-    socket_.close(ignored);
+    socket_.close();
     deferred_.clear();
     bus_.reset();
 }
@@ -70,15 +71,15 @@ void Link::set_client(const Credentials& client) {
     if (client.is_admin()) guard_.allow_drafts();
 }
 
-void Link::set_claim(sd_bus_message* call, std::string person) {
+void Link::set_acting_for(sd_bus_message* call, std::string person) {
     const auto sender = sender_of(call);
-    std::erase_if(claims_, [&sender](const auto& each) { return each.first == sender; });
-    if (claims_.size() == kClaimsMax) claims_.pop_front();
-    claims_.emplace_back(sender, std::move(person));
+    std::erase_if(persons_, [&sender](const auto& each) { return each.first == sender; });
+    if (persons_.size() == kPersonsMax) persons_.pop_front();
+    persons_.emplace_back(sender, std::move(person));
 }
 
-std::string Link::claim(sd_bus_message* call) const {
-    for (const auto& [sender, person] : claims_)
+std::string Link::acting_for(sd_bus_message* call) const {
+    for (const auto& [sender, person] : persons_)
         if (sender == sender_of(call)) return person;
     return {};
 }
@@ -150,7 +151,8 @@ void Link::queue(sd_bus_message* message) {
 void Link::await_turn(Deferred::iterator message, const std::optional<Credentials>& sender) {
     const auto caller = sender.value_or(Credentials{.user = kNoUser});
 
-    // All users share the connection to the bus, so lvsd must go on reading it. It limits the calls that it stores instead.
+    // All users share the connection to the bus, so lvsd must go on reading it.
+    // It limits the calls that it stores instead.
     Place place;
     if (role_ == Role::bus) {
         place = published_.bus_calls.take(caller);
@@ -203,9 +205,12 @@ void Link::pump() {
     const int received = role_ == Role::bus ? process() : process_requests();
     int sent = received < 0 ? received : send_signals();
     if (sent == 0) sent = send_events();
-    if (sent < 0) return lose(-sent, "connection");
-    if (sd_bus_is_open(bus_.get()) <= 0) return lose(ECONNRESET, "connection");
-    if (received > 0 || sent > 0) {
+
+    if (sent < 0) {
+        lose(-sent, "connection");
+    } else if (sd_bus_is_open(bus_.get()) <= 0) {
+        lose(ECONNRESET, "connection");
+    } else if (received > 0 || sent > 0) {
         schedule_pump();
     } else {
         arm();
@@ -238,10 +243,12 @@ int Link::feed_bus() {
         const int r = read_client();
         if (r <= 0) return r;
     }
+
     // sd-bus refuses a BEGIN without authentication. It would then find other messages in the bytes than the guard.
     if (guard_.has_begun() && sd_bus_is_ready(bus_.get()) <= 0) return -EPROTO;
     const auto count = guard_.take(inbox_);
     if (!count) return -EPROTO;
+
     const auto written = ::send(feed_.get(), inbox_.data(), *count, MSG_DONTWAIT | MSG_NOSIGNAL);
     if (written != static_cast<ssize_t>(*count)) return -ENOBUFS;  // cannot happen: sd-bus has emptied `feed_`
     inbox_.erase(inbox_.begin(), inbox_.begin() + written);
@@ -251,7 +258,7 @@ int Link::feed_bus() {
 // Bytes read; 0 = none there now.
 int Link::read_client() {
     std::array<std::uint8_t, kChunk> chunk;
-    const auto got = ::recv(socket_.native_handle(), chunk.data(), chunk.size(), MSG_DONTWAIT);
+    const auto got = ::recv(socket_.fd(), chunk.data(), chunk.size(), MSG_DONTWAIT);
     if (got == 0) return -ECONNRESET;
     if (got < 0) return errno == EAGAIN || errno == EINTR ? 0 : -errno;
     inbox_.assign(chunk.begin(), chunk.begin() + got);
@@ -290,6 +297,7 @@ int Link::emit(const Outbox::Item& item) {
                                            interface, nullptr);
     if (r >= 0 && item.added) r = sd_bus_emit_object_added(bus_.get(), path);
     if (r < 0 || item.removed || item.added) return r;
+
     std::vector<char*> names;
     const auto table = properties(item.kind);
     for (std::size_t i = 0; i < table.size(); ++i)
@@ -307,33 +315,20 @@ bool Link::wants_input() const {
     return events >= 0 && (events & POLLIN) != 0;
 }
 
+// Each callback holds a reference, because the owner may drop the Link during pump().
 void Link::arm() {
-    if (wants_input() && !reading_) arm_read();
+    if (wants_input()) socket_.await_readable([this] { shared_from_this()->pump(); });
+
     const int events = sd_bus_get_events(bus_.get());
-    if (events >= 0 && (events & POLLOUT) != 0 && !writing_) arm_write();
+    if (events >= 0 && (events & POLLOUT) != 0) {
+        socket_.await_writable([this] {
+            stall_armed_ = false;  // it has read something
+            shared_from_this()->pump();
+        });
+    }
+
     arm_timer();
     if (role_ == Role::client) watch_stall();
-}
-
-void Link::arm_read() {
-    reading_ = true;
-    socket_.async_wait(asio::posix::stream_descriptor::wait_read, [weak = weak_from_this()](ErrorCode error) {
-        const auto self = weak.lock();
-        if (error || !self) return;
-        self->reading_ = false;
-        self->pump();
-    });
-}
-
-void Link::arm_write() {
-    writing_ = true;
-    socket_.async_wait(asio::posix::stream_descriptor::wait_write, [weak = weak_from_this()](ErrorCode error) {
-        const auto self = weak.lock();
-        if (error || !self) return;
-        self->writing_ = false;
-        self->stall_armed_ = false;  // it has read something
-        self->pump();
-    });
 }
 
 // sd-bus's own deadlines: authentication, replies to our calls.
@@ -343,11 +338,9 @@ void Link::arm_timer() {
         timer_.cancel();
         return;
     }
-    timer_.expires_at(asio::steady_timer::time_point(std::chrono::microseconds(at_us)));
-    timer_.async_wait([weak = weak_from_this()](ErrorCode error) {
-        const auto self = weak.lock();
-        if (!error && self) self->pump();
-    });
+
+    const auto due = Time(std::chrono::microseconds(at_us));
+    timer_.start(due - monotonic_now(), [this] { shared_from_this()->pump(); });
 }
 
 void Link::watch_stall() {
@@ -356,13 +349,10 @@ void Link::watch_stall() {
         stall_timer_.cancel();
         return;
     }
+
     if (stall_armed_) return;
     stall_armed_ = true;
-    stall_timer_.expires_after(kStallMax);
-    stall_timer_.async_wait([weak = weak_from_this()](ErrorCode error) {
-        const auto self = weak.lock();
-        if (!error && self) self->lose(ETIMEDOUT, "client does not read");
-    });
+    stall_timer_.start(kStallMax, [this] { shared_from_this()->lose(ETIMEDOUT, "client does not read"); });
 }
 
 void Link::schedule_pump() {

@@ -3,7 +3,7 @@
 // Runs one sd_bus connection on the Asio loop: it serves the objects and sends the signals. The connection to the bus
 // and every client of the private socket are Links. Private to lvs_dbus.
 //
-// Owner: the bus link or the listener. Pending handlers hold only weak pointers, so the owner can destroy a Link at any
+// Owner: the bus link or the listener. Pending handlers do not keep a Link alive, so the owner can destroy it at any
 // time. on_closed is called from the loop, never from inside a member function of the Link.
 #pragma once
 
@@ -22,8 +22,8 @@
 #include "lvsd/api/dbus/io/objects.hpp"
 #include "lvsd/api/dbus/io/outbox.hpp"
 #include "lvsd/api/dbus/io/polkit.hpp"
-#include "lvsd/base/io/asio.hpp"
 #include "lvsd/base/io/runtime.hpp"
+#include "lvsd/base/io/timer.hpp"
 #include "lvsd/status/events.hpp"
 #include "lvsd/status/trends.hpp"
 
@@ -58,7 +58,7 @@ public:
         bus,     // our connection to a bus daemon, which limits its clients
         client,  // a client of the private socket; lvsd enforces the limits
     };
-    static constexpr std::size_t kClaimsMax = 256;
+    static constexpr std::size_t kPersonsMax = 256;
     static constexpr std::uint64_t kQueueMax = 64;        // bus: unsent messages before signals wait
     static constexpr std::chrono::seconds kStallMax{10};  // client: closed if it reads nothing for this time
     static constexpr std::size_t kChangesMax = 25'000;    // subscriber without rights: closed by a larger update
@@ -82,20 +82,31 @@ public:
     [[nodiscard]] Published& published() const { return published_; }
     [[nodiscard]] Role role() const { return role_; }
     void set_client(const Credentials& client);
-    // The person for whom the sender of `call` says that it acts; empty: none. The bus has room for kClaimsMax senders.
-    void set_claim(sd_bus_message* call, std::string person);
-    [[nodiscard]] std::string claim(sd_bus_message* call) const;
+
+    // Records the person for whom the sender of `call` says that it acts. The bus has room for kPersonsMax senders.
+    void set_acting_for(sd_bus_message* call, std::string person);
+
+    // Returns the person for whom the sender of `call` acts. Empty: it has named none.
+    [[nodiscard]] std::string acting_for(sd_bus_message* call) const;
+
     [[nodiscard]] const std::optional<Credentials>& client() const { return client_; }  // absent: the bus
-    [[nodiscard]] bool subscribe();                                                     // false: too many already
+
+    // Lets the receiver get signals. Returns false if the private socket has too many subscribers already.
+    [[nodiscard]] bool subscribe();
+
+    // Returns the number of messages that sd-bus has not written yet.
     [[nodiscard]] std::uint64_t unsent() const;
+
     // Keeps `call` until the returned function is called. That function calls `send` if the link is still open.
     // Meanwhile a client's next request waits.
     [[nodiscard]] Reply defer(sd_bus_message* call, int (*send)(const Link&, sd_bus_message*, const Answer&));
 
     // Sets a received message aside until it is its sender's turn. Then sd-bus dispatches it a second time.
     void queue(sd_bus_message* message);
+
     // Returns whether this is the second dispatch of `message`.
     [[nodiscard]] bool is_serving(const sd_bus_message* message) const { return message == serving_; }
+
     // Returns the sender of the message that is being served, or nothing if the bus has not named it.
     [[nodiscard]] const std::optional<Credentials>& caller() const { return caller_; }
 
@@ -116,8 +127,6 @@ private:
     int feed_bus();  // > 0: bytes were handed to sd-bus
     [[nodiscard]] bool wants_input() const;
     void arm();
-    void arm_read();
-    void arm_write();
     void arm_timer();
     void watch_stall();
     void lose(int error, const char* what);
@@ -126,10 +135,10 @@ private:
     Published& published_;
     Role role_;
     BusPtr bus_;
-    asio::posix::stream_descriptor socket_;
+    FdWatch socket_;
     Fd feed_;
-    asio::steady_timer timer_;
-    asio::steady_timer stall_timer_;
+    Timer timer_;
+    Timer stall_timer_;
     Closed on_closed_;
     Outbox outbox_;
     Deferred deferred_;  // the messages that wait for their turn or for their answer
@@ -141,9 +150,7 @@ private:
     bool subscribed_ = false;
     Place subscription_;  // only on the private socket
     std::optional<Credentials> client_;
-    std::list<std::pair<std::string, std::string>> claims_;  // sender and person; the oldest first
-    bool reading_ = false;                                   // a wait is pending
-    bool writing_ = false;
+    std::list<std::pair<std::string, std::string>> persons_;  // sender and person; the oldest first
     bool stall_armed_ = false;
     bool is_overrun_ = false;  // it has missed changes, so the next turn closes it
     bool closed_ = false;

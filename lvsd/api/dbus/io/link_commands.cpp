@@ -82,12 +82,12 @@ std::string user_text(const Account& account, const std::string& person) {
     return account.credentials.user == 0 ? person : status::user_for_person(account.name, person);
 }
 
-std::string person_in(const std::string& claimed) {
+std::string person_in(const std::string& given) {
     constexpr std::size_t kLongest = 64;
-    auto out = status::to_utf8(claimed.substr(0, kLongest));
+    auto person = status::to_utf8(given.substr(0, kLongest));
     std::ranges::replace_if(
-        out, [](unsigned char c) { return c < ' '; }, '?');
-    return out;
+        person, [](unsigned char c) { return c < ' '; }, '?');
+    return person;
 }
 
 // The option `user`; empty: there is none.
@@ -99,14 +99,24 @@ std::string user_option(const Command& command) {
 
 void authorize(Link& link, sd_bus_message* m, const Command& command, const Caller& caller, const Reply& reply) {
     const auto done = [&published = link.published(), command, caller, reply](const Polkit::Refusal& refusal) {
-        if (refusal && !is_for_everybody(command)) return reply(*refusal);
-        if (!published.on_command) return reply({"", ErrorName::not_ready, "lvsd is starting"});
+        if (refusal && !is_for_everybody(command)) {
+            reply(*refusal);
+            return;
+        }
+        if (!published.on_command) {
+            reply({"", ErrorName::not_ready, "lvsd is starting"});
+            return;
+        }
+
         auto judged = command;
         if (auto* plan = std::get_if<Plan>(&judged)) plan->is_authorized = !refusal;
         published.on_command(judged, caller, reply);
     };
-    if (caller.is_limited) return done({});
-    link.published().polkit.authorize(link, m, std::visit(Permission(), command), done);
+
+    if (caller.is_limited)
+        done({});
+    else
+        link.published().polkit.authorize(link, m, std::visit(Permission(), command), done);
 }
 
 int refuse_unknown_caller(sd_bus_message* m) {
@@ -117,7 +127,7 @@ int carry_out(sd_bus_message* m, const Command& command) {
     auto& link = link_of(m);
     if (!link.caller()) return refuse_unknown_caller(m);
 
-    const auto person = user_option(command).empty() ? link.claim(m) : person_in(user_option(command));
+    const auto person = user_option(command).empty() ? link.acting_for(m) : person_in(user_option(command));
     const auto reply = link.defer(m, send_answer);  // so `m` lives as long as the link is open
     const auto named = [weak = link.weak_from_this(), m, command, person, reply](const Account& account) {
         const auto from = weak.lock();
@@ -131,37 +141,39 @@ int carry_out(sd_bus_message* m, const Command& command) {
 
 // `options` are those that the method has beside these.
 RolloutOptions read_rollout(Arguments& in, std::vector<Arguments::Option> options) {
-    RolloutOptions out;
-    std::string scope(to_string(out.scope));
+    RolloutOptions rollout;
+    std::string scope(to_string(rollout.scope));
     options.push_back({"scope", &scope});
-    options.push_back({"confirm_us", &out.confirm_within});
-    options.push_back({"user", &out.user});
-    options.push_back({"dry_run", &out.is_dry_run});
+    options.push_back({"confirm_us", &rollout.confirm_within});
+    options.push_back({"user", &rollout.user});
+    options.push_back({"dry_run", &rollout.is_dry_run});
     in.read_options(options);
-    if (out.confirm_within > std::chrono::hours(24)) in.refuse("the time for a confirmation is at most one day");
-    out.scope = in.choice<Scope>("scope", scope);
-    return out;
+
+    if (rollout.confirm_within > std::chrono::hours(24)) in.refuse("the time for a confirmation is at most one day");
+    rollout.scope = in.choice<Scope>("scope", scope);
+    return rollout;
 }
 
 OverrideServer read_override(Arguments& in, std::string target, ServerAction action,
                              std::optional<std::uint32_t> weight = {}) {
-    OverrideServer out{std::move(target), action};
+    OverrideServer command{std::move(target), action};
     in.read_options({{"weight", &weight},
-                     {"reason", &out.reason},
-                     {"timeout_us", &out.timeout},
-                     {"expires_us", &out.expires},
-                     {"force", &out.force},
-                     {"dry_run", &out.is_dry_run},
-                     {"local", &out.is_local}});
+                     {"reason", &command.reason},
+                     {"timeout_us", &command.timeout},
+                     {"expires_us", &command.expires},
+                     {"force", &command.force},
+                     {"dry_run", &command.is_dry_run},
+                     {"local", &command.is_local}});
+
     if (action == ServerAction::weight && !weight) in.refuse("the action weight needs the option weight");
-    out.weight = weight.value_or(0);
-    return out;
+    command.weight = weight.value_or(0);
+    return command;
 }
 
 // ---- the manager ------------------------------------------------------------------------------------------
 
 int set_user(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
-    link_of(m).set_claim(m, person_in(Arguments(m).text()));
+    link_of(m).set_acting_for(m, person_in(Arguments(m).text()));
     return sd_bus_reply_method_return(m, "");
 }
 
@@ -170,6 +182,7 @@ int read_timeline(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/
     events::Query query;
     const int r = sd_bus_message_read(m, "tttu", &query.since, &query.until, &query.until_id, &query.max);
     if (r < 0) return r;
+
     auto& link = link_of(m);
     if (!link.published().on_timeline) return refuse(m, ErrorName::not_ready, "lvsd is starting");
     if (!link.caller()) return refuse_unknown_caller(m);

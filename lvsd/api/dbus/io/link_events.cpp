@@ -59,6 +59,7 @@ int read_events(sd_bus_message* m, void* userdata, sd_bus_error* /*error*/) {
     std::uint32_t max = 0;
     int r = sd_bus_message_read(m, "tu", &after, &max);
     if (r < 0) return r;
+
     const auto& published = link_of(m).published();
     const auto& stream = published.events != nullptr ? *published.events : kNone;
     sd_bus_message* raw = nullptr;

@@ -14,8 +14,8 @@
 namespace lvs::dbus {
 namespace {
 
-// One turn writes a bounded part of an answer. JSON goes on in the next turn. sd-bus cannot interrupt its list of objects,
-// so a longer one is refused.
+// One turn writes a bounded part of an answer. JSON goes on in the next turn. sd-bus cannot interrupt its list of
+// objects, so a longer one is refused.
 constexpr std::size_t kBytesPerTurn = 4U << 20U;
 // An upper bound for an object in a GetManagedObjects reply, without its path and properties: four names of interfaces.
 constexpr std::size_t kObjectBytes = 224;
@@ -87,6 +87,7 @@ int overview(sd_bus_message* m, void* userdata, sd_bus_error* /*error*/) {
     std::uint32_t first = 0, count = 0;
     int with_servers = 0;
     if (const int r = sd_bus_message_read(m, "ssuub", &pattern, &word, &first, &count, &with_servers); r < 0) return r;
+
     const auto order = status::from_word<status::SortOrder>(word);
     if (!order || std::strlen(pattern) > kLongestPattern)
         return sd_bus_reply_method_errorf(
@@ -134,12 +135,14 @@ const sd_bus_vtable* vtable_of(Kind kind, bool server_traffic = true) {
         rows.push_back(signal("Event", kEventSignature, kEventNames));
         return rows;
     }();
+
     static const auto manager = make_vtable(Kind::manager, methods);
     static const auto router = make_vtable(Kind::router, router_commands());
     static const auto service = make_vtable(Kind::service, {});
     static const auto server = make_vtable(Kind::server, server_commands());
     static const auto brief_server = make_vtable(Kind::server, server_commands(), false);
     static const auto check = make_vtable(Kind::check, {});
+
     switch (kind) {
         case Kind::manager:
             return manager.data();

@@ -42,6 +42,7 @@ Result<Fd> make_listening(const std::string& path) {
     const auto address = socket_address(path);
     if (!address) return std::unexpected(address.error());
     if (const auto room = make_room(path); !room) return std::unexpected(room.error());
+
     Fd fd(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
     if (!fd || ::bind(fd.get(), reinterpret_cast<const sockaddr*>(&*address), sizeof(*address)) != 0)
         return fail_errno(errno, "bind " + path);
@@ -55,10 +56,12 @@ Result<Fd> make_listening(const std::string& path) {
 Result<void> Listener::listen(const std::string& path) {
     auto fd = make_listening(path);
     if (!fd) return std::unexpected(fd.error());
+
     ErrorCode error;
     acceptor_.assign(asio::local::stream_protocol(), fd->get(), error);
     if (error) return fail_errno(error.value(), "listen on " + path);
     static_cast<void>(fd->release());  // the acceptor owns it now
+
     path_ = path;
     alive_ = std::make_shared<const bool>(true);
     accept();
@@ -101,10 +104,7 @@ void Listener::on_accept(ErrorCode error, asio::local::stream_protocol::socket s
         accept();
         return;
     }
-    pause_.expires_after(kAcceptPause);
-    pause_.async_wait([this, weak = std::weak_ptr(alive_)](ErrorCode cancelled) {
-        if (!cancelled && weak.lock()) accept();
-    });
+    pause_.start(kAcceptPause, [this] { accept(); });
 }
 
 // Closes connections beyond the limits without a log line: any local user could fill the log.
@@ -112,6 +112,7 @@ void Listener::serve(Fd socket) {
     const auto client = published_.accounts->credentials_of(socket.get());
     const auto place = client ? places_.take(*client) : nullptr;
     if (!place) return;
+
     const auto id = next_id_++;
     const auto link = make_link(std::move(socket), id);
     if (!link) return;
@@ -128,22 +129,26 @@ Result<std::shared_ptr<Link>> Listener::make_link(Fd socket, std::uint64_t id) {
         return fail_errno(errno, "socket pair");
     Fd input(pair[0]);
     Fd feed(pair[1]);
+
     Fd ours(::fcntl(socket.get(), F_DUPFD_CLOEXEC, 3));
     sd_bus* raw = nullptr;
     if (!ours || sd_bus_new(&raw) < 0) return fail(std::errc::not_enough_memory, "client");
     BusPtr bus(raw);
+
     sd_id128_t server{};
     int r = sd_id128_randomize(&server);
     if (r >= 0) r = sd_bus_set_fd(raw, input.get(), socket.get());
     if (r < 0) return fail_errno(-r, "client");
     static_cast<void>(input.release());  // sd-bus owns both now
     static_cast<void>(socket.release());
+
     r = sd_bus_set_server(raw, 1, server);
     // sd-bus would compare the client's user with that of the socket pair, which is ours. serve() checks the user.
     if (r >= 0) r = sd_bus_set_anonymous(raw, 1);
     if (r >= 0) r = sd_bus_negotiate_fds(raw, 0);
     if (r >= 0) r = sd_bus_start(raw);
     if (r < 0) return fail_errno(-r, "client");
+
     return std::make_shared<Link>(loop_, published_, Link::Role::client, std::move(bus), std::move(ours),
                                   std::move(feed), [this, id](const std::string&) { clients_.erase(id); });
 }

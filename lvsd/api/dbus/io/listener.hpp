@@ -42,7 +42,7 @@ private:
     asio::io_context& loop_;
     Published& published_;
     asio::local::stream_protocol::acceptor acceptor_;
-    asio::steady_timer pause_;  // after a failed accept (no descriptors left), before the next
+    Timer pause_;  // after a failed accept (no descriptors left), before the next
     std::string path_;
     std::shared_ptr<const bool> alive_;  // null when stopped: handlers in flight do nothing
     Places places_{{.all = kClientsMax, .reserved = kClientsReserved, .per_user = kClientsPerUserMax}};

@@ -46,6 +46,7 @@ std::vector<View> make_views(const Snapshot& s) {
     for (const auto& router : s.routers)
         for (const auto& instance : router.instances)
             views.push_back({.kind = Kind::router, .snapshot = &s, .router = &router, .instance = &instance});
+
     for (const auto& service : s.services) {
         views.push_back({.kind = Kind::service, .snapshot = &s, .service = &service});
         for (const auto& server : service.servers) {
@@ -75,6 +76,7 @@ std::vector<std::string> make_paths(const Snapshot& s) {
         for (const auto& instance : router.instances)
             paths.push_back(encode(root + "/router", router.name) +
                             (instance.family == Family::ipv4 ? "/ipv4" : "/ipv6"));
+
     for (const auto& service : s.services) {
         const auto path = encode(root + "/service", service.name);
         paths.push_back(path);
@@ -101,6 +103,13 @@ std::shared_ptr<const Layout> make_layout(const Snapshot& snapshot) {
 void compare(const View& before, const View& after, std::string_view path, std::vector<Change>& changes) {
     const auto properties = changed_properties(before, after);
     if (properties.any()) changes.push_back({Event::changed, after.kind, path, properties});
+}
+
+// Returns the order of two paths, as std::string::compare() does. Null stands for the end of a list, and comes last.
+int compare_paths(const std::string* a, const std::string* b) {
+    if (a == nullptr) return 1;
+    if (b == nullptr) return -1;
+    return a == b ? 0 : a->compare(*b);  // a shared layout needs no comparison of texts
 }
 
 }  // namespace
@@ -137,13 +146,12 @@ std::vector<Change> difference(const Objects& before, const Objects& after) {
     while (o < old_order.size() || n < new_order.size()) {
         const std::string* old_path = o < old_order.size() ? &before.path(old_order[o]) : nullptr;
         const std::string* new_path = n < new_order.size() ? &after.path(new_order[n]) : nullptr;
-        const int order = old_path == nullptr    ? 1
-                          : new_path == nullptr  ? -1
-                          : old_path == new_path ? 0  // the layout is shared: no need to compare texts
-                                                 : old_path->compare(*new_path);
+        const int order = compare_paths(old_path, new_path);
+
         if (order < 0) changes.push_back({Event::removed, before.view(old_order[o]).kind, *old_path, 0});
         if (order > 0) changes.push_back({Event::added, after.view(new_order[n]).kind, *new_path, 0});
         if (order == 0) compare(before.view(old_order[o]), after.view(new_order[n]), *new_path, changes);
+
         o += order <= 0 ? 1 : 0;
         n += order >= 0 ? 1 : 0;
     }

@@ -45,9 +45,12 @@ public:
     // `previous` may be null. Its paths are reused if the shape is the same.
     Objects(std::shared_ptr<const status::Snapshot> snapshot, const Objects* previous);
 
+    // Returns the object at `path`, or null if there is none.
     [[nodiscard]] const View* find(std::string_view path) const;
-    // Indices of all objects below `prefix` and of the one at it, in the order of their paths.
+
+    // Returns the indices of all objects below `prefix` and of the one at it, in the order of their paths.
     [[nodiscard]] std::span<const std::uint32_t> below(std::string_view prefix) const;
+
     [[nodiscard]] std::span<const std::uint32_t> all() const { return layout_->by_path; }
     [[nodiscard]] const std::string& path(std::uint32_t index) const { return layout_->paths[index]; }
     [[nodiscard]] const View& view(std::uint32_t index) const { return views_[index]; }

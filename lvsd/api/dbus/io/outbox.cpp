@@ -7,6 +7,7 @@ void Outbox::put(const Change& change) {
     auto entry = pending_.find(change.path);
     const bool fresh = entry == pending_.end();
     if (fresh) entry = pending_.emplace(change.path, Item{std::string(change.path), change.kind}).first;
+
     auto& item = entry->second;
     switch (change.event) {
         case Event::changed:
@@ -30,6 +31,7 @@ void Outbox::put_removed(Pending::iterator entry) {
         pending_.erase(entry);
         return;
     }
+
     item.removed = true;
     item.added = false;
     item.properties.reset();

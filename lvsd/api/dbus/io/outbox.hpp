@@ -20,12 +20,14 @@ public:
         Kind kind = Kind::manager;
         bool removed = false;      // send InterfacesRemoved first
         bool added = false;        // then send InterfacesAdded
-        PropertySet properties{};  // if neither is set: the changed properties, as in Change
+        PropertySet properties{};  // if neither is set: the changed properties
     };
 
     void put(const Change& change);
+
     // Takes the next item, round robin in the order of paths, so a busy object cannot starve the others.
     [[nodiscard]] std::optional<Item> take();
+
     [[nodiscard]] bool empty() const { return pending_.empty(); }
     [[nodiscard]] std::size_t size() const { return pending_.size(); }
     void clear() { pending_.clear(); }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Shares a bounded resource among the local users, so that none of them can lock out the operators. Private to lvs_dbus.
+// Shares a bounded resource among the local users, so that none of them can lock out the operators.
+// Private to lvs_dbus.
 #pragma once
 
 #include <sys/types.h>
@@ -45,7 +46,7 @@ public:
     };
     explicit Places(Limits limits) : limits_(limits) {}
 
-    // Null: there is none for this client.
+    // Takes a place for the client. Returns null if the limits leave it none.
     [[nodiscard]] Place take(const Credentials& client) {
         std::erase_if(taken_, is_free);
         if (taken_.size() >= limits_.all - (client.is_admin() ? 0 : limits_.reserved)) return nullptr;
@@ -55,6 +56,7 @@ public:
         taken_.push_back({client.user, place});
         return place;
     }
+
     [[nodiscard]] bool is_used() const { return !std::ranges::all_of(taken_, is_free); }
 
 private:

@@ -47,20 +47,31 @@ int append_request(sd_bus_message* m, sd_bus_message* call, const Polkit::Reques
 
 void Polkit::authorize(const Link& from, sd_bus_message* call, const Request& request, const Done& done) {
     if (const auto& client = from.client()) {  // the policy of the bus has the same rules
-        if (client->owns_daemon()) return done({});
-        if (!client->is_in_group)
-            return done(not_authorized(fmt::format("Only root and members of the group {} may do this", kGroup)));
-        if (std::string_view(request.action) == kMayChangeCluster)
-            return done(
-                not_authorized("Only root may do this, because the cluster's key equals root on all directors"));
+        if (client->owns_daemon()) {
+            done({});
+            return;
+        }
+        if (!client->is_in_group) {
+            done(not_authorized(fmt::format("Only root and members of the group {} may do this", kGroup)));
+            return;
+        }
+        if (std::string_view(request.action) == kMayChangeCluster) {
+            done(not_authorized("Only root may do this, because the cluster's key equals root on all directors"));
+            return;
+        }
     }
+
     const auto bus = bus_.lock();
     if (!bus || bus->bus() == nullptr) {
         const bool is_installed = has_answered_ || ::access(kPolkitService, F_OK) == 0;
-        return done(is_installed ? Refusal(no_answer("lvsd is not on the system bus")) : std::nullopt);
+        done(is_installed ? Refusal(no_answer("lvsd is not on the system bus")) : std::nullopt);
+        return;
     }
-    if (waiting_.size() >= kWaitingMax)
-        return done(Answer{"", ErrorName::limits_exceeded, "Too many calls wait for polkit"});
+    if (waiting_.size() >= kWaitingMax) {
+        done(Answer{"", ErrorName::limits_exceeded, "Too many calls wait for polkit"});
+        return;
+    }
+
     if (const int r = ask(*bus, from, call, request, done); r < 0) done(no_answer(std::strerror(-r)));
 }
 
@@ -73,11 +84,13 @@ int Polkit::ask(Link& bus, const Link& from, sd_bus_message* call, const Request
     if (r >= 0) r = append_subject(raw, from, call);
     if (r >= 0) r = append_request(raw, call, request);
     if (r < 0) return r;
+
     const auto number = ++next_;
     auto& entry = waiting_[number];
     entry.owner = this;
     entry.number = number;
     entry.done = done;
+
     sd_bus_slot* slot = nullptr;
     r = sd_bus_call_async(bus.bus(), &slot, raw, on_answer, &entry, kTimeoutUs);
     entry.slot.reset(slot);
@@ -97,11 +110,13 @@ Polkit::Refusal Polkit::refusal_of(sd_bus_message* answer) {
         if (!is_installed) return {};
         return no_answer(error->message != nullptr ? error->message : error->name);
     }
+
     has_answered_ = true;
     int authorized = 0, challenge = 0;
     if (sd_bus_message_enter_container(answer, 'r', "bba{ss}") < 0 ||
         sd_bus_message_read(answer, "bb", &authorized, &challenge) < 0)
         return not_authorized("polkit sent an invalid answer");
+
     if (authorized != 0) return {};
     if (challenge != 0) return Answer{"", ErrorName::needs_authentication, "polkit requires authentication"};
     return not_authorized("polkit does not allow it");

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Decides whether a caller may do something: the one check for the system bus and the private socket. The caller must be
-// root or in the group lvsd, or else the policy of the bus must admit it. Then polkit can still refuse, if it is installed.
-// If it is installed and cannot be asked, only root on the private socket may go on. Private to lvs_dbus.
+// Decides whether a caller may do something: the one check for the system bus and the private socket. The caller must
+// be root or in the group lvsd, or else the policy of the bus must admit it. Then polkit can still refuse, if it is
+// installed. If it is installed and cannot be asked, only root on the private socket may go on. Private to lvs_dbus.
 //
 // Owner: Published. Answers of polkit come from inside sd_bus_process() of the system bus.
 //
@@ -46,6 +46,7 @@ public:
 
     // Judges the sender of `call`, which has arrived on `from`. Calls `done` once, at once or later.
     void authorize(const Link& from, sd_bus_message* call, const Request& request, const Done& done);
+
     void use_bus(std::weak_ptr<Link> bus) { bus_ = std::move(bus); }
     void on_bus_lost();                  // refuses all waiting calls
     void forget() { waiting_.clear(); }  // drops them without an answer

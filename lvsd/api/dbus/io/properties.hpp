@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// One table of properties per interface, made from status/fields.hpp. The sd-bus vtables and the comparison of two views
-// are made from these tables.
+// One table of properties per interface, made from status/fields.hpp. The sd-bus vtables and the comparison of two
+// views are made from these tables.
 // Private to lvs_dbus.
 #pragma once
 
@@ -36,8 +36,10 @@ struct Property {
 
 [[nodiscard]] const char* interface_name(Kind kind);
 [[nodiscard]] std::span<const Property> properties(Kind kind);
+
 // The bytes of all properties of an object in a message.
 [[nodiscard]] std::size_t size_of_properties(const View& view);
+
 // Bit i is set when property i announces changes and differs. Both views are of the same kind.
 [[nodiscard]] PropertySet changed_properties(const View& before, const View& after);
 

@@ -35,11 +35,13 @@ public:
     Client(asio::io_context& loop, std::string program, Callbacks callbacks);
     ~Client() { stop(); }
 
-    // Applies the settings. Only another `listen` ends connections. If it cannot be bound, nothing listens until the next
-    // call. A Unix socket has mode 0666, so every user who can reach its path can read the metrics.
+    // Applies the settings. Only another `listen` ends connections. If it cannot be bound, nothing listens until the
+    // next call. A Unix socket has mode 0666, so every user who can reach its path can read the metrics.
     void configure(const model::Metrics& settings);
+
     // Ends the worker, and closes and removes the socket.
     void stop();
+
     void add_problems(status::Problems& problems) const;
 
 private:

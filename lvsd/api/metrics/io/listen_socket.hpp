@@ -11,6 +11,7 @@
 namespace lvs::metrics {
 
 [[nodiscard]] Result<Fd> listen_on(const Endpoint& endpoint);
+
 // Replaces a stale socket file. Any other file at `path` is an error.
 [[nodiscard]] Result<Fd> listen_on(const std::string& path);
 

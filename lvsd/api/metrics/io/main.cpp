@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// lvsd-metrics: the HTTP server of the metrics and the page, without privileges. It fetches each document from lvsd as a
-// whole (wire.hpp), so no client can make lvsd wait. http.hpp and connection_table.hpp decide.
+// lvsd-metrics: the HTTP server of the metrics and the page, without privileges. It fetches each document from lvsd as
+// a whole (wire.hpp), so no client can make lvsd wait. http.hpp and connection_table.hpp decide.
 //
 //   lvsd-metrics --parent PID --user NAME
 #include <netinet/tcp.h>

@@ -17,6 +17,7 @@ constexpr Duration kLongestCount = std::chrono::seconds(3);
 ClientsCounted count_clients(const CountClients& count, std::vector<proxy::ClientCount> of_proxy) {
     ClientCounter counter(count);
     if (count.services.empty() && !count.marked) return counter.sum_with(std::move(of_proxy));
+
     const auto end = monotonic_now() + kLongestCount;
     std::ifstream file("/proc/net/ip_vs_conn");
     std::size_t lines = 0;
@@ -24,9 +25,10 @@ ClientsCounted count_clients(const CountClients& count, std::vector<proxy::Clien
         counter.add(line);
         if (++lines % 1024 == 0 && monotonic_now() > end) break;
     }
-    auto out = counter.sum_with(std::move(of_proxy));
-    out.is_complete = file.eof();
-    return out;
+
+    auto counted = counter.sum_with(std::move(of_proxy));
+    counted.is_complete = file.eof();
+    return counted;
 }
 
 }  // namespace

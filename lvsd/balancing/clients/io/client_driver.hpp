@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The driver of `lvsctl block` and `lvsctl clients`, for both IPVS and lvsd-proxy. A failure of nftables is an alert. It is
-// no failed self-check, because all directors would give way at once.
+// The driver of `lvsctl block` and `lvsctl clients`, for both IPVS and lvsd-proxy. A failure of nftables is an alert.
+// It is no failed self-check, because all directors would give way at once.
 //
 // Owner: the main loop. Thread: the loop; another thread reads the kernel's list of connections.
 #pragma once

@@ -60,6 +60,7 @@ void CheckDriver::reconcile_checks(const std::vector<engine::CheckWanted>& check
         if (wanted.via_mark && is_nat(wanted.via_mark->forward)) nat_marks_.insert(wanted.via_mark->mark);
     }
     names_.configure(checks);
+
     workers_.set_user(global.checker_user);
     workers_.set_script_sandbox(global.script_sandbox);
     workers_.set_workers(global.checker_workers);
@@ -74,6 +75,7 @@ void CheckDriver::reconcile_trials(const std::vector<engine::CheckWanted>& trial
     if (trials_) trials_->configure({});  // ends their scripts
     trials_.reset();
     if (trials.empty()) return;
+
     const auto on_run = [this](const checkers::Status& status) {  // a check that cannot run here fails
         const bool passed = status.outcome == checkers::Outcome::ok &&
                             status.finding.condition != model::ServerCondition::login_refused;
@@ -88,6 +90,7 @@ void CheckDriver::reconcile_trials(const std::vector<engine::CheckWanted>& trial
         loop_, checkers::WorkerClient::Options{.program = options_.checker_path, .user = global.checker_user},
         checkers::WorkerClient::Callbacks{
             .on_transition = [](const checkers::Transition&) {}, .on_status = on_run, .on_worker = run_all});
+
     std::vector<checkers::CheckSpec> specs;
     std::ranges::transform(trials, std::back_inserter(specs), check_spec);
     trials_->use_runner(&runner_);
@@ -115,9 +118,11 @@ void CheckDriver::look_up(const model::HostKey& key) {
 void CheckDriver::on_transition(const checkers::Transition& transition) {
     if (transition.state == model::Health::unknown || is_stopped_) return;
     if (auto told = names_.on_transition(transition)) callbacks_.emit(std::move(*told));
-    const auto role = transition.advice == checkers::Advice::primary   ? engine::Role::primary
-                      : transition.advice == checkers::Advice::standby ? engine::Role::other
-                                                                       : engine::Role::unknown;
+
+    auto role = engine::Role::unknown;
+    if (transition.advice == checkers::Advice::primary) role = engine::Role::primary;
+    if (transition.advice == checkers::Advice::standby) role = engine::Role::other;
+
     callbacks_.handle(CheckResult{transition.id,
                                   {.up = transition.state == model::Health::up,
                                    .reason = transition.reason,
@@ -131,8 +136,11 @@ void CheckDriver::on_transition(const checkers::Transition& transition) {
 
 void CheckDriver::on_status(const checkers::Status& status) {
     if (const auto* kind = names_.kind(status.id)) stats_.check_duration[*kind].observe(status.latency);
-    if (status.outcome == checkers::Outcome::unchecked)
-        return callbacks_.handle(CheckSkipped{status.id, status.reason});
+    if (status.outcome == checkers::Outcome::unchecked) {
+        callbacks_.handle(CheckSkipped{status.id, status.reason});
+        return;
+    }
+
     CheckRun run{
         status.id, {status.at - status.latency, status.outcome == checkers::Outcome::ok}, {}, status.finding.condition};
     run.run.is_refused = status.is_refused;

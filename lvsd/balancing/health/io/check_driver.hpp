@@ -39,7 +39,10 @@ public:
     void look_up(const model::HostKey& key);
 
     [[nodiscard]] bool lacks_workers() const { return status_.is_started() && workers_.lacks_worker(); }
+
+    // Returns the status of the workers, with the memory that they use now.
     [[nodiscard]] const status::Checker& measure();
+
     [[nodiscard]] checkers::WorkerClient& workers() { return workers_; }
 
 private:

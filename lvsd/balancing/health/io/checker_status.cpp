@@ -36,6 +36,7 @@ void CheckerStatus::on_heartbeat(std::size_t worker, std::size_t workers, const 
     heartbeats_.at(worker) = heartbeat;
     stats.checks_started += heartbeat.started;
     stats.checks_unchecked += heartbeat.unchecked;
+
     stats.check_lag = {};
     for (const auto& beat : heartbeats_) {
         stats.check_lag.p50 = std::max(stats.check_lag.p50, beat.lag_p50);

@@ -16,11 +16,14 @@ class CheckerStatus {
 public:
     [[nodiscard]] bool is_started() const { return status_.state != status::CheckerState::off; }
     void on_start(status::WallTime now);
+
     // A worker has started (`up`) or was lost. `all_run`: all workers are running now.
     void on_worker(bool up, bool all_run, status::WallTime now);
+
     void on_heartbeat(std::size_t worker, std::size_t workers, const checkers::wire::Heartbeat& heartbeat,
                       metrics::Stats& stats);
-    // `ready` of the configured `workers` run; reads how much memory the processes use.
+
+    // Returns the status, with the memory that the processes `pids` use now. `ready` of the configured `workers` run.
     [[nodiscard]] const status::Checker& measure(unsigned workers, unsigned ready, const std::vector<pid_t>& pids);
 
 private:

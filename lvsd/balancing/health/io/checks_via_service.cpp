@@ -35,11 +35,14 @@ bool has_entry(const ipvs::Table& table, const checkers::CheckSpec& spec) {
 int ViaSockets::refuse(Time now, const checkers::CheckSpec& spec, const ipvs::Table& table, bool is_nat) {
     if (!spec.via_server) return 0;
     if (!has_entry(table, spec)) return EAGAIN;
+
     const std::pair<IpAddress, IpAddress> which{spec.target.address, *spec.via_server};
     if (const auto known = ready_.find(which); known != ready_.end() && now < known->second) return 0;
+
     if (!checkers::source_towards(spec.target.address)) return ENETUNREACH;
     const auto lasts = is_nat || !spec.target.address.is_v4() ? std::optional(kReadyFor) : let_answers_in(spec);
     if (!lasts) return checkers::kAnswersAreRefused;
+
     if (ready_.size() >= kMaxReady) ready_.clear();
     ready_[which] = now + *lasts;
     return 0;
@@ -51,10 +54,12 @@ std::optional<Duration> ViaSockets::let_answers_in(const checkers::CheckSpec& sp
     const auto there = route_to(*spec.via_server);
     const auto back = route_to(spec.target.address);
     if (!there || there->is_local || !back) return kReadyFor;
+
     Duration lasts = kReadyFor;
     for (const auto& interface : there->interfaces) {
         const bool is_expected = std::ranges::count(back->interfaces, interface) != 0;
         if (!is_expected && is_strict(interface)) return std::nullopt;
+
         const auto accepting = accept_local(interface);
         if (accepting == Accepting::now)
             emit_(events::daemon_event(

@@ -23,14 +23,16 @@ ConnSync::ConnSync(asio::io_context& loop, ipvs::Kernel& kernel, const Desired& 
       bulk_sync_(static_cast<std::uint64_t>(wall_clock_ns())) {
     daemon_reconciler_.restore(desired.handoff->sync_daemons);
     daemon_reconciler_.on_change([this, had_both = false]() mutable {
-        has_gap_ |= std::exchange(had_both, !interface().empty());
+        has_gap_ |= had_both;
+        had_both = !interface().empty();
         if (desired_.is_running()) reconcile_peers();  // until then, new daemons accept multicast
         callbacks_.on_change();
     });
 }
 
 const std::string& ConnSync::failure() const {
-    return !link_failure_.empty() ? link_failure_ : !daemon_failure_.empty() ? daemon_failure_ : peer_failure_;
+    if (!link_failure_.empty()) return link_failure_;
+    return daemon_failure_.empty() ? peer_failure_ : daemon_failure_;
 }
 
 void ConnSync::on_failure(std::string& of, const std::string& failure) {
@@ -50,19 +52,28 @@ std::string ConnSync::exposure() const {
 void ConnSync::reconcile_daemons() {
     auto desired = desired_.kernel.value.sync_daemons;
     const auto name = desired.empty() ? "" : desired.begin()->second.interface;
-    if (std::exchange(wanted_on_, name) != name) watch_link();
+    if (wanted_on_ != name) {
+        wanted_on_ = name;
+        watch_link();
+    }
+
     const auto is_known = name.empty() ? false : faces_clients(*desired_.config, name);
     const bool faces = is_known ? *is_known : preflight::is_uplink(name);
-    if (std::exchange(faces_clients_, faces) != faces) callbacks_.on_change();
+    if (faces_clients_ != faces) {
+        faces_clients_ = faces;
+        callbacks_.on_change();
+    }
+
     update_link();
     daemon_reconciler_.reconcile(std::move(desired));
 }
 
 void ConnSync::watch_link() {
-    link_timer_.expires_after(std::chrono::seconds(1));
+    link_timer_.cancel();
     if (wanted_on_.empty()) return;
-    link_timer_.async_wait([this](error_code error) {
-        if (error || desired_.is_ending()) return;
+
+    link_timer_.start(std::chrono::seconds(1), [this] {
+        if (desired_.is_ending()) return;
         watch_link();
         if (preflight::read_link_state(wanted_on_) != link_) reconcile_daemons();
     });
@@ -72,10 +83,13 @@ void ConnSync::update_link() {
     const auto before =
         std::exchange(link_, wanted_on_.empty() ? preflight::LinkState{} : preflight::read_link_state(wanted_on_));
     if (link_.index != before.index) source_ = 0;
+
     // The kernel's own master daemon sends from the address that the interface had at its start.
-    if (link_.address != 0 && std::exchange(source_, link_.address) != link_.address && interface() == wanted_on_ &&
-        !ipvs::is_our_module())
-        daemon_reconciler_.mark_stale();
+    if (link_.address != 0 && link_.address != source_) {
+        source_ = link_.address;
+        if (interface() == wanted_on_ && !ipvs::is_our_module()) daemon_reconciler_.mark_stale();
+    }
+
     const auto* fault = link_.index == 0 ? "does not exist" : "is down or has no carrier";
     on_failure(link_failure_,
                wanted_on_.empty() || link_.has_carrier
@@ -110,6 +124,7 @@ void ConnSync::reconcile_peers() {
     const auto on_transport = [this](const std::string& transport) {
         callbacks_.emit(events::daemon_event(ev::ipvs_setting, Level::info, "connections are sent " + transport));
     };
+
     if (!peer_reconciler_)
         peer_reconciler_.emplace(loop_, kernel_,
                                  ipvs::SyncPeerReconciler::Callbacks{.others = others,
@@ -129,21 +144,16 @@ void ConnSync::on_phase() {
 void ConnSync::await_bulk_sync() {
     if (desired_.phase != Phase::catching_up) return;
     reconcile();
-    if (bulk_sync_.has_ended()) return callbacks_.on_change();
-    bulk_sync_timer_.expires_after(std::chrono::milliseconds(50));
-    bulk_sync_timer_.async_wait([this](error_code error) {
-        if (!error) await_bulk_sync();
-    });
+
+    if (bulk_sync_.has_ended())
+        callbacks_.on_change();
+    else
+        bulk_sync_timer_.start(std::chrono::milliseconds(50), [this] { await_bulk_sync(); });
 }
 
 // The pause lets this director's report be updated first.
 void ConnSync::reconcile_soon() {
-    if (std::exchange(is_planned_, true)) return;
-    soon_timer_.expires_after(std::chrono::milliseconds(25));
-    soon_timer_.async_wait([this](error_code error) {
-        is_planned_ = false;
-        if (!error) reconcile();
-    });
+    if (!soon_timer_.is_pending()) soon_timer_.start(std::chrono::milliseconds(25), [this] { reconcile(); });
 }
 
 // The table without the servers of unsynchronised services. These services stay in it, because their connections would
@@ -157,7 +167,11 @@ ipvs::Table ConnSync::shared_table() const {
 
 void ConnSync::send_all(std::function<void()> done) {
     const auto& daemons = daemon_reconciler_.running();
-    if (daemons.size() != 2 || (peer_reconciler_ && peer_reconciler_->reaches_all())) return done();
+    if (daemons.size() != 2 || (peer_reconciler_ && peer_reconciler_->reaches_all())) {
+        done();
+        return;
+    }
+
     const auto& to = daemons.begin()->second;
     blocking_worker_.run([table = shared_table(), to]() mutable { return ipvs::sync_all(std::move(table), to); },
                          [this, done = std::move(done)](const Result<std::uint32_t>& count) {
@@ -167,8 +181,15 @@ void ConnSync::send_all(std::function<void()> done) {
 }
 
 void ConnSync::send_and_verify(Verified done) {
-    if (verification_) return done("another switchover is in progress");
-    if (desired_.kernel.value.sync_daemons.empty()) return done({});
+    if (verification_) {
+        done("another switchover is in progress");
+        return;
+    }
+    if (desired_.kernel.value.sync_daemons.empty()) {
+        done({});
+        return;
+    }
+
     verification_ = Verification{std::move(done)};
     sample();
 }
@@ -181,6 +202,7 @@ void ConnSync::sample() {
         auto shared = shared_table();
         for (auto& [key, service] : shared)  // lvsd cannot send late-bound connections, but our module does
             if (is_unicast) service.settings.flags &= ~ipvs::kLate;
+
         const ipvs::Sampling sampling{.max = heartbeat::kMaxSamples,
                                       .with_udp = !is_unicast || !failure().empty(),
                                       .among = verification_->last.missing};
@@ -194,15 +216,24 @@ void ConnSync::on_samples(const Result<std::vector<std::uint32_t>>& samples) {
     constexpr unsigned kRounds = 4;
     constexpr auto kAnswerTimeout = std::chrono::seconds(15);  // the other director reads its whole table
 
-    if (!samples && samples.error().code == std::errc::no_such_file_or_directory)
-        return end_verification({});  // no IPVS
-    if (!samples) return end_verification("cannot " + to_string(samples.error()));
-    if (samples->empty()) return end_verification({});
-    if (verification_->rounds++ == kRounds)
-        return end_verification(fmt::format(
+    if (!samples) {
+        const bool lacks_ipvs = samples.error().code == std::errc::no_such_file_or_directory;
+        end_verification(lacks_ipvs ? "" : "cannot " + to_string(samples.error()));
+        return;
+    }
+    if (samples->empty()) {
+        end_verification({});
+        return;
+    }
+    if (verification_->rounds == kRounds) {
+        end_verification(fmt::format(
             "connections do not arrive at {}, so they would break; run lvsctl doctor on both directors, or break them "
             "with lvsctl failover",
             verification_->last.director));
+        return;
+    }
+
+    ++verification_->rounds;
     verification_->deadline = monotonic_now() + kAnswerTimeout;
     spot_check_.asks = static_cast<std::uint64_t>(wall_clock_ns());
     spot_check_.samples = *samples;
@@ -212,18 +243,25 @@ void ConnSync::on_samples(const Result<std::vector<std::uint32_t>>& samples) {
 
 void ConnSync::await_answers() {
     using enum heartbeat::SpotCheckResult::Kind;
-    const auto& result = verification_->last = heartbeat::result_of(spot_check_, peer_channel_.members());
-    if (result.kind == complete) return end_verification({});
-    if (result.kind == unsynchronised)
-        return end_verification(fmt::format("connections are not synchronised with {}, so they would break",
-                                            result.director.empty() ? "a director that is ready" : result.director));
-    const bool waits = result.kind == waiting;
-    if (waits && monotonic_now() > verification_->deadline)
-        return end_verification(fmt::format("{} does not say whether it has the connections", result.director));
-    verification_timer_.expires_after(std::chrono::milliseconds(waits ? 20 : 500));
-    verification_timer_.async_wait([this, waits](error_code error) {
-        if (!error) waits ? await_answers() : sample();
-    });
+    verification_->last = heartbeat::result_of(spot_check_, peer_channel_.members());
+    const auto& result = verification_->last;
+
+    if (result.kind == complete) {
+        end_verification({});
+        return;
+    }
+    if (result.kind == unsynchronised) {
+        end_verification(fmt::format("connections are not synchronised with {}, so they would break",
+                                     result.director.empty() ? "a director that is ready" : result.director));
+        return;
+    }
+
+    if (result.kind != waiting)
+        verification_timer_.start(std::chrono::milliseconds(500), [this] { sample(); });
+    else if (monotonic_now() > verification_->deadline)
+        end_verification(fmt::format("{} does not say whether it has the connections", result.director));
+    else
+        verification_timer_.start(std::chrono::milliseconds(20), [this] { await_answers(); });
 }
 
 void ConnSync::end_verification(const std::string& error) {
@@ -237,6 +275,7 @@ void ConnSync::answer_spot_check() {
     const auto members = peer_channel_.members();
     const auto* question = is_answering_ ? nullptr : heartbeat::next_question(spot_check_, members);
     if (question == nullptr) return;
+
     is_answering_ = true;
     blocking_worker_.run([samples = question->samples] { return ipvs::missing_connections(samples); },
                          [this, number = question->asks](const Result<std::uint16_t>& missing) {
@@ -251,21 +290,25 @@ void ConnSync::answer_spot_check() {
 void ConnSync::reconcile() {
     using Job = heartbeat::BulkSync::Job;
     if (!desired_.is_running()) return;
+
     const auto& daemons = daemon_reconciler_.running();
     reconcile_peers();
     resend_after_gap();
     answer_spot_check();
+
     const auto job = peer_channel_.update_bulk_sync(bulk_sync_, peer_reconciler_->is_ready());
     if (job == Job::none) return;
     if (job == Job::send && peer_reconciler_->reaches_all()) {
         bulk_sync_.on_done(heartbeat::BulkSync::kFailed);
-        return reconcile();
+        reconcile();
+        return;
     }
     if (peer_reconciler_->reaches_all()) {
         peer_reconciler_->when_synced(
             [this](const ipvs::PeerState& max) { bulk_sync_.on_synced(max.there, max.here); });
         return;
     }
+
     const auto to = job == Job::send ? std::optional(daemons.begin()->second) : std::nullopt;
     blocking_worker_.run([table = shared_table(), to]() mutable { return ipvs::sync_all(std::move(table), to); },
                          [this, job](const Result<std::uint32_t>& count) {
@@ -279,6 +322,7 @@ void ConnSync::reconcile() {
 void ConnSync::end_bulk_sync() {
     if (peer_reconciler_ && peer_reconciler_->when_synced({})) bulk_sync_.on_done(0);
     bulk_sync_.end();
+
     const auto& outcome = bulk_sync_.outcome();
     if (!outcome) return;
     const auto& [master, there, here] = *outcome;

@@ -14,6 +14,7 @@
 #include "ipvs/io/sync_daemons.hpp"
 #include "ipvs/io/sync_peers.hpp"
 #include "lvsd/base/io/blocking_worker.hpp"
+#include "lvsd/base/io/timer.hpp"
 #include "lvsd/cluster/heartbeat/io/peer_channel.hpp"
 #include "lvsd/director/desired.hpp"
 #include "lvsd/host/preflight/io/host_facts.hpp"
@@ -33,17 +34,22 @@ public:
 
     // Starts and stops the daemons as the configuration asks. Call it only while IPVS is loaded: it would load IPVS.
     void reconcile_daemons();
+
     void stop_daemons() { daemon_reconciler_.stop(); }
     [[nodiscard]] const ipvs::SyncDaemons& own_daemons() const { return daemon_reconciler_.ours(); }
     [[nodiscard]] bool runs_a_daemon() const { return !daemon_reconciler_.running().empty(); }
     [[nodiscard]] std::string interface() const;  // empty unless the daemons of both roles run
+
+    // Returns why synchronisation fails: a fault of the interface, or else of the daemons, or else of the peers.
+    // Empty: it does not fail.
     [[nodiscard]] const std::string& failure() const;
+
     // Why synchronisation is not authenticated on the network of the clients: "eth0: there is no ...". Empty if it is
     // authenticated, on another network, or off.
     [[nodiscard]] std::string exposure() const;
 
-    // Updates the module's peers, and starts the next job for a director that joins, this one or another. A burst of calls
-    // does that once.
+    // Updates the module's peers, and starts the next job for a director that joins, this one or another. A burst of
+    // calls does that once.
     void reconcile_soon();
 
     // This director joins: it gets the connections of the master while its phase is `catching_up`.
@@ -52,8 +58,9 @@ public:
 
     // Sends all connections before a planned failover. The kernel's own module may have left out young and idle ones.
     void send_all(std::function<void()> done);
-    // Does send_all(), and then asks the other directors for a sample of the connections. The argument of `done` says why
-    // a failover would break connections; it is empty if they have arrived.
+
+    // Does send_all(), and then asks the other directors for a sample of the connections. The argument of `done` says
+    // why a failover would break connections; it is empty if they have arrived.
     using Verified = std::function<void(const std::string& error)>;
     void send_and_verify(Verified done);
 
@@ -92,12 +99,12 @@ private:
     bool faces_clients_ = false;
     bool has_gap_ = false;  // records may have been lost
     heartbeat::SpotCheck spot_check_;
-    bool is_answering_ = false, is_planned_ = false;
+    bool is_answering_ = false;
     std::optional<Verification> verification_;
     ipvs::SyncDaemonReconciler daemon_reconciler_;
     std::optional<ipvs::SyncPeerReconciler> peer_reconciler_;
     heartbeat::BulkSync bulk_sync_;
-    asio::steady_timer bulk_sync_timer_{loop_}, soon_timer_{loop_}, link_timer_{loop_}, verification_timer_{loop_};
+    Timer bulk_sync_timer_{loop_}, soon_timer_{loop_}, link_timer_{loop_}, verification_timer_{loop_};
     BlockingWorker blocking_worker_{loop_};
 };
 

@@ -50,10 +50,11 @@ void KernelDriver::on_settings() {
     source_nat_.reconcile(nat ? std::optional(nft_table(*nat)) : std::nullopt, nat && !nat->sources.empty());
     client_filter_.reconcile(filters.empty() ? std::nullopt : std::optional(nft_table(filters)), !filters.empty(),
                              kFilterFirst);
+
     if (wanted.sysctls.conntrack && wanted.is_used) reconcile_settings();  // before the first packet of a new service
-    if (std::exchange(last_sysctls_, wanted.sysctls) != wanted.sysctls && wanted.is_used &&
-        desired_.config_generation > 1)
-        reconciler_.reconcile_now();
+    const bool has_new_sysctls = last_sysctls_ != wanted.sysctls;
+    last_sysctls_ = wanted.sysctls;
+    if (has_new_sysctls && wanted.is_used && desired_.config_generation > 1) reconciler_.reconcile_now();
 }
 
 void KernelDriver::stop() {
@@ -61,6 +62,7 @@ void KernelDriver::stop() {
         settings_.restore();
         source_nat_.remove();
     }
+
     if (!desired_.ending.stops_table) return;
     reconciler_.stop(desired_.ending.keeps_table ? model::OnStop::keep : model::OnStop::remove, [this] {
         if (!desired_.ending.keeps_table) client_filter_.remove();
@@ -121,12 +123,14 @@ void KernelDriver::on_event(const ipvs::ReconcileEvent& event) {
         if (desired_.kernel.value.is_used) reconcile_settings();
         callbacks_.on_available();
     }
+
     const auto via_of = [this](const ipvs::ServiceKey& key) {
         const auto found = desired_.vias.find(key);
         return found == desired_.vias.end() ? nullptr : &found->second;
     };
     for (auto& told : status_.on_event(event, wall_now(), via_of, stats_))
         callbacks_.emit(std::move(told));
+
     if (const auto* read = std::get_if<ipvs::TableRead>(&event); read != nullptr && read->whole) read_fast_paths();
     if (const auto* drifted = std::get_if<ipvs::Drifted>(&event)) {
         drift_.on_drift(*drifted, monotonic_now(), desired_.config->global.reconcile_interval);
@@ -137,7 +141,11 @@ void KernelDriver::on_event(const ipvs::ReconcileEvent& event) {
     if (shows_ipvs(event) && status().module == "lvsd" && !desired_.is_ending())
         permits_.on_table(!is_read_only(event));
     if (status_.wants_version(event)) read_version();
-    is_read_only(event) ? read_limits() : callbacks_.on_change();
+
+    if (is_read_only(event))
+        read_limits();
+    else
+        callbacks_.on_change();
 }
 
 void KernelDriver::read_version() {
@@ -186,11 +194,17 @@ void KernelDriver::on_judged(firewall::Judgements judgements) {
 
 // Reads the Maglev checksums after every change of the table. Only one query runs at a time.
 void KernelDriver::read_maglev() {
-    if (!desired_.config->announcing.table || ++maglev_requests_ > 1) return;
+    if (!desired_.config->announcing.table) return;
+    ++maglev_requests_;
+    if (maglev_requests_ > 1) return;
+
     kernel_.fast_paths([this](const Result<std::optional<ipvs::FastPaths>>& paths) {
         if (paths) maglev_.on_read(paths->value_or(ipvs::FastPaths{}));
         callbacks_.on_change();
-        if (std::exchange(maglev_requests_, 0) > 1 && !desired_.is_ending()) read_maglev();
+
+        const bool is_outdated = maglev_requests_ > 1;
+        maglev_requests_ = 0;
+        if (is_outdated && !desired_.is_ending()) read_maglev();
     });
 }
 

@@ -32,6 +32,7 @@ public:
         std::function<void()> on_available;  // IPVS has answered; this repeats in every interval
         std::function<void()> on_module;     // the module has told its version; it may be a new one
     };
+
     // `desired` outlives this object. Its handoff says what the former lvsd has left.
     KernelDriver(asio::io_context& loop, const Desired& desired, metrics::Stats& stats, Callbacks callbacks);
 
@@ -39,26 +40,32 @@ public:
     void on_settings();  // Desired::kernel has changed
     void stop();
     void read_table();
+
     // Call it while a synchronisation daemon runs. See ipvs::Sysctls::set_sync_refresh_period().
     void set_sync_refresh_period();
+
     // lvsctl gets the last counters and their age at once. This starts a new read for its next request.
     void count_for_screen();
 
     void add_readings(Readings& out) const;
     void add_problems(status::Problems& out) const;
     [[nodiscard]] bool is_stopped() const { return is_stopped_; }
+
+    // Returns the first command of the last repair while another program keeps changing our entries. Empty: none does.
     [[nodiscard]] std::string repeated_drift() const { return drift_.last_repair(monotonic_now()); }
+
     [[nodiscard]] const status::IpvsStatus& status() const { return status_.status(); }
     [[nodiscard]] bool is_settled() const {
         return reconciler_.is_settled() && source_nat_.is_settled() && client_filter_.is_settled();
     }
     [[nodiscard]] bool is_available() const { return !status_.has_failed() && reconciler_.is_settled(); }
-    // Why the kernel is not as desired. Empty: it is.
+
+    // Returns why the kernel is not as desired. Empty: it is.
     [[nodiscard]] const std::string& error() const {
-        return status_.has_failed()           ? status().last_error
-               : !source_nat_.error().empty() ? source_nat_.error()
-                                              : client_filter_.error();
+        if (status_.has_failed()) return status().last_error;
+        return source_nat_.error().empty() ? client_filter_.error() : source_nat_.error();
     }
+
     [[nodiscard]] std::string sysctl_failure() const {
         return desired_.kernel.value.is_used ? settings_.failure() : "";
     }

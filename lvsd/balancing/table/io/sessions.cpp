@@ -31,28 +31,35 @@ template <class Visit>
 bool each_line_until(Time end, const char* path, Visit visit) {
     std::ifstream file(path);
     std::size_t count = 0;
-    for (std::string line; std::getline(file, line);)
-        if (!visit(line) || (++count % 4096 == 0 && monotonic_now() > end)) return false;
+    for (std::string line; std::getline(file, line);) {
+        ++count;
+        if (!visit(line) || (count % 4096 == 0 && monotonic_now() > end)) return false;
+    }
     return true;
 }
 
 FoundSessions find_sessions(ipvs::Departures departures, bool has_source_nat) {
     const auto end = monotonic_now() + kLongestListing;
     ipvs::SessionList list(std::move(departures));
-    FoundSessions out;
-    out.is_complete = each_line_until(end, "/proc/net/ip_vs_conn", [&](const auto& line) { return list.add(line); });
+    FoundSessions found;
+    found.is_complete = each_line_until(end, "/proc/net/ip_vs_conn", [&](const auto& line) { return list.add(line); });
+
     const auto* sources = has_source_nat ? "/proc/net/nf_conntrack" : "/proc/net/ip_vs_conn_fullnat";
     if (!list.empty())
-        out.is_complete &= each_line_until(end, sources, [&](const auto& line) {
-            has_source_nat ? list.add_tracked_source(line) : list.add_source(line);
+        found.is_complete &= each_line_until(end, sources, [&](const auto& line) {
+            if (has_source_nat)
+                list.add_tracked_source(line);
+            else
+                list.add_source(line);
             return true;
         });
-    out.sessions = list.take();
-    for (const auto& session : out.sessions) {
-        out.ports[session.service.address.family()].insert(session.service.port);
-        if (session.source) out.ports.try_emplace(session.source->address.family());
+
+    found.sessions = list.take();
+    for (const auto& session : found.sessions) {
+        found.ports[session.service.address.family()].insert(session.service.port);
+        if (session.source) found.ports.try_emplace(session.source->address.family());
     }
-    return out;
+    return found;
 }
 
 // Passes the headers of segments to these ports. An IPv6 socket gets no IP header.
@@ -60,16 +67,17 @@ std::vector<sock_filter> filter_for(Family family, const std::set<std::uint16_t>
     constexpr std::size_t kMaxPorts = 200;
     const sock_filter pass = BPF_STMT(BPF_RET | BPF_K, kHeaders);
     if (ports.size() > kMaxPorts) return {pass};
-    std::vector<sock_filter> out;
-    out.push_back(family == Family::ipv4 ? sock_filter BPF_STMT(BPF_LDX | BPF_B | BPF_MSH, 0)
-                                         : sock_filter BPF_STMT(BPF_LDX | BPF_IMM, 0));
-    out.push_back(BPF_STMT(BPF_LD | BPF_H | BPF_IND, 2));
+
+    std::vector<sock_filter> filter;
+    filter.push_back(family == Family::ipv4 ? sock_filter BPF_STMT(BPF_LDX | BPF_B | BPF_MSH, 0)
+                                            : sock_filter BPF_STMT(BPF_LDX | BPF_IMM, 0));
+    filter.push_back(BPF_STMT(BPF_LD | BPF_H | BPF_IND, 2));
     for (const auto port : ports) {
-        out.push_back(BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, port, 0, 1));
-        out.push_back(pass);
+        filter.push_back(BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, port, 0, 1));
+        filter.push_back(pass);
     }
-    out.push_back(BPF_STMT(BPF_RET | BPF_K, 0));
-    return out;
+    filter.push_back(BPF_STMT(BPF_RET | BPF_K, 0));
+    return filter;
 }
 
 // `socket` is a raw socket for TCP. The kernel writes the IP header, so IPsec policies see the source and the protocol.
@@ -97,13 +105,6 @@ void send_from_own_address(int socket, const ipvs::Segment& segment) {
 }
 
 }  // namespace
-
-struct SessionResetter::Sockets {
-    Family family;
-    Fd sender;                                // sends in the name of a client
-    asio::posix::stream_descriptor receiver;  // also sends the tickles
-    std::set<std::uint16_t> ports{};
-};
 
 SessionResetter::SessionResetter(asio::io_context& loop, std::function<void(events::Event)> emit,
                                  std::function<void(Input)> handle)
@@ -138,30 +139,35 @@ void SessionResetter::open(Family family, const std::set<std::uint16_t>& ports) 
         const int domain = family == Family::ipv4 ? AF_INET : AF_INET6, type = SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC;
         Fd sender(::socket(domain, type, IPPROTO_RAW));
         const int receiver = sender ? ::socket(domain, type, IPPROTO_TCP) : -1;
-        if (receiver < 0) return warn(to_string(fail_errno(errno, "open a raw socket").error()));
+        if (receiver < 0) {
+            warn(to_string(fail_errno(errno, "open a raw socket").error()));
+            return;
+        }
+
         constexpr int kBuffer = 4 << 20;  // bytes; it only matters if thousands of clients answer at once
         set_option(receiver, SOL_SOCKET, SO_RCVBUFFORCE, kBuffer);
         set_option(receiver, SOL_SOCKET, SO_SNDBUFFORCE, kBuffer);
         if (family == Family::ipv6) set_option(receiver, IPPROTO_IPV6, IPV6_FREEBIND, 1);  // for a local route
         set_option(sender.get(), SOL_SOCKET, SO_SNDBUFFORCE, kBuffer);
-        watch(sockets_[family] = std::make_shared<Sockets>(
-                  Sockets{family, std::move(sender), asio::posix::stream_descriptor(loop_, receiver)}));
+
+        auto& opened = sockets_.try_emplace(family, loop_, family).first->second;
+        opened.sender = std::move(sender);
+        LVS_ASSERT(opened.receiver.open(Fd(receiver)));
+        watch(opened);
     }
-    auto& sockets = *sockets_.at(family);
+
+    auto& sockets = sockets_.at(family);
     sockets.ports.insert(ports.begin(), ports.end());
     auto filter = filter_for(family, sockets.ports);
-    set_option(sockets.receiver.native_handle(), SOL_SOCKET, SO_ATTACH_FILTER,
+    set_option(sockets.receiver.fd(), SOL_SOCKET, SO_ATTACH_FILTER,
                sock_fprog{static_cast<unsigned short>(filter.size()), filter.data()});
 }
 
-void SessionResetter::watch(const std::shared_ptr<Sockets>& sockets) {
-    sockets->receiver.async_wait(asio::posix::stream_descriptor::wait_read,
-                                 [this, weak = std::weak_ptr(sockets)](error_code error) {
-                                     const auto ready = weak.lock();
-                                     if (error || !ready) return;
-                                     receive(*ready);
-                                     watch(ready);
-                                 });
+void SessionResetter::watch(Sockets& sockets) {
+    sockets.receiver.await_readable([this, &sockets] {
+        receive(sockets);
+        watch(sockets);
+    });
 }
 
 void SessionResetter::receive(Sockets& sockets) {
@@ -170,9 +176,10 @@ void SessionResetter::receive(Sockets& sockets) {
         std::array<std::uint8_t, kHeaders> buffer{};
         sockaddr_storage sender{};
         socklen_t length = sizeof sender;
-        const auto size = ::recvfrom(sockets.receiver.native_handle(), buffer.data(), buffer.size(), 0,
+        const auto size = ::recvfrom(sockets.receiver.fd(), buffer.data(), buffer.size(), 0,
                                      reinterpret_cast<sockaddr*>(&sender), &length);
         if (size <= 0) break;
+
         const auto packet = std::span(buffer).first(static_cast<std::size_t>(size));
         const std::size_t header = sockets.family == Family::ipv4 ? (buffer[0] & 0xfU) * 4U : 0U;
         resets_.on_segment(endpoint_of(sender).address, packet.subspan(std::min(header, packet.size())), segments);
@@ -188,9 +195,9 @@ void SessionResetter::send(const std::vector<ipvs::Segment>& segments) {
         if (!is_own.contains(own)) is_own[own] = is_local_address(own);
         if (!is_own[own] || !sockets_.contains(own.family())) continue;
 
-        auto& sockets = *sockets_.at(own.family());
+        auto& sockets = sockets_.at(own.family());
         if (segment.is_from_own) {
-            send_from_own_address(sockets.receiver.native_handle(), segment);
+            send_from_own_address(sockets.receiver.fd(), segment);
         } else {
             const auto to = socket_address({segment.next_hop, 0});
             (void)::sendto(sockets.sender.get(), segment.packet.data(), segment.packet.size(), 0, to.get(), to.size);
@@ -202,9 +209,8 @@ void SessionResetter::arm() {
     if (resets_.empty()) sockets_.clear();
     const auto due = resets_.deadline();
     if (!due) return;
-    timer_.expires_after(std::max(*due - monotonic_now(), Duration(std::chrono::milliseconds(1))));
-    timer_.async_wait([this](error_code error) {
-        if (error) return;
+
+    timer_.start(std::max(*due - monotonic_now(), Duration(std::chrono::milliseconds(1))), [this] {
         std::vector<ipvs::Segment> segments;
         resets_.advance(monotonic_now(), segments);
         send(segments);

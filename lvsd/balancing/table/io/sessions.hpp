@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Lists the TCP sessions of servers that leave the IPVS table, and resets them (ipvs/resets.hpp). Its raw sockets are open
-// only meanwhile. They receive only segments that are for this host and that IPVS has not taken.
+// Lists the TCP sessions of servers that leave the IPVS table, and resets them (ipvs/resets.hpp). Its raw sockets are
+// open only meanwhile. They receive only segments that are for this host and that IPVS has not taken.
 //
 // Owner: the main loop. Thread: the loop; another thread reads the kernel's list of connections.
 #pragma once
 
 #include <functional>
 #include <map>
-#include <memory>
+#include <set>
 
 #include "ipvs/resets.hpp"
 #include "lvsd/base/io/blocking_worker.hpp"
+#include "lvsd/base/io/timer.hpp"
 #include "lvsd/director/input.hpp"
 #include "lvsd/status/events.hpp"
 
@@ -21,17 +22,28 @@ class SessionResetter {
 public:
     SessionResetter(asio::io_context& loop, std::function<void(events::Event)> emit, std::function<void(Input)> handle);
 
-    // Answers with SessionsListed, also after an error. `has_source_nat`: nftables does the full NAT.
+    // Lists the sessions of these servers, and answers with SessionsListed, also after an error.
+    // `has_source_nat`: nftables does the full NAT.
     void list(ipvs::Departures departures, bool has_source_nat);
+
+    // Begins to reset the listed sessions.
     void reset();
+
     [[nodiscard]] const std::string& failure() const { return failure_; }  // empty: the last list() worked
     void forget_failure() { failure_.clear(); }
 
 private:
-    struct Sockets;
+    struct Sockets {
+        Sockets(asio::io_context& loop, Family of) : family(of), receiver(loop) {}
+
+        Family family;
+        Fd sender;         // sends in the name of a client
+        FdWatch receiver;  // also sends the tickles
+        std::set<std::uint16_t> ports;
+    };
 
     void open(Family family, const std::set<std::uint16_t>& ports);
-    void watch(const std::shared_ptr<Sockets>& sockets);
+    void watch(Sockets& sockets);
     void receive(Sockets& sockets);
     void send(const std::vector<ipvs::Segment>& segments);
     void arm();
@@ -41,10 +53,10 @@ private:
     std::function<void(events::Event)> emit_;
     std::function<void(Input)> handle_;
     BlockingWorker reader_;
-    asio::steady_timer timer_;
+    Timer timer_;
     ipvs::Resets resets_;
     std::string failure_;
-    std::map<Family, std::shared_ptr<Sockets>> sockets_;
+    std::map<Family, Sockets> sockets_;
 };
 
 }  // namespace lvs::director

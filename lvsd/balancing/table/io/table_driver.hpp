@@ -18,7 +18,7 @@ namespace lvs::director {
 
 class TableDriver final : public DriverOf<TableEffect> {
 public:
-    // `on_module`: as in KernelDriver::Callbacks.
+    // It calls `on_module` when the IPVS module has told its version. The module may be a new one then.
     TableDriver(asio::io_context& loop, const Desired& desired, PeerChannel& channel, metrics::Stats& stats,
                 const LoopCallbacks& callbacks, std::function<void()> on_module);
 
@@ -28,6 +28,7 @@ public:
 
     // Returns true while the kernel has neither taken nor refused the first table of this lvsd.
     [[nodiscard]] bool awaits_first_table();
+
     void add_problems(status::Problems& out) const;
     void add_readings(Readings& out) const;
     [[nodiscard]] KernelDriver& kernel() { return kernel_; }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Runs programs for the daemon, and watches small files. Other processes do that, so forking, waiting for users' names and
-// reading files never hold up the daemon's loop. The daemon has one Runner.
+// Runs programs for the daemon, and watches small files. Other processes do that, so forking, waiting for users' names
+// and reading files never hold up the daemon's loop. The daemon has one Runner.
 //
 //   run(key, command, done)   runs the command as its user, with a timeout, without a shell
 //
@@ -18,8 +18,8 @@
 //     of stdout and one of stderr come back: the first line and the end, with a mark at each cut.
 //   - When no process, descriptor or memory is left, the command ends as not_started with that error; the next
 //     one is tried again.
-//   - lvsd-runner starts with the first command. If it dies, its programs die with it and end as `lost`. Its replacement
-//     runs the waiting commands.
+//   - lvsd-runner starts with the first command. If it dies, its programs die with it and end as `lost`. Its
+//     replacement runs the waiting commands.
 //   - Command::is_sandboxed and is_detached make exceptions. Commands outside the sandbox have a second process
 //     (outside.hpp), with its own places.
 //

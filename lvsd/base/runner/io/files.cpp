@@ -57,6 +57,7 @@ std::optional<WatchedFile> read_small_file(const std::string& path) {
     struct stat info {};
     if (fstat(fd.get(), &info) != 0) return WatchedFile{.error = errno, .text = ""};
     if (!S_ISREG(info.st_mode)) return WatchedFile{.error = EINVAL, .text = ""};
+
     if (auto file = read_text(fd); file.error != 0 || file.text.contains('\n')) return file;
     const ReadLease lease(fd.get());
     if (lease.writers() == Writers::some) return std::nullopt;
@@ -70,7 +71,8 @@ Result<int> Files::open() {
 }
 
 void Files::watch(std::uint32_t id, const std::string& path) {
-    auto& entry = entries_[id] = {};
+    auto& entry = entries_[id];
+    entry = {};
     entry.path = path;
     refresh(id, entry);
 }
@@ -123,6 +125,7 @@ void Files::on_readable() {
         at += static_cast<ssize_t>(sizeof event + event.len);
         const bool lost = (event.mask & IN_Q_OVERFLOW) != 0;
         const bool folder_gone = (event.mask & (IN_IGNORED | IN_DELETE_SELF | IN_MOVE_SELF)) != 0;
+
         for (auto& [id, entry] : entries_) {
             if (!lost && entry.folder_watch != event.wd) continue;
             if (folder_gone) entry.folder_watch = -1;

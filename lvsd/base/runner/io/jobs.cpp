@@ -31,15 +31,6 @@ constexpr Duration kUnkillable = std::chrono::seconds(1);
 constexpr rlim_t kUsualFiles = 1024;
 constexpr int kMaxReads = 64;  // reads of 4 KiB per turn, so that one program cannot starve the others
 
-using Descriptor = asio::posix::stream_descriptor;
-
-error_code adopt(Descriptor& descriptor, Fd& fd) {
-    error_code error;
-    descriptor.assign(fd.get(), error);
-    if (!error) static_cast<void>(fd.release());
-    return error;
-}
-
 struct Pipe {
     Fd read;
     Fd write;
@@ -91,12 +82,14 @@ bool prepare(const Command& command, const ChildFiles& files, pid_t runner) {
     sigemptyset(&none);
     for (int signal = 1; signal < SIGRTMAX; ++signal)
         std::signal(signal, SIG_DFL);
+
     rlimit limit{};
     if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur > kUsualFiles) {
         limit.rlim_cur = kUsualFiles;
         static_cast<void>(setrlimit(RLIMIT_NOFILE, &limit));
     }
     umask(command.is_sandboxed ? 022 : 077);  // under keepalived, the files of a script are private
+
     // PR_SET_PDEATHSIG comes after the change of user, which resets it.
     return sigprocmask(SIG_SETMASK, &none, nullptr) == 0 && dup2(files.input, 0) == 0 && dup2(files.output, 1) == 1 &&
            dup2(files.errors, 2) == 2 && chdir("/") == 0 && become(command.user) &&
@@ -149,24 +142,30 @@ void append_tail(std::string& tail, std::string_view more, std::size_t max) {
     tail.replace(0, tail.size() - (CommandEnd::kMaxTail - kept.size()), kept);
 }
 
-void read_tail(Descriptor& pipe, std::string& tail, std::size_t max = 0) {
+void read_tail(FdWatch& pipe, std::string& tail, std::size_t max = 0) {
     std::array<char, 4096> buffer;
     for (int reads = 0; pipe.is_open() && reads < kMaxReads; ++reads) {
-        const auto size = read(pipe.native_handle(), buffer.data(), buffer.size());
+        const auto size = read(pipe.fd(), buffer.data(), buffer.size());
         if (size < 0 && errno == EAGAIN) return;
-        if (size <= 0) return pipe.close();
+        if (size <= 0) {
+            pipe.close();
+            return;
+        }
         append_tail(tail, {buffer.data(), static_cast<std::size_t>(size)}, max);
     }
 }
 
 // A background job would get SIGPIPE. So a process reads the pipe until the last writer ends, also after the runner.
-void discard_rest(Descriptor& pipe) {
+void discard_rest(FdWatch& pipe) {
     if (!pipe.is_open()) return;
-    const Fd input(pipe.release());  // also from epoll, which would go on reporting it while the child has it
-    if (fork() != 0) return;
+    if (fork() != 0) {
+        pipe.close();  // also removes it from epoll, which would go on reporting it while the child has it
+        return;
+    }
+
     setsid();
     prctl(PR_SET_NAME, "lvsd-discard");
-    if (dup2(input.get(), 0) != 0 || close_range(1, ~0U, 0) != 0 || fcntl(0, F_SETFL, 0) != 0) _exit(1);
+    if (dup2(pipe.fd(), 0) != 0 || close_range(1, ~0U, 0) != 0 || fcntl(0, F_SETFL, 0) != 0) _exit(1);
     std::array<char, 4096> buffer;
     while (read(0, buffer.data(), buffer.size()) > 0) {
     }
@@ -181,13 +180,13 @@ struct Jobs::Job {
     std::size_t max_output = 0;
     std::uint32_t id = 0;
     pid_t pid = 0;
-    Descriptor output;
-    Descriptor errors;
+    FdWatch output;
+    FdWatch errors;
     Fd exec_error{};
-    Descriptor process;  // pidfd
+    FdWatch process;  // pidfd
     Time started{};
     Time deadline{};
-    bool is_sandboxed = true, is_detached = false;  // as in Command
+    bool is_sandboxed = true, is_detached = false;  // copied from the Command
     bool is_killed = false;                         // at its deadline
     bool is_reported = false;                       // the result is sent; the process still has to be reaped
     CommandEnd end{};
@@ -215,6 +214,7 @@ void Jobs::start(std::uint32_t id, const Command& command, Time now) {
     job->max_output = command.max_output;
     job->is_sandboxed = command.is_sandboxed;
     job->is_detached = command.is_detached;
+
     if (const auto launched = launch(*job, command); !launched) {
         const int error = launched.error().code.value();
         if (job->pid > 0) {  // it runs, but cannot be watched
@@ -224,6 +224,7 @@ void Jobs::start(std::uint32_t id, const Command& command, Time now) {
         ended_(id, {.how = CommandEnd::How::not_started, .number = error});
         return;
     }
+
     const auto pid = job->pid;
     jobs_.emplace(pid, std::move(job));
 }
@@ -234,34 +235,31 @@ Result<void> Jobs::launch(Job& job, const Command& command) {
     auto exec_error = make_pipe();
     const Fd input(::open("/dev/null", O_RDONLY | O_CLOEXEC));
     if (!output || !errors || !exec_error || !input) return fail_errno(errno, "pipe");
+
     const auto runner = getpid();
     job.pid = fork();
     if (job.pid < 0) return fail_errno(errno, "fork");
     if (job.pid == 0)
         be_child(command, {input.get(), output->write.get(), errors->write.get(), exec_error->write.get()}, runner);
+
     job.exec_error = std::move(exec_error->read);
     Fd process(static_cast<int>(syscall(SYS_pidfd_open, job.pid, 0)));
     if (!process) return fail_errno(errno, "pidfd_open");
-    auto error = adopt(job.process, process);
-    if (!error) error = adopt(job.output, output->read);
-    if (!error) error = adopt(job.errors, errors->read);
-    if (error) return fail_errno(error.value(), "watch a program");
-    job.process.async_wait(Descriptor::wait_read, [this](error_code cancelled) {
-        if (!cancelled) reap(monotonic_now());
-    });
-    await_output(job, &Job::output);
-    await_output(job, &Job::errors);
+    auto watched = job.process.open(std::move(process));
+    if (watched) watched = job.output.open(std::move(output->read));
+    if (watched) watched = job.errors.open(std::move(errors->read));
+    if (!watched) return watched;
+
+    job.process.await_readable([this] { reap(monotonic_now()); });
+    await_output(job, job.output);
+    await_output(job, job.errors);
     return {};
 }
 
-// The job can end while its handler is already in the queue.
-void Jobs::await_output(Job& job, Descriptor Job::*pipe) {
-    if (!(job.*pipe).is_open()) return;
-    (job.*pipe).async_wait(Descriptor::wait_read, [this, pipe, pid = job.pid](error_code error) {
-        const auto found = jobs_.find(pid);
-        if (error || found == jobs_.end()) return;
-        read_outputs(*found->second);
-        await_output(*found->second, pipe);
+void Jobs::await_output(Job& job, FdWatch& pipe) {
+    pipe.await_readable([this, &job, &pipe] {
+        read_outputs(job);
+        await_output(job, pipe);
     });
 }
 
@@ -282,17 +280,20 @@ void Jobs::reap(Time now) {
     for (;;) {
         siginfo_t info{};
         if (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) != 0 || info.si_pid == 0) return;
+
         const auto found = jobs_.find(info.si_pid);
         if (found != jobs_.end()) {
             // The pid is also the id of the process group. It cannot be reused before the process is reaped.
             if (found->second->is_sandboxed) ::kill(-info.si_pid, SIGKILL);
             auto job = std::move(found->second);
             jobs_.erase(found);
+
             read_outputs(*job);
             if (!job->is_sandboxed) {
                 discard_rest(job->output);
                 discard_rest(job->errors);
             }
+
             const bool exited = info.si_code == CLD_EXITED;
             report(*job, exited ? CommandEnd::How::exited : CommandEnd::How::signalled, info.si_status, now);
         }
@@ -301,10 +302,13 @@ void Jobs::reap(Time now) {
 }
 
 void Jobs::report(Job& job, CommandEnd::How how, int number, Time now) {
-    if (std::exchange(job.is_reported, true)) return;
+    if (job.is_reported) return;
+    job.is_reported = true;
+
     job.end.how = job.is_killed ? CommandEnd::How::timed_out : how;
     job.end.number = job.is_killed ? 0 : number;
     job.end.took = now - job.started;
+
     int error = 0;
     if (read(job.exec_error.get(), &error, sizeof error) == sizeof error) {
         job.end.how = error == kRefused ? CommandEnd::How::refused : CommandEnd::How::not_started;

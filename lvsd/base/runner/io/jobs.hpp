@@ -12,8 +12,8 @@
 #include <utility>
 #include <vector>
 
-#include "lvsd/base/io/asio.hpp"
 #include "lvsd/base/io/fd.hpp"
+#include "lvsd/base/io/timer.hpp"
 #include "lvsd/base/runner/wire.hpp"
 
 namespace lvs::runner {
@@ -28,18 +28,23 @@ public:
 
     void start(std::uint32_t job, const Command& command, Time now);
     void kill(std::uint32_t job);
+
     // Reaps the programs that have ended, and the orphans that this process has inherited from them.
     void reap(Time now);
+
     // The time between these two does not count for any deadline.
     void on_pause(Time begin, Time end);
+
+    // Kills the programs whose timeout is over. A detached one is only reported.
     void on_deadlines(Time now);
+
     [[nodiscard]] std::optional<Time> next_deadline() const;
     [[nodiscard]] std::size_t running() const { return jobs_.size(); }
 
 private:
     struct Job;
     [[nodiscard]] Result<void> launch(Job& job, const Command& command);
-    void await_output(Job& job, asio::posix::stream_descriptor Job::*pipe);
+    void await_output(Job& job, FdWatch& pipe);
     void read_outputs(Job& job) const;
     void report(Job& job, CommandEnd::How how, int number, Time now);
 
@@ -54,13 +59,16 @@ public:
     using FileNumber = std::pair<dev_t, ino_t>;  // zero, zero: there is none
     explicit Files(Read read) : read_(std::move(read)) {}
 
-    // The descriptor to be watched for input.
+    // Returns the descriptor of inotify(7). Call on_readable() whenever it has input.
     [[nodiscard]] Result<int> open();
+
     void watch(std::uint32_t id, const std::string& path);
     void unwatch(std::uint32_t id);
     void on_readable();
+
     // Finds changes that inotify does not report: a missing folder has appeared, or a symbolic link has a new target.
     void rescan();
+
     // Reads the files again that were being written at the last read. Returns true if some still are.
     bool read_unfinished();
 

@@ -139,6 +139,7 @@ Result<void> serve(bool accepts, bool is_outside) {
     if (accepts) {
         if (auto accepted = accept_link(kLinkFd); !accepted) return accepted;
     }
+
     remove_daemon_variables();
     // Orphaned processes of programs become children of this process, which reaps them.
     static_cast<void>(prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0));
@@ -156,6 +157,7 @@ int main(int argc, char** argv) {
         std::fprintf(stderr, "lvsd-runner is started by lvsd, see lvsd(8)\n");
         return 2;
     }
+
     std::signal(SIGPIPE, SIG_IGN);
     if (const auto ran = serve(accepts, is_outside); !ran) {
         std::fprintf(stderr, "lvsd-runner: %s\n", lvs::to_string(ran.error()).c_str());

@@ -48,6 +48,7 @@ Result<void> pass_link(int link, const std::string& path) {
     const Fd other(::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0));
     if (!other || ::connect(other.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0)
         return fail_errno(errno, "`script_sandbox = false` needs lvsd-scripts.socket: connect to " + path);
+
     const std::array<std::uint8_t, 1> byte{};
     if (const std::array<Fd, 1> fds{Fd(link)}; send_message(other.get(), byte, fds) < 0)
         return fail_errno(errno, "send to " + path);
@@ -60,12 +61,14 @@ Result<void> accept_link(int link) {
     socklen_t size = sizeof sender;
     if (::getsockopt(STDIN_FILENO, SOL_SOCKET, SO_PEERCRED, &sender, &size) != 0 || sender.uid != 0)
         return fail(std::errc::permission_denied, "accept a caller");
+
     if (::dup2(STDIN_FILENO, link) != link) return fail_errno(errno, "reserve a descriptor");
     await_readable(STDIN_FILENO);
     std::array<std::uint8_t, 1> byte{};
     std::vector<Fd> fds;
     if (receive_message(STDIN_FILENO, byte, fds) != 1 || fds.size() != 1 || ::dup2(fds[0].get(), link) != link)
         return fail(std::errc::bad_message, "receive the link");
+
     const auto folder = "/proc/" + std::to_string(sender.pid);
     std::ifstream environment(folder + "/environ");
     if (!environment) return fail_errno(errno, "read the environment of lvsd");

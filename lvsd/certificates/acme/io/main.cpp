@@ -122,6 +122,7 @@ std::expected<void, std::string> run_uacme(const Order& order, const Tools& tool
         environment.push_back("LVSD_BINDING=" + order.binding);
     }
     std::ranges::remove_copy(words, std::back_inserter(argv), std::string());
+
     const Fd output(::memfd_create("output", MFD_CLOEXEC));
     const pid_t pid = output ? ::fork() : -1;
     if (pid < 0) return std::unexpected(fmt::format("cannot start uacme: {}", std::strerror(errno)));
@@ -134,6 +135,7 @@ std::expected<void, std::string> run_uacme(const Order& order, const Tools& tool
         fmt::print(stderr, "cannot run {}: {}; install the package uacme\n", kUacme, std::strerror(errno));
         ::_exit(1);
     }
+
     if (succeeds(pid)) return {};
     std::string text(kMaxMessage, '\0');
     text.resize(static_cast<std::size_t>(std::max<ssize_t>(::pread(output.get(), text.data(), text.size(), 0), 0)));
@@ -160,13 +162,15 @@ std::string folder_of(const std::string& host) {
     return host.starts_with("*.") ? host.substr(2) : host;
 }
 
-// uacme reads the renewal information only on its way to an order. It gets a key that has no account, so it stops there.
+// uacme reads the renewal information only on its way to an order. It gets a key that has no account, so it stops
+// there.
 Report inquire(const Order& order, const Tools& tools) {
     if (!text_of(kUacme).contains("renewalInfo")) return Failed{"this uacme reads no renewal information"};
     const auto folder = "state/" + folder_of(order.host);
     if (::mkdir(folder.c_str(), 0700) != 0 || !write_text(folder + "/cert.pem", order.certificate) ||
         !write_text(kAccountKey, order.certificate))
         return Failed{"cannot write to /tmp"};
+
     const auto done = run_uacme(order, tools, {"--verbose", "--no-ocsp", "--days=1", "--", "issue", order.host});
     if (const auto advice = advice_in(done ? "" : done.error())) return *advice;
     return Failed{"the CA gives no renewal information"};
@@ -183,6 +187,7 @@ Report read_issued(const std::string& host) {
     if (text.size() > kMaxMessage / 2) return Failed{"the CA sent a chain of more than 16 KiB"};
     auto certificate = tls::read_certificate(text);
     if (!certificate) return Failed{"the CA sent no usable certificate: " + certificate.error().context};
+
     auto& info = certificate->info;
     info.issuer = plain_text(info.issuer);
     std::erase_if(info.names, [&host](const std::string& each) { return each != host; });
@@ -194,13 +199,16 @@ Report carry_out(Order order, const Tools& tools) {
     if (!tools.ca_file.empty() && tools.authorities.empty())
         return local_failure("cannot read `ca_file` " + tools.ca_file);
     if (!tools.library) return local_failure("cannot open lvsd-acme-preload.so");
+
     const auto bytes = Protocol::encode(Command(order));
     const bool is_prepared = ::mkdir("state", 0700) == 0 && ::mkdir("state/private", 0700) == 0 &&
                              write_text("order", std::string(bytes.begin(), bytes.end())) &&
                              write_text("authorities", tools.authorities) &&
                              (order.account_key.empty() || write_text(kAccountKey, order.account_key));
     if (!is_prepared) return local_failure("cannot write to /tmp");
+
     if (!order.certificate.empty()) return inquire(order, tools);
+
     auto done = issue(order, tools);
     if (!done && !order.account_key.empty() && is_account_closed(done.error())) {
         order.account_key.clear();
@@ -208,6 +216,7 @@ Report carry_out(Order order, const Tools& tools) {
         done = issue(order, tools);
     }
     if (done) return read_issued(order.host);
+
     Response last;
     std::ifstream("response") >> last.status >> last.retry_after;
     return failure_in(done.error(), last);
@@ -220,11 +229,13 @@ Report serve(const WorkerArguments& arguments, const std::string& ca_file) {
         std::filesystem::read_symlink("/proc/self/exe", ignored).replace_filename("lvsd-acme-preload.so");
     const Tools tools{Fd(::open("/proc/self/exe", O_RDONLY)), Fd(::open(library.c_str(), O_RDONLY)), ca_file,
                       ca_file.empty() ? "" : read_path(ca_file).value_or("")};
+
     const auto dropped = drop_privileges(arguments.identity, arguments.parent);
     lvsd.send_hello();
     if (!dropped) return Failed{plain_text(to_string(dropped.error()))};
     ::prctl(PR_SET_PDEATHSIG, 0);  // the end of the link ends this process, after it has removed the keys
     ::umask(077);
+
     const auto received = lvsd.receive_waiting();
     const auto* order = received ? std::get_if<Order>(&received->command) : nullptr;
     if (order == nullptr) return Failed{"lvsd-acme got no order; restart lvsd"};
@@ -244,6 +255,7 @@ int main(int argc, char** argv) {
         fmt::print(stderr, "lvsd-acme is started by lvsd, see lvsd(8)\n");
         return 2;
     }
+
     if (!arguments) return run_hook({argv + 1, argv + argc});
     lvsd.send_waiting(serve(*arguments, argv[5]));
     static_cast<void>(lvsd.receive_waiting());  // lvsd closes the link

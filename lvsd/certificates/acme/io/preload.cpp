@@ -28,12 +28,15 @@ extern "C" [[gnu::visibility("default")]] int curl_easy_perform(void* handle) {
     constexpr long kSeconds = 120;
     const auto set = original<int(void*, int, ...)>("curl_easy_setopt");
     const auto get = original<int(void*, int, ...)>("curl_easy_getinfo");
+
     set(handle, kTimeout, kSeconds);
     if (const char* authorities = std::getenv("LVSD_CA_FILE")) {
         set(handle, kCaInfo, authorities);
         set(handle, kCaPath, nullptr);
     }
+
     const int result = original<int(void*)>("curl_easy_perform")(handle);
+
     long status = 0;
     std::int64_t retry_after = 0;
     get(handle, kResponseCode, &status);

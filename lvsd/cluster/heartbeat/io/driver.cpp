@@ -32,11 +32,13 @@ std::string name_of(unsigned interface) {
 }  // namespace
 
 struct Driver::Port {
-    Port(asio::io_context& loop, Family of, Socket&& from)
-        : family(of), socket(std::move(from)), watched(loop, ::dup(socket.fd())) {}
+    Port(asio::io_context& loop, Family of, Socket&& from) : family(of), socket(std::move(from)), watched(loop) {
+        LVS_ASSERT(watched.borrow(socket.fd()));
+    }
+
     Family family;
     Socket socket;
-    asio::posix::stream_descriptor watched;
+    FdWatch watched;
 };
 
 Driver::Driver(asio::io_context& loop, Notify notify, std::function<void()> on_partners,
@@ -109,25 +111,25 @@ void Driver::stop(bool is_final) {
 Driver::Port* Driver::port_for(Family family) {
     const auto found = std::ranges::find(ports_, family, [](const auto& port) { return port->family; });
     if (found != ports_.end()) return found->get();
+
     auto socket = Socket::open(family, number_);
     if (!socket) {
         failure_ = to_string(socket.error());
         return nullptr;
     }
+
     failure_.clear();
     watch(ports_.emplace_back(std::make_shared<Port>(loop_, family, std::move(*socket))));
     return ports_.back().get();
 }
 
 void Driver::watch(const std::shared_ptr<Port>& port) {
-    const auto on_ready = [this, waiting = std::weak_ptr(port)](error_code error) {
-        const auto ready = waiting.lock();
-        if (error || !ready) return;
+    port->watched.await_readable([this, weak = std::weak_ptr(port)] {
+        const auto ready = weak.lock();  // a callback in read() may remove the port
         read(*ready, kAtOnce);
         arm();
         watch(ready);
-    };
-    port->watched.async_wait(asio::posix::stream_descriptor::wait_read, on_ready);
+    });
 }
 
 void Driver::read(Port& port, std::size_t max) {
@@ -135,6 +137,7 @@ void Driver::read(Port& port, std::size_t max) {
     for (std::size_t i = 0; i < max; ++i) {
         const auto datagram = port.socket.receive();
         if (!datagram) break;
+
         Effects effects;
         channel_.receive(monotonic_now(),
                          {datagram->source, name_of(datagram->interface), datagram->hops, datagram->is_multicast},
@@ -142,6 +145,7 @@ void Driver::read(Port& port, std::size_t max) {
         carry_out(effects);
         has_news = has_news || effects.has_stances || !effects.notices.empty();
     }
+
     if (has_news && on_partners_) on_partners_();
 }
 
@@ -159,14 +163,14 @@ void Driver::carry_out(const Effects& effects) {
 
 void Driver::arm() {
     if (!is_running_) return;
-    timer_.expires_after(std::max(channel_.next() - monotonic_now(), Duration{}));
-    timer_.async_wait([this](error_code error) {
-        if (!error) on_timer();
-    });
+
+    // Each datagram leads here. If it replaced a wait that has expired, a flood would put off the tick forever.
+    if (timer_.is_pending() && armed_for_ == channel_.next()) return;
+    armed_for_ = channel_.next();
+    timer_.start(armed_for_ - monotonic_now(), [this] { on_timer(); });
 }
 
 void Driver::on_timer() {
-    if (!is_running_) return;
     std::map<Family, std::set<unsigned>> interfaces;  // join on every tick: an interface may have been recreated
     for (const auto& link : settings_.links)
         if (port_for(link.family) != nullptr)
@@ -179,8 +183,10 @@ void Driver::on_timer() {
     }
     for (const auto& port : ports_)
         port->socket.join(interfaces[port->family]);
+
     for (std::size_t i = 0; i < ports_.size(); ++i)
         read(*ports_[i], kBacklog);
+
     Effects effects;
     channel_.tick(monotonic_now(), effects);
     carry_out(effects);

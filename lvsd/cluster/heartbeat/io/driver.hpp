@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "lvsd/base/io/asio.hpp"
+#include "lvsd/base/io/timer.hpp"
 #include "lvsd/cluster/heartbeat/heartbeat.hpp"
 
 namespace lvs::heartbeat {
@@ -30,9 +30,13 @@ public:
     void set_report(Report report, std::vector<IpAddress> advert_senders);
     void send_ballot(const Ballot& ballot);
     void set_routers(std::vector<OwnRouter> routers);
-    void set_choices(std::vector<Choice> choices);  // also while the channel is stopped
-    void set_stances(std::vector<Stance> stances);  // likewise
-    void stop(bool is_final = false);               // sends a bye; configure() starts the channel again
+
+    // The channel takes the choices and the stances also while it is stopped, and sends them once it runs.
+    void set_choices(std::vector<Choice> choices);
+    void set_stances(std::vector<Stance> stances);
+
+    // Sends a bye, and closes the sockets. configure() starts the channel again. `is_final`: this is no restart.
+    void stop(bool is_final = false);
 
     [[nodiscard]] bool is_running() const { return is_running_; }
     [[nodiscard]] const Channel& channel() const { return channel_; }
@@ -56,7 +60,8 @@ private:
     Settings settings_;
     std::uint16_t number_ = 0;
     std::vector<std::shared_ptr<Port>> ports_;
-    asio::steady_timer timer_;
+    Timer timer_;
+    Time armed_for_{};  // the Channel::next() for which `timer_` waits
     std::string failure_;
     bool is_running_ = false;
 };

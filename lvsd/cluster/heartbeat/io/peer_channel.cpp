@@ -30,12 +30,17 @@ void PeerChannel::configure(const model::Config& config, const Files& files, con
     report_.name = config_.name.empty() ? hostname_ : config_.name;
     restart_lease_ = config.global.restart_lease;
     failure_.clear();
+
     const bool knows_others = config.announcing.table && (!config.sync.interface.empty() || !config_.peers.empty());
-    if ((config.routers.empty() && !knows_others) || !config_.channel) return driver_.stop();
+    if ((config.routers.empty() && !knows_others) || !config_.channel) {
+        driver_.stop();
+        return;
+    }
     if (!files.key) {  // without the key it would trust strangers
         failure_ = to_string(files.key.error());
         driver_.stop();
     }
+
     settings_ = {.key = {}, .links = links_of(config), .peers = {}, .ids = cluster_ids_of(config)};
     for (const auto& peer : config_.peers)
         if (const auto address = *IpAddress::parse(peer); !is_local_address(address))
@@ -45,6 +50,7 @@ void PeerChannel::configure(const model::Config& config, const Files& files, con
     const auto digest = digest_of(config);
     if (!driver_.is_running()) started_ = now;
     config_since_ = now - Duration(std::max<std::int64_t>(wall_clock_ns() - files.changed_ns, 0));
+
     report_.config_time = {};
     report_.version = LVSD_VERSION;
     report_.id = id();
@@ -52,6 +58,7 @@ void PeerChannel::configure(const model::Config& config, const Files& files, con
     if (config.announcing.table && report_.announcing.membership == heartbeat::Membership::none)
         report_.announcing.membership = heartbeat::Membership::starting;
     if (report_.roles.empty() && !report_.has_connections()) report_.not_ready_reason = "it is starting";
+
     driver_.set_digest(digest);
     advert_senders_.clear();
     if (failure_.empty()) start(cluster);
@@ -73,12 +80,15 @@ void PeerChannel::start(const ClusterSettings& cluster) {
     shares_ports_ = cluster.shares_ports;
     member_ids_ = cluster.member_ids;
     settings_.removed = cluster.removed;
+
     is_authenticated_ = !cluster.key.empty();
     sync_key_ =
         is_authenticated_ ? heartbeat::derive_key(cluster.key, "connections").substr(0, ipvs::kPeerKeySize) : "";
+
     report_.config = cluster.is_applying ? 0 : digest_;
     clients_ = cluster.link.clients;
     settings_.networks = read_networks();
+
     driver_.configure(settings_, config_.port);
     send_report();
 }
@@ -101,7 +111,10 @@ void PeerChannel::report_partners() {
     callbacks_.handle(driver_.is_running() ? driver_.channel().partners() : heartbeat::Partners());
     if (!driver_.is_running() || monotonic_now() < networks_read_ + kReadNetworks) return;
     const auto networks = read_networks();
-    if (std::exchange(settings_.networks, networks) != networks) driver_.configure(settings_, config_.port);
+    if (networks == settings_.networks) return;
+
+    settings_.networks = networks;
+    driver_.configure(settings_, config_.port);
 }
 
 std::vector<cluster::Neighbor> PeerChannel::neighbors() const {
@@ -133,21 +146,27 @@ heartbeat::BulkSync::Job PeerChannel::update_bulk_sync(heartbeat::BulkSync& bulk
         bulk_sync.end();
         return heartbeat::BulkSync::Job::none;
     }
+
     bulk_sync.set_handshake(driver_.channel().has_pending_handshake());
     const auto job = bulk_sync.update(monotonic_now(), is_on, report_.has_connections(), driver_.channel().members());
-    if (std::exchange(report_.conn_sync, bulk_sync.sync_state()) != bulk_sync.sync_state()) send_report();
+    if (report_.conn_sync != bulk_sync.sync_state()) {
+        report_.conn_sync = bulk_sync.sync_state();
+        send_report();
+    }
     return job;
 }
 
 ipvs::RemoteDirectors PeerChannel::others() const {
     using Channel = ipvs::RemoteDirectors::Channel;
     if (!driver_.is_running()) return {.channel = failure_.empty() ? Channel::off : Channel::broken};
+
     const auto now = monotonic_now();
-    auto out = remote_directors_of(members(), now, restart_lease_);
-    out.key = sync_key_;
-    out.is_complete &= now - started_ > kFirstAnswer;
-    out.is_new = now - started_ <= kFirstAnswer + restart_lease_;
-    if (!shares_ports_) return out;
+    auto remote = remote_directors_of(members(), now, restart_lease_);
+    remote.key = sync_key_;
+    remote.is_complete &= now - started_ > kFirstAnswer;
+    remote.is_new = now - started_ <= kFirstAnswer + restart_lease_;
+    if (!shares_ports_) return remote;
+
     std::map<std::uint64_t, std::optional<IpAddress>> directors;
     for (const auto member : member_ids_)
         directors.emplace(member, std::nullopt);
@@ -155,8 +174,8 @@ ipvs::RemoteDirectors PeerChannel::others() const {
         if (const auto& report = member.last_report;
             member.state == status::PeerState::present || directors.contains(report.id))
             directors[report.id] = report.unicast;
-    out.shares = ipvs::port_shares(id(), std::move(directors));
-    return out;
+    remote.shares = ipvs::port_shares(id(), std::move(directors));
+    return remote;
 }
 
 std::vector<heartbeat::Member> PeerChannel::members() const {
@@ -176,7 +195,10 @@ void PeerChannel::set_spot_check(const heartbeat::SpotCheck& spot_check) {
 // A report with running sync daemons and no unicast address asks for multicast. So when the daemons stop, this sends
 // nothing, and update() sends both changes together.
 void PeerChannel::set_unicast_address(const std::optional<IpAddress>& unicast, bool is_on) {
-    if (std::exchange(report_.unicast, unicast) != unicast && is_on && driver_.is_running()) send_report();
+    if (report_.unicast == unicast) return;
+
+    report_.unicast = unicast;
+    if (is_on && driver_.is_running()) send_report();
 }
 
 ClusterView PeerChannel::view(std::int64_t wall_offset_ns) const {
@@ -184,48 +206,53 @@ ClusterView PeerChannel::view(std::int64_t wall_offset_ns) const {
 }
 
 status::Cluster PeerChannel::status(std::int64_t wall_offset_ns) const {
-    status::Cluster out;
-    out.name = report_.name;
-    out.channel = driver_.is_running();
-    if (!out.channel) return out;
+    status::Cluster shown;
+    shown.name = report_.name;
+    shown.channel = driver_.is_running();
+    if (!shown.channel) return shown;
+
     const auto& channel = driver_.channel();
     const auto about = view(wall_offset_ns);
-    out.authenticated = is_authenticated_;
-    out.directors = peers_of(channel.members(), about);
+    shown.authenticated = is_authenticated_;
+    shown.directors = peers_of(channel.members(), about);
     if (const auto address = channel.wrong_key(about.now)) {
         // The director at this address may still run, so the status does not call it gone. The channel keeps it as a
         // member, because anybody can send a message with a wrong key.
-        std::erase_if(out.directors, [&address](const status::Peer& peer) {
+        std::erase_if(shown.directors, [&address](const status::Peer& peer) {
             return peer.state == status::PeerState::gone &&
                    std::ranges::count(peer.paths, *address, &status::PeerPath::address) != 0;
         });
     }
+
     for (std::size_t i = 0; i < heartbeat::kIgnored; ++i)
         if (const auto count = channel.ignored().at(i); count != 0)
-            out.ignored.emplace_back(heartbeat::to_string(static_cast<heartbeat::Ignored>(i)), count);
-    std::ranges::sort(out.ignored);
-    return out;
+            shown.ignored.emplace_back(heartbeat::to_string(static_cast<heartbeat::Ignored>(i)), count);
+    std::ranges::sort(shown.ignored);
+    return shown;
 }
 
 status::Problems PeerChannel::problems() const {
     using status::Cause;
     if (!failure_.empty()) return {status::Problem{Cause::cluster_link, "the cluster link is off: " + failure_}};
     if (!driver_.is_running()) return {};
+
     const auto& channel = driver_.channel();
     const auto about = view(0);
-    auto out = problems_of(peers_of(channel.members(), about), about);
+    auto found = problems_of(peers_of(channel.members(), about), about);
     if (!driver_.failure().empty())
-        out.push_back({Cause::cluster_link, "the cluster link does not work: " + driver_.failure()});
+        found.push_back({Cause::cluster_link, "the cluster link does not work: " + driver_.failure()});
     if (const auto address = channel.wrong_key(about.now))
-        out.push_back({.cause = Cause::other_key, .subject = to_string(*address)});
-    if (about.now - started_ <= kFirstAnswer) return out;
+        found.push_back({.cause = Cause::other_key, .subject = to_string(*address)});
+
+    if (about.now - started_ <= kFirstAnswer) return found;
     for (const auto& address : channel.unanswered()) {
         if (is_local_address(address)) continue;  // this director may have got it after configure()
         const auto name = to_string(address);
-        out.push_back({Cause::cluster_link,
-                       fmt::format("{} is not reachable on the cluster link (UDP port {})", name, config_.port), name});
+        found.push_back({Cause::cluster_link,
+                         fmt::format("{} is not reachable on the cluster link (UDP port {})", name, config_.port),
+                         name});
     }
-    return out;
+    return found;
 }
 
 void PeerChannel::on_notice(const heartbeat::Notice& notice) {

@@ -26,26 +26,42 @@ public:
     // `place`: the directory of lvsd's state. Two directors on one machine have different ones.
     PeerChannel(asio::io_context& loop, std::string place, std::string hostname, Callbacks callbacks);
 
+    // Starts, changes or stops the channel for this configuration.
     void configure(const model::Config& config, const Files& files, const ClusterSettings& cluster);
+
+    // Applies a new key or new members to a running channel. A key also starts a channel that has lacked one.
     void follow(const ClusterSettings& cluster);
+
     [[nodiscard]] std::uint64_t id() const { return hash_of(place_ + hostname_); }
     [[nodiscard]] std::vector<cluster::Neighbor> neighbors() const;
     [[nodiscard]] bool is_running() const { return driver_.is_running(); }
-    void set_own_state(OwnState own);                                          // only while it runs
-    void show(const status::Snapshot& snapshot, std::int64_t wall_offset_ns);  // for the screens of the others
+
+    // Reports the state to the other directors. Call it only while the channel runs.
+    void set_own_state(OwnState own);
+
+    // Reports the facts that the other directors only show on their screens.
+    void show(const status::Snapshot& snapshot, std::int64_t wall_offset_ns);
+
     [[nodiscard]] status::Cluster status(std::int64_t wall_offset_ns) const;
     [[nodiscard]] status::Problems problems() const;
     // Gives `bulk_sync` the reports of the other directors, and sends them its request or answer.
     [[nodiscard]] heartbeat::BulkSync::Job update_bulk_sync(heartbeat::BulkSync& bulk_sync, bool is_on);
-    // others(): how the other directors want to receive synchronised connections. set_unicast_address(): how this director does.
+
+    // Returns how the other directors want to receive synchronised connections.
     [[nodiscard]] ipvs::RemoteDirectors others() const;
+
+    // Reports where this director wants to receive them; absent: by multicast. `is_on`: its sync daemons run.
     void set_unicast_address(const std::optional<IpAddress>& unicast, bool is_on);
+
     [[nodiscard]] std::vector<heartbeat::Member> members() const;  // none while the channel is off
     [[nodiscard]] bool has_connections() const { return report_.has_connections(); }
-    void set_spot_check(const heartbeat::SpotCheck& spot_check);  // sends it to the others
-    void set_choices(std::vector<heartbeat::Choice> choices) { driver_.set_choices(std::move(choices)); }  // likewise
-    void set_stances(std::vector<heartbeat::Stance> stances) { driver_.set_stances(std::move(stances)); }  // likewise
+
+    // These four send their argument to the other directors.
+    void set_spot_check(const heartbeat::SpotCheck& spot_check);
+    void set_choices(std::vector<heartbeat::Choice> choices) { driver_.set_choices(std::move(choices)); }
+    void set_stances(std::vector<heartbeat::Stance> stances) { driver_.set_stances(std::move(stances)); }
     void send_ballot(const heartbeat::Ballot& ballot) { driver_.send_ballot(ballot); }
+
     [[nodiscard]] RemoteChoices choices() const;
     [[nodiscard]] const std::vector<model::AdvertMember>& advert_members() const {
         return driver_.channel().advert_members();

@@ -34,22 +34,22 @@ bool set_up(int fd, Family family) {
            set_option(fd, IPPROTO_IPV6, IPV6_TCLASS, kTrafficClass);
 }
 
-void read_control(msghdr& message, Socket::Received& out) {
+void read_control(msghdr& message, Socket::Received& received) {
     for (auto* header = CMSG_FIRSTHDR(&message); header != nullptr; header = CMSG_NXTHDR(&message, header)) {
         const auto is = [header](int level, int type) {
             return header->cmsg_level == level && header->cmsg_type == type;
         };
         if (is(IPPROTO_IP, IP_TTL) || is(IPPROTO_IPV6, IPV6_HOPLIMIT))
-            out.hops = static_cast<std::uint8_t>(control_value<int>(header));
+            received.hops = static_cast<std::uint8_t>(control_value<int>(header));
         if (is(IPPROTO_IP, IP_PKTINFO)) {
             const auto info = control_value<in_pktinfo>(header);
-            out.interface = static_cast<unsigned>(info.ipi_ifindex);
-            out.is_multicast = IpAddress::from_v4(ntohl(info.ipi_addr.s_addr)).is_multicast();
+            received.interface = static_cast<unsigned>(info.ipi_ifindex);
+            received.is_multicast = IpAddress::from_v4(ntohl(info.ipi_addr.s_addr)).is_multicast();
         }
         if (is(IPPROTO_IPV6, IPV6_PKTINFO)) {
             const auto info = control_value<in6_pktinfo>(header);
-            out.interface = info.ipi6_ifindex;
-            out.is_multicast = IpAddress::from_bytes(info.ipi6_addr.s6_addr).is_multicast();
+            received.interface = info.ipi6_ifindex;
+            received.is_multicast = IpAddress::from_bytes(info.ipi6_addr.s6_addr).is_multicast();
         }
     }
 }
@@ -57,18 +57,20 @@ void read_control(msghdr& message, Socket::Received& out) {
 }  // namespace
 
 Result<Socket> Socket::open(Family family, std::uint16_t port) {
-    Socket out;
-    out.family_ = family;
-    out.port_ = port;
+    Socket opened;
+    opened.family_ = family;
+    opened.port_ = port;
     const int domain = family == Family::ipv4 ? AF_INET : AF_INET6;
-    out.fd_ = Fd(::socket(domain, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+    opened.fd_ = Fd(::socket(domain, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+
     const auto any = family == Family::ipv4 ? IpAddress() : *IpAddress::parse("::");
     const auto address = socket_address({any, port});
-    if (!out.fd_ || !set_up(out.fd_.get(), family) || ::bind(out.fd_.get(), address.get(), address.size) != 0)
+    if (!opened.fd_ || !set_up(opened.fd_.get(), family) || ::bind(opened.fd_.get(), address.get(), address.size) != 0)
         return fail_errno(errno, fmt::format("open UDP port {} ({})", port, to_string(family)));
-    if (!set_option(out.fd_.get(), SOL_SOCKET, SO_RCVBUFFORCE, kReceiveBuffer))
-        (void)set_option(out.fd_.get(), SOL_SOCKET, SO_RCVBUF, kReceiveBuffer);  // in a container
-    return out;
+
+    if (!set_option(opened.fd_.get(), SOL_SOCKET, SO_RCVBUFFORCE, kReceiveBuffer))
+        (void)set_option(opened.fd_.get(), SOL_SOCKET, SO_RCVBUF, kReceiveBuffer);  // in a container
+    return opened;
 }
 
 // The membership of a deleted interface still counts against the socket's limit, which is 20 for IPv4.
@@ -106,12 +108,14 @@ void Socket::send(const IpAddress& to, unsigned interface, std::span<const std::
     message.msg_namelen = address.size;
     message.msg_iov = &part;
     message.msg_iovlen = 1;
+
     if (to.is_v4())
         put_control(message, control, IPPROTO_IP, IP_PKTINFO,
                     in_pktinfo{.ipi_ifindex = static_cast<int>(interface), .ipi_spec_dst = {}, .ipi_addr = {}});
     else
         put_control(message, control, IPPROTO_IPV6, IPV6_PKTINFO,
                     in6_pktinfo{.ipi6_addr = {}, .ipi6_ifindex = interface});
+
     (void)::sendmsg(fd_.get(), &message, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
@@ -127,12 +131,14 @@ std::optional<Socket::Received> Socket::receive() {
         message.msg_iovlen = 1;
         message.msg_control = control.bytes.data();
         message.msg_controllen = control.bytes.size();
+
         const auto size = ::recvmsg(fd_.get(), &message, MSG_DONTWAIT);
         if (size < 0 && (errno == EAGAIN || errno == EBADF)) return std::nullopt;
         if (size < 0) continue;  // an ICMP error for an earlier datagram
-        Received out{endpoint_of(from).address, 0, 0, {buffer_.data(), static_cast<std::size_t>(size)}};
-        read_control(message, out);
-        return out;
+
+        Received received{endpoint_of(from).address, 0, 0, {buffer_.data(), static_cast<std::size_t>(size)}};
+        read_control(message, received);
+        return received;
     }
     return std::nullopt;
 }

@@ -22,7 +22,8 @@ std::string folder_of(const std::string& main) {
 }
 
 std::string path_in(const std::string& main, const std::string& name) {
-    return name.empty() ? main : name.starts_with('/') ? name : folder_of(main) + name;
+    if (name.empty()) return main;
+    return name.starts_with('/') ? name : folder_of(main) + name;
 }
 
 struct FileChange {
@@ -45,22 +46,23 @@ std::vector<FileChange> changes_of(const Bundle& bundle, const std::string& main
     for (const auto& pattern : bundle.patterns)
         for (auto& path : config::files_matching(path_in(main, pattern)))
             wanted.emplace(std::move(path), nullptr);
-    std::vector<FileChange> out;
+
+    std::vector<FileChange> changes;
     for (const auto& [path, file] : wanted) {
         auto text = path == main ? read_file(path) : read_path(path);
         if (file != nullptr && text == file->text) continue;
 
-        auto& change = out.emplace_back(FileChange{path, file, std::nullopt});
+        auto& change = changes.emplace_back(FileChange{path, file, std::nullopt});
         if (text)
             change.former = *std::move(text);
         else if (text.error().code != std::errc::no_such_file_or_directory)
             change.read_error = text.error();
     }
-    return out;
+    return changes;
 }
 
-// A file keeps its permissions, and a new one gets those of `main`. A secret is only for the owner, unless it replaces a
-// restricted file.
+// A file keeps its permissions, and a new one gets those of `main`. A secret is only for the owner, unless it replaces
+// a restricted file.
 Permissions permissions_for(const FileChange& change, const std::string& main, bool is_secret) {
     const Permissions private_file{.mode = 0600};
     if (is_secret && !config::is_restricted(change.path)) return private_file;
@@ -106,19 +108,21 @@ void write_journal(Journal journal, const std::vector<FileChange>& changes, cons
 // Its bundle gets the edits since the crash. Absent: there is none, or the write has not changed a file.
 std::optional<Journal> read_journal(const std::string& main, const std::string& state_dir) {
     const auto text = read_file(journal_path(state_dir)).value_or("");
-    auto out = decode<Journal>(without_checksum(text).value_or(""));
-    if (!out || out->main != main) return std::nullopt;
-    auto files = out->bundle.files;
-    auto done = out->former;
-    for (const auto& change : changes_of(out->bundle, main)) {
+    auto journal = decode<Journal>(without_checksum(text).value_or(""));
+    if (!journal || journal->main != main) return std::nullopt;
+
+    auto files = journal->bundle.files;
+    auto done = journal->former;
+    for (const auto& change : changes_of(journal->bundle, main)) {
         if (const auto open = done.extract(change.path); open && open.mapped() == change.former) continue;
         std::erase_if(files, [&](const auto& file) { return path_in(main, file.name) == change.path; });
         const auto name = change.path.starts_with('/') ? change.path : change.path.substr(folder_of(main).size());
         if (change.former) files.push_back({name, *change.former});
     }
     if (done.empty()) return std::nullopt;
-    out->bundle.files = std::move(files);
-    return out;
+
+    journal->bundle.files = std::move(files);
+    return journal;
 }
 
 }  // namespace
@@ -152,11 +156,11 @@ std::vector<std::uint64_t> restricted_texts(const config::Sources& sources) {
 }
 
 DiskChange compare_files(const Bundle& bundle, const std::string& main, std::span<const std::uint64_t> known) {
-    DiskChange out;
+    DiskChange result;
     FileTransaction trial;
     for (auto& change : changes_of(bundle, main)) {
-        out.differs = true;
-        if (change.loses_edit(known)) out.edited.push_back(change.path);
+        result.differs = true;
+        if (change.loses_edit(known)) result.edited.push_back(change.path);
 
         // The trial does not know which texts are secret, so it writes blanks.
         Bundle::File blank;
@@ -165,9 +169,9 @@ DiskChange compare_files(const Bundle& bundle, const std::string& main, std::spa
             std::ranges::fill(blank.text, ' ');
             change.next = &blank;
         }
-        if (const auto added = stage_change(trial, change, main, {}); !added) out.error = to_string(added.error());
+        if (const auto added = stage_change(trial, change, main, {}); !added) result.error = to_string(added.error());
     }
-    return out;
+    return result;
 }
 
 Result<std::vector<std::string>> install_files(const Bundle& bundle, const std::string& main,
@@ -180,10 +184,12 @@ Result<std::vector<std::string>> install_files(const Bundle& bundle, const std::
         if (auto added = stage_change(transaction, change, main, restricted); !added)
             return std::unexpected(added.error());
         if (!change.loses_edit(known)) continue;
+
         auto note = save_copy(change, state_dir + "/replaced");
         if (!note) return std::unexpected(note.error());
         notes.push_back(*std::move(note));
     }
+
     if (changes.size() > 1) write_journal({main, bundle, {restricted.begin(), restricted.end()}}, changes, state_dir);
     if (auto done = transaction.commit(); !done) return std::unexpected(done.error());
     remove_journal(state_dir);

@@ -10,28 +10,36 @@
 
 namespace lvs::cluster {
 
-// A file that a check names is part of it only if it is below the directory of `main`.
+// Returns the files of a configuration. A file that a check names is among them only if it is below the directory of
+// `main`.
 [[nodiscard]] Bundle bundle_of(const config::Sources& sources, const std::string& main);
+
+// Returns the texts of the bundle by their paths on this director.
 [[nodiscard]] config::Texts texts_of(const Bundle& bundle, const std::string& main);
-// As in Revision::restricted.
+
+// Returns the hashes of the files that not everybody can read, for Revision::restricted.
 [[nodiscard]] std::vector<std::uint64_t> restricted_texts(const config::Sources& sources);
 
-// `known`: hashes of texts that may be replaced without a word.
+// Returns what install_files() would do to the disk. `known`: hashes of texts that may be replaced without a warning.
 [[nodiscard]] DiskChange compare_files(const Bundle& bundle, const std::string& main,
                                        std::span<const std::uint64_t> known);
+
 // Writes the files that differ, and removes the included ones that the bundle lacks. It first copies each text that is
-// not known to `replaced` in the state directory, and returns a sentence for it. No file changes until all are on the disk.
-// No text of `restricted` becomes readable by everybody. While it changes several files, the state directory has a
-// journal with all of them.
+// not known to `replaced` in the state directory, and returns a sentence for it. No file changes until all are on the
+// disk. No text of `restricted` becomes readable by everybody. While it changes several files, the state directory has
+// a journal with all of them.
 [[nodiscard]] Result<std::vector<std::string>> install_files(const Bundle& bundle, const std::string& main,
                                                              std::span<const std::uint64_t> known,
                                                              const std::string& state_dir,
                                                              std::span<const std::uint64_t> restricted = {});
 
-// If a crash has left some files of install_files() old and others new: the texts after finish_install(). It changes nothing.
+// Returns the texts that finish_install() would leave, if a crash has left some files of install_files() old and others
+// new; otherwise nothing. It changes no file.
 [[nodiscard]] std::optional<config::Texts> unfinished_texts(const std::string& main, const std::string& state_dir);
+
 // Completes such a write, if there is one. A file that somebody has edited since then stays.
 [[nodiscard]] Result<void> finish_install(const std::string& main, const std::string& state_dir);
+
 // Abandons such a write.
 void remove_journal(const std::string& state_dir);
 

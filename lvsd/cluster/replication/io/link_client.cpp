@@ -73,7 +73,11 @@ void LinkClient::stop() {
 }
 
 void LinkClient::reconcile(const LinkSettings& settings) {
-    if (settings.port == 0) return stop();
+    if (settings.port == 0) {
+        stop();
+        return;
+    }
+
     settings_ = settings;
     start();
     listen();
@@ -108,9 +112,14 @@ void LinkClient::listen_after(Duration pause) {
 }
 
 void LinkClient::listen() {
-    if (settings_.port == 0) return set_failure("");
+    if (settings_.port == 0) {
+        set_failure("");
+        return;
+    }
+
     std::string failure;
     if (const auto watched = watch_addresses(); !watched) failure = to_string(watched.error());
+
     auto former = std::exchange(listeners_, {});
     for (const auto& [prefix, interface] : link_addresses(callbacks_.read_addresses(), *settings_.clients)) {
         const std::pair place{Endpoint{prefix.address, settings_.port}, scope_of(prefix.address, interface)};
@@ -121,12 +130,14 @@ void LinkClient::listen() {
         else
             failure = to_string(opened.error());
     }
+
     send(wire::Accept{settings_.secrets});
     for (const auto& [place, listener] : listeners_) {
         std::vector<Fd> fds;
         fds.push_back(copy_of(listener));
         send(wire::Listen{}, std::move(fds));
     }
+
     if (!failure.empty()) listen_after(std::chrono::seconds(1));
     set_failure(failure);
 }
@@ -140,9 +151,12 @@ void LinkClient::carry_out(LinkCommand command) {
         const auto scope = scope_of(dial->to.address, dial->interface);
         wire::Connect connect{dial->connection, dial->to, scope, std::move(dial->secret)};
         connections_[dial->connection];
-        if (process_ && process_->is_ready()) return send(connect);
-        waiting_.push_back(std::move(connect));
-        start();
+        if (process_ && process_->is_ready()) {
+            send(connect);
+        } else {
+            waiting_.push_back(std::move(connect));
+            start();
+        }
     } else if (const auto* close = std::get_if<Close>(&command)) {
         connections_.erase(close->connection);
         std::erase_if(waiting_, [close](const auto& each) { return each.connection == close->connection; });
@@ -173,15 +187,18 @@ Result<void> LinkClient::on_report(wire::FromLink& report) {
 void LinkClient::on_piece(const Received& piece) {
     const auto found = connections_.find(piece.connection);
     if (found == connections_.end()) return;
+
     auto& input = found->second;
     input += piece.bytes;
     while (input.size() >= kLengthSize) {
         const auto length = WireReader(bytes_of(input)).number<std::uint32_t>();
         if (length > kMaxMessage) {
             carry_out(Close{piece.connection});
-            return callbacks_.on_event(Closed{piece.connection, "its message is too long"});
+            callbacks_.on_event(Closed{piece.connection, "its message is too long"});
+            return;
         }
         if (input.size() < kLengthSize + length) return;
+
         callbacks_.on_event(Received{piece.connection, input.substr(kLengthSize, length)});
         input = input.substr(kLengthSize + length);
     }
@@ -195,7 +212,9 @@ void LinkClient::on_lost(const std::string& reason) {
 }
 
 void LinkClient::set_failure(const std::string& failure) {
-    if (std::exchange(failure_, failure) != failure) callbacks_.on_change();
+    if (failure_ == failure) return;
+    failure_ = failure;
+    callbacks_.on_change();
 }
 
 }  // namespace lvs::cluster

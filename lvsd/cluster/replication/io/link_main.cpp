@@ -95,8 +95,10 @@ private:
         if (!connections_.contains(piece.connection)) return;
         auto& output = connections_.at(piece.connection).output;
         output += piece.bytes;
-        if (output.size() > 2 * kMaxMessage) return end(piece.connection, "it does not read");
-        serve(piece.connection);
+        if (output.size() > 2 * kMaxMessage)
+            end(piece.connection, "it does not read");
+        else
+            serve(piece.connection);
     }
 
     void await_client(FdWatch& listener) {
@@ -117,6 +119,7 @@ private:
             set_option(socket.get(), IPPROTO_TCP, option, 1);
         set_option(socket.get(), SOL_SOCKET, SO_KEEPALIVE, 1);
         set_option(socket.get(), IPPROTO_TCP, TCP_USER_TIMEOUT, kSilenceMs);
+
         auto& connection = connections_.try_emplace(id, loop_).first->second;
         if (const auto watched = connection.socket.open(std::move(socket)); !watched) {
             end(id, watched.error().code.message());
@@ -133,8 +136,9 @@ private:
         const auto address = socket_address(wanted.to, wanted.interface);
         Fd socket(::socket(address.storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
         if (!socket || (::connect(socket.get(), address.get(), address.size) != 0 && errno != EINPROGRESS))
-            return link_.send_waiting(Closed{wanted.connection, std::generic_category().message(errno)});
-        add(wanted.connection, std::move(socket), wanted.to.address, wanted.secret);
+            link_.send_waiting(Closed{wanted.connection, std::generic_category().message(errno)});
+        else
+            add(wanted.connection, std::move(socket), wanted.to.address, wanted.secret);
     }
 
     void accept(int listener) {
@@ -157,6 +161,7 @@ private:
                 ++count;
             }
         if (count < kMaxStrangers) return;
+
         const auto is_less = [](const auto& a, const auto& b) {
             return std::pair(a.second.size(), b.second.front()) < std::pair(b.second.size(), a.second.front());
         };
@@ -176,24 +181,29 @@ private:
             socklen_t size = sizeof error;
             (void)::getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size);
             connection.tls = id % 2 == 0 ? tls_.accept(fd, connection.secret) : tls_.connect(fd, connection.secret);
-            if (error != 0 || !connection.tls)
-                return end(id, std::generic_category().message(error != 0 ? error : ENOMEM));
+            if (error != 0 || !connection.tls) {
+                end(id, std::generic_category().message(error != 0 ? error : ENOMEM));
+                return;
+            }
             begin_stage(id, Stage::handshake, kHandshakeTimeout);
         }
+
         ERR_clear_error();
         errno = 0;
         const int error = SSL_get_error(connection.tls.get(), transfer(id, connection));
         const int system_error = errno;
+
         if (error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE) {
             const auto go_on = [this, id] { serve(id); };
             if (error == SSL_ERROR_WANT_WRITE || !connection.output.empty()) connection.socket.await_writable(go_on);
             connection.socket.await_readable(go_on);
-            return;
+        } else if (error == SSL_ERROR_SYSCALL && system_error != 0) {
+            end(id, std::generic_category().message(system_error));
+        } else if (connection.stage == Stage::open) {
+            end(id, "it has closed the connection");
+        } else {
+            end(id, "it has another key", CloseCause::wrong_secret);
         }
-        if (error == SSL_ERROR_SYSCALL && system_error != 0)
-            return end(id, std::generic_category().message(system_error));
-        if (connection.stage == Stage::open) return end(id, "it has closed the connection");
-        end(id, "it has another key", CloseCause::wrong_secret);
     }
 
     // Goes on until a call of OpenSSL fails or would block, and returns its result.
@@ -206,14 +216,21 @@ private:
             connection.timer.cancel();
             link_.send_waiting(Opened{id, connection.address, connection.secret});
         }
+
         for (auto& output = connection.output; !output.empty();) {
             const auto size = std::min(output.size() - connection.sent, wire::kMaxPiece);
             const int result = SSL_write(tls, output.data() + connection.sent, static_cast<int>(size));
             if (result <= 0 && SSL_get_error(tls, result) != SSL_ERROR_WANT_WRITE) return result;
             if (result <= 0) break;  // both sides may have much to write, so it must read, too
+
             connection.sent += static_cast<std::size_t>(result);
-            if (connection.sent == output.size()) output.erase(0, std::exchange(connection.sent, 0)).shrink_to_fit();
+            if (connection.sent == output.size()) {
+                output.clear();
+                output.shrink_to_fit();
+                connection.sent = 0;
+            }
         }
+
         static std::array<char, wire::kMaxPiece> buffer;
         for (;;) {
             const int result = SSL_read(tls, buffer.data(), static_cast<int>(buffer.size()));

@@ -19,8 +19,11 @@ public:
     LinkTls(const LinkTls&) = delete;
     LinkTls& operator=(const LinkTls&) = delete;
 
-    void set_secrets(std::vector<std::string> secrets) { secrets_ = std::move(secrets); }  // that accept() takes
-    // `secret` must live as long as the result. accept() stores there the one that the client names. Null: no memory.
+    // Sets the secrets that accept() takes from a client.
+    void set_secrets(std::vector<std::string> secrets) { secrets_ = std::move(secrets); }
+
+    // Each returns a connection before its handshake; null if there is no memory. `secret` must live as long as the
+    // result. accept() stores there the one that the client names.
     [[nodiscard]] TlsConnection accept(int socket, std::string& secret) const;
     [[nodiscard]] TlsConnection connect(int socket, std::string& secret) const;
 

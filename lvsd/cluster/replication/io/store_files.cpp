@@ -77,28 +77,32 @@ bool has_unfinished_restore(const std::string& state_dir) {
 
 StoreRead read_store(const std::string& state_dir, const Blob& spare) {
     const auto directory = state_dir + "/cluster/";
-    StoreRead out;
+    StoreRead result;
     const auto read_blob = [&](std::uint64_t checksum) {
         auto text = read_file(directory + blob_name(checksum)).value_or("");
-        if (hash_of(text) != checksum) out.damaged.insert(directory + blob_name(checksum));
+        if (hash_of(text) != checksum) result.damaged.insert(directory + blob_name(checksum));
         return spare && spare->checksum == checksum ? spare->text : text;
     };
+
     for (const auto* name : kIndexes) {
         if (auto store =
                 parse_store(read_file(directory + name).value_or(""), read_blob, monotonic_now(), wall_offset_ns())) {
-            out.store = *std::move(store);
-            return out;
+            result.store = *std::move(store);
+            return result;
         }
-        out.damaged.insert(directory + name);
+        result.damaged.insert(directory + name);
     }
-    out.damaged.clear();
+
+    // No index is usable, and so no blob is.
+    result.damaged.clear();
     for (const auto& name : names_in(directory))
-        out.damaged.insert(directory + name);
-    return out;
+        result.damaged.insert(directory + name);
+    return result;
 }
 
 std::string set_aside(const std::string& state_dir, const std::set<std::string>& damaged) {
     if (damaged.empty()) return {};
+
     if (has_foreign_store(state_dir)) {
         const auto moved = move_foreign_store(state_dir);
         if (!moved) return "cannot " + to_string(moved.error());
@@ -107,6 +111,7 @@ std::string set_aside(const std::string& state_dir, const std::set<std::string>&
             "used (moved to {})",
             state_dir, *moved);
     }
+
     const auto what = fmt::format("{}{} cannot be used", *damaged.rbegin(),
                                   damaged.size() > 1 ? fmt::format(" and {} more files", damaged.size() - 1) : "");
     auto directory = state_dir + "/damaged-XXXXXX";
@@ -121,10 +126,12 @@ Result<void> write_store(const std::string& state_dir, const Store& store) {
         const auto moved = move_foreign_store(state_dir);
         if (!moved) return std::unexpected(moved.error());
     }
+
     const auto directory = state_dir + "/cluster/";
     const auto [index, blobs] = print_store(store, wall_offset_ns());
     ::mkdir(state_dir.c_str(), 0755);  // if these fail, the first write says why
     ::mkdir(directory.c_str(), 0700);
+
     auto unused = names_in(directory);
     for (const auto& [checksum, blob] : blobs)
         if (unused.erase(blob_name(checksum)) == 0)
@@ -134,6 +141,7 @@ Result<void> write_store(const std::string& state_dir, const Store& store) {
         if (auto written = write_file_atomically(directory + name, index, 0600); !written) return written;
         unused.erase(name);
     }
+
     for (const auto& name : unused)
         std::remove((directory + name).c_str());
     return {};

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The files of store.hpp in the directory `cluster` of the state directory. Only lvsd's user may enter it, because it has
-// private keys. The index exists twice, because no blob is usable without it. The functions block.
+// The files of store.hpp in the directory `cluster` of the state directory. Only lvsd's user may enter it, because it
+// has private keys. The index exists twice, because no blob is usable without it. The functions block.
 #pragma once
 
 #include <array>
@@ -36,20 +36,26 @@ private:
 // This file exists while `lvsctl restore` has replaced only some of the files. lvsd does not start then.
 [[nodiscard]] std::string restore_mark(const std::string& state_dir);
 [[nodiscard]] bool has_unfinished_restore(const std::string& state_dir);
-// The mark has the user. A finished restore gives it this name, and the next lvsd makes an event of it.
+
+// Returns the name that a finished restore gives to its mark. The file names the user, and the next lvsd makes an event
+// of it.
 [[nodiscard]] std::string restore_record(const std::string& state_dir);
 
 struct StoreRead {
     Store store{};                    // all that is intact; empty if there is none
     std::set<std::string> damaged{};  // the paths of the files that are missing or unusable
 };
-// It changes no file. `spare` may be null; it takes the place of a damaged file with the same checksum.
+
+// Reads the store, and changes no file. `spare` may be null; it takes the place of a damaged file with the same
+// checksum.
 [[nodiscard]] StoreRead read_store(const std::string& state_dir, const Blob& spare = nullptr);
-// Moves damaged files into a new directory beside `cluster`, where write_store() does not remove them. Returns a sentence
-// for the operator; empty: there are none.
+
+// Moves damaged files into a new directory beside `cluster`, where write_store() does not remove them. Returns a
+// sentence for the operator; empty: there are none.
 [[nodiscard]] std::string set_aside(const std::string& state_dir, const std::set<std::string>& damaged);
-// The new blobs come first and the index last, so a crash leaves the old store or the new one. A store of another
-// format is never overwritten: it is moved aside first, or the write fails.
+
+// Writes the store. The new blobs come first and the index last, so a crash leaves the old store or the new one. A
+// store of another format is never overwritten: it is moved aside first, or the write fails.
 [[nodiscard]] Result<void> write_store(const std::string& state_dir, const Store& store);
 
 }  // namespace lvs::cluster

@@ -67,14 +67,17 @@ void Store::open() {
         sqlite3_open_v2(path_.c_str(), &raw, SQLITE_OPEN_READWRITE | (is_owner_ ? SQLITE_OPEN_CREATE : 0), nullptr);
     database_.reset(raw);
     if (error_ != SQLITE_OK) return;
+
     sqlite3_extended_result_codes(raw, 1);
     sqlite3_busy_timeout(raw, 1000);
     error_ = sqlite3_exec(raw, "PRAGMA trusted_schema = OFF", nullptr, nullptr, nullptr);
     if (error_ != SQLITE_OK || !is_owner_) return;
+
     // Whoever can read the file can also lock it, and so stop the record.
     if (const char* file = sqlite3_db_filename(raw, "main")) ::chmod(file, 0600);
     error_ = sqlite3_exec(raw, kSchema, nullptr, nullptr, nullptr);
     if (error_ == SQLITE_ERROR) error_ = SQLITE_CORRUPT;  // the header names an unknown format, or the tables differ
+
     run("SELECT max(id) FROM events", {}, [this](sqlite3_stmt* row) {
         last_id_ = std::max(last_id_, number_at(row, 0));
         return true;
@@ -84,18 +87,21 @@ void Store::open() {
 void Store::run(const std::string& sql, std::initializer_list<Value> values, const OnRow& on_row) {
     if (!database_) open();
     if (error_ != SQLITE_OK) return;
+
     auto* statement = statements_[sql].get();
     if (statement == nullptr) {
         error_ = sqlite3_prepare_v2(database_.get(), sql.c_str(), -1, &statement, nullptr);
         statements_[sql].reset(statement);
         if (error_ != SQLITE_OK) return;
     }
+
     int position = 0;
     for (const auto& value : values)
         if (const auto* text = std::get_if<std::string_view>(&value))
             sqlite3_bind_text(statement, ++position, text->data(), static_cast<int>(text->size()), nullptr);
         else
             sqlite3_bind_int64(statement, ++position, static_cast<sqlite3_int64>(std::get<std::uint64_t>(value)));
+
     while (sqlite3_step(statement) == SQLITE_ROW)
         if (!on_row(statement)) break;
     error_ = sqlite3_reset(statement);
@@ -105,8 +111,10 @@ void Store::run(const std::string& sql, std::initializer_list<Value> values, con
 Result<void> Store::finish() {
     const int error = std::exchange(error_, SQLITE_OK);
     if (error == SQLITE_OK) return {};
+
     statements_.clear();
     database_.reset();
+
     const int primary = error & 0xff;
     const bool is_damaged = primary == SQLITE_CORRUPT || primary == SQLITE_NOTADB;
     if (is_damaged && is_owner_ && std::rename(path_.c_str(), (path_ + ".damaged").c_str()) == 0) ++losses_;
@@ -120,6 +128,7 @@ void Store::insert(const Record& record) {
         "sequence < ?2",
         {record.run, record.sequence, last_id_ + 1});
     if (error_ != SQLITE_OK || sqlite3_changes(database_.get()) == 0) return;
+
     const auto quota = std::min<std::uint64_t>(record.quota, static_cast<std::uint64_t>(Quota::drains));
     run("INSERT INTO events VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)",
         {++last_id_, record.run, record.sequence, record.director, record.time, quota, record.owner, bytes_of(record),
@@ -158,13 +167,16 @@ bool Store::evict_one(std::uint64_t quota) {
 
 Result<void> Store::add(const std::vector<Record>& records) {
     if (records.empty()) return {};
+
     run("BEGIN IMMEDIATE");
     for (const auto& record : records)
         insert(record);
+
     run("DELETE FROM runs WHERE run IN (SELECT run FROM runs ORDER BY last_id DESC LIMIT -1 OFFSET ?1)", {kMaxRuns});
     // The events of a forgotten run could arrive a second time.
     if (error_ == SQLITE_OK && sqlite3_changes(database_.get()) != 0)
         run("DELETE FROM events WHERE run NOT IN (SELECT run FROM runs)");
+
     run("COMMIT");
     return finish();
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The records of the timeline in an SQLite database. Every call can block. The file is opened on demand, and again after
-// an error. A damaged one is renamed to PATH.damaged, and a new one begins.
+// The records of the timeline in an SQLite database. Every call can block. The file is opened on demand, and again
+// after an error. A damaged one is renamed to PATH.damaged, and a new one begins.
 #pragma once
 
 #include <functional>
@@ -21,7 +21,8 @@ namespace lvs::timeline {
 
 class Store {
 public:
-    using Known = std::map<std::uint64_t, std::uint64_t>;  // as in cluster::WantEvents
+    using Known = std::map<std::uint64_t, std::uint64_t>;  // by run: its last sequence number
+
     // Gets a record and its position, which rises in the order of arrival. False: no more.
     using Visit = std::function<bool(std::uint64_t id, Record record)>;
 
@@ -32,10 +33,16 @@ public:
     // Adds all or none. Skips the known ones, and makes room in a full quota as kShares says.
     [[nodiscard]] Result<void> add(const std::vector<Record>& records);
     [[nodiscard]] Result<Known> known();
-    [[nodiscard]] Result<void> visit_after(std::uint64_t id, const Visit& visit);           // in the order of arrival
-    [[nodiscard]] Result<void> visit_span(const events::Query& query, const Visit& visit);  // the newest first
-    [[nodiscard]] Result<void> visit_alerts(const std::string& director,
-                                            const Visit& visit);    // in the order of arrival
+
+    // Visits the records after position `id`, in the order of arrival.
+    [[nodiscard]] Result<void> visit_after(std::uint64_t id, const Visit& visit);
+
+    // Visits the records in the query's span of time, the newest first.
+    [[nodiscard]] Result<void> visit_span(const events::Query& query, const Visit& visit);
+
+    // Visits the alerts of one director, in the order of arrival.
+    [[nodiscard]] Result<void> visit_alerts(const std::string& director, const Visit& visit);
+
     [[nodiscard]] std::uint64_t losses() const { return losses_; }  // how often the file was damaged or removed
 
 private:

@@ -12,7 +12,7 @@ namespace {
 
 namespace json = boost::json;
 
-constexpr std::size_t kLetterBytes = 128U << 10U;  // an override waits behind at most this much
+constexpr std::size_t kMessageBytes = 128U << 10U;  // an override waits behind at most this much
 constexpr std::size_t kPageBytes = 1U << 20U;
 
 // Empty if the record is invalid.
@@ -54,19 +54,22 @@ void Timeline::receive(Clocks now, PeerMessage message) {
     const auto found = peers_.find(message.peer);
     if (found == peers_.end()) return;
     auto& peer = found->second;
+
     if (auto* question = std::get_if<cluster::WantEvents>(&message.content)) {
         peer.question = std::move(*question);
         peer.question_time = now.monotonic;
     }
+
     auto* answer = std::get_if<cluster::Events>(&message.content);
     if (answer == nullptr || !peer.asked) return;
     std::erase_if(answer->records, [this](const Record& each) {
-        return each.run == run_ || bytes_of(each) > kLetterBytes || event_in(each).empty();
+        return each.run == run_ || bytes_of(each) > kMessageBytes || event_in(each).empty();
     });
     correct_times(*answer, *std::exchange(peer.asked, std::nullopt), now);
     if (peer.question)  // it needs no echo
         for (const auto& each : answer->records)
             peer.question->known[each.run] = std::max(peer.question->known[each.run], each.sequence);
+
     peer.answer = std::move(*answer);
     if (peer.losses != store_.losses()) peer.answer = {};  // it continues a file that is gone
     if (check(store_.add(peer.answer.records))) peer.answer.records.clear();
@@ -79,9 +82,12 @@ bool Timeline::check(const Result<void>& done) {
 
 std::optional<cluster::WantEvents> Timeline::next_question(Clocks now, Peer& peer) {
     if (peer.asked) return std::nullopt;
-    if (std::exchange(peer.losses, store_.losses()) != store_.losses()) peer.answer = {};
+
+    if (peer.losses != store_.losses()) peer.answer = {};
+    peer.losses = store_.losses();
     if (!check(store_.add(peer.answer.records))) return std::nullopt;
     peer.answer.records.clear();
+
     auto known = store_.known();
     if (!known) {
         failure_ = known.error().context;
@@ -93,21 +99,23 @@ std::optional<cluster::WantEvents> Timeline::next_question(Clocks now, Peer& pee
 
 std::optional<cluster::Events> Timeline::next_answer(Clocks now, Peer& peer) {
     if (!peer.question) return std::nullopt;
+
     auto& question = *peer.question;
-    cluster::Events out{{}, question.after, run_, microseconds_of(now.wall), now.monotonic - peer.question_time};
+    cluster::Events answer{{}, question.after, run_, microseconds_of(now.wall), now.monotonic - peer.question_time};
     std::size_t bytes = 0;
     const auto take = [&](std::uint64_t id, Record record) {
-        out.last = id;
+        answer.last = id;
         if (record.sequence <= question.known[record.run]) return true;
         bytes += record.json.size();
-        out.records.push_back(std::move(record));
-        return bytes < kLetterBytes;
+        answer.records.push_back(std::move(record));
+        return bytes < kMessageBytes;
     };
     if (!check(store_.visit_after(question.after, take))) return std::nullopt;
-    question.after = out.last;
-    if (out.records.empty()) return std::nullopt;
+
+    question.after = answer.last;
+    if (answer.records.empty()) return std::nullopt;
     peer.question.reset();
-    return out;
+    return answer;
 }
 
 std::vector<PeerMessage> Timeline::flush(Clocks now) {
@@ -139,12 +147,14 @@ std::string Timeline::read(const events::Query& query, const std::string& direct
     };
     if (const auto done = store_.visit_span(query, take); !done) notes.push_back("cannot read " + done.error().context);
     std::reverse(found.begin(), found.end());
+
     if (!failure_.empty()) notes.push_back("the latest events are only in `lvsctl events --local`: " + failure_);
     if (lost_ != 0) notes.push_back(fmt::format("{} events are missing, because the disk refused them", lost_));
     if (store_.losses() != 0) notes.emplace_back("events may be missing, because their file was damaged or removed");
     json::array sentences;
     for (const auto& note : notes)
         sentences.emplace_back(status::to_utf8(note));
+
     return json::serialize(json::object{{"director", status::to_utf8(director)},
                                         {"run", fmt::format("{:016x}", run_)},
                                         {"events", std::move(found)},
@@ -169,10 +179,11 @@ std::vector<events::AlertName> Timeline::open_alerts(const std::string& director
         if (text_in(event, "/to") != "firing") open.erase(id);
         return true;
     });
-    std::vector<events::AlertName> out;
+
+    std::vector<events::AlertName> names;
     for (auto& [id, name] : open)
-        out.push_back(std::move(name));
-    return out;
+        names.push_back(std::move(name));
+    return names;
 }
 
 }  // namespace lvs::timeline

@@ -33,8 +33,11 @@ public:
     // The answer of Timeline() in lvsd/api/dbus/api.md. It has about 1 MiB at most.
     [[nodiscard]] std::string read(const events::Query& query, const std::string& director,
                                    std::vector<std::string> notes);
-    // The same without lvsd. Fails if not even the newest event of the span can be read.
+
+    // Returns the answer of read() from a database that no lvsd has open. Fails if not even the newest event of the
+    // span can be read.
     [[nodiscard]] static Result<std::string> read_stored(std::string path, const events::Query& query);
+
     // The alerts whose beginning former runs of this director have reported, and not their end.
     [[nodiscard]] std::vector<events::AlertName> open_alerts(const std::string& director);
 

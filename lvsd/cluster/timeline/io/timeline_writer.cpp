@@ -71,13 +71,8 @@ void TimelineWriter::receive(timeline::PeerMessage message) {
 // The pause joins a burst into one transaction, and lets the handoff reach the disk first.
 void TimelineWriter::plan_flush() {
     const bool has_work = !batch_.own.empty() || !batch_.messages.empty() || !failure_.empty();
-    if (!has_work || flushes_ != 0 || std::exchange(is_planned_, true)) return;
-    timer_.expires_after(std::chrono::milliseconds(failure_.empty() ? 50 : 1000));
-    timer_.async_wait([this](error_code error) {
-        if (error) return;
-        is_planned_ = false;
-        flush();
-    });
+    if (!has_work || flushes_ != 0 || timer_.is_pending()) return;
+    timer_.start(std::chrono::milliseconds(failure_.empty() ? 50 : 1000), [this] { flush(); });
 }
 
 void TimelineWriter::flush() {
@@ -97,7 +92,11 @@ void TimelineWriter::on_flushed(Flushed flushed) {
     --flushes_;
     for (auto& message : flushed.messages)
         callbacks_.handle(std::move(message));
-    if (std::exchange(failure_, flushed.failure) != flushed.failure) callbacks_.on_change();
+
+    if (failure_ != flushed.failure) {
+        failure_ = flushed.failure;
+        callbacks_.on_change();
+    }
     plan_flush();
 }
 

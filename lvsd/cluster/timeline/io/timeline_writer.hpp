@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Runs the timeline (lvsd/cluster/timeline) on a thread aside, one batch at a time. So a slow disk holds up nothing else.
+// Runs the timeline (lvsd/cluster/timeline) on a thread aside, one batch at a time. So a slow disk holds up nothing
+// else.
 //
 // Owner: OperatorDriver. Thread: the loop.
 #pragma once
@@ -12,6 +13,7 @@
 #include <vector>
 
 #include "lvsd/base/io/blocking_worker.hpp"
+#include "lvsd/base/io/timer.hpp"
 #include "lvsd/cluster/timeline/io/timeline.hpp"
 #include "lvsd/director/io/callbacks.hpp"
 
@@ -48,12 +50,11 @@ private:
     const std::uint64_t run_;
     std::shared_ptr<timeline::Timeline> timeline_;  // only the thread uses it, and may outlive this object
     BlockingWorker worker_;
-    asio::steady_timer timer_;
+    Timer timer_;
     std::string director_, failure_;
     Batch batch_;
     std::uint64_t lost_ = 0;   // for lack of room in `batch_`
     std::size_t flushes_ = 0;  // under way
-    bool is_planned_ = false;
 };
 
 }  // namespace lvs::director

@@ -55,8 +55,10 @@ void HandoffDriver::give_to_warden(const Handoff& handoff, const model::Config& 
         failure_ = status::Problem{status::Cause::warden, "cannot " + to_string(descriptors.error())};
         emit_(events::daemon_event(ev::start, Level::warning,
                                    failure_->detail + ", so a restart of lvsd will move the addresses"));
-        return warden_.set_handoff({});
+        warden_.set_handoff({});
+        return;
     }
+
     failure_.reset();
     for (auto& file : proxy_.memory_for_handoff())
         descriptors->push_back(std::move(file));
@@ -64,7 +66,7 @@ void HandoffDriver::give_to_warden(const Handoff& handoff, const model::Config& 
 }
 
 void HandoffDriver::add_problems(status::Problems& out) const {
-    add_error(out, status::Cause::announce, warden_.claim_failure());
+    add_error(out, status::Cause::announce, warden_.table_lock_failure());
     add_error(out, status::Cause::warden, warden_.failure());
     if (failure_) out.push_back(*failure_);
 }

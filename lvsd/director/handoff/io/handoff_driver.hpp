@@ -22,7 +22,7 @@ namespace lvs::director {
 
 class HandoffDriver final : public Driver {
 public:
-    // `manager` has the listening sockets, and outlives this object. `on_lapse`: as in Warden::Callbacks.
+    // `manager` has the listening sockets, and outlives this object. `on_lapse` goes to the Warden.
     HandoffDriver(asio::io_context& loop, const Options& options, const proxy::ProxyManager& manager,
                   const LoopCallbacks& callbacks, std::function<void()> on_lapse);
     [[nodiscard]] Recovered read_former();  // call it once, when the store is open

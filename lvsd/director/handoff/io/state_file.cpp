@@ -56,12 +56,14 @@ Recovered StateFile::recover_with(Copies copies) {
     };
     copies.file = read(directory_ + "/handoff");
     if (is_in_own_directory(spare_)) copies.spare = read(spare_);
-    auto out = recover(copies, {boot_id_, wall_offset_ns()});
-    if (!out.damage.empty()) out.damage = directory_ + "/handoff: " + out.damage;
-    if (!error.empty()) out.damage = error;
-    out.is_stored = out.is_stored && error.empty();
-    if (out.is_stored && copies.file) watch(out.handoff.serial, stamp_of(directory_));
-    return out;
+
+    auto recovered = recover(copies, {boot_id_, wall_offset_ns()});
+    if (!recovered.damage.empty()) recovered.damage = directory_ + "/handoff: " + recovered.damage;
+    if (!error.empty()) recovered.damage = error;
+    recovered.is_stored = recovered.is_stored && error.empty();
+
+    if (recovered.is_stored && copies.file) watch(recovered.handoff.serial, stamp_of(directory_));
+    return recovered;
 }
 
 StateFile::Stamp StateFile::stamp_of(const std::string& directory) {
@@ -70,16 +72,18 @@ StateFile::Stamp StateFile::stamp_of(const std::string& directory) {
     return {static_cast<std::int64_t>(about.st_ino), about.st_size, about.st_mtim.tv_sec, about.st_mtim.tv_nsec};
 }
 
-// Ends with the next write.
+// Compares the file with `stamp` every few seconds, until the next write.
 void StateFile::watch(std::uint64_t serial, Stamp stamp) {
-    timer_.expires_after(std::chrono::seconds(3));
-    const auto compare = [this, serial, stamp, due = timer_.expiry()](const Stamp& found) {
-        if (timer_.expiry() != due) return;
-        if (found == stamp) return watch(serial, stamp);
-        on_stored_({serial, fmt::format("another program has removed or changed {}/handoff", directory_)});
+    const auto compare = [this, serial, stamp](const Stamp& found) {
+        if (is_writing_) return;  // a write has begun since, and starts a new watch
+
+        if (found == stamp)
+            watch(serial, stamp);
+        else
+            on_stored_({serial, fmt::format("another program has removed or changed {}/handoff", directory_)});
     };
-    timer_.async_wait([this, compare](error_code error) {
-        if (!error) blocking_worker_.run([directory = directory_] { return stamp_of(directory); }, compare);
+    timer_.start(std::chrono::seconds(3), [this, compare] {
+        blocking_worker_.run([directory = directory_] { return stamp_of(directory); }, compare);
     });
 }
 
@@ -88,11 +92,13 @@ std::string StateFile::print(const Handoff& handoff) const {
 }
 
 void StateFile::write(Write next) {
-    if (std::exchange(is_writing_, true)) {
+    if (is_writing_) {
         waiting_ = std::move(next);
         return;
     }
-    timer_.expires_at({});
+    is_writing_ = true;
+    timer_.cancel();
+
     auto replace = [directory = directory_, spare = spare_, text = std::move(next.text),
                     allows_spare = next.allows_spare] {
         ::mkdir(directory.c_str(), 0755);  // if that fails, the write says why
@@ -103,6 +109,7 @@ void StateFile::write(Write next) {
             (void)write_file_atomically(spare, text);  // the alert about the state directory is raised in any case
         return written ? Result<Stamp>(stamp_of(directory)) : std::unexpected(written.error());
     };
+
     blocking_worker_.run(std::move(replace), [this, serial = next.serial](const Result<Stamp>& written) {
         is_writing_ = false;
         if (written) watch(serial, *written);

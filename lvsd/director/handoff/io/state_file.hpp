@@ -10,6 +10,7 @@
 #include <string>
 
 #include "lvsd/base/io/blocking_worker.hpp"
+#include "lvsd/base/io/timer.hpp"
 #include "lvsd/director/input.hpp"
 
 namespace lvs::director {
@@ -25,12 +26,14 @@ public:
     // Reads the state directory. `copies` has the warden's part.
     [[nodiscard]] Recovered recover_with(Copies copies);
     [[nodiscard]] std::string print(const Handoff& handoff) const;
-    // While a write runs, only the newest text waits.
+
     struct Write {
         std::uint64_t serial = 0;
         std::string text;
         bool allows_spare = true;
     };
+
+    // Replaces the file, and then calls `on_stored`. While a write runs, only the newest text waits.
     void write(Write next);
 
 private:
@@ -41,7 +44,7 @@ private:
     std::string directory_, boot_id_, spare_;
     std::function<void(Stored)> on_stored_;
     BlockingWorker blocking_worker_;
-    asio::steady_timer timer_;
+    Timer timer_;
     bool is_writing_ = false;
     std::optional<Write> waiting_;
 };

@@ -36,7 +36,7 @@ struct NewAddress {
     IpAddress address;
     std::string interface;
     bool is_in_adverts = true;
-    std::string holder{};       // as in AddressProbe::foreign; empty: none is known
+    std::string holder{};       // for example "the gateway on eth0"; empty: none is known
     bool has_answered = false;  // the holder is known only by its answer
 };
 

@@ -12,8 +12,8 @@
 
 namespace lvs::director {
 
-// Finds up to four addresses of `routers` that this machine, its default gateway or another host has. The master of the same
-// virtual router is no foreign holder, and neither is this machine if it is the owner, with priority 255.
+// Finds up to four addresses of `routers` that this machine, its default gateway or another host has. The master of the
+// same virtual router is no foreign holder, and neither is this machine if it is the owner, with priority 255.
 //
 // `skipped`: addresses that need no probe, because lvsd runs with them already.
 // It blocks: 0.5 s for one free address, and 12 s at most. It sends four packets a second, and asks for at most 20
@@ -21,8 +21,8 @@ namespace lvs::director {
 [[nodiscard]] AddressProbe probe_addresses(const std::vector<model::VirtualRouter>& routers,
                                            const std::set<IpAddress>& skipped = {});
 
-// Returns a host that advertises the VRID of `router` in another version of VRRP, or without the router's first address.
-// It listens for up to one and a half advert intervals. The router must have an address.
+// Returns a host that advertises the VRID of `router` in another version of VRRP, or without the router's first
+// address. It listens for up to one and a half advert intervals. The router must have an address.
 [[nodiscard]] std::optional<IpAddress> find_vrid_conflict(const model::VirtualRouter& router);
 
 }  // namespace lvs::director

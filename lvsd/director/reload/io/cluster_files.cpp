@@ -46,10 +46,12 @@ bool is_missing(const Result<std::string>& key) {
 Result<std::string> read_key(const model::Cluster& cluster, const std::string& state_dir) {
     const auto path = cluster.key_file.empty() ? own_key_file(state_dir) : cluster.key_file;
     if (cluster.key_file.empty() && (state_dir.empty() || ::access(path.c_str(), F_OK) != 0)) return {};
+
     const auto* where = cluster.key_file.empty() ? "the cluster's key" : "`key_file` of [cluster]";
     auto key = cluster.key_file.empty() ? read_file(path) : read_path(path);
     if (!key) return fail_to(fmt::format("{}: read {}", where, path), key.error());
     key->erase(key->find_last_not_of(" \t\r\n") + 1);
+
     const auto* cure =
         cluster.key_file.empty() ? "copy it from another member, and reload" : "make one with `openssl rand -hex 32`";
     if (key->size() < kShortestKey)
@@ -63,13 +65,17 @@ void ClusterFiles::write(WriteFiles files) {
 }
 
 void ClusterFiles::store(const Versioned<cluster::Store>& next) {
-    if (std::exchange(is_storing_, true)) {
+    if (is_storing_) {
         waiting_ = next;
         return;
     }
+    is_storing_ = true;
+
     // A reload after a failed write accepts the files as they are. The next start must not finish that write.
     const auto revision = next.value.disk.revision;
-    const bool has_other_files = std::exchange(on_disk_, revision).value_or(revision) != revision;
+    const bool has_other_files = on_disk_.value_or(revision) != revision;
+    on_disk_ = revision;
+
     store_worker_.run(
         [store = next.value, directory = places_.state_dir, has_other_files] {
             if (has_other_files) cluster::remove_journal(directory);

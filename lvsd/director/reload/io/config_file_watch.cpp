@@ -33,9 +33,11 @@ bool is_in_force(const std::string& path, const config::Sources& in_force) {
 
 Compared compare_disk(const std::string& path, const config::Sources& in_force) {
     if (is_in_force(path, in_force)) return {};
+
     auto loaded = load(path, in_force.director);
-    Compared out;
-    if (!loaded.diagnostics.empty()) out.found.error = text_for(Audience::everybody, loaded.diagnostics.front());
+    Compared compared;
+    if (!loaded.diagnostics.empty()) compared.found.error = text_for(Audience::everybody, loaded.diagnostics.front());
+
     std::int64_t newest = 0;
     struct stat about {};
     for (auto& file : loaded.sources.files) {
@@ -43,9 +45,10 @@ Compared compare_disk(const std::string& path, const config::Sources& in_force) 
         file.text = {};
     }
     if (newest == 0 && ::stat(path.c_str(), &about) == 0) newest = time_of_change(about);
-    out.found.changed = status::WallTime(Duration(newest == 0 ? wall_clock_ns() : newest));
-    out.sources = std::move(loaded.sources);
-    return out;
+
+    compared.found.changed = status::WallTime(Duration(newest == 0 ? wall_clock_ns() : newest));
+    compared.sources = std::move(loaded.sources);
+    return compared;
 }
 
 ConfigFileWatch::ConfigFileWatch(asio::io_context& loop, std::string path, OnChange on_change)
@@ -55,26 +58,27 @@ ConfigFileWatch::ConfigFileWatch(asio::io_context& loop, std::string path, OnCha
       changes_(loop),
       timer_(loop),
       blocking_worker_(loop) {
-    if (*kernel_) changes_.assign(::dup(kernel_->get()));
-    if (changes_.is_open()) listen();
+    if (*kernel_ && changes_.borrow(kernel_->get())) listen();
 }
 
 void ConfigFileWatch::configure(Sources in_force) {
     in_force_ = std::move(in_force);
     seen_ = {};
-    if (std::exchange(found_, {}) != OnDisk{}) on_change_(found_);
+    if (found_ != OnDisk{}) {
+        found_ = {};
+        on_change_(found_);
+    }
     start_read();
 }
 
 void ConfigFileWatch::stop() {
     timer_.cancel();
-    if (changes_.is_open()) changes_.close();
+    changes_.close();
 }
 
 // It does not matter which file has changed.
 void ConfigFileWatch::listen() {
-    changes_.async_wait(asio::posix::stream_descriptor::wait_read, [this](error_code error) {
-        if (error) return;
+    changes_.await_readable([this] {
         std::array<char, 4096> events{};
         while (::read(kernel_->get(), events.data(), events.size()) > 0) {
         }
@@ -85,27 +89,23 @@ void ConfigFileWatch::listen() {
 
 // Waits briefly, so that an editor's writes, renames and removals cause only one check.
 void ConfigFileWatch::schedule_read() {
-    if (!in_force_ || std::exchange(is_planned_, true)) return;
-    timer_.expires_after(kSettle);
-    timer_.async_wait([this](error_code error) {
-        is_planned_ = false;
-        if (!error) start_read();
-    });
+    if (in_force_ && !timer_.is_pending()) timer_.start(kSettle, [this] { start_read(); });
 }
 
 // Also adds inotify watches for the folders.
 ConfigFileWatch::FileStamps ConfigFileWatch::stamps_of(const Request& about, const Compared* compared) {
     constexpr std::uint32_t kFileReplaced = IN_CLOSE_WRITE | IN_MOVED_TO | IN_MOVED_FROM | IN_DELETE;
-    FileStamps out;
+    FileStamps stamps;
     const auto watch = [&about](const std::filesystem::path& folder) {
         (void)::inotify_add_watch(about.kernel->get(), folder.empty() ? "." : folder.c_str(), kFileReplaced);
     };
     const auto add = [&](const std::string& name) {
         struct stat file {};
         if (::stat(name.c_str(), &file) != 0) file = {};
-        out.emplace_back(name, time_of_change(file), file.st_size, file.st_ino);
+        stamps.emplace_back(name, time_of_change(file), file.st_size, file.st_ino);
         watch(std::filesystem::path(name).parent_path());
     };
+
     add(about.path);
     for (const auto* sources : {about.in_force.get(), compared == nullptr ? nullptr : &compared->sources}) {
         if (sources == nullptr) continue;
@@ -117,12 +117,13 @@ ConfigFileWatch::FileStamps ConfigFileWatch::stamps_of(const Request& about, con
             watch(folder);
         }
     }
-    return out;
+    return stamps;
 }
 
 ConfigFileWatch::Seen ConfigFileWatch::read_files(Request about) {
     auto& seen = about.seen;
     if (seen.compared && stamps_of(about, seen.compared.get()) == seen.stamps) return seen;
+
     const auto before = stamps_of(about, nullptr);  // before reading, so that no later change is missed
     seen.compared = std::make_shared<const Compared>(compare_disk(about.path, *about.in_force));
     seen.stamps = stamps_of(about, seen.compared.get());

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Whether the files on disk are the configuration in force, and whether lvsd would start with them. inotify reports
-// changes in their folders. Then a separate thread checks the files, and reads them if they have changed. Thread: the loop.
+// changes in their folders. Then a separate thread checks the files, and reads them if they have changed. Thread: the
+// loop.
 #pragma once
 
 #include <cstdint>
@@ -13,6 +14,7 @@
 
 #include "lvsd/base/io/blocking_worker.hpp"
 #include "lvsd/base/io/fd.hpp"
+#include "lvsd/base/io/timer.hpp"
 #include "lvsd/config/config.hpp"
 #include "lvsd/status/status.hpp"
 
@@ -24,11 +26,12 @@ struct OnDisk {
     friend bool operator==(const OnDisk&, const OnDisk&) = default;
 };
 
-// Reads the files and compares them. It can take as long as a reload.
 struct Compared {
     OnDisk found;
     config::Sources sources;  // the files that were read, without their texts
 };
+
+// Reads the files at `path`, and compares them with those in force. It can take as long as a reload.
 [[nodiscard]] Compared compare_disk(const std::string& path, const config::Sources& in_force);
 
 class ConfigFileWatch {
@@ -63,9 +66,8 @@ private:
     std::string path_;
     OnChange on_change_;
     std::shared_ptr<Fd> kernel_;
-    asio::posix::stream_descriptor changes_;
-    asio::steady_timer timer_;
-    bool is_planned_ = false;
+    FdWatch changes_;
+    Timer timer_;
     Sources in_force_;
     Seen seen_;
     OnDisk found_;

@@ -57,11 +57,13 @@ std::optional<config::Diagnostic> files_left_behind(const config::Sources& sourc
     return std::nullopt;
 }
 
-// lvsd reads the files of absolute patterns itself. Standard input stands for lvsd's own file, and includes what that would.
+// lvsd reads the files of absolute patterns itself. Standard input stands for lvsd's own file, and includes what that
+// would.
 config::Loaded load_draft(const model::DraftFiles& draft, const std::string& main, const std::string& director) {
     const bool is_piped = draft.front().path == model::kStandardInput;
     const auto folder = main.substr(0, main.rfind('/') + 1);
     const auto path = is_piped ? folder + "(standard input)" : draft.front().path;
+
     config::Texts texts{{path, draft.front().text}};
     for (const auto& file : std::span(draft).subspan(1))
         texts.emplace(file.path, file.text);
@@ -73,6 +75,7 @@ config::Loaded load_draft(const model::DraftFiles& draft, const std::string& mai
             texts.emplace(included, *text);
         }
     }
+
     auto loaded = load(path, director, &texts);
     if (!loaded.config) return loaded;
     const auto key = read_key(loaded.config->cluster, "");  // with texts, load() accepts a missing file
@@ -89,6 +92,7 @@ ConfigLoaded read_all(const ReadConfig& request, const Places& places, const Fil
                              (!request.files || request.files->hash == before.bundle->hash);
     if (may_be_same && config::is_current(sources) && read_key(before.cluster, places.state_dir))
         return with_fresh_files({{}, true, before}, places);
+
     const auto bundle = request.files ? cluster::decode<cluster::Bundle>(request.files->text) : std::nullopt;
     const auto texts = bundle ? cluster::texts_of(*bundle, request.path) : config::Texts();
     if (request.files && !texts.contains(request.path))
@@ -96,6 +100,7 @@ ConfigLoaded read_all(const ReadConfig& request, const Places& places, const Fil
                  .diagnostics = {config::public_error(request.path, "its text has not arrived")},
                  .warnings = {},
                  .sources = {}}};
+
     auto loaded = !request.draft.empty() ? load_draft(request.draft, places.config, sources.director)
                                          : load(request.path, sources.director, bundle ? &texts : nullptr);
     if (!loaded.config) return ConfigLoaded{std::move(loaded)};
@@ -105,15 +110,16 @@ ConfigLoaded read_all(const ReadConfig& request, const Places& places, const Fil
     auto path_faults = refused_paths(loaded, places.config, places.state_dir);
     std::ranges::move(unwritable_logs(*loaded.config), std::back_inserter(path_faults));
 
-    auto out = read_named_files(std::move(loaded), places, before);
-    out.path_faults = std::move(path_faults);
-    if (bundle) out.files.bundle = request.files;
-    if (!request.draft.empty()) out.files.changed_ns = wall_clock_ns();
+    auto candidate = read_named_files(std::move(loaded), places, before);
+    candidate.path_faults = std::move(path_faults);
+    if (bundle) candidate.files.bundle = request.files;
+    if (!request.draft.empty()) candidate.files.changed_ns = wall_clock_ns();
     for (const auto& file : request.draft)
-        if (file.is_restricted) out.files.restricted.push_back(hash_of(file.text));
-    out.port_probe = probe_ports(*out.loaded.config);
-    out.has_ipvs = ::access("/proc/net/ip_vs", F_OK) == 0;
-    return out;
+        if (file.is_restricted) candidate.files.restricted.push_back(hash_of(file.text));
+
+    candidate.port_probe = probe_ports(*candidate.loaded.config);
+    candidate.has_ipvs = ::access("/proc/net/ip_vs", F_OK) == 0;
+    return candidate;
 }
 
 ConfigLoaded read_and_compare(const ReadConfig& request, const Places& places, const Files& before) {
@@ -147,12 +153,11 @@ void ConfigReader::read(const ReadConfig& request, const Files& in_force) {
         blocking_worker_->run([request, places = places_, before = in_force,
                                counted = threads_] { return read_and_compare(request, places, before); },
                               [this](ConfigLoaded candidate) {
-                                  timer_.expires_at({});
+                                  timer_.cancel();
                                   done_(std::move(candidate));
                               });
-    timer_.expires_after(kTimeout);
-    timer_.async_wait([this, path = request.path, due = timer_.expiry()](error_code error) {
-        if (error || timer_.expiry() != due) return;
+
+    timer_.start(kTimeout, [this, path = request.path] {
         blocking_worker_.reset();  // its thread may hang for ever
         ConfigLoaded late;
         late.loaded.diagnostics.push_back(

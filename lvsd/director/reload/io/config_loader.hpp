@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Reads a configuration and every file that it names on another thread, so that a disk that hangs delays nothing but this
-// reload. Thread: the loop.
+// Reads a configuration and every file that it names on another thread, so that a disk that hangs delays nothing but
+// this reload. Thread: the loop.
 #pragma once
 
 #include <functional>
 
 #include "lvsd/base/io/blocking_worker.hpp"
+#include "lvsd/base/io/timer.hpp"
 #include "lvsd/director/reload/io/cluster_files.hpp"
 
 namespace lvs::director {
@@ -28,7 +29,7 @@ private:
     asio::io_context& loop_;
     Places places_;
     Done done_;
-    asio::steady_timer timer_;
+    Timer timer_;
     std::optional<BlockingWorker> blocking_worker_;
     std::shared_ptr<int> threads_ = std::make_shared<int>();  // use_count() counts the reader threads
 };

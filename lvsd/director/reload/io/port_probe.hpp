@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Asks the kernel whether lvsd-proxy could have the ports of a configuration. It needs no running daemon, and changes nothing.
+// Asks the kernel whether lvsd-proxy could have the ports of a configuration. It needs no running daemon, and changes
+// nothing.
 #pragma once
 
 #include "lvsd/director/reload/new_ports.hpp"

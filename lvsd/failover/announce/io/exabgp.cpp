@@ -34,12 +34,14 @@ Result<void> print_changes(std::uint32_t table, Metrics& told) {
     Metrics now;
     for (const auto& route : *routes)
         now.emplace(route.address, route.metric);
+
     for (const auto& [address, metric] : told)
         if (!now.contains(address)) fmt::print("withdraw {}\n", exabgp_route(address));
     for (const auto& [address, metric] : now)
         if (const auto before = told.find(address); before == told.end() || before->second != metric)
             fmt::print("announce {}{}\n", exabgp_route(address),
                        metric >= kLowPreferenceMetric ? " community [65535:0]" : "");  // RFC 8326
+
     told = std::move(now);
     if (std::fflush(stdout) != 0) return fail_errno(errno, "write to ExaBGP");
     return {};
@@ -53,6 +55,7 @@ bool await_route_change(netlink::Socket& routes) {
         if (::poll(both.data(), both.size(), -1) > 0 && both[0].revents != 0 &&
             ::read(STDIN_FILENO, ignored.data(), ignored.size()) <= 0)
             return false;
+
     ::poll(nullptr, 0, kSettleMilliseconds);
     while (!routes.read(256, [](nlmsghdr&) {}).is_empty) {
     }

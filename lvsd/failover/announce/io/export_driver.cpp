@@ -39,9 +39,12 @@ void ExportDriver::write(const announce::Exports& exports) {
     for (const auto& [address, level] : exports.levels)
         if (level != withdrawn)
             routes.insert({address, level == full ? announce::kFullMetric : announce::kLowPreferenceMetric});
+
     const auto written = announce::reconcile_export_routes(exports.table, routes);
     const auto failure = written ? "" : to_string(written.error());
-    if (std::exchange(failure_, failure) == failure) return;
+    if (failure_ == failure) return;
+
+    failure_ = failure;
     emit_(written ? events::daemon_event(ev::announce_failed, Level::notice, "the routes to announce are right again")
                   : events::daemon_event(ev::announce_failed, Level::error, failure + ", trying again"));
 }

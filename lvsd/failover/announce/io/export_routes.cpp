@@ -28,21 +28,22 @@ public:
     Result<void> open() { return netlink_.open({.strict = true}); }
 
     Result<std::set<ExportRoute>> read() {
-        std::set<ExportRoute> out;
+        std::set<ExportRoute> routes;
         for (const auto family : {AF_INET, AF_INET6}) {
             rtmsg header{};
             header.rtm_family = static_cast<std::uint8_t>(family);
             header.rtm_protocol = kExportProtocol;
             const auto request = netlink::make_message(RTM_GETROUTE, NLM_F_DUMP, header);
             nla_put_u32(request.get(), RTA_TABLE, table_);
-            const auto take = [this, &out](nlmsghdr& message) {
-                if (const auto route = netlink::parse_route(message)) add(route.get(), out);
+
+            const auto take = [this, &routes](nlmsghdr& message) {
+                if (const auto route = netlink::parse_route(message)) add(route.get(), routes);
             };
             const int error = netlink_.request(netlink::bytes_of(request), take).error;
             if (error != 0 && error != ENOENT)  // the table does not exist before its first route
                 return fail_errno(error, fmt::format("read routing table {}", table_));
         }
-        return out;
+        return routes;
     }
 
     // Sends all steps for one address to the kernel in one message.
@@ -51,15 +52,16 @@ public:
         for (const auto& step : steps)
             messages.push_back(netlink::bytes_of(message_of(step)));
         const auto errors = netlink_.batch(messages);
-        Result<void> out;
+
+        Result<void> result;
         for (const auto& step : steps) {
             const int error = errors[static_cast<std::size_t>(&step - steps.data())];
             if (error != 0 && (step.add || error != ESRCH))
-                out = fail_errno(
+                result = fail_errno(
                     error, fmt::format("{} the route to {} with metric {} in table {}", step.add ? "add" : "remove",
                                        to_string(step.route.address), step.route.metric, table_));
         }
-        return out;
+        return result;
     }
 
 private:
@@ -99,15 +101,18 @@ Result<void> reconcile_export_routes(std::uint32_t table, const std::set<ExportR
     const auto present = socket.read();
     if (!present) return std::unexpected(present.error());
     if (*present == desired) return {};
+
     std::map<IpAddress, std::vector<Step>> steps;
     for (const auto& route : *present)
         if (!desired.contains(route)) steps[route.address].push_back({route, false});
     for (const auto& route : desired)
         if (!present->contains(route)) steps[route.address].push_back({route, true});
-    Result<void> out;
+
+    Result<void> changed;
     for (const auto& [address, some] : steps)
-        if (auto done = socket.change(some); !done && out) out = done;
-    if (!out) return out;
+        if (auto done = socket.change(some); !done && changed) changed = done;
+    if (!changed) return changed;
+
     const auto now = socket.read();
     if (!now) return std::unexpected(now.error());
     if (*now != desired) return fail(std::errc::io_error, fmt::format("keep the routes of table {}", table));

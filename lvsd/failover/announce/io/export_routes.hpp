@@ -27,8 +27,9 @@ struct ExportRoute {  // to one address; a blackhole, because it leads nowhere
 
 // Makes our routes in `table` equal to `desired`, and reads them back to verify. Returns an error if they still differ.
 //
-// If the metric of an address changes, the old route is removed before the new one is added: FRR 8.4 would drop both in the
-// other order. The kernel gets both in one message, so a routing daemon learns of both at once and withdraws nothing.
+// If the metric of an address changes, the old route is removed before the new one is added: FRR 8.4 would drop both in
+// the other order. The kernel gets both in one message, so a routing daemon learns of both at once and withdraws
+// nothing.
 [[nodiscard]] Result<void> reconcile_export_routes(std::uint32_t table, const std::set<ExportRoute>& desired);
 
 }  // namespace lvs::announce

@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/failover/routers/io/conflict_detector.hpp"
 
-#include <unistd.h>
-
 #include "lvsd/base/io/runtime.hpp"
 
 namespace lvs::director {
 namespace {
 
-constexpr std::size_t kClaimsAtOnce = 64;
+constexpr std::size_t kArpPacketsAtOnce = 64;
 
 }  // namespace
 
@@ -17,43 +15,42 @@ ConflictDetector::ConflictDetector(asio::io_context& loop, Emit emit, GarpSender
 
 void ConflictDetector::set_masters(const std::set<std::string>& routers) {
     conflicts_.set_masters(monotonic_now(), routers);
-    if (routers.empty() || std::exchange(is_running_, true)) return;
+    if (routers.empty() || is_running_) return;
+    is_running_ = true;
+
     if (!socket_.open()) return;  // without CAP_NET_RAW there is no VRRP either, which is reported
-    readable_.assign(::dup(socket_.fd()));
+    LVS_ASSERT(readable_.borrow(socket_.fd()));
     listen();
     step();
 }
 
 void ConflictDetector::stop() {
     timer_.cancel();
-    if (readable_.is_open()) readable_.close();
+    readable_.close();
 }
 
 void ConflictDetector::listen() {
-    readable_.async_wait(asio::posix::stream_descriptor::wait_read, [this](error_code error) {
-        if (error) return;
+    readable_.await_readable([this] {
         const auto now = monotonic_now();
         bool is_contested = false;
-        for (std::size_t i = 0; i < kClaimsAtOnce; ++i) {
+        for (std::size_t i = 0; i < kArpPacketsAtOnce; ++i) {
             const auto received = socket_.next();
             if (!received) break;
             const auto& sender = received->sender;
             if (conflicts_.is_new_rival(now, sender) && vrrp::is_own_mac(sender.mac)) continue;
             if (conflicts_.on_arp(now, sender)) is_contested = true;
         }
+
         listen();
         if (is_contested) step();
     });
 }
 
 void ConflictDetector::step() {
-    if (!readable_.is_open()) return;  // the handler was queued before stop()
     const auto now = monotonic_now();
     auto effects = conflicts_.step(now);
-    timer_.expires_after(conflicts_.deadline() - now);
-    timer_.async_wait([this](error_code error) {
-        if (!error) step();
-    });
+    timer_.start(conflicts_.deadline() - now, [this] { step(); });
+
     for (const auto& probe : effects.probes)
         socket_.ask(probe.interface, probe.address);
     for (const auto& router : effects.garps)

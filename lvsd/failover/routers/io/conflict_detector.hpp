@@ -8,7 +8,7 @@
 #include <set>
 #include <string>
 
-#include "lvsd/base/io/asio.hpp"
+#include "lvsd/base/io/timer.hpp"
 #include "lvsd/failover/routers/address_conflicts.hpp"
 #include "vrrp/io/arp_probe.hpp"
 
@@ -33,8 +33,8 @@ private:
     GarpSender send_garp_;
     AddressConflicts conflicts_;
     vrrp::ArpProbeSocket socket_;
-    asio::posix::stream_descriptor readable_;
-    asio::steady_timer timer_;
+    FdWatch readable_;
+    Timer timer_;
     bool is_running_ = false;
 };
 

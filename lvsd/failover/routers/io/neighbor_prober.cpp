@@ -53,13 +53,15 @@ void NeighborProber::reconcile(const NeighborProbes& probes) {
     probes_ = probes;
     std::erase_if(interfaces_, [&probes](const auto& entry) { return !probes.interfaces.contains(entry.first); });
     if (was_idle == probes.interfaces.empty()) return;
+
     if (was_idle) {
         (void)arp_.open();  // without CAP_NET_RAW there is no VRRP either, which is reported
-        return run_round();
+        run_round();
+    } else {
+        timer_.cancel();
+        arp_ = {};
+        handle_(ReachRead{});
     }
-    timer_.cancel();
-    arp_ = {};
-    handle_(ReachRead{});
 }
 
 // A host that asks for any address is worth asking: a backup may never have talked to a client.
@@ -78,8 +80,8 @@ void NeighborProber::receive_arp() {
 }
 
 void NeighborProber::run_round() {
-    if (probes_.interfaces.empty()) return;  // the handler was queued before the end
     receive_arp();
+
     ReachRead read;
     for (const auto& [name, hints] : probes_.interfaces) {
         auto& [neighbors, index, icmp] = interfaces_[name];
@@ -90,15 +92,19 @@ void NeighborProber::run_round() {
             for (const auto& address : read_gateways(index))
                 neighbors.add(address, true);
         }
+
         receive_advertisements(icmp, neighbors);
         auto foreign_hints = hints;
         std::erase_if(foreign_hints, [](const IpAddress& address) { return is_local_address(address); });
         neighbors.set_peer_hints(foreign_hints);
-        const auto reach = read.interfaces[name] = neighbors.reach(probes_.directors);
+
+        const auto reach = neighbors.reach(probes_.directors);
+        read.interfaces[name] = reach;
         if (reach < heartbeat::Reach::neighbors)
             for (const auto& address : read_neighbors(index, Neighbors::kMax / 2))
                 neighbors.add(address);
         read.hints[name] = neighbors.hints(probes_.directors);
+
         // A request from a virtual address would draw its clients.
         auto sender = IpAddress::from_v4(ntohl(link.address));
         if (probes_.directors.contains(sender)) sender = {};
@@ -109,11 +115,9 @@ void NeighborProber::run_round() {
         else
             solicit(icmp, index, *address);
     }
+
     handle_(std::move(read));
-    timer_.expires_after(Neighbors::kRound);
-    timer_.async_wait([this](error_code error) {
-        if (!error) run_round();
-    });
+    timer_.start(Neighbors::kRound, [this] { run_round(); });
 }
 
 }  // namespace lvs::director

@@ -8,14 +8,15 @@
 #include <map>
 #include <string>
 
-#include "lvsd/base/io/asio.hpp"
+#include "lvsd/base/io/timer.hpp"
 #include "lvsd/director/desired.hpp"
 #include "lvsd/failover/routers/neighbors.hpp"
 #include "vrrp/io/arp_probe.hpp"
 
 namespace lvs::director {
 
-// Opens an ICMPv6 socket that receives the neighbor advertisements of one interface. It is not open on a machine without IPv6.
+// Opens an ICMPv6 socket that receives the neighbor advertisements of one interface. It is not open on a machine
+// without IPv6.
 [[nodiscard]] Fd open_neighbor_discovery(unsigned interface);
 
 class NeighborProber {
@@ -34,7 +35,7 @@ private:
     void receive_arp();
 
     std::function<void(Input)> handle_;
-    asio::steady_timer timer_;
+    Timer timer_;
     NeighborProbes probes_;
     std::map<std::string, Interface> interfaces_;
     vrrp::ArpProbeSocket arp_;

@@ -28,7 +28,8 @@ public:
     RouterDriver(asio::io_context& loop, warden::HandoffStore& store, ReadMembers read_members,
                  const LoopCallbacks& callbacks);
 
-    // Starts the VRRP thread without routers, unless the former warden still runs them. Fails if the thread cannot start.
+    // Starts the VRRP thread without routers, unless the former warden still runs them. Fails if the thread cannot
+    // start.
     [[nodiscard]] Result<void> start(const model::Config& config);
 
     void reconcile(const Desired& desired) override;

@@ -23,7 +23,9 @@ void StaleNeighbors::on_event(const vrrp::Event& event) {
 }
 
 void StaleNeighbors::remove_pending() {
-    if (pending_.empty() || std::exchange(is_removing_, true)) return;
+    if (pending_.empty() || is_removing_) return;
+    is_removing_ = true;
+
     worker_.run([addresses = std::exchange(pending_, {})] { return remove_neighbors(addresses); },
                 [this](bool) {
                     is_removing_ = false;

@@ -3,10 +3,10 @@
 // Removes the virtual addresses of a new master from its own neighbour cache.
 //
 // Linux keeps such an entry from the time as a backup. During the next move, when nobody has the address, two directors
-// would forward a client's SYN to each other until its TTL ends, and the ICMP error would fail the connection. Without the
-// entry, the SYN waits for the announcement of the next master.
+// would forward a client's SYN to each other until its TTL ends, and the ICMP error would fail the connection. Without
+// the entry, the SYN waits for the announcement of the next master.
 //
-// Owner: Routers. Thread: the loop; another thread talks to the kernel.
+// Owner: RouterDriver. Thread: the loop; another thread talks to the kernel.
 #pragma once
 
 #include <map>

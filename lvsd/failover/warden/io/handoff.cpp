@@ -83,11 +83,13 @@ Result<void> HandoffStore::open(const std::string& private_socket) {
     auto handoff = call ? fetch_handoff(call->link) : Descriptors{};
     if (!handoff.empty()) former_ = std::move(call->link);
     handoff.resize(std::max<std::size_t>(handoff.size(), kFirstListener));
+
     auto roles = vrrp::Roles::open(std::move(handoff[kRoles]));
     auto results = copy_results(std::move(handoff[kResults]));
     if (!roles || !results) return std::unexpected(roles ? results.error() : roles.error());
     roles_ = *std::move(roles);
     results_ = *std::move(results);
+
     control_socket_ = std::move(handoff[kControlSocket]);
     if (control_socket_) (void)::fcntl(control_socket_.get(), F_SETOWN, ::getpid());  // for has_later_lvsd()
     if (handoff[kRouters]) text_ = read_file(fmt::format("/proc/self/fd/{}", handoff[kRouters].get())).value_or("");
@@ -136,8 +138,10 @@ Result<Descriptors> HandoffStore::make_handoff(const model::Config& config, cons
         if (!control_socket) return std::unexpected(Error{control_socket.error().code, "make the warden's socket"});
         control_socket_ = *std::move(control_socket);
     }
+
     auto text = file_with(config::print_brief(routers_of(config), {}).append(kStateFollows).append(state));
     if (!text) return std::unexpected(text.error());
+
     Descriptors handoff(kFirstListener);
     handoff[kControlSocket] = copy_of(control_socket_);
     handoff[kRoles] = copy_of(roles_->file());

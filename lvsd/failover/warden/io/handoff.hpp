@@ -12,10 +12,10 @@
 // Between two lvsd nobody accepts the clients of lvsd-proxy. So if there are listening sockets, the warden lowers the
 // priorities as soon as the next lvsd has failed to start, or has not come within `proxy_restart_lease`.
 //
-// The handoff is a list of descriptors: the socket on which the warden accepts (lvsd/base/io/warden_link.hpp), the roles of
-// the routers and the results of the checks as shared memory, the routers as TOML, and the listening sockets of
-// lvsd-proxy with its shared memory. IPVS stays in the kernel. Two versions of lvsd must agree on this order and on the
-// messages below.
+// The handoff is a list of descriptors: the socket on which the warden accepts (lvsd/base/io/warden_link.hpp), the
+// roles of the routers and the results of the checks as shared memory, the routers as TOML, and the listening sockets
+// of lvsd-proxy with its shared memory. IPVS stays in the kernel. Two versions of lvsd must agree on this order and on
+// the messages below.
 // The director's own state (lvsd/director/handoff/handoff.hpp) follows the TOML, after the line kStateFollows.
 #pragma once
 
@@ -39,10 +39,13 @@ inline constexpr std::string_view kStateFollows = "\n# the state of the director
 
 // Messages of one byte. A handoff travels in pieces, because a message carries a limited number of descriptors.
 inline constexpr std::uint8_t kPiece = 'p', kLastPiece = 'e';
-inline constexpr std::uint8_t kWantHandoff = 'w', kYield = 'y', kEndLease = 's',
-                              kStartFailed = 'f';  // from the new lvsd
-inline constexpr std::uint8_t kGrants = 'g';       // likewise; print_grants() follows
+
+// The new lvsd sends these. The text of print_grants() follows kGrants.
+inline constexpr std::uint8_t kWantHandoff = 'w', kYield = 'y', kEndLease = 's', kStartFailed = 'f', kGrants = 'g';
+
+// Calls `send` for each piece of the handoff, with copies of its descriptors.
 void send_handoff(const Descriptors& handoff, const std::function<void(std::uint8_t kind, std::vector<Fd> fds)>& send);
+
 // Whether a running lvsd other than `parent` has taken this handoff, from any warden.
 [[nodiscard]] bool has_later_lvsd(const Descriptors& handoff, pid_t parent);
 
@@ -53,9 +56,13 @@ public:
     [[nodiscard]] bool is_pending() const { return static_cast<bool>(former_); }  // that warden still runs the routers
     [[nodiscard]] bool resumes() const { return is_pending() && !roles_->records().empty(); }
     [[nodiscard]] bool was_master(const model::VirtualRouter& router, Family family) const;
-    // For the routers of that warden. It confirms no withdrawal, and its backups ask for nothing.
+
+    // Returns the request for the routers of the former warden. It confirms no withdrawal, and its backups ask for
+    // nothing.
     [[nodiscard]] model::GrantRequest grant_request();
+
     void set_grants(const std::optional<model::Grants>& grants) const;
+
     // Both return when that warden's routers have ended. After end_lease() they have sent adverts with priority 0.
     void take_over();
     void end_lease() { send_to_warden(kEndLease); }
@@ -65,7 +72,7 @@ public:
     [[nodiscard]] std::vector<Fd> take_listeners() { return std::exchange(listeners_, {}); }
     [[nodiscard]] std::optional<std::string> take_state();  // the director's; absent: no warden has given one
 
-    // For our own warden.
+    // Returns the descriptors for our own warden. `state`: the bytes of the director's own handoff.
     [[nodiscard]] Result<Descriptors> make_handoff(const model::Config& config, const std::map<Endpoint, Fd>& listeners,
                                                    std::string_view state);
 

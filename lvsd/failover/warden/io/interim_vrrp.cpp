@@ -26,8 +26,13 @@ constexpr int kTriesToStart = 1000;
 void InterimVrrp::take(std::uint8_t kind, std::vector<Fd> fds) {
     std::ranges::move(fds, std::back_inserter(pieces_));
     if (kind != kLastPiece) return;
+
     handoff_ = std::exchange(pieces_, {});
-    if (handoff_.size() < kFirstListener) return handoff_.clear();
+    if (handoff_.size() < kFirstListener) {
+        handoff_.clear();
+        return;
+    }
+
     const auto text = read_file(fmt::format("/proc/self/fd/{}", handoff_[kRouters].get())).value_or("?");
     auto loaded =
         config::parse(std::string_view(text).substr(0, text.find(kStateFollows)), "the virtual routers of lvsd", {});
@@ -38,12 +43,17 @@ void InterimVrrp::take(std::uint8_t kind, std::vector<Fd> fds) {
 
 void InterimVrrp::begin(Duration lease, pid_t parent) {
     if (!is_active()) return;
+
     const bool gives_way = handoff_.size() > kFirstListener && config_.global.track_self_check;
     lease_.emplace(monotonic_now(), lease,
                    gives_way ? std::optional(config_.global.proxy_restart_lease) : std::nullopt);
+
     const auto started = start_routers(lease, parent);
     // lvsd has died while two wardens had the handoff. The other one runs the routers, and waits for the next lvsd.
-    if (!started && started.error().code == std::errc::address_in_use) return handoff_.clear();
+    if (!started && started.error().code == std::errc::address_in_use) {
+        handoff_.clear();
+        return;
+    }
     if (!started)
         log(Level::error, ev::vrrp_problem, "the warden cannot run the virtual routers: " + to_string(started.error()));
     log(Level::notice, ev::stop, sentence());
@@ -54,11 +64,14 @@ Result<void> InterimVrrp::start_routers(Duration lease, pid_t parent) {
     if (!roles) return std::unexpected(roles.error());
     roles_ = *std::move(roles);
     if (config_.routers.empty()) return {};
+
     heartbeat_.detect(lease);
     vrrp_.emplace(vrrp::VrrpServiceOptions{.roles = &*roles_, .heartbeat = &heartbeat_, .is_interim = true});
+
     // The warden cannot renew a grant. So it only continues those that lvsd had, until the next one sends more.
     std::optional<model::Grants> grants;
     if (vrrp::needs_grants(*roles_)) grants = model::Grants{vrrp::saved_grant_request(config_, *roles_).granted};
+
     // If a later lvsd has the handoff from another warden, that warden yields to it, and not to this one.
     for (int tries = 0; tries < kTriesToStart && !has_later_lvsd(handoff_, parent); ++tries) {
         const auto started = vrrp_->start();
@@ -96,11 +109,13 @@ void InterimVrrp::serve(Duration max) {
     if (is_active()) max = std::clamp(lease_->end() - monotonic_now(), Duration{}, max);
     ::poll(waiters.data(), waiters.size(), milliseconds_of(max));
     if (!is_active()) return;
+
     accept();
     std::erase_if(callers_, [this](const Fd& caller) { return !listen_to(caller); });
     if (lease_->take_lowering(monotonic_now())) lower_priorities();
     log_events();
     if (monotonic_now() < lease_->end()) return;
+
     if (is_master() && !lease_->is_released())
         log(Level::warning, ev::stop, "lvsd has not started again, so the warden gives up the virtual addresses");
     vrrp_.reset();
@@ -127,6 +142,7 @@ bool InterimVrrp::listen_to(const Fd& caller) {
     std::string text(kMaxGrantsText, '\0');
     const auto size = ::recv(caller.get(), text.data(), text.size(), MSG_DONTWAIT);
     if (size < 0 && errno == EAGAIN) return true;
+
     const auto message = static_cast<std::uint8_t>(text.front());
     if (message == kGrants && vrrp_)
         vrrp_->set_grants(parse_grants(text.substr(1, static_cast<std::size_t>(size) - 1)));
@@ -149,6 +165,7 @@ void InterimVrrp::log_events() {
     for (const auto& event : vrrp_->drain()) {
         const bool is_state = event.kind == vrrp::Event::Kind::state;
         if (is_state && event.reason == vrrp::Reason::resumed) continue;
+
         const auto what = is_state
                               ? fmt::format("is {}: {}", to_string(event.to), vrrp::explain(event.reason, event.other))
                               : describe(event, nullptr);

@@ -24,7 +24,7 @@ constexpr Duration kSuccessorPoll = std::chrono::milliseconds(50);
 
 // `parent` may still hold the name while it dies. The warden gets another parent only after that.
 bool has_successor(const WardenConfig& config, pid_t parent) {
-    return ::getppid() != parent && find_holder(claim_name(config));
+    return ::getppid() != parent && find_holder(table_lock_name(config));
 }
 
 bool withdraw(const WardenConfig& config, const std::string& why) {
@@ -62,6 +62,7 @@ void watch_lvsd(const WardenConfig& config, InterimVrrp& interim) {
     const auto timeout = std::max(config.lease, longest_silence(config));
     bool has_lapsed = false;
     answer(kAlive);
+
     for (;;) {
         pollfd link{.fd = kLinkFd, .events = POLLIN, .revents = 0};
         const int ready = ::poll(&link, 1, has_lapsed ? -1 : milliseconds_of(timeout));
@@ -70,11 +71,13 @@ void watch_lvsd(const WardenConfig& config, InterimVrrp& interim) {
             (void)withdraw(config, fmt::format("lvsd has been silent for {}", to_string(timeout)));
         }
         if (ready <= 0) continue;
+
         std::uint8_t message = 0;
         std::vector<Fd> fds;
         if (receive_message(kLinkFd, {&message, 1}, fds) <= 0) return;
         if (message != kAlive) interim.take(message, std::move(fds));
-        answer(std::exchange(has_lapsed, false) ? kLapsed : kAlive);
+        answer(has_lapsed ? kLapsed : kAlive);
+        has_lapsed = false;
     }
 }
 
@@ -94,12 +97,12 @@ void detach() {
 
 }  // namespace
 
-std::string claim_name(const WardenConfig& config) {
+std::string table_lock_name(const WardenConfig& config) {
     return fmt::format("lvsd-warden-{}", config.table);
 }
 
 bool clear_routes(const WardenConfig& config) {
-    if (config.table == 0 || find_holder(claim_name(config))) return true;
+    if (config.table == 0 || find_holder(table_lock_name(config))) return true;
     const auto routes = announce::read_export_routes(config.table);
     return (routes && routes->empty()) || withdraw(config, "lvsd and its warden have ended");
 }
@@ -113,21 +116,31 @@ int run_warden(const std::vector<std::string>& words) {
         return 2;
     }
     const WardenConfig config{std::chrono::milliseconds(*lease), static_cast<std::uint32_t>(*table)};
+
     detach();
     InterimVrrp interim;
     set_priority(1);
     watch_lvsd(config, interim);
+
     const auto end = monotonic_now() + config.lease;
     interim.begin(config.lease, static_cast<pid_t>(*parent));
     set_priority(0);
+
     bool is_done = true, have_low_preference = false;
     for (bool has_routes = config.table != 0; has_routes || interim.is_active();) {
         has_routes = has_routes && !has_successor(config, static_cast<pid_t>(*parent));
-        if (interim.is_released() && std::exchange(has_routes, false))
+        if (has_routes && interim.is_released()) {
+            has_routes = false;
             is_done = withdraw(config, fmt::format("lvsd no longer uses routing table {}", config.table));
-        if (monotonic_now() >= end && std::exchange(has_routes, false)) is_done = clear(config);
-        if (has_routes && interim.has_lowered_priorities() && !std::exchange(have_low_preference, true))
+        }
+        if (has_routes && monotonic_now() >= end) {
+            has_routes = false;
+            is_done = clear(config);
+        }
+        if (has_routes && interim.has_lowered_priorities() && !have_low_preference) {
+            have_low_preference = true;
             set_low_preference(config);
+        }
         interim.serve(kSuccessorPoll);
     }
     return is_done ? 0 : 1;

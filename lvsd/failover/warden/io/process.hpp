@@ -17,7 +17,7 @@ namespace lvs::warden {
 // Returns false, and logs why, if that fails.
 [[nodiscard]] bool clear_routes(const WardenConfig& config);
 
-// The name that a running lvsd reserves while it uses the routing table.
-[[nodiscard]] std::string claim_name(const WardenConfig& config);
+// Returns the name of the table lock: the abstract socket that a running lvsd reserves while it uses the routing table.
+[[nodiscard]] std::string table_lock_name(const WardenConfig& config);
 
 }  // namespace lvs::warden

@@ -14,16 +14,22 @@ Warden::Warden(asio::io_context& loop, Callbacks callbacks)
     : loop_(loop), callbacks_(std::move(callbacks)), timer_(loop) {}
 
 void Warden::reconcile(const std::optional<warden::WardenConfig>& config) {
-    if (std::exchange(config_, config) == config) return;
+    if (config_ == config) return;
+    config_ = config;
+
     timer_.cancel();
-    claim_.reset();
+    table_lock_.reset();
     failure_.clear();
-    claim_failure_.clear();
+    table_lock_failure_.clear();
     if (process_ && process_->is_ready()) replaced_ = std::move(process_);
     process_.reset();
-    if (!config_) return replaced_.reset();
+    if (!config_) {
+        replaced_.reset();
+        return;
+    }
+
     start();
-    claim();  // after start(), because the previous warden stops guarding the routes when it sees the claim
+    lock_table();  // after start(), because the previous warden stops guarding the routes when it sees the lock
     renew();
 }
 
@@ -42,6 +48,7 @@ void Warden::start() {
         replaced_.reset();
         callbacks_.on_ready();
     };
+
     process_ = std::make_unique<Supervisor>(
         loop_,
         Supervisor::Program{
@@ -66,29 +73,26 @@ void Warden::send_handoff(Supervisor& process) {
         handoff_, [&process](std::uint8_t kind, std::vector<Fd> fds) { process.send_early({kind}, std::move(fds)); });
 }
 
-void Warden::claim() {
+void Warden::lock_table() {
     if (config_->table == 0) return;
-    auto claim = reserve_name(warden::claim_name(*config_));
-    if (claim) {
-        claim_ = *std::move(claim);
+    auto lock = reserve_name(warden::table_lock_name(*config_));
+    if (lock) {
+        table_lock_ = *std::move(lock);
         return;
     }
 
-    const Error error{claim.error().code, fmt::format("take over routing table {} from the last lvsd", config_->table)};
-    claim_failure_ = to_string(error) + "; does another lvsd run?";
-    callbacks_.emit(events::daemon_event(ev::announce_failed, Level::error, claim_failure_));
+    const Error error{lock.error().code, fmt::format("take over routing table {} from the last lvsd", config_->table)};
+    table_lock_failure_ = to_string(error) + "; does another lvsd run?";
+    callbacks_.emit(events::daemon_event(ev::announce_failed, Level::error, table_lock_failure_));
 }
 
 void Warden::renew() {
     process_->send({warden::kAlive});
-    timer_.expires_after(warden::longest_silence(*config_) / 5);
-    timer_.async_wait([this](error_code error) {
-        if (!error && process_) renew();
-    });
+    timer_.start(warden::longest_silence(*config_) / 5, [this] { renew(); });
 }
 
 void Warden::detach() {
-    claim_.reset();
+    table_lock_.reset();
     if (process_) process_->detach();
     dismiss();
 }

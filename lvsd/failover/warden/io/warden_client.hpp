@@ -12,6 +12,7 @@
 #include <string>
 
 #include "lvsd/base/io/supervisor.hpp"
+#include "lvsd/base/io/timer.hpp"
 #include "lvsd/config/model/model.hpp"
 #include "lvsd/failover/warden/io/handoff.hpp"
 #include "lvsd/failover/warden/warden.hpp"
@@ -36,12 +37,12 @@ public:
     [[nodiscard]] bool has_handoff() const { return !handoff_.empty() && process_ && !is_starting(); }
     // Why the process does not run, and why it cannot guard the announced routes. Empty: no failure.
     [[nodiscard]] const std::string& failure() const { return failure_; }
-    [[nodiscard]] const std::string& claim_failure() const { return claim_failure_; }
+    [[nodiscard]] const std::string& table_lock_failure() const { return table_lock_failure_; }
 
 private:
     void start();
     void send_handoff(Supervisor& process);
-    void claim();
+    void lock_table();
     void renew();
 
     asio::io_context& loop_;
@@ -49,9 +50,9 @@ private:
     std::optional<warden::WardenConfig> config_;
     std::unique_ptr<Supervisor> process_;
     std::unique_ptr<Supervisor> replaced_;  // guards until `process_` is ready
-    asio::steady_timer timer_;
-    Fd claim_;
-    std::string failure_, claim_failure_;
+    Timer timer_;
+    Fd table_lock_;  // shows the wardens that an lvsd uses the routing table
+    std::string failure_, table_lock_failure_;
     warden::Descriptors handoff_;
 };
 

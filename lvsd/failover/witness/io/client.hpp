@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// lvsd's end of lvsd-witness. It runs the process while the configuration has a witness, and replaces it when the settings
-// or their files change. Thread: the loop.
+// lvsd's end of lvsd-witness. It runs the process while the configuration has a witness, and replaces it when the
+// settings or their files change. Thread: the loop.
 #pragma once
 
 #include <functional>

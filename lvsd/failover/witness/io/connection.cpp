@@ -48,16 +48,19 @@ OrReason<void> Connection::open(const IpAddress& address) {
     const auto target = socket_address(server);
     socket_ = Fd(::socket(target.storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
     if (!socket_) return system_failure(errno);
+
     const int on = 1;
     const linger reset{1, 0};  // after close(), the kernel must not go on sending an old request
     ::setsockopt(socket_.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
     ::setsockopt(socket_.get(), SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
+
     if (::connect(socket_.get(), target.get(), target.size) != 0 && errno != EINPROGRESS) return system_failure(errno);
     if (auto ready = wait(Direction::out); !ready) return ready;
     int error = 0;
     socklen_t size = sizeof error;
     ::getsockopt(socket_.get(), SOL_SOCKET, SO_ERROR, &error, &size);
     if (error != 0) return system_failure(error);
+
     if (!url_.has_tls) return {};
     tls_ = contexts_.connect(monotonic_now(), socket_.get(), {tls_settings_, 0, server, url_.host});
     if (!tls_) return std::unexpected("the settings of TLS cannot be used");
@@ -124,11 +127,13 @@ OrReason<Connection::Response> Connection::post(const IpAddress& address, const 
     if (monotonic_now() >= deadline) return std::unexpected("no answer in time");
     if (!socket_)
         if (const auto opened = open(address); !opened) return std::unexpected(opened.error());
+
     const auto host = url_.host.contains(':') ? fmt::format("[{}]", url_.host) : url_.host;
     auto text = fmt::format("POST {} HTTP/1.1\r\nHost: {}:{}\r\nContent-Type: application/json\r\n", call.path, host,
                             url_.port);
     if (!token.empty()) text += fmt::format("Authorization: {}\r\n", token);
     text += fmt::format("Content-Length: {}\r\n\r\n{}", call.body.size(), call.body);
+
     for (std::span<char> rest = text; !rest.empty();) {
         const auto size = transfer(Direction::out, rest);
         if (!size && tls_ && SSL_is_init_finished(tls_.get()) == 1) break;  // the server's alert may say why

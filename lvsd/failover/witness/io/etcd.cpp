@@ -44,13 +44,16 @@ void Etcd::work(std::size_t index) {
     ++started_;
     changed_.notify_all();
     changed_.wait(lock, [this] { return round_.number != 0; });
+
     while (true) {
         const bool is_asked = changed_.wait_for(lock, kProbeInterval, [&lane] { return lane.is_asked; });
         const auto round = is_asked ? round_ : Round{0, Probe{}, monotonic_now() + kProbeTimeout};
         const auto addresses = lane.addresses;
+
         lock.unlock();
         auto reply = lane.member.run(round.job, addresses, round.deadline);
         lock.lock();
+
         lane.cluster = reply ? reply->cluster : 0;
         if (round.number != round_.number || round_.view) continue;
         lane.is_asked = false;
@@ -71,11 +74,13 @@ std::size_t Etcd::ask_in_turn(std::unique_lock<std::mutex>& lock) {
     std::size_t attempts = 0;
     for (std::size_t turn = 0; turn <= lanes_.size() && !round_.view && left() > Duration::zero(); ++turn) {
         auto& lane = lanes_[(first + turn) % lanes_.size()];
-        if (std::exchange(lane.is_asked, true)) continue;
+        if (lane.is_asked) continue;
+        lane.is_asked = true;
         ++attempts;
         changed_.notify_all();
         changed_.wait_for(lock, std::min(kHeadStart, left()), [this, &lane] { return round_.view || !lane.is_asked; });
     }
+
     changed_.wait_for(lock, left(), [this] { return round_.view || std::ranges::none_of(lanes_, &Lane::is_asked); });
     for (auto& lane : lanes_)
         lane.is_asked = false;

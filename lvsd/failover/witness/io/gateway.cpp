@@ -55,7 +55,7 @@ std::string bytes_in(const json::value& object, std::string_view key) {
     const int size =
         EVP_DecodeBlock(reinterpret_cast<unsigned char*>(out.data()),
                         reinterpret_cast<const unsigned char*>(text.data()), static_cast<int>(text.size()));
-    const int padding = text.ends_with("==") ? 2 : text.ends_with('=') ? 1 : 0;
+    const int padding = int{text.ends_with('=')} + int{text.ends_with("==")};
     if (size < padding) throw std::invalid_argument("no base64");
     out.resize(static_cast<std::size_t>(size - padding));
     return out;
@@ -94,7 +94,8 @@ std::optional<Record> read_record(DirectorId director, const json::value& pair) 
 OrReason<std::vector<Record>> read_records(const json::value& range, const std::string& folder) {
     const auto& pairs = list_in(range, "kvs");
     if (pairs.size() != number_in<std::size_t>(range, "count")) return std::unexpected("the response lacks some keys");
-    std::vector<Record> out;
+
+    std::vector<Record> records;
     for (const auto& pair : pairs) {
         const auto key = bytes_in(pair, "key");
         if (!key.starts_with(folder) || key.size() != folder.size() + kIdDigits) continue;
@@ -102,9 +103,9 @@ OrReason<std::vector<Record>> read_records(const json::value& range, const std::
         if (!director) continue;
         auto record = read_record(*director, pair);
         if (!record) return std::unexpected(fmt::format("a value is damaged; remove it with `etcdctl del {}`", key));
-        out.push_back(*std::move(record));
+        records.push_back(*std::move(record));
     }
-    return out;
+    return records;
 }
 
 }  // namespace
@@ -138,6 +139,7 @@ Call transaction_call(const std::string& prefix, const Request& request, LeaseId
     auto end = folder_of(prefix);
     ++end.back();
     const json::object range{{"key", to_base64(folder_of(prefix))}, {"range_end", to_base64(end)}};
+
     json::array conditions, success, failure;
     if (request.put) {
         auto is_unchanged = range;  // it must hold for every key of the range
@@ -149,6 +151,7 @@ Call transaction_call(const std::string& prefix, const Request& request, LeaseId
         failure.push_back(with_one("request_range", range));
     }
     success.push_back(with_one("request_range", range));
+
     const json::object whole{{"compare", conditions}, {"success", success}, {"failure", failure}};
     return {"/v3/kv/txn", json::serialize(whole)};
 }
@@ -159,26 +162,28 @@ OrReason<Reply> parse_reply(std::string_view body, const std::string& prefix) tr
     if (whole.as_object().contains("error")) return std::unexpected(parse_refusal(body).message);
     const auto& result = whole.as_object().contains("result") ? whole.at("result") : whole;
     const auto& header = result.at("header");
-    Reply out;
-    out.cluster = number_in<std::uint64_t>(header, "cluster_id");
-    out.term = number_in<std::uint64_t>(header, "raft_term");
-    out.view.revision = number_in<std::int64_t>(header, "revision");
-    out.view.lease = number_in<LeaseId>(result, "ID");
-    out.view.ttl = std::chrono::seconds(number_in<std::int32_t>(result, "TTL"));
-    if (const auto* token = result.as_object().if_contains("token")) out.token = std::string_view(token->as_string());
+
+    Reply reply;
+    reply.cluster = number_in<std::uint64_t>(header, "cluster_id");
+    reply.term = number_in<std::uint64_t>(header, "raft_term");
+    reply.view.revision = number_in<std::int64_t>(header, "revision");
+    reply.view.lease = number_in<LeaseId>(result, "ID");
+    reply.view.ttl = std::chrono::seconds(number_in<std::int32_t>(result, "TTL"));
+    if (const auto* token = result.as_object().if_contains("token")) reply.token = std::string_view(token->as_string());
     for (const auto& error : list_in(result, "errors"))
-        out.view.is_full |= std::string_view(error.as_string()).contains("NOSPACE");
+        reply.view.is_full |= std::string_view(error.as_string()).contains("NOSPACE");
+
     for (const auto& response : list_in(result, "responses")) {
         if (response.as_object().contains("response_put")) {
-            out.view.has_put = true;
+            reply.view.has_put = true;
             continue;
         }
         auto records = read_records(response.at("response_range"), folder_of(prefix));
         if (!records) return std::unexpected(records.error());
-        out.view.records = *std::move(records);
-        out.has_records = true;
+        reply.view.records = *std::move(records);
+        reply.has_records = true;
     }
-    return out;
+    return reply;
 } catch (const std::exception&) {
     return std::unexpected("the response is not that of etcd");
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The requests and responses of etcd's JSON gateway (etcd 3.4 and later, api/etcdserverpb/rpc.proto). The gateway writes
-// bytes in base64 and numbers of 64 bits as strings, and leaves out a member that is 0, false or empty.
+// The requests and responses of etcd's JSON gateway (etcd 3.4 and later, api/etcdserverpb/rpc.proto). The gateway
+// writes bytes in base64 and numbers of 64 bits as strings, and leaves out a member that is 0, false or empty.
 //
 //   key     /lvsd/directors/00c0ffee00c0ffee
 //   value   {"name":"lb-a","addresses":["192.0.2.10"]}

@@ -26,6 +26,7 @@ OrReason<Reply> reply_in(const OrReason<Connection::Response>& response, const s
 
 OrReason<void> Member::log_in() {
     if (token_ || settings_.user.empty()) return {};
+
     const auto call = login_call(settings_.user, model::etcd_password(settings_));
     const auto response = connection_.post(address_, call, "", monotonic_now() + kLoginTimeout);
     if (response) next_login_ = monotonic_now() + kLoginPause;
@@ -33,6 +34,7 @@ OrReason<void> Member::log_in() {
         token_.emplace();  // so the directors can get their user before `etcdctl auth enable`
         return {};
     }
+
     const auto reply = reply_in(response, settings_.prefix);
     if (!reply) return std::unexpected(reply.error());
     token_ = reply->token;
@@ -43,13 +45,17 @@ OrReason<Reply> Member::ask(const Call& call) {
     return reply_in(connection_.post(address_, call, token_.value_or(""), deadline_), settings_.prefix);
 }
 
-// A healthy cluster writes nothing, so otherwise only a failover would find that etcd is full. A refusal is no failure: the
-// user may lack the right to ask.
+// A healthy cluster writes nothing, so otherwise only a failover would find that etcd is full. A refusal is no failure:
+// the user may lack the right to ask.
 void Member::read_status() {
     if (monotonic_now() < next_status_) return;
     next_status_ = monotonic_now() + kStatusInterval;
+
     const auto response = connection_.post(address_, status_call(), token_.value_or(""), deadline_);
-    if (!response) return connection_.close();
+    if (!response) {
+        connection_.close();
+        return;
+    }
     const auto status = reply_in(response, settings_.prefix);
     is_full_ = status && status->view.is_full;
     test_permission();
@@ -61,8 +67,12 @@ void Member::test_permission() {
         is_read_only_ = false;
         return;
     }
+
     const auto response = connection_.post(address_, empty_write_call(settings_.prefix), *token_, deadline_);
-    if (!response) return connection_.close();
+    if (!response) {
+        connection_.close();
+        return;
+    }
     is_read_only_ = response->status != kOk && parse_refusal(response->body).code == Refusal::kPermissionDenied;
 }
 
@@ -73,17 +83,18 @@ OrReason<Reply> Member::exchange(const Request& request) {
     if (!lease) return lease;
     if (lease->view.lease == 0 || lease->view.ttl <= Duration::zero()) return std::unexpected("etcd granted no lease");
 
-    auto out = ask(transaction_call(settings_.prefix, request, lease->view.lease));
-    if (!out) return out;
-    if (!out->has_records) return std::unexpected("the response has no keys");
+    auto reply = ask(transaction_call(settings_.prefix, request, lease->view.lease));
+    if (!reply) return reply;
+    if (!reply->has_records) return std::unexpected("the response has no keys");
     // A leader renews a lease without asking the others. Only the transaction proves that it still was the leader.
-    if (out->term != lease->term) return std::unexpected("etcd has elected another leader");
-    out->view.lease = lease->view.lease;
-    out->view.ttl = lease->view.ttl;
+    if (reply->term != lease->term) return std::unexpected("etcd has elected another leader");
+
+    reply->view.lease = lease->view.lease;
+    reply->view.ttl = lease->view.ttl;
     read_status();
-    out->view.is_full = is_full_;
-    out->view.is_read_only = is_read_only_;
-    return out;
+    reply->view.is_full = is_full_;
+    reply->view.is_read_only = is_read_only_;
+    return reply;
 }
 
 OrReason<Reply> Member::carry_out(const Job& job) {
@@ -95,21 +106,24 @@ OrReason<Reply> Member::carry_out(const Job& job) {
 OrReason<Reply> Member::run(const Job& job, const Addresses& addresses, Time deadline) {
     if (addresses.empty()) return std::unexpected("no address is known for this name");
     if (!token_ && monotonic_now() < next_login_) return std::unexpected(last_failure_);
+
     address_ = *std::next(addresses.begin(), static_cast<std::ptrdiff_t>(failures_ % addresses.size()));
     deadline_ = deadline;
     const auto login = log_in();
     if (login && monotonic_now() >= deadline)
         return std::unexpected("no answer in time");  // the token serves the next job
-    auto out = login ? carry_out(job) : std::unexpected(login.error());
-    if (out) {
+
+    auto reply = login ? carry_out(job) : std::unexpected(login.error());
+    if (reply) {
         next_login_ = {};
-        return out;
+        return reply;
     }
+
     ++failures_;
-    last_failure_ = out.error();
+    last_failure_ = reply.error();
     connection_.close();
     token_.reset();  // etcd has many ways to say that a token is no longer valid
-    return out;
+    return reply;
 }
 
 }  // namespace lvs::witness

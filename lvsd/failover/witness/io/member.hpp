@@ -22,7 +22,8 @@ public:
     Member(const model::Witness& settings, const model::EtcdUrl& url)
         : settings_(settings), connection_(settings, url) {}
 
-    // `addresses` are those of the URL's host; after a failure the next one is tried. Only a login outlasts the deadline.
+    // `addresses` are those of the URL's host; after a failure the next one is tried. Only a login outlasts the
+    // deadline.
     [[nodiscard]] OrReason<Reply> run(const Job& job, const Addresses& addresses, Time deadline);
 
 private:

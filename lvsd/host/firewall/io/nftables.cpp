@@ -47,21 +47,26 @@ Result<Ruleset> read_nftables() {
                                                          {NFT_MSG_GETCHAIN, &Ruleset::add_chain},
                                                          {NFT_MSG_GETSET, &Ruleset::add_set},
                                                          {NFT_MSG_GETRULE, &Ruleset::add_rule}}};
+
     netlink::Socket socket;
     const auto opened =
         socket.open({.protocol = NETLINK_NETFILTER, .buffer = 64 * 1024, .timeout = std::chrono::seconds(5)});
     if (!opened) return std::unexpected(opened.error());
-    Ruleset out;
+
+    Ruleset ruleset;
     for (const auto& each : kDumps) {
-        const auto add = [&](std::uint8_t family, const Attributes& message) { (out.*each.second)(family, message); };
+        const auto add = [&](std::uint8_t family, const Attributes& message) {
+            (ruleset.*each.second)(family, message);
+        };
         if (const int error = dump(socket, dump_request(each.first, 0), add); error != 0)
             return fail_errno(error, "read the rules of nftables");
     }
-    for (auto& [key, table] : out.tables)
+
+    for (auto& [key, table] : ruleset.tables)
         for (auto& [name, set] : table.sets)
             if (const int error = read_elements(socket, key.first, key.second, name, set); error != 0)
                 return fail_errno(error, "read a set of nftables");
-    return out;
+    return ruleset;
 }
 
 bool has_table(std::string_view name) {
@@ -81,17 +86,18 @@ Changes::Kind Changes::read(const Ruleset& ruleset) {
             socket_.release();
         return Kind::rules;
     }
-    auto out = Kind::none;
-    const auto reading = socket_.read(kMaxDatagrams, [&out, &ruleset](nlmsghdr& message) {
+
+    auto kind = Kind::none;
+    const auto reading = socket_.read(kMaxDatagrams, [&kind, &ruleset](nlmsghdr& message) {
         const auto type = NFNL_MSG_TYPE(message.nlmsg_type);
         const auto body = netlink::view_of(message).subspan(sizeof message);
         const bool has_elements =
             (type == NFT_MSG_NEWSETELEM || type == NFT_MSG_DELSETELEM) && body.size() >= sizeof(nfgenmsg);
         const bool is_covered =
             has_elements && ruleset.covers_elements(body[0], Attributes(body.subspan(sizeof(nfgenmsg))));
-        out = std::max(out, is_covered || type == NFT_MSG_NEWGEN ? Kind::members : Kind::rules);
+        kind = std::max(kind, is_covered || type == NFT_MSG_NEWGEN ? Kind::members : Kind::rules);
     });
-    return reading.is_empty && !reading.lost && !reading.overrun ? out : Kind::rules;
+    return reading.is_empty && !reading.lost && !reading.overrun ? kind : Kind::rules;
 }
 
 std::set<Family> read_legacy_nat() {

@@ -13,13 +13,15 @@ namespace lvs::firewall {
 // Needs CAP_NET_ADMIN. It can take seconds with large sets, so do not call it on the main loop. If the rules change
 // meanwhile, the result is a mixture or an error. `legacy_nat` stays empty.
 [[nodiscard]] Result<Ruleset> read_nftables();
-// `name` is without the family. False also after an error. It is quick.
+
+// Returns true if the family ip, ip6 or inet has a table of this name, and false also after an error. It is quick.
 [[nodiscard]] bool has_table(std::string_view name);
+
 // The families in which iptables-legacy has the table "nat".
 [[nodiscard]] std::set<Family> read_legacy_nat();
 
-// The notifications of nftables. They show when a ruleset need not be read again: a large blocklist has only got or lost
-// members. Needs CAP_NET_ADMIN.
+// The notifications of nftables. They show when a ruleset need not be read again: a large blocklist has only got or
+// lost members. Needs CAP_NET_ADMIN.
 class Changes {
 public:
     enum class Kind : std::uint8_t { none, members, rules };

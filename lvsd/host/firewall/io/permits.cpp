@@ -36,10 +36,12 @@ public:
             forget();
             return {.judgements = Judgements(), .has_no_firewall = state.has_value()};
         }
+
         auto legacy_nat = read_legacy_nat();
         const bool is_current = ruleset_ && state->serial == state_.serial && ruleset_->legacy_nat == legacy_nat;
         if (is_current && !has_new_servers && std::ranges::equal(paths, judged_, {}, {}, &Judged::value_type::first))
             return {};
+
         if (!is_current && !(has_only_new_members(*state) && ruleset_->legacy_nat == legacy_nat)) {
             forget();
             auto read = read_nftables();
@@ -47,6 +49,7 @@ public:
             read->legacy_nat = std::move(legacy_nat);
             ruleset_ = std::move(*read);
         }
+
         state_ = *state;
         auto judgements = update(paths);
         const int error = send_permits(paths, judgements);
@@ -116,15 +119,16 @@ private:
     Judgements update(const std::vector<Path>& paths) {
         const Tracking tracking{.is_on = (state_.flags & LVSD_IPVS_FIREWALL_TRACKED) != 0,
                                 .is_loose = (state_.flags & LVSD_IPVS_FIREWALL_LOOSE) != 0};
+
         auto before = std::exchange(judged_, {});
-        Judgements out;
+        Judgements judgements;
         for (const auto& path : paths) {
             judged_.insert(before.extract(path));
             const auto [found, is_new] = judged_.try_emplace(path);
             if (is_new) found->second = judge(*ruleset_, tracking, as_permitted(path));
-            merge(out[path.service], found->second);
+            merge(judgements[path.service], found->second);
         }
-        return out;
+        return judgements;
     }
 
     void put_permit(codec::Writer& out, const Path& path, const Judgement& judgement) const {
@@ -136,6 +140,7 @@ private:
         const lvsd_ipvs_permit permit{.least_port = judgement.blocker.empty() ? judgement.least_port : std::uint16_t{0},
                                       .method = static_cast<std::uint8_t>(method),
                                       .flags = flags};
+
         const auto service = out.begin(LVSD_IPVS_ATTR_SERVICE);
         codec::put_key(out, path.service);
         out.end(service);
@@ -186,7 +191,7 @@ void Permits::on_table(bool has_changed) {
 
 void Permits::schedule() {
     is_due_ = true;
-    if (!is_running_ && !is_pausing_) start();
+    if (!is_running_ && !pause_.is_pending()) start();
 }
 
 void Permits::start() {
@@ -196,13 +201,14 @@ void Permits::start() {
         has_no_firewall_ = false;  // the next server needs a round
         return;
     }
+
     if (!rounds_ || !rounds_->socket.is_open()) rounds_ = std::make_shared<Rounds>();
     is_running_ = true;
     const auto run = [rounds = rounds_, all = std::move(paths), is_new = std::exchange(has_new_servers_, false)] {
         const auto begun = monotonic_now();
-        auto out = rounds->run(all, is_new);
-        out.took = monotonic_now() - begun;
-        return out;
+        auto finished = rounds->run(all, is_new);
+        finished.took = monotonic_now() - begun;
+        return finished;
     };
     worker_.run(run, [this](Round round) { finish(std::move(round)); });
 }
@@ -210,12 +216,10 @@ void Permits::start() {
 void Permits::finish(Round round) {
     is_running_ = false;
     is_due_ |= round.is_stale;
-    const bool is_as_before = std::exchange(has_no_firewall_, round.has_no_firewall) && round.has_no_firewall;
-    is_pausing_ = true;
-    pause_.expires_after(std::max<Duration>(9 * round.took, std::chrono::milliseconds(100)));
-    pause_.async_wait([this](error_code error) {
-        if (error) return;
-        is_pausing_ = false;
+    const bool is_as_before = has_no_firewall_ && round.has_no_firewall;
+    has_no_firewall_ = round.has_no_firewall;
+
+    pause_.start(std::max<Duration>(9 * round.took, std::chrono::milliseconds(100)), [this] {
         if (is_due_) start();
     });
     await_change();
@@ -223,13 +227,12 @@ void Permits::finish(Round round) {
 }
 
 void Permits::await_change() {
-    error_code ignored;  // without the descriptor, the next comparison of the table finds the change
-    if (!socket_.is_open()) socket_.assign(::fcntl(rounds_->socket.fd(), F_DUPFD_CLOEXEC, 0), ignored);
-    if (!socket_.is_open() || std::exchange(is_waiting_, true)) return;
-    socket_.async_wait(asio::posix::stream_descriptor::wait_read, [this](error_code error) {
-        if (error) return;
-        is_waiting_ = false;
+    // Without the descriptor, the next comparison of the table finds the change.
+    if (!socket_.is_open()) (void)socket_.open(Fd(::fcntl(rounds_->socket.fd(), F_DUPFD_CLOEXEC, 0)));
+
+    socket_.await_readable([this] {
         if (is_running_) return;  // these are the answers to the worker
+
         bool has_changed = false;
         rounds_->socket.read(16, [&has_changed](nlmsghdr&) { has_changed = true; });
         has_no_firewall_ &= !has_changed;

@@ -13,8 +13,8 @@
 #include <memory>
 #include <vector>
 
-#include "lvsd/base/io/asio.hpp"
 #include "lvsd/base/io/blocking_worker.hpp"
+#include "lvsd/base/io/timer.hpp"
 #include "lvsd/host/firewall/firewall.hpp"
 
 namespace lvs::firewall {
@@ -27,8 +27,9 @@ public:
     };
     Permits(asio::io_context& loop, Callbacks callbacks);
 
-    // Call these only while our module is loaded.
-    void on_module();  // it may be a new one
+    // Begins a round, because the module may be a new one. Call this and on_table() only while our module is loaded.
+    void on_module();
+
     // The kernel's table was compared with the desired one. `has_changed`: it may have new servers, which need permits.
     void on_table(bool has_changed);
 
@@ -43,9 +44,9 @@ private:
     Callbacks callbacks_;
     std::shared_ptr<Rounds> rounds_;  // belongs to the worker while a round runs
     BlockingWorker worker_;
-    asio::steady_timer pause_;
-    asio::posix::stream_descriptor socket_;  // a duplicate of the socket of `rounds_`
-    bool is_due_ = false, is_running_ = false, is_pausing_ = false, is_waiting_ = false;
+    Timer pause_;
+    FdWatch socket_;  // a duplicate of the socket of `rounds_`
+    bool is_due_ = false, is_running_ = false;
     bool has_new_servers_ = false;
     bool has_no_firewall_ = false;  // and the module will report the first one
 };

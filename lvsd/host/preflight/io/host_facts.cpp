@@ -159,31 +159,33 @@ LinkState read_link_state(const std::string& interface) {
 }
 
 HostFacts read_host_facts(const model::Config& config) {
-    HostFacts out;
+    HostFacts facts;
     const auto conntrack = read_file("/proc/sys/net/ipv4/vs/conntrack");
-    out.conntrack = conntrack && conntrack->starts_with('1');
-    out.picks_up = !read_file("/proc/sys/net/netfilter/nf_conntrack_tcp_loose").value_or("").starts_with('0');
-    out.has_our_module = read_file("/sys/module/ip_vs/version").value_or("").starts_with("lvsd");
-    if (auto ruleset = firewall::read_nftables()) out.ruleset = std::move(*ruleset);
-    if (!out.has_our_module) read_buckets(out);
-    read_interfaces(out);
+    facts.conntrack = conntrack && conntrack->starts_with('1');
+    facts.picks_up = !read_file("/proc/sys/net/netfilter/nf_conntrack_tcp_loose").value_or("").starts_with('0');
+    facts.has_our_module = read_file("/sys/module/ip_vs/version").value_or("").starts_with("lvsd");
+    if (auto ruleset = firewall::read_nftables()) facts.ruleset = std::move(*ruleset);
+    if (!facts.has_our_module) read_buckets(facts);
+
+    read_interfaces(facts);
     for (const auto& service : config.services) {
         for (const auto& address : addresses_of(service))
-            add_local(address.address, out.local);
+            add_local(address.address, facts.local);
         for (const auto& source : service.source_addresses)
-            add_local(source, out.local);
+            add_local(source, facts.local);
         for (const auto& server : service.servers) {
             const auto& address = server.address.address;
-            if (server.forward != model::Forward::tun || out.tunnels.contains(address)) continue;
+            if (server.forward != model::Forward::tun || facts.tunnels.contains(address)) continue;
             if (const auto route = route_to(address); route && !route->interfaces.empty())
-                out.tunnels[address] = route->interfaces.front();
+                facts.tunnels[address] = route->interfaces.front();
         }
     }
-    out.default_routes = read_default_routes();
-    out.filtered = read_filtered();
-    out.forwards4 = forwards(Family::ipv4);
-    out.forwards6 = forwards(Family::ipv6);
-    return out;
+
+    facts.default_routes = read_default_routes();
+    facts.filtered = read_filtered();
+    facts.forwards4 = forwards(Family::ipv4);
+    facts.forwards6 = forwards(Family::ipv6);
+    return facts;
 }
 
 }  // namespace lvs::preflight

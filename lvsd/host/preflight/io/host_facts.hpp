@@ -8,6 +8,7 @@
 namespace lvs::preflight {
 
 [[nodiscard]] std::set<std::string> interface_names();
+
 // A non-virtual address of the interface. IPv4 is preferred.
 [[nodiscard]] std::optional<IpAddress> own_address(const model::Config& config, const std::string& interface);
 

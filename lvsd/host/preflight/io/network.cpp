@@ -24,6 +24,7 @@ netlink::Message route_request(const RouteQuery& query) {
     header.rtm_dst_len = query.to.max_prefix_length();
     if (query.from) header.rtm_src_len = header.rtm_dst_len;
     header.rtm_flags = RTM_F_FIB_MATCH;
+
     auto request = netlink::make_message(RTM_GETROUTE, 0, header);
     nla_put_addr(request.get(), RTA_DST, netlink::make_address(query.to).get());
     if (query.from) nla_put_addr(request.get(), RTA_SRC, netlink::make_address(*query.from).get());
@@ -41,6 +42,7 @@ FoundRoute read_route(const RouteQuery& query) {
     using Kind = FoundRoute::Kind;
     netlink::Socket socket;
     if (!socket.open({.buffer = 4096})) return {};
+
     netlink::Route route;
     const auto take = [&route](nlmsghdr& answer) { route = netlink::parse_route(answer); };
     const int error = socket.request(netlink::bytes_of(route_request(query)), take).error;
@@ -48,14 +50,15 @@ FoundRoute read_route(const RouteQuery& query) {
     if (error == ENETUNREACH || error == EHOSTUNREACH || error == EACCES || error == EINVAL) return {Kind::none};
     if (!route) return {};
     if (rtnl_route_get_type(route.get()) == RTN_LOCAL) return {Kind::local};
-    FoundRoute out{nl_addr_get_prefixlen(rtnl_route_get_dst(route.get())) == 0 ? Kind::by_default : Kind::specific};
+
+    FoundRoute found{nl_addr_get_prefixlen(rtnl_route_get_dst(route.get())) == 0 ? Kind::by_default : Kind::specific};
     for (int i = 0; i < rtnl_route_get_nnexthops(route.get()); ++i) {
         auto* hop = rtnl_route_nexthop_n(route.get(), i);
         std::array<char, IF_NAMESIZE> name{};
         if (if_indextoname(static_cast<unsigned>(rtnl_route_nh_get_ifindex(hop)), name.data()) == nullptr) return {};
-        out.hops.emplace(name.data(), netlink::ip_address_of(rtnl_route_nh_get_gateway(hop)));
+        found.hops.emplace(name.data(), netlink::ip_address_of(rtnl_route_nh_get_gateway(hop)));
     }
-    return out.hops.empty() ? FoundRoute{} : out;
+    return found.hops.empty() ? FoundRoute{} : found;
 }
 
 struct ListedLink {
@@ -65,19 +68,20 @@ struct ListedLink {
 
 // By index.
 std::map<int, ListedLink> read_links() {
-    std::map<int, ListedLink> out;
+    std::map<int, ListedLink> links;
     netlink::Socket socket;
-    if (!socket.open({.buffer = 64 * 1024, .timeout = std::chrono::seconds(5)})) return out;
+    if (!socket.open({.buffer = 64 * 1024, .timeout = std::chrono::seconds(5)})) return links;
+
     socket.request(netlink::bytes_of(netlink::make_message(RTM_GETLINK, NLM_F_DUMP, ifinfomsg{})),
-                   [&out](nlmsghdr& answer) {
+                   [&links](nlmsghdr& answer) {
                        const auto parsed = netlink::parse_link(answer);
                        auto* link = parsed.get();
                        if (link == nullptr || rtnl_link_get_name(link) == nullptr) return;
                        const char* kind = rtnl_link_get_type(link);
-                       out[rtnl_link_get_ifindex(link)] = {rtnl_link_get_name(link), kind == nullptr ? "" : kind,
-                                                           rtnl_link_get_master(link), rtnl_link_get_link(link)};
+                       links[rtnl_link_get_ifindex(link)] = {rtnl_link_get_name(link), kind == nullptr ? "" : kind,
+                                                             rtnl_link_get_master(link), rtnl_link_get_link(link)};
                    });
-    return out;
+    return links;
 }
 
 bool is_set(const std::string& sysctl) {
@@ -87,32 +91,36 @@ bool is_set(const std::string& sysctl) {
 }  // namespace
 
 Network read_network() {
-    Network out{
+    Network network{
         .conntrack = is_set("vs/conntrack"), .accepts_in_vrfs = is_set("tcp_l3mdev_accept"), .route = read_route};
     if (::access("/proc/net/ip_vs", F_OK) == 0)
-        out.module = ::access("/sys/module/ip_vs/version", F_OK) == 0 ? Network::Module::ours : Network::Module::stock;
+        network.module =
+            ::access("/sys/module/ip_vs/version", F_OK) == 0 ? Network::Module::ours : Network::Module::stock;
+
     std::set<std::string> numbered;
     for (const auto& [own, name] : read_addresses()) {
         if (own.address.is_link_local()) continue;
-        out.addresses[own.address] = name;
+        network.addresses[own.address] = name;
         numbered.insert(name);
     }
+
     const auto links = read_links();
     for (const auto& [index, link] : links) {
-        auto& interface = out.interfaces[link.name];
+        auto& interface = network.interfaces[link.name];
         interface.index = static_cast<std::uint32_t>(index);
         interface.has_address = numbered.contains(link.name) || link.name == "lo";
         interface.may_have_clients = interface.has_address && link.name != "lo" && link.kind != "bridge";
         const auto top = links.find(link.master == 0 ? index : link.master);
         if (top != links.end() && top->second.kind == "vrf") interface.vrf = top->second.name;
         if (link.kind == "macvlan" && links.contains(link.parent))
-            out.interfaces[links.at(link.parent).name].macvlans.insert(link.name);
+            network.interfaces[links.at(link.parent).name].macvlans.insert(link.name);
     }
+
     // These addresses of RFC 5737 and RFC 3849 stand for the Internet. /proc/net/route may have a million lines.
     for (const auto* far : {"203.0.113.254", "2001:db8:ffff::1"})
         for (const auto& hop : read_route({*IpAddress::parse(far)}).hops)
-            out.interfaces[hop.first].is_uplink = true;
-    return out;
+            network.interfaces[hop.first].is_uplink = true;
+    return network;
 }
 
 }  // namespace lvs::preflight

@@ -79,8 +79,11 @@ public:
     explicit ProgramCheck(std::string path) : path_(std::move(path)) {}
 
     void check(const std::string& where, const std::vector<std::string>& argv, const User& user) {
-        if (const auto failure = problem_with(argv.front(), user); !failure.empty())
-            return out_.push_back({path_, 0, 0, fmt::format("{}: {}", where, failure)});
+        if (const auto failure = problem_with(argv.front(), user); !failure.empty()) {
+            out_.push_back({path_, 0, 0, fmt::format("{}: {}", where, failure)});
+            return;
+        }
+
         for (const auto& program : wrapped_programs(argv))
             if (const auto failure = problem_with(program, user); !failure.empty())
                 out_.push_back({path_, 0, 0, fmt::format("{}: {}", where, failure)});
@@ -94,6 +97,7 @@ public:
                             fmt::format("[tracker.{}]: access to the processes of other users is denied; mount /proc "
                                         "with `hidepid=invisible` or without `hidepid`",
                                         tracker.name)});
+
         if (tracker.kind != model::TrackerKind::script || tracker.script.empty()) return;
         const auto where = fmt::format("[tracker.{}]", tracker.name);
         const auto process = user.id == 0 ? std::nullopt : signalled_process(text_of(tracker.script));
@@ -120,9 +124,11 @@ std::optional<std::string> signalled_process(std::string_view command) {
         if (words[at] == "-0") return true;
         return at + 1 < words.size() && (words[at] == "-s" || words[at] == "-n") && words[at + 1] == "0";
     };
+
     for (std::size_t at = 0; at + 1 < words.size(); ++at) {
         const auto program = words[at].substr(words[at].rfind('/') + 1);
         if (program != "killall" && program != "pkill" && program != "kill") continue;
+
         bool sends_0 = false;
         std::size_t next = at + 1;
         for (; next < words.size() && (words[next].starts_with('-') || words[next] == "0"); ++next)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Whether the programs that a configuration names can run: `lvsd --check` warns of those that cannot. Reads the file system and the user database, so the running daemon does not call this.
+// Whether the programs that a configuration names can run: `lvsd --check` warns of those that cannot.
+// Reads the file system and the user database, so the running daemon does not call this.
 #pragma once
 
 #include <optional>
@@ -12,7 +13,7 @@
 
 namespace lvs::preflight {
 
-// The warnings, with `path` as their file.
+// Returns a warning, with `path` as its file, for each program that cannot run, or that would not work under lvsd.
 [[nodiscard]] std::vector<config::Diagnostic> program_warnings(const model::Config& config, const std::string& path);
 
 // Returns a warning, with `path` as its file, for each user or group in a `may_drain` that this machine does not have.

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// lvsd-resolver: looks up one host name, first in /etc/hosts and then in DNS, or its SRV records. resolver.hpp describes its
-// arguments and its output. The runner starts it for each lookup, so a changed /etc/hosts or /etc/resolv.conf counts at
-// once. It drops all privileges before it reads anything.
+// lvsd-resolver: looks up one host name, first in /etc/hosts and then in DNS, or its SRV records. resolver.hpp
+// describes its arguments and its output. The runner starts it for each lookup, so a changed /etc/hosts or
+// /etc/resolv.conf counts at once. It drops all privileges before it reads anything.
 #define CARES_NO_DEPRECATED  // c-ares 1.18 lacks the successors of these functions
 #include <ares.h>
 #include <arpa/nameser.h>
@@ -52,6 +52,7 @@ void take_record(Lookup& lookup, const ns_msg& message, const ns_rr& record, boo
     const auto number = [data](std::size_t at) { return static_cast<std::uint16_t>(data[at] << 8U | data[at + 1]); };
     const auto type = ns_rr_type(record);
     const bool is_address = (type == ns_t_a && data.size() == 4) || (type == ns_t_aaaa && data.size() == 16);
+
     if (is_answer || is_address) lookup.answer.ttl = std::min(lookup.answer.ttl, ns_rr_ttl(record));
     if (is_address && is_answer) lookup.answer.records.push_back({IpAddress::from_bytes(data)});
     if (is_address && !is_answer)
@@ -65,6 +66,7 @@ void on_answer(void* argument, int status, int /*timeouts*/, unsigned char* byte
     auto& lookup = *static_cast<Lookup*>(argument);
     lookup.is_done = true;
     lookup.status = status;
+
     ns_msg message{};
     if (status == ARES_SUCCESS && ns_initparse(bytes, size, &message) != 0) lookup.status = ARES_EBADRESP;
     for (const auto section : {ns_s_an, ns_s_ar})
@@ -99,6 +101,7 @@ Lookup query_dns(const model::HostKey& key, ns_type type, int flags, std::chrono
     const int given = (flags != 0 ? ARES_OPT_FLAGS : 0) | ARES_OPT_TIMEOUTMS | ARES_OPT_TRIES;
     ares_channel channel = nullptr;
     if (ares_init_options(&channel, &options, given) != ARES_SUCCESS) return lookup;
+
     if (key.name_servers.empty())
         ares_search(channel, key.name.c_str(), ns_c_in, type, on_answer, &lookup);
     else if (ares_set_servers_ports_csv(channel, key.name_servers.c_str()) == ARES_SUCCESS)
@@ -108,8 +111,8 @@ Lookup query_dns(const model::HostKey& key, ns_type type, int flags, std::chrono
     return lookup;
 }
 
-// Some servers, such as Consul, send a few of many addresses by UDP and do not mark the answer as truncated. So an answer
-// with several addresses is requested again by TCP. It counts only if TCP fails.
+// Some servers, such as Consul, send a few of many addresses by UDP and do not mark the answer as truncated. So an
+// answer with several addresses is requested again by TCP. It counts only if TCP fails.
 Lookup query_all(const model::HostKey& key, ns_type type) {
     auto first = query_dns(key, type, 0, kLookupLimit);
     if (first.answer.records.size() < 2) return first;
@@ -137,37 +140,41 @@ Lookup find_addresses(const model::HostKey& key) {
     const auto& name = key.name;
     const auto family = key.family;
     static const auto hosts = read_hosts();
-    Lookup out{.status = ARES_SUCCESS, .answer = {.ttl = kHostsTtl}};
+
+    Lookup lookup{.status = ARES_SUCCESS, .answer = {.ttl = kHostsTtl}};
     const auto in_hosts = addresses_in_hosts(hosts, std::string_view(name).substr(0, name.find_last_not_of('.') + 1));
     for (const auto& address : in_hosts)
-        out.answer.records.push_back({address});
-    tidy(out.answer.records, family);
-    if (!out.answer.records.empty()) return out;
-    out = query_all(key, family == Family::ipv4 ? ns_t_a : ns_t_aaaa);
-    tidy(out.answer.records, family);
-    if (!in_hosts.empty()) out.status = ARES_SUCCESS;
-    return out;
+        lookup.answer.records.push_back({address});
+    tidy(lookup.answer.records, family);
+    if (!lookup.answer.records.empty()) return lookup;
+
+    lookup = query_all(key, family == Family::ipv4 ? ns_t_a : ns_t_aaaa);
+    tidy(lookup.answer.records, family);
+    if (!in_hosts.empty()) lookup.status = ARES_SUCCESS;
+    return lookup;
 }
 
 // A target without an address is left out. If a name server does not answer for one, the whole lookup fails.
 Lookup find_services(const model::HostKey& key) {
     const auto family = key.family;
-    auto out = query_all(key, ns_t_srv);
-    std::erase_if(out.additional, [family](const auto& each) { return each.second.family() != family; });
-    for (auto record : std::exchange(out.answer.records, {})) {
+    auto lookup = query_all(key, ns_t_srv);
+    std::erase_if(lookup.additional, [family](const auto& each) { return each.second.family() != family; });
+
+    for (auto record : std::exchange(lookup.answer.records, {})) {
         if (record.port == 0 || record.target.empty()) continue;
-        if (!out.additional.contains(record.target)) {
+        if (!lookup.additional.contains(record.target)) {
             const auto target = find_addresses({record.target + '.', family, false, key.name_servers});
             if (status_of(target) == LookupStatus::no_answer) return target;
-            out.answer.ttl = std::min(out.answer.ttl, target.answer.ttl);
+            lookup.answer.ttl = std::min(lookup.answer.ttl, target.answer.ttl);
             for (const auto& each : target.answer.records)
-                out.additional.emplace(record.target, each.address);
+                lookup.additional.emplace(record.target, each.address);
         }
-        for (auto [each, end] = out.additional.equal_range(record.target); each != end; ++each)
-            out.answer.records.emplace_back(record).address = each->second;
+        for (auto [each, end] = lookup.additional.equal_range(record.target); each != end; ++each)
+            lookup.answer.records.emplace_back(record).address = each->second;
     }
-    tidy(out.answer.records, family);
-    return out;
+
+    tidy(lookup.answer.records, family);
+    return lookup;
 }
 
 LookupStatus resolve(const model::HostKey& key) {
@@ -189,10 +196,12 @@ int main(int argc, char** argv) {
         std::fprintf(stderr, "usage: lvsd-resolver NAME 4|6 [srv] [@ADDRESS:PORT,...]\n");
         return kFailed;
     }
+
     if (const auto dropped = drop_privileges({}, getppid()); !dropped) {
         std::fprintf(stderr, "lvsd-resolver: %s\n", to_string(dropped.error()).c_str());
         return kFailed;
     }
+
     std::signal(SIGPIPE, SIG_IGN);
     if (ares_library_init(ARES_LIB_INIT_ALL) != ARES_SUCCESS) return kFailed;
     return static_cast<int>(resolve({argv[1], version == "4" ? Family::ipv4 : Family::ipv6, argc == 4, name_servers}));

@@ -74,24 +74,24 @@ TlsConnection Connector::connect(Time now, int socket, const ConnectRequest& req
         SSL_CTX_sess_set_new_cb(context.get(), on_session);
     }
 
-    TlsConnection out(SSL_new(context.get()));
-    if (!out || SSL_set_fd(out.get(), socket) != 1 ||
-        !set_server_name(out.get(), request.name, settings.verify == model::Verify::full)) {
+    TlsConnection connection(SSL_new(context.get()));
+    if (!connection || SSL_set_fd(connection.get(), socket) != 1 ||
+        !set_server_name(connection.get(), request.name, settings.verify == model::Verify::full)) {
         ERR_clear_error();
         return nullptr;
     }
 
     const std::string_view protocol = request.speaks_http2 ? "\2h2" : "\10http/1.1";
     if (request.speaks_http)
-        SSL_set_alpn_protos(out.get(), reinterpret_cast<const unsigned char*>(protocol.data()),
+        SSL_set_alpn_protos(connection.get(), reinterpret_cast<const unsigned char*>(protocol.data()),
                             static_cast<unsigned>(protocol.size()));
 
     const auto server = fmt::format("{} {} {}", to_string(request.server), request.name, protocol);
     if (const auto found = sessions->by_server.find(server); found != sessions->by_server.end() && found->second)
-        SSL_set_session(out.get(), Session(SSL_SESSION_dup(found->second.get())).get());
-    SSL_set_ex_data(out.get(), resumption_index(), new Resumption{sessions, server});
-    SSL_set_connect_state(out.get());
-    return out;
+        SSL_set_session(connection.get(), Session(SSL_SESSION_dup(found->second.get())).get());
+    SSL_set_ex_data(connection.get(), resumption_index(), new Resumption{sessions, server});
+    SSL_set_connect_state(connection.get());
+    return connection;
 }
 
 void Connector::expire(Time now) {

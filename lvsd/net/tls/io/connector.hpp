@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// TLS on a socket, from lvsd-proxy to servers and from the witness to etcd. A context is made when a connection first needs it. The latest session
-// of each server and name is kept, so that further connections resume it.
+// TLS on a socket, from lvsd-proxy to servers and from the witness to etcd. A context is made when a connection first
+// needs it. The latest session of each server and name is kept, so that further connections resume it.
 //
 // One thread uses an object.
 #pragma once
@@ -25,8 +25,10 @@ struct ConnectRequest {
 
 class Connector {
 public:
-    // The caller still owns the socket. Null: the settings cannot be used.
+    // Returns a connection on `socket` that is ready for its handshake, or null if the settings cannot be used. The
+    // caller still owns the socket.
     [[nodiscard]] TlsConnection connect(Time now, int socket, const ConnectRequest& request);
+
     void expire(Time now);  // forgets the contexts that no connection has needed for long
 
 private:

@@ -23,7 +23,9 @@ public:
     // `late` outlives this object.
     ProxyDriver(asio::io_context& loop, const Options& options, const LateBinding& late,
                 const LoopCallbacks& callbacks);
-    void adopt(std::vector<Fd> listeners, std::vector<Process> former);  // from the handoff
+
+    // Takes over the descriptors and the processes of the handoff.
+    void adopt(std::vector<Fd> listeners, std::vector<Process> former);
 
     void reconcile(const Desired& desired) override;
     void perform(ProxyEffect effect, const Desired& desired) override;

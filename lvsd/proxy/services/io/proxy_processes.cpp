@@ -16,13 +16,14 @@ std::uint64_t start_time(std::uint32_t pid) {
     const auto stat = read_file(fmt::format("/proc/{}/stat", pid)).value_or("");
     const auto name = stat.find(kName);
     if (name == std::string::npos || stat[name + kName.size()] == 'Z') return 0;
+
     std::istringstream fields(stat.substr(name + kName.size()));
     std::string skipped;
     for (int field = 3; field < 22; ++field)
         fields >> skipped;
-    std::uint64_t out = 0;
-    fields >> out;
-    return out;
+    std::uint64_t started = 0;
+    fields >> started;
+    return started;
 }
 
 bool has_ended(const Process& process) {

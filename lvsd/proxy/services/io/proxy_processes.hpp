@@ -13,8 +13,14 @@ namespace lvs::director {
 class ProxyProcesses {
 public:
     void restore(std::vector<Process> former) { former_ = std::move(former); }
-    [[nodiscard]] const std::vector<Process>& update(const std::vector<pid_t>& own);  // returns all
-    [[nodiscard]] std::vector<std::uint32_t> former() const;                          // their pids
+
+    // Forgets the former processes that have ended. Returns the other ones, and then those of `own`.
+    [[nodiscard]] const std::vector<Process>& update(const std::vector<pid_t>& own);
+
+    // Returns the pids of the processes of former lvsd.
+    [[nodiscard]] std::vector<std::uint32_t> former() const;
+
+    // Sends SIGKILL to the former processes that `should_kill` selects, and forgets them.
     void kill_former(const std::function<bool(std::uint32_t pid)>& should_kill);
 
 private:

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Between entries and the bytes of an archive.
+// Converts between entries and the bytes of an archive.
 #include <archive.h>
 #include <archive_entry.h>
 #include <fmt/core.h>
@@ -70,31 +70,36 @@ Result<std::string> decompress(const std::string& bytes) {
     return read_data(reader, kMaxArchive);
 }
 
-// Returns for each entry its name, its size, and the other members of Entry. The texts go to `texts`, one after another.
+// Returns for each entry its name, its size, and the other members of Entry. The texts go to `texts`, one after
+// another.
 Result<boost::json::array> list_entries(const std::string& bytes, const Fd& texts, pid_t parent) {
     if (const auto dropped = drop_privileges({}, parent); !dropped) return std::unexpected(dropped.error());
     const auto tar = decompress(bytes);
     if (!tar) return std::unexpected(tar.error());
+
     const Archive reader(archive_read_new(), archive_free);
     archive_read_support_format_tar(reader.get());
     if (archive_read_open_memory(reader.get(), tar->data(), tar->size()) != ARCHIVE_OK) return failure_of(reader);
-    boost::json::array out;
+
+    boost::json::array list;
     for (auto room = tar->size();;) {
         archive_entry* header = nullptr;
         const int status = archive_read_next_header(reader.get(), &header);
-        if (status == ARCHIVE_EOF) return out;
+        if (status == ARCHIVE_EOF) return list;
         if (status != ARCHIVE_OK) return failure_of(reader);
+
         auto name = or_empty(archive_entry_pathname(header));
         if (name.ends_with('/')) name.pop_back();
         const auto mode = archive_entry_mode(header);
         if ((!S_ISREG(mode) && !S_ISDIR(mode)) || archive_entry_hardlink(header) != nullptr || (mode & 07000U) != 0)
             return refusal(name + " is no plain file");
+
         const auto text = read_data(reader, room);
         if (!text) return std::unexpected(text.error());
         room -= text->size();
         if (const auto written = write_all(texts, *text); !written) return std::unexpected(written.error());
-        out.push_back(boost::json::array{name, text->size(), mode & 0777U, or_empty(archive_entry_uname(header)),
-                                         or_empty(archive_entry_gname(header)), S_ISDIR(mode)});
+        list.push_back(boost::json::array{name, text->size(), mode & 0777U, or_empty(archive_entry_uname(header)),
+                                          or_empty(archive_entry_gname(header)), S_ISDIR(mode)});
     }
 }
 
@@ -109,6 +114,7 @@ Result<std::string> list_in_child(const std::string& bytes, const Fd& texts) {
         const auto text = list ? serialize(*list) : serialize(boost::json::string(to_string(list.error())));
         ::_exit(write_all(answer, text) ? 0 : 1);
     }
+
     int status = -1;
     if (::waitpid(child, &status, 0) != child || status != 0) return refusal("its reader has failed");
     return read_file(proc_path(answer));
@@ -127,7 +133,8 @@ std::string name_of_file(const std::string& path) {
 
 Result<std::string> pack(Entries entries) {
     entries[kSums] = {sums_of(entries)};
-    std::string out;
+
+    std::string packed;
     const auto append = [](archive*, void* to, const void* bytes, std::size_t size) {
         static_cast<std::string*>(to)->append(static_cast<const char*>(bytes), size);
         return static_cast<la_ssize_t>(size);
@@ -136,7 +143,8 @@ Result<std::string> pack(Entries entries) {
     archive_write_add_filter_gzip(writer.get());
     archive_write_set_format_gnutar(writer.get());
     archive_write_set_bytes_in_last_block(writer.get(), 1);
-    if (archive_write_open(writer.get(), &out, nullptr, append, nullptr) != ARCHIVE_OK) return failure_of(writer);
+    if (archive_write_open(writer.get(), &packed, nullptr, append, nullptr) != ARCHIVE_OK) return failure_of(writer);
+
     for (const auto& [name, entry] : entries) {
         const std::unique_ptr<archive_entry, decltype(&archive_entry_free)> header(archive_entry_new(),
                                                                                    archive_entry_free);
@@ -146,12 +154,14 @@ Result<std::string> pack(Entries entries) {
         archive_entry_set_gname(header.get(), entry.group.c_str());
         archive_entry_set_size(header.get(), std::ssize(entry.text));
         archive_entry_set_mtime(header.get(), wall_clock_ns() / std::nano::den, 0);
+
         if (archive_write_header(writer.get(), header.get()) != ARCHIVE_OK ||
             archive_write_data(writer.get(), entry.text.data(), entry.text.size()) != std::ssize(entry.text))
             return failure_of(writer);
     }
+
     if (archive_write_close(writer.get()) != ARCHIVE_OK) return failure_of(writer);
-    return out;
+    return packed;
 }
 
 Result<Entries> unpack(const std::string& bytes) {
@@ -162,7 +172,7 @@ Result<Entries> unpack(const std::string& bytes) {
     if (list.is_string()) return refusal(std::string(list.as_string()));
 
     ::lseek(texts.get(), 0, SEEK_SET);
-    Entries out;
+    Entries entries;
     for (const auto& each : list.as_array()) {
         const auto text = [&each](std::size_t index) { return std::string(each.at(index).as_string()); };
         auto content = read_up_to(texts, std::min(each.at(1).to_number<std::size_t>(), kMaxArchive));
@@ -171,12 +181,12 @@ Result<Entries> unpack(const std::string& bytes) {
         Entry entry{*std::move(content), each.at(2).to_number<unsigned>() & 0777U, text(3), text(4),
                     each.at(5).as_bool()};
         if (!is_safe_name(text(0))) return refusal(text(0) + " is no safe name");
-        if (!out.emplace(text(0), std::move(entry)).second) return refusal(text(0) + " comes twice");
+        if (!entries.emplace(text(0), std::move(entry)).second) return refusal(text(0) + " comes twice");
     }
 
-    const auto sums = out.extract(kSums);
-    if (!sums || sums.mapped().text != sums_of(out)) return refusal("its files do not match SHA256SUMS");
-    return out;
+    const auto sums = entries.extract(kSums);
+    if (!sums || sums.mapped().text != sums_of(entries)) return refusal("its files do not match SHA256SUMS");
+    return entries;
 }
 
 Result<void> save_archive(const std::string& path, const std::string& bytes) {

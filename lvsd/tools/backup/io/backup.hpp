@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// lvsd-backup: does the work of `lvsctl backup` and `lvsctl restore`. It needs no running lvsd. An archive is a tar file
-// with gzip:
+// lvsd-backup: does the work of `lvsctl backup` and `lvsctl restore`. It needs no running lvsd. An archive is a tar
+// file with gzip:
 //
 //   manifest.json   the format, the director, and the paths of its files
 //   files/PATH      the configuration in force, the files that it names, and their folders
@@ -40,11 +40,17 @@ struct Entry {
 };
 using Entries = std::map<std::string, Entry>;  // by name in the archive, without a slash at either end
 
-// archive.cpp
-[[nodiscard]] std::string name_of_file(const std::string& path);  // "files/etc/lvsd/lvsd.toml"; `path` is absolute
-[[nodiscard]] Result<std::string> pack(Entries entries);          // adds the checksums
+// ---- archive.cpp
+
+// Returns the name that an absolute path has in the archive: "files/etc/lvsd/lvsd.toml".
+[[nodiscard]] std::string name_of_file(const std::string& path);
+
+// Returns the bytes of an archive with these entries and their checksums.
+[[nodiscard]] Result<std::string> pack(Entries entries);
+
 // A process without privileges parses the bytes. A link, a device, an unsafe name or a wrong checksum is an error.
 [[nodiscard]] Result<Entries> unpack(const std::string& bytes);
+
 // Writes the archive for the caller alone, also in the folder of another user.
 [[nodiscard]] Result<void> save_archive(const std::string& path, const std::string& bytes);
 
@@ -64,18 +70,27 @@ struct Summary {
     std::vector<std::string> lines{}, refusals{};  // only in a dry run: the plan, and why the restore would fail
 };
 
-// collect.cpp
+// ---- collect.cpp
+
+// Returns the paths of the files that match a pattern.
 using Matching = std::function<std::vector<std::string>(const std::string& pattern)>;
-// The files that exist according to `matching`, and that a valid configuration names for any director.
+
+// Returns the files that exist according to `matching`, and that a valid configuration names for any director.
 [[nodiscard]] std::set<std::string> named_files(const config::Loaded& loaded, const Matching& matching);
+
 [[nodiscard]] Result<Summary> back_up(const Request& request);
+
 // The configuration that lvsd has last run with, or else the one on the disk.
 [[nodiscard]] config::Loaded load_in_force(const Request& request);
 
-// report.cpp
-[[nodiscard]] Result<Summary> report(const Request& request);  // an archive for people, without secrets
+// ---- report.cpp
 
-// restore.cpp
+// Writes an archive for people, without secrets. Fails if the file exists.
+[[nodiscard]] Result<Summary> report(const Request& request);
+
+// ---- restore.cpp
+
+// Brings a backup back. Fails while lvsd or its warden runs. A dry run changes nothing, and fills Summary::refusals.
 [[nodiscard]] Result<Summary> restore(const Request& request);
 
 }  // namespace lvs::backup

@@ -28,12 +28,13 @@ bool is_packaged(const std::string& program) {
 }
 
 // The parser reads most files itself, and lists them in its Sources. Only these are read later.
-void add_late_files(const model::Config& config, const Matching& matching, std::set<std::string>& out) {
+void add_late_files(const model::Config& config, const Matching& matching, std::set<std::string>& files) {
     const auto add = [&](const std::string& pattern) {
         const auto paths = pattern.starts_with('/') ? matching(pattern) : std::vector<std::string>();
-        out.insert(paths.begin(), paths.end());
+        files.insert(paths.begin(), paths.end());
         return paths;
     };
+
     add(config.cluster.key_file);
     for (const auto& program : preflight::configured_paths(config))
         if (program.use == preflight::PathUse::run && !is_packaged(program.path)) add(program.path);
@@ -60,6 +61,7 @@ Entry entry_like(const std::string& path, std::string text, Summary& summary) {
         about->mode = without_group_rights(about->mode);
         summary.notes.push_back(path + " has an ACL, which the archive lacks. Set it again after a restore.");
     }
+
     const auto* user = ::getpwuid(about->owner->user);
     const auto* group = ::getgrgid(about->owner->group);
     return {std::move(text), about->mode, user != nullptr ? user->pw_name : std::to_string(about->owner->user),
@@ -72,6 +74,7 @@ Result<cluster::Store> read_whole_store(const std::string& state_dir) {
     if (::access((state_dir + "/cluster").c_str(), R_OK) != 0 && errno != ENOENT)
         return fail_errno(errno, "run this as root; cannot read " + state_dir);
     if (cluster::has_unfinished_restore(state_dir)) return refusal("a restore has not finished; run it again first");
+
     for (int attempts = 5;;) {
         auto read = cluster::read_store(state_dir);
         if (read.damaged.empty()) return std::move(read.store);
@@ -92,51 +95,56 @@ config::Loaded load_recorded(const Request& request, const cluster::Store& store
 }
 
 // Holds and choices describe a moment. On a rebuilt director they could leave a service without a master or a server.
-Result<void> add_overrides(const Request& request, Entries& out) {
+Result<void> add_overrides(const Request& request, Entries& entries) {
     const auto path = request.state_dir + "/handoff";
     if (!std::filesystem::exists(path)) return {};
+
     const director::Machine machine{"backup", wall_offset_ns()};
     auto read = director::parse_handoff(read_file(path).value_or(""), machine);
     if (!read.damage.empty()) return refusal(fmt::format("{}: {}; restart lvsd", path, read.damage));
+
     auto& handoff = read.handoff;
     handoff.held.clear();
     handoff.choices.clear();
     handoff.has_left = false;
     handoff.is_forced = false;
-    out["state/handoff"] = {director::print_handoff(handoff, machine)};
+    entries["state/handoff"] = {director::print_handoff(handoff, machine)};
     return {};
 }
 
-Result<void> add_state(const Request& request, cluster::Store store, Entries& out) {
+Result<void> add_state(const Request& request, cluster::Store store, Entries& entries) {
     store.owner = cluster::Owner::of_backup();
     // They could decrypt recorded sessions, so they must not outlive their four hours.
     std::erase_if(store.shared.items, [](const auto& item) {
         return item.second && item.second->kind == static_cast<std::uint8_t>(cluster::Kind::ticket_key);
     });
+
     const auto files = cluster::print_store(store, wall_offset_ns());
     for (const auto* name : cluster::kIndexes)
-        out[std::string("state/cluster/") + name] = {files.index};
+        entries[std::string("state/cluster/") + name] = {files.index};
     for (const auto& [checksum, blob] : files.blobs)
-        out["state/cluster/" + cluster::blob_name(checksum)] = {blob->text};
+        entries["state/cluster/" + cluster::blob_name(checksum)] = {blob->text};
+
     if (const auto path = request.state_dir + "/cluster.key"; std::filesystem::exists(path)) {
         const auto key = read_file(path);
         if (!key) return std::unexpected(key.error());
-        out["state/cluster.key"] = {*key};
+        entries["state/cluster.key"] = {*key};
     }
-    return add_overrides(request, out);
+    return add_overrides(request, entries);
 }
 
-Result<void> add_files(const config::Loaded& loaded, Entries& out, Summary& summary) {
+Result<void> add_files(const config::Loaded& loaded, Entries& entries, Summary& summary) {
     const auto& sources = loaded.sources;
     auto paths = named_files(loaded, plain_files_matching);
     if (const auto& key = loaded.config->cluster.key_file; !key.empty() && !paths.contains(key))
         return refusal(key + " is missing; make the backup on another director");
+
     for (const auto& path : paths) {
         const auto source = std::ranges::find(sources.files, path, &config::Sources::File::path);
         const auto text =
             source != sources.files.end() ? Result<std::string>(source->text) : read_path(path, kMaxArchive);
         if (!text) return fail_to("cannot read " + path, text.error());
-        out[name_of_file(path)] = entry_like(path, *text, summary);
+        entries[name_of_file(path)] = entry_like(path, *text, summary);
         summary.files.push_back(path);
 
         if (const auto allowed = check_replaceable(path); !allowed && is_refusal(allowed.error()))
@@ -145,16 +153,17 @@ Result<void> add_files(const config::Loaded& loaded, Entries& out, Summary& summ
 
         auto folder = std::filesystem::path(path).lexically_normal().parent_path();
         for (; folder.has_relative_path(); folder = folder.parent_path())
-            if (std::filesystem::exists(folder) && !out.contains(name_of_file(folder)))
-                out[name_of_file(folder)] = entry_like(folder, "", summary);
+            if (std::filesystem::exists(folder) && !entries.contains(name_of_file(folder)))
+                entries[name_of_file(folder)] = entry_like(folder, "", summary);
     }
+
     for (const auto& [pattern, matches] : sources.patterns)
         std::ranges::copy(plain_files_matching(pattern), std::inserter(paths, paths.end()));
     for (const auto& path : paths) {
         const auto text = read_path(path, config::kMaxFileSize);
-        const auto archived = out.find(name_of_file(path));
-        if (!text || (archived != out.end() && archived->second.text == *text)) continue;
-        out["edited" + std::filesystem::path(path).lexically_normal().string()] = {*text};
+        const auto archived = entries.find(name_of_file(path));
+        if (!text || (archived != entries.end() && archived->second.text == *text)) continue;
+        entries["edited" + std::filesystem::path(path).lexically_normal().string()] = {*text};
         summary.notes.push_back(
             path + " has edits that are not in force. They are in edited/ of the archive, and a restore skips them.");
     }
@@ -179,6 +188,7 @@ Result<void> write_archive(const std::string& path, const Entries& entries) {
     const auto bytes = pack(entries);
     if (!bytes) return std::unexpected(bytes.error());
     if (const auto again = unpack(*bytes); !again) return fail_in("the archive could not be restored", again.error());
+
     if (entries.contains(name_of_file(path)))
         return refusal(path + " is a part of the configuration; name another file");
     if (std::filesystem::is_symlink(path)) return refusal(path + " is a symbolic link; name the file itself");
@@ -190,17 +200,18 @@ Result<void> write_archive(const std::string& path, const Entries& entries) {
 }  // namespace
 
 std::set<std::string> named_files(const config::Loaded& loaded, const Matching& matching) {
-    std::set<std::string> out;
+    std::set<std::string> paths;
     config::Texts texts;
     for (const auto& file : loaded.sources.files) {
-        out.insert(file.path);
+        paths.insert(file.path);
         texts.emplace(file.path, file.text);
     }
-    add_late_files(*loaded.config, matching, out);
+
+    add_late_files(*loaded.config, matching, paths);
     for (const auto& name : loaded.sources.named_directors)
         if (const auto other = config::load(loaded.sources.files.front().path, checkers::kinds(), name, &texts).config)
-            add_late_files(*other, matching, out);
-    return out;
+            add_late_files(*other, matching, paths);
+    return paths;
 }
 
 config::Loaded load_in_force(const Request& request) {
@@ -212,16 +223,18 @@ Result<Summary> back_up(const Request& request) {
     if (!store) return std::unexpected(store.error());
     const auto loaded = load_recorded(request, *store);
     if (!loaded.config) return refusal(config::to_string(loaded.diagnostics.front()));
-    Summary out{request.director, wall_clock_ns() / 1000};
+
+    Summary summary{request.director, wall_clock_ns() / 1000};
     if (store->history.empty())
-        out.notes.push_back(request.state_dir + " has no history. If lvsd uses another folder, add --state-dir.");
+        summary.notes.push_back(request.state_dir + " has no history. If lvsd uses another folder, add --state-dir.");
+
     Entries entries;
-    auto done = add_files(loaded, entries, out);
+    auto done = add_files(loaded, entries, summary);
     if (done) done = add_state(request, *store, entries);
-    entries["manifest.json"] = {manifest_of(request, out)};
+    entries["manifest.json"] = {manifest_of(request, summary)};
     if (done) done = write_archive(request.archive, entries);
     if (!done) return std::unexpected(done.error());
-    return out;
+    return summary;
 }
 
 }  // namespace lvs::backup

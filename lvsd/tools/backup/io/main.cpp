@@ -32,26 +32,28 @@ int main(int argc, char** argv) {
         fmt::print(stderr, "lvsd-backup is started by lvsctl, see lvsctl(1)\n");
         return 2;
     }
+
     const auto done = run_action(action, {argv[2], argv[3], argv[4], argv[5], argv[6], action == "force-restore",
                                           std::string(argv[8]) == "dry-run", argv[7]});
     if (!done) {
         fmt::print(stderr, "{}\n", to_string(done.error()));
         return 1;
     }
-    boost::json::object out{{"archive", argv[2]},
-                            {"director", done->director},
-                            {"taken_us", done->taken_us},
-                            {"files", boost::json::array(done->files.begin(), done->files.end())},
-                            {"notes", boost::json::array(done->notes.begin(), done->notes.end())}};
+
+    boost::json::object summary{{"archive", argv[2]},
+                                {"director", done->director},
+                                {"taken_us", done->taken_us},
+                                {"files", boost::json::array(done->files.begin(), done->files.end())},
+                                {"notes", boost::json::array(done->notes.begin(), done->notes.end())}};
     if (std::string(argv[8]) == "dry-run") {
-        out.insert({{"dry_run", true},
-                    {"changes", !done->lines.empty()},
-                    {"notice", fmt::format("{}", fmt::join(done->notes, " "))}});
-        out["lines"] = boost::json::array(done->lines.begin(), done->lines.end());
-        auto& refusals = out["refusals"].emplace_array();
+        summary.insert({{"dry_run", true},
+                        {"changes", !done->lines.empty()},
+                        {"notice", fmt::format("{}", fmt::join(done->notes, " "))}});
+        summary["lines"] = boost::json::array(done->lines.begin(), done->lines.end());
+        auto& refusals = summary["refusals"].emplace_array();
         for (const auto& text : done->refusals)
             refusals.push_back({{"director", argv[6]}, {"text", text}});
     }
-    fmt::print("{}\n", serialize(out));
+    fmt::print("{}\n", serialize(summary));
     return 0;
 }

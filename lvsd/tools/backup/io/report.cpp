@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// `lvsctl report`. Nothing is filtered by its words: each source is public as a whole, or its type says who may read it.
-// A source that fails leaves its error in its file, because a report is needed most when lvsd does not run.
+// `lvsctl report`. Nothing is filtered by its words: each source is public as a whole, or its type says who may read
+// it. A source that fails leaves its error in its file, because a report is needed most when lvsd does not run.
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <unistd.h>
@@ -38,18 +38,19 @@ std::string transcript_of(std::initializer_list<const char*> lines, const Reques
 }
 
 std::string public_settings(const model::Config& config) {
-    std::string out;
-    const auto add = [&out](const std::string& title, const std::vector<config::KeyChange>& keys) {
-        out += title + '\n';
+    std::string text;
+    const auto add = [&text](const std::string& title, const std::vector<config::KeyChange>& keys) {
+        text += title + '\n';
         for (const auto& key : keys)
-            out += fmt::format("  {}\n", config::to_string(key));
+            text += fmt::format("  {}\n", config::to_string(key));
     };
+
     add("settings that differ from the defaults", config::changed_keys(model::Config(), config, Audience::everybody));
     for (const auto& router : config.routers)
         add("router " + router.name, config::changed_keys(nullptr, router, checkers::kinds(), Audience::everybody));
     for (const auto& service : config.services)
         add("service " + service.name, config::changed_keys(nullptr, service, checkers::kinds(), Audience::everybody));
-    return out;
+    return text;
 }
 
 std::string public_lines(std::string_view kind, const std::vector<config::Diagnostic>& diagnostics) {
@@ -63,24 +64,26 @@ std::string public_lines(std::string_view kind, const std::vector<config::Diagno
 
 std::string check_of_file(const Request& request) {
     const auto loaded = config::load(request.config, checkers::kinds(), request.director);
-    const auto out = public_lines("error", loaded.diagnostics) + public_lines("warning", loaded.warnings);
-    if (!loaded.config) return out;
+    const auto remarks = public_lines("error", loaded.diagnostics) + public_lines("warning", loaded.warnings);
+    if (!loaded.config) return remarks;
+
     director::Options options;
     options.config_path = request.config;
     options.state_dir = request.state_dir;
     options.socket_path = request.socket;
     const auto found = director::run_preflight(loaded, options);
-    return out + public_lines("obstacle", found.obstacles) + public_lines("warning", found.warnings) + request.config +
-           " is valid\n";
+    return remarks + public_lines("obstacle", found.obstacles) + public_lines("warning", found.warnings) +
+           request.config + " is valid\n";
 }
 
 // Events are public, except for Event::log_message. Other lines of lvsd can quote the configuration or a request.
 std::string public_journal(const std::string& json_lines) {
-    std::string out;
+    std::string text;
     for (const auto line : lines_of(json_lines)) {
         boost::system::error_code error;
         const auto entry = boost::json::parse(line, error);
         if (error || !entry.is_object()) continue;
+
         const auto field = [&entry](std::string_view name) {
             const auto* value = entry.get_object().if_contains(name);
             return value != nullptr && value->is_string() ? std::string(value->get_string()) : std::string();
@@ -88,17 +91,18 @@ std::string public_journal(const std::string& json_lines) {
         const bool is_event = !field("LVSD_SEQUENCE").empty() && field("LVSD_EVENT") != ev::reload_refused.name;
         const bool is_of_systemd = field("_PID") == "1" || !field("COREDUMP_UNIT").empty();
         const auto seconds = parse_number(field("__REALTIME_TIMESTAMP")).value_or(0) / 1'000'000;
-        out += fmt::format("{:%Y-%m-%dT%H:%M:%S}Z {} {}: {}\n", fmt::gmtime(static_cast<std::time_t>(seconds)),
-                           field("_COMM"), field("LVSD_EVENT"),
-                           is_event || is_of_systemd ? field("MESSAGE") : std::string(kHidden));
+        text += fmt::format("{:%Y-%m-%dT%H:%M:%S}Z {} {}: {}\n", fmt::gmtime(static_cast<std::time_t>(seconds)),
+                            field("_COMM"), field("LVSD_EVENT"),
+                            is_event || is_of_systemd ? field("MESSAGE") : std::string(kHidden));
     }
-    return out.empty() ? "The journal has no entry of lvsd.service that this user may read.\n" : out;
+    return text.empty() ? "The journal has no entry of lvsd.service that this user may read.\n" : text;
 }
 
 std::map<std::string, std::string> report_files(const Request& request) {
     const auto lvsctl = [&request](const std::string& words) {
         return output_of(R"("$LVSCTL" --socket "$SOCKET" )" + words, request);
     };
+
     const auto loaded = load_in_force(request);
     return {
         {"status.txt", lvsctl("status --all")},
@@ -126,18 +130,20 @@ std::map<std::string, std::string> report_files(const Request& request) {
 Result<Summary> report(const Request& request) {
     if (std::filesystem::exists(std::filesystem::symlink_status(request.archive)))
         return refusal(request.archive + " exists; name another file");
-    Summary out{request.director, wall_clock_ns() / 1000};
+
+    Summary summary{request.director, wall_clock_ns() / 1000};
     Entries entries;
     for (auto& [name, text] : report_files(request)) {
         entries["lvsd-report/" + name] = {std::move(text), 0644};
-        out.files.push_back(name);
+        summary.files.push_back(name);
     }
     if (::geteuid() != 0)
-        out.notes.emplace_back("Only root can read everything. Run this with sudo for a whole report.");
+        summary.notes.emplace_back("Only root can read everything. Run this with sudo for a whole report.");
+
     const auto bytes = pack(entries);
     if (!bytes) return std::unexpected(bytes.error());
     if (const auto saved = save_archive(request.archive, *bytes); !saved) return std::unexpected(saved.error());
-    return out;
+    return summary;
 }
 
 }  // namespace lvs::backup

@@ -49,6 +49,7 @@ Result<void> plan_state(Entries& rest, Plan& plan) {
         if (const auto found = rest.extract("state/" + name)) file = Entry{found.mapped().text};
         return file ? file->text : std::string();
     };
+
     bool is_whole = true;
     const auto read_blob = [&](std::uint64_t checksum) {
         auto text = take("cluster/" + cluster::blob_name(checksum));
@@ -61,9 +62,11 @@ Result<void> plan_state(Entries& rest, Plan& plan) {
         if (!store || !is_whole) return refusal("its state is damaged, or has the format of another version of lvsd");
         plan.store = *std::move(store);
     }
+
     take("cluster.key");
     if (const auto handoff = take("handoff"); !handoff.empty() && !director::parse_handoff(handoff, {}).damage.empty())
         return refusal("its overrides are damaged");
+
     std::error_code ignored;
     for (const auto& former : std::filesystem::directory_iterator(plan.state_dir + "/cluster", ignored))
         plan.files.try_emplace(former.path().string());
@@ -80,11 +83,13 @@ Result<void> plan_files(const boost::json::value& manifest, Entries& rest, Plan&
         texts.emplace(path, rest.at(name_of_file(path)).text);
         if (each.at("restricted").as_bool()) restricted.insert(path);
     }
+
     const auto loaded =
         config::load(std::string(manifest.at("config").as_string()), checkers::kinds(), plan.summary.director, &texts);
     if (!loaded.config)
         return refusal("this lvsd refuses its configuration: " + config::to_string(loaded.diagnostics.front()));
     plan.restored = *loaded.config;
+
     const auto matching = [&texts](const std::string& pattern) {
         std::vector<std::string> out;
         for (const auto& [path, text] : texts)
@@ -104,8 +109,10 @@ Result<void> plan_files(const boost::json::value& manifest, Entries& rest, Plan&
         if (restricted.contains(path)) plan.secrets.insert(place);
         taken.insert(name_of_file(path));
     }
+
     if (!plan.files.contains(plan.config)) return refusal("it has no configuration");
     std::erase_if(rest, [&taken](const auto& entry) { return taken.contains(entry.first); });
+
     for (const auto& pattern : loaded.sources.written_patterns)
         for (const auto& path : config::files_matching(folder / pattern))
             plan.files.try_emplace(path);
@@ -123,17 +130,19 @@ Result<Plan> plan_of(Entries rest, const Request& request) {
     const auto manifest = boost::json::parse(found.mapped().text);
     const auto text = [&manifest](const char* key) { return std::string(manifest.at(key).as_string()); };
     if (manifest.at("format").as_int64() != kFormat) return refusal("it needs lvsd " + text("version"));
-    Plan out{.config = request.config.empty() ? text("config") : request.config,
-             .state_dir = request.state_dir.empty() ? text("state_dir") : request.state_dir,
-             .folders = std::move(folders),
-             .summary = {text("director"), manifest.at("taken_us").as_int64()}};
-    if (!out.config.starts_with('/') || !out.state_dir.starts_with('/')) return refusal("its paths are not absolute");
-    auto done = plan_files(manifest, rest, out);
-    if (done) done = plan_state(rest, out);
+
+    Plan plan{.config = request.config.empty() ? text("config") : request.config,
+              .state_dir = request.state_dir.empty() ? text("state_dir") : request.state_dir,
+              .folders = std::move(folders),
+              .summary = {text("director"), manifest.at("taken_us").as_int64()}};
+    if (!plan.config.starts_with('/') || !plan.state_dir.starts_with('/')) return refusal("its paths are not absolute");
+
+    auto done = plan_files(manifest, rest, plan);
+    if (done) done = plan_state(rest, plan);
     if (!done) return std::unexpected(done.error());
     if (!rest.empty())
         return refusal(fmt::format("it has {}, which its configuration does not name", rest.begin()->first));
-    return out;
+    return plan;
 }
 
 // ---- the other directors ----------------------------------------------------------------------------------
@@ -163,13 +172,16 @@ std::string cluster_notice(const Plan& plan, const Request& request) {
     if (cluster::is_clone(plan.store, {.director = 1, .has_key = true}, preflight::read_addresses()))
         return "This machine has the address of no member in the archive, so it starts as a clone, outside of the "
                "cluster.";
+
     const auto present = cluster::read_store(plan.state_dir).store;
     const auto members = other_members(present);
     if (members.empty() || present.owner == cluster::Owner::of_backup()) return {};
+
     const auto unless = fmt::format("Unless you restore the archive on {}, too, ", fmt::join(members, ", "));
     if (changes_key(plan, request))
         return unless +
                "the cluster refuses this director: the archive lacks the present key. lvsctl cluster join gets it.";
+
     const cluster::History ours(present.history, {}), archived(plan.store.history, {});
     const auto *head = ours.firm_head(), *next = archived.firm_head();
     if (head == nullptr || next == nullptr || head->files->hash == next->files->hash ||
@@ -182,7 +194,7 @@ std::string cluster_notice(const Plan& plan, const Request& request) {
 
 // ---- this machine -----------------------------------------------------------------------------------------
 
-// As the package leaves it, even if lvsd has run since.
+// Returns whether this machine is as the package leaves it, even if lvsd has run since.
 bool is_blank(const Plan& plan, const Request& request) {
     if (std::filesystem::exists(plan.state_dir + "/cluster.key")) return false;
     if (cluster::read_store(plan.state_dir).store.history.size() > 1) return false;
@@ -299,35 +311,40 @@ Result<void> stage(FileTransaction& transaction, const config::Texts& former, co
     return {};
 }
 
-// Locks the state directory unless it is.
+// Returns whether lvsd or its warden runs. As a side effect it takes the lock of the state directory, if that is free.
 bool is_in_use(const Fd& state_dir, const Request& request) {
     const bool is_locked = ::flock(state_dir.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK;
     return is_locked || call_warden(request.socket, std::chrono::seconds(1));
 }
 
 Result<Summary> dry_run(Plan plan, Request request) {
-    auto out = plan.summary;
+    auto summary = plan.summary;
     if (is_in_use(cluster::StateLockFile(plan.state_dir, cluster::StateLockFile::IfMissing::fail).fd(), request))
-        out.refusals.emplace_back(still_running());
+        summary.refusals.emplace_back(still_running());
     auto guarded = plan;
     if (const auto allowed = compare_with_disk(guarded, request); !allowed)
-        out.refusals.push_back(to_string(allowed.error()));
+        summary.refusals.push_back(to_string(allowed.error()));
+
     request.force = true;
     const auto former = compare_with_disk(plan, request);
     if (!former) return std::unexpected(former.error());
     const auto present = config::load(plan.config, checkers::kinds(), plan.summary.director).config;
     if (const auto changes = config::diff(present.value_or(model::Config()), plan.restored); !changes.empty())
-        out.lines.push_back("~ " + config::to_string(changes));
+        summary.lines.push_back("~ " + config::to_string(changes));
+
     bool changes_state = false;
     for (const auto& [path, next] : plan.files) {
-        if (!next && !former->contains(path)) continue;
+        const bool exists = former->contains(path);
+        if (!next && !exists) continue;
+
+        const char sign = exists ? '~' : '+';
         if (path.starts_with(plan.state_dir + "/cluster/") || path == plan.state_dir + "/handoff")
             changes_state = true;
         else
-            out.lines.push_back(fmt::format("{} file {}", !next ? '-' : former->contains(path) ? '~' : '+', path));
+            summary.lines.push_back(fmt::format("{} file {}", next ? sign : '-', path));
     }
-    if (changes_state) out.lines.push_back("~ overrides, history and members in " + plan.state_dir);
-    return out;
+    if (changes_state) summary.lines.push_back("~ overrides, history and members in " + plan.state_dir);
+    return summary;
 }
 
 Result<Summary> carry_out(Plan plan, const Request& request) {
@@ -358,11 +375,13 @@ Result<Summary> restore(const Request& request) {
     const auto unusable = [&request](const std::string& why) {
         return refusal(fmt::format("{} is no usable backup of lvsd: {}. Nothing has changed", request.archive, why));
     };
+
     std::error_code error;
     if (std::filesystem::file_size(request.archive, error) > kMaxArchive)
         return unusable(error ? error.message() : "it is too large");
     const auto bytes = read_file(request.archive, kMaxArchive);
     if (!bytes) return std::unexpected(bytes.error());
+
     Result<Plan> plan;
     try {
         auto entries = unpack(*bytes);
@@ -372,6 +391,7 @@ Result<Summary> restore(const Request& request) {
         return unusable("its manifest or a name in it is damaged");
     }
     if (!plan) return unusable(to_string(plan.error()));
+
     if (auto notice = cluster_notice(*plan, request); !notice.empty()) plan->summary.notes.push_back(std::move(notice));
     if (request.is_dry_run) return dry_run(*std::move(plan), request);
     return carry_out(*std::move(plan), request);

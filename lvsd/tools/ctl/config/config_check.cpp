@@ -26,6 +26,7 @@ int check_as_json(std::vector<std::string> arguments) {
     if (lvsd.out.empty() || lvsd.status < 0) return report_failure_of(lvsd);
     report_json(lvsd.out);
     if (lvsd.status == 0) return kDone;
+
     const auto report = boost::json::parse(lvsd.out);
     const auto& first = report.at(report.at("valid").as_bool() ? "warnings" : "diagnostics").at(0);
     const auto line = first.at("line") == 0 ? "" : ':' + boost::json::serialize(first.at("line"));
@@ -36,6 +37,7 @@ int check_as_json(std::vector<std::string> arguments) {
 int import_as_json(const std::string& program, std::vector<std::string> arguments) {
     const auto done = run_tool(program, std::move(arguments));
     if (done.out.empty() || done.status < 0) return report_failure_of(done);
+
     boost::json::array remarks;
     std::istringstream lines(status::to_utf8(done.err));
     for (std::string line; std::getline(lines, line);)

@@ -17,12 +17,6 @@ namespace {
 
 using namespace status;
 
-std::string detail_of(const events::Event& event, std::string_view name) {
-    for (const auto& [key, value] : event.details)
-        if (key == name) return value;
-    return {};
-}
-
 // The failures that clients have now come first, then those that they would have after a failover or a restart.
 int rank_of(const Finding& finding) {
     constexpr std::array kLater{AlertKind::no_standby, AlertKind::config_invalid, AlertKind::config_fork,
@@ -43,6 +37,7 @@ public:
     std::vector<Finding> run() {
         if (facts_.now) check_handshakes();
         check_file();
+
         if (!facts_.now) {
             add("lvsd does not answer on this machine", facts_.unreachable,
                 fmt::format("{}; {}", facts_.host.start, facts_.host.log));
@@ -51,6 +46,7 @@ public:
             std::ranges::stable_sort(out_, {}, rank_of);
             return std::move(out_);
         }
+
         for (const auto& alert : facts_.now->daemon.alerts)
             if (!is_reported(alert)) out_.push_back(alert);
         for (const auto& router : facts_.now->routers)
@@ -60,6 +56,7 @@ public:
                 check_adverts_arrive(router, instance, name);
             }
         check_conflicts();
+
         std::ranges::stable_sort(out_, {}, rank_of);
         return std::move(out_);
     }
@@ -95,6 +92,7 @@ private:
                 fmt::format("lvsd --check --config {}", file.path));
             if (facts_.now) take_rank([](const Alert& alert) { return alert.kind == AlertKind::config_invalid; });
         }
+
         for (const auto& warning : file.warnings) {
             add(warning.message, warning.place,
                 warning.command.empty() ? fmt::format("edit {}, then: lvsctl apply", file.path) : warning.command);
@@ -116,6 +114,7 @@ private:
         struct Count {
             std::size_t half_open = 0, all = 0;
         };
+
         std::map<std::pair<Endpoint, IpAddress>, Count> counts;  // by service and server
         for (const auto& row : facts_.connections) {
             if (row.protocol != "TCP" || row.client.port == 0) continue;
@@ -123,18 +122,22 @@ private:
             ++count.all;
             if (row.state == "SYN_RECV") ++count.half_open;
         }
+
         for (const auto& service : facts_.now->services) {
             if (service.protocol != "tcp" || service.state >= ServiceState::failing) continue;
+
             Count sum;
             const Server* first = nullptr;
             for (const auto& server : service.servers)
                 for (const auto& address : service.addresses) {
                     const auto count = std::exchange(counts[{address, server.address.address}], {});
-                    if (server.effective_weight == 0 || 4 * count.half_open <= 3 * count.all) continue;
+                    const bool is_mostly_half_open = 4 * count.half_open > 3 * count.all;
+                    if (server.effective_weight == 0 || !is_mostly_half_open) continue;
                     sum = {sum.half_open + count.half_open, sum.all + count.all};
                     if (first == nullptr) first = &server;
                 }
             if (sum.half_open < kEnough) continue;
+
             add(fmt::format("clients of {} do not complete their handshakes: {}, or this is a SYN flood", service.name,
                             answers_directly(*first) ? "a server lacks the VIP, a filter drops packets"
                                                      : "a filter or a route loses the responses"),
@@ -160,24 +163,29 @@ private:
     void check_adverts(const Router& router, const RouterInstance& instance, const std::string& name) {
         const auto* before = earlier(router, instance.family);
         if (before == nullptr) return;
+
         const std::map<std::string, std::uint64_t> had(before->ignored.begin(), before->ignored.end());
         bool has_finding = false;  // one about another director is enough
         for (const auto& [reason, count] : instance.ignored) {
             const auto old = had.find(reason);
             if (reason == "not-running" || count <= (old == had.end() ? 0 : old->second)) continue;
+
             const auto told = std::ranges::find_if(facts_.events.rbegin(), facts_.events.rend(), [&](const auto& each) {
                 return each.name == "vrrp-problem" && each.event.object == router.name &&
-                       detail_of(each.event, "discard") == reason;
+                       detail_in(each.event, "discard") == reason;
             });
             auto detail = told == facts_.events.rend() ? fmt::format("{}: {}", reason, count) : told->event.reason;
-            if (reason == "carp")
+
+            if (reason == "carp") {
                 add(name + " has the same id as a CARP group on its network", std::move(detail),
                     fmt::format("choose another vrid in [virtual_router.{}] on all directors, or another vhid for CARP",
                                 router.name));
-            else if (!std::exchange(has_finding, true))
+            } else if (!has_finding) {
+                has_finding = true;
                 add(name + " discards adverts of another director, so both can be master", std::move(detail),
                     fmt::format("lvsd --print-effective | grep -A40 'virtual_router.{}'  # compare both directors",
                                 router.name));
+            }
         }
     }
 
@@ -187,16 +195,19 @@ private:
         if (before == nullptr || before->adverts_received != instance.adverts_received ||
             before->ignored != instance.ignored || is_warned(HostFault::adverts_dropped))
             return;
+
         for (const auto& peer : facts_.now->cluster.peers())
             for (const auto& path : peer.paths)
                 if (std::ranges::count(peer.contested, router.name) != 0 && path.is_mutual &&
-                    path.interface == router.interface)
-                    return add(fmt::format("{} gets no adverts from {}; a firewall or the rules of a cloud network can "
-                                           "drop IP protocol 112",
-                                           name, peer.name),
-                               fmt::format("UDP from {} arrives on {}, but no advert does", to_string(path.address),
-                                           path.interface),
-                               fmt::format("timeout 5 tcpdump -ni {} vrrp  # on both", path.interface));
+                    path.interface == router.interface) {
+                    add(fmt::format("{} gets no adverts from {}; a firewall or the rules of a cloud network can "
+                                    "drop IP protocol 112",
+                                    name, peer.name),
+                        fmt::format("UDP from {} arrives on {}, but no advert does", to_string(path.address),
+                                    path.interface),
+                        fmt::format("timeout 5 tcpdump -ni {} vrrp  # on both", path.interface));
+                    return;
+                }
     }
 
     // lvsd repeats the event every ten minutes while the conflict lasts.
@@ -208,13 +219,13 @@ private:
             else if (each.name == "address-conflict" && each.event.to == "settled")
                 std::erase_if(last, [&each](const auto& entry) { return entry.second->object == each.event.object; });
             else if (each.name == "address-conflict" && facts_.now->taken - each.event.time < std::chrono::minutes(10))
-                last[detail_of(each.event, "address") + ' ' + detail_of(each.event, "mac")] = &each.event;
+                last[detail_in(each.event, "address") + ' ' + detail_in(each.event, "mac")] = &each.event;
+
         for (const auto& [key, event] : last)
             add(event->message,
                 fmt::format("its ARP packet arrived {} ago", short_span(facts_.now->taken - event->time)),
                 "sysctl -w net.ipv4.conf.all.arp_ignore=1 net.ipv4.conf.all.arp_announce=2  # on that host, if it is a "
-                "real "
-                "server");
+                "real server");
     }
 
     const Facts& facts_;
@@ -229,22 +240,24 @@ std::vector<Finding> diagnose(const Facts& facts) {
 
 std::string findings_text(const std::vector<Finding>& findings, const View& view) {
     if (findings.empty()) return "No finding: this director is healthy.\n";
-    Lines out;
+
+    Lines lines;
     if (const auto& worst = findings.front(); worst.is_urgent) {  // on one line, for a pager or a chat
-        wrap(out, {worst.summary + (worst.detail.empty() ? "" : ": ") + worst.detail, Style::bad}, kAnyWidth,
+        wrap(lines, {worst.summary + (worst.detail.empty() ? "" : ": ") + worst.detail, Style::bad}, kAnyWidth,
              "Urgent: ");
-        out.emplace_back();
+        lines.emplace_back();
     }
+
     for (std::size_t i = 0; i < findings.size(); ++i) {
         const auto& finding = findings[i];
-        if (i != 0) out.emplace_back();
-        wrap(out, {finding.summary, Style::bold}, view.width, fmt::format("{}. ", i + 1), 3);
+        if (i != 0) lines.emplace_back();
+        wrap(lines, {finding.summary, Style::bold}, view.width, fmt::format("{}. ", i + 1), 3);
         if (finding.since != WallTime{})
-            wrap(out, {short_span(view.now - finding.since) + " ago"}, view.width, "   when:     ", 13);
-        wrap(out, {finding.detail}, view.width, "   evidence: ", 13);
-        wrap(out, {finding.command}, view.width, "   command:  ", 13);
+            wrap(lines, {short_span(view.now - finding.since) + " ago"}, view.width, "   when:     ", 13);
+        wrap(lines, {finding.detail}, view.width, "   evidence: ", 13);
+        wrap(lines, {finding.command}, view.width, "   command:  ", 13);
     }
-    return to_text(out, view.color);
+    return to_text(lines, view.color);
 }
 
 std::string untested_text(const Snapshot& snapshot, const View& view) {
@@ -261,14 +274,15 @@ std::string untested_text(const Snapshot& snapshot, const View& view) {
         if (!service.is_leaving && std::ranges::any_of(service.servers, is_untested)) names.push_back(service.name);
     }
     if (names.empty()) return {};
+
     const auto more = names.size() == 1 ? "" : fmt::format(" and {} more", names.size() - 1);
-    Lines out;
-    wrap(out,
+    Lines lines;
+    wrap(lines,
          {fmt::format("whether the servers of {}{} answer on the VIP. Their responses bypass the director. "
                       "To test that, add via = 'service' to the check.",
                       names.front(), more)},
          view.width, "Not tested: ");
-    return to_text(out, view.color);
+    return to_text(lines, view.color);
 }
 
 std::string findings_json(const std::vector<Finding>& findings) {

@@ -18,7 +18,8 @@ namespace lvs::ctl {
 
 using Finding = status::Alert;
 
-struct CheckedFile {  // as `lvsd --check --json` evaluates it
+// The result of `lvsd --check --json` for a configuration file.
+struct CheckedFile {
     struct Remark {
         std::string message, place, command;
         status::HostFault host_fault = status::HostFault::none;
@@ -37,11 +38,14 @@ struct Facts {
     HostCommands host = kWithSystemd;
 };
 
+// Returns the faults, the urgent ones first. Empty: this director is healthy.
 [[nodiscard]] std::vector<Finding> diagnose(const Facts& facts);
 
 [[nodiscard]] std::string findings_text(const std::vector<Finding>& findings, const View& view);
+
 // Names the services whose responses pass neither this director nor a check. Empty: there is none.
 [[nodiscard]] std::string untested_text(const status::Snapshot& snapshot, const View& view);
+
 [[nodiscard]] std::string findings_json(const std::vector<Finding>& findings);
 
 }  // namespace lvs::ctl

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// lvsctl doctor: gathers the facts for doctor.hpp. It asks lvsd twice, and lets the program lvsd look at the file and at
+// lvsctl doctor: gathers the facts for doctor.hpp. It asks lvsd twice, and lets the program lvsd check the file and
 // this machine meanwhile.
 #include <fmt/core.h>
 #include <unistd.h>
@@ -26,21 +26,22 @@ constexpr std::uint64_t kEvents = 500;
 constexpr int kFindings = 2;  // the exit status
 
 std::vector<CheckedFile::Remark> remarks_of(const json::value& report, const char* member) {
-    std::vector<CheckedFile::Remark> out;
+    std::vector<CheckedFile::Remark> remarks;
     const auto* list = report.as_object().if_contains(member);
-    if (list == nullptr) return out;
+    if (list == nullptr) return remarks;
+
     for (const auto& each : list->as_array()) {
         const auto line = each.at("line").to_number<std::uint32_t>();
         auto place = json::value_to<std::string>(each.at("file"));
         if (line != 0) place += fmt::format(":{}", line);
         const auto* command = each.as_object().if_contains("command");
-        out.push_back({json::value_to<std::string>(each.at("message")), std::move(place),
-                       command == nullptr ? "" : json::value_to<std::string>(*command)});
+        remarks.push_back({json::value_to<std::string>(each.at("message")), std::move(place),
+                           command == nullptr ? "" : json::value_to<std::string>(*command)});
         if (const auto* fault = each.as_object().if_contains("host_fault"))
-            out.back().host_fault = status::from_word<status::HostFault>(json::value_to<std::string>(*fault))
-                                        .value_or(status::HostFault::none);
+            remarks.back().host_fault = status::from_word<status::HostFault>(json::value_to<std::string>(*fault))
+                                            .value_or(status::HostFault::none);
     }
-    return out;
+    return remarks;
 }
 
 // The kernel lists by hash, so the first rows are a fair sample.
@@ -66,9 +67,11 @@ public:
         Facts facts;
         facts.earlier = read_snapshot(context, facts.unreachable);
         const auto began = std::chrono::steady_clock::now();
+
         if (path_.empty()) path_ = facts.earlier ? facts.earlier->daemon.config.path : "/etc/lvsd/lvsd.toml";
         facts.file.path = path_;
         if (!check_file(facts.file, facts.earlier)) return kFailed;
+
         if (facts.earlier) {
             std::this_thread::sleep_until(began + kBetweenLooks);
             facts.now = read_snapshot(context, facts.unreachable);
@@ -76,12 +79,14 @@ public:
             facts.connections = sample_connections();
         }
         facts.host = this_host();
+
         const auto findings = diagnose(facts);
         if (::geteuid() != 0) fmt::print(stderr, "lvsctl: only root can read the firewall, so it was not checked\n");
         auto text = findings_text(findings, view_of_terminal());
         if (facts.now) text += untested_text(*facts.now, view_of_terminal());
         const int printed = context.json ? report_json(findings_json(findings)) : print_paged(text, context.use_pager);
-        return printed != 0 ? kFailed : findings.empty() ? kDone : kFindings;
+        if (printed != 0) return kFailed;
+        return findings.empty() ? kDone : kFindings;
     }
 
 private:
@@ -100,12 +105,14 @@ private:
         if (running && !running->daemon.state_dir.empty())
             words.insert(words.end(), {"--state-dir", running->daemon.state_dir});
         const auto output = run_lvsd(std::move(words));
+
         boost::system::error_code error;
         const auto report = json::parse(output.out, error);
         if (error || !report.is_object()) {
             report_failure("lvsd --check gave no answer" + (output.err.empty() ? "" : ": " + output.err));
             return false;
         }
+
         file.errors = remarks_of(report, "diagnostics");
         file.warnings = remarks_of(report, "warnings");
         return true;

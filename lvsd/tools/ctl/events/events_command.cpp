@@ -34,6 +34,7 @@ std::string check_event_pattern(const std::string& pattern) {
 // Each event is one line, for grep.
 std::string timeline_text(const Timeline& timeline, const View& view) {
     if (timeline.events.empty()) return "No events.\n";
+
     Table table({{"TIME"}, {"DIRECTOR"}, {"USER"}, {"EVENT"}, {"MESSAGE"}});
     for (const auto& each : timeline.events) {
         const auto user = detail_in(each.watched.event, "user");
@@ -49,6 +50,7 @@ std::string timeline_text(const Timeline& timeline, const View& view) {
 void print_notes(const Timeline& timeline) {
     for (const auto& note : timeline.notes)
         fmt::print(stderr, "lvsctl: {}\n", printable(note));
+
     std::map<std::string, Duration> clocks;
     for (const auto& each : timeline.events)
         if (each.clock_ahead != Duration{})
@@ -101,6 +103,7 @@ public:
         if (state_dir_.empty() && context.source.socket == kSystemSocket) state_dir_ = kSystemStateFolder;
         const auto timeline = read_events(context.source, query);
         if (!timeline) return report_error(timeline.error());
+
         std::string lines;
         for (const auto& each : timeline->events)
             lines += each.json + '\n';
@@ -123,6 +126,7 @@ private:
         const auto filter = [this](const TimelineEvent& each) { return is_wanted(each); };
         auto fetched = fetch_timeline(source, query, count, filter);
         if (fetched || state_dir_.empty()) return fetched;
+
         const auto path = state_dir_ + '/' + timeline::kFileName;
         auto stored = read_timeline(std::bind_front(timeline::Timeline::read_stored, path), query, count, filter);
         if (!stored) {

@@ -27,13 +27,14 @@ struct LooseJson {
 };
 
 TimelineEvent timeline_event(LooseJson in, LooseJson page) {
-    TimelineEvent out;
-    out.director = in["director"].text();
-    out.clock_ahead = in["clock_ahead_us"].span();
-    out.is_of_former_run = out.director == page["director"].text() && in["run"].text() != page["run"].text();
-    out.json = boost::json::serialize(in.value);
-    out.watched.name = in["event"].text();
-    auto& event = out.watched.event;
+    TimelineEvent entry;
+    entry.director = in["director"].text();
+    entry.clock_ahead = in["clock_ahead_us"].span();
+    entry.is_of_former_run = entry.director == page["director"].text() && in["run"].text() != page["run"].text();
+    entry.json = boost::json::serialize(in.value);
+
+    entry.watched.name = in["event"].text();
+    auto& event = entry.watched.event;
     event.sequence = static_cast<std::uint64_t>(in["sequence"].number());
     event.time = status::WallTime(in["time_us"].span());
     event.level = level_of(in["severity"].text());
@@ -46,7 +47,7 @@ TimelineEvent timeline_event(LooseJson in, LooseJson page) {
     if (const auto* details = in["details"].value.if_object())
         for (const auto& each : *details)
             event.details.emplace_back(each.key(), LooseJson{each.value()}.text());
-    return out;
+    return entry;
 }
 
 Result<std::string> fetch_page(const Connection& connection, const events::Query& query, std::uint64_t deadline_us) {
@@ -56,6 +57,7 @@ Result<std::string> fetch_page(const Connection& connection, const events::Query
     const auto reply = connection.request("Timeline", fill, deadline_us);
     if (!reply && !reply.error().refusal.empty()) return fail(std::errc::operation_canceled, reply.error().refusal);
     if (!reply) return std::unexpected(reply.error().error);
+
     const char* text = "";
     (void)sd_bus_message_read(reply->get(), "s", &text);
     return text;
@@ -81,24 +83,29 @@ Result<Timeline> fetch_timeline(const Source& source, events::Query query, std::
 
 Result<Timeline> read_timeline(const ReadPage& read_page, events::Query query, std::uint64_t count,
                                const std::function<bool(const TimelineEvent&)>& is_wanted) {
-    Timeline out;
+    Timeline collected;
     do {
         const auto text = read_page(query);
         if (!text) return std::unexpected(text.error());
         const auto answer = parse_page(*text);
         if (!answer) return std::unexpected(answer.error());
+
         const LooseJson page{*answer};
         const auto& list = answer->at("events").get_array();
-        for (auto each = list.rbegin(); each != list.rend() && out.events.size() < count; ++each)
-            if (auto event = timeline_event({*each}, page); is_wanted(event)) out.events.push_back(std::move(event));
-        out.notes.clear();
+        for (auto each = list.rbegin(); each != list.rend() && collected.events.size() < count; ++each)
+            if (auto event = timeline_event({*each}, page); is_wanted(event))
+                collected.events.push_back(std::move(event));
+
+        collected.notes.clear();
         for (const auto& note : answer->at("notes").get_array())
-            out.notes.push_back(LooseJson{note}.text());
+            collected.notes.push_back(LooseJson{note}.text());
+
         query.until = static_cast<std::uint64_t>(page["earlier"]["until_us"].number());
         query.until_id = static_cast<std::uint64_t>(page["earlier"]["until_id"].number());
-    } while (query.until != 0 && out.events.size() < count);
-    std::ranges::reverse(out.events);
-    return out;
+    } while (query.until != 0 && collected.events.size() < count);
+
+    std::ranges::reverse(collected.events);
+    return collected;
 }
 
 }  // namespace lvs::ctl

@@ -24,13 +24,14 @@ struct Timeline {
     std::vector<std::string> notes;     // sentences on events that may be missing
 };
 
-using ReadPage =
-    std::function<Result<std::string>(const events::Query&)>;  // answers as Timeline() of lvsd/api/dbus/api.md
+// Returns one page of events, in the JSON of the method Timeline() (lvsd/api/dbus/api.md).
+using ReadPage = std::function<Result<std::string>(const events::Query&)>;
 
-// The last `count` wanted events in the span of `query`.
+// Returns the last `count` wanted events in the span of `query`.
 [[nodiscard]] Result<Timeline> read_timeline(const ReadPage& read_page, events::Query query, std::uint64_t count,
                                              const std::function<bool(const TimelineEvent&)>& is_wanted);
-// The same from lvsd.
+
+// Calls read_timeline() with the pages of the running lvsd. `deadline_us` applies to each page.
 [[nodiscard]] Result<Timeline> fetch_timeline(const Source& source, events::Query query, std::uint64_t count,
                                               const std::function<bool(const TimelineEvent&)>& is_wanted,
                                               std::uint64_t deadline_us = MethodCall{}.deadline_us);

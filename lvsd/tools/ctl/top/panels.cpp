@@ -25,9 +25,11 @@ Lines chart_panel(const status::Service& service, std::size_t width, bool is_utf
     const auto& rates = service.recent_rates;
     const auto max = rates.empty() ? 0 : std::ranges::max(rates);
     if (max == 0 || width < rates.size()) return {};
+
     const auto title = fmt::format("{}/S OF {} IN THE LAST MINUTE, AT MOST {}",
                                    reads_http(service) ? "REQUESTS" : "CONN", printable(service.name), max);
-    Lines out{{{shorten(title, width), Style::dim}}};
+    Lines panel{{{shorten(title, width), Style::dim}}};
+
     for (auto row = kHeight; row-- > 0;) {
         std::string bars;
         for (const auto rate : rates) {
@@ -35,9 +37,9 @@ Lines chart_panel(const status::Service& service, std::size_t width, bool is_utf
             for (auto left = std::min<std::size_t>(width / rates.size(), 3); left > 0; --left)
                 bars += bar_text(std::clamp(eighths, row * kSteps, (row + 1) * kSteps) - row * kSteps, is_utf8);
         }
-        out.push_back({{bars, Style::good}});
+        panel.push_back({{bars, Style::good}});
     }
-    return out;
+    return panel;
 }
 
 Lines routes_panel(std::span<const status::Service> services, std::size_t width) {
@@ -85,14 +87,15 @@ Lines stack_panels(std::vector<Lines> panels, std::size_t room) {
         sizes.push_back(std::min(panel.size(), room) + 1);
     while (std::reduce(sizes.begin(), sizes.end()) > room)
         --*std::max_element(sizes.rbegin(), sizes.rend());
-    Lines out;
+
+    Lines stack;
     for (std::size_t i = 0; i < panels.size(); ++i) {
         if (sizes[i] < 3) continue;  // no row would follow the title
         panels[i].resize(sizes[i] - 1);
-        out.emplace_back();
-        std::ranges::move(panels[i], std::back_inserter(out));
+        stack.emplace_back();
+        std::ranges::move(panels[i], std::back_inserter(stack));
     }
-    return out;
+    return stack;
 }
 
 }  // namespace lvs::ctl

@@ -14,9 +14,12 @@ namespace lvs::ctl {
 
 // The new connections of the last minute, as bars of several lines. `is_utf8`: the terminal has block characters.
 [[nodiscard]] Lines chart_panel(const status::Service& service, std::size_t width, bool is_utf8);
+
 [[nodiscard]] Lines routes_panel(std::span<const status::Service> services, std::size_t width);
+
 // The events of this service and its servers. An empty name means all events.
 [[nodiscard]] Lines events_panel(std::span<const WatchedEvent> events, std::string_view service, const View& view);
+
 [[nodiscard]] Lines history_panel(std::span<const status::Revision> history, const View& view);
 
 // The panels, each after an empty line, in at most `room` lines. They share the room equally, and lose their last rows.

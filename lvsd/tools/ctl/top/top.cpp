@@ -71,7 +71,8 @@ void Top::move(std::ptrdiff_t by) {
 
 std::optional<MethodCall> Top::on_key(int key) {
     note_ = {};
-    if (const auto order = std::exchange(pending_, {})) {
+    const auto order = std::exchange(pending_, {});
+    if (order) {
         if (key != 'y') return std::nullopt;
         note_ = {fmt::format("done: {} {}", order->action, order->server), Style::good};
 
@@ -81,6 +82,7 @@ std::optional<MethodCall> Top::on_key(int key) {
         if (order->action == "enable") options["timeout_us"] = kCheckWaitUs;
         return MethodCall{"OverrideServer", {order->server, order->action, options}};
     }
+
     if (is_typing_)
         on_filter_key(key);
     else if (key == 'q')
@@ -112,6 +114,7 @@ void Top::on_list_key(int key) {
         order_ = order_ == SortOrder::name ? SortOrder::health : static_cast<SortOrder>(std::to_underlying(order_) + 1);
         cursor_ = {};
     }
+
     if (const auto row = cursor_.at - cursor_.first; key == kEnter && row < shown_.services.size()) {
         service_ = shown_.services[row].name;
         list_cursor_ = std::exchange(cursor_, {});
@@ -137,6 +140,7 @@ std::vector<Cell> Top::head(status::WallTime now) const {
         needs = alert_cell(alerts.front(), now);
         if (alerts.size() > 1) needs.text = fmt::format("1 of {}: {}", alerts.size(), needs.text);
     }
+
     Cell what{totals_text(shown_.daemon.totals)};
     if (!filter_.empty()) what.text += fmt::format("; {} match {}", shown_.matching, filter_);
     if (!service_.empty()) what = {service_ + " is no longer in the configuration", Style::warn};
@@ -149,27 +153,29 @@ Table Top::table(status::WallTime now) const {
         const auto rest = std::span(service->servers).subspan(cursor_.first);
         return table_of_servers(rest.first(std::min(page(), rest.size())), now, reads_http(*service));
     }
-    Table out({{"SERVICE"},
-               {"ADDRESS"},
-               {"STATE"},
-               {"UP", true},
-               {"ACTIVE", true},
-               {"CONN/S", true},
-               {"IN", true},
-               {"OUT", true},
-               {"LAST MINUTE"}},
-              {"ADDRESS", "OUT", "IN"});
+
+    Table services({{"SERVICE"},
+                    {"ADDRESS"},
+                    {"STATE"},
+                    {"UP", true},
+                    {"ACTIVE", true},
+                    {"CONN/S", true},
+                    {"IN", true},
+                    {"OUT", true},
+                    {"LAST MINUTE"}},
+                   {"ADDRESS", "OUT", "IN"});
+
     for (const auto& service : shown_.services)
-        out.add({{service.name, Style::bold},
-                 {match_text(service)},
-                 state_cell(service.state),
-                 {fmt::format("{}/{}", service.servers_up, service.servers_total)},
-                 number_cell(service.active_connections),
-                 number_cell(service.traffic.connection_rate),
-                 {rate_text(service.traffic.in_byte_rate)},
-                 {rate_text(service.traffic.out_byte_rate)},
-                 {curve_text(service.recent_rates, is_utf8_), Style::good}});
-    return out;
+        services.add({{service.name, Style::bold},
+                      {match_text(service)},
+                      state_cell(service.state),
+                      {fmt::format("{}/{}", service.servers_up, service.servers_total)},
+                      number_cell(service.active_connections),
+                      number_cell(service.traffic.connection_rate),
+                      {rate_text(service.traffic.in_byte_rate)},
+                      {rate_text(service.traffic.out_byte_rate)},
+                      {curve_text(service.recent_rates, is_utf8_), Style::good}});
+    return services;
 }
 
 Lines Top::panels(status::WallTime now, std::size_t room) const {
@@ -177,17 +183,24 @@ Lines Top::panels(status::WallTime now, std::size_t room) const {
     const auto* service = opened();
     const auto row = cursor_.at - cursor_.first;
     const auto* selected = service_.empty() && row < shown_.services.size() ? &shown_.services[row] : service;
-    Lines out;
-    if (selected != nullptr && room >= kChartRoom) out = stack_panels({chart_panel(*selected, width_, is_utf8_)}, room);
-    const auto routes = service_.empty()                             ? routes_panel(shown_.services, width_)
-                        : service != nullptr && reads_http(*service) ? table_of_routes(*service).lines(width_, true)
-                                                                     : Lines();
+
+    Lines lines;
+    if (selected != nullptr && room >= kChartRoom)
+        lines = stack_panels({chart_panel(*selected, width_, is_utf8_)}, room);
+
+    Lines routes;
+    if (service_.empty())
+        routes = routes_panel(shown_.services, width_);
+    else if (service != nullptr && reads_http(*service))
+        routes = table_of_routes(*service).lines(width_, true);
+
     const bool has_queues = !service_.empty() && service != nullptr && !service->queues.empty();
     const auto queues = has_queues ? table_of_queues(*service).lines(width_, true) : Lines();
     const auto history = service_.empty() ? history_panel(shown_.cluster.history, view) : Lines();
-    std::ranges::move(stack_panels({queues, routes, events_panel(events_, service_, view), history}, room - out.size()),
-                      std::back_inserter(out));
-    return out;
+    std::ranges::move(
+        stack_panels({queues, routes, events_panel(events_, service_, view), history}, room - lines.size()),
+        std::back_inserter(lines));
+    return lines;
 }
 
 Cell Top::foot() const {
@@ -201,29 +214,32 @@ Cell Top::foot() const {
 
 Top::Screen Top::screen(status::WallTime now) const {
     const auto line_of = [this](const Cell& cell) { return Line{{shorten(printable(cell.text), width_), cell.style}}; };
-    Screen out;
+    Screen frame;
     for (const auto& cell : head(now))
-        out.lines.push_back(line_of(cell));
-    std::ranges::move(table(now).lines(width_, true), std::back_inserter(out.lines));
+        frame.lines.push_back(line_of(cell));
+    std::ranges::move(table(now).lines(width_, true), std::back_inserter(frame.lines));
+
     if (is_large()) {
-        const auto room = height_ - 1 - std::min(height_ - 1, out.lines.size());
-        std::ranges::move(panels(now, room), std::back_inserter(out.lines));
+        const auto room = height_ - 1 - std::min(height_ - 1, frame.lines.size());
+        std::ranges::move(panels(now, room), std::back_inserter(frame.lines));
     } else if (const auto* service = opened(); service != nullptr && reads_http(*service)) {  // as far as there is room
-        out.lines.emplace_back();
-        std::ranges::move(table_of_routes(*service).lines(width_, true), std::back_inserter(out.lines));
+        frame.lines.emplace_back();
+        std::ranges::move(table_of_routes(*service).lines(width_, true), std::back_inserter(frame.lines));
     }
+
     if (!failure_.empty()) {
-        for (auto& line : out.lines)
+        for (auto& line : frame.lines)
             for (auto& piece : line)
                 piece.style = Style::dim;
-        out.lines[1] =
+        frame.lines[1] =
             line_of({fmt::format("lvsd does not answer, this is {} old: {}", short_span(now - shown_.taken), failure_),
                      Style::bad});
     }
-    if (rows() != 0) out.selected = kHeadLines + 1 + cursor_.at - cursor_.first;
-    out.lines.resize(std::max<std::size_t>(height_, 1) - 1);
-    out.lines.push_back(line_of(foot()));
-    return out;
+
+    if (rows() != 0) frame.selected = kHeadLines + 1 + cursor_.at - cursor_.first;
+    frame.lines.resize(std::max<std::size_t>(height_, 1) - 1);
+    frame.lines.push_back(line_of(foot()));
+    return frame;
 }
 
 }  // namespace lvs::ctl

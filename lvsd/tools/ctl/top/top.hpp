@@ -22,15 +22,19 @@ public:
     explicit Top(bool is_utf8) : is_utf8_(is_utf8) {}
 
     void resize(std::size_t width, std::size_t height);
-    // Ask lvsd for this every second, and whenever it has changed.
+
+    // Returns the services that the screen needs. Ask lvsd for them every second, and whenever the result has changed.
     [[nodiscard]] status::Selection selection() const;
     void on_answer(Result<status::Overview> answer);
+
     // A large terminal also shows lvsd's last events.
     [[nodiscard]] bool is_large() const;
     void on_events(std::vector<WatchedEvent> events) { events_ = std::move(events); }
+
     // Returns a command that the operator has confirmed. on_done() gets lvsd's answer to it.
     [[nodiscard]] std::optional<MethodCall> on_key(int key);
     void on_done(const Result<std::string>& answer);
+
     [[nodiscard]] bool has_ended() const { return has_ended_; }
 
     struct Screen {

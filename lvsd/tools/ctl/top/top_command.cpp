@@ -19,7 +19,8 @@ namespace lvs::ctl {
 namespace {
 
 int attributes_of(Style style) {
-    const auto weight = style == Style::dim ? A_DIM : style == Style::bold || style == Style::bad ? A_BOLD : A_NORMAL;
+    auto weight = style == Style::bold || style == Style::bad ? A_BOLD : A_NORMAL;
+    if (style == Style::dim) weight = A_DIM;
     return static_cast<int>(weight) | (style < Style::dim ? COLOR_PAIR(static_cast<int>(style)) : 0);
 }
 
@@ -29,6 +30,7 @@ void prepare_terminal(bool color) {
     curs_set(0);
     keypad(stdscr, true);
     set_escdelay(100);  // milliseconds
+
     if (!color || start_color() != OK || use_default_colors() != OK) return;
     init_pair(static_cast<short>(Style::good), COLOR_GREEN, -1);
     init_pair(static_cast<short>(Style::warn), COLOR_YELLOW, -1);
@@ -66,6 +68,7 @@ void run_top(Top& top, const Source& source) {
     using std::chrono::steady_clock;
     constexpr auto kEvery = std::chrono::seconds(1);
     constexpr std::uint64_t kTimeoutUs = 2'000'000, kRecentEvents = 500;
+
     auto asked = top.selection();
     auto due = top.is_large() ? steady_clock::now() : steady_clock::now() + kEvery;  // it has no events yet
     while (!top.has_ended() && !has_hung_up()) {
@@ -78,6 +81,7 @@ void run_top(Top& top, const Source& source) {
             due = steady_clock::now() + kEvery;
         }
         draw(top.screen(view_of_terminal().now));
+
         wtimeout(stdscr, std::max(1, static_cast<int>((due - steady_clock::now()) / std::chrono::milliseconds(1)) + 1));
         const int code = wgetch(stdscr);
         if (code == KEY_RESIZE) top.resize(static_cast<std::size_t>(COLS), static_cast<std::size_t>(LINES));
@@ -103,17 +107,20 @@ public:
             const auto all = fetch_overview(context.source, {"", status::SortOrder::connections, 0, UINT32_MAX, false});
             return all ? report_json(to_json(*all)) : report_error(all.error());
         }
+
         std::setlocale(LC_CTYPE, "");
         const bool is_terminal = ::isatty(STDIN_FILENO) == 1 && ::isatty(STDOUT_FILENO) == 1;
         auto* terminal = is_terminal ? newterm(nullptr, stdout, stdin) : nullptr;
         if (terminal == nullptr)
             return report_failure("top needs a terminal that TERM names (ssh -t); programs use --json", kUsage);
         prepare_terminal(view_of_terminal().color);
+
         Top top(std::string_view(::nl_langinfo(CODESET)) == "UTF-8");
         top.resize(static_cast<std::size_t>(COLS), static_cast<std::size_t>(LINES));
         const auto first = fetch_overview(context.source, top.selection());
         top.on_answer(first);
         if (first) run_top(top, context.source);
+
         endwin();
         delscreen(terminal);
         return first ? kDone : report_error(first.error());

@@ -49,16 +49,19 @@ Result<void> capture(const IpAddress& address, Duration time, const std::functio
     if (!socket || ::setsockopt(socket.get(), SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof program) != 0 ||
         !give_up_root())
         return fail_errno(errno, "watch packets");
+
     std::map<int, std::array<char, IF_NAMESIZE>> names;
     for (const auto end = steady_clock::now() + time; steady_clock::now() < end;) {
         pollfd readable{.fd = socket.get(), .events = POLLIN, .revents = 0};
         if (::poll(&readable, 1, 100) <= 0) continue;
+
         std::array<std::uint8_t, kHeaderBytes> bytes{};
         sockaddr_ll from{};
         socklen_t size = sizeof from;
         const auto got = ::recvfrom(socket.get(), bytes.data(), bytes.size(), MSG_DONTWAIT,
                                     reinterpret_cast<sockaddr*>(&from), &size);
         if (got <= 0 || from.sll_pkttype == PACKET_OTHERHOST) continue;
+
         auto& name = names[from.sll_ifindex];
         if (name[0] == '\0') ::if_indextoname(static_cast<unsigned>(from.sll_ifindex), name.data());
         each({from.sll_pkttype == PACKET_OUTGOING, name.data(), {bytes.data(), static_cast<std::size_t>(got)}});

@@ -29,6 +29,7 @@ std::optional<Headers> read_headers(Bytes bytes) {
     const bool is_v4 = bytes[0] >> 4U == 4;
     const std::size_t length = is_v4 ? (bytes[0] & 15U) * 4 : 40, size = is_v4 ? 4 : 16, source = is_v4 ? 12 : 8;
     if ((!is_v4 && bytes[0] >> 4U != 6) || length < 20 || bytes.size() < length + 4) return std::nullopt;
+
     const auto number = [bytes](std::size_t at) { return static_cast<std::uint16_t>(bytes[at] << 8U | bytes[at + 1]); };
     if (is_v4 && (number(6) & 0x1fffU) != 0) return std::nullopt;
     return Headers{{IpAddress::from_bytes(bytes.subspan(source, size)), number(length)},
@@ -73,13 +74,16 @@ void PacketTrace::add(const CapturedPacket& captured) {
     const bool is_tunnel = outer->from.address != client_.address && outer->to.address != client_.address;
     const auto packet = is_tunnel ? read_inner(*outer) : outer;
     if (!packet) return;
+
     const auto& [from, to, protocol, payload] = *packet;
     const auto word = model::to_string(model::Protocol{protocol});
     if (word == "?" || (service_.first_address() && word != service_.protocol)) return;
+
     const unsigned flags = protocol == IPPROTO_TCP && payload.size() > 13 ? payload[13] : 0;
     const auto count = [&](Leg leg, const std::string& words) {
         ++counts_[{leg, words + " on " + captured.interface}];
     };
+
     if (is_client(from) && captured.is_leaving) balanced_.insert(from.port);
     if (is_client(from) && !captured.is_leaving && is_service(to)) {
         count(Leg::from_client, "came from the client");
@@ -108,6 +112,7 @@ std::string PacketTrace::verdict() const {
     if (!has(Leg::from_client))
         return "No packet of this client came here. It sent none, or they go to another host: see lvsctl status on "
                "both directors.";
+
     const bool is_refused = was_reset_ && !has_gone_on_;
     if ((service_.forward == "fullnat" || service_.forward == "proxy") && (is_refused || !has(Leg::to_client)))
         return fmt::format(
@@ -117,6 +122,7 @@ std::string PacketTrace::verdict() const {
     if (is_refused)
         return has(Leg::to_server) ? "The server refuses the connections: see lvsctl status SERVER."
                                    : "This director refuses the connections: see lvsctl doctor.";
+
     if (has(Leg::to_client)) return "The client gets responses.";
     if (!has(Leg::to_server))
         return "The packets end in this director. A firewall or rp_filter drops them, or no server is up: see lvsctl "

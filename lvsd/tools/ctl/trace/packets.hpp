@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// lvsctl trace --watch: counts the packets of one client where they enter and leave the director, and says where they end.
-// Private to lvs_ctl.
+// lvsctl trace --watch: counts the packets of one client where they enter and leave the director, and says where
+// they end. Private to lvs_ctl.
 #pragma once
 
 #include <functional>
@@ -19,7 +19,7 @@ struct CapturedPacket {
     std::span<const std::uint8_t> bytes;  // from the IP header on; can be cut anywhere
 };
 
-// Pure.
+// Counts the packets between one client and one service, and says in verdict() where they end. Pure.
 class PacketTrace {
 public:
     PacketTrace(Client client, status::Service service) : client_(client), service_(std::move(service)) {}

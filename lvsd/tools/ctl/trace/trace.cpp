@@ -72,6 +72,7 @@ bool is_persistence_of(const ConnectionRow& row, const Service& service) {
     if (!service.first_address())
         return row.service.port == 0 && row.client.address.family() == service.family &&
                IpAddress::from_bytes(row.service.address.bytes().first(4)) == IpAddress::from_v4(service.fwmark);
+
     constexpr std::uint16_t kFtp = 21;
     return is_protocol(row.protocol, service.protocol) && row.service.address == service.first_address()->address &&
            row.service.port == (service.first_address()->port == kFtp ? 0 : service.first_address()->port);
@@ -126,13 +127,14 @@ enum class Vacancy : std::uint8_t { some, unknown, none };
 Vacancy vacancy_of(const Entry::Server& server, const Service& service) {
     const auto found = std::ranges::find(service.servers, server.address, &Server::address);
     if (found == service.servers.end() || found->upper_threshold == 0) return Vacancy::some;
+
     const std::uint64_t total = server.active + server.inactive, upper = found->upper_threshold;
     if (total >= upper) return Vacancy::none;
-    return (found->lower_threshold != 0 ? total < found->lower_threshold : total * 4 < upper * 3) ? Vacancy::some
-                                                                                                  : Vacancy::unknown;
+    const bool is_below_lower = found->lower_threshold != 0 ? total < found->lower_threshold : total * 4 < upper * 3;
+    return is_below_lower ? Vacancy::some : Vacancy::unknown;
 }
 
-void schedule(Traced& out, const Service& service, const Entry& entry) {
+void schedule(Traced& traced, const Service& service, const Entry& entry) {
     std::vector<const Entry::Server*> ready;
     const auto rule = std::ranges::find(kRules, std::string_view(entry.scheduler), &Rule::scheduler);
     const bool has_load = rule != kRules.end() && rule->load != nullptr;
@@ -140,30 +142,34 @@ void schedule(Traced& out, const Service& service, const Entry& entry) {
     for (const auto& server : entry.servers) {
         if (server.weight == 0) continue;
         if (vacancy_of(server, service) == Vacancy::none) {
-            out.others.emplace_back(server.address, "at its `upper_threshold`: " + load_text(server));
+            traced.others.emplace_back(server.address, "at its `upper_threshold`: " + load_text(server));
             continue;
         }
+
         ready.push_back(&server);
         const auto load = has_load ? rule->load(server) : 0;
         if (ready.size() > 1 && load >= least) continue;
         std::swap(ready.front(), ready.back());
         least = load;
     }
+
     for (const auto& server : service.servers)
         if (const auto* in_kernel = find(entry, server.address); in_kernel == nullptr || in_kernel->weight == 0)
-            out.others.emplace_back(server.address, why_not(server));
+            traced.others.emplace_back(server.address, why_not(server));
     if (ready.empty()) {
-        out.why = "no server takes new connections";
+        traced.why = "no server takes new connections";
         return;
     }
-    out.why = ready.size() == 1 ? "no other server takes new connections"
-                                : fmt::format("scheduler {} takes {}", entry.scheduler,
-                                              rule == kRules.end() ? "one of these" : rule->text);
-    if (has_load || ready.size() == 1) out.server = ready.front()->address;
-    if (out.server && vacancy_of(*ready.front(), service) == Vacancy::unknown)
-        out.why += ", unless it has reached its `upper_threshold` and waits for the lower one";
+
+    const auto choice = rule == kRules.end() ? "one of these" : rule->text;
+    traced.why = ready.size() == 1 ? "no other server takes new connections"
+                                   : fmt::format("scheduler {} takes {}", entry.scheduler, choice);
+    if (has_load || ready.size() == 1) traced.server = ready.front()->address;
+    if (traced.server && vacancy_of(*ready.front(), service) == Vacancy::unknown)
+        traced.why += ", unless it has reached its `upper_threshold` and waits for the lower one";
+
     for (const auto* server : ready)
-        if (server->address != out.server) out.others.emplace_back(server->address, load_text(*server));
+        if (server->address != traced.server) traced.others.emplace_back(server->address, load_text(*server));
 }
 
 // Empty: `allow` and `deny` admit the client.
@@ -179,7 +185,7 @@ std::string why_refused(const IpAddress& client, const Access& access, const Rea
 
 model::Networks read_networks(const std::vector<std::string>& written, const ReadText& read,
                               std::vector<std::string>& unread) {
-    model::Networks out{written, {}};
+    model::Networks networks{written, {}};
     std::vector<Prefix> all;
     for (const auto& item : written) {
         const auto text = item.starts_with('/') && read ? read(item) : std::optional(item);
@@ -188,24 +194,25 @@ model::Networks read_networks(const std::vector<std::string>& written, const Rea
         else
             unread.push_back(item);
     }
-    out.add(std::move(all));
-    return out;
+
+    networks.add(std::move(all));
+    return networks;
 }
 
 std::optional<Entry> parse_entry(std::string_view table, const Service& service) {
-    std::optional<Entry> out;
+    std::optional<Entry> entry;
     for (const auto line : lines_of(table)) {
         const auto fields = fields_of(line);
-        if (auto server = server_of(fields); server && out) {
-            out->servers.push_back(*server);
+        if (auto server = server_of(fields); server && entry) {
+            entry->servers.push_back(*server);
         } else if (!server) {
-            if (out && is_family(*out, service)) return out;
-            out.reset();
+            if (entry && is_family(*entry, service)) return entry;
+            entry.reset();
             if (is_line_of(fields, service))
-                out = Entry{std::string(fields[2]), persistence_of(fields, service.family), {}};
+                entry = Entry{std::string(fields[2]), persistence_of(fields, service.family), {}};
         }
     }
-    return out && is_family(*out, service) ? out : std::nullopt;
+    return entry && is_family(*entry, service) ? entry : std::nullopt;
 }
 
 std::optional<Client> parse_client(std::string_view text) {
@@ -215,27 +222,31 @@ std::optional<Client> parse_client(std::string_view text) {
 }
 
 Traced trace(const Client& client, const Service& service, const Tables& tables, const ReadText& read) {
-    Traced out;
-    if (service.mode != status::ServiceMode::http) out.why = why_refused(client.address, service.access, read);
-    if (!out.why.empty()) return out;
+    Traced traced;
+    if (service.mode != status::ServiceMode::http) traced.why = why_refused(client.address, service.access, read);
+    if (!traced.why.empty()) return traced;
+
     if (service.mode == status::ServiceMode::tcp) {
-        out.why = fmt::format(
+        traced.why = fmt::format(
             "lvsd-proxy takes it, and chooses a server with the scheduler {}{}; `access_log` shows which",
             service.scheduler, service.is_persistent ? ", unless `persistence` keeps the client on one" : "");
         for (const auto& server : service.servers)
-            out.others.emplace_back(
+            traced.others.emplace_back(
                 server.address,
                 server.effective_weight == 0
                     ? why_not(server)
                     : fmt::format("{} connections, weight {}", server.active_connections, server.effective_weight));
-        return out;
+        return traced;
     }
+
     if (!tables.entry || service.has_routes()) {
-        out.why = service.has_routes()
-                      ? "lvsd-proxy takes it, and chooses a server for each request; give a URL instead of the client"
-                      : "the service is not in the kernel's table";
-        return out;
+        traced.why =
+            service.has_routes()
+                ? "lvsd-proxy takes it, and chooses a server for each request; give a URL instead of the client"
+                : "the service is not in the kernel's table";
+        return traced;
     }
+
     const auto& entry = *tables.entry;
     const ConnectionRow* kept = nullptr;
     for (const auto& row : tables.connections) {
@@ -245,45 +256,48 @@ Traced trace(const Client& client, const Service& service, const Tables& tables,
             contains({row.client.address, *entry.persistence}, client.address))
             kept = &row;
         else if (row.client.address == client.address && is_connection_to(row, service, entry))
-            out.open.push_back(row);
+            traced.open.push_back(row);
     }
+
     const auto same = std::ranges::find_if(
-        out.open, [&client](const ConnectionRow& row) { return client.port && row.client.port == *client.port; });
-    if (same != out.open.end()) {
-        out.is_open = true;
+        traced.open, [&client](const ConnectionRow& row) { return client.port && row.client.port == *client.port; });
+    if (same != traced.open.end()) {
+        traced.is_open = true;
         const bool is_there = find(entry, same->server) != nullptr;
-        if (is_there) out.server = same->server;
-        out.why = is_there ? fmt::format("this connection exists ({})", same->state)
-                           : fmt::format("{} is no longer in the kernel's table", to_string(same->server));
+        if (is_there) traced.server = same->server;
+        traced.why = is_there ? fmt::format("this connection exists ({})", same->state)
+                              : fmt::format("{} is no longer in the kernel's table", to_string(same->server));
     } else if (kept != nullptr) {
-        out.server = find(entry, kept->server)->address;
-        out.why = fmt::format(
+        traced.server = find(entry, kept->server)->address;
+        traced.why = fmt::format(
             "`persistence` keeps {} there for {} more",
             *entry.persistence < client.address.max_prefix_length() ? "the clients of its network" : "this client",
             short_span(std::chrono::seconds(kept->left)));
     } else {
-        schedule(out, service, entry);
+        schedule(traced, service, entry);
     }
-    return out;
+    return traced;
 }
 
 std::string trace_text(const Client& client, const Service& service, const Traced& traced) {
-    auto out = fmt::format("{} to {} ({})\n", to_string(client.address), printable(service.name), match_text(service));
+    auto text = fmt::format("{} to {} ({})\n", to_string(client.address), printable(service.name), match_text(service));
+
     constexpr std::size_t kMax = 10;
     for (std::size_t i = 0; i < std::min(kMax, traced.open.size()); ++i)
-        out +=
+        text +=
             fmt::format("  port {}: {} ({}, {} left)\n", traced.open[i].client.port, to_string(traced.open[i].server),
                         printable(traced.open[i].state), short_span(std::chrono::seconds(traced.open[i].left)));
-    if (traced.open.size() > kMax) out += fmt::format("  and {} more connections\n", traced.open.size() - kMax);
+    if (traced.open.size() > kMax) text += fmt::format("  and {} more connections\n", traced.open.size() - kMax);
+
     if (traced.server)
-        out += fmt::format("{} to {}: {}.\n", traced.is_open ? "Its packets go" : "A new connection goes",
-                           to_string(*traced.server), printable(traced.why));
+        text += fmt::format("{} to {}: {}.\n", traced.is_open ? "Its packets go" : "A new connection goes",
+                            to_string(*traced.server), printable(traced.why));
     else
-        out += fmt::format("{}: {}.\n", traced.is_open ? "Its packets are dropped" : "A new connection",
-                           printable(traced.why));
+        text += fmt::format("{}: {}.\n", traced.is_open ? "Its packets are dropped" : "A new connection",
+                            printable(traced.why));
     for (const auto& [server, why] : traced.others)
-        out += fmt::format("  {}: {}\n", to_string(server), printable(why));
-    return out;
+        text += fmt::format("  {}: {}\n", to_string(server), printable(why));
+    return text;
 }
 
 std::string why_not(const Server& server) {
@@ -300,10 +314,11 @@ std::string trace_json(const Traced& traced) {
                                            {"left_s", row.left}});
     for (const auto& [server, why] : traced.others)
         others.push_back(boost::json::object{{"server", to_string(server)}, {"why", to_utf8(why)}});
-    boost::json::object out{
+
+    boost::json::object document{
         {"server", nullptr}, {"why", to_utf8(traced.why)}, {"connections", open}, {"others", others}};
-    if (traced.server) out["server"] = to_string(*traced.server);
-    return boost::json::serialize(out) + '\n';
+    if (traced.server) document["server"] = to_string(*traced.server);
+    return boost::json::serialize(document) + '\n';
 }
 
 }  // namespace lvs::ctl

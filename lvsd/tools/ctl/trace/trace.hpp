@@ -29,7 +29,8 @@ struct Entry {  // a service in the kernel's table
     std::optional<std::uint8_t> persistence;  // prefix length; clients in one such network share a server
     std::vector<Server> servers;              // with equal load, the first server gets the connection
 };
-// Absent: the service is not in the table.
+
+// Finds the service in the text of /proc/net/ip_vs. Absent: the service is not in the table.
 [[nodiscard]] std::optional<Entry> parse_entry(std::string_view table, const status::Service& service);
 
 struct Tables {
@@ -51,8 +52,11 @@ struct Traced {
     std::string why{};
     std::vector<std::pair<Endpoint, std::string>> others{};  // servers that were not chosen, and why
 };
-// Gives the texts of files with networks.
+
+// Returns the text of a file with networks. Absent: it cannot be read.
 using ReadText = std::function<std::optional<std::string>(const std::string& path)>;
+
+// Returns the networks of `allow` or `deny`, whose items are networks or absolute paths of files with networks.
 // `unread` gets the files whose networks are missing from the result.
 [[nodiscard]] model::Networks read_networks(const std::vector<std::string>& written, const ReadText& read,
                                             std::vector<std::string>& unread);
@@ -62,7 +66,9 @@ using ReadText = std::function<std::optional<std::string>(const std::string& pat
 
 [[nodiscard]] std::string trace_text(const Client& client, const status::Service& service, const Traced& traced);
 [[nodiscard]] std::string trace_json(const Traced& traced);
-[[nodiscard]] std::string why_not(const status::Server& server);  // it gets no new connections
+
+// Says why a server gets no new connections.
+[[nodiscard]] std::string why_not(const status::Server& server);
 
 // ---- requests to services with routes
 
@@ -72,9 +78,11 @@ struct Url {
     std::string authority{};
 };
 [[nodiscard]] std::optional<Url> parse_url(std::string_view text);  // "https://www.example.org/api/x?y"
+
 // Reads lvsd's answer to TraceRequest(). `others` gets all servers of the route, each with its share or with the reason
 // why it has none.
 [[nodiscard]] Traced trace_of_answer(std::string_view json, const status::Service& service);
+
 [[nodiscard]] std::string trace_text(const Url& url, const status::Service& service, const Traced& traced);
 
 }  // namespace lvs::ctl

@@ -55,13 +55,16 @@ public:
                                       " is no client, expected an address such as 203.0.113.7 or "
                                       "203.0.113.7:40000, or without --watch a URL",
                                   kUsage);
+
         const auto snapshot = fetch_snapshot(context);
         if (!snapshot) return kFailed;
         const auto service = find_service(*snapshot);
         if (!service) return kFailed;
+
         warn_if_backup(*snapshot, *service);
         warn_if_blocked(context, client->address);
         if (watch_) return follow(context, *client, *service);
+
         std::ifstream table("/proc/net/ip_vs");
         if (!table && service->forward != "proxy")
             return report_failure(fmt::format(
@@ -84,11 +87,11 @@ private:
             fields += line + "\r\n";
         const CallOptions options{{"method", method_}, {"fields", fields}, {"client", from_}};
 
-        std::string out;
+        std::string text;
         for (const auto& service : snapshot->services) {
             const bool has_port = std::ranges::count(service.addresses, url.port, &Endpoint::port) != 0;
             if (service.routes.empty() || (service_.empty() ? !has_port : service.name != service_)) continue;
-            if (context.json && !out.empty())
+            if (context.json && !text.empty())
                 return report_failure(
                     fmt::format("several services have the port {}; with --json, name one", url.port));
 
@@ -97,9 +100,10 @@ private:
             if (!answer) return report_error(answer.error());
 
             const auto traced = trace_of_answer(*answer, service);
-            out += context.json ? trace_json(traced) : trace_text(url, service, traced);
+            text += context.json ? trace_json(traced) : trace_text(url, service, traced);
         }
-        if (!out.empty()) return context.json ? report_json(out) : print(out);
+
+        if (!text.empty()) return context.json ? report_json(text) : print(text);
         return report_failure(fmt::format("no service with routes has the {}; lvsctl status --all lists them",
                                           service_.empty() ? fmt::format("port {}", url.port) : "name " + service_));
     }
@@ -117,6 +121,7 @@ private:
     // A trace follows the first address of a service. So a service that is named by an address has only that one.
     std::optional<status::Service> find_service(const status::Snapshot& snapshot) const {
         if (service_.empty() && snapshot.services.size() == 1) return snapshot.services.front();
+
         const auto wanted = parse_endpoint(service_);
         std::optional<status::Service> found;
         for (const auto& each : snapshot.services) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Shows the way of a request. lvsd finds its route (lvsd/proxy/trace.hpp), and the status has the servers of that route.
+// Shows the way of a request. lvsd finds its route (lvsd/proxy/trace.hpp), and the status has the servers of that
+// route.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -15,10 +16,14 @@ namespace {
 
 using namespace status;
 
-void share_out(Traced& out, const HttpRoute& route, const Service& service) {
-    const Server* sorry = nullptr;
-    std::vector<const Server*> servers;
-    std::uint64_t sum = 0;
+std::string standby_text(const Server& server, const HttpRoute& route) {
+    const auto own = std::ranges::find(server.pools, route.pool, &ServerInPool::pool);
+    const bool is_known = own != server.pools.end();
+    if (is_known && !own->down.empty()) return "down in this pool: " + own->down;
+    return is_known && own->is_ejected ? "ejected: " + own->outlier : "standby in this pool";
+}
+
+void share_out(Traced& traced, const HttpRoute& route, const Service& service) {
     const auto weight_of = [&route](const Server& each) {
         const auto position =
             static_cast<std::size_t>(std::ranges::find(route.servers, each.address) - route.servers.begin());
@@ -27,6 +32,10 @@ void share_out(Traced& out, const HttpRoute& route, const Service& service) {
     const auto is_standby = [&route](const Server& each) {
         return std::ranges::count(route.standby, each.address) != 0;
     };
+
+    const Server* sorry = nullptr;
+    std::vector<const Server*> servers;
+    std::uint64_t sum = 0;
     for (const auto& server : service.servers) {
         if (server.is_sorry && (server.state == ServerState::sorry || server.state == ServerState::standby))
             sorry = &server;
@@ -34,42 +43,40 @@ void share_out(Traced& out, const HttpRoute& route, const Service& service) {
         servers.push_back(&server);
         if (!is_standby(server)) sum += weight_of(server);
     }
+
     for (const auto* server : servers) {
         if (is_standby(*server)) {
-            const auto own = std::ranges::find(server->pools, route.pool, &ServerInPool::pool);
-            const bool is_known = own != server->pools.end();
-            out.others.emplace_back(server->address, is_known && !own->down.empty() ? "down in this pool: " + own->down
-                                                     : is_known && own->is_ejected  ? "ejected: " + own->outlier
-                                                                                    : "standby in this pool");
+            traced.others.emplace_back(server->address, standby_text(*server, route));
             continue;
         }
         const auto weight = weight_of(*server);
-        if (weight != 0 && weight == sum) out.server = server->address;
-        out.others.emplace_back(server->address,
-                                weight == 0 ? why_not(*server)
-                                : route.scheduler == "wrr" && !route.is_persistent
-                                    ? fmt::format("gets {} of {}", weight, sum)
-                                    : fmt::format("has weight {} in scheduler {}", weight, route.scheduler));
+        if (weight != 0 && weight == sum) traced.server = server->address;
+        const auto share = route.scheduler == "wrr" && !route.is_persistent
+                               ? fmt::format("gets {} of {}", weight, sum)
+                               : fmt::format("has weight {} in scheduler {}", weight, route.scheduler);
+        traced.others.emplace_back(server->address, weight == 0 ? why_not(*server) : share);
     }
-    if (sum == 0 && sorry != nullptr) out.server = sorry->address;
-    if (out.server)
-        out.why += fmt::format("\nIt goes to {}{}", sum == 0 ? "the sorry server " : "", to_string(*out.server));
+
+    if (sum == 0 && sorry != nullptr) traced.server = sorry->address;
+    if (traced.server)
+        traced.why += fmt::format("\nIt goes to {}{}", sum == 0 ? "the sorry server " : "", to_string(*traced.server));
     else if (sum == 0)
-        out.why += route.action == "tls" ? "\nNo server is left: the connection is closed"
-                                         : "\nNo server is left: the response is 503";
+        traced.why += route.action == "tls" ? "\nNo server is left: the connection is closed"
+                                            : "\nNo server is left: the response is 503";
     else if (route.is_persistent)
-        out.why += fmt::format(
+        traced.why += fmt::format(
             "\n`persistence` keeps a known client on its server. For a new one, scheduler {} chooses", route.scheduler);
     else if (route.scheduler == "wrr")
-        out.why += "\nThe servers take turns by weight";
+        traced.why += "\nThe servers take turns by weight";
     else
-        out.why += fmt::format("\nOnly lvsd-proxy knows the server: scheduler {} chooses it", route.scheduler);
+        traced.why += fmt::format("\nOnly lvsd-proxy knows the server: scheduler {} chooses it", route.scheduler);
+
     const bool has_drain =
         std::ranges::any_of(servers, [](const Server* each) { return each->state == ServerState::draining; });
-    if (!route.sticky_cookie.empty() && (has_drain || (!out.server && sum != 0)))
-        out.why += ", unless the cookie " + route.sticky_cookie +
-                   (has_drain ? " names one that is up or drains" : " names one");
-    out.why += '.';
+    if (!route.sticky_cookie.empty() && (has_drain || (!traced.server && sum != 0)))
+        traced.why += ", unless the cookie " + route.sticky_cookie +
+                      (has_drain ? " names one that is up or drains" : " names one");
+    traced.why += '.';
 }
 
 }  // namespace
@@ -77,13 +84,16 @@ void share_out(Traced& out, const HttpRoute& route, const Service& service) {
 std::optional<Url> parse_url(std::string_view text) {
     const bool is_encrypted = text.starts_with("https://");
     if (!is_encrypted && !text.starts_with("http://")) return std::nullopt;
+
     text.remove_prefix(text.find('/') + 2);
     text = text.substr(0, text.find('#'));
     const auto authority = text.substr(0, text.find_first_of("/?")), target = text.substr(authority.size());
     const auto host = normalise_host(authority);
     const bool has_port = authority.contains(':') && !authority.ends_with(']');
-    const auto port = parse_number(has_port ? authority.substr(authority.rfind(':') + 1) : is_encrypted ? "443" : "80");
+    const auto* default_port = is_encrypted ? "443" : "80";
+    const auto port = parse_number(has_port ? authority.substr(authority.rfind(':') + 1) : default_port);
     if (!host || host->empty() || !port || *port > 0xffff) return std::nullopt;
+
     return Url{*host, (target.starts_with('/') ? "" : "/") + std::string(target), static_cast<std::uint16_t>(*port),
                std::string(authority)};
 }

@@ -33,9 +33,10 @@ bool is_check_step(const Statement& line) {
 }
 
 void add_check_header(const std::string& name, const std::string& value, Params& params) {
-    if (lower(name) == "host") return void(params["host"] = value);
-    if (is_among(lower(name), "connection content-length")) return;
-    std::get<Words>(params.try_emplace("headers", Words()).first->second).push_back(name + ": " + value);
+    if (lower(name) == "host")
+        params["host"] = value;
+    else if (!is_among(lower(name), "connection content-length"))
+        std::get<Words>(params.try_emplace("headers", Words()).first->second).push_back(name + ": " + value);
 }
 
 // Old versions had headers in the version: "HTTP/1.1\r\nHost: example.org".
@@ -44,6 +45,7 @@ void read_http_check(const Statement& line, model::Check& check) {
     if (line.size() > 3) check.params["method"] = line.take(2);
     if (line.size() > 2) check.params["path"] = line.take(line.size() > 3 ? 3 : 2);
     if (line.size() > 4) check.params["http"] = http_version(line.peek(4));
+
     std::string rest;
     for (std::size_t at = 4; at < line.size(); ++at)
         rest += line.take(at) + ' ';
@@ -57,6 +59,7 @@ void read_http_check(const Statement& line, model::Check& check) {
 std::vector<StatusRange> parse_statuses(bool is_regex, const std::string& text, bool is_negated) {
     const auto regex = Regex::compile(text);
     if (!regex) return {};
+
     std::vector<std::pair<std::uint64_t, std::uint64_t>> listed;
     for (const auto& item : is_regex ? Words() : split_flags(text)) {
         const auto first = parse_number(item.substr(0, item.find('-'))),
@@ -64,16 +67,17 @@ std::vector<StatusRange> parse_statuses(bool is_regex, const std::string& text, 
         if (!first || !last) return {};
         listed.emplace_back(*first, *last);
     }
-    std::vector<StatusRange> out;
+
+    std::vector<StatusRange> statuses;
     for (std::uint16_t status = 200; status < 600; ++status) {
         const auto has_it = [status](const auto& range) { return range.first <= status && status <= range.second; };
         const bool matches =
             is_regex ? regex->search(std::to_string(status)) == Regex::Found::yes : std::ranges::any_of(listed, has_it);
         if (matches == is_negated) continue;
-        if (out.empty() || out.back().last + 1 != status) out.push_back({status, status});
-        out.back().last = status;
+        if (statuses.empty() || statuses.back().last + 1 != status) statuses.push_back({status, status});
+        statuses.back().last = status;
     }
-    return out;
+    return statuses;
 }
 
 // Returns the key that it has set. Empty: lvsd has none.
@@ -82,6 +86,7 @@ std::string read_expectation(const Statement& line, Params& params) {
     const std::size_t at = line.peek(2) == "!" ? 3 : 2;
     const auto kind = line.peek(at).substr(is_negated && at == 2 ? 1 : 0);
     const auto& text = line.peek(at + 1);
+
     std::string key = "status";
     if (is_among(kind, "string rstring")) {
         key = kind == "string" && !is_negated ? "body" : "body_regex";
@@ -93,6 +98,7 @@ std::string read_expectation(const Statement& line, Params& params) {
         if (!is_among(kind, "status rstatus") || statuses.empty()) return {};
         params[key] = statuses;
     }
+
     for (std::size_t word = 2; word <= at + 1; ++word)
         line.take(word);
     return key;
@@ -101,8 +107,10 @@ std::string read_expectation(const Statement& line, Params& params) {
 void read_check_request(const Statement& line, Params& params) {
     for (std::size_t at = 2; at < line.size(); ++at) {
         const auto& word = line.peek(at);
-        if (is_among(word, "meth uri body")) {
-            params[word == "meth" ? "method" : word == "uri" ? "path" : "send"] = line.take(at + 1);
+        if (word == "meth") {
+            params["method"] = line.take(at + 1);
+        } else if (is_among(word, "uri body")) {
+            params[word == "uri" ? "path" : "send"] = line.take(at + 1);
         } else if (word == "hdr" && !line.peek(at + 2).contains('%')) {
             add_check_header(line.take(at + 1), line.take(at + 2), params);
             line.take(at++);
@@ -117,27 +125,28 @@ void read_check_request(const Statement& line, Params& params) {
 }
 
 CheckSteps read_connect(const Statement& line) {
-    CheckSteps out{.follows_server = false, .seen = {"connect"}};
+    CheckSteps steps{.follows_server = false, .seen = {"connect"}};
     for (std::size_t at = 2; at < line.size(); ++at) {
         const auto &word = line.peek(at), &value = line.peek(at + 1);
-        out.follows_server |= line.take_if(at, "default");
-        out.uses_tls |= line.take_if(at, "ssl");
-        out.sends_proxy |= line.take_if(at, "send-proxy");
+        steps.follows_server |= line.take_if(at, "default");
+        steps.uses_tls |= line.take_if(at, "ssl");
+        steps.sends_proxy |= line.take_if(at, "send-proxy");
         line.take_if(at, "linger");
+
         if (word == "port" && parse_port(value))
-            out.port = parse_port(value);
+            steps.port = parse_port(value);
         else if (word == "addr" && IpAddress::parse(value))
-            out.address = IpAddress::parse(value);
+            steps.address = IpAddress::parse(value);
         else if (word == "sni")
-            out.sni = value;
+            steps.sni = value;
         else if (word == "alpn" || (word == "proto" && is_among(value, "h1 h2")))
-            out.speaks_http2 = value == "h2";
+            steps.speaks_http2 = value == "h2";
         else if (word != "comment")
             continue;
         line.take(at);
         line.take(++at);
     }
-    return out;
+    return steps;
 }
 
 // `step` names the kind of the line.
@@ -163,25 +172,35 @@ void read_dialogue(Params& params, const std::vector<const Statement*>& steps, c
     }
 }
 
-void add_check_tls(const Server& server, const std::string& sni, model::Check& out, const Scope& scope) {
-    out.kind = out.kind == "tcp" ? "tls" : out.kind == "http" ? "https" : out.kind;
-    if (out.kind == "redis" || out.kind == "ldap") out.params["tls"] = true;
-    if (!is_among(out.kind, "tls https redis ldap"))
-        return scope.warn(server.source->place, "the check of this server uses no TLS");
+void add_check_tls(const Server& server, const std::string& sni, model::Check& check, const Scope& scope) {
+    if (check.kind == "tcp") check.kind = "tls";
+    if (check.kind == "http") check.kind = "https";
+    if (check.kind == "redis" || check.kind == "ldap") check.params["tls"] = true;
+    if (!is_among(check.kind, "tls https redis ldap")) {
+        scope.warn(server.source->place, "the check of this server uses no TLS");
+        return;
+    }
+
     const auto& tls = server.tls;
-    const auto name = !sni.empty() ? sni : !server.check_name.empty() ? server.check_name : tls.name;
-    if (!name.empty()) out.params["server_name"] = name;
+    auto name = sni.empty() ? server.check_name : sni;
+    if (name.empty()) name = tls.name;
+    if (!name.empty()) check.params["server_name"] = name;
     if (tls.verify == model::Verify::none || name.empty())
-        out.params["verify"] = false;
+        check.params["verify"] = false;
     else if (!tls.ca.path.empty())
-        out.params["ca"] = tls.ca;
-    if (!tls.certificate.path.empty()) out.params["certificate"] = out.params["key"] = tls.certificate;
+        check.params["ca"] = tls.ca;
+
+    if (!tls.certificate.path.empty()) {
+        check.params["key"] = tls.certificate;
+        check.params["certificate"] = tls.certificate;
+    }
 }
 
 // The program gets the arguments and the fixed variables that HAProxy gave it.
 Params external_check(const Server& server, const Proxy& backend, const File& file) {
     Words command{"/usr/bin/env", "HAPROXY_PROXY_NAME=" + backend.name, "HAPROXY_SERVER_NAME=" + server.source->peek()};
     if (!backend.check_path.empty()) command.push_back("PATH=" + backend.check_path);
+
     const bool listens = !backend.binds.empty() && !backend.binds.front().addresses.empty();
     const auto own = listens ? backend.binds.front().addresses.front() : Endpoint{};
     const std::string script =
@@ -208,38 +227,41 @@ void settle_request(Params& params, bool speaks_http2) {
 
 model::Check check_of(const Server& server, const Proxy& backend, const CheckSteps& steps, bool is_first,
                       const Scope& scope) {
-    auto out = server.check;
+    auto check = server.check;
     const bool is_last = &steps == &backend.steps;
-    out.kind = backend.check_option == "tcp-check" && !is_last ? "tcp" : backend.check.kind;
-    if (out.kind == "http") {
-        out.params = steps.params;
-        out.params.merge(is_first ? Params(backend.check.params) : default_request());
-        settle_request(out.params, steps.speaks_http2 ||
-                                       (steps.follows_server && server.checks_http2.value_or(server.forces_http2)));
+    check.kind = backend.check_option == "tcp-check" && !is_last ? "tcp" : backend.check.kind;
+    if (check.kind == "http") {
+        check.params = steps.params;
+        check.params.merge(is_first ? Params(backend.check.params) : default_request());
+        settle_request(check.params, steps.speaks_http2 ||
+                                         (steps.follows_server && server.checks_http2.value_or(server.forces_http2)));
     } else if (is_last) {
-        out.params = backend.check.params;
+        check.params = backend.check.params;
     }
-    if (out.kind == "tcp") read_dialogue(out.params, steps.dialogue, scope);
+    if (check.kind == "tcp") read_dialogue(check.params, steps.dialogue, scope);
+
     const auto timeout = backend.timeouts.find("check");
     const bool has_timeout = timeout != backend.timeouts.end() && timeout->second != Duration{};
-    out.timeout = std::clamp<Duration>(has_timeout ? timeout->second : out.interval, std::chrono::milliseconds(1),
-                                       std::chrono::hours(1));
-    out.fast_interval = std::min(out.fast_interval, out.interval);
-    if (out.kind == "script") return out;
-    const bool is_like_traffic = !out.port && !out.address;
-    if (steps.port) out.port = steps.port;
-    if (steps.address) out.address = steps.address;
+    check.timeout = std::clamp<Duration>(has_timeout ? timeout->second : check.interval, std::chrono::milliseconds(1),
+                                         std::chrono::hours(1));
+    check.fast_interval = std::min(check.fast_interval, check.interval);
+    if (check.kind == "script") return check;
+
+    const bool is_like_traffic = !check.port && !check.address;
+    if (steps.port) check.port = steps.port;
+    if (steps.address) check.address = steps.address;
     if (steps.uses_tls || (steps.follows_server && server.checks_tls.value_or(server.tls.is_on && is_like_traffic)))
-        add_check_tls(server, steps.sni, out, scope);
-    else if (server.tls.is_on && is_among(out.kind, "tcp http redis ldap smtp"))
-        out.params["tls"] = false;  // otherwise the check would take the TLS of the traffic
+        add_check_tls(server, steps.sni, check, scope);
+    else if (server.tls.is_on && is_among(check.kind, "tcp http redis ldap smtp"))
+        check.params["tls"] = false;  // otherwise the check would take the TLS of the traffic
+
     using enum model::ProxyProtocol;
     auto header = steps.follows_server && is_like_traffic ? server.proxy_protocol : off;
     if (steps.sends_proxy || (steps.follows_server && server.checks_proxy))
         header = std::max(server.proxy_protocol, v1);
-    const auto inherited = out.port || out.address ? off : server.proxy_protocol;
-    if (header != inherited) out.proxy_protocol = header;
-    return out;
+    const auto inherited = check.port || check.address ? off : server.proxy_protocol;
+    if (header != inherited) check.proxy_protocol = header;
+    return check;
 }
 
 }  // namespace
@@ -255,6 +277,7 @@ void begin_checks(std::span<const Statement> section, Proxy& proxy, const Scope&
         has_option = true;
     }
     if (!has_option && !proxy.check_option.empty() && std::ranges::none_of(section, is_check_step)) return;
+
     if (!proxy.steps.seen.empty())
         scope.note(section.front().place,
                    "as since HAProxy 2.2, a section with its own check has no steps from `defaults`");
@@ -308,25 +331,27 @@ bool read_check(const Statement& line, Proxy& proxy, File& file) {
     } else {
         return false;
     }
+
     line.take(0);
     line.take(1);
     return true;
 }
 
 std::vector<model::Check> checks_of(const Server& server, const Proxy& backend, const File& file, const Scope& scope) {
-    std::vector<model::Check> out;
+    std::vector<model::Check> checks;
     if (server.is_checked) {
         const auto add = [&](const CheckSteps& steps) {
-            auto check = check_of(server, backend, steps, out.empty(), scope);
-            if (std::ranges::count(out, check) == 0) out.push_back(std::move(check));
+            auto check = check_of(server, backend, steps, checks.empty(), scope);
+            if (std::ranges::count(checks, check) == 0) checks.push_back(std::move(check));
         };
         std::ranges::for_each(backend.earlier_steps, add);
         add(backend.steps);
-        if (backend.check.kind == "script") out.back().params = external_check(server, backend, file);
+        if (backend.check.kind == "script") checks.back().params = external_check(server, backend, file);
     }
+
     if (server.has_agent)
-        out.push_back({.kind = "agent", .interval = server.agent_interval, .port = server.agent_port});
-    return out;
+        checks.push_back({.kind = "agent", .interval = server.agent_interval, .port = server.agent_port});
+    return checks;
 }
 
 }  // namespace lvs::import_from::haproxy

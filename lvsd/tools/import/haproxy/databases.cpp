@@ -50,14 +50,20 @@ bool is_mysql(const Proxy& backend) {
 // Patroni answers / like /primary. Only its answer to GET says whether PostgreSQL runs.
 void translate_agent(Proxy& backend, const Scope& scope) {
     if (backend.is_http || !asks_agent(backend)) return;
+
     const bool has_patroni_port = asks_agent(backend, kPatroniPort);
     const bool may_be_patroni = has_patroni_port || is_postgres(backend);
     const auto place = backend.head->place;
     auto& params = backend.steps.params;
+
     auto path = check_value<std::string>(backend, "path");
     const auto statuses = check_value<std::vector<StatusRange>>(backend, "status");
     const bool is_plain = !statuses.empty() && statuses.front().first == 200 && statuses.back().last < 503;
-    if (is_plain && path == "/" && has_patroni_port && is_postgres(backend)) params["path"] = path = "/primary";
+    if (is_plain && path == "/" && has_patroni_port && is_postgres(backend)) {
+        path = "/primary";
+        params["path"] = path;
+    }
+
     path = path.substr(0, path.find('?'));
     const bool wants_primary = is_among(path, kPrimaryPaths);
     const bool wants_role = wants_primary || is_among(path, kReplicaPaths);
@@ -87,11 +93,15 @@ void explain_login(const Proxy& backend, const Scope& scope) {
                    "the check `mysql` logs in, so every server is down until it has the account lvsd; see the guide "
                    "databases.md");
     if (backend.check.kind != "postgres") return;
+
     const std::string text =
         "the check `postgres` needs the database postgres, and a server that begins to reject its user stays up; to "
         "find the primary, see `role` in the guide databases.md";
-    for (const auto* role : {"primary", "master", "standby", "replica", "slave"})
-        if (user.contains(role)) return scope.warn(place, text);
+    for (const auto* role : {"primary", "master", "standby", "replica", "slave"}) {
+        if (!user.contains(role)) continue;
+        scope.warn(place, text);
+        return;
+    }
     scope.note(place, text);
 }
 
@@ -113,32 +123,35 @@ Proxy with_database_check(Proxy backend, const File& file, const Scope& scope) {
         if (std::ranges::any_of(steps.dialogue, names_role))
             scope.warn(backend.head->place,
                        "the import finds a role only after the last `connect`; see `select` in the guide databases.md");
+
     translate_redis(backend, file, scope);
     translate_agent(backend, scope);
     explain_login(backend, scope);
     return backend;
 }
 
-void settle_select(const Proxy& backend, const Scope& scope, model::VirtualService& out) {
+void settle_select(const Proxy& backend, const Scope& scope, model::VirtualService& service) {
     const bool wants_primary = check_value<std::string>(backend, "role") == "primary";
     const bool sticks = backend.sticks_to_address != nullptr;
     const bool closes_backups = std::ranges::any_of(backend.servers, &Server::closes_backup_sessions);
     const bool has_one_writer = uses_one_at_a_time(backend) && (is_mysql(backend) || closes_backups);
     if (!(wants_primary || sticks || has_one_writer) || !std::ranges::all_of(backend.servers, &Server::is_checked))
         return;
+
     for (const auto* line : {backend.sticks_to_address, backend.balances_first})
         if (line != nullptr) take_from(*line, 0);
-    out.select = model::Select::one;
-    out.failback = !wants_primary && !sticks;
-    out.on_failure = model::OnFailure::remove;
-    out.scheduler = model::VirtualService().scheduler;
-    if (std::ranges::is_sorted(out.servers, {}, &model::RealServer::tier))
-        for (auto& server : out.servers)
+    service.select = model::Select::one;
+    service.failback = !wants_primary && !sticks;
+    service.on_failure = model::OnFailure::remove;
+    service.scheduler = model::VirtualService().scheduler;
+    if (std::ranges::is_sorted(service.servers, {}, &model::RealServer::tier))
+        for (auto& server : service.servers)
             server.tier = 0;
+
     const auto place = backend.head->place;
     scope.at("select").note(place,
                             "one server gets all clients; when another takes its place, its sessions are closed");
-    if (out.failback && !closes_backups)
+    if (service.failback && !closes_backups)
         scope.at("failback")
             .warn(place,
                   "when the first server returns, lvsd closes the sessions on the backup, where HAProxy "

@@ -9,10 +9,11 @@
 // requests instead of on one request: each condition splits the set. That gives a list of routes of which the first
 // match counts. A route gets a `priority` only where lvsd would otherwise prefer a later one.
 //
-// Reading takes the words of the statements (statement.hpp). The later steps add remarks, and take the few lines that Proxy names.
+// Reading takes the words of the statements (statement.hpp). The later steps add remarks, and take the few lines that
+// Proxy names.
 //
-// lvsd must refuse every request that HAProxy refused. So a lost word is unsafe unless harmless.cpp lists it, and an inexact
-// condition is unsafe unless Splitter::is_safe() shows that it admits nobody.
+// lvsd must refuse every request that HAProxy refused. So a lost word is unsafe unless harmless.cpp lists it, and an
+// inexact condition is unsafe unless Splitter::is_safe() shows that it admits nobody.
 #pragma once
 
 #include <map>
@@ -206,23 +207,32 @@ struct File {
     std::map<std::string, std::span<const Statement>> mailers, resolvers;  // the lines of each section
     std::map<std::string, Words> users;  // "name:hash", by "USERLIST" and by "USERLIST GROUP"
 
-    // A relative path counts from `base`, or else from the working directory if the file is there, or else from `directory`.
+    // Resolves a path of the file. A relative path counts from `base`, or else from the working directory if the file
+    // is there, or else from `directory`.
     [[nodiscard]] std::string path_of(const std::string& written, const std::string& base = {}) const;
-    // The lines without comments. Absent: it cannot be read.
+
+    // Returns the lines of another file, without comments and empty lines. Absent: it cannot be read.
     [[nodiscard]] std::optional<Words> lines_in(const std::string& written) const;
+
+    // Returns the section `backend` or `listen` with this name. Null: the file has none.
     [[nodiscard]] const Proxy* backend(std::string_view name) const;
 };
 
 // read.cpp
 [[nodiscard]] std::vector<Statement> read_lines(const SourceFile& source, Draft& draft);
 void read_proxies(const std::vector<Statement>& statements, File& file);
-[[nodiscard]] std::optional<Duration> parse_time(std::string_view text);  // milliseconds without a unit
-void take_from(const Statement& statement, std::size_t first);            // all words from there on
+
+// Parses a time of HAProxy. A number without a unit counts milliseconds. The result is at most 365 days.
+[[nodiscard]] std::optional<Duration> parse_time(std::string_view text);
+
+// Takes all words from word `first` on.
+void take_from(const Statement& statement, std::size_t first);
 
 // servers.cpp. The functions that return a bool say whether they know the statement.
 void read_bind(const Statement& statement, Proxy& proxy, File& file);
 [[nodiscard]] bool read_tls_option(const Statement& statement, std::size_t& at, model::TlsSettings& tls, File& file);
 void read_server(const Statement& statement, Proxy& proxy, File& file);
+
 // Returns the list of ciphers without the words that this OpenSSL lacks.
 [[nodiscard]] std::string known_ciphers(const Bind& bind, const File& file, const Scope& scope);
 
@@ -244,8 +254,9 @@ void read_users(std::span<const Statement> section, File& file);
 // databases.cpp
 // Returns the backend with the check that lvsd has for its database, if it has one.
 [[nodiscard]] Proxy with_database_check(Proxy backend, const File& file, const Scope& scope);
-// Gives a TCP service `select = "one"` if such a backend uses one server at a time. `out` has its servers already.
-void settle_select(const Proxy& backend, const Scope& scope, model::VirtualService& out);
+
+// Gives a TCP service `select = "one"` if such a backend uses one server at a time. `service` has its servers already.
+void settle_select(const Proxy& backend, const Scope& scope, model::VirtualService& service);
 
 // redis.cpp
 void translate_redis(Proxy& backend, const File& file, const Scope& scope);
@@ -254,8 +265,12 @@ void translate_redis(Proxy& backend, const File& file, const Scope& scope);
 // Reads "if ..." or "unless ..." from word `at` on. Without more words the condition always holds.
 [[nodiscard]] std::optional<Condition> read_condition(const Statement& statement, std::size_t at, const Proxy& proxy,
                                                       const File& file);
-[[nodiscard]] Test read_test(const Words& words, const File& file);  // as after the name of an ACL
-// Turns a log format into a model::Template. It keeps "${tls}" and "${backend}" for routes.cpp. Absent: a part is unknown.
+
+// Reads the words that follow the name of an ACL. If lvsd has no such test, the kind is `unknown` and `doubt` says why.
+[[nodiscard]] Test read_test(const Words& words, const File& file);
+
+// Turns a log format into a model::Template. It keeps "${tls}" and "${backend}" for routes.cpp.
+// Absent: a part is unknown.
 [[nodiscard]] std::optional<std::string> read_format(std::string_view text, const File& file);
 
 // harmless.cpp. Takes the option of `bind` or `server` at word `at` with a LOOK, if its loss admits nobody.
@@ -274,11 +289,14 @@ struct Outcome {  // a route, and the backend that has its servers
     const Proxy* backend = nullptr;
     bool only_counts = false;  // the servers get no request from this route
 };
+
 // The part of a connection that a service reads. It refuses clients that send something else.
 enum class Reads : std::uint8_t { nothing, hello, http };
+
 // The routes for the clients of one `bind`, with their matches and priorities.
 [[nodiscard]] std::vector<Outcome> routes_of(const Proxy& frontend, const Bind& bind, Reads reads, const File& file,
                                              const Scope& scope);
+
 // Translates the rules of `tcp-request` into keys of the service.
 void read_admission(const Proxy& frontend, const Bind& bind, Reads reads, const File& file, const Scope& scope,
                     model::ProxySettings& out);

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The words of haproxy.cfg whose loss admits nobody. The loss of any other word makes the result unsafe. A word belongs here
-// only if no argument lets it refuse a client, choose a backend, or change a part of a request that a server may trust.
+// The words of haproxy.cfg whose loss admits nobody. The loss of any other word makes the result unsafe. A word
+// belongs here only if no argument lets it refuse a client, choose a backend, or change a part of a request that a
+// server may trust.
 #include <fmt/core.h>
 
 #include "lvsd/tools/import/formats.hpp"
@@ -33,6 +34,7 @@ bool may_protect_in_haproxy(const Statement& statement) {
         {"http-request", "cache-use set-nice set-timeout set-priority-class set-priority-offset early-hint"},
         {"http-response", "cache-store capture set-log-level set-nice"},
         {"tcp-response", "inspect-delay"}};
+
     const auto found = second_words.find(statement.keyword());
     return found != second_words.end() ? !is_among(statement.peek(), found->second)
                                        : !is_among(statement.keyword(), kHarmless);
@@ -46,6 +48,7 @@ void haproxy::skip_harmless_option(const Statement& line, std::size_t& at, const
                  "observe error-limit on-error on-marked-up track agent-addr agent-send check-proto max-reuse "
                  "downinter minconn maxqueue init-addr resolve-prefer resolve-opts");
     if (!has_value && !is_among(word, "allow-0rtt defer-accept no-ca-names non-stick no-ssl-reuse")) return;
+
     scope.warn(line.place, fmt::format("`{}` of {} is left out", line.take(at), line.text()));
     if (has_value) line.take(++at);
 }

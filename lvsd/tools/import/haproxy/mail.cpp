@@ -16,14 +16,17 @@ namespace {
 std::string mailer_in(std::span<const Statement> lines, const Scope& scope) {
     const auto first = std::ranges::find(lines, "mailer", &Statement::keyword);
     if (first == lines.end()) return {};
+
     take_from(lines.front(), 0);
     for (const auto& line : lines)
         if (line.keyword() == "timeout") scope.drop(line, false, "`timeout` of [notify] limits the time for a mail");
+
     first->take(0);
     first->take(1);
-    auto out = mail_word(*first, 2, scope);
-    if (std::ranges::count(out, ':') > 1 && !out.starts_with('[')) out = '[' + out.insert(out.rfind(':'), "]");
-    return out;
+    auto address = mail_word(*first, 2, scope);
+    if (std::ranges::count(address, ':') > 1 && !address.starts_with('['))
+        address = '[' + address.insert(address.rfind(':'), "]");
+    return address;
 }
 
 std::optional<Mail> mail_of(const Proxy& backend, const File& file) {
@@ -50,13 +53,17 @@ void import_mail(const File& file, std::span<const model::VirtualService> servic
             silent.push_back(&backend);
             continue;
         }
-        if (!std::exchange(sends, true))
+
+        if (sends) {
+            mail->only = file.draft.mails.back().only;
+        } else {
             for (const auto& service : services)
                 mail->only.insert("server-state/" + service.name);
-        else
-            mail->only = file.draft.mails.back().only;
+        }
+        sends = true;
         file.draft.mails.push_back(*std::move(mail));
     }
+
     const Scope scope(file.draft, {"notify", "command"});
     if (sends) scope.note({}, "lvsd reports every change of a server's state, whatever `email-alert level` says");
     for (const auto* backend : silent)
@@ -64,6 +71,7 @@ void import_mail(const File& file, std::span<const model::VirtualService> servic
             scope.warn(backend->head->place, fmt::format("lvsd also sends mail about `{}`", backend->name));
         else if (!backend->email_alert.empty())
             file.scope.note(backend->head->place, "HAProxy ignores `email-alert` without mailers, from and to");
+
     for (const auto& [name, lines] : file.mailers)
         if (!lines.front().is_taken(0))
             for (const auto& line : lines)

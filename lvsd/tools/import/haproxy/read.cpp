@@ -20,7 +20,7 @@ constexpr std::string_view kSections =
 // Quotes join words. Outside of single quotes a backslash protects the next character, or else stays. Between double
 // quotes HAProxy replaces $NAME by a variable of its environment.
 Words split_line(std::string_view line, bool& has_variable) {
-    Words out;
+    Words words;
     bool is_open = false;
     char quote = 0;
     for (std::size_t i = 0; i < line.size(); ++i) {
@@ -30,11 +30,14 @@ Words split_line(std::string_view line, bool& has_variable) {
             is_open = false;
             continue;
         }
-        if (!std::exchange(is_open, true)) out.emplace_back();
+
+        if (!is_open) words.emplace_back();
+        is_open = true;
         if (quote == 0 ? c == '"' || c == '\'' : c == quote) {
             quote = quote == 0 ? c : '\0';
             continue;
         }
+
         const char next = i + 1 < line.size() ? line[i + 1] : '\0';
         const bool begins_name = std::isalpha(static_cast<unsigned char>(next)) != 0 || next == '_' || next == '.';
         has_variable |= c == '$' && (next == '{' || (quote == '"' && begins_name));
@@ -49,17 +52,21 @@ Words split_line(std::string_view line, bool& has_variable) {
                 i += 3;
             }
         }
-        out.back() += c;
+        words.back() += c;
     }
-    return out;
+    return words;
 }
 
 void read_global(const Statement& statement, File& file) {
     const auto& word = statement.keyword();
     if (read_tuning(statement, file)) return;
-    if (word == "stats") return file.scope.drop(statement, false, "lvsctl replaces the socket of HAProxy");
-    if (word == "crt-base" || word == "ca-base") {
-        (word == "crt-base" ? file.crt_base : file.ca_base) = statement.take();
+
+    if (word == "stats") {
+        file.scope.drop(statement, false, "lvsctl replaces the socket of HAProxy");
+    } else if (word == "crt-base") {
+        file.crt_base = statement.take();
+    } else if (word == "ca-base") {
+        file.ca_base = statement.take();
     } else if (word == "ssl-default-bind-ciphers") {
         file.tls.ciphers = statement.take();
     } else if (word == "ssl-default-bind-options" || word == "ssl-default-server-options") {
@@ -81,43 +88,62 @@ public:
 
     void read(const Statement& line) {
         const auto& word = line.keyword();
-        if (word == "bind") return read_bind(line, proxy_, file_);
-        if (is_among(word, "server default-server server-template")) return read_server(line, proxy_, file_);
-        if (word == "acl") return take_from(line, 0);  // a rule that uses it reports its faults
-        if (word == "use-server") return proxy_.server_rules.push_back(&line);
-        if (word == "stick" && line.peek() == "on" && is_among(line.peek(2), "dst dst_port int(1)") && line.size() == 3)
-            proxy_.sticks_to_address = &line;
-        if (word == "balance") proxy_.balances_first = line.peek() == "first" ? &line : nullptr;
-        if (read_rule(line, proxy_, file_) || read_check(line, proxy_, file_)) return;
-        if (read_proxy_tuning(line, proxy_, file_)) return;
-        if (word == "compression") return read_compression(line);
-        if (word == "filter" && line.peek() == "compression") return take_from(line, 0);
-        if (word == "stats") return read_stats(line);
-        if (word == "email-alert") return read_email_alert(line);
-        if (word == "option" || word == "no") return read_option(line, word == "no" ? 2 : 1);
-        if (read_setting(line)) line.take(0);
+        if (word == "bind")
+            read_bind(line, proxy_, file_);
+        else if (is_among(word, "server default-server server-template"))
+            read_server(line, proxy_, file_);
+        else if (word == "acl")
+            take_from(line, 0);  // a rule that uses it reports its faults
+        else if (word == "use-server")
+            proxy_.server_rules.push_back(&line);
+        else
+            read_directive(line);
     }
 
 private:
+    void read_directive(const Statement& line) {
+        const auto& word = line.keyword();
+        if (word == "stick" && line.peek() == "on" && is_among(line.peek(2), "dst dst_port int(1)") && line.size() == 3)
+            proxy_.sticks_to_address = &line;
+        if (word == "balance") proxy_.balances_first = line.peek() == "first" ? &line : nullptr;
+
+        if (read_rule(line, proxy_, file_) || read_check(line, proxy_, file_)) return;
+        if (read_proxy_tuning(line, proxy_, file_)) return;
+
+        if (word == "compression")
+            read_compression(line);
+        else if (word == "filter" && line.peek() == "compression")
+            take_from(line, 0);
+        else if (word == "stats")
+            read_stats(line);
+        else if (word == "email-alert")
+            read_email_alert(line);
+        else if (word == "option" || word == "no")
+            read_option(line, word == "no" ? 2 : 1);
+        else if (read_setting(line))
+            line.take(0);
+    }
+
     void read_compression(const Statement& line) const {
-        auto& out = proxy_.compression;
+        auto& compression = proxy_.compression;
         Words values;
         for (std::size_t at = 2; at < line.size(); ++at)
             values.push_back(line.peek(at));
+
         const auto& name = line.peek();
         if (is_among(name, "algo algo-res")) {
-            out.is_on |= std::ranges::count(values, "gzip") != 0;
+            compression.is_on |= std::ranges::count(values, "gzip") != 0;
             scope_.note(line.place, "lvsd also adds Vary to the responses that it could have compressed");
             if (values != Words{"gzip"}) scope_.warn(line.place, "lvsd compresses only with gzip; see `compress`");
         } else if (is_among(name, "type type-res")) {
             // HAProxy knows no wildcards, so such a type matches nothing.
             for (const auto& each : values)
-                out.types.push_back(each.contains('*') ? "none/none" : each);
+                compression.types.push_back(each.contains('*') ? "none/none" : each);
         } else if (name == "offload") {
-            out.offloads = proxy_.head->keyword() != "defaults";
-            if (out.offloads) scope_.note(line.place, "lvsd also removes an Accept-Encoding that lacks gzip");
+            compression.offloads = proxy_.head->keyword() != "defaults";
+            if (compression.offloads) scope_.note(line.place, "lvsd also removes an Accept-Encoding that lacks gzip");
         } else if (const auto size = parse_integer(line.peek(2)); name == "minsize-res" && size) {
-            out.min_size = static_cast<std::uint32_t>(scope_.fit(*size, 0, 1'000'000'000, line));
+            compression.min_size = static_cast<std::uint32_t>(scope_.fit(*size, 0, 1'000'000'000, line));
         } else {
             return;
         }
@@ -146,7 +172,10 @@ private:
             take_from(line, 0);
         } else if (name == "forwardfor") {
             proxy_.forwarded_for.reset();
-            is_on ? read_forwarded_for(line) : take_from(line, 0);
+            if (is_on)
+                read_forwarded_for(line);
+            else
+                take_from(line, 0);
         }
     }
 
@@ -155,6 +184,7 @@ private:
         bool is_if_none = false;
         line.take(0);
         line.take(1);
+
         for (std::size_t at = 2; at < line.size(); ++at) {
             is_if_none |= line.take_if(at, "if-none");
             if (line.take_if(at, "header")) {
@@ -166,6 +196,7 @@ private:
                     rule.condition.front().push_back({read_test({"src", line.peek(at)}, file_), true});
             }
         }
+
         if (is_if_none)
             rule.condition.front().push_back(
                 {read_test({fmt::format("hdr({})", rule.name), "-m", "found"}, file_), true});
@@ -174,13 +205,14 @@ private:
 
     bool read_timeout(const Statement& line) {
         const auto& word = line.keyword();
-        const auto name = word == "timeout"      ? line.peek()
-                          : word == "clitimeout" ? "client"
-                          : word == "srvtimeout" ? "server"
-                                                 : "connect";
+        auto name = word == "timeout" ? line.peek() : "connect";
+        if (word == "clitimeout") name = "client";
+        if (word == "srvtimeout") name = "server";
+
         const std::size_t at = word == "timeout" ? 2 : 1;
         const auto time = parse_time(line.peek(at));
         if (!time) return false;
+
         if (!is_among(name, "client server connect queue tunnel http-request http-keep-alive check tarpit"))
             scope_.leave_out(line, "`stream_timeout` also counts for a connection that one side has closed");
         proxy_.timeouts[name] = *time;
@@ -189,26 +221,37 @@ private:
         return true;
     }
 
-    bool read_balance(const Statement& line) {
-        const auto method = line.peek().substr(0, line.peek().find('('));
+    // Returns the value of `hash_by` for a line `balance`. Empty: the method is no hash that lvsd has.
+    static std::string hash_key_of(const Statement& line, const std::string& method) {
         const auto inner = [](const std::string& text) {
             return text.substr(text.find('(') + 1, text.find(')') - text.find('(') - 1);
         };
+
         const auto& expression = line.peek(2);
-        const auto key = method == "source" || (method == "hash" && expression == "src") ? "client"
-                         : method == "uri" || (method == "hash" && expression == "path") ? "path"
-                         : method == "hdr"       ? "header " + inner(line.peek())
-                         : method == "url_param" ? "query " + expression
-                         : method == "hash" && expression.starts_with("req.cook") && expression.ends_with(')')
-                             ? "cookie " + inner(expression)
-                             : "";
+        if (method == "source" || (method == "hash" && expression == "src")) return "client";
+        if (method == "uri" || (method == "hash" && expression == "path")) return "path";
+        if (method == "hdr") return "header " + inner(line.peek());
+        if (method == "url_param") return "query " + expression;
+        if (method == "hash" && expression.starts_with("req.cook") && expression.ends_with(')'))
+            return "cookie " + inner(expression);
+        return {};
+    }
+
+    bool read_balance(const Statement& line) {
+        const auto method = line.peek().substr(0, line.peek().find('('));
+        const auto key = hash_key_of(line, method);
         if (key.empty() && !is_among(method, "roundrobin static-rr random leastconn")) return false;
         line.take(1);
         if (is_among(method, "hash url_param")) line.take(2);
-        proxy_.scheduler = !key.empty() ? "mh" : method == "leastconn" ? "wlc" : "wrr";
-        proxy_.hash_by = key.empty() ? "client" : key;
-        if (!key.empty())
+
+        if (key.empty()) {
+            proxy_.scheduler = method == "leastconn" ? "wlc" : "wrr";
+            proxy_.hash_by = "client";
+        } else {
+            proxy_.scheduler = "mh";
+            proxy_.hash_by = key;
             scope_.note(line.place, "lvsd has another hash than HAProxy, so clients change their server once");
+        }
         return true;
     }
 
@@ -219,6 +262,7 @@ private:
             if (is_among(line.peek(at), "indirect nocache httponly secure dynamic")) line.take(at);
         }
         if (!inserts) return false;
+
         proxy_.cookie = line.take(1);
         scope_.note(line.place,
                     "a sticky cookie of lvsd has HttpOnly, and Secure with TLS; the servers see it, too, and the "
@@ -246,6 +290,7 @@ private:
         if (is_among(word, "timeout clitimeout srvtimeout contimeout")) return read_timeout(line);
         if (word == "balance") return read_balance(line);
         if (word == "cookie") return read_cookie(line);
+
         if (word == "mode" && is_among(line.peek(), "http tcp")) {
             proxy_.is_http = line.take() == "http";
         } else if (word == "default_backend") {
@@ -323,6 +368,7 @@ void add_monitor_failures(Proxy& proxy) {
 void read_proxy(std::span<const Statement> lines, std::map<std::string, Proxy>& defaults, File& file) {
     const auto& head = lines.front();
     const auto& kind = head.keyword();
+
     Proxy proxy;
     if (head.take_if(2, "from"))
         proxy = defaults[head.take(3)];
@@ -332,38 +378,49 @@ void read_proxy(std::span<const Statement> lines, std::map<std::string, Proxy>& 
         file.scope.unsafe(head.place, fmt::format("this file lacks the defaults `{}`", head.peek(3)));
     proxy.acls.clear();  // the ACLs of `defaults` count only there
     begin_checks(lines, proxy, file.scope);
+
     proxy.head = &head;
     head.take(0);
     proxy.name = head.take(1);
     proxy.is_frontend = kind == "frontend" || kind == "listen";
     proxy.is_backend = kind == "backend" || kind == "listen";
+
     collect(lines, proxy, file);
     if (proxy.is_frontend && !head.is_taken(2)) read_bind(head, proxy, file);  // before version 1.6
     ProxyReader reader(proxy, file);
     for (const auto& line : lines.subspan(1))
         reader.read(line);
-    if (kind != "defaults") add_monitor_failures(proxy);
-    if (kind != "defaults" && !proxy.stats_uri.empty()) refuse_stats(proxy, file);
-    if (kind == "defaults")
-        defaults[""] = defaults[proxy.name] = proxy;
-    else
-        file.proxies.push_back(std::move(proxy));
+
+    if (kind == "defaults") {
+        defaults[proxy.name] = proxy;
+        defaults[""] = proxy;
+        return;
+    }
+
+    add_monitor_failures(proxy);
+    if (!proxy.stats_uri.empty()) refuse_stats(proxy, file);
+    file.proxies.push_back(std::move(proxy));
+}
+
+// Zero: the unit is unknown.
+Duration length_of_time_unit(std::string_view unit) {
+    using namespace std::chrono;
+    if (unit == "us") return microseconds(1);
+    if (unit.empty() || unit == "ms") return milliseconds(1);
+    if (unit[0] == 's') return seconds(1);
+    if (unit[0] == 'm') return minutes(1);
+    if (unit[0] == 'h') return hours(1);
+    if (unit[0] == 'd') return days(1);
+    return {};
 }
 
 }  // namespace
 
 std::optional<Duration> parse_time(std::string_view text) {
-    using namespace std::chrono;
+    using std::chrono::days;
     const auto digits = std::min(text.find_first_not_of("0123456789"), text.size());
     const auto number = parse_number(text.substr(0, digits));
-    const auto unit = text.substr(digits);
-    const Duration one = unit == "us"                   ? Duration(microseconds(1))
-                         : unit.empty() || unit == "ms" ? milliseconds(1)
-                         : unit[0] == 's'               ? seconds(1)
-                         : unit[0] == 'm'               ? minutes(1)
-                         : unit[0] == 'h'               ? hours(1)
-                         : unit[0] == 'd'               ? days(1)
-                                                        : Duration{};
+    const Duration one = length_of_time_unit(text.substr(digits));
     if (!number || one == Duration{}) return std::nullopt;
     return static_cast<std::int64_t>(std::min(*number, static_cast<std::uint64_t>(Duration(days(365)) / one))) * one;
 }
@@ -397,20 +454,22 @@ const Proxy* File::backend(std::string_view name) const {
 }
 
 std::vector<Statement> read_lines(const SourceFile& source, Draft& draft) {
-    std::vector<Statement> out;
+    std::vector<Statement> statements;
     Place place{draft.add_file(source.path), 0};
     for (std::string_view rest = source.text; !rest.empty();) {
         const auto line = rest.substr(0, rest.find('\n'));
         rest.remove_prefix(std::min(line.size() + 1, rest.size()));
         ++place.line;
+
         bool has_variable = false;
         auto words = split_line(line, has_variable);
         if (words.empty()) continue;
-        if (out.size() == kMaxStatements) {
+        if (statements.size() == kMaxStatements) {
             draft.unsafe(place, {}, "the file is too long; the rest is left out");
             break;
         }
-        const auto& statement = out.emplace_back(std::move(words), place);
+
+        const auto& statement = statements.emplace_back(std::move(words), place);
         if (statement.keyword().starts_with('.'))
             Scope(draft).leave_out(statement, "the import reads all branches; remove the lines that do not apply");
         if (has_variable)
@@ -418,21 +477,24 @@ std::vector<Statement> read_lines(const SourceFile& source, Draft& draft) {
                 statement,
                 fmt::format("{} needs a variable of HAProxy's environment; write its value", statement.text()));
     }
-    return out;
+    return statements;
 }
 
 void read_proxies(const std::vector<Statement>& statements, File& file) {
     const auto is_head = [](const Statement& line) { return is_among(line.keyword(), kSections); };
     std::map<std::string, Proxy> defaults;
     file.draft.is_recognised &= std::ranges::any_of(statements, is_head);
+
     std::vector<std::span<const Statement>> sections;
     for (auto begin = std::ranges::find_if(statements, is_head); begin != statements.end();)
         begin += std::ssize(sections.emplace_back(begin, std::find_if(begin + 1, statements.end(), is_head)));
+
     // A proxy can name a section that comes later.
     const auto is_proxy = [](std::span<const Statement> lines) {
         return is_among(lines.front().keyword(), "defaults frontend backend listen");
     };
     std::ranges::stable_sort(sections, {}, is_proxy);
+
     for (const auto lines : sections) {
         const auto& kind = lines.front().keyword();
         if (is_proxy(lines)) {
@@ -443,12 +505,15 @@ void read_proxies(const std::vector<Statement>& statements, File& file) {
             file.mailers.emplace(lines.front().peek(), lines);
             continue;
         }
-        const bool matters = !is_among(kind, "global resolvers peers userlist ring traces");
-        for (const auto& line : lines)
-            if (kind == "global")
-                is_head(line) ? take_from(line, 0) : read_global(line, file);
+
+        for (const auto& line : lines) {
+            if (kind == "global" && !is_head(line))
+                read_global(line, file);
             else
                 take_from(line, 0);
+        }
+
+        const bool matters = !is_among(kind, "global resolvers peers userlist ring traces");
         if (kind == "resolvers")
             read_resolvers(lines, file);
         else if (kind == "userlist")

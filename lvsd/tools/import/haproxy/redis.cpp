@@ -22,19 +22,20 @@ struct RedisDialogue {
     std::vector<const Statement*> unknown;
 };
 
-bool read_redis_command(const Statement& step, const Words& words, RedisDialogue& out) {
+bool read_redis_command(const Statement& step, const Words& words, RedisDialogue& dialogue) {
     if (words.empty()) return true;
     const auto command = lower(words.front());
     if (command == "auth" && (words.size() == 2 || words.size() == 3)) {
-        out.login = &step;
-        out.user = words.size() == 3 ? words[1] : "";
-        out.password = words.back();
+        dialogue.login = &step;
+        dialogue.user = words.size() == 3 ? words[1] : "";
+        dialogue.password = words.back();
         return true;
     }
+
     if (command == "sentinel" && words.size() == 3 && is_among(lower(words[1]), "master get-master-addr-by-name"))
-        out.master_name = words[2];
-    out.is_redis |= command == "role" || (command == "info" && lower(words.back()) == "replication") ||
-                    (command == "ping" && out.login != nullptr);
+        dialogue.master_name = words[2];
+    dialogue.is_redis |= command == "role" || (command == "info" && lower(words.back()) == "replication") ||
+                         (command == "ping" && dialogue.login != nullptr);
     return is_among(command, "ping info role quit");
 }
 
@@ -46,7 +47,7 @@ std::optional<std::int64_t> least_replicas(const std::string& regex) {
     return std::nullopt;
 }
 
-bool read_redis_expectation(const Statement& step, RedisDialogue& out) {
+bool read_redis_expectation(const Statement& step, RedisDialogue& dialogue) {
     std::size_t at = 2;
     while (step.peek(at) == "comment" || step.peek(at) == "min-recv")
         at += 2;
@@ -55,21 +56,23 @@ bool read_redis_expectation(const Statement& step, RedisDialogue& out) {
     const auto &kind = step.peek(at), &text = step.peek(at + 1);
     const bool ends_there = step.size() == at + 2 || (step.size() == at + 4 && step.peek(at + 2) == "comment");
     if (!is_among(kind, "string rstring") || !ends_there) return false;
-    out.is_redis |= is_among(text, "+PONG role:master role:slave");
+
+    dialogue.is_redis |= is_among(text, "+PONG role:master role:slave");
     if (is_among(text, "role:master role:slave master slave")) {
-        out.role = text.ends_with("master") != is_negated ? "primary" : "replica";
+        dialogue.role = text.ends_with("master") != is_negated ? "primary" : "replica";
         return true;
     }
     if (is_among(text, is_negated ? "master_link_status:down master_sync_in_progress:1"
                                   : "master_link_status:up master_sync_in_progress:0")) {
-        if (out.role.empty() && !is_negated) out.role = "replica";  // only a replica has these fields
-        out.needs_link = true;
-        return out.role == "replica";
+        if (dialogue.role.empty() && !is_negated) dialogue.role = "replica";  // only a replica has these fields
+        dialogue.needs_link = true;
+        return dialogue.role == "replica";
     }
+
     auto least = kind == "rstring" && !is_negated ? least_replicas(text) : std::nullopt;
     if (is_negated && text == "connected_slaves:0") least = 1;
     if (least) {
-        out.min_replicas = std::max(out.min_replicas, *least);
+        dialogue.min_replicas = std::max(dialogue.min_replicas, *least);
         return true;
     }
     return is_among(text, is_negated ? "loading:1" : "+OK OK +PONG PONG loading:0");  // PING fails while it loads
@@ -96,6 +99,7 @@ void add_redis_login(const RedisDialogue& dialogue, const std::string& prefix, P
     if (file.lines_in(path) != Words{dialogue.password})
         scope.warn(dialogue.login->place,
                    fmt::format("write the password of this line into {} on each director, with mode 600", path));
+
     if (dialogue.user.empty() || dialogue.user == "default") return;
     backend.check.params[prefix + "user"] = dialogue.user;
     scope.warn(dialogue.login->place,
@@ -114,9 +118,11 @@ std::optional<SentinelRule> read_sentinel_rule(const Statement& line, const File
     for (std::size_t at = 2; at < line.size(); ++at)
         if (!is_among(line.peek(at), "{ }") && line.peek(at) != fmt::format("srv_is_up({})", line.peek()))
             words.push_back(line.peek(at));
+
     constexpr std::string_view kCount = "nbsrv(";
     if (words.size() != 4 || words[0] != "if" || !words[1].starts_with(kCount) || !is_among(words[2], "ge gt"))
         return std::nullopt;
+
     const auto* sentinels = file.backend(words[1].substr(kCount.size(), words[1].size() - kCount.size() - 1));
     const auto number = parse_number(words[3]);
     if (sentinels == nullptr || !number) return std::nullopt;
@@ -132,6 +138,7 @@ void add_sentinels(Proxy& backend, const File& file, const Scope& scope) {
     for (const auto* line : backend.server_rules) {
         const auto rule = read_sentinel_rule(*line, file);
         if (!rule) return;
+
         dialogue = read_redis_dialogue(*rule->sentinels);
         servers.insert(line->peek());
         names.insert(dialogue.master_name);
@@ -145,6 +152,7 @@ void add_sentinels(Proxy& backend, const File& file, const Scope& scope) {
         }
     }
     if (servers.size() != backend.servers.size() || names.size() != 1 || dialogue.master_name.empty()) return;
+
     for (const auto* line : backend.server_rules)
         take_from(*line, 0);
     backend.check.kind = "redis";
@@ -152,6 +160,7 @@ void add_sentinels(Proxy& backend, const File& file, const Scope& scope) {
     backend.check.params["sentinels"] = Words(addresses.begin(), addresses.end());
     backend.check.params["master_name"] = dialogue.master_name;
     add_redis_login(dialogue, "sentinel_", backend, file, scope);
+
     const auto place = backend.server_rules.front()->place;
     if (has_host_names) scope.warn(place, "replace the host names in `sentinels` by their addresses");
     if (const auto majority = addresses.size() / 2 + 1; votes != std::set<std::uint64_t>{majority})
@@ -164,6 +173,7 @@ void add_redis_keys(const RedisDialogue& dialogue, Proxy& backend, const File& f
     const auto place = backend.head->place;
     add_redis_login(dialogue, "", backend, file, scope);
     if (!dialogue.role.empty()) params["role"] = dialogue.role;
+
     const auto* role = param<std::string>(params, "role");
     const bool is_primary = role != nullptr && *role == "primary";
     if (dialogue.min_replicas != 0 && is_primary) params["min_replicas"] = dialogue.min_replicas;
@@ -171,6 +181,7 @@ void add_redis_keys(const RedisDialogue& dialogue, Proxy& backend, const File& f
         scope.warn(place, "`connected_slaves` is left out: `min_replicas` needs `role = \"primary\"`");
     if (is_primary && !params.contains("sentinels"))
         scope.note(place, "with `sentinels` in the check, a failover loses fewer writes; see the guide databases.md");
+
     if (dialogue.role == "replica" && !dialogue.needs_link) {
         params["require_replication"] = false;
         scope.note(place, "as in HAProxy, a replica without data is up; remove `require_replication` to stop that");

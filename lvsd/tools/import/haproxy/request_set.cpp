@@ -33,26 +33,28 @@ bool covers_host(const std::string& outer, const std::string& inner) {
     return outer == inner || (outer.starts_with('*') && inner.ends_with(outer.substr(1)));
 }
 
-bool narrow_hosts(RouteMatch& out, const RouteMatch& other) {
+bool narrow_hosts(RouteMatch& match, const RouteMatch& other) {
     const auto narrow = [](Words& own, const Words& theirs) {
         if (theirs.empty()) return true;
         own = own.empty() ? theirs : narrower(own, theirs, covers_host);
         return !own.empty();
     };
-    if (out.hosts.empty() || other.hosts.empty() || out.exact_host == other.exact_host) {
-        out.exact_host |= other.exact_host;
-        return narrow(out.hosts, other.hosts) && narrow(out.snis, other.snis);
+
+    if (match.hosts.empty() || other.hosts.empty() || match.exact_host == other.exact_host) {
+        match.exact_host |= other.exact_host;
+        return narrow(match.hosts, other.hosts) && narrow(match.snis, other.snis);
     }
-    auto exact = out.exact_host ? out : other;
-    const auto loose = out.exact_host ? other.hosts : out.hosts;
-    out.hosts.clear();
+
+    auto exact = match.exact_host ? match : other;
+    const auto loose = match.exact_host ? other.hosts : match.hosts;
+    match.hosts.clear();
     for (const auto& host : std::exchange(exact.hosts, {})) {
         const auto name = model::host_patterns({.hosts = {host}, .exact_host = true}).front();
         for (const auto& each : narrower({name}, loose, covers_host))
-            add_new(out.hosts, each + host.substr(name.size()));
+            add_new(match.hosts, each + host.substr(name.size()));
     }
-    out.exact_host = true;
-    return !out.hosts.empty();
+    match.exact_host = true;
+    return !match.hosts.empty();
 }
 
 std::string paths_as_regex(const RouteMatch& match) {
@@ -68,16 +70,19 @@ std::string suffixes_as_regex(const RouteMatch& match) {
     return any_of("", patterns, "$", match.ignores_case);
 }
 
-bool narrow_paths(RequestSet& out, const RouteMatch& other) {
-    auto& own = out.match;
+bool narrow_paths(RequestSet& set, const RouteMatch& other) {
+    auto& own = set.match;
     if (!has_paths(own) && own.suffixes.empty()) own.ignores_case = other.ignores_case;
     const bool has_same_case = own.ignores_case == other.ignores_case;
-    if (!other.suffixes.empty() && own.suffixes != other.suffixes)
-        has_same_case&& own.suffixes.empty() ? void(own.suffixes = other.suffixes)
-                                             : add_new(out.regexes, suffixes_as_regex(other));
-    else if (!other.suffixes.empty() && !other.ignores_case && own.ignores_case)
-        add_new(out.regexes, suffixes_as_regex(other));
+
+    if (!other.suffixes.empty()) {
+        if (has_same_case && own.suffixes.empty())
+            own.suffixes = other.suffixes;
+        else if (own.suffixes != other.suffixes || (!other.ignores_case && own.ignores_case))
+            add_new(set.regexes, suffixes_as_regex(other));
+    }
     if (!has_paths(other)) return true;
+
     const auto covers = [folds = own.ignores_case || other.ignores_case](const model::PathPattern& outer,
                                                                          const model::PathPattern& inner) {
         const auto a = folds ? lower(outer.text) : outer.text, b = folds ? lower(inner.text) : inner.text;
@@ -91,10 +96,11 @@ bool narrow_paths(RequestSet& out, const RouteMatch& other) {
             add_new(inner.is_exact ? exact_paths : prefixes, inner.text.empty() ? "/" : inner.text);
         }
     if (exact_paths.empty() && prefixes.empty()) return false;
+
     if (has_same_case)
         std::tie(own.exact_paths, own.prefixes) = std::tie(exact_paths, prefixes);
     else
-        add_new(out.regexes, paths_as_regex(other));
+        add_new(set.regexes, paths_as_regex(other));
     return true;
 }
 
@@ -107,11 +113,13 @@ std::optional<NoSet> narrow_clients(model::Networks& own, const model::Networks&
     if (!own.is_given()) own = other;
     if (!other.is_given() || own == other) return std::nullopt;
     if (names_file(own) || names_file(other)) return NoSet::inexpressible;
+
     std::vector<Prefix> both;
     for (const auto& one : own.sorted)
         for (const auto& theirs : other.sorted)
             if (contains(one, theirs.address) || contains(theirs, one.address))
                 both.push_back(one.length > theirs.length ? one : theirs);
+
     own = {};
     own.add(both);
     for (const auto& each : own.sorted)
@@ -122,34 +130,36 @@ std::optional<NoSet> narrow_clients(model::Networks& own, const model::Networks&
 }  // namespace
 
 model::RouteMatch RequestSet::as_match(const std::string& first) const {
-    auto out = match;
+    auto combined = match;
     auto all = regexes;
     std::erase(all, first);
     if (!first.empty()) all.insert(all.begin(), first);
     for (const auto& each : all)
-        out.regex +=
-            fmt::format("{}(?=.*?(?{}:{}))", out.regex.empty() ? "^" : "", match.ignores_case ? "-i" : "", each);
-    if (all.size() == 1) out.regex = (match.ignores_case ? "(?-i)" : "") + all.front();
-    const auto move_to_paths = [&out](Words& list, bool is_prefix) {
+        combined.regex +=
+            fmt::format("{}(?=.*?(?{}:{}))", combined.regex.empty() ? "^" : "", match.ignores_case ? "-i" : "", each);
+    if (all.size() == 1) combined.regex = (match.ignores_case ? "(?-i)" : "") + all.front();
+
+    const auto move_to_paths = [&combined](Words& list, bool is_prefix) {
         const auto is_plain = [is_prefix](const std::string& each) { return each.ends_with('/') == is_prefix; };
-        std::ranges::copy_if(list, std::back_inserter(out.paths), is_plain);
+        std::ranges::copy_if(list, std::back_inserter(combined.paths), is_plain);
         std::erase_if(list, is_plain);
     };
-    move_to_paths(out.exact_paths, false);
-    move_to_paths(out.prefixes, true);
-    return out;
+    move_to_paths(combined.exact_paths, false);
+    move_to_paths(combined.prefixes, true);
+    return combined;
 }
 
 std::expected<RequestSet, NoSet> intersection(const RequestSet& a, const RequestSet& b) {
-    auto out = a;
-    auto& own = out.match;
+    auto both = a;
+    auto& own = both.match;
     const auto& other = b.match;
-    if (!narrow_hosts(own, other) || !narrow_paths(out, other)) return std::unexpected(NoSet::empty);
+    if (!narrow_hosts(own, other) || !narrow_paths(both, other)) return std::unexpected(NoSet::empty);
     if (!other.methods.empty()) {
         own.methods = own.methods.empty() ? other.methods : narrower(own.methods, other.methods, std::equal_to());
         if (own.methods.empty()) return std::unexpected(NoSet::empty);
     }
     if (const auto fault = narrow_clients(own.clients, other.clients)) return std::unexpected(*fault);
+
     for (const auto& each : other.headers)
         add_new(own.headers, each);
     for (const auto& each : other.query)
@@ -157,8 +167,8 @@ std::expected<RequestSet, NoSet> intersection(const RequestSet& a, const Request
     for (const auto& each : other.servers_up)
         add_new(own.servers_up, each);
     for (const auto& each : b.regexes)
-        add_new(out.regexes, each);
-    return out;
+        add_new(both.regexes, each);
+    return both;
 }
 
 bool includes(const RequestSet& wide, const RequestSet& narrow) {

@@ -16,8 +16,10 @@ struct RequestSet {
     model::RouteMatch match{};
     std::vector<std::string> regexes{};  // all must match in the path; case counts unless they say otherwise
 
-    // `first` must match, too, and its groups keep their numbers.
+    // Returns the match of a route for this set. The regular expression `first` must match, too, and its groups keep
+    // their numbers.
     [[nodiscard]] model::RouteMatch as_match(const std::string& first = {}) const;
+
     friend bool operator==(const RequestSet&, const RequestSet&) = default;
 };
 
@@ -25,12 +27,17 @@ enum class NoSet : std::uint8_t {
     empty,
     inexpressible,  // both sets name different files of networks
 };
-// The result can be empty without saying so.
-[[nodiscard]] std::expected<RequestSet, NoSet> intersection(const RequestSet& a, const RequestSet& b);
-[[nodiscard]] bool includes(const RequestSet& wide, const RequestSet& narrow);  // true only if it is certain
 
-[[nodiscard]] std::string regex_for(std::string_view text);  // it matches this text
-// "(?i)^(?:a|b)", from "^", the alternatives, "" and true
+// Returns the requests that are in both sets. It does not notice every empty result.
+[[nodiscard]] std::expected<RequestSet, NoSet> intersection(const RequestSet& a, const RequestSet& b);
+
+// Returns true only if it is certain that every request of `narrow` is in `wide`.
+[[nodiscard]] bool includes(const RequestSet& wide, const RequestSet& narrow);
+
+// Returns a regular expression that matches this text literally.
+[[nodiscard]] std::string regex_for(std::string_view text);
+
+// Joins regular expressions as alternatives. "^", {"a", "b"}, "" and true give "(?i)^(?:a|b)".
 [[nodiscard]] std::string any_of(std::string_view before, const std::vector<std::string>& patterns,
                                  std::string_view after, bool ignores_case);
 

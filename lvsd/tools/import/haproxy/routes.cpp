@@ -34,6 +34,7 @@ std::optional<bool> constant_of(const Test& test, const Bind& bind, Reads reads)
     if (test.kind == Kind::hello && reads != Reads::nothing) return reads == Reads::hello;
     if (test.kind == Kind::http && reads != Reads::nothing) return reads == Reads::http;
     if (!test.set.match.snis.empty() && reads == Reads::http) return false;
+
     if (test.kind != Kind::port || bind.accepts_proxy) return std::nullopt;
     return std::ranges::any_of(test.ports, [port = bind.addresses.front().port](const auto& range) {
         return port >= range.first && port <= range.second;
@@ -73,14 +74,21 @@ bool changes(const model::HeaderRules& rules, const std::string& header) {
 }
 
 void edit(model::HeaderRules& rules, const Rule& rule, const std::string& value) {
-    if (rule.kind == Rule::Kind::replace_header)
-        return rules.replace.push_back(fmt::format("{} ~ {} => {}", rule.name, rule.header_regex, value));
+    if (rule.kind == Rule::Kind::replace_header) {
+        rules.replace.push_back(fmt::format("{} ~ {} => {}", rule.name, rule.header_regex, value));
+        return;
+    }
+
     const auto has_name = [&rule](const std::string& each) { return header_in(each) == lower(rule.name); };
     if (rule.kind != Rule::Kind::add_header)
         for (auto* list : {&rules.set, &rules.add, &rules.remove, &rules.replace})
             std::erase_if(*list, has_name);
-    if (rule.kind == Rule::Kind::del_header) return rules.remove.push_back(rule.name);
-    (rule.kind == Rule::Kind::set_header ? rules.set : rules.add).push_back(rule.name + ": " + value);
+
+    auto& list = rule.kind == Rule::Kind::set_header ? rules.set : rules.add;
+    if (rule.kind == Rule::Kind::del_header)
+        rules.remove.push_back(rule.name);
+    else
+        list.push_back(rule.name + ": " + value);
 }
 
 // The backend that an item of `servers_up` names.
@@ -100,12 +108,12 @@ std::optional<model::RateLimit> limit_of(const Test& test, const std::map<std::s
                                          const Proxy& proxy, const File& file) {
     const auto track = test.counter.empty() ? tracks.begin() : tracks.find(test.counter);
     if (track == tracks.end() || test.above < 1) return std::nullopt;
-    const auto* owner = owner_of_table(file, !test.table.empty()    ? test.table
-                                             : test.counter.empty() ? proxy.name
-                                                                    : track->second->table);
-    const auto period = owner == nullptr                  ? Duration{}
-                        : test.kind == Kind::request_rate ? owner->table.request_period
-                                                          : owner->table.connection_period;
+
+    const auto& default_table = test.counter.empty() ? proxy.name : track->second->table;
+    const auto* owner = owner_of_table(file, test.table.empty() ? default_table : test.table);
+    if (owner == nullptr) return std::nullopt;
+
+    const auto period = test.kind == Kind::request_rate ? owner->table.request_period : owner->table.connection_period;
     if (period == Duration{} || owner->name != track->second->table ||
         (test.counter.empty() && track->second->value != "client"))
         return std::nullopt;
@@ -138,6 +146,13 @@ struct Walk {
     const Proxy* answering = nullptr;  // the backend whose rule has answered
 
     [[nodiscard]] bool is_at_response() const { return stage >= Stage::backend_response; }
+
+    // Goes on at the first rule of a stage.
+    void enter(Stage next) {
+        stage = next;
+        rule = 0;
+        term = 0;
+    }
 };
 
 class Splitter {
@@ -156,6 +171,7 @@ public:
         for (const auto* rules : {&frontend_.connection_rules, &frontend_.session_rules, &frontend_.content_rules})
             for (const auto& rule : *rules)
                 if (rule.kind == Rule::Kind::track) first.tracks.emplace(rule.name, &rule);
+
         // Independent rules multiply. So many routes would be no use to anybody.
         const auto max = std::min(kMaxRoutes, 250 + 4 * (frontend_.request_rules.size() + frontend_.switches.size()));
         for (std::size_t branches = 0; !stack_.empty(); ++branches) {
@@ -169,14 +185,15 @@ public:
                     done_, [&walk](const Walk& each) { return includes(each.outcome.set, walk.outcome.set); }))
                 advance(std::move(walk));
         }
-        std::vector<Outcome> out;
+
+        std::vector<Outcome> outcomes;
         for (auto& walk : done_) {
             const bool needs_regex = walk.rewrite != nullptr && !walk.rewrite->value.contains("${path}");
             const auto regex = walk.rewrite != nullptr ? walk.rewrite->regex : "";
             walk.outcome.route.match = walk.outcome.set.as_match(needs_regex && regex.empty() ? "^/" : regex);
-            out.push_back(std::move(walk.outcome));
+            outcomes.push_back(std::move(walk.outcome));
         }
-        return out;
+        return outcomes;
     }
 
 private:
@@ -185,6 +202,7 @@ private:
         const auto* backend = walk.answering != nullptr ? walk.answering : walk.outcome.backend;
         const bool is_other = backend != nullptr && backend != &frontend_;
         if (reads_ != Reads::http && walk.stage != switches) return {};
+
         const auto& added =
             backend != nullptr && backend->forwarded_for ? backend->forwarded_for : frontend_.forwarded_for;
         static const std::vector<Rule> none;
@@ -209,14 +227,18 @@ private:
 
     void next_stage(Walk& walk) const {
         if (walk.stage == Walk::Stage::switches && walk.outcome.backend == nullptr) {
-            walk.outcome.backend = !frontend_.default_backend.empty() ? file_.backend(frontend_.default_backend)
-                                   : frontend_.is_backend             ? &frontend_
-                                                                      : nullptr;
-            if (walk.outcome.backend == nullptr || walk.outcome.backend->is_disabled)
-                return answer(walk, {.answer = model::Respond{503}});
+            if (!frontend_.default_backend.empty())
+                walk.outcome.backend = file_.backend(frontend_.default_backend);
+            else if (frontend_.is_backend)
+                walk.outcome.backend = &frontend_;
+
+            if (walk.outcome.backend == nullptr || walk.outcome.backend->is_disabled) {
+                answer(walk, {.answer = model::Respond{503}});
+                return;
+            }
         }
-        walk.stage = static_cast<Walk::Stage>(std::to_underlying(walk.stage) + 1);
-        walk.rule = walk.term = 0;
+
+        walk.enter(static_cast<Walk::Stage>(std::to_underlying(walk.stage) + 1));
     }
 
     // Goes on until the set ends in a route or splits.
@@ -229,7 +251,9 @@ private:
                 ++walk.rule;
                 walk.term = 0;
             } else {
-                return split(std::move(walk), rules[walk.rule]);
+                const auto& rule = rules[walk.rule];
+                split(std::move(walk), rule);
+                return;
             }
         }
         done_.push_back(std::move(walk));
@@ -237,7 +261,10 @@ private:
 
     void doubt(const Rule& rule, std::string_view why, bool is_safe = false) const {
         const auto text = fmt::format("{}: {}", rule.source->text(), why);
-        is_safe ? scope_.warn(rule.source->place, text) : scope_.unsafe(rule.source->place, text);
+        if (is_safe)
+            scope_.warn(rule.source->place, text);
+        else
+            scope_.unsafe(rule.source->place, text);
     }
 
     // Why no route can make this test here. Empty: one can.
@@ -246,11 +273,13 @@ private:
         if (is_counter({test})) return "lvsd has no limit like this one";
         if (test.kind == Kind::login || test.kind == Kind::certificate)
             return "lvsd can only demand a login or a certificate, with `basic_auth` or `require_client_certificate`";
+
         for (const auto& each : test.set.match.servers_up) {
             if (reads_ == Reads::nothing)
                 return "a TCP service has one list of servers (add those of the fallback with `tier = 1`)";
             if (counted_backend(each, file_) == nullptr) return "this file lacks the backend of `nbsrv`";
         }
+
         if (test.reads_http && reads_ != Reads::http)
             return "lvsd reads no request in `mode tcp` (give the frontend and its backends `mode http`, and import "
                    "again)";
@@ -263,8 +292,8 @@ private:
         return {};
     }
 
-    // Whether an inexact test admits nobody. A test that counts as false can only widen a refusal that negates it. A similar
-    // test may choose a backend if all of them serve everybody.
+    // Whether an inexact test admits nobody. A test that counts as false can only widen a refusal that negates it.
+    // A similar test may choose a backend if all of them serve everybody.
     bool is_safe(const Literal& literal, const Rule& rule, bool counts_as_false) const {
         return counts_as_false ? literal.is_negated && fixed_status(rule.answer) >= 400
                                : rule.kind == Rule::Kind::use_backend && has_open_backends_;
@@ -288,9 +317,11 @@ private:
             doubt(rule, why + ", so the condition counts as false", is_safe(literal, rule, true));
             return false;
         }
+
         if (!test.doubt.empty()) doubt(rule, test.doubt, is_safe(literal, rule, false));
         if (is_among(test.header, "connection upgrade") && rule.kind != Rule::Kind::use_backend)
             doubt(rule, "lvsd sees this header only in a valid upgrade");
+
         const auto& headers = walk.outcome.route.rules.request;
         const auto is_changed = [&test](const std::string& each) {
             return header_in(each) == test.header && !(test.reads_host_name && each.ends_with(": ${host}"));
@@ -328,6 +359,7 @@ private:
             return is_demand && each.is_negated && !known_value(each.test, walk);
         });
         if (lack == term.end() || fixed_status(rule.answer) < 400) return std::nullopt;
+
         auto rules = walk.outcome.route.rules;
         auto& login = rules.basic_auth;
         if (lack->test.kind == Kind::certificate) {
@@ -343,6 +375,7 @@ private:
             if (!rule.realm) doubt(rule, "these clients get status 401", true);
             if (changes(rules.request, "authorization")) doubt(rule, "lvsd reads the login as the client has sent it");
         }
+
         term.erase(lack);
         return rules;
     }
@@ -354,12 +387,14 @@ private:
         const auto* action = std::get_if<model::Respond>(&rule.answer);
         if (rule.kind != Rule::Kind::answer || action == nullptr || action->status < 400 || rule.realm)
             return std::nullopt;
+
         const auto counter = std::ranges::find_if(
             term, [](const Literal& each) { return each.test.kind == Kind::request_rate && !each.is_negated; });
         const auto is_exception = [](const Literal& each) { return is_about_clients(each) && each.is_negated; };
         model::Networks excepted;
         for (const auto& each : term)
             if (is_exception(each)) join(excepted, each.test.set.match.clients);
+
         if (counter != term.end()) {
             const auto limit =
                 limit_of(counter->test, walk.tracks,
@@ -367,6 +402,7 @@ private:
             if (walk.tracks.empty() && !counter->test.counter.empty())
                 term = {{Test{.kind = Kind::never}}};  // nothing counts these requests
             if (!limit || !rules.rate_limit.rate.empty()) return std::nullopt;
+
             if (action->status != 429) doubt(rule, "lvsd refuses a client above its rate with status 429", true);
             if (limit->by != "client" && limit->by != "path" && lower(limit->by) != "header host")
                 doubt(rule,
@@ -374,6 +410,7 @@ private:
             if (counts_others(walk, rule, term))
                 doubt(rule, "lvsd counts only the requests that this rule can refuse, and HAProxy counted others, too");
             scope_.note(rule.source->place, "lvsd does not count the requests that it refuses");
+
             rules.rate_limit = *limit;
             rules.rate_limit.except = excepted;
             if (!action->body.empty() && !action->body.starts_with('/'))
@@ -389,6 +426,7 @@ private:
             join(rules.deny, clients->test.set.match.clients);
             term.erase(clients);
         }
+
         std::erase_if(term, is_exception);
         return rules;
     }
@@ -398,11 +436,16 @@ private:
     void split(Walk walk, const Rule& rule) {
         auto term = rule.condition[walk.term++];
         const auto is_false = [&](const Literal& each) { return known_value(each.test, walk) == each.is_negated; };
-        if (std::ranges::any_of(term, is_false)) return stack_.push_back(std::move(walk));
+        if (std::ranges::any_of(term, is_false)) {
+            stack_.push_back(std::move(walk));
+            return;
+        }
+
         auto keys = as_demand(walk, rule, term);
         if (!keys) keys = as_keys(walk, rule, term);
         if (!rule.regex.empty() && !always_matches(rule.regex, walk.outcome.set))
             term.push_back({{.kind = Kind::requests, .set = {.regexes = {rule.regex}}, .reads_path = true}});
+
         std::expected<RequestSet, NoSet> inside = walk.outcome.set;
         std::vector<const RequestSet*> exceptions;
         for (const auto& literal : term) {
@@ -413,12 +456,18 @@ private:
             if (!value && !is_negated && inside && !includes(test.set, *inside))
                 inside = narrow(*inside, test.set, rule);
         }
+
         stack_.push_back(walk);
         if (!inside) return;
+
         auto acted = walk;
         acted.outcome.set = *inside;
-        keys ? void(acted.outcome.route.rules = *keys) : act(acted, rule);
+        if (keys)
+            acted.outcome.route.rules = *keys;
+        else
+            act(acted, rule);
         stack_.push_back(std::move(acted));
+
         for (const auto* exception : exceptions)
             if (auto set = includes(*exception, *inside) ? inside : narrow(*inside, *exception, rule))
                 stack_.emplace_back(walk).outcome.set = *std::move(set);
@@ -460,12 +509,14 @@ private:
         for (const auto& part : parsed.parts) {
             const auto name = part.variable == authority ? "host" : part.name;
             if (name.empty()) continue;
+
             const bool is_of_response = part.variable == response_header;
             if (changes(is_of_response ? rules.response : rules.request, name))
                 doubt(rule, fmt::format("an earlier rule changes {}, but lvsd takes its first value", name),
                       part.variable == authority);
             if (part.variable == header || is_of_response)
                 scope_.note(rule.source->place, "lvsd takes all values of this header, and not only the last");
+
             const auto is_set = [&rule](const std::string& each) {
                 return rule.source->text().contains("var(" + each + ')');
             };
@@ -487,23 +538,26 @@ private:
             route.path = {};
             walk.rewrite = nullptr;
         }
-        route.rules.request = route.rules.response = {};
+
+        route.rules.request = {};
+        route.rules.response = {};
         for (const auto& line : rule.answer_headers)
             route.rules.response.set.push_back(filled(line, walk));
         if (rule.realm)
             doubt(rule, "lvsd cannot ask for a login like this, so it refuses these requests; see `basic_auth`", true);
+
         walk.answering = std::exchange(walk.outcome.backend, nullptr);
-        walk.stage = Walk::Stage::backend_after;
-        walk.rule = walk.term = 0;
+        walk.enter(Walk::Stage::backend_after);
     }
 
     void act(Walk& walk, const Rule& rule) const {
-        auto& route = walk.outcome.route;
         ++walk.rule;
         walk.term = 0;
-        if (rule.kind == Rule::Kind::answer) return answer(walk, rule);
         if (rule.kind == Rule::Kind::accept || rule.kind == Rule::Kind::use_backend) walk.rule = SIZE_MAX;
-        if (rule.kind == Rule::Kind::use_backend) {
+
+        if (rule.kind == Rule::Kind::answer) {
+            answer(walk, rule);
+        } else if (rule.kind == Rule::Kind::use_backend) {
             walk.outcome.backend = file_.backend(rule.name);
             if (walk.outcome.backend == nullptr && !rule.source->peek().contains('%'))
                 doubt(rule, "this file lacks the backend");
@@ -514,29 +568,46 @@ private:
         } else if (rule.kind == Rule::Kind::set_variable) {
             walk.variables.push_back(rule.name);
         } else if (rule.kind == Rule::Kind::rewrite) {
-            const auto uses_path = [](const std::string& each) { return each.contains("${path}"); };
-            if (std::ranges::any_of(route.rules.request.set, uses_path) ||
-                std::ranges::any_of(route.rules.request.add, uses_path))
-                doubt(rule, "in lvsd the headers get the path after it was rewritten", true);
-            if (walk.rewrite != nullptr)
-                return doubt(rule, "a route of lvsd rewrites a path only once, so this rule is left out");
+            rewrite_path(walk, rule);
+        } else if (rule.kind != Rule::Kind::accept) {
+            change_header(walk, rule);
+        }
+    }
+
+    void rewrite_path(Walk& walk, const Rule& rule) const {
+        auto& route = walk.outcome.route;
+        const auto uses_path = [](const std::string& each) { return each.contains("${path}"); };
+        if (std::ranges::any_of(route.rules.request.set, uses_path) ||
+            std::ranges::any_of(route.rules.request.add, uses_path))
+            doubt(rule, "in lvsd the headers get the path after it was rewritten", true);
+
+        if (walk.rewrite != nullptr) {
+            doubt(rule, "a route of lvsd rewrites a path only once, so this rule is left out");
+        } else {
             walk.rewrite = &rule;
             route.path.rewrite = filled(rule.value, walk);
-        } else if (rule.kind != Rule::Kind::accept) {
-            const bool is_response = walk.is_at_response();
-            if (lower(rule.name) == "upgrade" ||
-                (lower(rule.name) == "connection" && rule.kind == Rule::Kind::del_header))
-                return doubt(rule,
-                             "lvsd passes every upgrade on, unless a route with `header = \"Upgrade\"` refuses it",
-                             is_response);
-            if (is_among(lower(rule.name), "connection keep-alive proxy-connection upgrade"))
-                return scope_.note(rule.source->place, "lvsd writes the headers about connections itself");
-            auto& headers = is_response ? route.rules.response : route.rules.request;
-            if (rule.kind == Rule::Kind::replace_header && changes({headers.set, headers.add}, rule.name))
-                doubt(rule, "an earlier rule changes this header, too; join the two in one item");
-            check_variables(rule.value, walk, rule);
-            edit(headers, rule, filled(rule.value, walk));
         }
+    }
+
+    void change_header(Walk& walk, const Rule& rule) const {
+        const bool is_response = walk.is_at_response();
+        const auto name = lower(rule.name);
+        if (name == "upgrade" || (name == "connection" && rule.kind == Rule::Kind::del_header)) {
+            doubt(rule, "lvsd passes every upgrade on, unless a route with `header = \"Upgrade\"` refuses it",
+                  is_response);
+            return;
+        }
+        if (is_among(name, "connection keep-alive proxy-connection upgrade")) {
+            scope_.note(rule.source->place, "lvsd writes the headers about connections itself");
+            return;
+        }
+
+        auto& rules = walk.outcome.route.rules;
+        auto& headers = is_response ? rules.response : rules.request;
+        if (rule.kind == Rule::Kind::replace_header && changes({headers.set, headers.add}, rule.name))
+            doubt(rule, "an earlier rule changes this header, too; join the two in one item");
+        check_variables(rule.value, walk, rule);
+        edit(headers, rule, filled(rule.value, walk));
     }
 
     const Proxy& frontend_;
@@ -557,9 +628,11 @@ bool may_overlap(const Outcome& a, const Outcome& b) {
 void remove_needless(std::vector<Outcome>& routes) {
     const auto is_alike = [](Outcome a, Outcome b) {
         const bool has_same_groups = a.route.path.rewrite.empty() || a.route.match.regex == b.route.match.regex;
-        a.route.match = b.route.match = {};
+        a.route.match = {};
+        b.route.match = {};
         return has_same_groups && a.route == b.route && a.backend == b.backend;
     };
+
     for (auto i = routes.size(); i-- > 0;)
         for (auto later = i + 1; later < routes.size(); ++later) {
             if (!may_overlap(routes[i], routes[later])) continue;
@@ -573,6 +646,7 @@ void remove_needless(std::vector<Outcome>& routes) {
 // The two routes of `monitor fail if { nbsrv(b) lt N }` become one with `monitor`.
 void join_monitor(std::vector<Outcome>& routes, const File& file) {
     if (routes.size() < 2 || routes[0].set.match.servers_up.size() != 1) return;
+
     const auto text = routes[0].set.match.servers_up.front();
     const auto condition = model::parse_health_condition(text).value();
     auto always = routes[0].set;
@@ -580,6 +654,7 @@ void join_monitor(std::vector<Outcome>& routes, const File& file) {
     if (!condition.is_below || condition.count == 0 || always != routes[1].set ||
         fixed_status(routes[0].route.action) != 503)
         return;
+
     routes.erase(routes.begin());
     routes[0].route.action = model::ToPool{.monitor = static_cast<std::uint32_t>(condition.count)};
     routes[0].backend = counted_backend(text, file);
@@ -608,6 +683,7 @@ void set_priorities(std::vector<Outcome>& routes) {
                 all.push_back(precedence_of(each.route.match, host, path));
         ranges.push_back(std::ranges::minmax(all));
     }
+
     for (auto i = routes.size(); i-- > 0;)
         for (auto later = i + 1; later < routes.size(); ++later) {
             auto& priority = routes[i].route.match.priority;
@@ -632,6 +708,7 @@ public:
                 if (std::ranges::any_of(term, [&](const Literal& each) { return value_of(each) == each.is_negated; }))
                     continue;
                 std::erase_if(term, [&](const Literal& each) { return value_of(each).has_value(); });
+
                 if (rule.kind == Rule::Kind::accept && term.empty()) return;
                 if (rule.kind == Rule::Kind::accept ? accept(term) : reject(rule, term)) continue;
                 if (has_answer(std::span(&rule, &rules.back() + 1)))
@@ -656,20 +733,26 @@ private:
         std::erase_if(term, [](const Literal& each) { return is_about_clients(each) && each.is_negated; });
         if (reads_ == Reads::http)
             scope_.note(rule.source->place, "lvsd refuses an address with status 403, instead of closing");
+
         if (term.empty() && !rules.allow.is_given()) {
-            (excepted.is_given() ? rules.allow : rules.deny) =
-                excepted.is_given() ? excepted : model::Networks{{"0.0.0.0/0", "::/0"}, {}};
+            if (excepted.is_given())
+                rules.allow = excepted;
+            else
+                rules.deny = model::Networks{{"0.0.0.0/0", "::/0"}, {}};
             return true;
         }
+
         if (term.size() != 1 || term.front().is_negated) return false;
         const auto& test = term.front().test;
         if (is_about_clients(term.front()) && !excepted.is_given()) {
             join(rules.deny, test.set.match.clients);
             return true;
         }
+
         const bool has_limit = out_.max_client_connections != 0 || !rules.rate_limit.rate.empty();
         if (!is_counter(term.front()) || (has_limit && excepted != rules.rate_limit.except)) return false;
         if (std::ranges::any_of(tracks_, [](const auto& each) { return each.second->value != "client"; })) return false;
+
         if (test.kind == Kind::connections) {  // the new connection counts only if it is tracked already
             if (out_.max_client_connections != 0 || test.above < (tracks_.empty() ? 0 : 1)) return false;
             out_.max_client_connections = static_cast<std::uint32_t>(
@@ -719,6 +802,7 @@ void read_admission(const Proxy& frontend, const Bind& bind, Reads reads, const 
                     fmt::format("{} acts before the PROXY header and TLS, and the rules of lvsd act after them; "
                                 "`proxy_protocol_from` names the peers that may send the header",
                                 rule.source->text()));
+
     Admission admission(frontend, bind, reads, file, scope, out);
     admission.read(frontend.connection_rules);
     admission.read(frontend.session_rules);

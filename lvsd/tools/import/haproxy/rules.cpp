@@ -19,8 +19,12 @@ std::string with_groups(std::string text, int skipped = 0) {
 // The arguments of "name(a,b)" at the end of an expression.
 Words arguments_of(const std::string& expression, std::size_t open) {
     Words out(1);
-    for (const char c : expression.substr(open + 1, expression.size() - open - 2))
-        c == ',' ? void(out.emplace_back()) : out.back().push_back(c);
+    for (const char c : expression.substr(open + 1, expression.size() - open - 2)) {
+        if (c == ',')
+            out.emplace_back();
+        else
+            out.back().push_back(c);
+    }
     return out;
 }
 
@@ -49,9 +53,11 @@ public:
             next_ = 2;
             return add(proxy_.late_rules);
         }
+
         if (word != "monitor-uri" || !answer(200, 2)) return false;
         proxy_.monitor.clear();
         if (!add(proxy_.monitor)) return false;
+
         const auto& uri = line_.peek();
         auto test = read_test({"path", uri.substr(0, uri.find('?'))}, file_);
         if (uri.contains('?')) test.set.match.query = {uri.substr(uri.find('?') + 1)};
@@ -96,9 +102,11 @@ private:
         const auto& action = line_.peek(at);
         rule_.name = line_.peek(at + 1);
         if (action == "replace-header") return read_replacement(at + 2);
-        rule_.kind = action == "set-header"   ? Rule::Kind::set_header
-                     : action == "add-header" ? Rule::Kind::add_header
-                                              : Rule::Kind::del_header;
+
+        rule_.kind = Rule::Kind::del_header;
+        if (action == "set-header") rule_.kind = Rule::Kind::set_header;
+        if (action == "add-header") rule_.kind = Rule::Kind::add_header;
+
         next_ = at + (action == "del-header" ? 2 : 3);
         const auto value = action == "del-header" ? "" : read_format(line_.peek(at + 2), file_);
         rule_.value = value.value_or("");
@@ -163,6 +171,7 @@ private:
         rule_.kind = Rule::Kind::rewrite;
         next_ = action.starts_with("set-") ? 3 : 4;
         const auto& text = line_.peek(next_ - 1);
+
         if (const std::string_view regsub = action == "set-uri" ? "%[url,regsub(^" : "%[path,regsub(^";
             next_ == 3 && text.starts_with(regsub) && text.ends_with(")]")) {
             auto arguments = arguments_of(text.substr(0, text.size() - 1), regsub.size() - 2);
@@ -175,6 +184,7 @@ private:
             std::tie(rule_.regex, rule_.value) = std::pair(arguments[0] + "(.*)", arguments[1] + "${1}");
             return true;
         }
+
         const auto value = read_format(text, file_);
         if (!value || action == "set-uri") return false;
         if (action == "replace-uri")
@@ -189,6 +199,7 @@ private:
         std::optional<std::string> target;
         rule_.kind = Rule::Kind::answer;
         auto& redirect = rule_.answer.emplace<model::Redirect>();
+
         for (next_ = at; is_among(line_.peek(next_), "location prefix scheme code drop-query"); ++next_) {
             const auto& word = line_.peek(next_);
             if (word == "drop-query") {
@@ -201,10 +212,14 @@ private:
             }
         }
         if (!target) return false;
+
         if (redirect.status == 302) redirect.status = 0;
-        redirect.url = kind == "location" ? *target
-                       : kind == "scheme" ? *target + "://${authority}${path}" + query
-                                          : (*target == "/" ? "" : *target) + "${path}" + query;
+        if (kind == "location")
+            redirect.url = *target;
+        else if (kind == "scheme")
+            redirect.url = *target + "://${authority}${path}" + query;
+        else
+            redirect.url = (*target == "/" ? "" : *target) + "${path}" + query;
         return true;
     }
 
@@ -218,6 +233,7 @@ private:
             const auto files = word == "file" && file_.options.read_files
                                    ? file_.options.read_files(file_.path_of(value))
                                    : std::vector<SourceFile>();
+
             if (const auto number = parse_number(value);
                 is_among(word, "status deny_status") && number && *number >= 200 && *number < 600)
                 respond.status = static_cast<std::uint16_t>(*number);
@@ -229,6 +245,7 @@ private:
                 rule_.answer_headers.push_back(value + ": " + *header);
             else if (word != "content-type")
                 return false;
+
             if (word == "lf-string" && value.contains('%'))
                 file_.scope.warn(line_.place, "a `body` of lvsd is a fixed text; remove the parts with % from it");
             if (header) ++next_;
@@ -236,19 +253,25 @@ private:
         return true;
     }
 
-    // "track-sc0 src table limits"
-    bool read_tracking(std::size_t at) {
-        const auto& key = line_.peek(at + 1);
+    // Returns the value of `rate_limit_by` for the key of `track-sc`. Empty: lvsd has none.
+    static std::string rate_key_of(const std::string& key) {
+        if (key == "src") return "client";
+        if (key == "path") return "path";
+
         const auto inner = key.substr(key.find('(') + 1, key.size() - key.find('(') - 2);
         const auto fetch = key.ends_with(')') && !key.contains(',') ? key.substr(0, key.find('(')) : key;
+        if (is_among(fetch, "hdr req.hdr req.fhdr")) return "header " + inner;
+        if (is_among(fetch, "req.cook cook")) return "cookie " + inner;
+        if (is_among(fetch, "url_param urlp")) return "query " + inner;
+        return {};
+    }
+
+    // "track-sc0 src table limits"
+    bool read_tracking(std::size_t at) {
         rule_.kind = Rule::Kind::track;
         rule_.name = line_.peek(at).substr(8);
-        rule_.value = key == "src"                              ? "client"
-                      : key == "path"                           ? "path"
-                      : is_among(fetch, "hdr req.hdr req.fhdr") ? "header " + inner
-                      : is_among(fetch, "req.cook cook")        ? "cookie " + inner
-                      : is_among(fetch, "url_param urlp")       ? "query " + inner
-                                                                : "";
+        rule_.value = rate_key_of(line_.peek(at + 1));
+
         const bool names_table = line_.peek(at + 2) == "table";
         rule_.table = names_table ? line_.peek(at + 3) : proxy_.name;
         next_ = at + (names_table ? 4 : 2);
@@ -284,18 +307,23 @@ private:
             answer(403, line_.peek(2) == "realm" ? 4 : 2);
             return add(proxy_.request_rules);
         }
+
         next_ = 2;
-        const bool is_known =
-            action == "allow" ||
-            (action.ends_with("-header")                                     ? read_header_rule(1)
-             : is_among(action, "set-path set-uri replace-path replace-uri") ? read_rewrite()
-             : action == "redirect"                                          ? read_redirect(2)
-             : action == "deny" || action == "return"                        ? read_answer(action == "deny" ? 403 : 200)
-             : is_among(action, "reject silent-drop")                        ? answer(403, 2)
-                                                      : action.starts_with("track-sc") && read_tracking(1));
-        if (is_among(action, "reject silent-drop"))
+        return read_request_action(action) && add(proxy_.request_rules);
+    }
+
+    bool read_request_action(const std::string& action) {
+        if (action == "allow") return true;
+        if (action.ends_with("-header")) return read_header_rule(1);
+        if (is_among(action, "set-path set-uri replace-path replace-uri")) return read_rewrite();
+        if (action == "redirect") return read_redirect(2);
+        if (action == "deny") return read_answer(403);
+        if (action == "return") return read_answer(200);
+        if (is_among(action, "reject silent-drop")) {
             file_.scope.note(line_.place, "lvsd refuses a request with status 403, instead of closing");
-        return is_known && add(proxy_.request_rules);
+            return answer(403, 2);
+        }
+        return action.starts_with("track-sc") && read_tracking(1);
     }
 
     bool read_tcp_rule() {
@@ -305,14 +333,16 @@ private:
             return true;
         }
         if (action == "capture") return drop("lvsd writes to the journal, in its own format");
+
         next_ = 3;
         const bool is_known = action == "accept" || (is_among(action, "reject silent-drop")
                                                          ? answer(403, 3)
                                                          : action.starts_with("track-sc") && read_tracking(2));
-        return is_known && is_among(phase, "connection session content") &&
-               add(phase == "content"   ? proxy_.content_rules
-                   : phase == "session" ? proxy_.session_rules
-                                        : proxy_.connection_rules);
+        if (!is_known) return false;
+
+        if (phase == "content") return add(proxy_.content_rules);
+        if (phase == "session") return add(proxy_.session_rules);
+        return phase == "connection" && add(proxy_.connection_rules);
     }
 
     // use_backend %[req.hdr(host),lower,map(/etc/haproxy/hosts.map,default)] becomes a rule for each line of the map.
@@ -321,9 +351,11 @@ private:
         rule_ = {.kind = Rule::Kind::use_backend, .source = &line_, .name = name};
         next_ = 2;
         if (!name.contains('%')) return add(proxy_.switches);
+
         const auto map = name.find(",map"), open = name.find('(', map);
         if (!name.starts_with("%[") || !name.ends_with(")]") || map == name.npos || open == name.npos) return false;
         if (name.find(')', open) != name.size() - 2) return false;  // a converter follows the map
+
         const auto method = name.substr(map + 4, open - map - 4);
         const auto arguments = arguments_of(name.substr(0, name.size() - 1), open);
         auto lines = file_.lines_in(arguments.front());
@@ -333,6 +365,7 @@ private:
         file_.scope.note(line_.place,
                          fmt::format("the routes have the values of {}; later changes of that file have no effect",
                                      arguments.front()));
+
         // In a map of prefixes the longest one wins.
         if (method == "_beg")
             std::ranges::stable_sort(*lines, std::greater(),
@@ -348,6 +381,7 @@ private:
             for (auto& term : rule.condition)
                 term.push_back({test});
         }
+
         // A name that is no backend sends the request to the default backend.
         proxy_.switches.emplace_back(whole.front()).name = arguments.size() > 1 ? arguments[1] : proxy_.default_backend;
         return true;

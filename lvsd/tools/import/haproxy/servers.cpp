@@ -25,6 +25,7 @@ std::pair<std::string, std::string> split_address(std::string text) {
     const bool is_v6 = text.starts_with("ipv6@") || text.starts_with("tcp6@");
     for (const std::string_view family : {"ipv4@", "ipv6@", "tcp@", "tcp4@", "tcp6@"})
         if (text.starts_with(family)) text.erase(0, family.size());
+
     const auto colon = text.ends_with(']') ? text.npos : text.rfind(':');
     auto host = text.substr(0, colon);
     if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
@@ -33,7 +34,7 @@ std::pair<std::string, std::string> split_address(std::string text) {
 }
 
 std::optional<std::vector<Endpoint>> bound_addresses(std::string_view list, bool is_only_v6) {
-    std::vector<Endpoint> out;
+    std::vector<Endpoint> endpoints;
     for (const auto& item : split_flags(std::string(list))) {
         const auto [host, ports] = split_address(item);
         const auto address =
@@ -42,13 +43,14 @@ std::optional<std::vector<Endpoint>> bound_addresses(std::string_view list, bool
                    last = parse_number(ports.substr(ports.find('-') + 1));
         if (!address || !first || !last || *first == 0 || *last > 65535 || *last - *first >= kMaxPorts)
             return std::nullopt;
+
         for (auto port = *first; port <= *last; ++port) {
             if (address->is_v6() && address->is_unspecified() && !is_only_v6)
-                out.push_back({{}, static_cast<std::uint16_t>(port)});
-            out.push_back({*address, static_cast<std::uint16_t>(port)});
+                endpoints.push_back({{}, static_cast<std::uint16_t>(port)});
+            endpoints.push_back({*address, static_cast<std::uint16_t>(port)});
         }
     }
-    return out;
+    return endpoints;
 }
 
 // A directory has the certificates, and perhaps their keys and other files beside them.
@@ -56,7 +58,8 @@ void add_certificates(const std::string& written, Bind& bind, const File& file) 
     auto path = file.path_of(written, file.crt_base);
     if (path.ends_with('/')) path.pop_back();
     const auto inside = file.options.read_files ? file.options.read_files(path + "/*") : std::vector<SourceFile>();
-    if (inside.empty()) return bind.certificates.push_back(written.ends_with('/') ? path + "/*.pem" : path);
+    if (inside.empty()) bind.certificates.push_back(written.ends_with('/') ? path + "/*.pem" : path);
+
     for (const auto& [name, text] : inside) {
         const auto dot = name.rfind('.');
         const bool has_ending = dot != name.npos && dot > path.size() && is_among(name.substr(dot), ".pem .crt");
@@ -69,9 +72,11 @@ void add_certificates(const std::string& written, Bind& bind, const File& file) 
 
 void read_certificate_list(const Statement& line, const std::string& written, Bind& bind, File& file) {
     const auto lines = file.lines_in(written);
-    if (!lines)
-        return file.scope.unsafe(line.place,
-                                 fmt::format("{} cannot be read; put its files into `certificates`", written));
+    if (!lines) {
+        file.scope.unsafe(line.place, fmt::format("{} cannot be read; put its files into `certificates`", written));
+        return;
+    }
+
     for (const auto& each : *lines) {
         add_certificates(each.substr(0, each.find_first_of(" \t")), bind, file);
         const auto open = each.find('[');
@@ -88,10 +93,13 @@ void read_certificate_list(const Statement& line, const std::string& written, Bi
 
 bool read_bind_option(const Statement& line, std::size_t& at, Bind& bind, std::string& verify, File& file) {
     const auto& word = line.peek(at);
-    if (word == "ssl") return bind.is_encrypted = true;
-    if (word == "accept-proxy") return bind.accepts_proxy = true;
     if (is_among(word, "v4v6 v6only transparent") || read_option_tuning(line, at)) return true;
-    if (word == "maxconn") {
+
+    if (word == "ssl") {
+        bind.is_encrypted = true;
+    } else if (word == "accept-proxy") {
+        bind.accepts_proxy = true;
+    } else if (word == "maxconn") {
         bind.max_connections = connection_limit(line.take(++at));
     } else if (word == "no-alpn") {
         bind.offers_http2 = false;
@@ -118,35 +126,36 @@ bool read_bind_option(const Statement& line, std::size_t& at, Bind& bind, std::s
     return true;
 }
 
-bool read_server_tls(const Statement& line, std::size_t& at, Server& out, File& file) {
+bool read_server_tls(const Statement& line, std::size_t& at, Server& server, File& file) {
     const auto& word = line.peek(at);
     const auto& value = line.peek(at + 1);
     if (word == "ssl" || word == "no-ssl") {
-        out.tls.is_on = word == "ssl";
+        server.tls.is_on = word == "ssl";
         return true;
     }
+
     if (word == "verify" && is_among(value, "none required")) {
-        out.tls.verify = value == "none" ? model::Verify::none : model::Verify::full;
+        server.tls.verify = value == "none" ? model::Verify::none : model::Verify::full;
     } else if (word == "ca-file") {
-        out.tls.ca.path = is_among(value, kSystemAuthorities) ? "" : file.path_of(value, file.ca_base);
+        server.tls.ca.path = is_among(value, kSystemAuthorities) ? "" : file.path_of(value, file.ca_base);
     } else if (word == "crt") {
-        out.tls.certificate.path = file.path_of(value, file.crt_base);
+        server.tls.certificate.path = file.path_of(value, file.crt_base);
     } else if (word == "verifyhost") {
-        out.tls.name = lower(value);
+        server.tls.name = lower(value);
     } else if (word == "check-sni") {
-        out.check_name = value;
+        server.check_name = value;
     } else if (word == "sni" && value.starts_with("str(") && value.ends_with(')')) {
-        out.sni = lower(value.substr(4, value.size() - 5));
+        server.sni = lower(value.substr(4, value.size() - 5));
     } else if (word == "sni" &&
                (value == "ssl_fc_sni" || read_format("%[" + value + "]", file).value_or("").contains("${authority}") ||
                 read_format("%[" + value + "]", file) == "${host}")) {
-        out.sni = "${host}";
+        server.sni = "${host}";
     } else if (is_among(word, "proto alpn")) {
-        out.speaks_http2 = value == "h2";  // with "h2,http/1.1" the server speaks both
-        if (word == "proto") out.forces_http2 = out.speaks_http2;
+        server.speaks_http2 = value == "h2";  // with "h2,http/1.1" the server speaks both
+        if (word == "proto") server.forces_http2 = server.speaks_http2;
         if (word == "proto" && !is_among(value, "h1 h2")) return false;
     } else if (word == "check-alpn" || (word == "check-proto" && is_among(value, "h1 h2"))) {
-        out.checks_http2 = value == "h2";
+        server.checks_http2 = value == "h2";
     } else if (!is_among(word, "ciphers ciphersuites ssl-min-ver") || value == "TLSv1.3") {
         return is_among(word, "no-sslv3 no-tlsv10 no-tlsv11 no-tls-tickets force-tlsv12");
     }
@@ -154,60 +163,66 @@ bool read_server_tls(const Statement& line, std::size_t& at, Server& out, File& 
     return true;
 }
 
-bool read_server_flag(const std::string& word, Server& out) {
+bool read_server_flag(const std::string& word, Server& server) {
     using enum model::ProxyProtocol;
     const bool is_on = !word.starts_with("no-");
     const auto name = word.substr(is_on ? 0 : 3);
+
     if (name == "check") {
-        out.is_checked = is_on;
+        server.is_checked = is_on;
     } else if (name == "backup") {
-        out.is_backup = is_on;
+        server.is_backup = is_on;
     } else if (name == "check-ssl") {
-        out.checks_tls = is_on;
+        server.checks_tls = is_on;
     } else if (name == "agent-check") {
-        out.has_agent = is_on;
+        server.has_agent = is_on;
     } else if (name == "send-proxy" || name == "send-proxy-v2") {
-        out.proxy_protocol = !is_on ? off : name == "send-proxy" ? v1 : v2;
+        const auto version = name == "send-proxy" ? v1 : v2;
+        server.proxy_protocol = is_on ? version : off;
     } else if (word == "check-send-proxy") {
-        out.checks_proxy = true;
+        server.checks_proxy = true;
     } else if (word == "disabled" || word == "enabled") {
-        out.is_disabled = word == "disabled";
+        server.is_disabled = word == "disabled";
     } else {
         return false;
     }
     return true;
 }
 
-bool read_server_value(const std::string& word, const std::string& value, Server& out) {
+bool read_server_value(const std::string& word, const std::string& value, Server& server) {
     const auto number = parse_number(value);
     const auto time = parse_time(value);
     const bool is_small = number && *number <= 65535;
     const auto small = static_cast<std::uint16_t>(number.value_or(0));
+
     if (word == "weight" && is_small) {
-        out.server.weight = Weight::make(small).value();
+        server.server.weight = Weight::make(small).value();
     } else if (word == "maxconn" && number) {
-        out.server.upper_threshold = static_cast<std::uint32_t>(std::min<std::uint64_t>(*number, 1U << 30U));
+        server.server.upper_threshold = static_cast<std::uint32_t>(std::min<std::uint64_t>(*number, 1U << 30U));
     } else if (word == "cookie") {
-        out.server.cookie = value;
+        server.server.cookie = value;
     } else if (is_among(word, "inter fastinter agent-inter") && time) {
-        (word == "inter"       ? out.check.interval
-         : word == "fastinter" ? out.check.fast_interval
-                               : out.agent_interval) =
-            std::clamp<Duration>(*time, std::chrono::milliseconds(10), std::chrono::days(1));
+        const auto interval = std::clamp<Duration>(*time, std::chrono::milliseconds(10), std::chrono::days(1));
+        if (word == "inter") server.check.interval = interval;
+        if (word == "fastinter") server.check.fast_interval = interval;
+        if (word == "agent-inter") server.agent_interval = interval;
     } else if (is_among(word, "rise fall") && is_small) {
-        (word == "rise" ? out.check.rise : out.check.fall) = std::clamp<std::uint32_t>(small, 1, 1000);
-    } else if (is_among(word, "port agent-port") && is_small) {
-        (word == "port" ? out.check.port : out.agent_port) = small;
+        auto& count = word == "rise" ? server.check.rise : server.check.fall;
+        count = std::clamp<std::uint32_t>(small, 1, 1000);
+    } else if (word == "port" && is_small) {
+        server.check.port = small;
+    } else if (word == "agent-port" && is_small) {
+        server.agent_port = small;
     } else if (word == "addr" && IpAddress::parse(value)) {
-        out.check.address = IpAddress::parse(value);
+        server.check.address = IpAddress::parse(value);
     } else if (word == "on-marked-down" && value == "shutdown-sessions") {
-        out.closes_sessions = true;
+        server.closes_sessions = true;
     } else if (word == "on-marked-up" && value == "shutdown-backup-sessions") {
-        out.closes_backup_sessions = true;
+        server.closes_backup_sessions = true;
     } else if (word == "resolvers") {
-        out.resolvers = value;
+        server.resolvers = value;
     } else if (word == "slowstart" && time) {
-        out.slow_start = std::min<Duration>(*time, std::chrono::hours(1));
+        server.slow_start = std::min<Duration>(*time, std::chrono::hours(1));
     } else {
         return (word == "resolve-prefer" && value == "ipv4") || (is_among(word, "maxqueue minconn") && value == "0") ||
                (word == "init-addr" && value.find_first_of(".:") == value.npos);
@@ -216,19 +231,20 @@ bool read_server_value(const std::string& word, const std::string& value, Server
 }
 
 // False: lvsd cannot reach such a server.
-bool read_server_address(const std::string& text, model::RealServer& out) {
+bool read_server_address(const std::string& text, model::RealServer& server) {
     const auto [host, port] = split_address(text);
     const auto number = parse_number(port.empty() ? "0" : port);
     const auto address = IpAddress::parse(host == "localhost" ? "127.0.0.1" : host);
     if (!number || *number > 65535 || (!address && (host.empty() || !normalise_host(host))) ||
         (address && address->is_unspecified()))
         return false;
-    out.address = {address.value_or(IpAddress()), static_cast<std::uint16_t>(*number)};
-    out.host = address ? "" : host;
-    out.is_srv = host.starts_with('_') && port.empty();
-    if (!out.is_srv) return true;
-    out.address.port = 1;
-    out.weight = Weight::of(1);
+
+    server.address = {address.value_or(IpAddress()), static_cast<std::uint16_t>(*number)};
+    server.host = address ? "" : host;
+    server.is_srv = host.starts_with('_') && port.empty();
+    if (!server.is_srv) return true;
+    server.address.port = 1;
+    server.weight = Weight::of(1);
     return true;
 }
 
@@ -236,21 +252,23 @@ bool read_server_address(const std::string& text, model::RealServer& out) {
 Words name_servers_of(const std::string& section, const File& file) {
     const auto found = file.resolvers.find(section);
     if (found == file.resolvers.end()) return {};
-    Words out;
+
+    Words servers;
     for (const auto& line : found->second) {
         if (line.keyword() != "nameserver") continue;
         const auto [host, port] = split_address(line.peek(2).substr(line.peek(2).find('@') + 1));
         const auto address = IpAddress::parse(host == "localhost" ? "127.0.0.1" : host);
         const auto number = parse_port(port);
         if (address && number)
-            out.push_back(to_string(Endpoint{*address, *number}));
+            servers.push_back(to_string(Endpoint{*address, *number}));
         else
             file.scope.leave_out(line, "write its IP address and port into `name_servers`");
     }
+
     for (const auto& line : found->second)
-        if (line.keyword() == "parse-resolv-conf" && !out.empty())
+        if (line.keyword() == "parse-resolv-conf" && !servers.empty())
             file.scope.warn(line.place, "add the servers of /etc/resolv.conf to `name_servers`");
-    return out;
+    return servers;
 }
 
 }  // namespace
@@ -281,14 +299,19 @@ bool read_tls_option(const Statement& line, std::size_t& at, model::TlsSettings&
 std::string known_ciphers(const Bind& bind, const File& file, const Scope& scope) {
     const auto& has_cipher = file.options.has_cipher;
     if (!has_cipher || !bind.is_encrypted) return bind.tls.ciphers;
+
     Words known, unknown;
-    for (const auto& word : split_words(bind.tls.ciphers, ":,; "))
-        (word.find_first_of("!-+@") == 0 || has_cipher(std::string(word)) ? known : unknown).emplace_back(word);
+    for (const auto& word : split_words(bind.tls.ciphers, ":,; ")) {
+        auto& list = word.find_first_of("!-+@") == 0 || has_cipher(std::string(word)) ? known : unknown;
+        list.emplace_back(word);
+    }
+
     const auto place = bind.source->place;
     if (!unknown.empty())
         scope.at("ciphers").note(place, fmt::format("OpenSSL here lacks {}", fmt::join(unknown, ", ")));
-    const auto out = fmt::format("{}", fmt::join(known, ":"));
-    if (!out.empty() && has_cipher(out)) return out;
+
+    const auto ciphers = fmt::format("{}", fmt::join(known, ":"));
+    if (!ciphers.empty() && has_cipher(ciphers)) return ciphers;
     scope.warn(place, "the list has no cipher of TLS 1.2, so lvsd offers its own; see `ciphers` and `tls_min_version`");
     return model::TlsSettings().ciphers;
 }
@@ -298,12 +321,19 @@ void read_bind(const Statement& line, Proxy& proxy, File& file) {
     bool is_only_v6 = false;
     for (auto at = first; at < line.size(); ++at)
         is_only_v6 |= line.peek(at) == "v6only";
+
     const auto addresses = bound_addresses(line.peek(first), is_only_v6);
     const auto& written = line.peek(first);
-    if (written.starts_with('/') || is_among(written.substr(0, written.find('@')), "unix abns quic4 quic6"))
-        return leave_out_closed(line, "lvsd listens only on TCP ports", file.scope);
-    // Its clients could reach a service on all addresses instead.
-    if (!addresses) return file.scope.leave_out(line, "write its address and port as numbers");
+    if (written.starts_with('/') || is_among(written.substr(0, written.find('@')), "unix abns quic4 quic6")) {
+        leave_out_closed(line, "lvsd listens only on TCP ports", file.scope);
+        return;
+    }
+    if (!addresses) {
+        // Its clients could reach a service on all addresses instead.
+        file.scope.leave_out(line, "write its address and port as numbers");
+        return;
+    }
+
     Bind bind{.source = &line, .addresses = *addresses, .tls = file.tls};
     line.take(0);
     line.take(first);
@@ -313,6 +343,7 @@ void read_bind(const Statement& line, Proxy& proxy, File& file) {
             line.take(word);
         else
             skip_harmless_option(line, at, file.scope);
+
     if (verify != "none" && bind.tls.client_ca.path.empty())
         file.scope.unsafe(line.place, "without `client_ca`, lvsd asks no client for a certificate");
     if (verify == "none") bind.tls.client_ca = {};
@@ -329,7 +360,10 @@ void read_bind(const Statement& line, Proxy& proxy, File& file) {
 void read_server(const Statement& line, Proxy& proxy, File& file) {
     auto server = proxy.default_server;
     server.source = &line;
-    const std::size_t first = line.keyword() == "server" ? 3 : line.keyword() == "server-template" ? 4 : 1;
+
+    // The options begin at this word.
+    std::size_t first = line.keyword() == "server" ? 3 : 1;
+    if (line.keyword() == "server-template") first = 4;
     for (auto at = first; at < line.size(); ++at) {
         const auto word = at;
         if (read_server_flag(line.peek(at), server) || read_server_tls(line, at, server, file) ||
@@ -342,12 +376,18 @@ void read_server(const Statement& line, Proxy& proxy, File& file) {
             skip_harmless_option(line, at, file.scope);
         }
     }
-    if (first != 1 && !read_server_address(line.peek(first - 1), server.server))
-        return leave_out_closed(line, "a server of lvsd has an IP address or a host name, and a fixed port",
-                                file.scope);
+
+    if (first != 1 && !read_server_address(line.peek(first - 1), server.server)) {
+        leave_out_closed(line, "a server of lvsd has an IP address or a host name, and a fixed port", file.scope);
+        return;
+    }
     for (std::size_t at = 0; at < first; ++at)
         line.take(at);
-    if (first == 1) return void(proxy.default_server = std::move(server));
+    if (first == 1) {
+        proxy.default_server = std::move(server);
+        return;
+    }
+
     server.server.name = Draft::valid_name(line.peek());
     if (!server.server.host.empty()) server.server.name_servers = name_servers_of(server.resolvers, file);
 

@@ -101,10 +101,13 @@ public:
         const bool reads_http = frontend_.is_http || (usual != nullptr && usual->is_http);
         const bool by_name = !bind_.is_encrypted &&
                              has_test(frontend_.switches, [](const Test& each) { return each.set.match.passes_tls(); });
-        const auto reads = reads_http ? Reads::http : by_name ? Reads::hello : Reads::nothing;
+        auto reads = by_name ? Reads::hello : Reads::nothing;
+        if (reads_http) reads = Reads::http;
+
         auto outcomes = routes_of(frontend_, bind_, reads, file_, scope_);
         for (const auto& each : outcomes)
             if (each.backend != nullptr && !each.backend->servers.empty()) backends_.insert(each.backend);
+
         const auto answers = [](const Outcome& each) {
             return each.backend == nullptr && fixed_status(each.route.action) != 503;
         };
@@ -114,6 +117,7 @@ public:
                 unsafe(frontend_, "it is left out, so its clients reach the service on all addresses");
             return std::nullopt;
         }
+
         out_.match = bind_.addresses.front();
         out_.more.assign(bind_.addresses.begin() + 1, bind_.addresses.end());
         out_.family = bind_.addresses.front().address.family();
@@ -125,7 +129,14 @@ public:
         if (frontend_.has_log && !frontend_.logs_only_errors) out_.proxy.access_log = model::AccessLog::text;
         if (bind_.accepts_proxy) out_.proxy.proxy_protocol_from = {*parse_prefix("0.0.0.0/0"), *parse_prefix("::/0")};
         read_admission(frontend_, bind_, reads, file_, scope_, out_.proxy);
-        reads_http ? make_http(outcomes) : by_name ? make_passed(outcomes) : make_tcp(outcomes);
+
+        if (reads_http)
+            make_http(outcomes);
+        else if (by_name)
+            make_passed(outcomes);
+        else
+            make_tcp(outcomes);
+
         for (const auto& each : outcomes)
             if (backends_.contains(each.backend) && !each.only_counts) check_mode(*each.backend, reads_http);
         settle_backends();
@@ -151,6 +162,7 @@ private:
         const auto& backend =
             backends_.contains(outcomes.back().backend) ? *outcomes.back().backend : **backends_.begin();
         backends_ = {&backend};
+
         out_.forward = model::Forward::proxy;
         out_.plane = model::TcpPlane{};
         out_.scheduler = backend.scheduler;
@@ -162,6 +174,7 @@ private:
         if (backend.hash_by != "client") warn(backend, "without HTTP, lvsd hashes the address of the client");
         if (!bind_.alpn.empty()) warn(frontend_, "without HTTP, lvsd offers no protocol by ALPN");
         if (std::ranges::any_of(backend.servers, &Server::closes_sessions)) out_.on_failure = model::OnFailure::remove;
+
         const auto checked = with_database_check(backend, file_, scope_);
         static_cast<void>(add_servers(checked));
         settle_select(checked, scope_, out_);
@@ -176,6 +189,7 @@ private:
             route.path = {};
             add(std::move(route), backend);
         }
+
         if (!out_.routes.empty()) out_.route_settings.retries = out_.routes.back().settings.retries;
         for (auto& route : out_.routes)
             if (!route.settings.retries) route.settings.retries = out_.route_settings.retries;
@@ -191,6 +205,7 @@ private:
             warn(frontend_,
                  "in `mode tcp`, HAProxy could choose the backend before the request had arrived; lvsd tests every "
                  "request");
+
         proxy.max_header_size = file_.proxy.max_header_size;
         proxy.max_headers = file_.proxy.max_headers;
         proxy.speaks_http2 = bind_.is_encrypted ? bind_.offers_http2 : frontend_.takes_plain_http2;
@@ -198,11 +213,13 @@ private:
         if (bind_.is_encrypted && bind_.offers_http2 && bind_.alpn.empty())
             scope_.note(bind_.source->place,
                         "lvsd offers HTTP/2, as HAProxy does since 2.8; `http2 = false` stops that");
+
         proxy.header_timeout =
             within_limits(timeout_of(frontend_, {"http-request", "client"}).value_or(proxy.header_timeout));
         proxy.idle_timeout = within_limits(
             timeout_of(frontend_, {"http-keep-alive", "http-request", "client"}).value_or(model::kHttpIdleTimeout));
         if (proxy.idle_timeout == model::kHttpIdleTimeout) proxy.idle_timeout.reset();
+
         add_pages(frontend_.error_files, {}, proxy.rules);
         if (!proxy.rules.error_pages.empty())
             scope_.at("error_pages").note({}, "copy these files elsewhere before you purge HAProxy");
@@ -213,6 +230,7 @@ private:
         scope_.at("routes").note({},
                                  "unlike HAProxy, lvsd normalises a path before it compares, rewrites or redirects it: "
                                  "//a/../%61dmin is /admin");
+
         for (auto& [set, route, backend, only_counts] : outcomes) {
             if (backend != nullptr) {
                 add_pages(backend->error_files, frontend_.error_files, route.rules);
@@ -242,9 +260,11 @@ private:
     // Keys that every route has go into the service.
     void lift_common_keys() {
         std::vector<model::HttpRoute*> all, served;
-        for (auto& route : out_.routes)
-            for (auto* list : {&all, takes_servers(route) ? &served : nullptr})
-                if (list != nullptr) list->push_back(&route);
+        for (auto& route : out_.routes) {
+            all.push_back(&route);
+            if (takes_servers(route)) served.push_back(&route);
+        }
+
         const auto lift = [this](const std::vector<model::HttpRoute*>& routes, auto member) {
             auto& own = out_.proxy.rules.*member;
             const auto value = common(routes, [member](const model::HttpRoute* each) { return each->rules.*member; });
@@ -253,6 +273,7 @@ private:
             for (auto* route : routes)
                 route->rules.*member = {};
         };
+
         lift(served, &model::Rules::request);
         lift(all, &model::Rules::response);
         lift(all, &model::Rules::allow);
@@ -260,6 +281,7 @@ private:
         // In a service, the exceptions from the rate are also exempt from the limit of connections.
         if (out_.proxy.max_client_connections == 0) lift(all, &model::Rules::rate_limit);
         lift(all, &model::Rules::basic_auth);
+
         if (!served.empty()) {
             out_.route_settings.timeout = served.back()->settings.timeout;
             out_.route_settings.retries = served.back()->settings.retries;
@@ -292,8 +314,9 @@ private:
             if (tls.name == server.server.host) tls.name.clear();
             return tls;
         };
-        const auto out = common(backend.servers, of_server);
-        if (!out && !backend.servers.empty())
+
+        const auto shared = common(backend.servers, of_server);
+        if (!shared && !backend.servers.empty())
             unsafe(backend,
                    "all servers of a route of lvsd have the same settings for TLS; these are those of the first");
         return backend.servers.empty() ? model::ServerTls{} : of_server(backend.servers.front());
@@ -305,14 +328,15 @@ private:
             std::ranges::any_of(backend.servers, lacks_port) ? bind_.addresses.front().port : std::uint16_t{0};
         auto& name = groups_[{&backend, port}];
         if (name.empty()) name = file_.draft.name("server_group", backend.name);
-        model::ServerGroup out{name};
+
+        model::ServerGroup group{name};
         if (std::ranges::any_of(backend.servers, [](const Server& each) { return each.server.upper_threshold != 0; }))
-            out.queue_timeout =
+            group.queue_timeout =
                 within_limits(timeout_of(backend, {"queue", "connect"}).value_or(model::ProxySettings{}.queue_timeout));
         if (backend.sticks_to_client)
-            out.persistence = std::chrono::ceil<seconds>(std::clamp<Duration>(
+            group.persistence = std::chrono::ceil<seconds>(std::clamp<Duration>(
                 backend.table.expire == Duration{} ? days(31) : backend.table.expire, seconds(1), days(31)));
-        return out;
+        return group;
     }
 
     void add(model::HttpRoute route, const Proxy* backend) {
@@ -321,11 +345,13 @@ private:
             route.name = Draft::valid_name(backend->name);
             for (int number = 2; !route_names_.insert(route.name).second; ++number)
                 route.name = fmt::format("{}-{}", Draft::valid_name(backend->name), number);
+
             route.settings.retries = backend->retries;
             if (!common(backends_, header_of)) route.settings.proxy_protocol = header_of(backend);
             if (!backend->redispatches && backend->retries != 0 && is_persistent(*backend))
                 scope_.note(backend->head->place,
                             "a client whose server refuses it gets another one, as with `option redispatch`");
+
             pool.group = group_of(*backend);
             pool.scheduler = backend->scheduler;
             pool.servers = add_servers(with_database_check(*backend, file_, scope_));
@@ -335,7 +361,7 @@ private:
 
     // Without `option allbackups`, HAProxy uses only the first backup that is up.
     std::vector<model::PoolServer> add_servers(const Proxy& backend) {
-        std::vector<model::PoolServer> out;
+        std::vector<model::PoolServer> members;
         const bool has_ports = !common(bind_.addresses, [](const Endpoint& each) { return each.port; });
         int backups = 0;
         for (const auto& each : backend.servers) {
@@ -345,29 +371,37 @@ private:
             if (each.is_backup)
                 server.tier = static_cast<std::uint8_t>(backend.uses_all_backups ? 1 : std::min(++backups, 15));
             if (backend.cookie.empty() || !backend.is_http) server.cookie.clear();
+
             server.follows_port = server.address.port == 0 && has_ports && out_.runs_on(model::Planes::tcp);
             if (server.address.port == 0 && has_ports && !server.follows_port)
                 unsafe(backend, "a server of a route of lvsd has one port");
             if (server.address.port == 0) server.address.port = bind_.addresses.front().port;
             if (!server.host.empty() && out_.family == Family::ipv6) server.address.address = *IpAddress::parse("::");
+
             const auto is_same = [&server](const auto& host, const Endpoint& at) {
                 return host == server.host && at == server.address;
             };
-            if (std::ranges::any_of(out, [&](const model::PoolServer& other) { return is_same(other.host, other); })) {
+            if (std::ranges::any_of(members,
+                                    [&](const model::PoolServer& other) { return is_same(other.host, other); })) {
                 scope_.note(each.source->place, "a server that is listed twice counts once");
                 continue;
             }
-            server.checks =
-                *(out.emplace_back(server.address, server.host).checks = checks_of(each, backend, file_, scope_));
-            out.back().weight = server.weight;
-            out.back().upper_threshold = server.upper_threshold;
+
+            server.checks = checks_of(each, backend, file_, scope_);
+            members.emplace_back(server.address, server.host).checks = server.checks;
+            members.back().weight = server.weight;
+            members.back().upper_threshold = server.upper_threshold;
+
             const auto* owner = owners_.try_emplace({server.host, server.address}, backend.head).first->second;
             out_.proxy.separates_limits |= owner != backend.head && server.upper_threshold != 0;
             const auto known = std::ranges::find_if(
                 out_.servers, [&](const auto& other) { return is_same(other.host, other.address); });
-            known == out_.servers.end() ? out_.servers.push_back(std::move(server)) : merge(*known, server, each);
+            if (known == out_.servers.end())
+                out_.servers.push_back(std::move(server));
+            else
+                merge(*known, server, each);
         }
-        return out;
+        return members;
     }
 
     void merge(model::RealServer& known, const model::RealServer& server, const Server& source) const {
@@ -406,6 +440,7 @@ private:
     // HAProxy has these settings for each backend, and lvsd for each service.
     void settle_backends() {
         settle_checks();
+
         auto& proxy = out_.proxy;
         Duration connect{}, queue{}, stream{};
         for (const auto* backend : backends_) {
@@ -415,6 +450,7 @@ private:
                                          timeout_of(*backend, {"server"}).value_or(days(2)));
             stream = std::max(stream, timeout_of(*backend, {"tunnel"}).value_or(either));
             proxy.transparent |= backend->is_transparent;
+
             for (const auto& server : backend->servers) {
                 if (server.proxy_protocol != header_of(backend))
                     unsafe(*backend,
@@ -427,10 +463,12 @@ private:
                     scope_.note(server.source->place, "lvsd lets the requests on a failed server finish");
             }
         }
+
         proxy.proxy_protocol = common(backends_, header_of).value_or(model::ProxyProtocol::off);
         if (out_.family == Family::ipv6) out_.persistence_prefix = 128;
         if (std::ranges::any_of(out_.servers, [](const auto& each) { return !each.host.empty(); }))
             scope_.note({}, "each address of a host name is a server");
+
         if (backends_.empty()) return;
         proxy.connect_timeout = within_limits(connect);
         proxy.stream_timeout = stream > days(1) ? Duration{} : within_limits(stream);
@@ -456,7 +494,10 @@ void explain_shared_limit(std::uint32_t limit, std::size_t services, Place place
     const auto text = fmt::format(
         "`maxconn {}` now counts for each of {} services; to keep the sum, divide it among their `max_connections`",
         limit, services);
-    limit < kLow ? scope.warn(place, text) : scope.note(place, text);
+    if (limit < kLow)
+        scope.warn(place, text);
+    else
+        scope.note(place, text);
 }
 
 // A group needs no `queue_timeout` if all its services have the same one.
@@ -465,6 +506,7 @@ void inline_queue_timeouts(std::span<model::VirtualService> services) {
     for (const auto& service : services)
         for (const auto& pool : service.pools)
             if (pool.group.queue_timeout != service.proxy.queue_timeout) differing.insert(pool.group.name);
+
     for (auto& service : services) {
         if (!differing.contains(service.group.name)) service.group.queue_timeout.reset();
         for (auto& pool : service.pools)
@@ -480,6 +522,7 @@ void inline_groups(std::span<model::VirtualService> services) {
         for (const auto& pool : service.pools)
             ++users[pool.group.name];
     }
+
     for (auto& service : services) {
         if (users[service.group.name] == 1) service.group = {};
         for (auto& pool : service.pools) {
@@ -502,12 +545,13 @@ bool reads_port(const Proxy& proxy) {
 
 // A service has addresses of one family, or "*" for both. Binds with the same options share one.
 std::vector<Bind> services_of(const Proxy& frontend, bool splits_ports) {
-    std::vector<Bind> out;
+    std::vector<Bind> services;
     std::set<Endpoint> taken;
     std::map<Endpoint, const Bind*> all;
     for (const auto& bind : frontend.binds)
         for (const auto& each : bind.addresses)
             all.emplace(each, &bind);
+
     const auto options_of = [](const Bind& each) {
         return std::tie(each.is_encrypted, each.accepts_proxy, each.certificates, each.tls, each.offers_http2,
                         each.max_connections);
@@ -517,23 +561,29 @@ std::vector<Bind> services_of(const Proxy& frontend, bool splits_ports) {
                    return all.contains(each) && options_of(*all.at(each)) == options_of(*all.at(at));
                });
     };
+
     for (const auto& bind : frontend.binds)
         for (const auto& address : bind.addresses) {
             if (taken.contains(address)) continue;
+
             const auto fits = [&](const Bind& other) {
                 const auto& first = other.addresses.front();
                 return options_of(other) == options_of(bind) && bind.max_connections == 0 && !is_star(first) &&
                        !is_star(address) && first.address.family() == address.address.family() &&
                        (!splits_ports || first.port == address.port);
             };
-            auto found = std::ranges::find_if(out, fits);
-            if (found == out.end()) (found = out.insert(out.end(), bind))->addresses.clear();
+            auto found = std::ranges::find_if(services, fits);
+            if (found == services.end()) {
+                found = services.insert(services.end(), bind);
+                found->addresses.clear();
+            }
+
             for (const auto& each : is_star(address) ? model::wildcards(address.port) : std::vector{address}) {
                 found->addresses.push_back(each);
                 taken.insert(each);
             }
         }
-    return out;
+    return services;
 }
 
 }  // namespace
@@ -547,6 +597,7 @@ std::vector<Statement> import_haproxy(const SourceFile& source, const Options& o
     const auto path = source.path.starts_with('/') ? source.path : options.directory + '/' + source.path;
     file.directory = path.substr(0, path.rfind('/'));
     read_proxies(statements, file);
+
     const auto earlier = draft.config.services.size();
     const bool splits_ports = std::ranges::any_of(file.proxies, haproxy::reads_port);
     haproxy::GroupNames groups;
@@ -563,6 +614,7 @@ std::vector<Statement> import_haproxy(const SourceFile& source, const Options& o
                 draft.config.services.push_back(*std::move(service));
         }
     }
+
     const auto services = std::span(draft.config.services).subspan(earlier);
     haproxy::explain_shared_limit(file.proxy.max_connections, services.size(), {}, file.scope);
     haproxy::inline_queue_timeouts(services);

@@ -73,6 +73,7 @@ bool read_log(const Statement& line, const File& file) {
         !is_among(target.substr(0, target.find_first_of(":@")), "stdout stderr fd localhost"))
         file.scope.warn(line.place,
                         fmt::format("lvsd sends no log to {}; let rsyslog forward the journal there", target));
+
     std::size_t at = 2;
     while (is_among(line.peek(at), "len format sample profile"))
         at += 2;
@@ -84,6 +85,7 @@ bool read_process_limit(const Statement& line, File& file) {
     const auto& word = line.keyword();
     const auto number = parse_integer(line.peek()).value_or(-1);
     if (number < 0) return false;
+
     const auto fit = [&](std::int64_t value, std::int64_t least, std::int64_t max) {
         return static_cast<std::uint32_t>(file.scope.fit(value, least, max, line));
     };
@@ -99,6 +101,7 @@ bool read_process_limit(const Statement& line, File& file) {
         file.compress_level = static_cast<std::uint8_t>(fit(number, 1, 9));
     else
         return false;
+
     line.take(0);
     line.take(1);
     return true;
@@ -109,6 +112,7 @@ bool read_switched_tuning(const Statement& line, Proxy& proxy, const File& file)
     const auto& name = line.peek(is_on ? 1 : 2);
     if (is_among(name, kOptionsOfLogs)) return drop_with_note(line, kLogRemark, file);
     if (is_among(name, kUnnoticedOptions)) return drop_with_note(line, kTuningRemark, file);
+
     if (name == "dontlog-normal")
         proxy.logs_only_errors = is_on;
     else if (name == "redispatch")
@@ -119,6 +123,7 @@ bool read_switched_tuning(const Statement& line, Proxy& proxy, const File& file)
         proxy.has_log = false;
     else if (is_on || instead_of(name).empty())
         return drop_noticed(line, name, file);
+
     take_from(line, 0);
     return true;
 }
@@ -135,6 +140,7 @@ bool read_tuning(const Statement& line, File& file) {
         file.has_log |= read_log(line, file);
         return true;
     }
+
     if (is_among(word, "user uid")) file.user = word == "user" ? line.peek() : "nobody";
     if (is_among(word, kOfProcess)) return drop_with_note(line, "the settings of HAProxy's process are left out", file);
     if (is_among(word, kOfLogs)) return drop_with_note(line, kLogRemark, file);
@@ -149,6 +155,7 @@ bool read_proxy_tuning(const Statement& line, Proxy& proxy, File& file) {
     const auto& word = line.keyword();
     if (word == "option" || word == "no") return read_switched_tuning(line, proxy, file);
     if (is_among(word, kUnnoticedInProxy) && line.peek() != "never") return drop_with_note(line, kTuningRemark, file);
+
     const auto number = parse_integer(line.peek());
     if (word == "log")
         proxy.has_log |= read_log(line, file);
@@ -158,6 +165,7 @@ bool read_proxy_tuning(const Statement& line, Proxy& proxy, File& file) {
         proxy.retries = static_cast<std::uint32_t>(file.scope.fit(*number, 0, 100, line));
     else if (word != "retry-on" || line.peek() != "conn-failure" || line.size() != 2)
         return read_tuning(line, file);
+
     line.take(0);
     line.take(1);
     return true;

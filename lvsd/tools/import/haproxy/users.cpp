@@ -28,12 +28,14 @@ void read_users(std::span<const Statement> section, File& file) {
         for (const auto& group : split_flags(user_option(line, "groups")))
             groups[line.peek()].insert(group);
     }
+
     for (const auto& line : section) {
         if (line.keyword() != "user") continue;
         const auto plain = user_option(line, "insecure-password");
         const bool is_plain = !plain.empty() && file.options.hash_password;
         const auto entry =
             line.peek() + ':' + (is_plain ? file.options.hash_password(plain) : user_option(line, "password"));
+
         // HAProxy lets no user with $apr1$ in.
         if (!model::parse_users(entry).hashes.contains(line.peek()) || entry.contains(":$apr1$")) {
             file.scope.warn(line.place, fmt::format("this hash is not supported, so the user cannot log in; add the "
@@ -41,6 +43,7 @@ void read_users(std::span<const Statement> section, File& file) {
                                                     line.peek()));
             continue;
         }
+
         file.users[list].push_back(entry);
         for (const auto& group : groups[line.peek()])
             file.users[list + ' ' + group].push_back(entry);

@@ -29,19 +29,22 @@ constexpr std::size_t kMaxSize = 16U << 20U;
 Result<std::string> read(const std::string& path) {
     errno = 0;
     std::ifstream file(path, std::ios::binary);
-    std::string out;
+    std::string text;
     std::string part(65536, '\0');
-    while (file.read(part.data(), static_cast<std::streamsize>(part.size())), file.gcount() > 0) {
-        out.append(part, 0, static_cast<std::size_t>(file.gcount()));
-        if (out.size() > kMaxSize) return fail(std::errc::file_too_large, "read " + path);
+    for (;;) {
+        file.read(part.data(), static_cast<std::streamsize>(part.size()));
+        if (file.gcount() <= 0) break;
+        text.append(part, 0, static_cast<std::size_t>(file.gcount()));
+        if (text.size() > kMaxSize) return fail(std::errc::file_too_large, "read " + path);
     }
+
     if (!file.eof()) return fail_errno(errno != 0 ? errno : EIO, "read " + path);
-    return out;
+    return text;
 }
 
 // Returns nothing if one of the files cannot be read, so that the caller reports it.
 std::vector<SourceFile> read_matching(const std::string& pattern) {
-    std::vector<SourceFile> out;
+    std::vector<SourceFile> files;
     glob_t found{};
     bool is_whole = ::glob(pattern.c_str(), GLOB_BRACE | GLOB_MARK, nullptr, &found) == 0;
     for (std::size_t i = 0; is_whole && i < found.gl_pathc; ++i) {
@@ -49,11 +52,12 @@ std::vector<SourceFile> read_matching(const std::string& pattern) {
         if (path.ends_with('/')) continue;
         auto text = read(path);
         is_whole = text.has_value();
-        if (text) out.push_back({path, std::move(*text)});
+        if (text) files.push_back({path, std::move(*text)});
     }
+
     ::globfree(&found);
-    if (!is_whole) out.clear();
-    return out;
+    if (!is_whole) files.clear();
+    return files;
 }
 
 ProgramState program_state(const std::string& program) {
@@ -75,18 +79,19 @@ bool has_user(const std::string& name) {
 std::vector<std::string> interfaces_with(const IpAddress& address) {
     ifaddrs* list = nullptr;
     if (::getifaddrs(&list) != 0) return {};
+
     const auto family = address.is_v4() ? AF_INET : AF_INET6;
     const auto at = address.is_v4() ? offsetof(sockaddr_in, sin_addr) : offsetof(sockaddr_in6, sin6_addr);
-    std::vector<std::string> out;
+    std::vector<std::string> names;
     for (const auto* each = list; each != nullptr; each = each->ifa_next) {
         if (each->ifa_addr == nullptr || each->ifa_addr->sa_family != family) continue;
         const auto* bytes = reinterpret_cast<const std::uint8_t*>(each->ifa_addr) + at;
         const std::string label = each->ifa_name;
         if (std::equal(address.bytes().begin(), address.bytes().end(), bytes))
-            out.push_back(label.substr(0, label.find(':')));
+            names.push_back(label.substr(0, label.find(':')));
     }
     ::freeifaddrs(list);
-    return out;
+    return names;
 }
 
 bool has_address(const IpAddress& address) {
@@ -101,15 +106,17 @@ std::string hash_password(const std::string& password) {
 
 // The faults that lvsd finds only after it has parsed the file. The parser reports a missing authority or key.
 std::vector<std::string> tls_faults(const model::VirtualService& service) {
-    std::vector<std::string> out;
+    std::vector<std::string> faults;
     for (const auto& pattern : service.certificates) {
         const auto found = read_matching(pattern);
         if (found.empty() || !found.front().text.contains("BEGIN CERTIFICATE"))
-            out.push_back("no certificate can be read from " + pattern + "; put one there");
+            faults.push_back("no certificate can be read from " + pattern + "; put one there");
     }
+
     if (const auto text = read(service.tls.client_ca.path))
         if (const auto added = tls::validate_authorities(*text); !added)
-            out.push_back("lvsd refuses the file of `client_ca`: " + added.error().context);
+            faults.push_back("lvsd refuses the file of `client_ca`: " + added.error().context);
+
     std::vector<model::ServerTls> all{service.route_settings.tls};
     for (const auto& route : service.routes)
         if (std::ranges::count(all, route.settings.tls) == 0) all.push_back(route.settings.tls);
@@ -118,16 +125,15 @@ std::vector<std::string> tls_faults(const model::VirtualService& service) {
             if (const auto text = read(file->path)) file->text = std::make_shared<const std::string>(*text);
         if (!tls.ca.text && !tls.certificate.text) continue;
         if (const auto valid = tls::validate(tls); !valid)
-            out.push_back("lvsd refuses a file: " + valid.error().context);
+            faults.push_back("lvsd refuses a file: " + valid.error().context);
     }
-    return out;
+    return faults;
 }
 
 }  // namespace
 
 Result<Imported> import_files(const std::vector<std::string>& paths, std::span<const KindSpec> kinds,
                               std::string host) {
-    std::vector<std::pair<Format, SourceFile>> files;
     std::error_code ignored;
     Options options{std::move(host), read_matching, program_state,
                     has_user,        has_address,   std::filesystem::current_path(ignored)};
@@ -136,6 +142,8 @@ Result<Imported> import_files(const std::vector<std::string>& paths, std::span<c
     options.has_cipher = [](const std::string& list) { return proxy::cipher_fault(list).empty(); };
     options.tls_faults = tls_faults;
     options.hash_password = hash_password;
+
+    std::vector<std::pair<Format, SourceFile>> files;
     for (const auto& path : paths) {
         const auto text = read(path);
         if (!text) return std::unexpected(text.error());
@@ -145,13 +153,14 @@ Result<Imported> import_files(const std::vector<std::string>& paths, std::span<c
                         "import " + path + ": an earlier file has the same format; join the two with cat");
         files.push_back({format, {path, *text}});
     }
+
     std::ranges::sort(files, {}, [](const auto& each) { return each.first; });
-    auto out = import_texts(files, kinds, options);
-    if (!out.is_recognised)
+    auto imported = import_texts(files, kinds, options);
+    if (!imported.is_recognised)
         return fail(std::errc::invalid_argument,
                     "import " + files.front().second.path +
                         ": expected a keepalived.conf, a haproxy.cfg, an ldirectord.cf or the output of ipvsadm -S");
-    return out;
+    return imported;
 }
 
 }  // namespace lvs::import_from

@@ -57,6 +57,7 @@ int main(int argc, char** argv) {
                                               {"help", no_argument, nullptr, 'h'},
                                               {"version", no_argument, nullptr, 'V'},
                                               {}}};
+
     auto host = short_host_name();
     for (;;) {
         switch (::getopt_long(argc, argv, "h", kOptions.data(), nullptr)) {

@@ -76,7 +76,8 @@ bool check_vrid(const model::VirtualRouter& router) {
     return false;
 }
 
-// The daemon would wait for the address or the port with an alert, because it may have other services. A run has only this one.
+// The daemon would wait for the address or the port with an alert, because it may have other services. A run has only
+// this one.
 bool check_service(const model::Config& config) {
     const auto vips = director::router_addresses(config.routers);
     for (const auto& [address, port] : addresses_of(config.services.front())) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Carries out `lvsd run`. Both functions print their errors, and return the exit status: 0, 1 after a failure, or 2 for a
-// wrong request.
+// Carries out `lvsd run`. Both functions print their errors, and return the exit status: 0, 1 after a failure, or 2 for
+// a wrong request.
 #pragma once
 
 #include <functional>

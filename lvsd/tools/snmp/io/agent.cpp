@@ -61,11 +61,13 @@ int on_requests(netsnmp_mib_handler* handler, netsnmp_handler_registration*, net
                 netsnmp_request_info* requests) {
     auto& shared = static_cast<Agent*>(handler->myvoid)->shared;
     const std::lock_guard lock(shared.mutex);
+
     for (auto* request = requests; request != nullptr; request = request->next) {
         auto* variable = request->requestvb;
         Oid asked;
         for (std::size_t i = 0; i < variable->name_length; ++i)
             asked.push_back(static_cast<std::uint32_t>(variable->name[i]));
+
         const bool is_get = info->mode == MODE_GET;
         const auto found = is_get || request->inclusive != 0
                                ? std::ranges::lower_bound(shared.objects, asked, {}, &Object::oid)
@@ -115,6 +117,7 @@ void run_agent(Shared& shared, const std::string& address) {
     Agent agent{shared};
     snmp_enable_stderrlog();
     netsnmp_enable_subagent();
+
     for (const int option :
          {NETSNMP_DS_LIB_DONT_READ_CONFIGS, NETSNMP_DS_LIB_DONT_PERSIST_STATE, NETSNMP_DS_LIB_ALARM_DONT_USE_SIG})
         netsnmp_ds_set_boolean(NETSNMP_DS_LIBRARY_ID, option, 1);
@@ -129,9 +132,11 @@ void run_agent(Shared& shared, const std::string& address) {
         netsnmp_create_handler_registration(kName, on_requests, root.data(), root.size(), HANDLER_CAN_RONLY);
     if (registration == nullptr) return;
     registration->handler->myvoid = &agent;
-    registration->priority =
-        DEFAULT_MIB_PRIORITY + 1;  // behind a keepalived that still runs; snmpd refuses an equal one
+
+    // This puts us behind a keepalived that still runs. snmpd refuses an equal priority.
+    registration->priority = DEFAULT_MIB_PRIORITY + 1;
     if (netsnmp_register_handler(registration) != MIB_REGISTERED_OK) return;
+
     init_snmp(kName);  // it connects, or warns
     netsnmp_ds_set_boolean(NETSNMP_DS_APPLICATION_ID, NETSNMP_DS_AGENT_NO_CONNECTION_WARNINGS, 1);
     snmp_alarm_register_hr(kTrapInterval, SA_REPEAT, on_timer, &agent);

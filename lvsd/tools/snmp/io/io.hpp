@@ -13,13 +13,15 @@ namespace lvs::snmp {
 
 struct Shared {
     std::mutex mutex;        // for all members; nobody does I/O with it
-    Objects objects;         // as in View
+    Objects objects;         // sorted by OID
     std::deque<Trap> traps;  // they wait while snmpd is away
 };
 
 // Follows the lvsd at this private socket. `router_id` empty: the director's name.
 [[noreturn]] void run_reader(Shared& shared, const std::string& socket, const std::string& router_id);
-// `address`: that of snmpd, as for agentXSocket; empty: the default. Returns only if net-snmp cannot start.
+
+// Answers the requests of snmpd, and sends it the traps. Returns only if net-snmp cannot start.
+// `address` is the agentXSocket of snmpd.conf; empty: the default.
 void run_agent(Shared& shared, const std::string& address);
 
 }  // namespace lvs::snmp

@@ -28,6 +28,7 @@ int main(int argc, char** argv) {
     // net-snmp needs no MIB files and no certificates here, and would complain of them.
     for (const char* variable : {"MIBS", "MIBDIRS", "SNMPCONFPATH"})
         ::setenv(variable, "", 1);
+
     lvs::snmp::Shared shared;
     const std::thread reader([&] { lvs::snmp::run_reader(shared, socket, router_id); });
     lvs::snmp::run_agent(shared, agentx);

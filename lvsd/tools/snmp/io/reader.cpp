@@ -32,7 +32,8 @@ std::map<IpAddress, std::string> read_interfaces() {
     ifaddrs* first = nullptr;
     if (::getifaddrs(&first) != 0) return {};
     const std::unique_ptr<ifaddrs, Freer<::freeifaddrs>> owner(first);
-    std::map<IpAddress, std::string> out;
+
+    std::map<IpAddress, std::string> interfaces;
     for (const auto* each = first; each != nullptr; each = each->ifa_next) {
         const int family = each->ifa_addr == nullptr ? AF_UNSPEC : each->ifa_addr->sa_family;
         if (family != AF_INET && family != AF_INET6) continue;
@@ -40,9 +41,9 @@ std::map<IpAddress, std::string> read_interfaces() {
         std::memcpy(&address, each->ifa_addr, family == AF_INET ? sizeof(sockaddr_in) : sizeof(sockaddr_in6));
         const std::string label = each->ifa_name;
         const auto name = label.substr(0, label.find(':'));
-        if (name != "lo") out.emplace(endpoint_of(address).address, name);  // direct routing may need it there
+        if (name != "lo") interfaces.emplace(endpoint_of(address).address, name);  // direct routing may need it there
     }
-    return out;
+    return interfaces;
 }
 
 bool is_incomplete(const status::Snapshot& status) {
@@ -62,6 +63,7 @@ public:
         const auto event = newest_event();
         if (event && event == last_event_ && begin < last_read_ + kMaxAge) return kPoll;
         last_event_ = event;
+
         const auto json = ctl::fetch_description(source_);
         const auto status = json ? status::parse_json(*json) : std::unexpected(json.error());
         const auto now = monotonic_now();
@@ -69,9 +71,10 @@ public:
             on_status(now, *status);
             return std::clamp<Duration>(kRestPerRead * (now - begin), kPoll, 10s);
         }
+
         if (!failed_since_) failed_since_ = begin;
-        const bool is_restarting =
-            status || status.error().code == std::errc::operation_canceled;  // the warden answers
+        // With operation_canceled, the warden has answered.
+        const bool is_restarting = status || status.error().code == std::errc::operation_canceled;
         if (is_away_ || now >= *failed_since_ + (is_restarting ? kRestart : kSilence))
             on_absence(now, status ? "it is still starting" : to_string(status.error()));
         return 500ms;
@@ -81,31 +84,36 @@ private:
     std::optional<std::uint64_t> newest_event() {
         if (!connection_) connection_ = ctl::Connection::open(source_);
         if (!connection_) return std::nullopt;
+
         const auto fill = [](sd_bus_message* call) { return sd_bus_message_append(call, "tu", UINT64_MAX, 0U); };
         const auto reply = connection_->request("ReadEvents", fill, 1'000'000);
         std::uint64_t started = 0, oldest = 0, newest = 0;
         if (reply && sd_bus_message_read(reply->get(), "ttt", &started, &oldest, &newest) > 0) return newest;
+
         connection_ = fail(std::errc::not_connected, "");
         return std::nullopt;
     }
 
     void on_status(Time now, const status::Snapshot& status) {
-        if (std::exchange(is_away_, false)) fmt::print(stderr, "lvsd answers again\n");
+        if (is_away_) fmt::print(stderr, "lvsd answers again\n");
+        is_away_ = false;
         failed_since_.reset();
         last_read_ = now;
+
         if (!has_own_id_) router_id_ = status.cluster.name.empty() ? status.daemon.hostname : status.cluster.name;
         publish(now, mib_.view_of(status, {router_id_, read_interfaces()}), &status.daemon.alerts);
     }
 
     void on_absence(Time now, const std::string& why) {
-        if (!std::exchange(is_away_, true))
-            fmt::print(stderr, "lvsd gives no status, so there are no objects: {}\n", why);
+        if (!is_away_) fmt::print(stderr, "lvsd gives no status, so there are no objects: {}\n", why);
+        is_away_ = true;
         publish(now, {}, nullptr);
     }
 
     void publish(Time now, View view, const std::vector<status::Alert>* alerts) {
         const auto changes = traps_.on_view(view);
         const auto urgent = traps_.on_alerts(now, alerts, router_id_);
+
         const std::lock_guard lock(shared_.mutex);
         shared_.objects.swap(view.objects);
         shared_.traps.insert(shared_.traps.end(), changes.begin(), changes.end());

@@ -60,7 +60,7 @@ TEST(Promises, ThoseOfTheFormerProcessBindUntilEveryDirectorHasForgottenThem) {
     auto unheard = promises;
     unheard.on_release(2);
     EXPECT_EQ(unheard.bound_until(kVip, false), start + kPromise);
-    promises.on_arp(2, {.directors = {1, 3}});
+    promises.on_request(2, {.directors = {1, 3}});
     promises.on_release(2);
     EXPECT_EQ(promises.bound_until(kVip, false), start + kPromise);
     promises.set_directors({2, 3});

@@ -30,7 +30,8 @@ private:
     Fd socket_;
 };
 
-class Line {
+// A library's socket, on which another thread can end the wait. It also has the settings of the connection.
+class InterruptibleSocket {
 public:
     enum class State : std::uint8_t {
         unused,  // the run has no socket yet
@@ -39,22 +40,29 @@ public:
         connected,
     };
 
-    Line(const Endpoint& server, const Binding& how, std::shared_ptr<Closer> shared_closer)
+    InterruptibleSocket(const Endpoint& server, const Binding& how, std::shared_ptr<Closer> shared_closer)
         : target(server), binding(how), closer(std::move(shared_closer)) {}
 
     // ---- for the thread of the run
     // Finds the faults that would end the library's connect() at once. The library has only words for them.
     [[nodiscard]] Answer<void> find_route() const;
+
     // Waits until the library's new socket is connected, and sends the PROXY header.
     [[nodiscard]] Answer<void> connect(int socket);
+
     // Begins an exchange on a connected socket. It may receive Run::kMaxReceived bytes.
     [[nodiscard]] Answer<void> use(int socket);
-    // As poll(2), without a timeout.
+
+    // Waits for `events` of poll(2) without a timeout, and returns those that have occurred. Fails after cut(), and if
+    // the exchange has received too many bytes.
     [[nodiscard]] Answer<short> wait(short events) const;
+
+    // Ends the run: lets go of the socket, and forgets a cut().
     void release();
 
     // ---- for the loop
     [[nodiscard]] State state() const;
+
     // Ends the connection, in order if the server's host answers. From its end until release(), all waits fail.
     void cut();
 
