@@ -104,7 +104,7 @@ static int lvs_vrrp_tx_from_mac(const struct lvs_vrrp_tx *beat, struct sk_buff *
 	else
 		ip_eth_mc_map(ip_hdr(skb)->daddr, group);
 	if (dev_hard_header(skb, skb->dev, ntohs(skb->protocol), group, beat->mac, skb->len) < 0) {
-		kfree_skb(skb);
+		kfree_skb_reason(skb, SKB_DROP_REASON_DEV_HDR);
 		return -EINVAL;
 	}
 	return dev_queue_xmit(skb);
@@ -117,7 +117,7 @@ static int lvs_vrrp_tx_to_peer4(struct net *net, struct sk_buff *skb)
 	struct rtable *rt = ip_route_output_key(net, &fl4);
 
 	if (IS_ERR(rt)) {
-		kfree_skb(skb);
+		kfree_skb_reason(skb, SKB_DROP_REASON_IP_OUTNOROUTES);
 		return PTR_ERR(rt);
 	}
 	skb_dst_set(skb, &rt->dst);
@@ -134,7 +134,7 @@ static int lvs_vrrp_tx_to_peer6(struct net *net, struct sk_buff *skb)
 	if (skb_dst(skb))
 		return ip6_local_out(net, NULL, skb);
 #endif
-	kfree_skb(skb);
+	kfree_skb_reason(skb, SKB_DROP_REASON_IP_OUTNOROUTES);
 	return -ENETUNREACH;
 }
 

@@ -7,6 +7,7 @@
 #include "fastpath/routing.h"
 #include "fastpath/way.h"
 #include "fastpath/xmit.h"
+#include "packet/drop.h"
 #include "packet/fullnat.h"
 #include "packet/mangle.h"
 #include "packet/relay.h"
@@ -100,7 +101,7 @@ static noinline __flatten void lvs_fast_update(struct sk_buff *skb, struct lvs_c
 	lvs_conn_packet(&x, cp, reply ? LVS_DIR_OUT : LVS_DIR_IN);
 }
 
-/* NULL: the packet takes the slow path.  An error: it is refused. */
+/* NULL: the packet takes the slow path.  An error: it was dropped, and is freed. */
 static noinline __flatten struct lvs_conn *lvs_fast_begin(struct lvs_fast *f, struct sk_buff *skb, u8 af, u32 hash)
 {
 	struct lvs_ctx x __uninitialized;
@@ -125,7 +126,7 @@ static noinline unsigned int lvs_fast_hand_over(struct sk_buff *skb, struct lvs_
 		return lvs_fullnat_reply_by(&x, cp, back);
 	lvs_count_in(cp->dest, skb->len);
 	if (unlikely(READ_ONCE(cp->flags) & LVS_CONN_LATE) && !lvs_shift_skb(skb, x.pkt.l4, cp, false))
-		return NF_DROP;
+		return lvs_drop_received(skb, SKB_DROP_REASON_PKT_TOO_SMALL);
 	if (READ_ONCE(cp->flags) & LVS_CONN_FULLNAT)
 		return lvs_fullnat_request(&x, cp);
 	if (!begun)
@@ -143,7 +144,7 @@ static __always_inline unsigned int lvs_fast_forward(struct net *net, struct sk_
 	const u8 af = p->af;
 
 	if (p->proto == IPPROTO_TCP && unlikely(flags & LVS_CONN_LATE) && !lvs_shift_skb(skb, p->l4, cp, reply))
-		return NF_DROP;
+		return lvs_drop_received(skb, SKB_DROP_REASON_PKT_TOO_SMALL);
 	lvs_ip_sent(net, skb, af, dst, reply && !fullnat);
 	if (af == AF_INET)
 		ip_decrease_ttl((struct iphdr *)skb->data);
@@ -263,7 +264,7 @@ static __always_inline unsigned int lvs_fast_packet(struct lvs_fast *f, struct s
 			return NF_ACCEPT;
 		cp = lvs_fast_begin(f, skb, af, hash);
 		if (IS_ERR_OR_NULL(cp))
-			return cp ? NF_DROP : NF_ACCEPT;
+			return cp ? NF_STOLEN : NF_ACCEPT;
 		begun = true;
 	}
 	verdict = lvs_fast_try(f, skb, &p, cp, false, begun);

@@ -16,7 +16,7 @@ noinline unsigned int lvs_fast_send_rare(struct sk_buff *skb, struct neighbour *
 		n = __neigh_create(&nd_tbl, rt6_nexthop(container_of(dst, struct rt6_info, dst), &ipv6_hdr(skb)->daddr),
 				   dst->dev, false);
 	if (IS_ERR(n))
-		return NF_DROP;
+		return lvs_drop_received(skb, SKB_DROP_REASON_NEIGH_CREATEFAIL);
 	/* The IP layer may know a next hop that answers. */
 	if (way && !(READ_ONCE(n->nud_state) & NUD_VALID))
 		WRITE_ONCE(*way, 0);
@@ -30,7 +30,7 @@ unsigned int lvs_fast_output(struct sk_buff *skb, struct dst_entry *dst, u8 af, 
 {
 	/* The route to the server may have changed since the hook has looked at it. */
 	if (unlikely(!lvs_dst_is_direct(dst, af)))
-		return NF_DROP;
+		return lvs_drop_received(skb, SKB_DROP_REASON_IP_OUTNOROUTES);
 	if (af == AF_INET) {
 		lvs_ip_sent(dev_net(dst->dev), skb, AF_INET, dst, false);
 		return lvs_fast_send(skb, dst, AF_INET, cp, reply);

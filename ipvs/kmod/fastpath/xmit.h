@@ -11,6 +11,7 @@
 #include <net/neighbour.h>
 
 #include "conn/conn_table.h"
+#include "packet/drop.h"
 #include "table/netns_ipvs.h"
 
 unsigned int lvs_fast_send_rare(struct sk_buff *skb, struct neighbour *n, u8 af, u32 *way);
@@ -77,7 +78,7 @@ static inline __flatten unsigned int lvs_fast_send(struct sk_buff *skb, struct d
 
 	if (unlikely(skb_headroom(skb) < LL_RESERVED_SPACE(dev)) &&
 	    skb_cow_head(skb, LL_RESERVED_SPACE(dev)))
-		return NF_DROP;
+		return lvs_drop_received(skb, SKB_DROP_REASON_NOMEM);
 	skb_forward_csum(skb);
 	skb_orphan(skb);
 	skb_clear_tstamp(skb);

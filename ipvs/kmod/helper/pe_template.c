@@ -10,6 +10,7 @@
 #include "conn/conn.h"
 #include "conn/create.h"
 #include "helper/hooks.h"
+#include "packet/drop.h"
 #include "packet/new_conn.h"
 #include "packet/xmit.h"
 #include "table/dest.h"
@@ -95,7 +96,7 @@ bool lvs_pe_reply(struct lvs_ctx *x, unsigned int *verdict)
 	if (!(s.flags & IP_VS_CONN_F_ONE_PACKET))
 		cp = lvs_pe_publish(cp, &s);
 	/* Another CPU may just have given the port to another server. */
-	*verdict = cp->dest == s.dest ? lvs_reply(x, cp) : NF_DROP;
+	*verdict = cp->dest == s.dest ? lvs_reply(x, cp) : lvs_drop(x, SKB_DROP_REASON_NO_SOCKET);
 	if (s.flags & IP_VS_CONN_F_ONE_PACKET)
 		lvs_conn_discard(cp);
 	return true;

@@ -68,7 +68,7 @@ static void lvs_divert_deliver(struct lvs_ctx *x)
 	skb_dst_drop(skb);
 	skb_dst_set(skb, dst);
 	if (!dst || !lvs_dst_is_local(dst, x->pkt.af) || skb_cow_head(skb, LL_RESERVED_SPACE(lo))) {
-		kfree_skb(skb);
+		kfree_skb_reason(skb, SKB_DROP_REASON_IP_OUTNOROUTES);
 		return;
 	}
 	skb->dev = lo;

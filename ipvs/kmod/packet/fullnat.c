@@ -9,6 +9,7 @@
 #include "conn/udp_ports.h"
 #include "fastpath/hooks.h"
 #include "late/hooks.h"
+#include "packet/drop.h"
 #include "packet/fullnat.h"
 #include "packet/hooks.h"
 #include "packet/ipsec.h"
@@ -27,17 +28,20 @@ bool lvs_fullnat_is_here(const struct lvs_conn *cp)
 
 /* --------------------------------------------------------- both directions -- */
 
-/* Checks hop limit and size while an ICMP error can still quote the packet as it came.  False: drop it. */
-static bool lvs_fullnat_may_leave(struct lvs_ctx *x, const struct dst_entry *dst)
+/* Checks hop limit and size while an ICMP error can still quote the packet as it came.  Returns the reason to drop it. */
+static enum skb_drop_reason lvs_fullnat_check_path(struct lvs_ctx *x, const struct dst_entry *dst)
 {
 	/* The fast path has already checked the size. */
 	if (x->fast)
-		return lvs_decrement_ttl_inline(x);
+		return lvs_decrement_ttl_inline(x) ? SKB_NOT_DROPPED_YET : SKB_DROP_REASON_IP_INHDR;
 	if (lvs_dst_is_local(dst, x->pkt.af))
-		return true;
+		return SKB_NOT_DROPPED_YET;
+	if (!lvs_decrement_ttl(x))
+		return SKB_DROP_REASON_IP_INHDR;
 	/* A datagram of this host has the size that the loopback device takes.  It leaves in fragments. */
-	return lvs_decrement_ttl(x) &&
-	       ((x->hook == NF_INET_LOCAL_OUT && x->pkt.proto == IPPROTO_UDP) || !lvs_too_big(x, dst_mtu(dst), true));
+	if (x->hook == NF_INET_LOCAL_OUT && x->pkt.proto == IPPROTO_UDP)
+		return SKB_NOT_DROPPED_YET;
+	return lvs_too_big(x, dst_mtu(dst), true) ? SKB_DROP_REASON_PKT_TOO_BIG : SKB_NOT_DROPPED_YET;
 }
 
 /* Sends a translated packet by @dst, or gives it to this host. */
@@ -59,7 +63,7 @@ static unsigned int lvs_fullnat_send(struct lvs_ctx *x, struct lvs_conn *cp, enu
 		return lvs_accept_local(x, dst);
 	}
 	if (unlikely(skb_cow_head(skb, LL_RESERVED_SPACE(dst->dev))))
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_NOMEM);
 	skb->ignore_df = 1;
 	if (x->hook == NF_INET_LOCAL_IN && x->ns->fast)
 		lvs_fast_passed(x, cp, dir, dst);
@@ -186,8 +190,10 @@ static bool lvs_fullnat_header_cares(const struct lvs_ctx *x, u32 flags)
 static unsigned int lvs_fullnat_request_by(struct lvs_ctx *x, struct lvs_conn *cp, struct dst_entry *dst,
 					   enum lvs_proxy_request what, const struct lvs_segment *s)
 {
-	if (unlikely(!lvs_fullnat_may_leave(x, dst)))
-		return NF_DROP;
+	enum skb_drop_reason reason = lvs_fullnat_check_path(x, dst);
+
+	if (unlikely(reason))
+		return lvs_drop(x, reason);
 	lvs_nfct_alter(x->skb, cp);
 	if (what != LVS_PROXY_PASS)
 		lvs_fullnat_send_own(x, cp, s, dst);
@@ -196,7 +202,7 @@ static unsigned int lvs_fullnat_request_by(struct lvs_ctx *x, struct lvs_conn *c
 		return NF_STOLEN;
 	}
 	if (unlikely(!lvs_rewrite_skb(x->skb, &x->pkt, lvs_conn_addr(cp, LVS_REAL), cp->dport, cp->in, false)))
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_NOMEM);
 	lvs_rewrite_client(x->skb, &x->pkt, cp->af, cp, false);
 	return lvs_fullnat_send(x, cp, LVS_DIR_IN, dst);
 }
@@ -210,15 +216,15 @@ unsigned int lvs_fullnat_request(struct lvs_ctx *x, struct lvs_conn *cp)
 	unsigned int verdict;
 
 	if (flags & LVS_CONN_GATED && !lvs_fullnat_gate_request(x, cp))
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_TCP_INVALID_SEQUENCE);
 	if (flags & LVS_CONN_QUERY)
 		lvs_fullnat_count_datagram(cp, LVS_DIR_IN);
 	if (lvs_fullnat_header_cares(x, flags)) {
 		if (!lvs_segment_read(x->skb, x->pkt.l4, x->pkt.end, &s))
-			return NF_DROP;
+			return lvs_drop(x, SKB_DROP_REASON_PKT_TOO_SMALL);
 		what = lvs_proxy_request(lvs_conn_proxy(cp), lvs_conn_gate(cp), &s, flags & LVS_CONN_HEADER_DUE, (u32)jiffies);
 		if (what == LVS_PROXY_DROP)
-			return NF_DROP;
+			return lvs_drop(x, SKB_DROP_REASON_TCP_INVALID_SEQUENCE);
 	}
 	if (!x->begun)
 		lvs_conn_packet(x, cp, LVS_DIR_IN);
@@ -228,7 +234,7 @@ unsigned int lvs_fullnat_request(struct lvs_ctx *x, struct lvs_conn *cp)
 
 	dst = lvs_ipsec_route_nat(x, cp, dst);
 	if (unlikely(!dst))
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_XFRM_POLICY);
 	verdict = lvs_fullnat_request_by(x, cp, dst, what, &s);
 	lvs_ipsec_put(dst);
 	return verdict;
@@ -286,26 +292,30 @@ static noinline bool lvs_fullnat_allow_fragments(const struct lvs_ctx *x)
 
 unsigned int lvs_fullnat_reply_by(struct lvs_ctx *x, struct lvs_conn *cp, struct dst_entry *dst)
 {
+	enum skb_drop_reason reason;
 	u32 flags;
 
 	if (lvs_dest_is_all_active(cp->dest) && lvs_relay_reply(x, cp))
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_OTHERHOST);
 	flags = READ_ONCE(cp->flags);
 	if (flags & LVS_CONN_GATED && !lvs_fullnat_gate_reply(x, cp))
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_TCP_INVALID_SEQUENCE);
 	if (lvs_fullnat_is_narrow(cp, dst) && !lvs_fullnat_allow_fragments(x))
-		return NF_DROP;
-	if (unlikely(!lvs_fullnat_may_leave(x, dst)))
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_NOMEM);
+	reason = lvs_fullnat_check_path(x, dst);
+	if (unlikely(reason))
+		return lvs_drop(x, reason);
 	if (lvs_fullnat_header_cares(x, flags) && !lvs_fullnat_header_reply(x, cp, flags))
-		return NF_DROP;
-	if (flags & LVS_CONN_LATE ? !lvs_late_reply(x, cp) : flags & LVS_CONN_UNANSWERED && lvs_retry_reset(x, cp))
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_TCP_INVALID_SEQUENCE);
+	if (flags & LVS_CONN_LATE && !lvs_late_reply(x, cp))
+		return lvs_drop(x, SKB_DROP_REASON_TCP_INVALID_SEQUENCE);
+	if ((flags & (LVS_CONN_LATE | LVS_CONN_UNANSWERED)) == LVS_CONN_UNANSWERED && lvs_retry_reset(x, cp))
+		return lvs_drop(x, SKB_DROP_REASON_OTHERHOST);
 	if (flags & LVS_CONN_QUERY)
 		lvs_fullnat_count_datagram(cp, LVS_DIR_OUT);
 	lvs_count_out(cp->dest, x->skb->len);
 	if (unlikely(!lvs_rewrite_skb(x->skb, &x->pkt, lvs_conn_addr(cp, LVS_VIRTUAL), cp->vport, lvs_delta_invert(cp->in), true)))
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_NOMEM);
 	lvs_rewrite_client(x->skb, &x->pkt, cp->af, cp, true);
 	x->idle = (u32)jiffies - READ_ONCE(cp->lastuse);
 	lvs_nfct_alter_reply(x->skb, cp);
@@ -325,7 +335,7 @@ unsigned int lvs_fullnat_reply(struct lvs_ctx *x, struct lvs_conn *cp)
 		return NF_ACCEPT;
 	if (unlikely(!(READ_ONCE(cp->flags) & IP_VS_CONN_F_HASHED))) {
 		lvs_late_answered(x, cp);
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_NETFILTER_DROP);
 	}
 	dst = lvs_fullnat_client_route(x, cp);
 	if (unlikely(!dst))
@@ -339,7 +349,8 @@ unsigned int lvs_fullnat_reply(struct lvs_ctx *x, struct lvs_conn *cp)
 unsigned int lvs_fullnat_error(struct lvs_ctx *x, struct lvs_conn *cp)
 {
 	struct dst_entry *dst = lvs_fullnat_client_route(x, cp);
-	unsigned int verdict = dst && lvs_fullnat_may_leave(x, dst) ? lvs_fullnat_send(x, cp, LVS_DIR_OUT, dst) : NF_DROP;
+	enum skb_drop_reason reason = dst ? lvs_fullnat_check_path(x, dst) : SKB_DROP_REASON_IP_OUTNOROUTES;
+	unsigned int verdict = reason ? lvs_drop(x, reason) : lvs_fullnat_send(x, cp, LVS_DIR_OUT, dst);
 
 	dst_release(dst);
 	return verdict;

@@ -19,6 +19,7 @@
 #include "conn/conn.h"
 #include "late/hooks.h"
 #include "lib/bytes.h"
+#include "packet/drop.h"
 #include "packet/fullnat.h"
 #include "packet/icmp.h"
 #include "packet/ipsec.h"
@@ -104,13 +105,14 @@ static unsigned int lvs_icmp_back(struct lvs_ctx *x, const struct lvs_quote *q,
 	bool sum_ok = lvs_icmp_sum_ok(x);
 
 	if (sum_ok && lvs_is_unreachable(x, q) && lvs_retry_unreachable(x, q, cp))
-		return NF_DROP;
-	if (lvs_conn_fwd(cp) == IP_VS_CONN_F_MASQ &&
-	    (!sum_ok || !lvs_icmp_rewrite(x, q, cp, false)))
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_OTHERHOST);
+	if (lvs_conn_fwd(cp) == IP_VS_CONN_F_MASQ && !sum_ok)
+		return lvs_drop(x, SKB_DROP_REASON_ICMP_CSUM);
+	if (lvs_conn_fwd(cp) == IP_VS_CONN_F_MASQ && !lvs_icmp_rewrite(x, q, cp, false))
+		return lvs_drop(x, SKB_DROP_REASON_NOMEM);
 	lvs_count_out(cp->dest, x->skb->len);
 	if (lvs_conn_fwd(cp) == IP_VS_CONN_F_MASQ && !lvs_reroute(x))
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_IP_OUTNOROUTES);
 	x->skb->ipvs_property = 1;
 	lvs_untrack(x->skb, cp);
 	return NF_ACCEPT;
@@ -148,14 +150,18 @@ static unsigned int lvs_icmp_back_fullnat(struct lvs_ctx *x, const struct lvs_qu
 		/* A local error may arrive while late/late.c holds its lock. */
 		if (x->hook == NF_INET_LOCAL_IN && lvs_is_unreachable(x, q))
 			lvs_late_unreachable(x, &q->pkt, cp);
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_NETFILTER_DROP);
 	}
 	if (flags & LVS_CONN_GATED && !lvs_icmp_passes_gate(x, q, cp))
-		return NF_DROP;
-	if (!lvs_icmp_sum_ok(x) || (flags & LVS_CONN_HEADER_DUE && !lvs_icmp_hide_header(x, q, cp)))
-		return NF_DROP;
-	if ((lvs_is_unreachable(x, q) && lvs_retry_unreachable(x, q, cp)) || !lvs_icmp_rewrite(x, q, cp, false))
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_TCP_INVALID_SEQUENCE);
+	if (!lvs_icmp_sum_ok(x))
+		return lvs_drop(x, SKB_DROP_REASON_ICMP_CSUM);
+	if (flags & LVS_CONN_HEADER_DUE && !lvs_icmp_hide_header(x, q, cp))
+		return lvs_drop(x, SKB_DROP_REASON_PKT_TOO_SMALL);
+	if (lvs_is_unreachable(x, q) && lvs_retry_unreachable(x, q, cp))
+		return lvs_drop(x, SKB_DROP_REASON_OTHERHOST);
+	if (!lvs_icmp_rewrite(x, q, cp, false))
+		return lvs_drop(x, SKB_DROP_REASON_NOMEM);
 	lvs_count_out(cp->dest, x->skb->len);
 	return lvs_fullnat_error(x, cp);
 }
@@ -233,10 +239,12 @@ static bool lvs_icmp_unshift(struct lvs_ctx *x, const struct lvs_quote *q, const
 
 static unsigned int lvs_icmp_send_on(struct lvs_ctx *x, const struct lvs_quote *q, struct lvs_conn *cp, struct dst_entry *dst)
 {
-	if (!lvs_decrement_ttl(x) || lvs_too_big(x, dst_mtu(dst), true) ||
-	    !lvs_icmp_rewrite(x, q, cp, true) ||
-	    skb_cow_head(x->skb, LL_RESERVED_SPACE(dst->dev)))
-		return NF_DROP;
+	if (!lvs_decrement_ttl(x))
+		return lvs_drop(x, SKB_DROP_REASON_IP_INHDR);
+	if (lvs_too_big(x, dst_mtu(dst), true))
+		return lvs_drop(x, SKB_DROP_REASON_PKT_TOO_BIG);
+	if (!lvs_icmp_rewrite(x, q, cp, true) || skb_cow_head(x->skb, LL_RESERVED_SPACE(dst->dev)))
+		return lvs_drop(x, SKB_DROP_REASON_NOMEM);
 	lvs_untrack(x->skb, cp);
 	x->skb->ignore_df = 1;
 	return lvs_send(x, dst);
@@ -249,28 +257,28 @@ static unsigned int lvs_icmp_on(struct lvs_ctx *x, const struct lvs_quote *q,
 	unsigned int verdict;
 
 	if (READ_ONCE(cp->flags) & LVS_CONN_LATE && !lvs_icmp_unshift(x, q, cp))
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_ICMP_CSUM);
 	if (lvs_conn_fwd(cp) != IP_VS_CONN_F_MASQ || !cp->dest) {
 		lvs_count_in(cp->dest, x->skb->len);
 		return lvs_xmit(x, cp);
 	}
 	if (!lvs_icmp_sum_ok(x))
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_ICMP_CSUM);
 	lvs_count_in(cp->dest, x->skb->len);
 	WRITE_ONCE(cp->way[true], 0);	/* the route to the client may learn from the error */
 	if (READ_ONCE(cp->flags) & LVS_CONN_FULLNAT && lvs_is_too_big_error(x, q) && lvs_fullnat_hides_mtu(lvs_quoted_mtu(x, q))) {
 		WRITE_ONCE(cp->is_narrow, true);
 		lvs_update_pmtu(x, q->pkt.l3, lvs_quoted_mtu(x, q));
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_PKT_TOO_BIG);
 	}
 	dst = lvs_route_dest(cp->dest, NULL);
 	if (!dst)
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_IP_OUTNOROUTES);
 	if (lvs_dst_is_local(dst, x->pkt.af)) {
 		if (READ_ONCE(cp->flags) & LVS_CONN_FULLNAT && cp->af == AF_INET && cp->proto == IPPROTO_TCP && lvs_is_too_big_error(x, q))
 			lvs_icmp_renew_route(x, cp);
 		if (!lvs_icmp_rewrite(x, q, cp, true))
-			return NF_DROP;
+			return lvs_drop(x, SKB_DROP_REASON_NOMEM);
 		x->skb->ipvs_property = 1;
 		lvs_untrack(x->skb, cp);
 		return NF_ACCEPT;
@@ -278,7 +286,7 @@ static unsigned int lvs_icmp_on(struct lvs_ctx *x, const struct lvs_quote *q,
 
 	dst = lvs_ipsec_route_nat(x, cp, dst);
 	if (!dst)
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_XFRM_POLICY);
 	verdict = lvs_icmp_send_on(x, q, cp, dst);
 	lvs_ipsec_put(dst);
 	return verdict;
@@ -391,25 +399,25 @@ static unsigned int lvs_icmp_tunnel(struct lvs_ctx *x, struct lvs_quote *q)
 	if (!cp || !lvs_is_our_tunnel(q, cp))
 		return NF_ACCEPT;
 	if (!lvs_icmp_sum_ok(x))
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_ICMP_CSUM);
 	too_big = lvs_is_too_big_error(x, q);
 	/* From an IPv6 tunnel, only "packet too big" is passed on to the client. */
 	if (!too_big && x->pkt.af == AF_INET6)
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_IP_OUTNOROUTES);
 	if (too_big) {
 		mtu = lvs_learn_mtu(x, q, cp, lvs_quoted_mtu(x, q));
 		if (!lvs_wants_mtu(x, q))
-			return NF_DROP;
+			return lvs_drop(x, SKB_DROP_REASON_PKT_TOO_BIG);
 		mtu = lvs_tunnel_mtu(cp->dest, mtu);
 		if (mtu < (p->af == AF_INET ? 68 : IPV6_MIN_MTU))
-			return NF_DROP;
+			return lvs_drop(x, SKB_DROP_REASON_PKT_TOO_BIG);
 	}
 	if (lvs_is_unreachable(x, q) && lvs_retry_unreachable(x, q, cp))
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_OTHERHOST);
 	/* Count the quoted packet here.  The error for the client is counted when it leaves. */
 	lvs_count_out(cp->dest, x->skb->len - q->pkt.l3);
 	lvs_icmp_to_client(x, q, too_big, mtu);
-	return NF_DROP;
+	return lvs_drop(x, too_big ? SKB_DROP_REASON_PKT_TOO_BIG : SKB_DROP_REASON_IP_OUTNOROUTES);
 }
 
 /* With schedule_icmp, the quoted reply may create a connection; source and destination are swapped. */
@@ -440,7 +448,7 @@ unsigned int lvs_icmp(struct lvs_ctx *x)
 	case LVS_ICMP_ERROR:
 		break;
 	case LVS_ICMP_SHORT:
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_PKT_TOO_SMALL);
 	default:
 		return NF_ACCEPT;
 	}
@@ -455,7 +463,7 @@ unsigned int lvs_icmp(struct lvs_ctx *x)
 		return READ_ONCE(cp->flags) & LVS_CONN_FULLNAT ? lvs_icmp_back_fullnat(x, &q, cp) : lvs_icmp_back(x, &q, cp);
 	/* Only errors from other hosts: a local error may arrive while late/late.c holds its lock. */
 	if (READ_ONCE(x->ns->late) && x->hook == NF_INET_FORWARD && lvs_is_unreachable(x, &q) && lvs_late_unreachable(x, p, NULL))
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_NETFILTER_DROP);
 	if (lvs_divert_error(x, p))
 		return NF_STOLEN;
 	cp = lvs_conn_find_in(x->ns, p->af, p->proto, p->daddr.ip6, p->dport, p->saddr.ip6,

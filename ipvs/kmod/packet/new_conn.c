@@ -7,6 +7,7 @@
 #include "conn/nfct.h"
 #include "conn/syn_filter.h"
 #include "helper/hooks.h"
+#include "packet/drop.h"
 #include "packet/new_conn.h"
 #include "packet/output.h"
 #include "packet/retry.h"
@@ -460,19 +461,40 @@ static struct lvs_conn *lvs_begin_bypass(struct lvs_ctx *x, struct lvs_service *
 static struct lvs_conn *lvs_leave(struct lvs_ctx *x, struct lvs_service *svc,
 				  unsigned int *verdict)
 {
-	*verdict = NF_DROP;
+	struct lvs_conn *cp;
+
 	/* No error about an error. */
-	if (x->quoted)
+	if (x->quoted) {
+		*verdict = lvs_drop(x, SKB_DROP_REASON_NO_SOCKET);
 		return NULL;
-	if (lvs_may_bypass(x, svc))
-		return lvs_begin_bypass(x, svc);
+	}
+	if (lvs_may_bypass(x, svc)) {
+		cp = lvs_begin_bypass(x, svc);
+		if (!cp)
+			*verdict = lvs_drop(x, SKB_DROP_REASON_PROTO_MEM);
+		return cp;
+	}
 	/* Without a server, an FTP service leaves packets for its other ports to the stack. */
 	if (svc->key.port == htons(21) && x->pkt.dport != htons(21)) {
 		*verdict = NF_ACCEPT;
 		return NULL;
 	}
 	lvs_icmp_unreach(x);
+	*verdict = lvs_drop(x, SKB_DROP_REASON_NO_SOCKET);
 	return NULL;
+}
+
+static enum skb_drop_reason lvs_not_begun_reason(long err)
+{
+	switch (err) {
+	case -ENOMEM:
+	case -EADDRINUSE:
+		return SKB_DROP_REASON_PROTO_MEM;
+	case -EADDRNOTAVAIL:
+		return SKB_DROP_REASON_IP_INADDRERRORS;
+	default:
+		return SKB_DROP_REASON_NO_SOCKET;
+	}
 }
 
 /* A server exists, but the connection could not be made.  Returns a verdict. */
@@ -483,12 +505,12 @@ static noinline unsigned int lvs_not_begun(struct lvs_ctx *x, long err)
 		return NF_ACCEPT;
 	/* After other errors the client will try again. */
 	if (x->quoted || (err != -EADDRINUSE && err != -ECONNREFUSED))
-		return NF_DROP;
+		return lvs_drop(x, lvs_not_begun_reason(err));
 	if (x->pkt.proto == IPPROTO_TCP)
 		lvs_segment_refuse(x);
 	else
 		lvs_icmp_unreach(x);
-	return NF_DROP;
+	return lvs_drop(x, lvs_not_begun_reason(err));
 }
 
 struct lvs_service *lvs_service_to_begin(const struct lvs_ctx *x, unsigned int *verdict)
@@ -496,7 +518,7 @@ struct lvs_service *lvs_service_to_begin(const struct lvs_ctx *x, unsigned int *
 	struct lvs_service *svc;
 	int may = lvs_may_begin(x);
 
-	*verdict = may < 0 ? NF_DROP : NF_ACCEPT;
+	*verdict = unlikely(may < 0) ? lvs_drop(x, SKB_DROP_REASON_PKT_TOO_SMALL) : NF_ACCEPT;
 	if (may <= 0)
 		return NULL;
 	svc = lvs_service_for(x->ns, x->pkt.af, x->skb->mark, x->pkt.proto, x->pkt.daddr.ip6,
@@ -510,7 +532,7 @@ noinline struct lvs_conn *lvs_schedule_in(struct lvs_ctx *x, struct lvs_service 
 
 	if (unlikely(lvs_drop_new(x->ns)) ||
 	    (x->pkt.proto != IPPROTO_UDP && !x->quoted && lvs_syn_filter_drops(x->ns, x->hash))) {
-		*verdict = NF_DROP;
+		*verdict = lvs_drop(x, SKB_DROP_REASON_PROTO_MEM);
 		return NULL;
 	}
 	/* Do not schedule a data connection that an FTP server has opened from port 20. */

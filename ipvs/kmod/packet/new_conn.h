@@ -7,7 +7,7 @@
 #include "conn/context.h"
 #include "table/objects.h"
 
-/* The two halves of lvs_schedule().  The first changes nothing. */
+/* The two halves of lvs_schedule().  The first changes nothing, but drops a truncated packet. */
 struct lvs_service *lvs_service_to_begin(const struct lvs_ctx *x, unsigned int *verdict);
 struct lvs_conn *lvs_schedule_in(struct lvs_ctx *x, struct lvs_service *svc, unsigned int *verdict);
 

@@ -17,6 +17,7 @@
 #include "conn/nfct.h"
 #include "helper/hooks.h"
 #include "late/hooks.h"
+#include "packet/drop.h"
 #include "packet/fullnat.h"
 #include "packet/icmp.h"
 #include "packet/ipsec.h"
@@ -187,9 +188,9 @@ static noinline unsigned int lvs_forward_rare(struct lvs_ctx *x, struct lvs_conn
 	if (flags & LVS_CONN_NO_REPLY_ENTRY)
 		lvs_conn_table_add_reply(&x->ns->conns, cp, false);
 	if (flags & LVS_CONN_EXTRA && !lvs_helper_request(x, cp))
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_NOMEM);
 	if (flags & LVS_CONN_LATE && !lvs_shift_skb(x->skb, x->pkt.l4, cp, false))
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_PKT_TOO_SMALL);
 	if (flags & LVS_CONN_FULLNAT)
 		return lvs_fullnat_request(x, cp);
 	if (!x->begun)
@@ -254,7 +255,7 @@ static unsigned int lvs_in_or_reply(struct lvs_ctx *x)
 		case LVS_KEEP:
 			return lvs_forward(x, cp);
 		case LVS_DROP:
-			return NF_DROP;
+			return lvs_drop(x, SKB_DROP_REASON_NO_SOCKET);
 		case LVS_TAKEN:
 			return NF_STOLEN;
 		case LVS_RENEW:
@@ -266,7 +267,7 @@ static unsigned int lvs_in_or_reply(struct lvs_ctx *x)
 		if (cp)
 			return lvs_reply(x, cp);
 		if (unlikely(READ_ONCE(x->ns->conns.share.is_strict)) && lvs_relay_unknown(x))
-			return NF_DROP;
+			return lvs_drop(x, SKB_DROP_REASON_OTHERHOST);
 	}
 	if (lvs_more_is_known(x->ns) && lvs_is_expected(x, &verdict))
 		return verdict;
@@ -277,7 +278,7 @@ static unsigned int lvs_in_or_reply(struct lvs_ctx *x)
 		return verdict;
 	cp = lvs_source_clash(x);
 	if (IS_ERR(cp))
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_PROTO_MEM);
 	return cp ? lvs_forward(x, cp) : NF_ACCEPT;
 }
 
@@ -320,7 +321,7 @@ static unsigned int lvs_only_reply(struct lvs_ctx *x)
 		return verdict;
 	if (unlikely(lvs_is_stray(x))) {
 		lvs_icmp_unreach(x);
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_NO_SOCKET);
 	}
 	return NF_ACCEPT;
 }
@@ -343,7 +344,7 @@ static unsigned int lvs_gather(struct lvs_ctx *x)
 	/* If the fragments had DF, so has the reassembled packet.  Allow fragmenting it again. */
 	x->skb->ignore_df = 1;
 	ip_send_check(ip_hdr(x->skb));
-	return lvs_parse_ip(x->skb, 0, AF_INET, &x->pkt) ? NF_DROP : NF_ACCEPT;
+	return lvs_parse_ip(x->skb, 0, AF_INET, &x->pkt) ? lvs_drop(x, SKB_DROP_REASON_IP_INHDR) : NF_ACCEPT;
 }
 
 static unsigned int lvs_flow(struct lvs_ctx *x)
@@ -371,7 +372,9 @@ static noinline unsigned int lvs_unusual(struct lvs_ctx *x, u32 off, u8 af)
 	if (likely(lvs_parse_ports(x->skb, &x->pkt)))
 		return lvs_flow(x);
 	/* Too short for ports and not a later fragment: nobody can use it. */
-	return x->pkt.flags & LVS_PKT_FRAG || x->hook == NF_INET_FORWARD ? NF_ACCEPT : NF_DROP;
+	if (!(x->pkt.flags & LVS_PKT_FRAG) && x->hook != NF_INET_FORWARD)
+		return lvs_drop(x, SKB_DROP_REASON_PKT_TOO_SMALL);
+	return NF_ACCEPT;
 }
 
 static __always_inline unsigned int lvs_packet(struct lvs_ctx *x, u8 af)
@@ -424,7 +427,7 @@ unsigned int lvs_hook_relayed(struct lvs_netns *ns, struct sk_buff *skb, u8 af, 
 	struct lvs_ctx x = { .ns = ns, .skb = skb, .hook = NF_INET_LOCAL_IN, .relays = relays };
 
 	if (!lvs_parse_usual(skb, 0, af, &x.pkt))
-		return NF_DROP;
+		return lvs_drop(&x, SKB_DROP_REASON_IP_INHDR);
 	skb_set_transport_header(skb, (int)x.pkt.l4);
 	/* An ICMP error about the packet needs its route. */
 	skb_dst_set(skb, lvs_route_to(ns->net, af, &x.pkt.daddr, NULL));
@@ -432,7 +435,7 @@ unsigned int lvs_hook_relayed(struct lvs_netns *ns, struct sk_buff *skb, u8 af, 
 		return lvs_in_or_reply(&x);
 	/* This director may not have the server yet. */
 	ns->sync_ops->relay_onward(&x);
-	return NF_DROP;
+	return lvs_drop(&x, SKB_DROP_REASON_OTHERHOST);
 }
 
 static const struct nf_hook_ops lvs_hook_ops[LVS_FAMILIES][LVS_HOOKS] = {

@@ -7,6 +7,7 @@
 #include <net/ip6_route.h>
 #include <net/route.h>
 
+#include "packet/drop.h"
 #include "packet/output.h"
 #include "table/route.h"
 
@@ -142,5 +143,5 @@ noinline unsigned int lvs_no_route(struct lvs_ctx *x)
 	else
 		lvs_icmp6(x, ICMPV6_DEST_UNREACH, ICMPV6_ADDR_UNREACH, 0);
 #endif
-	return NF_DROP;
+	return lvs_drop(x, SKB_DROP_REASON_IP_OUTNOROUTES);
 }

@@ -162,7 +162,7 @@ static void lvs_receive_again(struct lvs_ctx *x)
 	/* lvs_nfct_forget() finds no entry in another zone.  The packet would come back here for ever. */
 	nf_ct_kill(nf_ct_get(skb, &info));
 	if (is_translated) {
-		kfree_skb(skb);
+		kfree_skb_reason(skb, SKB_DROP_REASON_NO_SOCKET);
 		return;
 	}
 	nf_reset_ct(skb);

@@ -11,6 +11,7 @@
 #include <net/udp.h>
 
 #include "fastpath/hooks.h"
+#include "packet/drop.h"
 #include "packet/ipsec.h"
 #include "packet/output.h"
 #include "packet/tunnel.h"
@@ -246,10 +247,10 @@ static unsigned int lvs_encapsulate(struct lvs_ctx *x, struct dst_entry *dst, st
 	u8 proto;
 
 	if (skb_cow_head(skb, LL_RESERVED_SPACE(dst->dev) + lvs_tunnel_overhead(o)))
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_NOMEM);
 	skb_set_transport_header(skb, (int)x->pkt.l4);
 	if (iptunnel_handle_offloads(skb, lvs_gso_type(o)))
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_NOMEM);
 	/* GSO takes everything before this offset as our headers. */
 	skb_set_inner_mac_header(skb, skb_inner_network_offset(skb));
 	proto = lvs_push_tunnel(skb, o);
@@ -307,14 +308,14 @@ static noinline unsigned int lvs_tunnel_segments(const struct lvs_ctx *merged, s
 		skb->dev = dst->dev;
 	segments = skb_gso_segment(skb, NETIF_F_SG | NETIF_F_HW_CSUM);
 	if (IS_ERR_OR_NULL(segments))
-		return NF_DROP;
+		return lvs_drop(merged, SKB_DROP_REASON_SKB_GSO_SEG);
 	consume_skb(skb);
 	skb_list_walk_safe(segments, skb, next) {
 		skb_mark_not_on_list(skb);
 		x.skb = skb;
 		if (skb_is_gso(skb) || lvs_parse_ip(skb, 0, merged->pkt.af, &x.pkt) ||
 		    lvs_xmit_tunnel(&x, cp) != NF_STOLEN)
-			kfree_skb(skb);
+			kfree_skb_reason(skb, SKB_DROP_REASON_SKB_GSO_SEG);
 	}
 	return NF_STOLEN;
 }
@@ -343,15 +344,16 @@ static unsigned int lvs_tunnel_send(struct lvs_ctx *x, struct lvs_conn *cp, stru
 {
 	unsigned int verdict;
 
+	if (!lvs_decrement_ttl(x))
+		return lvs_drop(x, SKB_DROP_REASON_IP_INHDR);
 	/* The fast path has already checked the size. */
-	if (!lvs_decrement_ttl(x) ||
-	    (!x->fast && !lvs_tunnel_fits(x, o->af, lvs_tunnel_mtu(cp->dest, dst_mtu(dst)))))
-		return NF_DROP;
+	if (!x->fast && !lvs_tunnel_fits(x, o->af, lvs_tunnel_mtu(cp->dest, dst_mtu(dst))))
+		return lvs_drop(x, SKB_DROP_REASON_PKT_TOO_BIG);
 	lvs_outer_from_inner(x, o);
 	/* Conntrack tracks the outer packet as a separate flow. */
 	if (READ_ONCE(cp->flags) & IP_VS_CONN_F_NFCT &&
 	    nf_conntrack_confirm(x->skb) != NF_ACCEPT)
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_NETFILTER_DROP);
 	nf_reset_ct(x->skb);
 	x->candidate = false;
 	if (x->hook == NF_INET_LOCAL_IN && x->ns->fast && !x->fast)
@@ -370,7 +372,7 @@ unsigned int lvs_xmit_tunnel(struct lvs_ctx *x, struct lvs_conn *cp)
 	unsigned int verdict;
 
 	if (!dest)
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_NO_SOCKET);
 	dst = lvs_route_dest(dest, &o.saddr);
 	if (!dst)
 		return lvs_no_route(x);
@@ -393,7 +395,7 @@ unsigned int lvs_xmit_tunnel(struct lvs_ctx *x, struct lvs_conn *cp)
 	if (lvs_ipsec_is_on(x->ns->net, XFRM_POLICY_OUT))
 		dst = lvs_tunnel_ipsec_route(x, cp, dst, &o);
 	if (unlikely(!dst))
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_XFRM_POLICY);
 	verdict = lvs_tunnel_send(x, cp, dst, &o);
 	lvs_ipsec_put(dst);
 	return verdict;

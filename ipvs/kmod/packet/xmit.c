@@ -14,6 +14,7 @@
 #include "fastpath/hooks.h"
 #include "helper/hooks.h"
 #include "late/hooks.h"
+#include "packet/drop.h"
 #include "packet/fullnat.h"
 #include "packet/ipsec.h"
 #include "packet/mangle.h"
@@ -52,10 +53,10 @@ static unsigned int lvs_deliver_local(struct lvs_ctx *x, struct lvs_conn *cp,
 
 	if (lvs_conn_fwd(cp) == IP_VS_CONN_F_MASQ) {
 		if (lvs_crosses_boundary(x, cp, true))
-			return NF_DROP;
+			return lvs_drop(x, SKB_DROP_REASON_IP_INADDRERRORS);
 		if (!lvs_rewrite_skb(skb, &x->pkt, lvs_conn_addr(cp, LVS_REAL), cp->dport,
 				     cp->in, false))
-			return NF_DROP;
+			return lvs_drop(x, SKB_DROP_REASON_NOMEM);
 		lvs_nfct_alter(skb, cp);
 		lvs_untrack(skb, cp);
 		return lvs_accept_local(x, dst);
@@ -73,16 +74,16 @@ static __always_inline unsigned int lvs_xmit_routed(struct lvs_ctx *x, struct lv
 	if (lvs_dst_is_local(dst, x->pkt.af))
 		return lvs_deliver_local(x, cp, dst);
 	if (masq && unlikely(lvs_crosses_boundary(x, cp, false)))
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_IP_INADDRERRORS);
 	if (unlikely(!lvs_decrement_ttl_inline(x)))
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_IP_INHDR);
 	if (unlikely(lvs_too_big(x, dst_mtu(dst), true)))
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_PKT_TOO_BIG);
 	if (masq && !lvs_rewrite_skb(x->skb, &x->pkt, lvs_conn_addr(cp, LVS_REAL), cp->dport,
 				     cp->in, false))
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_NOMEM);
 	if (unlikely(skb_cow_head(x->skb, LL_RESERVED_SPACE(dst->dev))))
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_NOMEM);
 	if (masq)
 		lvs_nfct_alter(x->skb, cp);
 	/* lvs_too_big() has checked the size.  A packet reassembled from fragments with DF has DF set as
@@ -102,7 +103,10 @@ static unsigned int lvs_xmit_bypass(struct lvs_ctx *x, struct lvs_conn *cp)
 	if (!dst)
 		return lvs_no_route(x);
 	/* A packet for this host itself cannot be forwarded. */
-	verdict = lvs_dst_is_local(dst, x->pkt.af) ? NF_DROP : lvs_xmit_routed(x, cp, dst);
+	if (lvs_dst_is_local(dst, x->pkt.af))
+		verdict = lvs_drop(x, SKB_DROP_REASON_NO_SOCKET);
+	else
+		verdict = lvs_xmit_routed(x, cp, dst);
 	/* lvs_send() borrowed it under RCU. */
 	dst_release(dst);
 	return verdict;
@@ -144,7 +148,7 @@ unsigned int lvs_xmit(struct lvs_ctx *x, struct lvs_conn *cp)
 	if (fwd == IP_VS_CONN_F_MASQ)
 		dst = lvs_ipsec_route_nat(x, cp, dst);
 	if (unlikely(!dst))
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_XFRM_POLICY);
 	verdict = lvs_xmit_routed(x, cp, dst);
 	lvs_ipsec_put(dst);
 	return verdict;
@@ -190,8 +194,10 @@ unsigned int lvs_reply(struct lvs_ctx *x, struct lvs_conn *cp)
 	if (unlikely(flags & (LVS_CONN_UNANSWERED | LVS_CONN_LATE | LVS_CONN_FULLNAT))) {
 		if (flags & LVS_CONN_FULLNAT)
 			return lvs_fullnat_reply(x, cp);
-		if (flags & LVS_CONN_LATE ? !lvs_late_reply(x, cp) : lvs_retry_reset(x, cp))
-			return NF_DROP;
+		if (flags & LVS_CONN_LATE && !lvs_late_reply(x, cp))
+			return lvs_drop(x, SKB_DROP_REASON_TCP_INVALID_SEQUENCE);
+		if (!(flags & LVS_CONN_LATE) && lvs_retry_reset(x, cp))
+			return lvs_drop(x, SKB_DROP_REASON_OTHERHOST);
 	}
 	lvs_count_out(cp->dest, skb->len);
 	if ((flags & IP_VS_CONN_F_FWD_MASK) != IP_VS_CONN_F_MASQ) {
@@ -202,19 +208,19 @@ unsigned int lvs_reply(struct lvs_ctx *x, struct lvs_conn *cp)
 	}
 	if (!lvs_rewrite_skb(skb, &x->pkt, lvs_conn_addr(cp, LVS_VIRTUAL), cp->vport,
 			     lvs_delta_invert(cp->in), true))
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_NOMEM);
 	x->idle = (u32)jiffies - READ_ONCE(cp->lastuse);
 	if (unlikely(READ_ONCE(cp->flags) & (LVS_CONN_EXTRA | IP_VS_CONN_F_NFCT))) {
 		lvs_nfct_alter_reply(skb, cp);
 		if (cp->flags & LVS_CONN_EXTRA && !lvs_helper_reply(x, cp))
-			return NF_DROP;
+			return lvs_drop(x, SKB_DROP_REASON_NETFILTER_DROP);
 	}
 	lvs_conn_packet(x, cp, LVS_DIR_OUT);
 	if (unlikely(!lvs_reroute(x)))
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_IP_OUTNOROUTES);
 	/* The kernel has checked the size without IPsec.  The error goes to the virtual address, and so to the server. */
 	if (unlikely(dst_xfrm(skb_dst(skb))) && x->hook == NF_INET_FORWARD && lvs_too_big(x, dst_mtu(skb_dst(skb)), true))
-		return NF_DROP;
+		return lvs_drop(x, SKB_DROP_REASON_PKT_TOO_BIG);
 	lvs_untrack(skb, cp);
 	skb->ipvs_property = 1;
 	if (x->hook == NF_INET_FORWARD && x->ns->fast)

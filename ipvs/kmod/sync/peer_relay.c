@@ -155,7 +155,7 @@ static void lvs_relay_deliver(struct lvs_peers *g, const struct lvs_relay_head *
 	local_bh_disable();
 	skb->dev = dev_get_by_index_rcu(g->ns->net, g->ifindex);
 	if (!skb->dev || lvs_hook_relayed(g->ns, skb, head->is_ipv6 ? AF_INET6 : AF_INET, head->relays) != NF_STOLEN)
-		kfree_skb(skb);
+		kfree_skb_reason(skb, SKB_DROP_REASON_NO_SOCKET);
 	local_bh_enable();
 	rcu_read_unlock();
 }

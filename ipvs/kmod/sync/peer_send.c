@@ -43,7 +43,7 @@ static void lvs_send4(const struct lvs_peers *g, struct sk_buff *skb, __be32 to)
 	struct iphdr *ip;
 
 	if (IS_ERR(rt)) {
-		kfree_skb(skb);
+		kfree_skb_reason(skb, SKB_DROP_REASON_IP_OUTNOROUTES);
 		return;
 	}
 	skb_dst_set(skb, &rt->dst);
@@ -77,7 +77,7 @@ static void lvs_send6(const struct lvs_peers *g, struct sk_buff *skb, const stru
 		return;
 	}
 #endif
-	kfree_skb(skb);
+	kfree_skb_reason(skb, SKB_DROP_REASON_IP_OUTNOROUTES);
 }
 
 struct sk_buff *lvs_peers_alloc(u32 len)
