@@ -75,19 +75,17 @@ static bool lvs_vrrp_tx_is_v6(u32 router)
 	return router & LVSD_IPVS_BEAT_IPV6;
 }
 
-static struct hlist_head *lvs_vrrp_tx_bucket(struct net *net, u32 ifindex, u32 router)
+static struct hlist_head *lvs_vrrp_tx_bucket(struct lvs_vrrp_table *beats, u32 ifindex, u32 router)
 {
-	struct lvs_vrrp_table *beats = net_generic(net, lvs_vrrp_table_id);
-
 	return &beats->buckets[(ifindex * 7 + router) % LVS_VRRP_TX_BUCKETS];
 }
 
-/* Must be called with beats->lock held, or under RCU. */
 static struct lvs_vrrp_tx *lvs_vrrp_tx_find(struct net *net, u32 ifindex, u32 router)
 {
+	struct lvs_vrrp_table *beats = net_generic(net, lvs_vrrp_table_id);
 	struct lvs_vrrp_tx *beat;
 
-	hlist_for_each_entry_rcu(beat, lvs_vrrp_tx_bucket(net, ifindex, router), node, true)
+	hlist_for_each_entry_rcu(beat, lvs_vrrp_tx_bucket(beats, ifindex, router), node, lockdep_is_held(&beats->lock))
 		if (beat->ifindex == ifindex && beat->router == router)
 			return beat;
 	return NULL;
@@ -363,7 +361,7 @@ static struct lvs_vrrp_tx *lvs_vrrp_tx_add(struct net *net, u32 ifindex, u32 rou
 	beat->size = (u32)nla_memcpy(beat->packets, packets, nla_len(packets));
 	beat->has_mac = mac && nla_memcpy(beat->mac, mac, ETH_ALEN);
 	hrtimer_setup(&beat->timer, lvs_vrrp_tx_timer, CLOCK_BOOTTIME, HRTIMER_MODE_ABS_SOFT);
-	hlist_add_head_rcu(&beat->node, lvs_vrrp_tx_bucket(net, ifindex, router));
+	hlist_add_head_rcu(&beat->node, lvs_vrrp_tx_bucket(net_generic(net, lvs_vrrp_table_id), ifindex, router));
 	beats->count++;
 	lvs_vrrp_tx_listen();
 	return beat;

@@ -65,6 +65,8 @@ void lvs_conn_discard(struct lvs_conn *cp)
 	/* With full NAT, packets can find a connection before it is published.  They do not write to it. */
 	bool has_entry = (cp->flags & (LVS_CONN_FULLNAT | LVS_CONN_NO_REPLY_ENTRY)) == LVS_CONN_FULLNAT;
 
+	lvs_assert_packet();
+
 	if (has_entry)
 		lvs_htable_remove(&cp->ns->conns.tab, &cp->answer);
 	lvs_conn_release(cp);
@@ -74,9 +76,11 @@ void lvs_conn_discard(struct lvs_conn *cp)
 		lvs_conn_free(cp);
 }
 
-/* Must be called with cp->lock held, while @cp is not dead. */
+/* @cp must not be dead. */
 static __always_inline void lvs_conn_update_port(const struct lvs_conn *cp)
 {
+	lockdep_assert_held(&cp->lock);
+
 	if (unlikely(cp->flags & LVS_CONN_FULLNAT) && cp->flags & IP_VS_CONN_F_HASHED)
 		lvs_port_set_spare(lvs_fullnat(cp)->pool, ntohs(cp->sport), lvs_conn_port_is_spare(cp));
 }
@@ -95,6 +99,8 @@ __flatten struct lvs_conn *lvs_conn_publish(struct lvs_conn *cp, u32 hash)
 {
 	struct lvs_netns *ns = cp->ns;
 	struct lvs_conn *other;
+
+	lvs_assert_packet();
 
 	/* The lock keeps other CPUs from changing the connection before it is known to be in the table. */
 	spin_lock_bh(&cp->lock);
@@ -122,6 +128,8 @@ struct lvs_conn *lvs_template_publish(struct lvs_conn *tmpl)
 				       lvs_conn_addr(tmpl, LVS_CLIENT), tmpl->cport,
 				       lvs_conn_addr(tmpl, LVS_VIRTUAL), tmpl->vport);
 
+	lvs_assert_packet();
+
 	if (tmpl->flags & LVS_CONN_EXTRA)
 		hash ^= lvs_extra(tmpl)->salt;
 	return lvs_conn_publish(tmpl, hash);
@@ -129,9 +137,11 @@ struct lvs_conn *lvs_template_publish(struct lvs_conn *tmpl)
 
 /* ----------------------------------------------------------------- ageing -- */
 
-/* Must be called with cp->lock held.  True: it has expired, and the caller must destroy it. */
+/* True: it has expired, and the caller must destroy it. */
 static bool lvs_conn_is_over(struct lvs_conn *cp)
 {
+	lockdep_assert_held(&cp->lock);
+
 	if (cp->flags & LVS_CONN_DEAD)
 		return false;
 	if ((s32)(cp->timeout - ((u32)jiffies - READ_ONCE(cp->lastuse))) <= 0) {
@@ -149,6 +159,8 @@ static bool lvs_conn_is_over(struct lvs_conn *cp)
 void lvs_conn_expire(struct lvs_conn *cp)
 {
 	bool over, has_lasted;
+
+	lvs_assert_packet();
 
 	spin_lock(&cp->lock);
 	has_lasted = lvs_conn_awaits_first_sync(cp);
@@ -187,6 +199,8 @@ bool lvs_conn_kill(struct lvs_conn *cp)
 {
 	bool ours = false;
 
+	lvs_assert_packet();
+
 	spin_lock_bh(&cp->lock);
 	if (!(cp->flags & LVS_CONN_DEAD) && !atomic_read(&cp->n_control)) {
 		cp->flags |= LVS_CONN_DEAD;
@@ -201,6 +215,8 @@ bool lvs_conn_kill(struct lvs_conn *cp)
 bool lvs_control_get(struct lvs_conn *tmpl, u32 timeout)
 {
 	bool ok;
+
+	lvs_assert_packet();
 
 	spin_lock_bh(&tmpl->lock);
 	ok = !(tmpl->flags & LVS_CONN_DEAD);
@@ -260,11 +276,13 @@ static __always_inline u8 lvs_next_state(const struct lvs_ctx *x, const struct l
 	return state;
 }
 
-/* Must be called with cp->lock held.  True: the server's active count changed. */
+/* True: the server's active count changed. */
 static bool lvs_conn_set_state(struct lvs_conn *cp, u8 state, u32 timeout, u32 lastuse)
 {
 	bool active = lvs_state_active(cp->proto, state);
 	u32 flags = cp->flags;
+
+	lockdep_assert_held(&cp->lock);
 
 	WRITE_ONCE(cp->state, state);
 	WRITE_ONCE(cp->timeout, timeout);
@@ -290,6 +308,8 @@ void lvs_conn_confirm(struct lvs_conn *cp)
 {
 	bool is_first;
 
+	lvs_assert_packet();
+
 	spin_lock_bh(&cp->lock);
 	is_first = (cp->flags & (LVS_CONN_UNCONFIRMED | LVS_CONN_DEAD)) == LVS_CONN_UNCONFIRMED;
 	if (is_first) {
@@ -307,6 +327,8 @@ void lvs_conn_confirm(struct lvs_conn *cp)
 
 void lvs_conn_set_header_due(struct lvs_conn *cp, bool is_due)
 {
+	lvs_assert_packet();
+
 	if (is_due == !!(READ_ONCE(cp->flags) & LVS_CONN_HEADER_DUE))
 		return;
 	spin_lock_bh(&cp->lock);
@@ -316,6 +338,8 @@ void lvs_conn_set_header_due(struct lvs_conn *cp, bool is_due)
 
 void lvs_conn_shut_gate(struct lvs_conn *cp, u32 seq, u8 state)
 {
+	lvs_assert_rcu();
+
 	spin_lock_bh(&cp->lock);
 	*lvs_conn_gate(cp) = lvs_gate_of_record(seq, state);
 	WRITE_ONCE(cp->flags, cp->flags | LVS_CONN_GATED);
@@ -337,6 +361,8 @@ void lvs_conn_shut_gates(struct lvs_netns *ns)
 
 noinline void lvs_conn_move_gate(struct lvs_conn *cp, u32 ack)
 {
+	lvs_assert_packet();
+
 	WRITE_ONCE(lvs_conn_gate(cp)->seq, ack);
 	if (lvs_sync_is_master(cp->ns))
 		cp->ns->sync_ops->gate_moved(cp);
@@ -404,6 +430,8 @@ void lvs_conn_apply_state(struct lvs_conn *cp, u8 state, u32 timeout, u32 lastus
 {
 	bool moved = false;
 
+	lvs_assert_packet();
+
 	spin_lock_bh(&cp->lock);
 	if (!(cp->flags & LVS_CONN_DEAD)) {
 		WRITE_ONCE(cp->flags, cp->flags & ~LVS_CONN_UNANSWERED);
@@ -452,6 +480,8 @@ void lvs_conn_packet(const struct lvs_ctx *x, struct lvs_conn *cp, enum lvs_dir 
 	u8 state = READ_ONCE(cp->state), next = lvs_next_state(x, cp, dir, state);
 	u32 timeout = lvs_state_timeout(x->ns, cp->dest, x->pkt.proto, next);
 	u32 now = (u32)jiffies;
+
+	lvs_assert_packet();
 
 	if (unlikely(next != state || timeout != READ_ONCE(cp->timeout) ||
 		     (dir == LVS_DIR_OUT && READ_ONCE(cp->flags) & LVS_CONN_UNTIL_REPLY))) {

@@ -77,7 +77,7 @@ void lvs_conn_apply_state(struct lvs_conn *cp, u8 state, u32 timeout, u32 lastus
 void lvs_conn_confirm(struct lvs_conn *cp);
 /* [packet] Sets or clears LVS_CONN_HEADER_DUE. */
 void lvs_conn_set_header_due(struct lvs_conn *cp, bool is_due);
-/* [packet] Full NAT with TCP: gives @cp the gate of lvs_gate_of_record(). */
+/* [rcu] Full NAT with TCP: gives @cp the gate of lvs_gate_of_record(). */
 void lvs_conn_shut_gate(struct lvs_conn *cp, u32 seq, u8 state);
 /* Shuts the gates of the connections whose source address this host has lost.  May sleep. */
 void lvs_conn_shut_gates(struct lvs_netns *ns);

@@ -31,6 +31,8 @@ lvs_request(const struct lvs_conn_table *t, u8 af, u8 proto, const __be32 *saddr
 struct lvs_conn *lvs_conn_table_in(const struct lvs_conn_table *t, u8 af, u8 proto, const __be32 *saddr,
 				   __be16 sport, const __be32 *daddr, __be16 dport, u32 *hash)
 {
+	lvs_assert_rcu();
+
 	if (likely(af == AF_INET)) {
 		*hash = lvs_conn_table_hash(t, AF_INET, proto, saddr, sport, daddr, dport);
 		return lvs_request(t, AF_INET, proto, saddr, sport, daddr, dport, *hash);
@@ -97,6 +99,8 @@ struct lvs_conn *lvs_conn_table_by_port(const struct lvs_conn_table *t, const st
 	const struct lvs_buckets *b;
 	struct lvs_node *n;
 
+	lvs_assert_rcu();
+
 	for (n = lvs_htable_first(&t->tab, hash, &b); n; n = lvs_htable_next(n, hash, &b)) {
 		struct lvs_conn *cp = container_of(n, struct lvs_conn, answer);
 
@@ -109,6 +113,8 @@ struct lvs_conn *lvs_conn_table_by_port(const struct lvs_conn_table *t, const st
 struct lvs_conn *lvs_conn_table_out(const struct lvs_conn_table *t, u8 af, u8 proto, const __be32 *saddr,
 				    __be16 sport, const __be32 *daddr, __be16 dport)
 {
+	lvs_assert_rcu();
+
 	if (unlikely(lvs_conn_table_has_pools(t)))
 		return lvs_answer_or_source(t, af, proto, saddr, sport, daddr, dport);
 	if (likely(af == AF_INET))
@@ -131,6 +137,8 @@ struct lvs_conn *lvs_conn_table_by_hash(const struct lvs_conn_table *t, const st
 	const struct lvs_buckets *b;
 	struct lvs_node *n;
 
+	lvs_assert_rcu();
+
 	for (n = lvs_htable_first(&t->tab, hash, &b); n; n = lvs_htable_next(n, hash, &b)) {
 		struct lvs_conn *cp = container_of(n, struct lvs_conn, node);
 
@@ -143,6 +151,8 @@ struct lvs_conn *lvs_conn_table_by_hash(const struct lvs_conn_table *t, const st
 struct lvs_conn *lvs_conn_table_find(const struct lvs_conn_table *t, const struct lvs_conn_spec *s)
 {
 	u32 hash = lvs_conn_table_hash(t, s->af, s->proto, s->caddr, s->cport, s->vaddr, s->vport);
+
+	lvs_assert_rcu();
 
 	return lvs_conn_table_by_hash(t, s, hash ^ (s->call ? s->call->hash : 0));
 }
@@ -161,6 +171,8 @@ struct lvs_conn *lvs_conn_table_add(struct lvs_conn_table *t, struct lvs_conn *c
 	};
 	__be16 port = lvs_conn_fwd(cp) == IP_VS_CONN_F_MASQ ? cp->dport : cp->vport;
 	struct lvs_node *n;
+
+	lvs_assert_rcu();
 
 	if (unlikely(!lvs_conn_table_may_be_reply(t, port)))
 		set_bit((int)lvs_reply_port_bit(port), t->reply_ports);
@@ -216,6 +228,8 @@ void lvs_conn_table_add_reply(struct lvs_conn_table *t, struct lvs_conn *cp, boo
 	struct lvs_conn *other;
 	unsigned int i;
 
+	lvs_assert_rcu();
+
 	for (i = 0; i < TRIES; i++) {
 		other = lvs_add_reply_entry(t, cp);
 		if (likely(!other) || !anyhow || READ_ONCE(cp->flags) & ~READ_ONCE(other->flags) & LVS_CONN_UNCONFIRMED)
@@ -236,6 +250,8 @@ bool lvs_conn_table_add_source(struct lvs_conn_table *t, struct lvs_conn *cp)
 {
 	u32 hash = lvs_source_hash(t, cp->af, cp->proto, lvs_conn_source(cp), cp->sport, lvs_conn_addr(cp, LVS_REAL));
 
+	lvs_assert_rcu();
+
 	if (unlikely(!lvs_conn_table_may_be_reply(t, cp->dport)))
 		set_bit((int)lvs_reply_port_bit(cp->dport), t->reply_ports);
 	if (lvs_htable_insert(&t->tab, &cp->answer, hash, lvs_same_source, cp))
@@ -247,6 +263,8 @@ bool lvs_conn_table_add_source(struct lvs_conn_table *t, struct lvs_conn *cp)
 void lvs_conn_table_invalidate(struct lvs_conn_table *t, struct lvs_conn *tmpl)
 {
 	const u64 own[2] = { (unsigned long)tmpl };
+
+	lvs_assert_rcu();
 
 	spin_lock_bh(&tmpl->lock);
 	if (!(tmpl->flags & (LVS_CONN_DEAD | LVS_CONN_INVALID))) {
@@ -261,6 +279,8 @@ void lvs_conn_table_invalidate(struct lvs_conn_table *t, struct lvs_conn *tmpl)
 
 void lvs_conn_table_remove(struct lvs_conn_table *t, struct lvs_conn *cp)
 {
+	lvs_assert_rcu();
+
 	lvs_htable_remove(&t->tab, cp->flags & LVS_CONN_INVALID ? &cp->answer : &cp->node);
 	if (lvs_conn_fwd(cp) == IP_VS_CONN_F_MASQ && !(cp->flags & (LVS_CONN_NO_REPLY_ENTRY | IP_VS_CONN_F_TEMPLATE)))
 		lvs_htable_remove(&t->tab, &cp->answer);
@@ -270,6 +290,8 @@ struct lvs_conn *lvs_conn_table_walk(const struct lvs_conn_table *t, struct lvs_
 {
 	struct lvs_conn *cp;
 	struct lvs_node *n;
+
+	lvs_assert_rcu();
 
 	while ((n = lvs_htable_walk(&t->tab, at))) {
 		if (!(n->hash & LVS_HASH_REPLY))

@@ -124,6 +124,8 @@ __flatten struct lvs_conn *lvs_conn_new(struct lvs_netns *ns, const struct lvs_c
 	bool extra = unlikely(s->helper || s->call) && !s->shift;
 	struct lvs_conn *cp;
 
+	lvs_assert_packet();
+
 	if (extra ? !lvs_conn_reserve_extra(ns, s->flags) : !lvs_conn_reserve(ns, s->flags))
 		return NULL;
 	cp = lvs_conn_alloc(s);
@@ -158,6 +160,8 @@ __flatten struct lvs_conn *lvs_conn_new(struct lvs_netns *ns, const struct lvs_c
 
 bool lvs_conn_set_source(struct lvs_conn *cp, struct lvs_port_pool *pool, u16 port)
 {
+	lvs_assert_packet();
+
 	lvs_fullnat(cp)->pool = pool;
 	cp->sport = htons(port);
 	if (unlikely(!lvs_conn_table_add_source(&cp->ns->conns, cp))) {

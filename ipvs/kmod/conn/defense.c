@@ -66,6 +66,8 @@ static void lvs_defense_apply(struct lvs_netns *ns)
 
 void lvs_defense_update(struct lvs_netns *ns)
 {
+	lockdep_assert_held(&ns->lock);
+
 	lvs_defense_apply(ns);
 	if (lvs_defense_active(&ns->sysctl) && !ns->dying)
 		mod_delayed_work(lvs_wq, &ns->defense_work, HZ);

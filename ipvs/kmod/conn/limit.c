@@ -70,6 +70,8 @@ static bool lvs_evict_idle(struct lvs_netns *ns)
 
 bool lvs_evict_some(struct lvs_netns *ns, u32 n)
 {
+	lvs_assert_packet();
+
 	while (n && lvs_evict(ns, false))
 		n--;
 	return !n;
@@ -105,6 +107,8 @@ static noinline bool lvs_conn_make_room(struct lvs_netns *ns, u32 flags)
 bool lvs_conn_reserve(struct lvs_netns *ns, u32 flags)
 {
 	u32 n = (u32)atomic_inc_return(&ns->n_conns);
+
+	lvs_assert_packet();
 
 	if (unlikely(!READ_ONCE(ns->expiring))) {
 		WRITE_ONCE(ns->expiring, true);

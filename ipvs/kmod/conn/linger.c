@@ -49,6 +49,8 @@ void lvs_linger_begin(const struct lvs_conn *cp)
 	struct lvs_port_pool *pool = lvs_fullnat(cp)->pool;
 	u32 rest = 0;
 
+	lvs_assert_packet();
+
 	if (cp->proto == IPPROTO_UDP) {
 		draft.client = lvs_udp_client(&cp->ns->conns, cp);
 		rest = was_used ? lvs_udp_rest(cp, (u32)jiffies) : 0;

@@ -5,6 +5,8 @@
 
 u16 lvs_conn_end(const struct lvs_conn *cp, enum lvs_end end, union nf_inet_addr *addr)
 {
+	lvs_assert_rcu();
+
 	memset(addr, 0, sizeof(*addr));
 	if (end == LVS_REAL && cp->daf != cp->af) {
 		*addr = cp->dest->server.addr;
@@ -32,6 +34,8 @@ u32 lvs_conn_expires(const struct lvs_conn *cp)
 struct lvs_conn *lvs_conn_walk(struct lvs_netns *ns, struct lvs_htable_cursor *at)
 {
 	struct lvs_conn *cp;
+
+	lvs_assert_rcu();
 
 	do {
 		if (need_resched()) {

@@ -125,6 +125,8 @@ void lvs_nfct_forget(struct lvs_conn *cp)
 	struct nf_conntrack_tuple_hash *h;
 	struct nf_conn *ct;
 
+	lvs_assert_packet();
+
 	if (!(cp->flags & IP_VS_CONN_F_NFCT) || cp->flags & IP_VS_CONN_F_TEMPLATE ||
 	    READ_ONCE(cp->ns->dying))
 		return;
@@ -148,6 +150,8 @@ bool lvs_nfct_has_entry(struct net *net, const struct lvs_pkt *pkt)
 	size_t size = pkt->af == AF_INET ? sizeof(struct in_addr) : sizeof(struct in6_addr);
 	struct nf_conntrack_tuple tuple = {};
 	struct nf_conntrack_tuple_hash *h;
+
+	lvs_assert_packet();
 
 	tuple.src.l3num = pkt->af;
 	tuple.dst.protonum = pkt->proto;

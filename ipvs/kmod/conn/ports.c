@@ -64,6 +64,8 @@ struct lvs_port_pool *lvs_port_pool_get(struct lvs_conn_table *t, const struct l
 	struct lvs_node *n;
 	bool is_dead;
 
+	lvs_assert_packet();
+
 	for (n = lvs_htable_first(&t->pools, hash, &b); n && !lvs_port_pool_is(n, key);)
 		n = lvs_htable_next(n, hash, &b);
 	if (unlikely(!n))
@@ -192,9 +194,10 @@ u32 lvs_port_owner(u16 port, union lvs_port_share share)
 	return min_t(u32, ((i + 1) * (share.others + 1U) - 1) / lvs_pool_size(is_low), share.others);
 }
 
-/* Must be called with pool->lock held. */
 static void lvs_port_mark_taken(struct lvs_port_pool *pool, u32 i)
 {
+	lockdep_assert_held(&pool->lock);
+
 	if (!pool->n_taken++)
 		pool->oldest = (u16)i;
 	pool->n_resting -= lvs_port_bit(pool->spare, i);
@@ -205,6 +208,8 @@ static void lvs_port_mark_taken(struct lvs_port_pool *pool, u32 i)
 u16 lvs_port_take(struct lvs_port_pool *pool, union lvs_port_share share)
 {
 	u32 i = LVS_PORTS;
+
+	lvs_assert_packet();
 
 	spin_lock(&pool->lock);
 	if (pool->key.proto == IPPROTO_UDP)
@@ -227,6 +232,8 @@ bool lvs_port_take_if_free(struct lvs_port_pool *pool, u16 port)
 	u32 i = port - lvs_port_first(pool);
 	bool is_free;
 
+	lvs_assert_packet();
+
 	spin_lock(&pool->lock);
 	is_free = !lvs_port_bit(pool->taken, i) && !lvs_port_bit(pool->spare, i);
 	if (is_free)
@@ -241,6 +248,8 @@ bool lvs_port_claim(struct lvs_port_pool *pool, u16 port, union lvs_port_share s
 	u32 i = port - lvs_port_first(pool);
 	bool is_free;
 
+	lvs_assert_packet();
+
 	spin_lock(&pool->lock);
 	is_free = !lvs_port_bit(pool->taken, i);
 	if (is_free) {
@@ -254,6 +263,8 @@ bool lvs_port_claim(struct lvs_port_pool *pool, u16 port, union lvs_port_share s
 
 void lvs_port_release(struct lvs_port_pool *pool, u16 port, bool rests)
 {
+	lvs_assert_packet();
+
 	spin_lock(&pool->lock);
 	lvs_port_set_bit(pool->taken, port - lvs_port_first(pool), false);
 	lvs_port_set_bit(pool->spare, port - lvs_port_first(pool), rests);
@@ -265,6 +276,8 @@ void lvs_port_release(struct lvs_port_pool *pool, u16 port, bool rests)
 void lvs_port_end_rest(struct lvs_port_pool *pool, u16 port)
 {
 	u32 i = port - lvs_port_first(pool);
+
+	lvs_assert_packet();
 
 	spin_lock(&pool->lock);
 	if (!lvs_port_bit(pool->taken, i) && lvs_port_bit(pool->spare, i)) {

@@ -43,6 +43,8 @@ void lvs_conn_free_rcu(struct lvs_conn *cp)
 {
 	struct lvs_conn_rcu_batch *g = this_cpu_ptr(&lvs_conn_rcu_batches);
 
+	lvs_assert_packet();
+
 	if (llist_add(lvs_conn_rcu_batch_node(cp), &g->dead))
 		queue_delayed_work(lvs_wq, &g->work, HZ / 50 + 1);
 }

@@ -12,6 +12,8 @@ bool lvs_syn_filter_drops(struct lvs_netns *ns, u32 hash)
 {
 	struct lvs_syn_filter *g = rcu_dereference(ns->syn_filter);
 
+	lvs_assert_packet();
+
 	if (likely(!g) || lvs_syn_filter_has_seen(g, hash, lvs_expire_now()))
 		return false;
 	atomic_long_inc(&ns->pressure.delayed);

@@ -19,6 +19,8 @@ static u32 lvs_conn_expiry_tick(const struct lvs_conn *cp)
 
 void lvs_conn_set_expiry(struct lvs_conn *cp)
 {
+	lockdep_assert_held(&cp->lock);
+
 	lvs_wheel_add(lvs_wheel_of(cp), &cp->due, lvs_expire_now(), lvs_conn_expiry_tick(cp), lvs_conn_kind(cp));
 }
 
@@ -26,6 +28,8 @@ void lvs_conn_update_expiry(struct lvs_conn *cp)
 {
 	enum lvs_wheel_kind kind;
 	u32 tick;
+
+	lockdep_assert_held(&cp->lock);
 
 	if (!(cp->flags & IP_VS_CONN_F_HASHED))
 		return;
@@ -39,6 +43,8 @@ void lvs_conn_update_expiry(struct lvs_conn *cp)
  * wheel: such a connection is always filed too early. */
 bool lvs_conn_expiry_is_stale(const struct lvs_conn *cp)
 {
+	lockdep_assert_held(&cp->lock);
+
 	return READ_ONCE(cp->timeout) < (LVS_WHEEL_SLOTS - 2) * LVS_EXPIRE_TICK &&
 	       (s16)(lvs_conn_expiry_tick(cp) - cp->due.at) > 0;
 }

@@ -32,6 +32,7 @@ void lvs_conn_set_expiry(struct lvs_conn *cp);
 void lvs_conn_update_expiry(struct lvs_conn *cp);
 /* Must be called with cp->lock held: was it used since it was filed? */
 bool lvs_conn_expiry_is_stale(const struct lvs_conn *cp);
+/* Must be called by the one that set LVS_CONN_DEAD. */
 void lvs_conn_clear_expiry(struct lvs_conn *cp);
 
 #endif

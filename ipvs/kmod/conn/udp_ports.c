@@ -7,6 +7,8 @@ void lvs_udp_count(struct lvs_conn *cp, enum lvs_dir dir, u32 now)
 {
 	struct lvs_query *q = &lvs_fullnat(cp)->query;
 
+	lockdep_assert_held(&cp->lock);
+
 	if (dir == LVS_DIR_IN)
 		WRITE_ONCE(q->requests, q->requests + 1);
 	else
@@ -83,6 +85,8 @@ struct lvs_conn *lvs_udp_find_spare(const struct lvs_conn_table *t, const struct
 	union lvs_port_share share = lvs_port_share(t);
 	bool is_over_quota = lvs_port_is_over_quota(pool, client, share);
 	u32 unconfirmed = 0, i;
+
+	lvs_assert_packet();
 
 	for (i = 0; i < LVS_UDP_SAMPLES; i++) {
 		struct lvs_conn *cp = lvs_conn_table_by_port(t, pool, htons(lvs_port_random(pool, share)));

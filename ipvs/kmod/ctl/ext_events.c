@@ -81,12 +81,16 @@ bool lvs_event_has_listeners(struct net *net, unsigned int group)
 void lvs_event_changed(struct lvs_netns *ns, enum lvs_event what,
 		       const struct lvs_service *svc, const struct lvs_dest *dest)
 {
+	lockdep_assert_held(&ns->lock);
+
 	if (!ns->dying && lvs_event_has_listeners(ns->net, LVS_GROUP_EVENTS))
 		lvs_event_make(ns, what, svc, dest);
 }
 
 void lvs_events_hold(struct lvs_netns *ns, struct lvs_held_events *held)
 {
+	lockdep_assert_held(&ns->lock);
+
 	__skb_queue_head_init(&held->queue);
 	held->genid = ns->genid;
 	held->lost = false;
@@ -97,6 +101,8 @@ void lvs_events_release(struct lvs_netns *ns, bool send)
 {
 	struct lvs_held_events *held = ns->genl_priv;
 	struct sk_buff *skb;
+
+	lockdep_assert_held(&ns->lock);
 
 	ns->genl_priv = NULL;
 	if (!send) {

@@ -128,7 +128,6 @@ static int lvs_set_permit(struct lvs_service *svc, const struct nlattr *server, 
 	return 0;
 }
 
-/* Must be called with ns->lock held. */
 static int lvs_set_permits(struct lvs_netns *ns, const struct nlmsghdr *request, u32 serial)
 {
 	struct lvsd_ipvs_permit permit = {};
@@ -137,6 +136,8 @@ static int lvs_set_permits(struct lvs_netns *ns, const struct nlmsghdr *request,
 	const struct nlattr *a;
 	int left, err = 0;
 	u64 ports = ~1ULL;
+
+	lockdep_assert_held(&ns->lock);
 
 	nlmsg_for_each_attr(a, request, GENL_HDRLEN, left) {
 		if (nla_type(a) == LVSD_IPVS_ATTR_SERVICE) {

@@ -89,6 +89,8 @@ int lvs_fill_service(struct sk_buff *skb, int attr, struct lvs_service *svc, boo
 	struct nlattr *nest = nla_nest_start_noflag(skb, attr);
 	struct lvs_stats s;
 
+	lockdep_assert_held(&svc->ns->lock);
+
 	if (!nest || lvs_fill_key(skb, &svc->key) || lvs_fill_svc_cfg(skb, svc))
 		return -EMSGSIZE;
 	if (stats) {
@@ -152,6 +154,8 @@ int lvs_fill_dest(struct sk_buff *skb, int attr, struct lvs_dest *dest, bool sta
 {
 	struct nlattr *nest = nla_nest_start_noflag(skb, attr);
 	struct lvs_stats s;
+
+	lockdep_assert_held(&dest->ns->lock);
 
 	if (!nest || lvs_fill_dest_cfg(skb, dest) || (stats && lvs_fill_dest_conns(skb, dest)) ||
 	    nla_put_u16(skb, IPVS_DEST_ATTR_ADDR_FAMILY, dest->server.af) || lvs_fill_sources(skb, dest, stats) ||

@@ -43,10 +43,11 @@ static void lvs_sockopt_stats(struct ip_vs_stats_user *to, const struct lvs_stat
 	to->outbps = (u32)s->rates.outbps;
 }
 
-/* [config] */
 static void lvs_sockopt_service(struct ip_vs_service_entry *to, struct lvs_service *svc)
 {
 	struct lvs_stats stats;
+
+	lockdep_assert_held(&svc->ns->lock);
 
 	/* Stock shows a service with a firewall mark as TCP. */
 	to->protocol = svc->key.fwmark ? IPPROTO_TCP : svc->key.proto;
@@ -62,11 +63,12 @@ static void lvs_sockopt_service(struct ip_vs_service_entry *to, struct lvs_servi
 	lvs_sockopt_stats(&to->stats, &stats);
 }
 
-/* [config] */
 static void lvs_sockopt_dest(struct ip_vs_dest_entry *to, struct lvs_dest *dest)
 {
 	const struct lvs_server *s = &dest->server;
 	struct lvs_stats stats;
+
+	lockdep_assert_held(&dest->ns->lock);
 
 	to->addr = s->addr.ip;
 	to->port = s->port;
@@ -81,10 +83,11 @@ static void lvs_sockopt_dest(struct ip_vs_dest_entry *to, struct lvs_dest *dest)
 	lvs_sockopt_stats(&to->stats, &stats);
 }
 
-/* [config] */
 static struct lvs_service *lvs_sockopt_find(struct lvs_netns *ns, u16 proto, __be32 addr, __be16 port, u32 fwmark)
 {
 	struct lvs_svc_key key;
+
+	lockdep_assert_held(&ns->lock);
 
 	memset(&key, 0, sizeof(key));
 	key.af = AF_INET;

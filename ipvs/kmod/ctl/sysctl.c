@@ -329,7 +329,9 @@ int lvs_sysctl_net_init(struct lvs_netns *ns)
 	bool owned = ns->net->user_ns != &init_user_ns;
 
 	lvs_sysctl_defaults(&ns->sysctl, ns->net);
+	mutex_lock(&ns->lock);
 	lvs_lfactor_update(ns);
+	mutex_unlock(&ns->lock);
 	if (!IS_ENABLED(CONFIG_SYSCTL))
 		return 0;
 #ifndef LVS_HAVE_IPVS_EST_SYSCTL

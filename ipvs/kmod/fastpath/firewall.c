@@ -37,6 +37,8 @@ void lvs_firewall_update(struct lvs_fast *f, u32 hooks)
 {
 	u32 sysctls = lvs_firewall_sysctls(f->ns);
 
+	lockdep_assert_held(&f->ns->lock);
+
 	if (hooks == f->firewall.hooks && sysctls == f->firewall.sysctls)
 		return;
 	lvs_firewall_changed(f);
@@ -46,6 +48,8 @@ void lvs_firewall_update(struct lvs_fast *f, u32 hooks)
 
 int lvs_firewall_listen(struct lvs_fast *f)
 {
+	lockdep_assert_not_held(&f->ns->lock);
+
 	return lvs_listener_start(&f->firewall.rules, NETLINK_NETFILTER, 1 << (NFNLGRP_NFTABLES - 1));
 }
 
@@ -55,6 +59,8 @@ void lvs_firewall_notify(struct lvs_fast *f)
 	struct lvs_firewall *fw = &f->firewall;
 	struct sk_buff *skb;
 	void *hdr;
+
+	lockdep_assert_held(&f->ns->lock);
 
 	if (!fw->portid || fw->reported == (u32)atomic_read(&fw->serial) || f->ns->dying)
 		return;
@@ -72,6 +78,8 @@ void lvs_firewall_notify(struct lvs_fast *f)
 
 int lvs_firewall_accept(struct lvs_fast *f, u32 serial)
 {
+	lockdep_assert_held(&f->ns->lock);
+
 	return serial == (u32)atomic_read(&f->firewall.serial) && READ_ONCE(f->firewall.rules.is_listening) ? 0 : -ESTALE;
 }
 
@@ -94,6 +102,8 @@ bool lvs_firewall_covers(struct lvs_fast *f, const struct lvs_service *svc, cons
 {
 	const struct lvs_dest *dest = cp->dest;
 	u32 flags = READ_ONCE(cp->flags), sysctls;
+
+	lvs_assert_packet();
 
 	if (!lvs_firewall_permits(f, dest))
 		return false;

@@ -62,6 +62,8 @@ void lvs_fast_wrapped(const struct sk_buff *skb, u32 size)
 {
 	struct lvs_fast_candidate *t = this_cpu_ptr(&lvs_fast_candidates);
 
+	lvs_assert_packet();
+
 	t->size = size;
 	memcpy(t->head, skb->data, size);
 }
@@ -70,6 +72,8 @@ void lvs_fast_wrapped(const struct sk_buff *skb, u32 size)
  * the same outer header. */
 void lvs_fast_sent(void)
 {
+	lvs_assert_packet();
+
 	this_cpu_write(lvs_fast_candidates.skb, NULL);
 }
 
@@ -213,6 +217,8 @@ void lvs_fast_passed(struct lvs_ctx *x, struct lvs_conn *cp, enum lvs_dir dir, s
 	struct lvs_service *svc = cp->dest ? rcu_dereference(cp->dest->svc) : NULL;
 	const struct sk_buff *skb = x->skb;
 	bool reply = dir == LVS_DIR_OUT;
+
+	lvs_assert_packet();
 
 	if (lvs_fast_mode(svc) == LVSD_IPVS_FAST_NEVER || x->quoted || x->relays || x->pkt.flags != LVS_PKT_PORTS ||
 	    !skb->dev || skb->dev->flags & IFF_LOOPBACK)

@@ -74,12 +74,14 @@ static bool lvs_hook_is_known(const char *name)
 	return false;
 }
 
-/* Must be called under RCU, so that the nftables chain and its name are not freed. */
+/* RCU keeps the nftables chain and its name from being freed. */
 static void lvs_name_hook(const struct nf_hook_entry *e, const char *function, unsigned int hooknum,
 			  char *blocker)
 {
 	int len = scnprintf(blocker, LVS_FAST_NAME, "%s in %s", function, lvs_hook_names[hooknum]);
 	const struct nft_chain *chain = e->priv;
+
+	lvs_assert_rcu();
 
 	if (strstarts(function, "nft_do_chain"))
 		scnprintf(blocker + len, LVS_FAST_NAME - len, ": %s", READ_ONCE(chain->name));
@@ -129,6 +131,8 @@ void lvs_fast_scan_hooks(struct lvs_fast *f)
 	bool all_known[LVS_FAMILIES];
 	enum lvs_family family;
 
+	lockdep_assert_held(&f->ns->lock);
+
 	for (family = LVS_V4; family < LVS_FAMILIES; family++)
 		all_known[family] = lvs_fast_find_blocker(ns, family, f->blocker[family], &n_known);
 	lvs_firewall_update(f, n_known);
@@ -151,9 +155,10 @@ static void lvs_fast_device_free(struct rcu_head *head)
 	kfree(d);
 }
 
-/* Must be called with f->devices_lock held. */
 static void lvs_fast_device_del(struct lvs_fast *f, struct lvs_fast_device *d)
 {
+	lockdep_assert_held(&f->devices_lock);
+
 	if (!d->rests)
 		nf_unregister_net_hook(f->ns->net, &d->ops);
 	xa_erase(&f->devices, (u32)d->ops.dev->ifindex);
@@ -174,9 +179,10 @@ static bool lvs_fast_device_pays(struct lvs_fast_device *d)
 	return sum.others - before.others <= LVS_FAST_FEW + LVS_FAST_WORTH * (sum.taken - before.taken);
 }
 
-/* Must be called with f->devices_lock held. */
 static void lvs_fast_device_judge(struct lvs_fast *f, struct lvs_fast_device *d)
 {
+	lockdep_assert_held(&f->devices_lock);
+
 	if (time_before(jiffies, d->since + (d->rests ? LVS_FAST_REST : LVS_FAST_TRIAL)))
 		return;
 	d->since = jiffies;
@@ -191,7 +197,7 @@ static void lvs_fast_device_judge(struct lvs_fast *f, struct lvs_fast_device *d)
 /*
  * Ignores errors: without the hook, the packets of the device take the slow path.
  *
- * Must be called with f->devices_lock held, which also holds the device: the kernel unlists a
+ * f->devices_lock also holds the device: the kernel unlists a
  * device before it calls lvs_fast_device_event(), and that function waits for the lock.
  */
 static void lvs_fast_device_add(struct lvs_fast *f, int iif)
@@ -199,6 +205,8 @@ static void lvs_fast_device_add(struct lvs_fast *f, int iif)
 	struct lvs_fast_device *d;
 	struct net_device *dev;
 	bool is_port;
+
+	lockdep_assert_held(&f->devices_lock);
 
 	rcu_read_lock();
 	dev = dev_get_by_index_rcu(f->ns->net, iif);
@@ -302,10 +310,11 @@ static void lvs_fast_watch(struct work_struct *work)
 		queue_delayed_work(lvs_wq, &f->watch, HZ / 2);
 }
 
-/* Must be called with ns->lock held. */
 static bool lvs_fast_is_permitted(const struct lvs_fast *f, struct lvs_service *svc)
 {
 	struct lvs_server *s;
+
+	lockdep_assert_held(&svc->ns->lock);
 
 	list_for_each_entry(s, &svc->pool.servers, list)
 		if (!lvs_firewall_permits(f, lvs_dest_of(s)))
@@ -319,6 +328,8 @@ void lvs_fast_report(struct lvs_service *svc, struct lvs_fast_report *out)
 	const char *blocker = f ? f->blocker[lvs_family(svc->key.af)] : "";
 	struct lvs_server *s;
 	int cpu;
+
+	lockdep_assert_held(&svc->ns->lock);
 
 	/* Packets trigger the scan for foreign hooks.  Without traffic its result may be stale. */
 	if (f && READ_ONCE(f->scanned) != lvs_hook_seq(svc->ns->net))
@@ -352,6 +363,8 @@ void lvs_fast_start(struct lvs_netns *ns)
 {
 	struct lvs_fast *f = ns->fast;
 
+	lockdep_assert_held(&ns->lock);
+
 	if (!f) {
 		f = kvzalloc(sizeof(*f), GFP_KERNEL_ACCOUNT);
 		if (!f)
@@ -373,6 +386,8 @@ void lvs_fast_start(struct lvs_netns *ns)
 
 void lvs_fast_stop(struct lvs_netns *ns)
 {
+	lockdep_assert_held(&ns->lock);
+
 	if (!ns->fast)
 		return;
 	WRITE_ONCE(ns->fast->stopped, true);

@@ -28,6 +28,8 @@ noinline unsigned int lvs_fast_send_rare(struct sk_buff *skb, struct neighbour *
 
 unsigned int lvs_fast_output(struct sk_buff *skb, struct dst_entry *dst, u8 af, struct lvs_conn *cp, bool reply)
 {
+	lvs_assert_packet();
+
 	/* The route to the server may have changed since the hook has looked at it. */
 	if (unlikely(!lvs_dst_is_direct(dst, af)))
 		return lvs_drop_received(skb, SKB_DROP_REASON_IP_OUTNOROUTES);

@@ -72,6 +72,8 @@ u8 lvs_helper_port(const struct lvs_pkt *pkt, const struct lvs_dest *dest)
 {
 	const struct lvs_helper *h = rcu_dereference(lvs_helper);
 
+	lvs_assert_packet();
+
 	if (!h || pkt->proto != IPPROTO_TCP || dest->server.af != pkt->af ||
 	    (READ_ONCE(dest->conn_flags) & IP_VS_CONN_F_FWD_MASK) != IP_VS_CONN_F_MASQ)
 		return 0;

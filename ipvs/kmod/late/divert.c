@@ -53,6 +53,8 @@ static bool lvs_divert_has_conn(struct lvs_netns *ns, u8 af, const __be32 *serve
 bool lvs_divert_collides(struct lvs_netns *ns, u8 af, const __be32 *server, __be16 sport, const __be32 *client,
 			 __be16 cport)
 {
+	lvs_assert_packet();
+
 	return lvs_divert_has_conn(ns, af, server, sport, client, cport) ||
 	       lvs_divert_has_socket(ns->net, af, server, sport, client, cport);
 }

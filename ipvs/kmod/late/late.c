@@ -181,9 +181,11 @@ static void lvs_waiter_release_port(struct lvs_waiter *w)
 {
 	if (!w->fullnat)
 		return;
+	rcu_read_lock();
 	local_bh_disable();
 	lvs_conn_discard(w->fullnat);
 	local_bh_enable();
+	rcu_read_unlock();
 	w->fullnat = NULL;
 }
 
@@ -673,6 +675,8 @@ bool lvs_late_waits(struct lvs_netns *ns, const struct lvs_pkt *request)
 	struct lvs_turn t;
 	bool waits;
 
+	lvs_assert_packet();
+
 	if (!late || request->proto != IPPROTO_TCP)
 		return false;
 	lvs_turn_begin(&t, late, request->af, &client);
@@ -789,6 +793,8 @@ int lvs_late_verdict(struct lvs_netns *ns, u32 port, const struct lvsd_ipvs_verd
 	struct lvs_waiter *w;
 	struct lvs_turn t;
 
+	lockdep_assert_not_held(&ns->lock);
+
 	if (!late || !lvs_late_is_worker(late, port))
 		return -EPERM;
 	if (v->af != AF_INET && v->af != AF_INET6)
@@ -826,6 +832,8 @@ int lvs_late_join(struct lvs_netns *ns, u32 port, lvs_ask_fn *ask)
 {
 	struct lvs_late *late = ns->late ?: lvs_late_new(ns, ask);
 
+	lockdep_assert_held(&ns->lock);
+
 	if (!late)
 		return -ENOMEM;
 	if (lvs_late_is_worker(late, port))
@@ -841,6 +849,8 @@ void lvs_late_leave(struct lvs_netns *ns, u32 port)
 {
 	struct lvs_late *late = smp_load_acquire(&ns->late);
 	u32 i;
+
+	lockdep_assert_not_held(&ns->lock);
 
 	if (!late || !lvs_late_is_worker(late, port))
 		return;

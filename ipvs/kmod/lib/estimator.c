@@ -80,6 +80,8 @@ static __always_inline void lvs_rate_at(const struct lvs_cpu_stats *st, u32 epoc
 
 void lvs_est_fold(struct lvs_cpu_stats *st, u32 epoch)
 {
+	lockdep_assert_in_softirq();
+
 	lvs_rate_at(st, epoch, &st->avg);
 	st->mark = st->now;
 	st->epoch = epoch;

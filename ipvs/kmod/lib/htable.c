@@ -15,9 +15,11 @@ static void lvs_unlock_slot(unsigned long *slot)
 	bit_spin_unlock(LVS_HTABLE_LOCK_BIT, slot);
 }
 
-/* Must be called with the slot locked.  Keeps the lock bit set. */
+/* Keeps the lock bit set. */
 static void lvs_set_head(unsigned long *slot, struct lvs_node *n)
 {
+	lockdep_assert(bit_spin_is_locked(LVS_HTABLE_LOCK_BIT, slot));
+
 	smp_store_release(slot, (unsigned long)n | (1UL << LVS_HTABLE_LOCK_BIT));
 }
 
@@ -110,10 +112,11 @@ struct lvs_node *lvs_htable_insert(struct lvs_htable *tab, struct lvs_node *node
 	return found;
 }
 
-/* Must be called with the slot locked. */
 static bool lvs_unlink(unsigned long *slot, struct lvs_node *node)
 {
 	struct lvs_node *prev = NULL, *n;
+
+	lockdep_assert(bit_spin_is_locked(LVS_HTABLE_LOCK_BIT, slot));
 
 	for (n = lvs_head(slot); n; prev = n, n = lvs_next(n)) {
 		LVS_STEP();

@@ -26,6 +26,7 @@
 #include <linux/jiffies.h>
 #include <linux/kernel.h>
 #include <linux/list.h>
+#include <linux/lockdep.h>
 #include <linux/math64.h>
 #include <linux/mm.h>
 #include <linux/moduleparam.h>
@@ -51,6 +52,11 @@
 
 /* Tests count these steps to check the complexity of an algorithm. */
 #define LVS_STEP() do { } while (0)
+
+/* These check the contexts of table/netns_ipvs.h.  Without lockdep they compile to nothing. */
+#define lvs_assert_rcu() lockdep_assert(rcu_read_lock_held())
+#define lvs_assert_rcu_or_config(ns) lockdep_assert(rcu_read_lock_held() || lockdep_is_held(&(ns)->lock))
+#define lvs_assert_packet() lockdep_assert(rcu_read_lock_held() && in_softirq())
 
 /* The buffer that a parser reads.  In user space it is a plain buffer with a length. */
 #define lvs_buf sk_buff

@@ -21,9 +21,10 @@ static bool lvs_wheel_is_pending(const struct lvs_wheel_node *n)
 	return n->list.next && !list_empty(&n->list);
 }
 
-/* Must be called with d->lock held. */
 static void lvs_wheel_unlink(struct lvs_wheel *d, struct lvs_wheel_node *n)
 {
+	lockdep_assert_held(&d->lock);
+
 	if (!lvs_wheel_is_pending(n))
 		return;
 	list_del(&n->list);
@@ -60,11 +61,12 @@ void lvs_wheel_remove(struct lvs_wheel *d, struct lvs_wheel_node *n)
 	spin_unlock_bh(&d->lock);
 }
 
-/* Must be called with d->lock held. */
 static struct lvs_wheel_node *lvs_wheel_at(struct lvs_wheel *d, struct lvs_wheel_list *l, u32 tick)
 {
 	struct list_head *slot = &l->slot[tick % LVS_WHEEL_SLOTS];
 	struct lvs_wheel_node *n;
+
+	lockdep_assert_held(&d->lock);
 
 	LVS_STEP();
 	if (list_empty(slot))

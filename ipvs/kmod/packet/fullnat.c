@@ -88,9 +88,10 @@ static void lvs_fullnat_count_datagram(struct lvs_conn *cp, enum lvs_dir dir)
 
 /* --------------------------------------------------------------- the gate -- */
 
-/* Must be called with cp->lock held. */
 static void lvs_fullnat_update_gated(struct lvs_conn *cp)
 {
+	lockdep_assert_held(&cp->lock);
+
 	if (lvs_conn_gate(cp)->stage == LVS_GATE_OPEN)
 		WRITE_ONCE(cp->flags, cp->flags & ~LVS_CONN_GATED);
 }

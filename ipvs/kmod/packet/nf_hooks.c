@@ -426,6 +426,8 @@ unsigned int lvs_hook_relayed(struct lvs_netns *ns, struct sk_buff *skb, u8 af, 
 {
 	struct lvs_ctx x = { .ns = ns, .skb = skb, .hook = NF_INET_LOCAL_IN, .relays = relays };
 
+	lvs_assert_packet();
+
 	if (!lvs_parse_usual(skb, 0, af, &x.pkt))
 		return lvs_drop(&x, SKB_DROP_REASON_IP_INHDR);
 	skb_set_transport_header(skb, (int)x.pkt.l4);

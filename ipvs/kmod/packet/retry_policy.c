@@ -32,11 +32,13 @@ static bool lvs_opening_counts(const struct lvs_opening *o, u32 now)
 	return (o->syn.len || o->n_tried) && now - o->syn.seen + HZ < LVS_SYN_STORE_JIFFIES + HZ;
 }
 
-/* The next three functions must be called with the lock held.  NULL: not found. */
+/* NULL: not found. */
 static struct lvs_opening *lvs_syn_store_find(struct lvs_syn_store *c, u32 hash, u32 now)
 {
 	struct lvs_syn_store_set *set = lvs_syn_store_set(c, hash);
 	u32 i;
+
+	lockdep_assert_held(lvs_syn_store_lock(c, hash));
 
 	for (i = 0; i < LVS_SYN_STORE_WAYS; i++)
 		if (set->way[i].syn.hash == hash && lvs_opening_counts(&set->way[i], now))
@@ -50,6 +52,8 @@ static struct lvs_opening *lvs_syn_store_place(struct lvs_syn_store *c, u32 hash
 	struct lvs_syn_store_set *set = lvs_syn_store_set(c, hash);
 	struct lvs_opening *o, *oldest = &set->way[0];
 	u32 i;
+
+	lockdep_assert_held(lvs_syn_store_lock(c, hash));
 
 	for (i = 0; i < LVS_SYN_STORE_WAYS; i++) {
 		o = &set->way[i];
@@ -67,6 +71,8 @@ static struct lvs_opening *lvs_syn_store_entry(struct lvs_syn_store *c, u32 hash
 {
 	struct lvs_opening *o = lvs_syn_store_place(c, hash, now);
 
+	lockdep_assert_held(lvs_syn_store_lock(c, hash));
+
 	if (o->syn.hash != hash || o->syn.seq != seq || !lvs_opening_counts(o, now)) {
 		o->syn.hash = hash;
 		o->syn.seq = seq;
@@ -81,6 +87,8 @@ void lvs_syn_store_save(struct lvs_syn_store *c, const struct lvs_syn *syn, cons
 {
 	struct lvs_opening *o;
 
+	lvs_assert_packet();
+
 	spin_lock(lvs_syn_store_lock(c, syn->hash));
 	o = lvs_syn_store_entry(c, syn->hash, syn->seq, syn->seen);
 	o->syn = *syn;
@@ -91,6 +99,8 @@ void lvs_syn_store_save(struct lvs_syn_store *c, const struct lvs_syn *syn, cons
 bool lvs_syn_store_get(struct lvs_syn_store *c, u32 hash, u32 now, struct lvs_opening *copy)
 {
 	const struct lvs_opening *o;
+
+	lvs_assert_packet();
 
 	spin_lock(lvs_syn_store_lock(c, hash));
 	o = lvs_syn_store_find(c, hash, now);
@@ -106,6 +116,8 @@ bool lvs_syn_store_add_tried(struct lvs_syn_store *c, u32 hash, u32 seq, u32 now
 	const struct lvs_opening *o;
 	bool before;
 	u32 i;
+
+	lvs_assert_packet();
 
 	tried->n = 0;
 	spin_lock(lvs_syn_store_lock(c, hash));
@@ -127,6 +139,8 @@ void lvs_syn_store_set_tried(struct lvs_syn_store *c, u32 hash, u32 seq, u32 now
 			     const struct lvs_tried *tried)
 {
 	struct lvs_opening *o;
+
+	lvs_assert_packet();
 
 	spin_lock(lvs_syn_store_lock(c, hash));
 	o = lvs_syn_store_entry(c, hash, seq, now);

@@ -61,6 +61,8 @@ struct sk_buff *lvs_segment_skb(u8 af, const __be32 *from, __be16 sport, const _
 
 void lvs_segment_send(struct net *net, u8 af, struct sk_buff *skb)
 {
+	lvs_assert_packet();
+
 	if (af == AF_INET)
 		ip_local_out(net, NULL, skb);
 	else
@@ -71,6 +73,8 @@ void lvs_segment_output(struct net *net, const struct lvs_pkt *ends, const struc
 {
 	struct dst_entry *dst = lvs_route_from(net, ends->af, IPPROTO_TCP, ends->saddr.ip6, ends->sport, ends->daddr.ip6, ends->dport, 0);
 	struct sk_buff *skb = dst ? lvs_segment_skb(ends->af, ends->saddr.ip6, ends->sport, ends->daddr.ip6, ends->dport, s, NULL) : NULL;
+
+	lvs_assert_packet();
 
 	if (!skb) {
 		dst_release(dst);

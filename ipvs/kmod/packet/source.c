@@ -28,6 +28,8 @@ struct lvs_port_pool *lvs_source_pool(const struct lvs_conn *cp, const __be32 *s
 	const struct lvs_server *server = &cp->dest->server;
 	struct lvs_port_key key = { .server = server->addr, .port = server->port, .af = cp->af, .proto = cp->proto };
 
+	lvs_assert_packet();
+
 	key.is_low = is_low;
 	memcpy(&key.source, source, lvs_addr_size(cp->af));
 	return lvs_port_pool_get(&cp->ns->conns, &key, (u32)jiffies);
@@ -53,6 +55,8 @@ bool lvs_source_is_in_use(const struct lvs_conn *cp, const struct lvs_port_pool 
 {
 	const struct lvs_svc_key service = { .af = cp->af, .proto = cp->proto, .port = htons(port), .addr = pool->key.source };
 	struct sock *sk = lvs_source_socket(cp, &pool->key, htons(port));
+
+	lvs_assert_packet();
 
 	if (!sk)
 		return lvs_service_find(cp->ns, &service);
@@ -208,6 +212,8 @@ struct lvs_conn *lvs_source_conn_new(struct lvs_netns *ns, const struct lvs_conn
 	struct lvs_conn *cp = lvs_conn_new(ns, s);
 	union nf_inet_addr fixed;
 	int err;
+
+	lvs_assert_packet();
 
 	if (!cp) {
 		if (s->control)

@@ -59,25 +59,30 @@ static u32 lblcr_size(const struct lvs_entry *e)
 	return n;
 }
 
-/* Must be called with the cache's lock held. */
-static void lblcr_leave(struct lvs_entry *e, u32 i, u32 now)
+static void lblcr_leave(struct lvs_sched_inst *inst, struct lvs_entry *e, u32 i, u32 now)
 {
+	struct lvs_locality *l = lvs_sched_priv(inst);
+
+	lockdep_assert_held(&l->cache.lock);
+
 	for (; i + 1 < LVS_CACHE_MEMBERS; i++)
 		WRITE_ONCE(e->id[i], e->id[i + 1]);
 	WRITE_ONCE(e->id[i], 0);
 	WRITE_ONCE(e->changed, now);
 }
 
-/* Must be called with the cache's lock held. */
 static void lblcr_join(struct lvs_sched_inst *inst, struct lvs_entry *e, u32 id, u32 now)
 {
+	struct lvs_locality *l = lvs_sched_priv(inst);
 	u32 i;
+
+	lockdep_assert_held(&l->cache.lock);
 
 	for (i = 0; i < LVS_CACHE_MEMBERS; i++)
 		if (e->id[i] == id)
 			return;
 	if (lblcr_size(e) == LVS_CACHE_MEMBERS)
-		lblcr_leave(e, lblcr_worst(inst, e), now);
+		lblcr_leave(inst, e, lblcr_worst(inst, e), now);
 	for (i = LVS_CACHE_MEMBERS - 1; i; i--)
 		WRITE_ONCE(e->id[i], e->id[i - 1]);
 	WRITE_ONCE(e->id[0], id);
@@ -97,7 +102,7 @@ static void lblcr_shrink(struct lvs_sched_inst *inst, struct lvs_entry *e, u32 n
 
 	spin_lock(&l->cache.lock);
 	if (lblcr_is_old(e, now, expiration))
-		lblcr_leave(e, lblcr_worst(inst, e), now);
+		lblcr_leave(inst, e, lblcr_worst(inst, e), now);
 	spin_unlock(&l->cache.lock);
 }
 

@@ -191,12 +191,13 @@ static inline struct lvs_server *lvs_sched_pick(struct lvs_pool *pool,
 	return likely(s) ? s : lvs_sched_pick_again(pool, p, removals);
 }
 
-/* Must be called under rcu_read_lock() with bh disabled, after the atomics of
- * @s were changed. */
+/* Call it after the atomics of @s were changed. */
 static inline void lvs_sched_counts(struct lvs_pool *pool, struct lvs_server *s,
 				    bool active, bool total)
 {
 	struct lvs_sched_inst *inst = rcu_dereference(pool->inst);
+
+	lvs_assert_packet();
 
 	if (inst && ((active && inst->ops->wants_active) ||
 		     (total && inst->ops->wants_total)))

@@ -32,12 +32,15 @@ static u64 lvs_tree_worth(const struct lvs_tree *tree, const struct lvs_server_a
 	return s ? tree->value(s) : 0;
 }
 
-/* Must be called with inst->lock held.  Checks again after writing: another CPU may have changed
+/* Checks again after writing: another CPU may have changed
  * the flags and skipped its update, because the old value matched. */
-static void lvs_tree_settle(const struct lvs_tree *tree, struct lvs_server_array *t, u32 seat)
+static void lvs_tree_settle(struct lvs_sched_inst *inst, struct lvs_server_array *t, u32 seat)
 {
+	const struct lvs_tree *tree = lvs_sched_priv(inst);
 	u64 *leaf = &lvs_tree_nodes(t)[t->cap + seat];
 	u64 worth;
+
+	lockdep_assert_held(&inst->lock);
 
 	while ((worth = lvs_tree_worth(tree, t, seat)) != *leaf) {
 		lvs_tree_put(tree, t, seat, worth);
@@ -77,7 +80,7 @@ static void lvs_tree_replace(struct lvs_sched_inst *inst, struct lvs_server_arra
 	rcu_assign_pointer(tree->seats, t);
 	smp_mb();
 	for (i = 0; i < t->end; i++)
-		lvs_tree_settle(tree, t, i);
+		lvs_tree_settle(inst, t, i);
 	spin_unlock_bh(&inst->lock);
 	if (old)
 		kvfree_rcu(old, rcu);
@@ -117,7 +120,7 @@ int lvs_tree_added(struct lvs_sched_inst *inst, struct lvs_server *s)
 	spin_lock_bh(&inst->lock);
 	seat = lvs_server_array_add(inst, t, s);
 	smp_mb();
-	lvs_tree_settle(lvs_sched_priv(inst), t, seat);
+	lvs_tree_settle(inst, t, seat);
 	spin_unlock_bh(&inst->lock);
 	return 0;
 }
@@ -130,7 +133,7 @@ void lvs_tree_removed(struct lvs_sched_inst *inst, struct lvs_server *s)
 	spin_lock_bh(&inst->lock);
 	seat = lvs_server_array_remove(inst, t, s);
 	if (seat != LVS_NO_SEAT)
-		lvs_tree_settle(lvs_sched_priv(inst), t, seat);
+		lvs_tree_settle(inst, t, seat);
 	spin_unlock_bh(&inst->lock);
 }
 
@@ -145,7 +148,7 @@ void lvs_tree_refresh(struct lvs_sched_inst *inst, struct lvs_server *s)
 	t = rcu_dereference_protected(tree->seats, lockdep_is_held(&inst->lock));
 	seat = lvs_seat_of(inst, s);
 	if (seat < t->cap)
-		lvs_tree_settle(tree, t, seat);
+		lvs_tree_settle(inst, t, seat);
 	spin_unlock_bh(&inst->lock);
 }
 

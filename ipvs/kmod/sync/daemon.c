@@ -167,12 +167,13 @@ static u32 lvs_sync_lanes(const struct lvs_netns *ns)
 	return other ? other->n_lanes : clamp_t(u32, (u32)READ_ONCE(ns->sysctl.sync_ports), 1, LVS_SYNC_PORTS);
 }
 
-/* Must be called with ns->sync_lock held. */
 static int lvs_sync_begin_role(struct lvs_netns *ns, enum lvs_sync_role role, struct lvs_sync_cfg *cfg)
 {
 	struct net_device *dev = dev_get_by_name(ns->net, cfg->ifname);
 	struct lvs_sync *s;
 	int ifindex;
+
+	lockdep_assert_held(&ns->sync_lock);
 
 	if (!dev)
 		return -ENODEV;
@@ -207,6 +208,8 @@ int lvs_sync_start(struct lvs_netns *ns, enum lvs_sync_role role, struct lvs_syn
 {
 	int err;
 
+	lockdep_assert_not_held(&ns->lock);
+
 	if (!try_module_get(THIS_MODULE))
 		return -ENOPROTOOPT;
 	mutex_lock(&ns->sync_lock);
@@ -225,6 +228,8 @@ int lvs_sync_start(struct lvs_netns *ns, enum lvs_sync_role role, struct lvs_syn
 int lvs_sync_stop(struct lvs_netns *ns, enum lvs_sync_role role)
 {
 	struct lvs_sync *s;
+
+	lockdep_assert_not_held(&ns->lock);
 
 	mutex_lock(&ns->sync_lock);
 	s = lvs_sync_of(ns, role);
@@ -245,6 +250,8 @@ int lvs_sync_stop(struct lvs_netns *ns, enum lvs_sync_role role)
 bool lvs_sync_get(struct lvs_netns *ns, enum lvs_sync_role role, struct lvs_sync_cfg *cfg)
 {
 	const struct lvs_sync *s;
+
+	lockdep_assert_not_held(&ns->lock);
 
 	mutex_lock(&ns->sync_lock);
 	s = lvs_sync_of(ns, role);

@@ -27,10 +27,11 @@ static struct lvs_sync_buf *lvs_sync_buf_new(const struct lvs_sync *s)
 	return buf;
 }
 
-/* Must be called with lane->lock held. */
 static bool lvs_lane_put(struct lvs_sync_lane *lane, const struct lvs_sync_record *r)
 {
 	struct lvs_netns *ns = lane->sync->ns;
+
+	lockdep_assert_held(&lane->lock);
 
 	if (likely(lane->filling)) {
 		if (likely(lvs_sync_add(&lane->filling->msg, r)))

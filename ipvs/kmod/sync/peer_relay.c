@@ -48,7 +48,7 @@ static void lvs_relay_send_one(const struct lvs_peers *g, const struct lvs_relay
 	lvs_peers_output(g, skb, &to->addr);
 }
 
-/* Must be called with g->lock held, which it releases.  @peer may be NULL. */
+/* Releases g->lock.  @peer may be NULL. */
 static void lvs_relay_send(struct lvs_peers *g, const struct lvs_peer *peer, struct lvs_ctx *x)
 	__releases(&g->lock)
 {
@@ -56,6 +56,8 @@ static void lvs_relay_send(struct lvs_peers *g, const struct lvs_peer *peer, str
 		.head = { .version = LVS_RELAY_VERSION, .relays = x->relays + 1, .is_ipv6 = x->pkt.af == AF_INET6 },
 	};
 	struct sk_buff *segments, *each;
+
+	lockdep_assert_held(&g->lock);
 
 	if (peer) {
 		to.addr = peer->addr;
@@ -98,12 +100,14 @@ static bool lvs_relay_is_below(const union nf_inet_addr *a, const union nf_inet_
 	return memcmp(a, b, sizeof(*a)) < 0;
 }
 
-/* Must be called with g->lock held.  The directors form a ring in the order of their addresses.  NULL: a packet has passed
+/* The directors form a ring in the order of their addresses.  NULL: a packet has passed
  * all of them after so many @relays. */
 static const struct lvs_peer *lvs_relay_next(const struct lvs_peers *g, u32 relays)
 {
 	const struct lvs_peer *lowest = NULL, *next = NULL;
 	u32 up = 0, i;
+
+	lockdep_assert_held(&g->lock);
 
 	for (i = 0; i < g->n; i++) {
 		const struct lvs_peer *peer = g->of[i];
@@ -164,6 +168,8 @@ enum lvs_stream_got lvs_peers_relay_receive(struct lvs_peers *g, const struct lv
 {
 	struct lvs_relay_head head;
 	__le64 tag;
+
+	lockdep_assert_held(&g->busy);
 
 	if (len <= LVS_RELAY_OVERHEAD || len > LVS_RELAY_LONGEST)
 		return LVS_STREAM_BROKEN;

@@ -92,6 +92,8 @@ struct sk_buff *lvs_peers_alloc(u32 len)
 
 void lvs_peers_output(const struct lvs_peers *g, struct sk_buff *skb, const union nf_inet_addr *to)
 {
+	lvs_assert_packet();
+
 	lvs_send_udp(skb);
 	if (g->af == AF_INET)
 		lvs_send4(g, skb, to->ip);
@@ -128,9 +130,10 @@ static void lvs_send_all(const struct lvs_peers *g, struct sk_buff_head *out)
 	rcu_read_unlock();
 }
 
-/* Must be called with g->lock held. */
 static void lvs_send_arm(struct lvs_peers *g, unsigned long ticks)
 {
+	lockdep_assert_held(&g->lock);
+
 	if (!g->closing)
 		timer_reduce(&g->timer, jiffies + ticks);
 }
@@ -166,6 +169,8 @@ void lvs_peers_flush(struct lvs_peers *g)
 	u32 most = (u32)min_t(unsigned long, READ_ONCE(g->ns->sysctl.sync_qlen_max), LVS_STREAM_QUEUE), i;
 	bool sent = false;
 
+	lockdep_assert_held(&g->lock);
+
 	if (!p)
 		return;
 	g->filling = NULL;
@@ -198,10 +203,12 @@ void lvs_peers_tick(struct timer_list *timer)
 }
 
 /* Counts a new connection in @count: g->begun or g->opened.  True: there are few, so send its record at
- * once.  Must be called with g->lock held. */
+ * once. */
 static __always_inline bool lvs_send_hurries(struct lvs_peers *g, u32 *count)
 {
 	unsigned long passed = jiffies - g->hurry_since;
+
+	lockdep_assert_held(&g->lock);
 
 	if (unlikely(passed >= LVS_HURRY_SPAN)) {
 		g->is_busy = g->begun > LVS_HURRY_MOST && passed < 2 * LVS_HURRY_SPAN;
@@ -211,10 +218,12 @@ static __always_inline bool lvs_send_hurries(struct lvs_peers *g, u32 *count)
 	return ++*count <= LVS_HURRY_MOST && !g->is_busy;
 }
 
-/* Must be called with g->lock held.  All peers get the same batches. */
+/* All peers get the same batches. */
 static bool lvs_peers_know_fullnat(const struct lvs_peers *g)
 {
 	u32 i;
+
+	lockdep_assert_held(&g->lock);
 
 	for (i = 0; i < g->n; i++)
 		if (g->of[i]->stream.in.lacks_fullnat)
@@ -222,13 +231,15 @@ static bool lvs_peers_know_fullnat(const struct lvs_peers *g)
 	return true;
 }
 
-/* Must be called with g->lock held.  Adds a record of any kind, to a new batch if needed.  True: a
+/* Adds a record of any kind, to a new batch if needed.  True: a
  * batch was full. */
 static noinline bool lvs_send_add(struct lvs_peers *g, const struct lvs_conn *cp)
 {
 	bool was_full = g->filling;
 	struct lvs_sync_record r;
 	u32 i;
+
+	lockdep_assert_held(&g->lock);
 
 	lvs_record_fill(&r, cp);
 	if (r.has_source && !lvs_peers_know_fullnat(g))
@@ -256,6 +267,8 @@ void lvs_peers_send(struct lvs_peers *g, const struct lvs_conn *cp, bool is_new)
 	struct lvs_sync_record r;
 	bool leaves = false;
 
+	lvs_assert_packet();
+
 	spin_lock(&g->lock);
 	lvs_record_fill_short(&r, cp);
 	if (unlikely(r.af != AF_INET || r.fwmark || READ_ONCE(cp->flags) & LONG || !g->filling ||
@@ -277,6 +290,8 @@ void lvs_peers_send(struct lvs_peers *g, const struct lvs_conn *cp, bool is_new)
  * SYN flood causes few datagrams. */
 void lvs_peers_send_opening(struct lvs_peers *g, const struct lvs_conn *cp)
 {
+	lvs_assert_packet();
+
 	spin_lock_bh(&g->lock);
 	if (!lvs_send_hurries(g, &g->opened)) {
 		spin_unlock_bh(&g->lock);
@@ -322,7 +337,7 @@ static bool lvs_bulk_add(const struct lvs_peer *peer, struct lvs_sync_batch *p, 
 }
 
 /*
- * Must be called with g->lock held.  True: that was the end of the table.
+ * True: that was the end of the table.
  *
  * A chain may change between two batches.  So a batch has whole chains only, unless one is too long.
  */
@@ -333,6 +348,8 @@ static bool lvs_bulk_fill(struct lvs_peers *g, struct lvs_sync_batch *p, struct 
 	struct lvs_conn *cp;
 	u32 chain = at->bucket;
 	bool is_first = true;
+
+	lockdep_assert_held(&g->lock);
 
 	for (steps = 0;; steps++) {
 		cp = lvs_conn_table_walk(&g->ns->conns, at);
@@ -366,6 +383,8 @@ bool lvs_peers_bulk_sync(struct lvs_peers *g, struct lvs_peer *peer)
 	struct lvs_sync_batch *p = NULL;
 	u64 now;
 	u8 kind;
+
+	lockdep_assert_held(&g->busy);
 
 	spin_lock_bh(&g->lock);
 	now = get_jiffies_64();

@@ -63,7 +63,7 @@ static void lvs_peer_receive(struct lvs_peers *g, struct lvs_peer *peer, struct 
 	lvs_peers_unlock(g);
 }
 
-/* Must be called with g->busy held.  False: no datagram waits. */
+/* False: no datagram waits. */
 static bool lvs_peers_receive(struct lvs_peers *g)
 {
 	struct sockaddr_storage from = {};
@@ -75,6 +75,8 @@ static bool lvs_peers_receive(struct lvs_peers *g)
 	struct lvs_sync_batch *p;
 	struct lvs_peer *peer;
 	int len;
+
+	lockdep_assert_held(&g->busy);
 
 	if (skb_queue_empty_lockless(&g->sock->sk->sk_receive_queue) &&
 	    skb_queue_empty_lockless(&udp_sk(g->sock->sk)->reader_queue))
@@ -185,6 +187,8 @@ static void lvs_peers_replace(struct lvs_netns *ns, struct lvs_peers *new)
 
 void lvs_peers_stop(struct lvs_netns *ns)
 {
+	lockdep_assert_held(&ns->sync_lock);
+
 	lvs_peers_replace(ns, NULL);
 	WRITE_ONCE(ns->conns.share.all, 0);
 }
@@ -261,11 +265,13 @@ static union lvs_port_share lvs_peers_share(const struct lvs_peers_cfg *cfg)
 	return share;
 }
 
-/* Must be called with g->busy held.  Peers that stay keep their sessions. */
+/* Peers that stay keep their sessions. */
 static int lvs_peers_change(struct lvs_peers *g, const struct lvs_peers_cfg *cfg)
 {
 	struct lvs_peer *next[LVS_PEERS_MAX], *gone[LVS_PEERS_MAX];
 	u32 n, n_gone = 0, i;
+
+	lockdep_assert_held(&g->busy);
 
 	if (cfg->shares && !g->datagram)
 		g->datagram = kvmalloc(LVS_RELAY_LONGEST, GFP_KERNEL_ACCOUNT);
@@ -309,12 +315,14 @@ static bool lvs_peers_stay(const struct lvs_peers *g, const struct lvs_peers_cfg
 	       g->keys.is_secret == cfg->has_key && !crypto_memneq(g->key, cfg->key, sizeof(g->key));
 }
 
-/* Must be called with ns->sync_lock held.  If binding fails, the new setting of multicast still
+/* If binding fails, the new setting of multicast still
  * applies. */
 static int lvs_peers_apply(struct lvs_netns *ns, const struct lvs_peers_cfg *cfg, int ifindex)
 {
 	struct lvs_peers *g = lvs_peers_of(ns);
 	int err;
+
+	lockdep_assert_held(&ns->sync_lock);
 
 	if (!lvs_peers_stay(g, cfg, ifindex)) {
 		g = lvs_peers_new(ns, cfg, ifindex);
@@ -332,6 +340,8 @@ int lvs_peers_set(struct lvs_netns *ns, const struct lvs_peers_cfg *cfg)
 {
 	const struct lvs_sync *backup;
 	int err = -ESRCH;
+
+	lockdep_assert_not_held(&ns->lock);
 
 	mutex_lock(&ns->sync_lock);
 	backup = lvs_sync_of(ns, LVS_SYNC_BACKUP);
@@ -368,6 +378,8 @@ static void lvs_peers_show(struct lvs_peers *g, struct lvs_peers_cfg *cfg)
 void lvs_peers_get(struct lvs_netns *ns, struct lvs_peers_cfg *cfg)
 {
 	struct lvs_peers *g;
+
+	lockdep_assert_not_held(&ns->lock);
 
 	memset(cfg, 0, sizeof(*cfg));
 	cfg->multicast = true;

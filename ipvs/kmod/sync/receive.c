@@ -406,13 +406,15 @@ static __always_inline bool lvs_rx_is_same(const struct lvs_conn *cp, const stru
 	       lvs_same_addr(r->af, lvs_end_addr(cp, r->af, LVS_REAL), r->daddr.ip6);
 }
 
-/* [packet] Applies a record.  @age is in jiffies, or LVS_NO_AGE. */
+/* Applies a record.  @age is in jiffies, or LVS_NO_AGE. */
 static __always_inline enum lvs_rx_result lvs_rx_apply(struct lvs_sync_rx *h, const struct lvs_sync_record *r, u32 age)
 {
 	u32 hash = 0, idle = 0, lastuse = h->now - (age == LVS_NO_AGE ? 0 : age);
 	bool is_template = r->flags & IP_VS_CONN_F_TEMPLATE, same, stale;
 	struct lvs_dest *dest;
 	struct lvs_conn *cp;
+
+	lvs_assert_packet();
 
 	cp = unlikely(is_template) ? lvs_rx_template(h, r, NULL, 0) :
 	     lvs_conn_find_hash(h->ns, r->af, r->proto, r->caddr.ip6, r->cport, r->vaddr.ip6, r->vport, &hash);

@@ -114,7 +114,6 @@ static inline u32 lvs_peers_now(u64 ticks)
 	return MSEC_PER_SEC % HZ ? (u32)jiffies64_to_msecs(ticks) : (u32)ticks * (u32)(MSEC_PER_SEC / HZ);
 }
 
-/* Must be called with ns->sync_lock held. */
 static inline struct lvs_sync *lvs_sync_of(const struct lvs_netns *ns, enum lvs_sync_role role)
 {
 	return rcu_dereference_protected(ns->sync[role], lockdep_is_held(&ns->sync_lock));
@@ -139,10 +138,11 @@ static __always_inline bool lvs_conn_is_own(const struct lvs_conn *cp)
 	return !(READ_ONCE(cp->flags) & IP_VS_CONN_F_SYNC) || READ_ONCE(cp->synced_at);
 }
 
-/* Must be called with g->lock or g->busy held. */
 static inline struct lvs_peer *lvs_peer_find(const struct lvs_peers *g, const union nf_inet_addr *addr)
 {
 	u32 i;
+
+	lockdep_assert(lockdep_is_held(&g->lock) || lockdep_is_held(&g->busy));
 
 	for (i = 0; i < g->n; i++)
 		if (nf_inet_addr_cmp(&g->of[i]->addr, addr))

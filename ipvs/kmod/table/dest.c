@@ -56,6 +56,8 @@ struct lvs_dest *lvs_dest_find(struct lvs_service *svc, const struct lvs_dest_ke
 	struct lvs_node *n;
 	u32 hash;
 
+	lvs_assert_rcu_or_config(svc->ns);
+
 	hash = lvs_dest_hash(svc->ns, &w);
 	rcu_read_lock();
 	for (n = lvs_htable_first(&svc->ns->dests, hash, &b); n; n = lvs_htable_next(n, hash, &b)) {
@@ -73,6 +75,8 @@ struct lvs_dest *lvs_dest_find(struct lvs_service *svc, const struct lvs_dest_ke
 struct lvs_dest *lvs_dest_next(struct lvs_service *svc, u32 *id)
 {
 	struct lvs_server *s;
+
+	lvs_assert_rcu_or_config(svc->ns);
 
 	list_for_each_entry_rcu(s, &svc->pool.servers, list, lockdep_is_held(&svc->ns->lock)) {
 		if (s->id < *id) {
@@ -126,17 +130,23 @@ static struct lvs_dest *lvs_real_find(struct lvs_netns *ns, u16 af, u8 proto, co
 
 bool lvs_real_exists(struct lvs_netns *ns, u16 af, u8 proto, const __be32 *addr, __be16 port)
 {
+	lvs_assert_rcu_or_config(ns);
+
 	return lvs_real_find(ns, af, proto, addr, port, false, NULL);
 }
 
 struct lvs_dest *lvs_real_find_with_pe(struct lvs_netns *ns, u16 af, u8 proto, const __be32 *addr,
 				       __be16 port)
 {
+	lvs_assert_rcu_or_config(ns);
+
 	return lvs_real_find(ns, af, proto, addr, port, true, NULL);
 }
 
 bool lvs_real_answers_all_active(struct lvs_netns *ns, const struct lvs_pkt *p)
 {
+	lvs_assert_rcu();
+
 	return lvs_real_find(ns, p->af, p->proto, p->saddr.ip6, p->sport, false, p->daddr.ip6) ||
 	       lvs_real_find(ns, p->af, p->proto, p->saddr.ip6, 0, false, p->daddr.ip6);
 }
@@ -233,6 +243,8 @@ void lvs_dest_counts(struct lvs_dest *dest, bool active, bool total)
 {
 	struct lvs_service *svc;
 
+	lvs_assert_packet();
+
 	if (total && (READ_ONCE(dest->u_threshold) ||
 		      READ_ONCE(dest->server.flags) & LVS_SERVER_OVERLOAD) &&
 	    lvs_dest_threshold(dest))
@@ -246,6 +258,8 @@ void lvs_dest_counts(struct lvs_dest *dest, bool active, bool total)
 
 void lvs_dest_acquit(struct lvs_dest *dest)
 {
+	lockdep_assert_held(&dest->ns->lock);
+
 	lvs_server_flag(&dest->server, LVS_SERVER_SILENT, false);
 	WRITE_ONCE(dest->health.outage.missed, 0);
 	WRITE_ONCE(dest->health.outage.step, 0);
@@ -322,6 +336,8 @@ int lvs_dest_validate(struct lvs_netns *ns, struct lvs_service *svc, const struc
 	struct lvs_dest_key key = lvs_dest_key_in(svc_key->af, given);
 	int err;
 
+	lockdep_assert_held(&ns->lock);
+
 	err = lvs_dest_check(ns, svc_key, &key, cfg);
 	if (err || (svc && lvs_dest_find(svc, &key)))
 		return err;
@@ -333,6 +349,8 @@ int lvs_dest_validate(struct lvs_netns *ns, struct lvs_service *svc, const struc
 bool lvs_dest_has_sources(const struct lvs_dest *dest, const struct lvs_dest_cfg *cfg)
 {
 	const struct lvs_sources *s = lvs_dest_sources(dest);
+
+	lockdep_assert_held(&dest->ns->lock);
 
 	if (!s)
 		return !cfg->sources_size;
@@ -433,6 +451,8 @@ static void lvs_stats_block_put(struct lvs_stats_block *c)
 
 void lvs_dests_reserve(struct lvs_service *svc, u32 n)
 {
+	lockdep_assert_held(&svc->ns->lock);
+
 	svc->coming = n;
 	lvs_stats_block_put(svc->cells);
 	svc->cells = NULL;
@@ -596,6 +616,8 @@ void lvs_trash_flush(struct lvs_netns *ns)
 {
 	struct lvs_dest *dest, *next;
 
+	lockdep_assert_held(&ns->lock);
+
 	list_for_each_entry_safe(dest, next, &ns->trash, trash) {
 		lvs_trash_remove(dest);
 		lvs_dest_free(dest);
@@ -628,6 +650,8 @@ static void lvs_dest_link(struct lvs_service *svc, struct lvs_dest *dest)
 void lvs_dest_unlink(struct lvs_service *svc, struct lvs_dest *dest, bool notify)
 {
 	struct lvs_counts had = {};
+
+	lockdep_assert_held(&svc->ns->lock);
 
 	list_del_rcu(&dest->server.list);
 	WRITE_ONCE(svc->pool.n_servers, svc->pool.n_servers - 1);
@@ -665,6 +689,8 @@ int lvs_dest_add_new(struct lvs_service *svc, const struct lvs_dest_key *given,
 	struct lvs_dest *dest;
 	int err;
 
+	lockdep_assert_held(&svc->ns->lock);
+
 	dest = lvs_trash_take(svc, &key);
 	if (!dest)
 		dest = lvs_dest_alloc(svc, &key);
@@ -688,6 +714,8 @@ int lvs_dest_add(struct lvs_service *svc, const struct lvs_dest_key *given,
 	struct lvs_dest_key key = lvs_dest_key_in(svc->key.af, given);
 	int err;
 
+	lockdep_assert_held(&svc->ns->lock);
+
 	err = lvs_dest_check(svc->ns, &svc->key, &key, cfg);
 	if (err)
 		return err;
@@ -704,6 +732,8 @@ int lvs_dest_edit(struct lvs_service *svc, const struct lvs_dest_key *given,
 	struct lvs_dest *dest;
 	int err;
 
+	lockdep_assert_held(&svc->ns->lock);
+
 	err = lvs_dest_check(svc->ns, &svc->key, &key, cfg);
 	if (err)
 		return err;
@@ -719,6 +749,8 @@ int lvs_dest_edit(struct lvs_service *svc, const struct lvs_dest_key *given,
 int lvs_dest_del(struct lvs_service *svc, const struct lvs_dest_key *key)
 {
 	struct lvs_dest *dest = lvs_dest_find(svc, key);
+
+	lockdep_assert_held(&svc->ns->lock);
 
 	if (!dest)
 		return -ENOENT;

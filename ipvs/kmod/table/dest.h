@@ -23,7 +23,7 @@ int lvs_dest_validate(struct lvs_netns *ns, struct lvs_service *svc, const struc
 /* [config] Adds a dest that has passed lvs_dest_validate() and is not in @svc yet. */
 int lvs_dest_add_new(struct lvs_service *svc, const struct lvs_dest_key *key,
 		     const struct lvs_dest_cfg *cfg);
-/* [config] Its settings for full NAT, or NULL. */
+/* Its settings for full NAT, or NULL. */
 static inline struct lvs_sources *lvs_dest_sources(const struct lvs_dest *dest)
 {
 	return rcu_dereference_protected(dest->sources, lockdep_is_held(&dest->ns->lock));
@@ -48,7 +48,7 @@ void lvs_trash_flush(struct lvs_netns *ns);	/* when no connection is left */
 
 /* [rcu] Is (addr, port) a NAT'ed server of ours? */
 bool lvs_real_exists(struct lvs_netns *ns, u16 af, u8 proto, const __be32 *addr, __be16 port);
-/* [packet] Does @p go from a server with lvs_dest_is_all_active() to one of its source addresses? */
+/* [rcu] Does @p go from a server with lvs_dest_is_all_active() to one of its source addresses? */
 bool lvs_real_answers_all_active(struct lvs_netns *ns, const struct lvs_pkt *p);
 /* [rcu] Like lvs_real_exists(), but returns the server, and only if its service has a persistence engine. */
 struct lvs_dest *lvs_real_find_with_pe(struct lvs_netns *ns, u16 af, u8 proto, const __be32 *addr,

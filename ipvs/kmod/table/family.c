@@ -19,6 +19,8 @@ void lvs_nfct_update(struct lvs_netns *ns)
 	enum lvs_family f;
 	bool want;
 
+	lockdep_assert_held(&ns->lock);
+
 	for (f = LVS_V4; f < LVS_FAMILIES; f++) {
 		want = READ_ONCE(ns->sysctl.conntrack) && ns->n_services[f] && !ns->dying;
 		if (want == ns->nfct[f])
@@ -45,6 +47,8 @@ int lvs_family_get(struct lvs_netns *ns, enum lvs_family family)
 {
 	int err;
 
+	lockdep_assert_held(&ns->lock);
+
 	if (ns->n_services[family]) {
 		ns->n_services[family]++;
 		return 0;
@@ -68,12 +72,16 @@ int lvs_family_get(struct lvs_netns *ns, enum lvs_family family)
 
 void lvs_family_claim(struct lvs_netns *ns, enum lvs_family family)
 {
+	lockdep_assert_held(&ns->lock);
+
 	if (ns->n_services[family] && !ns->claims[family])
 		ns->claims[family] = !nf_register_net_hook(ns->net, &ns->claim[family]);
 }
 
 void lvs_family_put(struct lvs_netns *ns, enum lvs_family family)
 {
+	lockdep_assert_held(&ns->lock);
+
 	if (--ns->n_services[family])
 		return;
 	if (ns->claims[family])

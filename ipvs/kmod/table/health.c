@@ -15,6 +15,8 @@ void lvs_dest_failed(struct lvs_dest *dest, enum lvs_failure why)
 	u32 streak = (u32)atomic_inc_return(&h->streak);
 	u32 reported = READ_ONCE(h->reported), now = (u32)jiffies | 1;
 
+	lvs_assert_packet();
+
 	if (why == LVS_REFUSED)
 		atomic_inc(&h->refused);
 	else if (why == LVS_UNANSWERED)
@@ -37,6 +39,8 @@ static struct neighbour *lvs_neigh_of(struct dst_entry *dst, const struct lvs_se
 struct neighbour *lvs_dest_neigh(const struct lvs_dest *dest, struct dst_entry *dst)
 {
 	struct neighbour *n;
+
+	lvs_assert_packet();
 
 	if (!dst || lvs_dst_is_local(dst, dest->server.af))
 		return NULL;

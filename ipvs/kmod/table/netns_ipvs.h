@@ -12,6 +12,7 @@
  *   [config]  Must be called with ns->lock held; may sleep.
  *   [rcu]     Must be called under rcu_read_lock() or with ns->lock held.
  *   [packet]  Must be called under rcu_read_lock() with bottom halves off.
+ * The functions assert their context: see lib/kernel.h.
  *
  * Lifetime.  A service is freed an RCU grace period after it left the table.  A dest
  * removed from its service goes to the trash.  Adding the same server again takes it
@@ -245,10 +246,12 @@ static inline enum lvs_family lvs_family(int af)
 	return af == AF_INET6 ? LVS_V6 : LVS_V4;
 }
 
-/* [config] Counts a change of the configuration, and reports it. */
+/* Counts a change of the configuration, and reports it. */
 static inline void lvs_changed(struct lvs_netns *ns, enum lvs_event what,
 			       const struct lvs_service *svc, const struct lvs_dest *dest)
 {
+	lockdep_assert_held(&ns->lock);
+
 	ns->genid++;
 	if (what == LVS_EV_DEST_ADDED)
 		smp_store_release(&ns->servers_added, ns->servers_added + 1);

@@ -138,7 +138,7 @@ static inline bool lvs_service_is_all_active(const struct lvs_service *svc)
 	return svc && READ_ONCE(svc->flags) & LVSD_IPVS_SVC_F_ALL_ACTIVE;
 }
 
-/* [packet] Do the peers forward the connections of @dest, too?  See packet/relay.h. */
+/* [rcu] Do the peers forward the connections of @dest, too?  See packet/relay.h. */
 static __always_inline bool lvs_dest_is_all_active(const struct lvs_dest *dest)
 {
 	return unlikely(READ_ONCE(dest->ns->conns.share.is_strict)) && lvs_service_is_all_active(rcu_dereference(dest->svc));

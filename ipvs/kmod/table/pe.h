@@ -24,7 +24,7 @@ struct lvs_pe {
 int lvs_pe_register(const struct lvs_pe *pe);
 void lvs_pe_unregister(const struct lvs_pe *pe);
 
-/* [config] May load the engine's module.  NULL: there is no such engine. */
+/* May sleep, and may load the engine's module.  NULL: there is no such engine. */
 const struct lvs_pe *lvs_pe_get(const char *name);
 void lvs_pe_put(const struct lvs_pe *pe);	/* accepts NULL */
 

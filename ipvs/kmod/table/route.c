@@ -189,6 +189,8 @@ struct dst_entry *lvs_route_refresh(struct lvs_dest *dest, union nf_inet_addr *s
 	struct dst_entry *dst;
 	struct lvs_route *rt;
 
+	lvs_assert_packet();
+
 	dst = lvs_route_to(dest->ns->net, dest->server.af, &dest->server.addr, &own);
 	if (!dst) {
 		lvs_dest_forget_route(dest);

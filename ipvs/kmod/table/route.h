@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Routes to servers and to other addresses.  All functions are [packet]. */
+/* Routes to servers and to other addresses.  All functions are [packet], but those for other addresses need only RCU. */
 #ifndef LVS_TABLE_ROUTE_H
 #define LVS_TABLE_ROUTE_H
 

@@ -67,6 +67,8 @@ struct lvs_service *lvs_service_find(struct lvs_netns *ns, const struct lvs_svc_
 				  .fwmark = key->fwmark, .addr = key->addr.ip6 };
 	struct lvs_service *svc;
 
+	lvs_assert_rcu_or_config(ns);
+
 	rcu_read_lock();
 	svc = lvs_svc_lookup(ns, &w);
 	rcu_read_unlock();
@@ -79,6 +81,8 @@ struct lvs_service *lvs_service_for(struct lvs_netns *ns, u16 af, u32 fwmark, u1
 {
 	struct lvs_svc_want w = { .af = af, .addr = addr };
 	struct lvs_service *svc;
+
+	lvs_assert_packet();
 
 	if (fwmark && READ_ONCE(ns->n_fwmark)) {
 		w.fwmark = fwmark;
@@ -106,6 +110,8 @@ struct lvs_service *lvs_service_next(struct lvs_netns *ns, u32 *id)
 {
 	unsigned long at = *id;
 	struct lvs_service *svc = xa_find(&ns->service_ids, &at, U32_MAX, XA_PRESENT);
+
+	lvs_assert_rcu_or_config(ns);
 
 	if (svc)
 		*id = (u32)at + 1;
@@ -167,6 +173,8 @@ const char *lvs_service_pe(const struct lvs_service *svc)
 {
 	const struct lvs_pe *pe = lvs_svc_pe(svc);
 
+	lockdep_assert_held(&svc->ns->lock);
+
 	return pe ? pe->name : "";
 }
 
@@ -225,6 +233,8 @@ int lvs_wheels_alloc(struct lvs_netns *ns)
 	struct lvs_wheel *due;
 	u32 i;
 
+	lockdep_assert_held(&ns->lock);
+
 	if (ns->wheels)
 		return 0;
 	due = kvcalloc((1U << bits) + 1, sizeof(*due), GFP_KERNEL_ACCOUNT);
@@ -243,6 +253,8 @@ bool lvs_has_mixed_families(struct lvs_netns *ns)
 	struct lvs_service *svc;
 	struct lvs_server *s;
 	unsigned long id;
+
+	lockdep_assert_held(&ns->lock);
 
 	xa_for_each(&ns->service_ids, id, svc)
 		list_for_each_entry(s, &svc->pool.servers, list)
@@ -292,6 +304,8 @@ int lvs_service_add(struct lvs_netns *ns, const struct lvs_svc_key *key,
 	struct lvs_service *svc;
 	int err;
 
+	lockdep_assert_held(&ns->lock);
+
 	if (lvs_service_find(ns, key))
 		return -EEXIST;
 	err = lvs_svc_check(key->af, cfg, &ops, &pe);
@@ -336,6 +350,8 @@ int lvs_service_edit(struct lvs_service *svc, const struct lvs_svc_cfg *cfg)
 	const struct lvs_pe *pe;
 	int err = lvs_svc_check(svc->key.af, cfg, &ops, &pe);
 
+	lockdep_assert_held(&svc->ns->lock);
+
 	if (err)
 		return err;
 	err = lvs_sched_bind(&svc->pool, ops);
@@ -364,6 +380,8 @@ void lvs_service_del(struct lvs_service *svc)
 	struct lvs_netns *ns = svc->ns;
 	struct lvs_server *s, *next;
 
+	lockdep_assert_held(&svc->ns->lock);
+
 	lvs_htable_remove(&ns->services, &svc->node);
 	xa_erase(&ns->service_ids, svc->id);
 	lvs_svc_count_kind(ns, &svc->key, -1);
@@ -383,6 +401,8 @@ void lvs_flush(struct lvs_netns *ns)
 	struct lvs_service *svc;
 	unsigned long id;
 
+	lockdep_assert_held(&ns->lock);
+
 	xa_for_each(&ns->service_ids, id, svc) {
 		lvs_service_del(svc);
 		cond_resched();
@@ -393,6 +413,8 @@ void lvs_flush(struct lvs_netns *ns)
 
 void lvs_tables_reserve(struct lvs_netns *ns, u32 services, u32 dests, u32 nat)
 {
+	lockdep_assert_held(&ns->lock);
+
 	lvs_htable_reserve(&ns->services, services);
 	lvs_htable_reserve(&ns->dests, dests);
 	lvs_htable_reserve(&ns->real, nat);
@@ -408,6 +430,8 @@ void lvs_service_table_stats(struct lvs_netns *ns, struct lvs_htable_stats *shap
 
 void lvs_lfactor_update(struct lvs_netns *ns)
 {
+	lockdep_assert_held(&ns->lock);
+
 	lvs_htable_set_lfactor(&ns->services, ns->sysctl.svc_lfactor);
 	lvs_htable_set_lfactor(&ns->conns.tab, ns->sysctl.conn_lfactor);
 	if (lvs_htable_wants_resize(&ns->services))
@@ -420,6 +444,8 @@ int lvs_timeouts_set(struct lvs_netns *ns, const struct lvs_timeouts *t)
 {
 	const int all[] = { t->tcp, t->tcp_fin, t->udp };
 	unsigned int i;
+
+	lockdep_assert_held(&ns->lock);
 
 	for (i = 0; i < ARRAY_SIZE(all); i++)
 		if (all[i] < 0 || all[i] > LVS_MAX_TIMEOUT)
@@ -436,6 +462,8 @@ int lvs_timeouts_set(struct lvs_netns *ns, const struct lvs_timeouts *t)
 
 void lvs_timeouts_get(struct lvs_netns *ns, struct lvs_timeouts *t)
 {
+	lockdep_assert_held(&ns->lock);
+
 	t->tcp = ns->timeout[LVS_ROW_TCP][LVS_TCP_ESTABLISHED] / HZ;
 	t->tcp_fin = ns->timeout[LVS_ROW_TCP][LVS_TCP_FIN_WAIT] / HZ;
 	t->udp = ns->timeout[LVS_ROW_UDP][LVS_UDP_NORMAL] / HZ;

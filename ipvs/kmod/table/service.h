@@ -15,7 +15,7 @@ int lvs_service_add(struct lvs_netns *ns, const struct lvs_svc_key *key,
 int lvs_service_edit(struct lvs_service *svc, const struct lvs_svc_cfg *cfg);
 /* [config] Its persistence engine; "" if it has none. */
 const char *lvs_service_pe(const struct lvs_service *svc);
-/* [config] Validates @cfg as add and edit do, and changes nothing. */
+/* Validates @cfg as add and edit do, and changes nothing.  May sleep. */
 int lvs_service_validate(u16 af, const struct lvs_svc_cfg *cfg);
 /* [config] @svc must not be used afterwards. */
 void lvs_service_del(struct lvs_service *svc);

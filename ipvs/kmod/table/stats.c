@@ -9,6 +9,8 @@
 
 int lvs_stats_alloc(struct lvs_netns *ns)
 {
+	lockdep_assert_held(&ns->lock);
+
 	if (!ns->stats)
 		ns->stats = alloc_percpu_gfp(struct lvs_cpu_stats, GFP_KERNEL_ACCOUNT);
 	return ns->stats ? 0 : -ENOMEM;
@@ -90,6 +92,8 @@ static void lvs_service_raw_counts(const struct lvs_service *svc, struct lvs_cou
 
 void lvs_dest_stats(struct lvs_dest *dest, struct lvs_stats *out)
 {
+	lockdep_assert_held(&dest->ns->lock);
+
 	memset(out, 0, sizeof(*out));
 	lvs_dest_raw_counts(dest, &out->counts);
 	lvs_counts_sub(&out->counts, &dest->zero);
@@ -101,6 +105,8 @@ void lvs_service_stats(struct lvs_service *svc, struct lvs_stats *out)
 {
 	struct lvs_server *s;
 
+	lockdep_assert_held(&svc->ns->lock);
+
 	memset(out, 0, sizeof(*out));
 	lvs_service_raw_counts(svc, &out->counts);
 	lvs_counts_sub(&out->counts, &svc->zero);
@@ -111,6 +117,8 @@ void lvs_service_stats(struct lvs_service *svc, struct lvs_stats *out)
 
 void lvs_netns_stats(struct lvs_netns *ns, struct lvs_stats *out)
 {
+	lockdep_assert_held(&ns->lock);
+
 	memset(out, 0, sizeof(*out));
 	if (!ns->stats)
 		return;
@@ -122,6 +130,8 @@ void lvs_netns_stats(struct lvs_netns *ns, struct lvs_stats *out)
 
 void lvs_netns_cpu_counts(struct lvs_netns *ns, int cpu, struct lvs_counts *out)
 {
+	lockdep_assert_held(&ns->lock);
+
 	memset(out, 0, sizeof(*out));
 	if (ns->stats)
 		lvs_add_cpu(per_cpu_ptr(ns->stats, cpu), out);
@@ -139,6 +149,8 @@ static void lvs_zero_one(struct lvs_service *svc)
 
 void lvs_zero_service(struct lvs_service *svc)
 {
+	lockdep_assert_held(&svc->ns->lock);
+
 	lvs_zero_one(svc);
 	lvs_changed(svc->ns, LVS_EV_ZEROED, svc, NULL);
 }
@@ -147,6 +159,8 @@ void lvs_zero_all(struct lvs_netns *ns)
 {
 	struct lvs_service *svc;
 	unsigned long id;
+
+	lockdep_assert_held(&ns->lock);
 
 	xa_for_each(&ns->service_ids, id, svc) {
 		lvs_zero_one(svc);

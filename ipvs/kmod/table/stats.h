@@ -28,11 +28,13 @@ static inline u32 lvs_epoch(void)
 int lvs_stats_alloc(struct lvs_netns *ns);
 void lvs_dest_raw_counts(const struct lvs_dest *dest, struct lvs_counts *sum);
 
-/* [packet] The counters of this CPU, advanced to @epoch. */
+/* The counters of this CPU, advanced to @epoch. */
 static __always_inline struct lvs_counts *lvs_this_cpu_counts(struct lvs_cpu_stats __percpu *stats,
 							      u32 epoch)
 {
 	struct lvs_cpu_stats *st = this_cpu_ptr(stats);
+
+	lvs_assert_packet();
 
 	if (unlikely(st->epoch != epoch))
 		lvs_est_fold(st, epoch);

@@ -77,6 +77,11 @@ typedef int64_t s64;
 #define rcu_assign_pointer(p, v) __atomic_store_n(&(p), (v), __ATOMIC_RELEASE)
 #define RCU_INIT_POINTER(p, v) __atomic_store_n(&(p), (v), __ATOMIC_RELAXED)
 #define lockdep_is_held(l) 1
+#define lockdep_assert(condition) ((void)0)
+#define lockdep_assert_held(l) ((void)(l))
+#define lockdep_assert_in_softirq() ((void)0)
+#define lvs_assert_rcu() ((void)0)
+#define lvs_assert_packet() ((void)0)
 struct rcu_head {
 	void *next;
 	void (*func)(struct rcu_head *);
