@@ -111,8 +111,7 @@ free_tables:
 	return err;
 }
 
-/* Removes the configuration and the hooks.  An RCU grace period passes before
- * lvs_net_exit_batch(). */
+/* Removes the configuration and the hooks.  An RCU grace period passes before lvs_net_exit_batch(). */
 static void __net_exit lvs_net_pre_exit(struct net *net)
 {
 	struct lvs_netns *ns = lvs_netns(net);
@@ -126,8 +125,10 @@ static void __net_exit lvs_net_pre_exit(struct net *net)
 	mutex_unlock(&ns->lock);
 }
 
-/* Stops all work items and removes all connections.  False: the namespace never had a service or a
- * sync daemon, so no RCU callback is pending. */
+/*
+ * Stops all work items and removes all connections.  False: the namespace never had a service or a
+ * sync daemon, so no RCU callback is pending.
+ */
 static bool __net_exit lvs_net_stop(struct lvs_netns *ns)
 {
 	cancel_delayed_work_sync(&ns->expire_work);	/* it queues resize_work */
@@ -147,8 +148,10 @@ static bool __net_exit lvs_net_stop(struct lvs_netns *ns)
 	return true;
 }
 
-/* All namespaces of a batch share one wait for RCU.  There is no wait if none of them ever had a
- * service or a sync daemon. */
+/*
+ * All namespaces of a batch share one wait for RCU.  There is no wait if none of them ever had a
+ * service or a sync daemon.
+ */
 static void __net_exit lvs_net_exit_batch(struct list_head *nets)
 {
 	bool wait = false;

@@ -199,8 +199,10 @@ static bool lvs_advert_sum_is_good(const struct lvs_advert *advert, u32 size)
 				   LVS_VRRP, sum));
 }
 
-/* Would the daemon accept @other, whose VRRP part has @len >= LVS_VRRP_HEADER octets (RFC 9568 7.1)?  It has
- * our version and type.  With version 2 it also has our interval and password (RFC 3768 7.1). */
+/*
+ * Would the daemon accept @other, whose VRRP part has @len >= LVS_VRRP_HEADER octets (RFC 9568 7.1)?  It has
+ * our version and type.  With version 2 it also has our interval and password (RFC 3768 7.1).
+ */
 static bool lvs_vrrp_tx_accepts(const struct lvs_vrrp_tx *beat, const struct lvs_advert *other, u32 len)
 {
 	enum { COUNT = 3, AUTHENTICATION = 4, INTERVAL = 4 };
@@ -267,8 +269,10 @@ static const struct inet6_protocol lvs_vrrp_tx_protocol6 = {
 };
 #endif
 
-/* Called when a beat is added.  Until then the host treats protocol 112 as it does with the
- * kernel's own IPVS.  Both calls do nothing if the protocol has a handler. */
+/*
+ * Called when a beat is added.  Until then the host treats protocol 112 as it does with the
+ * kernel's own IPVS.  Both calls do nothing if the protocol has a handler.
+ */
 static void lvs_vrrp_tx_listen(void)
 {
 	inet_add_protocol(&lvs_vrrp_tx_protocol4, LVS_VRRP);

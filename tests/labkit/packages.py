@@ -117,7 +117,7 @@ GROUPS = {
         "iptables",
         "nftables",
     ),
-    "lint": ("clang-format-14", "black", "flake8", "shellcheck", "git"),
+    "lint": ("clang-format-14", "black", "flake8", "shellcheck", "git", "perl", "xz-utils"),
     "tidy": ("clang-tidy-19",),
     "features": FOR_FEATURES,
     "test": (

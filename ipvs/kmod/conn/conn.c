@@ -387,8 +387,10 @@ static void lvs_assure(struct lvs_conn *tmpl)
 	spin_unlock_bh(&tmpl->lock);
 }
 
-/* Does the packet that led to @state show that the server accepts connections?  A reset does not.
- * If replies bypass the director, the ACK that ends the handshake shows that the server has answered. */
+/*
+ * Does the packet that led to @state show that the server accepts connections?  A reset does not.
+ * If replies bypass the director, the ACK that ends the handshake shows that the server has answered.
+ */
 static bool lvs_state_answers(u8 proto, u8 old, u8 state, enum lvs_dir dir)
 {
 	if (dir == LVS_DIR_OUT)
@@ -512,8 +514,7 @@ static bool lvs_conn_orphaned(const struct lvs_conn *cp)
 	return cp->dest && !(READ_ONCE(cp->dest->server.flags) & LVS_SERVER_AVAILABLE);
 }
 
-/* One pass over the table.  It skips templates unless @templates is true.  True: it destroyed at
- * least one entry. */
+/* One pass over the table.  It skips templates unless @templates is true.  True: it destroyed at least one entry. */
 static bool lvs_conn_sweep(struct lvs_netns *ns, bool templates, bool orphans_only)
 {
 	struct lvs_htable_cursor at = {};
@@ -559,9 +560,11 @@ int lvs_conn_net_init(struct lvs_netns *ns)
 	return err;
 }
 
-/* The hooks are unregistered and an RCU grace period has passed, so no new connection appears.  A
+/*
+ * The hooks are unregistered and an RCU grace period has passed, so no new connection appears.  A
  * pass can miss a connection when another one leaves its chain.  The next pass destroys that
- * connection and its template. */
+ * connection and its template.
+ */
 void lvs_conn_net_exit(struct lvs_netns *ns)
 {
 	for (;;) {

@@ -56,8 +56,10 @@ lvs_conn_find_out(struct lvs_netns *ns, u8 af, u8 proto, const __be32 *saddr, __
 	return lvs_conn_table_out(&ns->conns, af, proto, saddr, sport, daddr, dport);
 }
 
-/* [packet] Inserts @cp into the table (@hash: lvs_conn_table_hash()).  If another CPU has inserted the same
- * connection, destroys @cp and returns that one. */
+/*
+ * [packet] Inserts @cp into the table (@hash: lvs_conn_table_hash()).  If another CPU has inserted the same
+ * connection, destroys @cp and returns that one.
+ */
 struct lvs_conn *lvs_conn_publish(struct lvs_conn *cp, u32 hash);
 struct lvs_conn *lvs_template_publish(struct lvs_conn *tmpl);
 /* [packet] Removes @cp now.  False: another caller is removing it.  @cp must not control other connections. */

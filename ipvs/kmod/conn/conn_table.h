@@ -86,7 +86,8 @@ struct lvs_conn {
 	u8 state;			/* READ_ONCE; written under lock */
 	u8 daf;				/* family of the server */
 	u16 packets;			/* updates of lastuse, saturating.
-					 * Template: connections started */
+					 * Template: connections started
+					 */
 	u32 lastuse;			/* low half of jiffies, written now and then */
 	u32 timeout;			/* jiffies of idleness allowed */
 	struct lvs_delta in;		/* request side: virtual to real */
@@ -130,7 +131,8 @@ static __always_inline bool lvs_same_addr(u8 af, const __be32 *a, const __be32 *
 struct lvs_extra {
 	struct lvs_conn6 c;
 	void *data;		/* kfree()d with it.  A helper has a struct lvs_control_stream, or NULL.
-				 * A template has engine and key, as listings show them */
+				 * A template has engine and key, as listings show them
+				 */
 	u32 salt;		/* template: the hash of its struct lvs_pe_key */
 	u8 port;		/* with a helper: index into the helper's ports */
 };
@@ -193,8 +195,10 @@ static __always_inline const __be32 *lvs_conn_source(const struct lvs_conn *cp)
 
 enum lvs_end { LVS_CLIENT, LVS_VIRTUAL, LVS_REAL };
 
-/* One word (IPv4) or four (IPv6).  If the server has the other family (daf != af), its address is
- * in dest->server.addr instead. */
+/*
+ * One word (IPv4) or four (IPv6).  If the server has the other family (daf != af), its address is
+ * in dest->server.addr instead.
+ */
 static __always_inline const __be32 *lvs_end_addr(const struct lvs_conn *cp, u8 af,
 						  enum lvs_end end)
 {
@@ -251,8 +255,10 @@ static __always_inline u32 lvs_sync_margin(u32 timeout)
 enum lvs_wheel_kind lvs_conn_kind(const struct lvs_conn *cp);
 /* Full NAT with TCP: may a new connection take its port, if no port is free? */
 bool lvs_conn_port_is_spare(const struct lvs_conn *cp);
-/* Was the connection little used, and has it long been idle (@now: jiffies)?  Such a connection is
- * evicted before a new one is refused. */
+/*
+ * Was the connection little used, and has it long been idle (@now: jiffies)?  Such a connection is
+ * evicted before a new one is refused.
+ */
 bool lvs_conn_is_idle(const struct lvs_conn *cp, u32 now);
 
 /* The key that a persistence engine has found in a packet. */
@@ -261,7 +267,8 @@ struct lvs_pe_key {
 	const char *text;	/* in the packet */
 	u32 len;
 	u32 hash;		/* XORed into the template's hash.  A collision between two
-				 * calls of one client only gives them the same server */
+				 * calls of one client only gives them the same server
+				 */
 };
 
 /* The arguments for a new connection or template. */
@@ -280,8 +287,10 @@ struct lvs_conn_spec {
 	const struct lvs_gate *gate;	/* for full NAT with TCP */
 };
 
-/* All of these must be called under rcu_read_lock().  Finds the connection of a packet on its way
- * to the server, and stores its hash in *@hash. */
+/*
+ * All of these must be called under rcu_read_lock().  Finds the connection of a packet on its way
+ * to the server, and stores its hash in *@hash.
+ */
 struct lvs_conn *lvs_conn_table_in(const struct lvs_conn_table *t, u8 af, u8 proto, const __be32 *saddr,
 				   __be16 sport, const __be32 *daddr, __be16 dport, u32 *hash);
 /* Finds the connection of @s that was inserted under @hash. */
@@ -294,11 +303,15 @@ struct lvs_conn *lvs_conn_table_by_port(const struct lvs_conn_table *t, const st
 struct lvs_conn *lvs_conn_table_find(const struct lvs_conn_table *t, const struct lvs_conn_spec *s);
 /* Inserts @cp and returns NULL.  If an entry with the same key exists, returns that entry instead. */
 struct lvs_conn *lvs_conn_table_add(struct lvs_conn_table *t, struct lvs_conn *cp, u32 hash);
-/* Gives @cp, which is in the table, the entry for answers.  If another connection has it, that one
- * keeps it, unless @anyhow is true.  An unconfirmed connection never takes it from a confirmed one. */
+/*
+ * Gives @cp, which is in the table, the entry for answers.  If another connection has it, that one
+ * keeps it, unless @anyhow is true.  An unconfirmed connection never takes it from a confirmed one.
+ */
 void lvs_conn_table_add_reply(struct lvs_conn_table *t, struct lvs_conn *cp, bool anyhow);
-/* Full NAT: gives @cp, which has its source and is not in the table yet, the entry for answers.  False: another
- * connection has it.  That can happen if one service has a server for all ports, and another for one port. */
+/*
+ * Full NAT: gives @cp, which has its source and is not in the table yet, the entry for answers.  False: another
+ * connection has it.  That can happen if one service has a server for all ports, and another for one port.
+ */
 bool lvs_conn_table_add_source(struct lvs_conn_table *t, struct lvs_conn *cp);
 /* Hides @tmpl from new connections.  Listings then show its virtual and real port as 65535. */
 void lvs_conn_table_invalidate(struct lvs_conn_table *t, struct lvs_conn *tmpl);

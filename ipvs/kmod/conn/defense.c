@@ -73,8 +73,10 @@ void lvs_defense_update(struct lvs_netns *ns)
 		mod_delayed_work(lvs_wq, &ns->defense_work, HZ);
 }
 
-/* Picks established connections that are idle and little used, at random.  The more often one was
- * used, the likelier it stays. */
+/*
+ * Picks established connections that are idle and little used, at random.  The more often one was
+ * used, the likelier it stays.
+ */
 static bool lvs_is_idle(const struct lvs_conn *cp)
 {
 	u32 idle = (u32)jiffies - READ_ONCE(cp->lastuse);
@@ -122,8 +124,10 @@ static void lvs_drop_idle(struct lvs_netns *ns)
 	}
 }
 
-/* Runs every second, and drops the older half of the closed and half-open connections.  So at most
- * two seconds' worth of a flood is in the table. */
+/*
+ * Runs every second, and drops the older half of the closed and half-open connections.  So at most
+ * two seconds' worth of a flood is in the table.
+ */
 static void lvs_drop_entries(struct lvs_netns *ns)
 {
 	u32 n = (lvs_evictable_count(ns) + 1) / 2, some;

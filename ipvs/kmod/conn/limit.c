@@ -44,8 +44,10 @@ static bool lvs_evict_from(struct lvs_netns *ns, struct lvs_wheel *d)
 	       lvs_evict_kind(ns, d, LVS_WHEEL_UNCONFIRMED);
 }
 
-/* Evicts one closed, half-open or unconfirmed connection.  The wheels take turns, and each gives up
- * the one that expires first. */
+/*
+ * Evicts one closed, half-open or unconfirmed connection.  The wheels take turns, and each gives up
+ * the one that expires first.
+ */
 static bool lvs_evict(struct lvs_netns *ns, bool only_unconfirmed)
 {
 	u32 first = ns->next_victim++, i;
@@ -59,8 +61,10 @@ static bool lvs_evict(struct lvs_netns *ns, bool only_unconfirmed)
 	return false;
 }
 
-/* Evicts an idle connection.  If replies bypass the director, a forged SYN and a forged ACK look
- * like a connection in use. */
+/*
+ * Evicts an idle connection.  If replies bypass the director, a forged SYN and a forged ACK look
+ * like a connection in use.
+ */
 static bool lvs_evict_idle(struct lvs_netns *ns)
 {
 	struct lvs_wheel *d = &ns->wheels[ns->next_victim & ((1U << ns->wheel_bits) - 1)];

@@ -12,8 +12,10 @@ u16 lvs_conn_end(const struct lvs_conn *cp, enum lvs_end end, union nf_inet_addr
 const char *lvs_conn_pe_data(const struct lvs_conn *cp);
 /* Seconds until it expires if nothing more comes. */
 u32 lvs_conn_expires(const struct lvs_conn *cp);
-/* Returns the next connection of a listing.  Zero the cursor first.  Must be called under
- * rcu_read_lock() in a context that may sleep: it may drop the lock to reschedule. */
+/*
+ * Returns the next connection of a listing.  Zero the cursor first.  Must be called under
+ * rcu_read_lock() in a context that may sleep: it may drop the lock to reschedule.
+ */
 struct lvs_conn *lvs_conn_walk(struct lvs_netns *ns, struct lvs_htable_cursor *at);
 
 /* Buckets of the table of connections; 0 while there is no service and none is left. */

@@ -98,8 +98,10 @@ void lvs_conn_rcu_batches_exit(void)
 	}
 }
 
-/* Nothing is copied to user space.  The usercopy region only keeps the kernel from merging this
- * cache with others of its size. */
+/*
+ * Nothing is copied to user space.  The usercopy region only keeps the kernel from merging this
+ * cache with others of its size.
+ */
 static struct kmem_cache *lvs_cache(const char *name, unsigned int size, unsigned int align)
 {
 	return kmem_cache_create_usercopy(name, size, align, 0, 0, sizeof(long), NULL);

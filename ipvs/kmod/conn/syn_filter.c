@@ -20,8 +20,10 @@ bool lvs_syn_filter_drops(struct lvs_netns *ns, u32 hash)
 	return true;
 }
 
-/* The size of the flood: the half-open connections, plus the openings delayed or evicted in the
- * last tick, extrapolated to a minute. */
+/*
+ * The size of the flood: the half-open connections, plus the openings delayed or evicted in the
+ * last tick, extrapolated to a minute.
+ */
 static u32 lvs_flood(struct lvs_netns *ns)
 {
 	u32 missing = (u32)atomic_long_read(&ns->pressure.delayed) +
@@ -46,8 +48,10 @@ static struct lvs_syn_filter *lvs_syn_filter_new(u32 conn_max)
 	return g;
 }
 
-/* The filter stays on after a flood for as long as it remembers first tries.  Otherwise, in a
- * pulsed flood, each try of a real client would meet a new, empty filter. */
+/*
+ * The filter stays on after a flood for as long as it remembers first tries.  Otherwise, in a
+ * pulsed flood, each try of a real client would meet a new, empty filter.
+ */
 void lvs_syn_filter_update(struct lvs_netns *ns)
 {
 	struct lvs_syn_filter *g = rcu_dereference_protected(ns->syn_filter, 1);

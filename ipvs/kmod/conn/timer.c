@@ -39,8 +39,10 @@ void lvs_conn_update_expiry(struct lvs_conn *cp)
 		lvs_wheel_add(lvs_wheel_of(cp), &cp->due, lvs_expire_now(), tick, kind);
 }
 
-/* Was the connection used after it was filed?  False if its timeout exceeds the range of the
- * wheel: such a connection is always filed too early. */
+/*
+ * Was the connection used after it was filed?  False if its timeout exceeds the range of the
+ * wheel: such a connection is always filed too early.
+ */
 bool lvs_conn_expiry_is_stale(const struct lvs_conn *cp)
 {
 	lockdep_assert_held(&cp->lock);

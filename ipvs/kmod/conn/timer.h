@@ -26,8 +26,10 @@ static inline u32 lvs_expire_now(void)
 	return lvs_expire_tick_in(0);
 }
 
-/* Must be called with cp->lock held.  The first puts @cp into the list for its expiry time.  The second
- * moves it, but only if it now expires sooner or is of another kind. */
+/*
+ * Must be called with cp->lock held.  The first puts @cp into the list for its expiry time.  The second
+ * moves it, but only if it now expires sooner or is of another kind.
+ */
 void lvs_conn_set_expiry(struct lvs_conn *cp);
 void lvs_conn_update_expiry(struct lvs_conn *cp);
 /* Must be called with cp->lock held: was it used since it was filed? */

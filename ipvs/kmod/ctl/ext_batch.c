@@ -255,8 +255,7 @@ static void lvs_batch_remove(struct lvs_batch *b)
 	}
 }
 
-/* Restoring the old scheduler needs memory.  If there is none, this retries for two
- * seconds. */
+/* Restoring the old scheduler needs memory.  If there is none, this retries for two seconds. */
 static void lvs_undo_svc_edit(struct lvs_service *svc, const struct lvs_svc_cfg *cfg)
 {
 	unsigned int tries;

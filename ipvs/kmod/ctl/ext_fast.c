@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* GET_FAST: what the fast path does for each service, and the checksum of its scheduler.  GET_FIREWALL
- * and SET_PERMITS. */
+/*
+ * GET_FAST: what the fast path does for each service, and the checksum of its scheduler.  GET_FIREWALL
+ * and SET_PERMITS.
+ */
 #include "ctl/ext_fast.h"
 #include "ctl/genl_dump.h"
 #include "ctl/genl_family.h"
@@ -78,6 +80,7 @@ static u32 lvs_read_firewall(struct lvs_fast *f, const struct genl_info *info, u
 
 int lvs_ext_get_firewall(struct sk_buff *skb, struct genl_info *info)
 {
+	/* Pairs with lvs_fast_start(). */
 	struct lvs_fast *f = smp_load_acquire(&lvs_netns(genl_info_net(info))->fast);
 	struct sk_buff *reply;
 	u32 serial, flags;
@@ -124,6 +127,7 @@ static int lvs_set_permit(struct lvs_service *svc, const struct nlattr *server, 
 		WRITE_ONCE(dest->permit.method, permit.method);
 		WRITE_ONCE(dest->permit.flags, permit.flags);
 	}
+	/* Publishes the permit to lvs_firewall_permits(). */
 	smp_store_release(&dest->permit_serial, permit.least_port ? serial : 0);
 	return 0;
 }

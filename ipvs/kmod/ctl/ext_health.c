@@ -106,8 +106,7 @@ static int lvs_dump_one(struct sk_buff *skb, struct netlink_callback *cb, const 
 	return 0;
 }
 
-/* cb->args[0]: the id of the service to continue with; args[1]: the id of its last listed server,
- * or 0. */
+/* cb->args[0]: the id of the service to continue with; args[1]: the id of its last listed server, or 0. */
 int lvs_ext_dump_health(struct sk_buff *skb, struct netlink_callback *cb)
 {
 	struct lvs_netns *ns = lvs_netns(sock_net(skb->sk));

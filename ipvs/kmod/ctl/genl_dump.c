@@ -241,9 +241,11 @@ static bool lvs_dump_dest(struct sk_buff *skb, struct netlink_callback *cb, stru
 	return true;
 }
 
-/* args[0]: the id to continue with; args[1]: ns->next_service_id + 1 at the start of the dump.
+/*
+ * args[0]: the id to continue with; args[1]: ns->next_service_id + 1 at the start of the dump.
  * Newer services are left out, so that a client that keeps adding services cannot make the dump
- * endless. */
+ * endless.
+ */
 int lvs_genl_dump_services(struct sk_buff *skb, struct netlink_callback *cb)
 {
 	struct lvs_netns *ns = lvs_netns(sock_net(skb->sk));
@@ -274,8 +276,10 @@ static struct lvs_service *lvs_dump_whose(struct lvs_netns *ns, struct netlink_c
 	return lvs_service_find(ns, &key);
 }
 
-/* args[0]: the id of the last dest listed, or 0; args[1]: the id of the service + 1, to detect
- * that the service was replaced. */
+/*
+ * args[0]: the id of the last dest listed, or 0; args[1]: the id of the service + 1, to detect
+ * that the service was replaced.
+ */
 int lvs_genl_dump_dests(struct sk_buff *skb, struct netlink_callback *cb)
 {
 	struct lvs_netns *ns = lvs_netns(sock_net(skb->sk));

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * Writes objects into netlink messages.  The lvs_fill functions return -EMSGSIZE when the message is full.
- * Those for a service and a dest are [config].
+ * lvs_fill_service() and lvs_fill_dest() are [config].
  */
 #ifndef LVS_CTL_GENL_DUMP_H
 #define LVS_CTL_GENL_DUMP_H

@@ -380,8 +380,10 @@ static int lvs_app_show(struct seq_file *m, void *v)
 	return 0;
 }
 
-/* The "Stats" lines are constants.  Stock IPVS prints them while its estimator is idle, and this module
- * has no estimator. */
+/*
+ * The "Stats" lines are constants.  Stock IPVS prints them while its estimator is idle, and this module
+ * has no estimator.
+ */
 static int lvs_status_show(struct seq_file *m, void *v)
 {
 	struct lvs_netns *ns = lvs_netns(seq_file_single_net(m));

@@ -3,8 +3,10 @@
 
 enum { LVS_ADDR_TEXT = 40, LVS_PROTO_TEXT = 12 };
 
-/* snprintf() would be most of the cost of a listing of connections.  These three end their text
- * with a zero, and return its place. */
+/*
+ * snprintf() would be most of the cost of a listing of connections.  These three end their text
+ * with a zero, and return its place.
+ */
 static char *lvs_put_padded(char *to, const char *text, int width)
 {
 	for (; *text; width--)

@@ -48,8 +48,10 @@ int lvs_proc_conn(char *line, const struct lvs_proc_conn *c);
 int lvs_proc_conn_sync(char *line, const struct lvs_proc_conn *c);
 /* Prints the source of full NAT, and no expiry time. */
 int lvs_proc_conn_fullnat(char *line, const struct lvs_proc_conn *c, const struct lvs_proc_end *source);
-/* Writes the lines of ip_vs_status for one table, with newlines; at most LVS_STATUS characters.
- * @what is "Conn" or "Service". */
+/*
+ * Writes the lines of ip_vs_status for one table, with newlines; at most LVS_STATUS characters.
+ * @what is "Conn" or "Service".
+ */
 int lvs_proc_table_status(char *text, const char *what, const struct lvs_htable_stats *s);
 /* Five numbers; @head, of at most 15 characters, is put in front. */
 int lvs_proc_counts(char *line, const char *head, const struct lvs_counts *c);

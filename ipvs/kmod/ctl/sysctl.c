@@ -248,8 +248,10 @@ static const struct lvs_knob lvs_knobs[] = {
 
 enum { LVS_KNOBS = ARRAY_SIZE(lvs_knobs) };
 
-/* Connections may use an eighth of the memory, at 256 bytes each.  A new namespace inherits the
- * limit of the initial namespace. */
+/*
+ * Connections may use an eighth of the memory, at 256 bytes each.  A new namespace inherits the
+ * limit of the initial namespace.
+ */
 static int lvs_default_conn_max(const struct net *net)
 {
 	const struct lvs_sysctl *host = &lvs_netns(&init_net)->sysctl;

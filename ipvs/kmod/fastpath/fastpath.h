@@ -101,8 +101,10 @@ static __always_inline u32 lvs_hook_seq(const struct net *net)
 #ifdef LVS_HAVE_HOOK_SEQ
 	return READ_ONCE(net->nf.hook_base_seq);
 #else
-	/* Adding a hook allocates a new array.  It may reuse the address of an earlier one, so
-	 * watch.c also checks every half second. */
+	/*
+	 * Adding a hook allocates a new array.  It may reuse the address of an earlier one, so
+	 * watch.c also checks every half second.
+	 */
 	unsigned long sum = 0;
 	unsigned int h;
 

@@ -85,6 +85,7 @@ int lvs_firewall_accept(struct lvs_fast *f, u32 serial)
 
 bool lvs_firewall_permits(const struct lvs_fast *f, const struct lvs_dest *dest)
 {
+	/* Pairs with lvs_set_permit(). */
 	u32 serial = smp_load_acquire(&dest->permit_serial);
 
 	return serial && serial == (u32)atomic_read(&f->firewall.serial);

@@ -285,8 +285,10 @@ static __always_inline unsigned int lvs_fast_count(const struct lvs_fast_device 
 	return NF_ACCEPT;
 }
 
-/* Family and protocol are constants in each copy.  The copies are not in the hook, so that foreign packets do not pay for
- * their stack frame. */
+/*
+ * Family and protocol are constants in each copy.  The copies are not in the hook, so that foreign packets do not pay for
+ * their stack frame.
+ */
 #define LVS_FAST_COPY(name, af, proto)									\
 	static noinline __flatten unsigned int name(const struct lvs_fast_device *d, struct sk_buff *skb,	\
 						    bool is_virtual)					\

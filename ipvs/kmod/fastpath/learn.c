@@ -68,8 +68,10 @@ void lvs_fast_wrapped(const struct sk_buff *skb, u32 size)
 	memcpy(t->head, skb->data, size);
 }
 
-/* Forgets the packet.  If a rule has dropped it, another flow's packet may reuse its skb and have
- * the same outer header. */
+/*
+ * Forgets the packet.  If a rule has dropped it, another flow's packet may reuse its skb and have
+ * the same outer header.
+ */
 void lvs_fast_sent(void)
 {
 	lvs_assert_packet();

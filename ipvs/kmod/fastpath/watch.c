@@ -28,12 +28,14 @@ enum {
 #define LVS_ROUTE_GROUPS (LVS_GROUP(LINK) | LVS_GROUP(NEXTHOP) | LVS_GROUP(IPV4_IFADDR) | LVS_GROUP(IPV4_NETCONF) | \
 			  LVS_GROUP(IPV6_IFADDR) | LVS_GROUP(IPV6_NETCONF) | LVS_GROUP(IPV6_ROUTE) | LVS_GROUP(IPV6_RULE))
 
-/* These hooks do not change IPVS packets, so they do not block the fast path:
+/*
+ * These hooks do not change IPVS packets, so they do not block the fast path:
  *  - AppArmor's hook looks only at packets that a SECMARK rule has marked.
  *  - Defragmentation looks only at fragments.
  *  - br_netfilter's hook looks only at bridged packets.
  *  - lvs_claim_reply is ours.
- *  - The kernel puts accept_all in the place of a hook that is going away. */
+ *  - The kernel puts accept_all in the place of a hook that is going away.
+ */
 static const char *const lvs_idle_hooks[] = {
 	"apparmor_ip_postroute", "apparmor_ipv4_postroute", "apparmor_ipv6_postroute",
 	"ipv4_conntrack_defrag", "ipv6_defrag", "ip_sabotage_in", "accept_all", "lvs_claim_reply",
@@ -378,6 +380,7 @@ void lvs_fast_start(struct lvs_netns *ns)
 		xa_init(&f->devices);
 		INIT_DELAYED_WORK(&f->watch, lvs_fast_watch);
 		lvs_fast_init_hooks(f);
+		/* Publishes the initialised state to readers without ns->lock. */
 		smp_store_release(&ns->fast, f);
 	}
 	WRITE_ONCE(f->stopped, false);
@@ -396,6 +399,7 @@ void lvs_fast_stop(struct lvs_netns *ns)
 
 void lvs_fast_device_event(struct lvs_netns *ns, const struct net_device *dev)
 {
+	/* Pairs with lvs_fast_start(). */
 	struct lvs_fast *f = smp_load_acquire(&ns->fast);
 	struct lvs_fast_device *d;
 

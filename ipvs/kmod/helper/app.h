@@ -40,8 +40,10 @@ struct lvs_helper {
 	enum lvs_offer_kind (*reply)(const char *line, u32 len, struct lvs_offer *o);
 	/* The same for a line from the client. */
 	enum lvs_offer_kind (*command)(const char *line, u32 len, struct lvs_offer *o);
-	/* Fills @splice with the text that makes the client connect to @port of the virtual
-	 * address.  splice->at is an offset in @line.  False: the line needs no change. */
+	/*
+	 * Fills @splice with the text that makes the client connect to @port of the virtual
+	 * address.  splice->at is an offset in @line.  False: the line needs no change.
+	 */
 	bool (*replace)(const char *line, const struct lvs_offer *o,
 			const struct lvs_offer_ends *e, u16 port, struct lvs_replacement *splice);
 };

@@ -151,8 +151,10 @@ void lvs_control_stream_command(struct lvs_control_stream *t, const struct lvs_h
 {
 	if (!s->len)
 		return;
-	/* Commands were missed, and one may have been a request.  Or a segment was forged: its
-	 * sequence number must not hide the commands that follow. */
+	/*
+	 * Commands were missed, and one may have been a request.  Or a segment was forged: its
+	 * sequence number must not hide the commands that follow.
+	 */
 	if (t->command.begun && t->command.next - s->seq > LVS_REPEATED) {
 		t->command.begun = false;
 		lvs_control_stream_add_request(t);

@@ -32,8 +32,10 @@ struct lvs_control_stream_ends {
 	u8 af;
 	const __be32 *client, *server, *virt;
 	void *arg;
-	/* The server listens on @port.  Returns the virtual port that leads there, or 0.  It differs
-	 * from @port only if @may is true. */
+	/*
+	 * The server listens on @port.  Returns the virtual port that leads there, or 0.  It differs
+	 * from @port only if @may is true.
+	 */
 	u16 (*server_waits)(void *arg, u16 port, bool may);
 	/* The client listens on @port for the server. */
 	void (*client_waits)(void *arg, u16 port);
@@ -43,8 +45,7 @@ struct lvs_control_stream_ends {
 bool lvs_seg_parse(const struct lvs_buf *buf, const struct lvs_pkt *pkt, struct lvs_seg *s);
 /* The server has accepted a new connection from the same port. */
 void lvs_control_stream_reset(struct lvs_control_stream *t);
-/* Takes over the replacements of another director; NULL: it has made none.  Ignores a sum older than
- * ours. */
+/* Takes over the replacements of another director; NULL: it has made none.  Ignores a sum older than ours. */
 void lvs_control_stream_restore(struct lvs_control_stream *t, const struct lvs_seq *sum);
 /* Read a segment of the client... */
 void lvs_control_stream_command(struct lvs_control_stream *t, const struct lvs_helper *h,

@@ -130,9 +130,11 @@ static void lvs_expect_no_more(struct lvs_conn *control)
 	t->vport = 0;
 }
 
-/* Expects a connection to @port, and returns its virtual port or 0.  If @port is taken and @may is
+/*
+ * Expects a connection to @port, and returns its virtual port or 0.  If @port is taken and @may is
  * true, tries the next ports, which the firewall is likely to allow too.  Neither end of a data
- * connection is a control port. */
+ * connection is a control port.
+ */
 static u16 lvs_server_waits(void *arg, u16 port, bool may)
 {
 	const struct lvs_helper *h = rcu_dereference(lvs_helper);

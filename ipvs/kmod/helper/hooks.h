@@ -17,8 +17,10 @@ static __always_inline u8 lvs_helper_wants(const struct lvs_pkt *pkt, const stru
 {
 	return unlikely(rcu_access_pointer(lvs_helper)) ? lvs_helper_port(pkt, dest) : 0;
 }
-/* A packet of @cp, which has LVS_CONN_EXTRA; false: drop it.  Requests before they are sent on,
- * replies after their source was replaced. */
+/*
+ * A packet of @cp, which has LVS_CONN_EXTRA; false: drop it.  Requests before they are sent on,
+ * replies after their source was replaced.
+ */
 bool lvs_helper_request(struct lvs_ctx *x, struct lvs_conn *cp);
 bool lvs_helper_reply(struct lvs_ctx *x, struct lvs_conn *cp);
 /* The connection that this packet opens, if a helper has expected it. */
@@ -27,6 +29,7 @@ struct lvs_conn *lvs_helper_expected(struct lvs_ctx *x, enum lvs_dir dir);
 /* The helper's state of @cp, which must have a helper.  NULL: the helper has read nothing yet. */
 static inline struct lvs_control_stream *lvs_conn_control_stream(const struct lvs_conn *cp)
 {
+	/* Pairs with the cmpxchg() in lvs_control_stream_of(). */
 	return smp_load_acquire((struct lvs_control_stream **)&lvs_extra(cp)->data);
 }
 

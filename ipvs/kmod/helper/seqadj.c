@@ -27,7 +27,7 @@ u32 lvs_line_segment(struct lvs_line *l, u32 seq, u32 len)
 	/* Where TLS ends, text may begin. */
 	if (l->binary && (u32)before < len)
 		lvs_line_begin(l);
-	return min((u32)before, len);
+	return min_t(u32, before, len);
 }
 
 static bool lvs_is_text(u8 c)
@@ -56,8 +56,10 @@ u32 lvs_line_read(struct lvs_line *l, const u8 *data, u32 len)
 
 /* ----------------------------------------------------------------- splices -- */
 
-/* The length of the part of the replacement that stands for the first @i original characters.  A
- * segment may end between them.  The last character always gets at least one byte. */
+/*
+ * The length of the part of the replacement that stands for the first @i original characters.  A
+ * segment may end between them.  The last character always gets at least one byte.
+ */
 static u32 lvs_seqadj_part(const struct lvs_replacement *p, u32 i)
 {
 	return i < p->cut ? min(i, (u32)p->len - 1) : p->len;
@@ -169,7 +171,7 @@ u32 lvs_seqadj_segment(const struct lvs_seqadj *s, u32 seq, u8 *data, u32 len)
 		part = from < 0 ? lvs_seqadj_part(p, (u32)-from) : 0;
 		till = to > (s32)len ? lvs_seqadj_part(p, len - (u32)from) : p->len;
 		from = max(from, 0);
-		to = min(to, (s32)len);
+		to = min_t(s32, to, len);
 		memmove(data + from + (till - part), data + to, now - (u32)to);
 		memcpy(data + from, p->text + part, till - part);
 		now += till - part - (u32)(to - from);

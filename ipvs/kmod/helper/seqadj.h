@@ -35,8 +35,10 @@ struct lvs_line {
 	char text[LVS_LINE_ROOM];
 };
 
-/* A segment of @len bytes at @seq is read next; returns how many of them were read
- * before.  After a gap, or behind bytes that are no text, it begins a new line. */
+/*
+ * A segment of @len bytes at @seq is read next; returns how many of them were read
+ * before.  After a gap, or behind bytes that are no text, it begins a new line.
+ */
 u32 lvs_line_segment(struct lvs_line *l, u32 seq, u32 len);
 /* Reads on, up to the end of the line; returns how many bytes that were, 0 if @len is 0. */
 u32 lvs_line_read(struct lvs_line *l, const u8 *data, u32 len);
@@ -48,8 +50,7 @@ struct lvs_replacement {
 	char text[LVS_REPLACEMENT_ROOM];
 };
 
-/* The sum of all replacements, as in sync records: numbers after @init move by @delta, the others by
- * @before. */
+/* The sum of all replacements, as in sync records: numbers after @init move by @delta, the others by @before. */
 struct lvs_seq {
 	u32 init, delta, before;
 };

@@ -16,8 +16,7 @@ static bool lvs_is_blank(char c)
 	return c == ' ' || c == '\t';
 }
 
-/* The offset of the value after "Call-ID:" or its short form "i:", ignoring case.  0: this is another
- * header. */
+/* The offset of the value after "Call-ID:" or its short form "i:", ignoring case.  0: this is another header. */
 static u32 lvs_sip_value(const char *line, u32 len)
 {
 	static const char name[] = "call-id";

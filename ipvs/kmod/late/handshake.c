@@ -4,8 +4,10 @@
 #include "lib/state.h"
 
 enum { LVS_HOLD_LEAST = 512, LVS_USUAL_MSS = 536, LVS_LEAST_MSS = 256 };
-/* A range behind a gap must end within the first LVS_GAP_FREE octets, or within LVS_GAP_RATIO times the
- * octets that have come.  So a few octets cannot reserve much memory. */
+/*
+ * A range behind a gap must end within the first LVS_GAP_FREE octets, or within LVS_GAP_RATIO times the
+ * octets that have come.  So a few octets cannot reserve much memory.
+ */
 enum { LVS_GAP_FREE = 2048, LVS_GAP_RATIO = 4 };
 
 void lvs_handshake_begin(struct lvs_handshake *w, const struct lvs_segment *syn, u32 isn, u32 tsval)
@@ -73,9 +75,11 @@ static bool lvs_handshake_grow(struct lvs_handshake *w, u32 need, atomic_t *held
 	return true;
 }
 
-/* Stores the octets from @from to @to, which are at @data.  Octets that a worker may have seen are not
+/*
+ * Stores the octets from @from to @to, which are at @data.  Octets that a worker may have seen are not
  * overwritten.  Only one out-of-order range is kept; the client must retransmit others.  False: there
- * is no memory. */
+ * is no memory.
+ */
 static bool lvs_handshake_hold(struct lvs_handshake *w, u32 from, u32 to, const struct lvs_buf *buf, u32 data, atomic_t *held)
 {
 	u32 first = max(from, w->have);

@@ -72,6 +72,13 @@ struct lvs_late {
 	struct lvs_late_bucket buckets[LVS_LATE_BUCKETS];
 };
 
+/* NULL: the namespace has never had a worker. */
+static struct lvs_late *lvs_late_of(const struct lvs_netns *ns)
+{
+	/* Pairs with the release of ns->late. */
+	return smp_load_acquire(&ns->late);
+}
+
 /* The state of one operation on a locked bucket. */
 struct lvs_turn {
 	struct lvs_late *late;
@@ -135,8 +142,10 @@ static void lvs_turn_end(struct lvs_turn *t)
 	dst_release(t->routes[1]);
 }
 
-/* @other is the virtual address and port, or with @is_server the chosen server.  A client has at most
- * one waiter for each late service and port, so it cannot make a chain long. */
+/*
+ * @other is the virtual address and port, or with @is_server the chosen server.  A client has at most
+ * one waiter for each late service and port, so it cannot make a chain long.
+ */
 static struct lvs_waiter *lvs_waiter_find(const struct lvs_turn *t, const struct lvsd_ipvs_end *client,
 					  const struct lvsd_ipvs_end *other, bool is_server)
 {
@@ -609,8 +618,10 @@ static bool lvs_late_read(struct lvs_ctx *x, struct lvs_segment *s)
 	return !(x->pkt.af == AF_INET ? nf_ip_checksum : nf_ip6_checksum)(x->skb, x->hook, x->pkt.l4, IPPROTO_TCP);
 }
 
-/* Does late binding apply?  Local clients do not need it.  Our answers could not be routed to a
- * link-local client or into a VRF, and they would not be translated back after DNAT. */
+/*
+ * Does late binding apply?  Local clients do not need it.  Our answers could not be routed to a
+ * link-local client or into a VRF, and they would not be translated back after DNAT.
+ */
 static bool lvs_late_is_far(const struct lvs_ctx *x)
 {
 	enum ip_conntrack_info info;
@@ -671,7 +682,7 @@ void lvs_late_answered(struct lvs_ctx *x, const struct lvs_conn *cp)
 bool lvs_late_waits(struct lvs_netns *ns, const struct lvs_pkt *request)
 {
 	struct lvsd_ipvs_end client = lvs_end_of(request, true), service = lvs_end_of(request, false);
-	struct lvs_late *late = smp_load_acquire(&ns->late);
+	struct lvs_late *late = lvs_late_of(ns);
 	struct lvs_turn t;
 	bool waits;
 
@@ -687,7 +698,7 @@ bool lvs_late_waits(struct lvs_netns *ns, const struct lvs_pkt *request)
 
 bool lvs_late_consumes(struct lvs_ctx *x)
 {
-	struct lvs_late *late = smp_load_acquire(&x->ns->late);
+	struct lvs_late *late = lvs_late_of(x->ns);
 	bool taken;
 
 	if (!late || x->pkt.proto != IPPROTO_TCP)
@@ -705,7 +716,7 @@ bool lvs_late_unreachable(struct lvs_ctx *x, const struct lvs_pkt *quoted, const
 {
 	struct lvsd_ipvs_end client = lvs_late_client_of(quoted, true, cp), server = lvs_end_of(quoted, false);
 	union nf_inet_addr client_addr;
-	struct lvs_late *late = smp_load_acquire(&x->ns->late);
+	struct lvs_late *late = lvs_late_of(x->ns);
 	u8 copy[4];
 	const u8 *seq = lvs_peek(x->skb, quoted->l4 + 4, sizeof(copy), copy);
 	struct lvs_waiter *w;
@@ -724,9 +735,11 @@ bool lvs_late_unreachable(struct lvs_ctx *x, const struct lvs_pkt *quoted, const
 	return w;
 }
 
-/* The server repeats its SYN-ACK if the held data was lost.  Drop it: the client retransmits the data.
+/*
+ * The server repeats its SYN-ACK if the held data was lost.  Drop it: the client retransmits the data.
  * A SYN-ACK for another SYN shows that the server has forgotten this connection.  Then remove the
- * connection, so that a worker sees the client's new one. */
+ * connection, so that a worker sees the client's new one.
+ */
 bool lvs_late_reply(struct lvs_ctx *x, struct lvs_conn *cp)
 {
 	struct lvs_segment s;
@@ -750,8 +763,10 @@ static bool lvs_late_is_worker(const struct lvs_late *late, u32 port)
 	return false;
 }
 
-/* Makes sure that the SYN-ACK of @dest will find this waiter.  With plain NAT, another connection from the client's port to
- * this server would get it.  Late binding sends no PROXY header. */
+/*
+ * Makes sure that the SYN-ACK of @dest will find this waiter.  With plain NAT, another connection from the client's port to
+ * this server would get it.  Late binding sends no PROXY header.
+ */
 static bool lvs_late_reserve(struct lvs_turn *t, struct lvs_waiter *w, struct lvs_dest *dest)
 {
 	const struct lvs_sources *sources = rcu_dereference(dest->sources);
@@ -789,7 +804,7 @@ static void lvs_late_apply_verdict(struct lvs_turn *t, struct lvs_waiter *w, con
 
 int lvs_late_verdict(struct lvs_netns *ns, u32 port, const struct lvsd_ipvs_verdict *v)
 {
-	struct lvs_late *late = smp_load_acquire(&ns->late);
+	struct lvs_late *late = lvs_late_of(ns);
 	struct lvs_waiter *w;
 	struct lvs_turn t;
 
@@ -824,6 +839,7 @@ static struct lvs_late *lvs_late_new(struct lvs_netns *ns, lvs_ask_fn *ask)
 	INIT_DELAYED_WORK(&late->sweep, lvs_late_sweep);
 	for (i = 0; i < LVS_LATE_BUCKETS; i++)
 		spin_lock_init(&late->buckets[i].lock);
+	/* Publishes the initialised state to lvs_late_of(). */
 	smp_store_release(&ns->late, late);
 	return late;
 }
@@ -841,13 +857,14 @@ int lvs_late_join(struct lvs_netns *ns, u32 port, lvs_ask_fn *ask)
 	if (late->n_workers == LVS_LATE_WORKERS)
 		return -ENOSPC;
 	WRITE_ONCE(late->workers[late->n_workers], port);
+	/* Publishes the port before the count that covers it. */
 	smp_store_release(&late->n_workers, late->n_workers + 1);
 	return 0;
 }
 
 void lvs_late_leave(struct lvs_netns *ns, u32 port)
 {
-	struct lvs_late *late = smp_load_acquire(&ns->late);
+	struct lvs_late *late = lvs_late_of(ns);
 	u32 i;
 
 	lockdep_assert_not_held(&ns->lock);
@@ -859,6 +876,7 @@ void lvs_late_leave(struct lvs_netns *ns, u32 port)
 		if (late->workers[i] != port)
 			continue;
 		WRITE_ONCE(late->workers[i], late->workers[late->n_workers - 1]);
+		/* Fills the gap before the count shrinks. */
 		smp_store_release(&late->n_workers, late->n_workers - 1);
 	}
 	mutex_unlock(&ns->lock);

@@ -26,8 +26,10 @@ struct lvs_conn_table {
 	struct lvs_hash_key key;
 	struct lvs_htable pools;	/* conn/ports.h */
 	union lvs_port_share share;
-	/* The ports that answers of any connection so far could come from.  Most other packets
-	 * need no lookup.  Several ports share a bit, and bits stay set: that costs only time. */
+	/*
+	 * The ports that answers of any connection so far could come from.  Most other packets
+	 * need no lookup.  Several ports share a bit, and bits stay set: that costs only time.
+	 */
 	unsigned long reply_ports[LVS_REPLY_PORTS / BITS_PER_LONG];
 };
 

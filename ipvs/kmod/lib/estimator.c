@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 #include "lib/estimator.h"
 
-/* The rate per second of a counter that rose from @mark to @now in one epoch.
- * It is scaled by 2^@shift, like the averages. */
+/*
+ * The rate per second of a counter that rose from @mark to @now in one epoch.
+ * It is scaled by 2^@shift, like the averages.
+ */
 static __always_inline u64 lvs_epoch_rate(u64 now, u64 mark, unsigned int shift)
 {
 	return (now - mark) * ((1U << shift) / LVS_EPOCH_SECONDS);
@@ -16,9 +18,11 @@ static __always_inline u64 lvs_blend(u64 avg, u64 sample)
 	return avg - ((avg - sample + 3) >> 2);
 }
 
-/* Decay factors.  After k epochs without packets, (3/4)^k of an average is left.
+/*
+ * Decay factors.  After k epochs without packets, (3/4)^k of an average is left.
  * Entry k - 1 holds that factor in units of 2^-32.  So the first packet after a
- * long pause decays the average by up to 32 epochs in one step. */
+ * long pause decays the average by up to 32 epochs in one step.
+ */
 static const u32 lvs_decay_factors[32] = {
 	0xc0000000, 0x90000000, 0x6c000000, 0x51000000, 0x3cc00000, 0x2d900000, 0x222c0000, 0x19a10000,
 	0x1338c000, 0x0e6a9000, 0x0acfec00, 0x081bf100, 0x0614f4c0, 0x048fb790, 0x036bc9ac, 0x0290d741,

@@ -15,8 +15,10 @@
 
 enum { LVS_FREE_RUN = 32 };	/* pages; half of the kernel's smallest batch */
 
-/* Call it after freeing each object that may be the last one in its page.  @nth numbers the
- * objects; pass 0 for the final one. */
+/*
+ * Call it after freeing each object that may be the last one in its page.  @nth numbers the
+ * objects; pass 0 for the final one.
+ */
 static inline void lvs_freed(size_t nth)
 {
 	if (nth % LVS_FREE_RUN)
@@ -25,8 +27,10 @@ static inline void lvs_freed(size_t nth)
 	cond_resched();
 }
 
-/* The number of pages that kvmalloc() has mapped at @p, if they are many; else 0.  It may have
- * mapped more than it was asked for.  An unmapped guard page always follows them. */
+/*
+ * The number of pages that kvmalloc() has mapped at @p, if they are many; else 0.  It may have
+ * mapped more than it was asked for.  An unmapped guard page always follows them.
+ */
 static inline size_t lvs_many_pages(const void *p)
 {
 	size_t n = 0;
@@ -36,8 +40,7 @@ static inline size_t lvs_many_pages(const void *p)
 	return n > LVS_FREE_RUN ? n : 0;
 }
 
-/* Like kvfree().  vfree() would free all pages in one run, so we hold references and drop them in
- * small runs. */
+/* Like kvfree().  vfree() would free all pages in one run, so we hold references and drop them in small runs. */
 static inline void lvs_free_array(void *p)
 {
 	size_t n = lvs_many_pages(p), i;

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 #include "lib/htable.h"
 
-/* A resize needs two buckets locked at once, and otherwise one is locked.  sparse cannot follow
- * that, so these two functions hide the lock from it. */
+/*
+ * A resize needs two buckets locked at once, and otherwise one is locked.  sparse cannot follow
+ * that, so these two functions hide the lock from it.
+ */
 static void lvs_lock_slot(unsigned long *slot)
 {
 	bit_spin_lock(LVS_HTABLE_LOCK_BIT, slot);
@@ -20,6 +22,7 @@ static void lvs_set_head(unsigned long *slot, struct lvs_node *n)
 {
 	lockdep_assert(bit_spin_is_locked(LVS_HTABLE_LOCK_BIT, slot));
 
+	/* Publishes the node to lvs_head(). */
 	smp_store_release(slot, (unsigned long)n | (1UL << LVS_HTABLE_LOCK_BIT));
 }
 
@@ -163,8 +166,7 @@ static u8 lvs_htable_bits(const struct lvs_buckets *b)
 	return (u8)fls(b->mask);
 }
 
-/* Resizes above one entry per bucket, or below one per 16 buckets.  The new size has two to four
- * buckets per entry. */
+/* Resizes above one entry per bucket, or below one per 16 buckets.  The new size has two to four buckets per entry. */
 static u8 lvs_htable_good_bits(const struct lvs_htable *tab, u32 buckets)
 {
 	u32 count = lvs_htable_load(tab);
@@ -240,8 +242,7 @@ int lvs_htable_resize(struct lvs_htable *tab)
 	b = lvs_buckets_alloc(bits, old->nth + 1 ?: 1);
 	if (!b)
 		return -ENOMEM;
-	/* A writer that still uses the array before @old could insert into a bucket of @old that
-	 * was already moved. */
+	/* A writer that still uses the array before @old could insert into a bucket of @old that was already moved. */
 	cond_synchronize_rcu(tab->moved);
 	rcu_assign_pointer(old->future, b);
 	for (i = 0; i <= old->mask; i++) {

@@ -61,13 +61,15 @@ struct lvs_node *lvs_htable_insert(struct lvs_htable *tab, struct lvs_node *node
 /* False when @node was not in the table: exactly one caller gets true. */
 bool lvs_htable_remove(struct lvs_htable *tab, struct lvs_node *node);
 
-/* A new array has 2^-@lfactor buckets for each entry, rounded down to a power of two;
- * it is made when there are four times too few or too many. */
+/*
+ * A new array has 2^-@lfactor buckets for each entry, rounded down to a power of two;
+ * it is made when there are four times too few or too many.
+ */
 void lvs_htable_set_lfactor(struct lvs_htable *tab, int lfactor);
 /* The number of entries, scaled so that sizing can assume the default LVS_HTABLE_LFACTOR. */
 static __always_inline u32 lvs_htable_load(const struct lvs_htable *tab)
 {
-	u32 count = max((u32)max(atomic_read(&tab->count), 0), tab->expected);
+	u32 count = max_t(u32, max(atomic_read(&tab->count), 0), tab->expected);
 	int more = LVS_HTABLE_LFACTOR - READ_ONCE(tab->lfactor);
 
 	return more < 0 ? count >> -more : min(count, U32_MAX >> more) << more;
@@ -88,15 +90,17 @@ static __always_inline bool lvs_htable_wants_resize(const struct lvs_htable *tab
 	rcu_read_unlock();
 	return unlikely(perhaps) && lvs_htable_wants_resize_now(tab);
 }
-/* Sleepable; -ENOMEM leaves the table as it was.  Waits for a grace period only
- * if the one that began with the last resize is not over, or the old array is large. */
+/*
+ * Sleepable; -ENOMEM leaves the table as it was.  Waits for a grace period only
+ * if the one that began with the last resize is not over, or the old array is large.
+ */
 int lvs_htable_resize(struct lvs_htable *tab);
-/* Sleepable.  Grows the table for @entries in one step, if there is memory.  0: no more are
- * expected. */
+/* Sleepable.  Grows the table for @entries in one step, if there is memory.  0: no more are expected. */
 void lvs_htable_reserve(struct lvs_htable *tab, u32 entries);
 
 static __always_inline struct lvs_node *lvs_head(const unsigned long *slot)
 {
+	/* Pairs with lvs_set_head(). */
 	return (struct lvs_node *)(smp_load_acquire(slot) & ~1UL);
 }
 
@@ -113,8 +117,7 @@ lvs_htable_scan(struct lvs_node *n, u32 hash, const struct lvs_buckets **b)
 			if (n->hash == hash)
 				return n;
 		}
-		/* Pairs with the barrier between linking into the new array
-		 * and unlinking from the old one. */
+		/* Pairs with the barrier between linking into the new array and unlinking from the old one. */
 		smp_rmb();
 		*b = rcu_dereference((*b)->future);
 		if (likely(!*b))
@@ -137,7 +140,6 @@ lvs_htable_next(const struct lvs_node *n, u32 hash, const struct lvs_buckets **b
 }
 
 /*
- * Walk of everything, resumable: start from a zeroed cursor, under
  * A resumable walk over all entries.  Start with a zeroed cursor.  Call under rcu_read_lock(); the
  * lock may be dropped between calls.  The walk returns every entry that is present all the time.
  * It may return one again after an insert, and may restart after each resize.  The position in a

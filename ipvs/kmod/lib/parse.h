@@ -156,9 +156,11 @@ static __always_inline bool lvs_parse_usual6(const struct lvs_buf *buf, u32 off,
 	return likely(h) && lvs_parse_head6(h, off, lvs_buf_len(buf) - off, pkt);
 }
 
-/* Fast parser for the common packet: no options or extension headers, not a fragment, with ports.
+/*
+ * Fast parser for the common packet: no options or extension headers, not a fragment, with ports.
  * It gives the same result as lvs_parse_ip() and lvs_parse_ports().  False: call these two
- * instead. */
+ * instead.
+ */
 static __always_inline bool lvs_parse_usual(const struct lvs_buf *buf, u32 off, u8 af,
 					    struct lvs_pkt *pkt)
 {

@@ -124,8 +124,10 @@ struct lvs_segment lvs_proxy_segment(const struct lvs_proxy *p, const struct lvs
 	struct lvs_segment made = *s;
 
 	if (s->flags & LVS_TCP_SYN && s->seq != g->seq) {
-		/* The client may have lost its connection.  The server answers an old number as it would answer the SYN:
-		 * with an ACK.  The client resets that, and its next SYN gets a new connection. */
+		/*
+		 * The client may have lost its connection.  The server answers an old number as it would answer the SYN:
+		 * with an ACK.  The client resets that, and its next SYN gets a new connection.
+		 */
 		made = (struct lvs_segment){ .flags = LVS_TCP_ACK, .seq = g->seq - p->len, .ack = g->server_isn[0] + 1,
 					     .window = s->window, .has_ts = s->has_ts, .tsval = s->tsval };
 	} else if (s->flags & LVS_TCP_SYN) {
@@ -139,8 +141,10 @@ struct lvs_segment lvs_proxy_segment(const struct lvs_proxy *p, const struct lvs
 	return made;
 }
 
-/* After a failover the header may be due here although it arrived long ago.  So no test depends on the
- * order of two numbers. */
+/*
+ * After a failover the header may be due here although it arrived long ago.  So no test depends on the
+ * order of two numbers.
+ */
 enum lvs_proxy_reply lvs_proxy_reply(const struct lvs_proxy *p, const struct lvs_gate *g, const struct lvs_segment *s, bool is_due)
 {
 	bool is_missing = s->flags & LVS_TCP_ACK && g->seq - s->ack < p->len;

@@ -39,8 +39,10 @@ struct lvs_proxy {
 	u8 version, len;
 };
 
-/* Writes the header for TCP from @client to @service, and returns its length.  @to has LVS_PROXY_LONGEST
- * octets.  An address has one word (AF_INET) or four. */
+/*
+ * Writes the header for TCP from @client to @service, and returns its length.  @to has LVS_PROXY_LONGEST
+ * octets.  An address has one word (AF_INET) or four.
+ */
 u32 lvs_proxy_write(u8 *to, u8 version, u8 af, const __be32 *client, __be16 cport, const __be32 *service, __be16 vport);
 
 enum lvs_proxy_request {
@@ -52,8 +54,10 @@ enum lvs_proxy_request {
 /* A segment of the client.  @is_due: the server has not acknowledged the header.  @now: jiffies. */
 enum lvs_proxy_request lvs_proxy_request(struct lvs_proxy *p, const struct lvs_gate *g, const struct lvs_segment *s,
 					 bool is_due, u32 now);
-/* For the client's SYN, the SYN for the server.  For a SYN with another number, an ACK.  For any other segment, the
- * segment of the header. */
+/*
+ * For the client's SYN, the SYN for the server.  For a SYN with another number, an ACK.  For any other segment, the
+ * segment of the header.
+ */
 struct lvs_segment lvs_proxy_segment(const struct lvs_proxy *p, const struct lvs_gate *g, const struct lvs_segment *s);
 
 enum lvs_proxy_reply {

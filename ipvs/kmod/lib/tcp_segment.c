@@ -119,8 +119,10 @@ bool lvs_shift_get(struct lvs_shift *s, const u8 *from)
 	return s->down >= -LVS_SCALE_MAX && s->down <= LVS_SCALE_MAX && s->up <= LVS_SCALE_MAX;
 }
 
-/* Adds @by to the number at @at, and returns the change of the checksum (RFC 1624).  An option may
- * begin at an odd offset. */
+/*
+ * Adds @by to the number at @at, and returns the change of the checksum (RFC 1624).  An option may
+ * begin at an odd offset.
+ */
 static __always_inline u64 lvs_shift_number(u8 *tcp, u32 at, u32 by)
 {
 	u32 old = lvs_get32(tcp + at);

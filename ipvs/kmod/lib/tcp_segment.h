@@ -36,8 +36,10 @@ struct lvs_segment {
 	bool joins;			/* MP_JOIN of Multipath TCP (RFC 8684) */
 };
 
-/* The segment from @l4 to @end.  False: its header is not whole.  Options behind a broken one
- * are ignored, as Linux does. */
+/*
+ * The segment from @l4 to @end.  False: its header is not whole.  Options behind a broken one
+ * are ignored, as Linux does.
+ */
 bool lvs_segment_read(const struct lvs_buf *buf, u32 l4, u32 end, struct lvs_segment *s);
 /* Writes a header without ports and checksum, and returns its size.  @to has LVS_TCP_LONGEST octets. */
 u32 lvs_segment_write(u8 *to, const struct lvs_segment *s);
@@ -66,8 +68,7 @@ static inline bool lvs_shift_same(const struct lvs_shift *a, const struct lvs_sh
 	return a->seq == b->seq && a->ts == b->ts && a->isn == b->isn && a->down == b->down && a->up == b->up;
 }
 
-/* @tcp has a header of @size octets, at least LVS_TCP_HEADER.  @sums: its checksum is complete, and
- * must be updated. */
+/* @tcp has a header of @size octets, at least LVS_TCP_HEADER.  @sums: its checksum is complete, and must be updated. */
 void lvs_shift_header(const struct lvs_shift *s, u8 *tcp, u32 size, bool reply, bool sums);
 
 #endif

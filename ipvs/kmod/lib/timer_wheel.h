@@ -46,8 +46,7 @@ struct lvs_wheel {
 };
 
 void lvs_wheel_init(struct lvs_wheel *d, u32 now);
-/* All of these may be called from any context.  Files or refiles @n to expire at @tick.  @now is
- * the current tick. */
+/* All of these may be called from any context.  Files or refiles @n to expire at @tick.  @now is the current tick. */
 void lvs_wheel_add(struct lvs_wheel *d, struct lvs_wheel_node *n, u32 now, u32 tick,
 		   enum lvs_wheel_kind kind);
 /* Nothing happens if it is not filed. */

@@ -6,8 +6,10 @@
 #include "conn/conn_table.h"
 #include "conn/context.h"
 
-/* Does this host have the source address of @cp?  A backup has the connection, too.  But if it is the client or the
- * server, its packets must go through the master. */
+/*
+ * Does this host have the source address of @cp?  A backup has the connection, too.  But if it is the client or the
+ * server, its packets must go through the master.
+ */
 bool lvs_fullnat_is_here(const struct lvs_conn *cp);
 
 /* These return a verdict.  The first three also update the state of @cp. */

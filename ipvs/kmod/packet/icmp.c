@@ -62,8 +62,7 @@ static void lvs_icmp_sum(struct sk_buff *skb, const struct lvs_pkt *outer)
 	skb->ip_summed = CHECKSUM_NONE;
 }
 
-/* Replaces the address of the same host in the outer and in the quoted header.  @real: the error goes
- * to the server. */
+/* Replaces the address of the same host in the outer and in the quoted header.  @real: the error goes to the server. */
 static bool lvs_icmp_rewrite(struct lvs_ctx *x, const struct lvs_quote *q,
 			     const struct lvs_conn *cp, bool real)
 {

@@ -35,8 +35,10 @@ static __always_inline bool lvs_writable(struct sk_buff *skb, u32 need)
 	return !skb_ensure_writable(skb, need);
 }
 
-/* Applies the shift of an LVS_CONN_LATE connection to the TCP header at @l4.  False: the header is
- * truncated, or memory is short. */
+/*
+ * Applies the shift of an LVS_CONN_LATE connection to the TCP header at @l4.  False: the header is
+ * truncated, or memory is short.
+ */
 static inline bool lvs_shift_skb(struct sk_buff *skb, u32 l4, const struct lvs_conn *cp, bool reply)
 {
 	u32 size;
@@ -82,13 +84,12 @@ static __always_inline void lvs_rewrite_l4(struct sk_buff *skb, const struct lvs
 	bool moved = *ours != port;
 
 	*ours = port;
-	if (pkt->proto == IPPROTO_TCP) {
+	if (pkt->proto == IPPROTO_TCP)
 		lvs_move_l4_sum(skb, &((struct tcphdr *)h)->check, d, false);
-	} else if (pkt->proto == IPPROTO_UDP) {
+	else if (pkt->proto == IPPROTO_UDP)
 		lvs_move_l4_sum(skb, &((struct udphdr *)h)->check, d, true);
-	} else if (moved && skb->ip_summed != CHECKSUM_PARTIAL) {
+	else if (moved && skb->ip_summed != CHECKSUM_PARTIAL)
 		lvs_sctp_sum(skb, pkt->l4);
-	}
 }
 
 /* The IP header must be writable.  If the packet has ports, so must the transport header. */

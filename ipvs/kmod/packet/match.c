@@ -10,8 +10,10 @@
 #include "conn/conn.h"
 #include "packet/match.h"
 
-/* Rules match packets on their way to a server.  So swap source and destination, and look the
- * packet up as a reply.  Replies match no rule, as in stock IPVS. */
+/*
+ * Rules match packets on their way to a server.  So swap source and destination, and look the
+ * packet up as a reply.  Replies match no rule, as in stock IPVS.
+ */
 static struct lvs_conn *lvs_conn_of(struct lvs_netns *ns, const struct lvs_pkt *p)
 {
 	return lvs_conn_find_out(ns, p->af, p->proto, p->daddr.ip6, p->dport, p->saddr.ip6,

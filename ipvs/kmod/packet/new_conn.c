@@ -22,8 +22,7 @@ enum { LVS_TEMPLATE_TRIES = 3 };
 
 /* ------------------------------------------------------ may it begin a flow -- */
 
-/* 1: the packet may begin a connection.  0: leave it to the stack.  Negative: it is malformed; drop
- * it. */
+/* 1: the packet may begin a connection.  0: leave it to the stack.  Negative: it is malformed; drop it. */
 static int lvs_may_begin(const struct lvs_ctx *x)
 {
 	const struct lvs_pkt *pkt = &x->pkt;
@@ -77,8 +76,10 @@ static void lvs_pick_of(const struct lvs_ctx *x, struct lvs_pick *p)
 	p->now = jiffies;
 }
 
-/* A doubt steers new flows.  But a hash also finds the server of a flow in use: one that comes from
- * another director, or has no entry because of one-packet scheduling. */
+/*
+ * A doubt steers new flows.  But a hash also finds the server of a flow in use: one that comes from
+ * another director, or has no entry because of one-packet scheduling.
+ */
 static bool lvs_is_avoided(const struct lvs_service *svc, struct lvs_dest *dest)
 {
 	return lvs_sched_hashes(&svc->pool) ? lvs_dest_is_dead(dest) : lvs_dest_is_silent(dest);
@@ -223,8 +224,10 @@ static noinline struct lvs_conn *lvs_begin_fullnat(struct lvs_ctx *x, struct lvs
 	return lvs_publish_here(x, cp);
 }
 
-/* Creates the connection of @x's packet to @dest, sets its first state and inserts it; or returns an
- * error.  In the functions below, NULL means that there is no server. */
+/*
+ * Creates the connection of @x's packet to @dest, sets its first state and inserts it; or returns an
+ * error.  In the functions below, NULL means that there is no server.
+ */
 static struct lvs_conn *lvs_begin(struct lvs_ctx *x, struct lvs_service *svc,
 				  struct lvs_dest *dest, __be16 dport, struct lvs_conn *control)
 {
@@ -321,8 +324,7 @@ static bool lvs_template_usable(const struct lvs_ctx *x, const struct lvs_servic
 
 	if (!dest || !(READ_ONCE(dest->server.flags) & LVS_SERVER_AVAILABLE))
 		return false;
-	/* If the server has failed, replace the template, so that the client's connections move
-	 * together. */
+	/* If the server has failed, replace the template, so that the client's connections move together. */
 	if (lvs_retries(ns, svc) && unlikely(x->moved || lvs_dest_is_silent(dest))) {
 		lvs_retry_tried(x, &tried);
 		if (lvs_was_tried(&tried, &dest->server) || lvs_dest_is_dead(dest))

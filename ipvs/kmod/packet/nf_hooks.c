@@ -77,8 +77,10 @@ static bool lvs_is_reusable(const struct lvs_conn *cp, int mode)
 		READ_ONCE(cp->flags) & IP_VS_CONN_F_NOOUTPUT);
 }
 
-/* A shut gate and the PROXY header are tied to one sequence number.  A SYN with another one needs a new connection.  But
- * it may be forged, so it does not end an established one. */
+/*
+ * A shut gate and the PROXY header are tied to one sequence number.  A SYN with another one needs a new connection.  But
+ * it may be forged, so it does not end an established one.
+ */
 static bool lvs_needs_new_gate(const struct lvs_ctx *x, const struct lvs_conn *cp)
 {
 	u32 flags = READ_ONCE(cp->flags);
@@ -116,8 +118,10 @@ static enum lvs_keep lvs_conn_outlived(struct lvs_ctx *x, const struct lvs_conn 
 	return lvs_is_reusable(cp, READ_ONCE(c->conn_reuse_mode)) || lvs_needs_new_gate(x, cp) ? LVS_RENEW : LVS_KEEP;
 }
 
-/* False: @cp is unconfirmed, and this packet cannot belong to it.  A record never decides where a new
- * connection goes. */
+/*
+ * False: @cp is unconfirmed, and this packet cannot belong to it.  A record never decides where a new
+ * connection goes.
+ */
 static bool lvs_confirms(const struct lvs_ctx *x, struct lvs_conn *cp)
 {
 	if (!(READ_ONCE(cp->flags) & LVS_CONN_UNCONFIRMED))
@@ -148,8 +152,10 @@ static noinline enum lvs_keep lvs_conn_reconsider(struct lvs_ctx *x, struct lvs_
 		if (keep != LVS_RENEW)
 			return keep;
 	}
-	/* If the conntrack entry is confirmed, drop the packet and let the client retransmit.
-	 * Otherwise the new flow would use the old flow's translation. */
+	/*
+	 * If the conntrack entry is confirmed, drop the packet and let the client retransmit.
+	 * Otherwise the new flow would use the old flow's translation.
+	 */
 	if (lvs_nfct_is_old(x->skb, cp)) {
 		if (!atomic_read(&cp->n_control))
 			lvs_conn_kill(cp);
@@ -163,8 +169,10 @@ static noinline enum lvs_keep lvs_conn_reconsider(struct lvs_ctx *x, struct lvs_
 	return READ_ONCE(cp->flags) & LVS_CONN_UNCONFIRMED ? LVS_DROP : LVS_KEEP;
 }
 
-/* Decides whether to use the connection found, to make a new one, or to drop the packet.
- * LVS_TAKEN: the packet was reinjected. */
+/*
+ * Decides whether to use the connection found, to make a new one, or to drop the packet.
+ * LVS_TAKEN: the packet was reinjected.
+ */
 static __always_inline enum lvs_keep lvs_conn_reuse_check(struct lvs_ctx *x, struct lvs_conn *cp)
 {
 	enum { WELL = LVS_SERVER_AVAILABLE, UNWELL = LVS_SERVER_SILENT };
@@ -326,8 +334,7 @@ static unsigned int lvs_only_reply(struct lvs_ctx *x)
 	return NF_ACCEPT;
 }
 
-/* Reassembles IPv4 fragments before the lookup.  NF_STOLEN: the fragment is queued until the
- * others arrive. */
+/* Reassembles IPv4 fragments before the lookup.  NF_STOLEN: the fragment is queued until the others arrive. */
 static unsigned int lvs_gather(struct lvs_ctx *x)
 {
 	u32 user = x->hook == NF_INET_FORWARD ? IP_DEFRAG_VS_FWD : IP_DEFRAG_VS_OUT;
@@ -354,8 +361,7 @@ static unsigned int lvs_flow(struct lvs_ctx *x)
 	return lvs_ipsec_admits(x) ? lvs_in_or_reply(x) : NF_ACCEPT;
 }
 
-/* Handles packets with IP options or extension headers, fragments, packets without ports, and
- * malformed packets. */
+/* Handles packets with IP options or extension headers, fragments, packets without ports, and malformed packets. */
 static noinline unsigned int lvs_unusual(struct lvs_ctx *x, u32 off, u8 af)
 {
 	unsigned int verdict;
@@ -404,8 +410,7 @@ static __always_inline unsigned int lvs_hook(void *priv, struct sk_buff *skb,
 	x.relays = 0;
 	if (likely(in_softirq()))
 		return lvs_packet(&x, af);
-	/* Locally generated packets arrive in process context.  So do packets that NFQUEUE
-	 * reinjects, at any hook. */
+	/* Locally generated packets arrive in process context.  So do packets that NFQUEUE reinjects, at any hook. */
 	local_bh_disable();
 	verdict = lvs_packet(&x, af);
 	local_bh_enable();

@@ -151,8 +151,10 @@ bool lvs_retry_repeat_syn(const struct lvs_conn *cp)
 	       o.syn.seq == lvs_conn_gate(cp)->seq && lvs_receive_syn(cp->ns, &o, cp->af);
 }
 
-/* Receives the same packet again, so that conntrack sees it as a new one.  It must have an entry.
- * A translated packet is dropped instead. */
+/*
+ * Receives the same packet again, so that conntrack sees it as a new one.  It must have an entry.
+ * A translated packet is dropped instead.
+ */
 static void lvs_receive_again(struct lvs_ctx *x)
 {
 	struct sk_buff *skb = x->skb;
@@ -181,8 +183,10 @@ static bool lvs_is_begun(const struct lvs_conn *cp)
 	return cp->proto == IPPROTO_TCP && (state == LVS_TCP_SYN_RECV || state == LVS_TCP_SYNACK);
 }
 
-/* Is there a server that has not failed this connection yet?  @is_refused: else the client gets a TCP reset.  Then
- * even a silent server is worth a try, because it may only have lost a probe. */
+/*
+ * Is there a server that has not failed this connection yet?  @is_refused: else the client gets a TCP reset.  Then
+ * even a silent server is worth a try, because it may only have lost a probe.
+ */
 static bool lvs_has_other(struct lvs_conn *cp, u32 seq, struct lvs_tried *tried, bool is_refused)
 {
 	struct lvs_service *svc = rcu_dereference(cp->dest->svc);
@@ -325,8 +329,10 @@ enum lvs_hop {
 	LVS_HOP_HOST,
 };
 
-/* Has @skb come from the next hop of @dst, the route to @addr?  And is that hop the host @addr itself?
- * A link other than Ethernet counts as one router. */
+/*
+ * Has @skb come from the next hop of @dst, the route to @addr?  And is that hop the host @addr itself?
+ * A link other than Ethernet counts as one router.
+ */
 static enum lvs_hop lvs_hop_of(const struct sk_buff *skb, struct dst_entry *dst, u16 af,
 			       const union nf_inet_addr *addr)
 {
@@ -402,8 +408,10 @@ static enum lvs_sender lvs_sender(const struct lvs_ctx *x, const struct lvs_conn
 
 /* ------------------------------------------------------------------- refusals -- */
 
-/* A healthy server refuses a subflow whose connection it does not have, and a port that the client
- * has chosen freely. */
+/*
+ * A healthy server refuses a subflow whose connection it does not have, and a port that the client
+ * has chosen freely.
+ */
 static void lvs_count_refusal(const struct lvs_conn *cp, enum lvs_failure why)
 {
 	const struct lvs_svc_key *key = &cp->dest->svc_key;
@@ -455,8 +463,10 @@ bool lvs_retry_reset(struct lvs_ctx *x, struct lvs_conn *cp)
 	return is_stored && lvs_retry_syn(cp, &o, sender, true);
 }
 
-/* Does the error quote the whole datagram?  The quote may be truncated, or be followed by ICMP
- * extensions (RFC 4884). */
+/*
+ * Does the error quote the whole datagram?  The quote may be truncated, or be followed by ICMP
+ * extensions (RFC 4884).
+ */
 static bool lvs_quotes_all(const struct lvs_ctx *x, const struct lvs_quote *q)
 {
 	const struct lvs_pkt *p = &q->pkt;
@@ -499,9 +509,11 @@ static struct sk_buff *lvs_quoted_datagram(struct lvs_ctx *x, const struct lvs_q
 		lvs_put_addr(skb, &p, lvs_conn_addr(cp, LVS_CLIENT), true);
 		((struct udphdr *)(skb->data + p.l4))->source = cp->cport;
 	}
-	/* Compute the checksum again: the quoted field may be incomplete because of checksum offload.
+	/*
+	 * Compute the checksum again: the quoted field may be incomplete because of checksum offload.
 	 * This is safe, because the server has verified the datagram, and the error has its own
-	 * checksum. */
+	 * checksum.
+	 */
 	udp = (struct udphdr *)(skb->data + p.l4);
 	if (p.af == AF_INET) {
 		struct iphdr *ip = (struct iphdr *)skb->data;
@@ -574,8 +586,10 @@ bool lvs_retry_unreachable(struct lvs_ctx *x, const struct lvs_quote *q, struct 
 	if (sender == LVS_FROM_STRANGER)
 		return false;
 	is_own = sender == LVS_FROM_PATH && lvs_is_from_here(x);
-	/* Without NAT or a tunnel header, the quoted packet does not show which server it was sent to.  If the
-	 * current server is reachable, the error is about an earlier server of the connection. */
+	/*
+	 * Without NAT or a tunnel header, the quoted packet does not show which server it was sent to.  If the
+	 * current server is reachable, the error is about an earlier server of the connection.
+	 */
 	if (is_own && lvs_conn_fwd(cp) != IP_VS_CONN_F_MASQ && !q->tun_af &&
 	    lvs_retries(cp->ns, rcu_dereference(cp->dest->svc)) && !lvs_dest_is_silent(cp->dest))
 		return is_tcp;

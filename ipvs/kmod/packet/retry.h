@@ -8,11 +8,15 @@
 #include "sched/fallback.h"
 #include "table/objects.h"
 
-/* @x has the first packet of @cp, which is not in the table yet.  Sets the flags that this packet calls
- * for, and stores a SYN for another server. */
+/*
+ * @x has the first packet of @cp, which is not in the table yet.  Sets the flags that this packet calls
+ * for, and stores a SYN for another server.
+ */
 void lvs_retry_begin(const struct lvs_ctx *x, struct lvs_conn *cp, const struct lvs_service *svc);
-/* @cp stays for @x's packet.  If @cp is closing and the packet is a SYN, the client has used its port again: the new
- * connection may be retried like any other. */
+/*
+ * @cp stays for @x's packet.  If @cp is closing and the packet is a SYN, the client has used its port again: the new
+ * connection may be retried like any other.
+ */
 void lvs_retry_reopen(const struct lvs_ctx *x, struct lvs_conn *cp);
 /* Full NAT: the server of @cp gets the stored SYN again.  False: none is stored. */
 bool lvs_retry_repeat_syn(const struct lvs_conn *cp);
@@ -27,8 +31,10 @@ enum lvs_retry lvs_retry(struct lvs_ctx *x, struct lvs_conn *cp);
 void lvs_retry_tried(const struct lvs_ctx *x, struct lvs_tried *tried);
 /* Has the received packet of @x come by the route to @server, and not by that to @client?  Its source address does not matter. */
 bool lvs_came_from_side_of(const struct lvs_ctx *x, u16 af, const union nf_inet_addr *server, const union nf_inet_addr *client);
-/* A packet from the server of @cp, which has not answered before.  True: it is a refusal,
- * and the client must not get it, because another server gets the connection. */
+/*
+ * A packet from the server of @cp, which has not answered before.  True: it is a refusal,
+ * and the client must not get it, because another server gets the connection.
+ */
 bool lvs_retry_reset(struct lvs_ctx *x, struct lvs_conn *cp);
 /* The same for an ICMP error "unreachable" about a packet of @cp. */
 bool lvs_retry_unreachable(struct lvs_ctx *x, const struct lvs_quote *q, struct lvs_conn *cp);

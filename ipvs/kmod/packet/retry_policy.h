@@ -59,13 +59,17 @@ struct lvs_syn_store {
 	struct lvs_syn_store_set set[];
 };
 
-/* Stores @syn and its @syn->len octets at @packet.  A repeated SYN keeps its list of failed
- * servers.  These functions are [packet]. */
+/*
+ * Stores @syn and its @syn->len octets at @packet.  A repeated SYN keeps its list of failed
+ * servers.  These functions are [packet].
+ */
 void lvs_syn_store_save(struct lvs_syn_store *c, const struct lvs_syn *syn, const void *packet);
 /* Copies the opening of the connection with this hash.  False: it is no longer stored. */
 bool lvs_syn_store_get(struct lvs_syn_store *c, u32 hash, u32 now, struct lvs_opening *copy);
-/* Fills *@tried with the servers that have failed the opening, and adds server @id.  False: @id
- * was tried before, or LVS_TRIED_MAX servers were. */
+/*
+ * Fills *@tried with the servers that have failed the opening, and adds server @id.  False: @id
+ * was tried before, or LVS_TRIED_MAX servers were.
+ */
 bool lvs_syn_store_add_tried(struct lvs_syn_store *c, u32 hash, u32 seq, u32 now, u32 id,
 			     struct lvs_tried *tried);
 /* Records that the opening has moved on from the servers in @tried. */
@@ -104,7 +108,8 @@ enum lvs_retry_action lvs_retry_decide(const struct lvs_retry_facts *s);
 enum lvs_sender {
 	LVS_FROM_STRANGER,	/* a client may have sent it */
 	LVS_FROM_SHARED_PATH,	/* full NAT: the hop that leads to the server and to the client.  A client that
-				 * guesses its port can forge it, so it does not count against the server */
+				 * guesses its port can forge it, so it does not count against the server
+				 */
 	LVS_FROM_PATH,		/* this host, or the router that leads to the server and not to the client */
 	LVS_FROM_SERVER,	/* the server, which is a neighbour or this host */
 };

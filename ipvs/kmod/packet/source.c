@@ -163,12 +163,13 @@ static int lvs_source_choose(struct lvs_conn *cp, const __be32 *sources, u32 n, 
 		if (!lvs_addr_is_local(cp->ns->net, cp->af, source))
 			continue;
 		pool = lvs_source_pool(cp, source, is_low);
-		if (!pool)
+		if (!pool) {
 			err = -ENOMEM;
-		else if (likely(lvs_source_take(cp, pool)))
+			continue;
+		}
+		if (likely(lvs_source_take(cp, pool)))
 			return 0;
-		else
-			full[n_full++] = pool;
+		full[n_full++] = pool;
 	}
 	for (i = 0; i < n_full; i++)
 		if (cp->proto == IPPROTO_UDP ? lvs_source_reclaim_udp(cp, full[i]) : lvs_source_reclaim_tcp(cp, full[i]))

@@ -19,8 +19,10 @@ struct lvs_conn *lvs_source_conn_new(struct lvs_netns *ns, const struct lvs_conn
 struct lvs_port_pool *lvs_source_pool(const struct lvs_conn *cp, const __be32 *source, bool is_low);
 /* Would a socket or a virtual service of this host get the answers to @cp, if it had this @port of @pool? */
 bool lvs_source_is_in_use(const struct lvs_conn *cp, const struct lvs_port_pool *pool, u16 port);
-/* A socket of this host has sent the packet of @x, which has no connection.  If the socket has chosen the source of a
- * connection, it needs another port, too.  Returns its new connection, NULL if it needs none, or an error. */
+/*
+ * A socket of this host has sent the packet of @x, which has no connection.  If the socket has chosen the source of a
+ * connection, it needs another port, too.  Returns its new connection, NULL if it needs none, or an error.
+ */
 struct lvs_conn *lvs_source_clash(struct lvs_ctx *x);
 
 #endif

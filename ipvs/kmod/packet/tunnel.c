@@ -55,8 +55,10 @@ static u32 lvs_tunnel_overhead(const struct lvs_outer *o)
 	       (o->af == AF_INET ? sizeof(struct iphdr) : sizeof(struct ipv6hdr));
 }
 
-/* Does the tunnel header get a checksum?  With GUE's remote checksum offload (REMCSUM) we send an
- * ordinary outer checksum, and offload nothing to the server. */
+/*
+ * Does the tunnel header get a checksum?  With GUE's remote checksum offload (REMCSUM) we send an
+ * ordinary outer checksum, and offload nothing to the server.
+ */
 static bool lvs_tunnel_sums(const struct lvs_dest *dest)
 {
 	u16 flags = READ_ONCE(dest->tun_flags);
@@ -181,8 +183,10 @@ static unsigned int lvs_push_ip4(struct lvs_ctx *x, const struct lvs_outer *o, u
 
 	skb_reset_network_header(skb);
 	skb->protocol = htons(ETH_P_IP);
-	/* A packet that came in fragments is sent in fragments.  The fast path has no fragments,
-	 * and does not use IPCB. */
+	/*
+	 * A packet that came in fragments is sent in fragments.  The fast path has no fragments,
+	 * and does not use IPCB.
+	 */
 	if (!x->fast) {
 		pieces = o->inner_proto == IPPROTO_IPIP ? IPCB(skb)->frag_max_size : 0;
 		memset(IPCB(skb), 0, sizeof(*IPCB(skb)));
@@ -268,8 +272,10 @@ static unsigned int lvs_encapsulate(struct lvs_ctx *x, struct dst_entry *dst, st
 	return lvs_push_ip4(x, o, proto);
 }
 
-/* Checks the size of the inner packet.  If an IPv6 tunnel is too narrow for the minimum MTU of
- * IPv6, the outer packet is fragmented (RFC 2473). */
+/*
+ * Checks the size of the inner packet.  If an IPv6 tunnel is too narrow for the minimum MTU of
+ * IPv6, the outer packet is fragmented (RFC 2473).
+ */
 static bool lvs_tunnel_fits(struct lvs_ctx *x, u16 outer_af, u32 mtu)
 {
 	bool v4 = x->pkt.af == AF_INET;
@@ -281,8 +287,10 @@ static bool lvs_tunnel_fits(struct lvs_ctx *x, u16 outer_af, u32 mtu)
 	return !lvs_too_big(x, mtu, READ_ONCE(x->ns->sysctl.pmtu_disc));
 }
 
-/* May this merged (GSO) packet get an outer header as it is?  The kernel does not segment every
- * kind correctly behind one.  So only the kind that a local TCP socket makes is allowed. */
+/*
+ * May this merged (GSO) packet get an outer header as it is?  The kernel does not segment every
+ * kind correctly behind one.  So only the kind that a local TCP socket makes is allowed.
+ */
 static bool lvs_tunnel_takes_merged(const struct lvs_ctx *x)
 {
 	const u32 allowed = SKB_GSO_DODGY | SKB_GSO_TCP_ECN | SKB_GSO_TCP_FIXEDID;
@@ -295,8 +303,10 @@ static bool lvs_tunnel_takes_merged(const struct lvs_ctx *x)
 	       skb->len <= U16_MAX - LVS_OVERHEAD_MAX;
 }
 
-/* Segments a merged packet as plain forwarding would, and encapsulates each segment.  A segment is
- * not merged, so lvs_xmit_tunnel() does not call this function again. */
+/*
+ * Segments a merged packet as plain forwarding would, and encapsulates each segment.  A segment is
+ * not merged, so lvs_xmit_tunnel() does not call this function again.
+ */
 static noinline unsigned int lvs_tunnel_segments(const struct lvs_ctx *merged, struct lvs_conn *cp,
 						 struct dst_entry *dst)
 {

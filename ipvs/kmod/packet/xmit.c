@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Forwards requests by NAT, direct routing or bypass, or to the local node, and translates NAT
- * replies. */
+/* Forwards requests by NAT, direct routing or bypass, or to the local node, and translates NAT replies. */
 #include <linux/icmpv6.h>
 #include <linux/netfilter_ipv4.h>
 #include <linux/netfilter_ipv6.h>
@@ -86,8 +85,10 @@ static __always_inline unsigned int lvs_xmit_routed(struct lvs_ctx *x, struct lv
 		return lvs_drop(x, SKB_DROP_REASON_NOMEM);
 	if (masq)
 		lvs_nfct_alter(x->skb, cp);
-	/* lvs_too_big() has checked the size.  A packet reassembled from fragments with DF has DF set as
-	 * well, so it must be ignored here. */
+	/*
+	 * lvs_too_big() has checked the size.  A packet reassembled from fragments with DF has DF set as
+	 * well, so it must be ignored here.
+	 */
 	x->skb->ignore_df = 1;
 	lvs_untrack_inline(x->skb, cp);
 	if (x->hook == NF_INET_LOCAL_IN && x->ns->fast)

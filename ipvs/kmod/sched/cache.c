@@ -76,6 +76,7 @@ void lvs_cache_set(struct lvs_cache *c, const struct lvs_pick *p, u32 id)
 		WRITE_ONCE(e->id[i], 0);
 	WRITE_ONCE(e->seen, now);
 	WRITE_ONCE(e->changed, now);
+	/* The tag comes last: it publishes the entry. */
 	smp_store_release(&e->tag, tag);
 	spin_unlock(&c->lock);
 }

@@ -67,8 +67,7 @@ static inline struct lvs_server *lvs_locality_server(struct lvs_sched_inst *inst
 	return id ? lvs_server_array_find(rcu_dereference(l->best.seats), id) : NULL;
 }
 
-/* The entry of @p's destination, marked as seen.  NULL: there is none, or it is older than
- * @expiration. */
+/* The entry of @p's destination, marked as seen.  NULL: there is none, or it is older than @expiration. */
 struct lvs_entry *lvs_cache_find(struct lvs_cache *c, const struct lvs_pick *p, int expiration);
 /* Makes @id the only server for @p's destination.  Bottom halves must be disabled. */
 void lvs_cache_set(struct lvs_cache *c, const struct lvs_pick *p, u32 id);

@@ -12,8 +12,10 @@ struct lvs_tried {
 	u32 id[LVS_TRIED_MAX];
 };
 bool lvs_was_tried(const struct lvs_tried *tried, const struct lvs_server *s);
-/* The best server that has not failed the connection; NULL: none.  It is SILENT only if all others are.
- * Called as pick is. */
+/*
+ * The best server that has not failed the connection; NULL: none.  It is SILENT only if all others are.
+ * Called as pick is.
+ */
 struct lvs_server *lvs_sched_fallback(struct lvs_pool *pool, const struct lvs_pick *p,
 				      const struct lvs_tried *tried);
 /* Does the scheduler tie an address to a server by a hash? */

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Failover: the server with the highest weight.  All have load 1, so it has the least load per
- * weight. */
+/* Failover: the server with the highest weight.  All have load 1, so it has the least load per weight. */
 #include "sched/tournament.h"
 
 static struct lvs_load fo_load(const struct lvs_server *s)

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Least connections.  An active connection counts as 256 inactive ones.  All weights above 0 are
- * equal. */
+/* Least connections.  An active connection counts as 256 inactive ones.  All weights above 0 are equal. */
 #include "sched/tournament.h"
 
 static struct lvs_load lc_load(const struct lvs_server *s)

@@ -127,8 +127,7 @@ static int mh_turns(struct lvs_sched_inst *inst, struct lvs_mh_turn **out)
 	return (int)i;
 }
 
-/* Each server gets one slot, and the other slots are shared by weight.  Returns the greatest
- * quota. */
+/* Each server gets one slot, and the other slots are shared by weight.  Returns the greatest quota. */
 static u32 mh_quotas(const struct lvs_mh *mh, struct lvs_mh_turn *turns, u32 n)
 {
 	u64 sum = 0, spare = mh->n_slots - n;
@@ -169,8 +168,10 @@ static void mh_take(struct lvs_mh_draft *d, struct lvs_mh_turn *turn)
 	turn->next = at;
 }
 
-/* Uses as many rounds as the greatest quota, so a server takes at most one slot in a round.  If one
- * server outweighs thousands of others, there are fewer rounds, with several slots each. */
+/*
+ * Uses as many rounds as the greatest quota, so a server takes at most one slot in a round.  If one
+ * server outweighs thousands of others, there are fewer rounds, with several slots each.
+ */
 static void mh_fill(struct lvs_mh_draft *d, struct lvs_mh_turn *turns, u32 n, u32 most)
 {
 	u32 round, rounds = 1, i;
@@ -196,7 +197,7 @@ static int mh_draft_init(struct lvs_mh_draft *d, u32 n_slots)
 	u32 i;
 
 	d->n_slots = d->left = n_slots;
-	d->slot = kvmalloc(n_slots * sizeof(u16), GFP_KERNEL_ACCOUNT);
+	d->slot = kvmalloc_array(n_slots, sizeof(u16), GFP_KERNEL_ACCOUNT);
 	d->taken = kvcalloc(n_slots / BITS_PER_LONG + 1, sizeof(long), GFP_KERNEL_ACCOUNT);
 	if (!d->slot || !d->taken) {
 		kvfree(d->slot);
@@ -225,10 +226,12 @@ static int mh_rebuild(struct lvs_sched_inst *inst)
 		goto free_turns;
 	if (n)
 		mh_fill(&d, turns, (u32)n, mh_quotas(mh, turns, (u32)n));
-	for (i = 0; i < mh->n_slots; i++)
+	for (i = 0; i < mh->n_slots; i++) {
+		if (mh->slot[i] == d.slot[i])
+			continue;
 		/* Release: a reader that sees the index also sees the server in the array. */
-		if (mh->slot[i] != d.slot[i])
-			smp_store_release(&mh->slot[i], d.slot[i]);
+		smp_store_release(&mh->slot[i], d.slot[i]);
+	}
 	mh->stale = false;
 	mh->checksum = 0;
 	kvfree(d.slot);
@@ -271,8 +274,10 @@ static int mh_index(struct lvs_mh *mh, u32 *index)
 	return 0;
 }
 
-/* Updates the number of eligible servers after @s was added, removed or changed.  Checks again after
- * writing, because mh_counts() reads node->counted without the lock. */
+/*
+ * Updates the number of eligible servers after @s was added, removed or changed.  Checks again after
+ * writing, because mh_counts() reads node->counted without the lock.
+ */
 static void mh_count(struct lvs_sched_inst *inst, struct lvs_server *s)
 {
 	struct lvs_mh *mh = lvs_sched_priv(inst);
@@ -285,6 +290,7 @@ static void mh_count(struct lvs_sched_inst *inst, struct lvs_server *s)
 	while ((now = READ_ONCE(node->index) && lvs_server_eligible(s)) != node->counted) {
 		WRITE_ONCE(mh->eligible, now ? mh->eligible + 1 : mh->eligible - 1);
 		WRITE_ONCE(node->counted, now);
+		/* Writes counted before it reads the flags again; pairs with mh_counts(). */
 		smp_mb();
 	}
 	spin_unlock_bh(&inst->lock);
@@ -302,6 +308,7 @@ static int mh_seat(struct lvs_sched_inst *inst, struct lvs_server *s)
 	err = mh_index(mh, &index);
 	if (err)
 		return err;
+	/* Publishes the server after its fields. */
 	smp_store_release(&mh_servers_held(mh)->at[index], s);
 	WRITE_ONCE(node->index, index + 1);
 	node->share = (u32)max(s->weight, 0);
@@ -328,7 +335,7 @@ static int mh_alloc(struct lvs_mh *mh)
 			break;
 	mh->n_slots = mh_sizes[i];
 	RCU_INIT_POINTER(mh->servers, servers);
-	mh->slot = kvmalloc(mh->n_slots * sizeof(u16), GFP_KERNEL_ACCOUNT);
+	mh->slot = kvmalloc_array(mh->n_slots, sizeof(u16), GFP_KERNEL_ACCOUNT);
 	if (!servers || !mh->slot)
 		return -ENOMEM;
 	for (i = 0; i < mh->n_slots; i++)
@@ -424,6 +431,7 @@ static void mh_counts(struct lvs_sched_inst *inst, struct lvs_server *s)
 {
 	const struct lvs_mh_node *node = lvs_sched_node(inst, s);
 
+	/* Orders the caller's change of the flags before the reads below; pairs with mh_count(). */
 	smp_mb__after_atomic();
 	if (node && READ_ONCE(node->index) &&
 	    READ_ONCE(node->counted) != lvs_server_eligible(s))
@@ -453,6 +461,7 @@ static u32 mh_client_slot(const struct lvs_mh *mh, const struct lvs_pick *p, u32
 /* The server that has slot @at, or NULL. */
 static struct lvs_server *mh_owner(const struct lvs_mh *mh, u32 at)
 {
+	/* Pairs with the release of the slot: the array has the server of this index. */
 	u32 index = smp_load_acquire(&mh->slot[at]);
 	const struct lvs_mh_servers *t;
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Overflow: the server with the highest weight that has no more active connections than its
- * weight. */
+/* Overflow: the server with the highest weight that has no more active connections than its weight. */
 #include "sched/tournament.h"
 
 static struct lvs_load ovf_load(const struct lvs_server *s)

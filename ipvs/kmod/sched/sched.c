@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Binding schedulers to pools.  Everything here but picking runs under the
- * namespace's mutex and may sleep. */
+/* Binding schedulers to pools.  Everything here but picking runs under the namespace's mutex and may sleep. */
 #include "sched/sched.h"
 
 enum { LVS_PICK_TRIES = 64 };
@@ -27,6 +26,7 @@ static int lvs_node_alloc(struct lvs_sched_inst *inst, struct lvs_server *s)
 	node = kzalloc(inst->ops->node_size, GFP_KERNEL);
 	if (!node)
 		return -ENOMEM;
+	/* Publishes the zeroed node to lvs_sched_node(). */
 	smp_store_release(&s->node[inst->slot], node);
 	return 0;
 }
@@ -92,8 +92,10 @@ int lvs_sched_bind(struct lvs_pool *pool, const struct lvs_sched_ops *ops)
 			return err;
 	}
 	rcu_assign_pointer(pool->inst, inst);
-	/* After the grace period, no CPU picks from the old instance, and all changes of counts
-	 * that the new one has missed are visible here. */
+	/*
+	 * After the grace period, no CPU picks from the old instance, and all changes of counts
+	 * that the new one has missed are visible here.
+	 */
 	if (old || !list_empty(&pool->servers))
 		synchronize_rcu();
 	if (inst && ops->counts_changed) {
@@ -157,11 +159,13 @@ struct lvs_server *lvs_sched_pick_again(struct lvs_pool *pool, const struct lvs_
 	u32 tries, now;
 
 	for (tries = 0; !s && tries < LVS_PICK_TRIES; tries++) {
+		/* Reads the count after the failed pick. */
 		smp_rmb();
 		now = READ_ONCE(pool->removals);
 		if (now == removals)
 			break;
 		removals = now;
+		/* Reads the count before the next pick. */
 		smp_rmb();
 		inst = rcu_dereference(pool->inst);
 		s = inst ? inst->ops->pick(inst, p) : NULL;

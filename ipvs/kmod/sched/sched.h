@@ -76,8 +76,7 @@ struct lvs_pick {
 };
 
 enum {
-	/* From the packet quoted in an ICMP error.  The ends are already swapped, so saddr is the
-	 * client. */
+	/* From the packet quoted in an ICMP error.  The ends are already swapped, so saddr is the client. */
 	LVS_PICK_INVERSE = 1U << 0,
 	LVS_PICK_TEMPLATE = 1U << 1,	/* for a persistence template */
 };
@@ -93,11 +92,12 @@ struct lvs_sched_ops {
 	void (*stop)(struct lvs_sched_inst *inst);
 	/* @s is in the list already.  An error takes it out again. */
 	int (*server_added)(struct lvs_sched_inst *inst, struct lvs_server *s);
-	/* @s has left the list, and loses AVAILABLE after this call.  Picks may see it for an RCU
-	 * grace period; then its node is freed. */
+	/*
+	 * @s has left the list, and loses AVAILABLE after this call.  Picks may see it for an RCU
+	 * grace period; then its node is freed.
+	 */
 	void (*server_removed)(struct lvs_sched_inst *inst, struct lvs_server *s);
-	/* An edit has changed the weight or OVERLOAD of @s, or, if @s is NULL, the service's
-	 * flags. */
+	/* An edit has changed the weight or OVERLOAD of @s, or, if @s is NULL, the service's flags. */
 	void (*server_edited)(struct lvs_sched_inst *inst, struct lvs_server *s);
 	void (*counts_changed)(struct lvs_sched_inst *inst, struct lvs_server *s);
 	struct lvs_server *(*pick)(struct lvs_sched_inst *inst, const struct lvs_pick *p);
@@ -152,22 +152,28 @@ static inline u64 lvs_server_overhead(const struct lvs_server *s)
 	return min(((u64)max(active, 0) << 8) + (u64)max(inactive, 0), LVS_LOAD_MAX);
 }
 
-/* Is load @a for weight @wa strictly less than @b for @wb?  Loads are at most
- * LVS_LOAD_MAX and weights below 2^31, so nothing overflows. */
+/*
+ * Is load @a for weight @wa strictly less than @b for @wb?  Loads are at most
+ * LVS_LOAD_MAX and weights below 2^31, so nothing overflows.
+ */
 static __always_inline bool lvs_load_less(u64 a, u32 wa, u64 b, u32 wb)
 {
 	return a * wb < b * wa;
 }
 
-/* For the pool's owner.  Must be called with the namespace's mutex held.  A bind with NULL leaves
- * the pool without a scheduler.  If a bind fails, the old scheduler stays. */
+/*
+ * For the pool's owner.  Must be called with the namespace's mutex held.  A bind with NULL leaves
+ * the pool without a scheduler.  If a bind fails, the old scheduler stays.
+ */
 int lvs_sched_bind(struct lvs_pool *pool, const struct lvs_sched_ops *ops);
 int lvs_sched_server_added(struct lvs_pool *pool, struct lvs_server *s);
 void lvs_sched_server_removed(struct lvs_pool *pool, struct lvs_server *s);
 /* After a grace period since the removal (or before @s was ever in a list). */
 void lvs_sched_server_free(struct lvs_server *s);
-/* Stops all picks when the service is removed; server_removed is not called.  After an RCU grace
- * period, pass the result to lvs_sched_end(), which may sleep and needs no mutex. */
+/*
+ * Stops all picks when the service is removed; server_removed is not called.  After an RCU grace
+ * period, pass the result to lvs_sched_end(), which may sleep and needs no mutex.
+ */
 struct lvs_sched_inst *lvs_sched_detach(struct lvs_pool *pool);
 void lvs_sched_end(struct lvs_sched_inst *inst);
 void lvs_sched_edited(struct lvs_pool *pool, struct lvs_server *s);
@@ -179,11 +185,14 @@ const char *lvs_sched_name(const struct lvs_pool *pool);
 struct lvs_server *lvs_sched_pick_again(struct lvs_pool *pool, const struct lvs_pick *p,
 					u32 removals);
 
-/* A pick can fail because the server that it found was removed meanwhile, although other servers
- * exist.  So NULL is final only if no server was removed during the pick. */
+/*
+ * A pick can fail because the server that it found was removed meanwhile, although other servers
+ * exist.  So NULL is final only if no server was removed during the pick.
+ */
 static inline struct lvs_server *lvs_sched_pick(struct lvs_pool *pool,
 						const struct lvs_pick *p)
 {
+	/* Pairs with lvs_sched_server_removed(). */
 	u32 removals = smp_load_acquire(&pool->removals);
 	struct lvs_sched_inst *inst = rcu_dereference(pool->inst);
 	struct lvs_server *s = inst ? inst->ops->pick(inst, p) : NULL;

@@ -56,7 +56,9 @@ u32 lvs_server_array_add(struct lvs_sched_inst *inst, struct lvs_server_array *t
 	u32 seat = t->end;
 
 	WRITE_ONCE(t->id[seat], s->id);
+	/* Publishes the server after its fields and its id. */
 	smp_store_release(&t->at[seat], s);
+	/* Pairs with lvs_server_array_find(). */
 	smp_store_release(&t->end, seat + 1);
 	lvs_seat_set(inst, s, seat + 1);
 	return seat;
@@ -75,6 +77,7 @@ u32 lvs_server_array_remove(struct lvs_sched_inst *inst, struct lvs_server_array
 
 struct lvs_server *lvs_server_array_find(const struct lvs_server_array *t, u32 id)
 {
+	/* Pairs with lvs_server_array_add(): the seats below the end are filled. */
 	u32 low = 0, high = smp_load_acquire(&t->end), mid;
 
 	while (low < high) {

@@ -42,8 +42,10 @@ static inline u32 lvs_seat_of(const struct lvs_sched_inst *inst, const struct lv
 	return seat ? READ_ONCE(seat->no) - 1 : LVS_NO_SEAT;
 }
 
-/* Puts the pool's servers into a new array, with room for more; NULL without memory.  Their nodes
- * are not updated yet. */
+/*
+ * Puts the pool's servers into a new array, with room for more; NULL without memory.  Their nodes
+ * are not updated yet.
+ */
 struct lvs_server_array *lvs_server_array_alloc(const struct lvs_pool *pool, size_t extra_per_seat);
 /* Stores each server's seat in its node. */
 void lvs_server_array_set_seats(struct lvs_sched_inst *inst, const struct lvs_server_array *t);

@@ -29,8 +29,10 @@ static inline u32 lvs_slot_hash(u32 key)
 	return (key * 0x61c88647U) >> 24;
 }
 
-/* Fill all slots with the servers in list order.  Each server gets one slot in a
- * row, or with @weighted as many as its weight, at least one. */
+/*
+ * Fill all slots with the servers in list order.  Each server gets one slot in a
+ * row, or with @weighted as many as its weight, at least one.
+ */
 static inline void lvs_slots_fill(struct lvs_sched_inst *inst, bool weighted)
 {
 	struct lvs_slots *slots = lvs_sched_priv(inst);
@@ -47,7 +49,7 @@ static inline void lvs_slots_fill(struct lvs_sched_inst *inst, bool weighted)
 		list_for_each_entry(s, &pool->servers, list) {
 			times = weighted ? (u32)max(s->weight, 1) : 1;
 			for (; times && i < LVS_SLOTS; times--)
-				smp_store_release(&slots->at[i++], s);
+				smp_store_release(&slots->at[i++], s);	/* publishes the server to picks */
 			if (i == LVS_SLOTS)
 				break;
 		}

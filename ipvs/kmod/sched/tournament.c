@@ -56,8 +56,10 @@ static inline bool lvs_load_wide(const struct lvs_load *l)
 	return (l->load | (u64)l->weight << 16) > U32_MAX;
 }
 
-/* Load per weight in units of 2^-32, rounded down.  Keys compare like the exact fractions: with
- * weights below 2^16, two different fractions differ by more than one unit. */
+/*
+ * Load per weight in units of 2^-32, rounded down.  Keys compare like the exact fractions: with
+ * weights below 2^16, two different fractions differ by more than one unit.
+ */
 static inline u64 lvs_load_key(const struct lvs_load *l)
 {
 	return likely(l->weight) ? div_u64(l->load << 32, l->weight) : U64_MAX - 1;
@@ -65,8 +67,10 @@ static inline u64 lvs_load_key(const struct lvs_load *l)
 
 /* -------- the matches; all functions up to lvs_tournament_noted() need inst->lock */
 
-/* @seat has lost match @at, which is between @half seats and the next @half.
- * A seat from the other side wins the match if its key is below the bar. */
+/*
+ * @seat has lost match @at, which is between @half seats and the next @half.
+ * A seat from the other side wins the match if its key is below the bar.
+ */
 static inline void lvs_tournament_lost(const struct lvs_matches *m, unsigned long at, u32 seat, u32 half)
 {
 	m->loser[at] = seat;
@@ -192,8 +196,10 @@ static void lvs_tournament_noted(struct lvs_tournament *best, struct lvs_server_
 	}
 }
 
-/* Called after unlocking: plays the seats that were noted meanwhile.  If another CPU has the lock,
- * that CPU plays them. */
+/*
+ * Called after unlocking: plays the seats that were noted meanwhile.  If another CPU has the lock,
+ * that CPU plays them.
+ */
 static noinline void lvs_tournament_rest(struct lvs_sched_inst *inst)
 {
 	struct lvs_tournament *best = lvs_sched_priv(inst);
@@ -203,8 +209,7 @@ static noinline void lvs_tournament_rest(struct lvs_sched_inst *inst)
 			return;
 		lvs_tournament_noted(best, lvs_tournament_seats_held(inst));
 		spin_unlock(&inst->lock);
-		/* Unlock before reading postponed: a CPU that notes a seat later finds the lock
-		 * free. */
+		/* Unlock before reading postponed: a CPU that notes a seat later finds the lock free. */
 		smp_mb();
 	} while (READ_ONCE(best->postponed));
 }
@@ -213,13 +218,16 @@ static __always_inline void lvs_tournament_finish(struct lvs_sched_inst *inst)
 {
 	struct lvs_tournament *best = lvs_sched_priv(inst);
 
+	/* Unlock before reading postponed, as in lvs_tournament_rest(). */
 	smp_mb();
 	if (unlikely(READ_ONCE(best->postponed)))
 		lvs_tournament_rest(inst);
 }
 
-/* Notes the seat of @s for the CPU that has the lock.  Repeats that if the array was replaced
- * meanwhile.  An array that is published later is filled from the counters, and needs no note. */
+/*
+ * Notes the seat of @s for the CPU that has the lock.  Repeats that if the array was replaced
+ * meanwhile.  An array that is published later is filled from the counters, and needs no note.
+ */
 static noinline void lvs_tournament_note(struct lvs_sched_inst *inst, const struct lvs_server *s)
 {
 	struct lvs_tournament *best = lvs_sched_priv(inst);
@@ -232,6 +240,7 @@ static noinline void lvs_tournament_note(struct lvs_sched_inst *inst, const stru
 		if (seat < t->cap)
 			set_bit((int)(seat % BITS_PER_LONG),
 				&lvs_tournament_notes(t)[seat / BITS_PER_LONG]);
+		/* Sets the note before postponed announces it. */
 		smp_mb__after_atomic();
 		xchg(&best->postponed, 1);
 	} while (t != rcu_access_pointer(best->seats));
@@ -258,8 +267,7 @@ void lvs_tournament_counts(struct lvs_sched_inst *inst, struct lvs_server *s)
 	lvs_tournament_finish(inst);
 }
 
-/* The champion has reached its threshold or is being removed, and the tournament is not updated
- * yet. */
+/* The champion has reached its threshold or is being removed, and the tournament is not updated yet. */
 static noinline struct lvs_server *lvs_tournament_again(struct lvs_sched_inst *inst)
 {
 	struct lvs_tournament *best = lvs_sched_priv(inst);
@@ -321,8 +329,7 @@ static void lvs_tournament_enter(struct lvs_tournament *best, const struct lvs_s
 	WRITE_ONCE(best->roomy, roomy);
 }
 
-/* Plays all matches: first computes the winners, then replaces them with the losers, from the final
- * down. */
+/* Plays all matches: first computes the winners, then replaces them with the losers, from the final down. */
 static void lvs_tournament_season(struct lvs_tournament *best, const struct lvs_server_array *t)
 {
 	const struct lvs_matches m = lvs_tournament_matches(t);
@@ -386,6 +393,7 @@ int lvs_tournament_added(struct lvs_sched_inst *inst, struct lvs_server *s)
 		return lvs_tournament_remake(inst);
 	lvs_tournament_begin(inst);
 	seat = lvs_server_array_add(inst, t, s);
+	/* Publishes the seat before it reads the counters; pairs with lvs_tournament_counts(). */
 	smp_mb();
 	lvs_tournament_seat(lvs_sched_priv(inst), t, seat);
 	lvs_tournament_end(inst);

@@ -61,8 +61,7 @@ void lvs_tournament_edited(struct lvs_sched_inst *inst, struct lvs_server *s);
 void lvs_tournament_counts(struct lvs_sched_inst *inst, struct lvs_server *s);
 struct lvs_server *lvs_tournament_pick(struct lvs_sched_inst *inst, const struct lvs_pick *p);
 
-/* Does @s have fewer active connections than half its weight, and is it below its upper
- * threshold? */
+/* Does @s have fewer active connections than half its weight, and is it below its upper threshold? */
 static inline u32 lvs_server_roomy(const struct lvs_server *s)
 {
 	return (s64)atomic_read(&s->active) * 2 < READ_ONCE(s->weight) &&

@@ -32,8 +32,10 @@ static u64 lvs_tree_worth(const struct lvs_tree *tree, const struct lvs_server_a
 	return s ? tree->value(s) : 0;
 }
 
-/* Checks again after writing: another CPU may have changed
- * the flags and skipped its update, because the old value matched. */
+/*
+ * Checks again after writing: another CPU may have changed
+ * the flags and skipped its update, because the old value matched.
+ */
 static void lvs_tree_settle(struct lvs_sched_inst *inst, struct lvs_server_array *t, u32 seat)
 {
 	const struct lvs_tree *tree = lvs_sched_priv(inst);
@@ -44,6 +46,7 @@ static void lvs_tree_settle(struct lvs_sched_inst *inst, struct lvs_server_array
 
 	while ((worth = lvs_tree_worth(tree, t, seat)) != *leaf) {
 		lvs_tree_put(tree, t, seat, worth);
+		/* Writes the leaf before it reads the server again; pairs with lvs_tree_counts(). */
 		smp_mb();
 	}
 }
@@ -67,8 +70,7 @@ static struct lvs_server_array *lvs_tree_make(struct lvs_sched_inst *inst)
 	return t;
 }
 
-/* Replaces the tree with @t.  Another CPU may still change the old tree, so every
- * value is read a second time. */
+/* Replaces the tree with @t.  Another CPU may still change the old tree, so every value is read a second time. */
 static void lvs_tree_replace(struct lvs_sched_inst *inst, struct lvs_server_array *t)
 {
 	struct lvs_tree *tree = lvs_sched_priv(inst);
@@ -78,6 +80,7 @@ static void lvs_tree_replace(struct lvs_sched_inst *inst, struct lvs_server_arra
 	spin_lock_bh(&inst->lock);
 	lvs_server_array_set_seats(inst, t);
 	rcu_assign_pointer(tree->seats, t);
+	/* Publishes the array before it reads the servers; pairs with lvs_tree_counts(). */
 	smp_mb();
 	for (i = 0; i < t->end; i++)
 		lvs_tree_settle(inst, t, i);
@@ -119,6 +122,7 @@ int lvs_tree_added(struct lvs_sched_inst *inst, struct lvs_server *s)
 		return lvs_tree_remake(inst);
 	spin_lock_bh(&inst->lock);
 	seat = lvs_server_array_add(inst, t, s);
+	/* Publishes the seat before it reads the server; pairs with lvs_tree_counts(). */
 	smp_mb();
 	lvs_tree_settle(inst, t, seat);
 	spin_unlock_bh(&inst->lock);
@@ -152,8 +156,7 @@ void lvs_tree_refresh(struct lvs_sched_inst *inst, struct lvs_server *s)
 	spin_unlock_bh(&inst->lock);
 }
 
-/* The highest leaf under node @i with a value of at least @least.  0 if another CPU has just
- * lowered it. */
+/* The highest leaf under node @i with a value of at least @least.  0 if another CPU has just lowered it. */
 static u32 lvs_tree_descend(const u64 *v, u32 cap, u32 i, u64 least)
 {
 	while (i < cap) {

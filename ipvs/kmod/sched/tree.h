@@ -34,8 +34,10 @@ void lvs_tree_removed(struct lvs_sched_inst *inst, struct lvs_server *s);
 /* Recomputes the value of @s. */
 void lvs_tree_refresh(struct lvs_sched_inst *inst, struct lvs_server *s);
 
-/* Node 1 is the root, the children of i are 2i and 2i + 1, leaves start at cap.  Node 0 holds the
- * greatest value that any leaf has had in this array. */
+/*
+ * Node 1 is the root, the children of i are 2i and 2i + 1, leaves start at cap.  Node 0 holds the
+ * greatest value that any leaf has had in this array.
+ */
 static inline u64 *lvs_tree_nodes(const struct lvs_server_array *t)
 {
 	return lvs_server_array_extra(t);
@@ -72,8 +74,10 @@ static __always_inline void lvs_tree_counts(struct lvs_sched_inst *inst, struct 
 	lvs_tree_refresh(inst, s);
 }
 
-/* The highest seat below @seat whose value is at least @least, or LVS_NO_SEAT.  If @seat is
- * LVS_NO_SEAT, all seats are searched.  LVS_TREE_MAX only. */
+/*
+ * The highest seat below @seat whose value is at least @least, or LVS_NO_SEAT.  If @seat is
+ * LVS_NO_SEAT, all seats are searched.  LVS_TREE_MAX only.
+ */
 u32 lvs_tree_below(const struct lvs_server_array *t, u32 seat, u64 least);
 
 #endif

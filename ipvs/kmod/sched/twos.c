@@ -92,8 +92,7 @@ static struct lvs_server *twos_draw(const struct lvs_server_array *t)
 	return s && lvs_server_eligible(s) ? s : NULL;
 }
 
-/* A draw fails if no server is eligible, or while the tree is being updated.  So try several
- * times. */
+/* A draw fails if no server is eligible, or while the tree is being updated.  So try several times. */
 static struct lvs_server *twos_draw_surely(const struct lvs_server_array *t)
 {
 	struct lvs_server *s = NULL;

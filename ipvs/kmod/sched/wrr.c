@@ -113,8 +113,7 @@ static void wrr_counts(struct lvs_sched_inst *inst, struct lvs_server *s)
 	lvs_tree_counts(inst, s, wrr_value);
 }
 
-/* The next level after @level that an eligible server reaches.  @most is the greatest eligible
- * weight. */
+/* The next level after @level that an eligible server reaches.  @most is the greatest eligible weight. */
 static u32 wrr_next_level(const struct lvs_wrr *wrr, u32 level, u32 most)
 {
 	u32 step = READ_ONCE(wrr->step), top = READ_ONCE(wrr->top);

@@ -189,8 +189,10 @@ static int lvs_sync_begin_role(struct lvs_netns *ns, enum lvs_sync_role role, st
 	return 0;
 }
 
-/* Adds @by to the number of daemons.  A daemon cannot run while a server has another family than its
- * service, because a record has only one family. */
+/*
+ * Adds @by to the number of daemons.  A daemon cannot run while a server has another family than its
+ * service, because a record has only one family.
+ */
 static int lvs_sync_count(struct lvs_netns *ns, int by)
 {
 	int err = 0;

@@ -5,8 +5,10 @@
 
 #include "table/netns_ipvs.h"
 
-/* These may sleep, and must be called without ns->lock.  Start fills in the defaults of *@cfg.
- * -ENODEV: no such interface; -EEXIST; -EINVAL: a server has another family than its service. */
+/*
+ * These may sleep, and must be called without ns->lock.  Start fills in the defaults of *@cfg.
+ * -ENODEV: no such interface; -EEXIST; -EINVAL: a server has another family than its service.
+ */
 int lvs_sync_start(struct lvs_netns *ns, enum lvs_sync_role role, struct lvs_sync_cfg *cfg);
 /* -ESRCH: it does not run. */
 int lvs_sync_stop(struct lvs_netns *ns, enum lvs_sync_role role);

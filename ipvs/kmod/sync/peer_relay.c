@@ -100,8 +100,10 @@ static bool lvs_relay_is_below(const union nf_inet_addr *a, const union nf_inet_
 	return memcmp(a, b, sizeof(*a)) < 0;
 }
 
-/* The directors form a ring in the order of their addresses.  NULL: a packet has passed
- * all of them after so many @relays. */
+/*
+ * The directors form a ring in the order of their addresses.  NULL: a packet has passed
+ * all of them after so many @relays.
+ */
 static const struct lvs_peer *lvs_relay_next(const struct lvs_peers *g, u32 relays)
 {
 	const struct lvs_peer *lowest = NULL, *next = NULL;

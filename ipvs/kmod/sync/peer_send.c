@@ -202,8 +202,7 @@ void lvs_peers_tick(struct timer_list *timer)
 	lvs_peers_unlock(g);
 }
 
-/* Counts a new connection in @count: g->begun or g->opened.  True: there are few, so send its record at
- * once. */
+/* Counts a new connection in @count: g->begun or g->opened.  True: there are few, so send its record at once. */
 static __always_inline bool lvs_send_hurries(struct lvs_peers *g, u32 *count)
 {
 	unsigned long passed = jiffies - g->hurry_since;
@@ -231,8 +230,7 @@ static bool lvs_peers_know_fullnat(const struct lvs_peers *g)
 	return true;
 }
 
-/* Adds a record of any kind, to a new batch if needed.  True: a
- * batch was full. */
+/* Adds a record of any kind, to a new batch if needed.  True: a batch was full. */
 static noinline bool lvs_send_add(struct lvs_peers *g, const struct lvs_conn *cp)
 {
 	bool was_full = g->filling;
@@ -286,8 +284,10 @@ void lvs_peers_send(struct lvs_peers *g, const struct lvs_conn *cp, bool is_new)
 	lvs_peers_unlock(g);
 }
 
-/* Sends a record for a SYN, so that the handshake can complete at a peer.  The rate is limited, so a
- * SYN flood causes few datagrams. */
+/*
+ * Sends a record for a SYN, so that the handshake can complete at a peer.  The rate is limited, so a
+ * SYN flood causes few datagrams.
+ */
 void lvs_peers_send_opening(struct lvs_peers *g, const struct lvs_conn *cp)
 {
 	lvs_assert_packet();
@@ -355,10 +355,12 @@ static bool lvs_bulk_fill(struct lvs_peers *g, struct lvs_sync_batch *p, struct 
 		cp = lvs_conn_table_walk(&g->ns->conns, at);
 		if (!cp && !at->more)
 			return true;
-		if (!cp && (steps += LVS_BULK_STEPS / 8) >= LVS_BULK_STEPS)
-			return false;
-		if (!cp)
+		if (!cp) {
+			steps += LVS_BULK_STEPS / 8;
+			if (steps >= LVS_BULK_STEPS)
+				return false;
 			continue;
+		}
 		if (at->bucket != chain) {
 			is_first = false;
 			chain = at->bucket;

@@ -38,6 +38,7 @@ static void lvs_peers_count(struct lvs_sync_counters *n, enum lvs_stream_got got
 /* Gives @p to the stream, and applies the records of all batches that are now in order. */
 static void lvs_peer_receive(struct lvs_peers *g, struct lvs_peer *peer, struct lvs_sync_batch *p)
 {
+	/* Pairs with lvs_changed(): the servers of this count are visible. */
 	u32 servers = smp_load_acquire(&g->ns->servers_added);
 	u64 now;
 
@@ -315,8 +316,7 @@ static bool lvs_peers_stay(const struct lvs_peers *g, const struct lvs_peers_cfg
 	       g->keys.is_secret == cfg->has_key && !crypto_memneq(g->key, cfg->key, sizeof(g->key));
 }
 
-/* If binding fails, the new setting of multicast still
- * applies. */
+/* If binding fails, the new setting of multicast still applies. */
 static int lvs_peers_apply(struct lvs_netns *ns, const struct lvs_peers_cfg *cfg, int ifindex)
 {
 	struct lvs_peers *g = lvs_peers_of(ns);

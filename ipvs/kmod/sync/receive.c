@@ -129,8 +129,10 @@ static noinline bool lvs_rx_fits_sources(const struct lvs_sync_rx *h, const stru
 	return lvs_sources_have(s, r->af, r->source.addr.ip6);
 }
 
-/* Finds the server of @r.  A small cache helps, because the records of a datagram name few servers.
- * NULL: the service has no such server or port; an error: there is no such service. */
+/*
+ * Finds the server of @r.  A small cache helps, because the records of a datagram name few servers.
+ * NULL: the service has no such server or port; an error: there is no such service.
+ */
 static __always_inline struct lvs_dest *lvs_rx_dest(struct lvs_sync_rx *h, const struct lvs_sync_record *r)
 {
 	u32 mix = ntohl(r->daddr.ip ^ r->daddr.ip6[3]) + ntohs(r->dport) + 11 * ntohl(r->vaddr.ip ^ r->vaddr.ip6[3]);

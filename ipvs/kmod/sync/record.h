@@ -63,8 +63,10 @@ enum { LVS_RECORD_SHORT = 24, LVS_RECORD_SECONDS = 0xffffff };
 
 /* False: there is no room for it. */
 bool lvs_sync_batch_add(struct lvs_sync_batch *p, const struct lvs_sync_record *r);
-/* The record at *@at, which begins as 0.  1: *@r is the next one, all of it checked.  0: there
- * are no more.  -EINVAL: the rest is broken.  The texts of *@r are in the batch. */
+/*
+ * The record at *@at, which begins as 0.  1: *@r is the next one, all of it checked.  0: there
+ * are no more.  -EINVAL: the rest is broken.  The texts of *@r are in the batch.
+ */
 int lvs_sync_batch_next(const struct lvs_sync_batch *p, u32 *at, struct lvs_sync_record *r);
 
 static __always_inline void lvs_record_begin(u8 *to, u8 kind, const struct lvs_sync_record *r)

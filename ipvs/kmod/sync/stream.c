@@ -167,8 +167,10 @@ static u64 lvs_stream_bit(u64 n)
 	return 1ULL << n % LVS_STREAM_WINDOW;
 }
 
-/* A repeated batch does not show how long a round trip takes.  If it must be repeated again, assume
- * that it takes a little longer: loss hits few batches twice, but a slow receiver all of them. */
+/*
+ * A repeated batch does not show how long a round trip takes.  If it must be repeated again, assume
+ * that it takes a little longer: loss hits few batches twice, but a slow receiver all of them.
+ */
 static void lvs_stream_repeat(struct lvs_stream_out *o, u64 n)
 {
 	if (o->repeated & lvs_stream_bit(n))
@@ -322,8 +324,10 @@ static void lvs_stream_clock(struct lvs_stream_in *in, u32 now, u32 ahead)
 		in->ahead = ahead;
 }
 
-/* Measures the round trip of the last batch that has arrived.  Even an idle link needs the delay of the
- * acknowledgement, and some ticks. */
+/*
+ * Measures the round trip of the last batch that has arrived.  Even an idle link needs the delay of the
+ * acknowledgement, and some ticks.
+ */
 static void lvs_stream_measure(struct lvs_stream *s, u32 now)
 {
 	struct lvs_stream_out *o = &s->out;

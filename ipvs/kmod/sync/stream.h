@@ -113,16 +113,22 @@ void lvs_stream_end(struct lvs_stream *s);
 /* -------- sending */
 /* Computes the digest of the complete batch @p.  The keys of any stream give the same result. */
 void lvs_stream_seal(const struct lvs_stream_keys *k, struct lvs_sync_batch *p);
-/* Queues a sealed batch.  -ENOTCONN: there is no session; -ENOBUFS: the queue already has @most
- * batches (at most LVS_STREAM_QUEUE).  In both cases a later sweep sends the records. */
+/*
+ * Queues a sealed batch.  -ENOTCONN: there is no session; -ENOBUFS: the queue already has @most
+ * batches (at most LVS_STREAM_QUEUE).  In both cases a later sweep sends the records.
+ */
 int lvs_stream_push(struct lvs_stream *s, struct lvs_sync_batch *p, u32 most);
 /* A record could not be queued, so a sweep is needed. */
 void lvs_stream_lost(struct lvs_stream *s);
-/* The kind of the batch of a sweep that the stream wants now, or 0.  The owner adds
- * LVS_SYNC_BATCH_LAST when it has no more. */
+/*
+ * The kind of the batch of a sweep that the stream wants now, or 0.  The owner adds
+ * LVS_SYNC_BATCH_LAST when it has no more.
+ */
 u8 lvs_stream_bulk_kind(const struct lvs_stream *s);
-/* True: send @head, with the body of *@p unless that is NULL.  Call this until it returns false, after
- * every other call and when the time from lvs_stream_wait() has passed. */
+/*
+ * True: send @head, with the body of *@p unless that is NULL.  Call this until it returns false, after
+ * every other call and when the time from lvs_stream_wait() has passed.
+ */
 bool lvs_stream_next(struct lvs_stream *s, u32 now, __le64 *head, const struct lvs_sync_batch **p);
 u32 lvs_stream_wait(const struct lvs_stream *s, u32 now);
 

@@ -98,8 +98,10 @@ struct lvs_sync_reader {
 enum lvs_sync_got { LVS_SYNC_BAD, LVS_SYNC_FOREIGN, LVS_SYNC_GOOD };
 /* Foreign: of another id, unless @id is 0, or of another version. */
 enum lvs_sync_got lvs_sync_open(struct lvs_sync_reader *in, const u8 *data, u32 len, u8 id);
-/* 1: *@r is the next record, all of it checked.  0: there are no more.  -EINVAL: the rest is
- * broken.  The texts of *@r are in the datagram. */
+/*
+ * 1: *@r is the next record, all of it checked.  0: there are no more.  -EINVAL: the rest is
+ * broken.  The texts of *@r are in the datagram.
+ */
 int lvs_sync_next(struct lvs_sync_reader *in, struct lvs_sync_record *r);
 
 /* -------- when to send */

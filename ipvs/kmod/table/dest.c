@@ -232,6 +232,7 @@ static bool lvs_dest_compare_thresholds(struct lvs_dest *dest)
  */
 static bool lvs_dest_threshold(struct lvs_dest *dest)
 {
+	/* Orders the caller's change of the counts before the comparison. */
 	smp_mb();
 	if (!lvs_dest_compare_thresholds(dest))
 		return false;
@@ -655,8 +656,10 @@ void lvs_dest_unlink(struct lvs_service *svc, struct lvs_dest *dest, bool notify
 
 	list_del_rcu(&dest->server.list);
 	WRITE_ONCE(svc->pool.n_servers, svc->pool.n_servers - 1);
-	/* Remove it from the scheduler before marking it unavailable.  In the opposite order, the
-	 * scheduler could pick an unavailable server. */
+	/*
+	 * Remove it from the scheduler before marking it unavailable.  In the opposite order, the
+	 * scheduler could pick an unavailable server.
+	 */
 	if (notify)
 		lvs_sched_server_removed(&svc->pool, &dest->server);
 	lvs_server_flag(&dest->server, LVS_SERVER_AVAILABLE, false);

@@ -8,16 +8,20 @@
 
 /* [rcu] */
 struct lvs_dest *lvs_dest_find(struct lvs_service *svc, const struct lvs_dest_key *key);
-/* [config] Checks in stock's order: -EAFNOSUPPORT, -EINVAL (family against
+/*
+ * [config] Checks in stock's order: -EAFNOSUPPORT, -EINVAL (family against
  * service and method or while a daemon runs, threshold, GUE port 0, full NAT), -ERANGE (weight, thresholds),
- * -EEXIST, -EINVAL (address not unicast or local), -ENOMEM, the scheduler's. */
+ * -EEXIST, -EINVAL (address not unicast or local), -ENOMEM, the scheduler's.
+ */
 int lvs_dest_add(struct lvs_service *svc, const struct lvs_dest_key *key,
 		 const struct lvs_dest_cfg *cfg);
 /* [config] the same checks, -ENOENT instead of -EEXIST. */
 int lvs_dest_edit(struct lvs_service *svc, const struct lvs_dest_key *key,
 		  const struct lvs_dest_cfg *cfg);
-/* [config] Returns the error that adding or editing the dest would give, and changes nothing.
- * @svc is NULL if the service @svc_key does not exist yet. */
+/*
+ * [config] Returns the error that adding or editing the dest would give, and changes nothing.
+ * @svc is NULL if the service @svc_key does not exist yet.
+ */
 int lvs_dest_validate(struct lvs_netns *ns, struct lvs_service *svc, const struct lvs_svc_key *svc_key,
 		   const struct lvs_dest_key *key, const struct lvs_dest_cfg *cfg);
 /* [config] Adds a dest that has passed lvs_dest_validate() and is not in @svc yet. */
@@ -35,8 +39,10 @@ bool lvs_dest_has_sources(const struct lvs_dest *dest, const struct lvs_dest_cfg
 void lvs_dests_reserve(struct lvs_service *svc, u32 n);
 /* [config] -ENOENT. */
 int lvs_dest_del(struct lvs_service *svc, const struct lvs_dest_key *key);
-/* [rcu] Newest first: the first dest with server.id < *id (start with U32_MAX);
- * *id becomes its id.  NULL at the end. */
+/*
+ * [rcu] Newest first: the first dest with server.id < *id (start with U32_MAX);
+ * *id becomes its id.  NULL at the end.
+ */
 struct lvs_dest *lvs_dest_next(struct lvs_service *svc, u32 *id);
 
 /* [config] @dest is no longer a suspect, silent or dead. */

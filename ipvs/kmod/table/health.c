@@ -75,6 +75,7 @@ static void lvs_dest_examine(struct lvs_dest *dest, bool is_overdue)
 	lvs_server_flag(&dest->server, LVS_SERVER_SILENT, is_unreachable);
 	if (n && (is_overdue || is_unreachable)) {
 		WRITE_ONCE(dest->health.suspected, (u32)jiffies);
+		/* Publishes the time of the suspicion to probe.c. */
 		smp_store_release(&dest->health.is_suspect, true);
 	}
 }

@@ -27,8 +27,10 @@ static inline void lvs_dest_await_answer(struct lvs_dest *dest)
 	WRITE_ONCE(dest->health.answer, LVS_ANSWER_AWAITED);
 }
 
-/* @dest gets a packet of UDP or SCTP.  Some servers never answer, and without NAT no answer passes through
- * here.  So only a server that has answered so far owes an answer. */
+/*
+ * @dest gets a packet of UDP or SCTP.  Some servers never answer, and without NAT no answer passes through
+ * here.  So only a server that has answered so far owes an answer.
+ */
 static inline void lvs_dest_datagram_sent(struct lvs_dest *dest)
 {
 	if (READ_ONCE(dest->health.answer) == LVS_ANSWER_GIVEN && !(READ_ONCE(dest->conn_flags) & IP_VS_CONN_F_NOOUTPUT))
@@ -42,14 +44,18 @@ static __always_inline void lvs_dest_datagram_received(struct lvs_dest *dest)
 		lvs_dest_mark_alive(dest);
 }
 
-/* The next hop of @dst, the route to @dest, without a reference.  NULL: @dst is NULL, or has no next hop that
- * ARP or neighbour discovery can ask. */
+/*
+ * The next hop of @dst, the route to @dest, without a reference.  NULL: @dst is NULL, or has no next hop that
+ * ARP or neighbour discovery can ask.
+ */
 struct neighbour *lvs_dest_neigh(const struct lvs_dest *dest, struct dst_entry *dst);
 
 /* Searches for a sign of failure: an answer is overdue, or the kernel cannot resolve the next hop. */
 void lvs_dest_check_quiet(struct lvs_dest *dest);
-/* Has @dest or its gateway missed a probe?  Only calls of this function start the probes and let them go on.
- * Without retries no server is probed or silent. */
+/*
+ * Has @dest or its gateway missed a probe?  Only calls of this function start the probes and let them go on.
+ * Without retries no server is probed or silent.
+ */
 static __always_inline bool lvs_dest_is_silent(struct lvs_dest *dest)
 {
 	if (unlikely((u32)jiffies - READ_ONCE(dest->health.answered) >= LVS_ANSWER_TIMEOUT))

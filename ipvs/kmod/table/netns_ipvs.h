@@ -66,8 +66,10 @@ enum lvs_event {
 	LVS_EV_DEST_ADDED, LVS_EV_DEST_CHANGED, LVS_EV_DEST_REMOVED,
 	LVS_EV_CONFIG_CHANGED, LVS_EV_ZEROED,
 };
-/* [config] Called after each change, with ns->genid already incremented.  @svc and @dest are NULL
- * if they do not apply. */
+/*
+ * [config] Called after each change, with ns->genid already incremented.  @svc and @dest are NULL
+ * if they do not apply.
+ */
 typedef void lvs_changed_fn(struct lvs_netns *ns, enum lvs_event what,
 			    const struct lvs_service *svc, const struct lvs_dest *dest);
 
@@ -254,7 +256,7 @@ static inline void lvs_changed(struct lvs_netns *ns, enum lvs_event what,
 
 	ns->genid++;
 	if (what == LVS_EV_DEST_ADDED)
-		smp_store_release(&ns->servers_added, ns->servers_added + 1);
+		smp_store_release(&ns->servers_added, ns->servers_added + 1);	/* pairs with lvs_peer_receive() */
 	ns->changed(ns, what, svc, dest);
 }
 

@@ -11,8 +11,10 @@
 enum {
 	/* A server that owes an answer for this long is a suspect. */
 	LVS_ANSWER_TIMEOUT = HZ / 4,
-	/* A device sends at most one probe in this time, and the answer must come within it.  Switches with
-	 * ARP inspection commonly allow a port 15 packets a second, and the kernel and lvsd need some, too. */
+	/*
+	 * A device sends at most one probe in this time, and the answer must come within it.  Switches with
+	 * ARP inspection commonly allow a port 15 packets a second, and the kernel and lvsd need some, too.
+	 */
 	LVS_PROBE_INTERVAL = HZ / 5,
 	/* A suspect gets no more probes when no client has needed it for this long. */
 	LVS_SUSPECT_UNUSED = 10 * HZ,

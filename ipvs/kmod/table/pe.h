@@ -15,8 +15,10 @@ struct module;
 struct lvs_pe {
 	const char *name;
 	struct module *owner;
-	/* The key of a datagram's @len bytes: *@key points into them.  Returns its length, 1 to
-	 * LVS_PE_KEY_MAX printable characters without a space; 0: there is none.  Pure. */
+	/*
+	 * The key of a datagram's @len bytes: *@key points into them.  Returns its length, 1 to
+	 * LVS_PE_KEY_MAX printable characters without a space; 0: there is none.  Pure.
+	 */
 	u32 (*find)(const char *data, u32 len, const char **key);
 };
 

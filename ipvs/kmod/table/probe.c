@@ -75,8 +75,10 @@ static void lvs_neigh_solicit(struct neighbour *n)
 		return;
 	}
 
-	/* With this count the request is a broadcast, which also finds a server that has a new link-layer
-	 * address.  The kernel sets the count again before it begins to probe. */
+	/*
+	 * With this count the request is a broadcast, which also finds a server that has a new link-layer
+	 * address.  The kernel sets the count again before it begins to probe.
+	 */
 	write_lock(&n->lock);
 	if (!(n->nud_state & (NUD_PROBE | NUD_INCOMPLETE)))
 		atomic_set(&n->probes, unicasts);
@@ -111,8 +113,10 @@ static void lvs_link_free(struct lvs_link *link)
 	kfree(link);
 }
 
-/* Makes the next hop of @dest the witness of @link, with a chance of one in @candidates + 1.
- * False: @dest is no candidate. */
+/*
+ * Makes the next hop of @dest the witness of @link, with a chance of one in @candidates + 1.
+ * False: @dest is no candidate.
+ */
 static bool lvs_link_offer_witness(struct lvs_link *link, struct lvs_dest *dest, u32 candidates)
 {
 	struct dst_entry *dst = lvs_route_dest(dest, NULL);
@@ -237,6 +241,7 @@ static void lvs_probe_round(struct lvs_netns *ns)
 
 	xa_for_each(&ns->service_ids, id, svc) {
 		list_for_each_entry(s, &svc->pool.servers, list) {
+			/* Pairs with the release in health.c: the time of the suspicion is visible. */
 			if (!smp_load_acquire(&lvs_dest_of(s)->health.is_suspect))
 				continue;
 			lvs_probe_lock();

@@ -37,8 +37,10 @@ void lvs_dest_forget_route(struct lvs_dest *dest)
 		lvs_route_swap(dest, NULL);
 }
 
-/* KNOWN_NH: the neighbour to ask for is the server (or its gateway), never the
- * packet's own destination, which in direct routing is the virtual address. */
+/*
+ * KNOWN_NH: the neighbour to ask for is the server (or its gateway), never the
+ * packet's own destination, which in direct routing is the virtual address.
+ */
 static struct dst_entry *lvs_route4(struct net *net, __be32 daddr, __be32 *saddr)
 {
 	struct flowi4 fl4 = { .daddr = daddr, .flowi4_flags = FLOWI_FLAG_KNOWN_NH };
@@ -210,8 +212,7 @@ struct dst_entry *lvs_route_refresh(struct lvs_dest *dest, union nf_inet_addr *s
 	rt->is_direct = lvs_dst_is_direct(dst, (u8)dest->server.af);
 	rt->saddr = own;
 	lvs_route_swap(dest, rt);
-	/* The device may have gone down, or the dest may have been removed, before the route was
-	 * cached. */
+	/* The device may have gone down, or the dest may have been removed, before the route was cached. */
 	smp_mb();
 	if (unlikely(!netif_running(dst->dev) ||
 		     !(READ_ONCE(dest->server.flags) & LVS_SERVER_AVAILABLE)))

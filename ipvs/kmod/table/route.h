@@ -7,8 +7,10 @@
 #include "table/objects.h"
 
 void lvs_dest_forget_route(struct lvs_dest *dest);	/* any context */
-/* The route to @dest; no reference is taken.  NULL: none.  If @saddr is not NULL, it gets the source
- * address of the route. */
+/*
+ * The route to @dest; no reference is taken.  NULL: none.  If @saddr is not NULL, it gets the source
+ * address of the route.
+ */
 struct dst_entry *lvs_route_refresh(struct lvs_dest *dest, union nf_inet_addr *saddr);
 static __always_inline struct dst_entry *lvs_route_dest(struct lvs_dest *dest,
 							union nf_inet_addr *saddr)

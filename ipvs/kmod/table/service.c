@@ -129,8 +129,10 @@ static void lvs_svc_count_kind(struct lvs_netns *ns, const struct lvs_svc_key *k
 		WRITE_ONCE(ns->n_ftp, ns->n_ftp + by);
 }
 
-/* Looks up the scheduler and the persistence engine.  Makes the same checks as stock IPVS, in the
- * same order.  On success, the caller must release *@pe. */
+/*
+ * Looks up the scheduler and the persistence engine.  Makes the same checks as stock IPVS, in the
+ * same order.  On success, the caller must release *@pe.
+ */
 static int lvs_svc_check(u16 af, const struct lvs_svc_cfg *cfg,
 			 const struct lvs_sched_ops **ops, const struct lvs_pe **pe)
 {
@@ -178,8 +180,7 @@ const char *lvs_service_pe(const struct lvs_service *svc)
 	return pe ? pe->name : "";
 }
 
-/* Takes over the reference to @pe.  lvs_pe_unregister() waits for packets that use the old
- * engine. */
+/* Takes over the reference to @pe.  lvs_pe_unregister() waits for packets that use the old engine. */
 static void lvs_svc_set_pe(struct lvs_service *svc, const struct lvs_pe *pe)
 {
 	const struct lvs_pe *old = lvs_svc_pe(svc);

@@ -7,8 +7,10 @@
 
 /* [rcu] NULL when absent. */
 struct lvs_service *lvs_service_find(struct lvs_netns *ns, const struct lvs_svc_key *key);
-/* [config] Errors: -EEXIST, -ENOENT (scheduler, PE), -EINVAL (IPv6 prefix), -ENOMEM, -ENOPROTOOPT
- * (the module is being unloaded), or an error of the scheduler. */
+/*
+ * [config] Errors: -EEXIST, -ENOENT (scheduler, PE), -EINVAL (IPv6 prefix), -ENOMEM, -ENOPROTOOPT
+ * (the module is being unloaded), or an error of the scheduler.
+ */
 int lvs_service_add(struct lvs_netns *ns, const struct lvs_svc_key *key,
 		    const struct lvs_svc_cfg *cfg, struct lvs_service **out);
 /* [config] The same errors except -EEXIST.  A failure leaves the service unchanged. */
@@ -21,8 +23,10 @@ int lvs_service_validate(u16 af, const struct lvs_svc_cfg *cfg);
 void lvs_service_del(struct lvs_service *svc);
 /* [config] Deletes all services. */
 void lvs_flush(struct lvs_netns *ns);
-/* [rcu] The first service with an id >= *id, in order of creation; *id becomes
- * the id to go on with.  Survives any change in between.  NULL at the end. */
+/*
+ * [rcu] The first service with an id >= *id, in order of creation; *id becomes
+ * the id to go on with.  Survives any change in between.  NULL at the end.
+ */
 struct lvs_service *lvs_service_next(struct lvs_netns *ns, u32 *id);
 
 struct lvs_service *lvs_service_for(struct lvs_netns *ns, u16 af, u32 fwmark, u16 proto,
@@ -32,8 +36,7 @@ struct lvs_service *lvs_service_for(struct lvs_netns *ns, u16 af, u32 fwmark, u1
 int lvs_wheels_alloc(struct lvs_netns *ns);
 /* [config] Is there a server of another family than its service? */
 bool lvs_has_mixed_families(struct lvs_netns *ns);
-/* [config] Sizes the tables at once for this many services, dests and NAT dests.  All 0: no more
- * are expected. */
+/* [config] Sizes the tables at once for this many services, dests and NAT dests.  All 0: no more are expected. */
 void lvs_tables_reserve(struct lvs_netns *ns, u32 services, u32 dests, u32 nat);
 /* [config] conn_lfactor or svc_lfactor was written. */
 void lvs_lfactor_update(struct lvs_netns *ns);
@@ -43,8 +46,7 @@ void lvs_service_table_stats(struct lvs_netns *ns, struct lvs_htable_stats *shap
 struct lvs_timeouts {
 	int tcp, tcp_fin, udp;		/* seconds */
 };
-/* [config] 0 keeps a value; -EINVAL (nothing changed) if negative or above
- * LVS_MAX_TIMEOUT. */
+/* [config] 0 keeps a value; -EINVAL (nothing changed) if negative or above LVS_MAX_TIMEOUT. */
 int lvs_timeouts_set(struct lvs_netns *ns, const struct lvs_timeouts *t);
 void lvs_timeouts_get(struct lvs_netns *ns, struct lvs_timeouts *t);
 

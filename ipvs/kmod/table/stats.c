@@ -16,8 +16,7 @@ int lvs_stats_alloc(struct lvs_netns *ns)
 	return ns->stats ? 0 : -ENOMEM;
 }
 
-/* These 64-bit loads are never torn.  On 32-bit hosts they could be, but this module does not
- * support them. */
+/* These 64-bit loads are never torn.  On 32-bit hosts they could be, but this module does not support them. */
 static void lvs_add_cpu(const struct lvs_cpu_stats *st, struct lvs_counts *sum)
 {
 	sum->conns += READ_ONCE(st->now.conns);
@@ -41,8 +40,7 @@ static void lvs_add_rates(const struct lvs_cpu_stats __percpu *stats, struct lvs
 	int cpu;
 
 	for_each_possible_cpu(cpu) {
-		/* If the other CPU runs lvs_est_fold() during this copy, this reading is off by
-		 * one sample. */
+		/* If the other CPU runs lvs_est_fold() during this copy, this reading is off by one sample. */
 		copy = *per_cpu_ptr(stats, cpu);
 		lvs_est_add(&copy, lvs_epoch(), sum);
 	}

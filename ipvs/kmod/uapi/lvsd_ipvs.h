@@ -318,16 +318,20 @@ struct lvsd_ipvs_permit {		/* the connections that it covers */
 	__u8 flags;			/* enum lvsd_ipvs_permit_flags */
 };
 
-/* Flags of a service, in struct ip_vs_flags; the kernel's own module stores and ignores them.  The
- * first two override net.ipv4.vs.fast_path. */
+/*
+ * Flags of a service, in struct ip_vs_flags; the kernel's own module stores and ignores them.  The
+ * first two override net.ipv4.vs.fast_path.
+ */
 #define LVSD_IPVS_SVC_F_FAST_NEVER 0x02000000
 #define LVSD_IPVS_SVC_F_FAST_ALWAYS 0x04000000
 /* Late binding.  The kernel's own module would use the scheduler instead, so give the service none. */
 #define LVSD_IPVS_SVC_F_LATE 0x08000000
 #define LVSD_IPVS_SVC_F_LATE_CLOSED 0x10000000
-/* Other directors can find the server of a new connection by its hash.  So a TCP connection
+/*
+ * Other directors can find the server of a new connection by its hash.  So a TCP connection
  * without NAT is synchronised only after it has lasted a second.  This has no effect without
- * net.ipv4.vs.sloppy_tcp. */
+ * net.ipv4.vs.sloppy_tcp.
+ */
 #define LVSD_IPVS_SVC_F_SYNC_LASTING 0x20000000
 /* Full NAT: all peers have the virtual and the source addresses, and relay packets to each other.  It needs SHARES. */
 #define LVSD_IPVS_SVC_F_ALL_ACTIVE 0x40000000

@@ -23,7 +23,7 @@ from .plan import Selection
 from .tally import Result, Tally
 
 # The modules of tests/lint. With --self-test, each proves that it finds planted mistakes.
-OWN = ("includes", "kmod", "messages", "style", "clauses", "maps", "differences", "guides", "paths")
+OWN = ("checkpatch", "includes", "kmod", "messages", "style", "clauses", "maps", "differences", "guides", "paths")
 MODULE = (sys.executable, "-P", "-m")
 FORMATTING_RELEASE = "bookworm"  # the formatters of other releases format otherwise
 SHELL_SCRIPT = re.compile(rb"#!\S*(/env +|/)(ba)?sh\b")
