@@ -10,6 +10,7 @@
 
 namespace lvs::checkers {
 
+// The tag and the sizes of one element. size() is its whole length in bytes.
 struct Element {
     std::uint8_t tag = 0;
     std::size_t header = 0;   // bytes of tag and length

@@ -58,6 +58,8 @@ extern const Kind kScript;
 extern const Kind kFile;
 extern const Kind kProcess;
 extern const Kind kRoute;
+
+// These return static descriptions. dialog_kinds() has the kinds whose protocol is a table (kinds/dialog.hpp).
 [[nodiscard]] const Kind& mysql_kind();
 [[nodiscard]] const Kind& postgres_kind();
 [[nodiscard]] const Kind& redis_kind();

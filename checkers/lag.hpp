@@ -23,6 +23,7 @@ using LagCounts = std::array<std::uint32_t, kLagBounds.size() + 1>;
 
 class LagHistogram {
 public:
+    // Counts one delay. A negative one counts as 0.
     void add(Duration lag) {
         const auto us = static_cast<std::uint64_t>(std::max<std::int64_t>(0, lag / std::chrono::microseconds(1)));
         ++buckets_.at(bucket_of(us));
@@ -32,7 +33,8 @@ public:
         max_ = std::max(max_, lag);
     }
 
-    // The upper edge of the bucket that holds the quantile, never more than the maximum.
+    // The upper edge of the bucket that holds the quantile, never more than the maximum. `part` is from 0 to 1. An
+    // empty histogram gives 0.
     [[nodiscard]] Duration quantile(double part) const {
         const auto wanted = static_cast<std::uint64_t>(part * static_cast<double>(count_));
         std::uint64_t seen = 0;
@@ -44,6 +46,8 @@ public:
     }
     [[nodiscard]] Duration max() const { return max_; }
     [[nodiscard]] std::uint64_t count() const { return count_; }
+
+    // Returns the number of delays for each bucket of kLagBounds. The counts are not cumulative.
     [[nodiscard]] const LagCounts& counts() const { return counts_; }
 
 private:

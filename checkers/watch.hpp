@@ -39,10 +39,13 @@ public:
     // A firewall may forget the connection, and a rebooted server does not end it.
     static constexpr Duration kRenewal = std::chrono::minutes(2);
 
-    // The check has run. `connect` replaces the present connection.
+    // Call it after each run. Returns `connect`, which replaces the present connection, if the server is up and the run
+    // has failed, or the connection is missing or older than kRenewal. Otherwise it returns `none`, and also after an
+    // unchecked run and while is_refused().
     [[nodiscard]] Action on_run(Time now, Outcome outcome, Health health);
 
-    // The connection has ended, or could not be made.
+    // Call it when the connection has ended or could not be made. A refusal gives `run_check`, at most twice a second.
+    // Any other end gives `connect`, at most kReconnects times between two runs. Beyond these limits it returns `none`.
     [[nodiscard]] Action on_end(Time now, bool was_refused);
 
     // The server has refused the last connection, and no run has passed since.

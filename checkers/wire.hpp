@@ -85,10 +85,12 @@ struct Put {
     std::vector<CheckSpec> checks{};
     std::vector<FileText> files{};
 
-    // Returns false, and adds nothing, if the message is full or has another text for one of the check's paths.
+    // Adds the check and the texts of its files. Returns false, and adds nothing, if the message has kMaxEntries checks
+    // or another text for one of the check's paths.
     [[nodiscard]] bool add(const CheckSpec& check);
 
-    // Gives the checks of a decoded message the texts of their files.
+    // Gives the checks of a decoded message the texts of their files. A file that the message lacks stays without a
+    // text.
     void link_files();
 
     friend bool operator==(const Put&, const Put&) = default;

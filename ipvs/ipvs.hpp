@@ -211,14 +211,15 @@ using Owned = std::set<ServiceKey>;
 
 // ---- the kernel in memory -------------------------------------------------------------------------------
 
-// Applies a command to a table in memory as the kernel would, with the kernel's error numbers: EEXIST if the entry to
-// add exists, ESRCH without the service, ENOENT without the server. Tests check plans against it.
+// Applies a command to a table in memory as the kernel would. Returns std::errc{}, or the kernel's error number: EEXIST
+// if the entry to add exists, ESRCH without the service, ENOENT without the server. Tests check plans against it.
 [[nodiscard]] std::errc execute(const Command& command, Table& table);
 
-// Executes the commands in sequence. Any order works; the order of diff() is the fastest.
+// Executes the commands in sequence. Any order works; the order of diff() is the fastest. It silently skips a command
+// that fails.
 void execute_all(const std::vector<Command>& commands, Table& table);
 
-// Compares two tables, ignoring connections and counters.
+// Returns true if both tables have the same services and servers with equal settings. Counters do not matter.
 [[nodiscard]] bool same_settings(const Table& a, const Table& b);
 
 }  // namespace lvs::ipvs

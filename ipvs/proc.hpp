@@ -36,12 +36,14 @@ struct ClientRow {
 // connection that late binding has not given to a server.
 [[nodiscard]] std::optional<ClientRow> parse_client(std::string_view line);
 
+// Parses the virtual address and port of a row from parse_client(). Returns nothing if they are malformed.
 [[nodiscard]] std::optional<Endpoint> service_of(const ClientRow& row);
 
 // Splits a line at its spaces. No field is empty.
 [[nodiscard]] std::vector<std::string_view> fields_of(std::string_view line);
 
-// Parses a hexadecimal address and port, such as "0A4D0064:0050".
+// Parses a hexadecimal address and port, such as "0A4D0064:0050". An IPv6 address is in brackets. Returns nothing for a
+// malformed text.
 [[nodiscard]] std::optional<Endpoint> endpoint_of(std::string_view text);
 
 // Parses a hexadecimal number. Returns nothing if the text has anything else, or if the number does not fit.

@@ -84,11 +84,19 @@ using ApplyHandler = std::function<void(ApplyReport)>;
 class KernelPort {
 public:
     virtual ~KernelPort() = default;
-    // Handlers run later on the loop, never inside the call, and not after the port was closed.
+
+    // Reads the services of `scope`, without those that do not exist. The handler gets them or an error.
+    // All handlers of a port run later on the loop, never inside the call, and not after the port was closed.
     virtual void read(Scope scope, ReadHandler handler) = 0;
+
+    // Sends the commands of the job. The handler gets all errors inside its report.
     virtual void apply(Job job, ApplyHandler handler) = 0;
-    virtual void generation(GenerationHandler handler) = 0;  // absent: the module has no generations
-    virtual void watch(ChangesHandler handler) = 0;          // the handler may never be called
+
+    // Passes the table's generation, or an error, to the handler. Absent: the module gives none.
+    virtual void generation(GenerationHandler handler) = 0;
+
+    // Sets the handler for the module's reports of changes. It may never be called.
+    virtual void watch(ChangesHandler handler) = 0;
 };
 
 // ---- the machine ----------------------------------------------------------------------------------------
@@ -146,7 +154,8 @@ public:
     // Compares the whole table as soon as possible.
     void reconcile_now(Time now, Effects& out);
 
-    // Reads and compares these services. Does nothing while a cycle runs.
+    // Reads and compares these services. Does nothing while a cycle runs. It also does nothing without a desired table.
+    // If the kernel's table is unknown, it reads all of it.
     void reconcile_services(Time now, std::set<ServiceKey> keys, Effects& out);
 
     // Like set_desired(), but changes only the named services. An empty value removes the service.
@@ -155,16 +164,25 @@ public:
     // For the next minute, every periodic check reads the table, so that the counters are current.
     void want_counters(Time now) { counters_wanted_ = now; }
 
-    // Removes our services if `what` says so. Ends with Stopped after one attempt, successful or not.
+    // Removes our services if `what` says so. Ends with Stopped after one attempt, successful or not. A running cycle
+    // ends first. A second call does nothing.
     void stop(Time now, OnStop what, Effects& out);
 
-    // These are the driver's answers to StartRead, StartApply and ReadGeneration.
+    // These take the answer to StartRead, and go on with the cycle. An error empties table(), and appends Failed with
+    // the delay of the next try. They assert that a read was requested.
     void on_read(Time now, Result<Table> table, std::optional<Generation> generation, Effects& out);
     void on_read(Time now, Result<Table> table, Effects& out) { on_read(now, std::move(table), std::nullopt, out); }
+
+    // Takes the answer to StartApply, and verifies the result, if necessary with another read. Errors lead to Failed.
+    // After a stale job it reads the whole table. Asserts that an apply was requested.
     void on_applied(Time now, ApplyReport report, Effects& out);
+
+    // Takes the answer to ReadGeneration. Another generation, none or an error starts a read of the whole table.
+    // Asserts that the generation was requested.
     void on_generation(Time now, const Result<std::optional<Generation>>& generation, Effects& out);
 
-    // Takes the module's reports of changes, including those of our own.
+    // Takes the module's reports of changes, including those of our own. It reads the changed services, or the whole
+    // table if reports were lost. During a cycle, that waits for its end.
     void on_changes(Time now, const Changes& changes, Effects& out);
 
     // Begins the periodic check if it is due.
@@ -173,8 +191,13 @@ public:
     // Returns when to call advance(). Absent: a cycle runs, there is no desired table yet, or the machine has stopped.
     [[nodiscard]] std::optional<Time> deadline() const;
 
-    [[nodiscard]] const Table& table() const { return known_; }  // the kernel's, as last read
+    // Returns the kernel's table as last read, with foreign services. It is empty before the first read and after a
+    // failed one.
+    [[nodiscard]] const Table& table() const { return known_; }
+
     [[nodiscard]] const Table& desired() const { return desired_; }
+
+    // Returns the services that are ours: the desired ones, and former ones that may still be in the kernel.
     [[nodiscard]] const Owned& owned() const { return owned_; }
 
     // True if the kernel's table matched the desired one at the last check.
@@ -183,7 +206,7 @@ public:
     // The services for which the kernel refused a command.
     [[nodiscard]] const std::set<ServiceKey>& refused() const { return refused_; }
 
-    // The generation of table(), if it is known.
+    // Returns the generation of table(). Absent: the module has none, or it is unknown until the next whole read.
     [[nodiscard]] std::optional<Generation> generation() const { return at_; }
 
 private:

@@ -43,13 +43,16 @@ public:
 
     explicit SessionList(Departures departures);
 
-    // Takes a line of /proc/net/ip_vs_conn. Returns false if the list is full.
+    // Takes a line of /proc/net/ip_vs_conn. It keeps an established or half-closed TCP session of a departing server,
+    // and ignores any other line. Returns false if the list has reached kMax.
     [[nodiscard]] bool add(std::string_view line);
 
-    // Takes a line of /proc/net/ip_vs_conn_fullnat, which our module writes.
+    // Takes a line of /proc/net/ip_vs_conn_fullnat, which our module writes. It sets the source of a session in the
+    // list, and ignores any other line.
     void add_source(std::string_view line);
 
-    // Takes a line of /proc/net/nf_conntrack, which has the sources with the kernel's module.
+    // Takes a line of /proc/net/nf_conntrack, which has the sources with the kernel's module. It sets the source of a
+    // session in the list, and ignores any other line.
     void add_tracked_source(std::string_view line);
 
     [[nodiscard]] bool empty() const { return sessions_.empty(); }
@@ -78,13 +81,14 @@ class Resets {
 public:
     static constexpr std::size_t kAtOnce = 128;  // sessions in one call of advance()
 
-    // Adds the result of SessionList::take(). With more than 16 lists, the oldest is dropped.
+    // Adds the result of SessionList::take(). With more than 16 lists, the oldest is dropped. It ignores an empty list.
     void add(std::vector<TcpSession> sessions);
 
     // Begins the tickles. Call it when the servers of all lists have left the table.
     void start(Time now);
 
-    // Appends the tickles that are due.
+    // Appends the tickles that are due. One call handles at most kAtOnce sessions of one list, and a list is removed 8
+    // seconds after its start.
     void advance(Time now, std::vector<Segment>& out);
 
     // Appends the resets for the servers that a client's segment allows. `tcp` is a segment that this host has received

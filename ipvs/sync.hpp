@@ -52,12 +52,13 @@ struct SyncPlan {
 [[nodiscard]] SyncPlan plan_sync(const SyncDaemons& desired, const SyncDaemons& actual, const SyncDaemons& ours,
                                  bool is_stale = false);
 
+// Returns true if the interface lacks the multicast group of the backup daemon, and false if that group is unknown.
 // The kernel binds a daemon to the index of its interface, but lists it by name. If the interface is deleted and made
-// again, the new one lacks the group of the backup daemon. `igmp`: the text of /proc/net/igmp. `index`: that of the
-// interface with the daemon's name, or 0.
+// again, the new one lacks the group. `igmp`: the text of /proc/net/igmp. `index`: that of the interface with the
+// daemon's name, or 0.
 [[nodiscard]] bool has_lost_interface(const SyncDaemon& backup, unsigned index, std::string_view igmp);
 
-// A service that has a server of another IP family, or null.
+// Returns the first service in IPVS that has a server of another IP family, or null. It points into `config`.
 [[nodiscard]] const model::VirtualService* mixed_service(const model::Config& config);
 
 // ---- peers ----------------------------------------------------------------------------------------------------------
@@ -72,6 +73,7 @@ struct PortShares {
     friend bool operator==(const PortShares&, const PortShares&) = default;
 };
 
+// Returns one share for each director, ranked by id. `own` is the id of this director.
 // `others`: the ids of the other directors, with the address for unicast if it is known. Absent members of the cluster
 // must be among them. Then all directors get the same shares, whichever of them they hear.
 [[nodiscard]] PortShares port_shares(std::uint64_t own, std::map<std::uint64_t, std::optional<IpAddress>> others);
@@ -122,10 +124,12 @@ struct PeersState {  // in the kernel
     // Returns one of these peers with which the kernel has no session, if there is one.
     [[nodiscard]] std::optional<IpAddress> silent(const std::set<IpAddress>& of) const;
 
-    // Returns the peer with the most connections, if all these peers have sent all their connections.
+    // Returns the peer of `of` with the most connections. Absent: `of` is empty, or one of them is unknown or has not
+    // sent all its connections.
     [[nodiscard]] std::optional<PeerState> whole(const std::set<IpAddress>& of) const;
 };
 
+// Returns the peer settings that the kernel should have. They are empty if the channel is off.
 // `own`: this director's address on the daemons' interface. Returns nothing if the kernel's settings should stay.
 //
 // With a key, a peer stays while the kernel has a session with it. Without one, it stays only while it is in `others`,

@@ -17,8 +17,9 @@ public:
     // Only connections to the servers of `table` are included.
     SyncRecords(Table table, std::uint8_t id);
 
-    // Returns false if it skips the row: the connection is opening or closing, belongs to a SIP call, uses late
-    // binding, or has a server that is not in the table.
+    // Appends the record of a connection to the datagram; check is_full() afterwards. Returns false if it skips the
+    // row: the connection is opening or closing, belongs to a SIP call, uses late binding, or has a server that is not
+    // in the table or of another IP family.
     bool add(const proc::ConnectionRow& row);
 
     // Returns true if another record might not fit into the datagram.
@@ -36,11 +37,13 @@ private:
     std::vector<std::uint8_t> records_;
 };
 
-// Identifies a connection and its server on every director.
+// Returns a hash of the protocol, the client, the service and, except with UDP, the server. It is the same on every
+// director.
 [[nodiscard]] std::uint32_t fingerprint_of(const proc::ConnectionRow& row);
 
 // Counts the connections that SyncRecords accepts. With `to`, it also sends them on that daemon's interface. It reads
-// the whole connection table, so call it on a thread of its own. In bulk_sync.cpp, part of lvs_ipvs_io.
+// the whole connection table, so call it on a thread of its own. In bulk_sync.cpp, part of lvs_ipvs_io. Fails with the
+// errno if it cannot read the table or send.
 [[nodiscard]] Result<std::uint32_t> sync_all(Table table, const std::optional<SyncDaemon>& to);
 
 // The next two read the whole table, too.
@@ -50,10 +53,12 @@ struct Sampling {
     std::vector<std::uint32_t> among{};  // fingerprints; empty: any
 };
 
-// The lowest fingerprints of the connections that SyncRecords accepts, without templates.
+// Returns the lowest fingerprints of the connections that SyncRecords accepts, without templates: at most
+// `sampling.max`, in ascending order. Fails with the errno if /proc/net/ip_vs_conn cannot be opened.
 [[nodiscard]] Result<std::vector<std::uint32_t>> sample_connections(Table table, const Sampling& sampling);
 
-// Bit i is set if no connection has the fingerprint `samples[i]`. At most 16 samples.
+// Returns a mask whose bit i is set if no connection has the fingerprint `samples[i]`. Asserts at most 16 samples.
+// Fails with the errno if /proc/net/ip_vs_conn cannot be opened.
 [[nodiscard]] Result<std::uint16_t> missing_connections(const std::vector<std::uint32_t>& samples);
 
 }  // namespace lvs::ipvs

@@ -12,8 +12,8 @@
 
 namespace lvs::vrrp {
 
-// The address whose grant `address` needs. Every link may have the same link-local address, so such an address goes
-// with the router's lowest other one.
+// Returns the address whose grant `address` needs, which is usually itself. Every link may have the same IPv6
+// link-local address, so that goes with the router's lowest other IPv6 address, if it has one.
 [[nodiscard]] IpAddress granted_as(const model::VirtualRouter& router, const IpAddress& address);
 
 // Returns granted_as() for each address of the router in this family, including the excluded ones.
@@ -24,8 +24,9 @@ namespace lvs::vrrp {
 struct GrantEnds {
     lvs::Time first = lvs::Time::max(), last = lvs::Time::max();
 
-    // The end for the machine; absent: it keeps the one that it has. A takeover needs all grants. A master goes on with
-    // some, because a reload may have just given it other addresses.
+    // Returns the end for the Machine: `last` for a master, otherwise `first`. A takeover needs all grants. A master
+    // goes on with some, because a reload may have just given it other addresses. Absent: a master has none of its
+    // grants, and keeps the end that it has.
     [[nodiscard]] std::optional<lvs::Time> for_machine(State state) const;
 };
 

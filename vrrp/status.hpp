@@ -65,7 +65,11 @@ struct Lateness {
                                                      std::chrono::seconds(10)};
     std::array<std::uint64_t, kBounds.size() + 1> classes{};  // one bucket per bound, and one for the rest
     Duration sum{}, worst{};
+
+    // Counts a delay in the first class whose bound is not less than it, and updates `sum` and `worst`.
     void add(Duration late);
+
+    // Returns the number of delays in all classes.
     [[nodiscard]] std::uint64_t count() const;
 };
 

@@ -34,17 +34,23 @@ public:
     bool set_member(const IpAddress& address, std::optional<bool> needs_copies);
     [[nodiscard]] std::span<const Destination> members() const { return {members_.data(), count_}; }
 
-    // Whether a unicast advert from `source` counts. After a boot a backup knows no member yet, and must not become a
-    // second master. So it accepts any host on the link, as it does by multicast, until a multicast advert arrives.
+    // Returns whether a unicast advert from `source` counts. That of a member always does. After a boot a backup knows
+    // no member yet, and must not become a second master. So it accepts any host on the link, as it does by multicast,
+    // until a multicast advert arrives.
     [[nodiscard]] bool accepts(const IpAddress& source, State state) const;
 
-    // Whether the same advert has just arrived the other way.
+    // Returns whether the last advert had the same source and priority, came less than half an interval ago, and came
+    // the other way: one by multicast and one by unicast.
     [[nodiscard]] bool is_repeat(Time now, const IpHeader& ip_header, const Advert& advert) const;
 
     // Call it for each accepted or repeated advert, after the machine has handled it.
     void note_advert(Time now, const IpHeader& ip_header, const Advert& advert);
 
+    // Forgets that a multicast advert has arrived. Call it whenever the machine changes its state.
     void note_state_change() { has_multicast_ = false; }
+
+    // Returns `dropped` from a copy without its multicast advert until kProof multicast adverts have arrived. Otherwise
+    // it returns `arrives` for a backup that has received one in this state, and else `unknown`.
     [[nodiscard]] model::Multicast multicast(State state) const;
 
 private:

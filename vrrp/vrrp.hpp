@@ -122,8 +122,11 @@ enum class Reason : std::uint8_t {
 };
 [[nodiscard]] std::string_view to_string(Reason reason);  // "master-down"
 
-// RFC 9568 6.1. In version 2 the skew is a fraction of one second, not of the interval (RFC 3768 6.1).
+// Returns Skew_Time of RFC 9568 6.1: (256 - priority) / 256 of the interval, or in version 2 of one second (RFC 3768
+// 6.1).
 [[nodiscard]] Duration skew_time(Version version, Priority priority, Duration master_interval);
+
+// Returns Active_Down_Interval of RFC 9568 6.1: three intervals plus skew_time().
 [[nodiscard]] Duration master_down_interval(Version version, Priority priority, Duration master_interval);
 
 // ---- packets ----------------------------------------------------------------------------------------------
@@ -173,14 +176,18 @@ enum class Discard : std::uint8_t {
 inline constexpr std::size_t kDiscards = 13;
 [[nodiscard]] std::string_view to_string(Discard discard);  // "no-addresses"
 
-// Checks everything that needs no configuration. The result points into `message`.
+// Parses a VRRP message without IP header, and checks everything that needs no configuration. Returns the advert, which
+// points into `message`, or the reason to discard it.
 [[nodiscard]] std::expected<Advert, Discard> parse(const IpHeader& ip_header, std::span<const std::uint8_t> message);
 
-// Splits a packet from an IPv4 raw socket into header and message. Bytes after the IP length are padding.
+// The header and the message of a packet from an IPv4 raw socket.
 struct Ipv4Packet {
     IpHeader ip_header;
     std::span<const std::uint8_t> message;
 };
+
+// Splits a packet; the message points into it, and bytes after the IP length are padding. Returns Discard::truncated
+// for anything that is not a whole IPv4 packet.
 [[nodiscard]] std::expected<Ipv4Packet, Discard> split_ipv4(std::span<const std::uint8_t> packet);
 
 // Writes the message without IP header and returns its size; 0 when `out` is too small or there are too many
@@ -195,7 +202,7 @@ struct Policy {
     friend bool operator==(const Policy&, const Policy&) = default;
 };
 
-// The lowest TTL that parse() shall accept from this source.
+// Returns the lowest TTL that parse() shall accept from this source: `min_ttl` of a peer, and 255 for any other.
 [[nodiscard]] std::uint8_t minimum_ttl(const Policy& policy, const IpAddress& source);
 
 // Returns the reason to discard the advert, or nothing if the policy accepts it. With `may_be_copy` a router without
@@ -272,12 +279,19 @@ public:
     };
     explicit Tracker(const Config& config, Health health = Health::unknown) : config_(config), health_(health) {}
 
-    // Each returns whether health() changed.
+    // Takes a report, and returns whether health() has changed. A change with a delay only sets deadline(), and an
+    // opposite report cancels it.
     [[nodiscard]] bool update(Time now, bool good);
-    [[nodiscard]] bool advance(Time now);  // does nothing before deadline()
 
+    // Carries out the pending change at deadline(), and returns whether it did.
+    [[nodiscard]] bool advance(Time now);
+
+    // Returns when the pending change takes effect. Absent: there is none.
     [[nodiscard]] std::optional<Time> deadline() const { return due_; }
+
+    // Returns the health after `invert` and the delays. It is `unknown` until a report or the constructor gives one.
     [[nodiscard]] Health health() const { return health_; }
+
     [[nodiscard]] const Config& config() const { return config_; }
 
 private:
@@ -299,6 +313,9 @@ struct Verdict {
     bool fault = false;
     friend bool operator==(const Verdict&, const Verdict&) = default;
 };
+
+// Sums the positive weights of the trackers that are up and the negative ones of the others. A tracker of weight 0 that
+// is not up causes a fault. Unknown health counts as down.
 [[nodiscard]] Verdict evaluate(std::span<const WeightedHealth> trackers);
 
 // The number to add to the priority of a director that can do only a part of its work. Priorities 1 to 254 become 1 to
@@ -314,11 +331,14 @@ inline constexpr std::uint8_t kMaxPenalizedPriority = 8;  // the highest priorit
 
 // How many virtual addresses of a router, or of a sync group, the kernel refuses.
 enum class Refused : std::uint8_t { none, some, all };
+
+// Returns the value for two routers together: the common one, or `some` if they differ.
 [[nodiscard]] constexpr Refused combine(Refused a, Refused b) {
     return a == b ? a : Refused::some;
 }
 
-// A director that can hold no address gets a fault. With some it gets a penalty, and serves them if no other one can.
+// Returns `verdict` with a fault if the kernel refuses all addresses, and unchanged if it refuses none. With some it
+// returns with_penalty(), so the director serves the rest if no other one can.
 [[nodiscard]] Verdict with_refused(Verdict verdict, Priority priority, Refused refused);
 
 // ---- pacing -----------------------------------------------------------------------------------------------
@@ -330,6 +350,8 @@ public:
 
     // Takes up to `wanted` tokens, and returns how many it took.
     [[nodiscard]] std::uint32_t take(Time now, std::uint32_t wanted);
+
+    // Puts unused tokens back, up to the burst.
     void give_back(std::uint32_t tokens) { tokens_ = std::min(burst_, tokens_ + tokens); }
 
     // The time at which `wanted` tokens (at most the burst) will be available.
@@ -461,6 +483,8 @@ using Effect = std::variant<SendAdvert, AddAddresses, RemoveAddresses, Announce,
 class Effects {
 public:
     static constexpr std::size_t kMax = 8;
+
+    // Appends an effect. Asserts that there are fewer than kMax.
     void add(const Effect& effect) {
         LVS_ASSERT(size_ < kMax);
         items_[size_++] = effect;
@@ -535,9 +559,15 @@ struct PreemptionPolicy {
     // Returns how long a backup with this skew time waits after an advert of priority 0.
     [[nodiscard]] Duration wait_after_priority_zero(Duration skew) const;
 
+    // Returns until when the lack of adverts causes no takeover. Without a veto the time is in the past.
     [[nodiscard]] Time takeover_veto_end() const { return veto_since + veto.takeover; }
+
+    // Returns until when a master of lower priority must stay. Without a veto the time is in the past.
     [[nodiscard]] Time preemption_veto_end() const { return veto_since + veto.preemption; }
+
     [[nodiscard]] bool needs_grant() const { return grant_end != Time::max(); }
+
+    // Returns whether the router may be master now. Always true if it needs no grant.
     [[nodiscard]] bool is_granted(Time now) const { return now < grant_end; }
 
     Overrides overrides;
@@ -556,6 +586,8 @@ class Machine {
 public:
     explicit Machine(const Config& config);
 
+    // Takes one input, and silently ignores one that does not apply to the present state. Except for Stop, a master
+    // that has stalled steps down first. Asserts that `now` does not go back.
     void handle(Time now, const Input& input, Effects& out);
 
     // Runs the timers that are due. It does nothing before deadline().
@@ -568,17 +600,21 @@ public:
     [[nodiscard]] bool take_contest(Time now);
 
     // Applies a reload. The state stays. A running timer changes only if its interval changed.
+    // Asserts that the VRRP version stays the same.
     void configure(Time now, const Config& config, Effects& out);
 
     // Takes on the operator's commands from the machine that this one replaces. Call it before Start.
     void inherit(Overrides former);
 
     // Replaces Start after a restart. `role` must be that of a master or a backup.
+    // It asserts that, and that the machine does not run. A master becomes backup if it is held, has been silent for
+    // over three intervals, or lacks its grant.
     void resume(Time now, const IpAddress& source, const Role& role, Effects& out);
 
     // Call it before the process ends. A master sends an advert, so the next process has three intervals to resume.
     void detach(Time now, Effects& out);
 
+    // Returns the state that resume() needs in the next process.
     [[nodiscard]] Role role() const;
 
     // True if this master has sent no advert for so long that a backup has probably taken over.
@@ -593,11 +629,24 @@ public:
     [[nodiscard]] State state() const { return state_; }
     [[nodiscard]] bool running() const { return running_; }  // between Start and Stop
     [[nodiscard]] bool ready() const { return ready_; }      // a backup that waits for Promote or for a Grant
+
+    // Returns the effective priority: the configured one plus the adjustment, within 1 to 254, or 255 for an owner.
     [[nodiscard]] Priority priority() const { return priority_; }
+
     [[nodiscard]] const Config& config() const { return config_; }
+
+    // Returns the advert interval of the last followed master; our own as master, and before any was followed.
     [[nodiscard]] Duration master_interval() const { return master_interval_; }
+
+    // Returns our own address, from Start, resume() or SourceChanged.
     [[nodiscard]] const IpAddress& source() const { return source_; }
-    [[nodiscard]] const std::optional<IpAddress>& master() const { return master_; }  // known only to a backup
+
+    // Returns the master that this backup follows. Absent in other states, before it has followed an advert, and when
+    // it is ready or its master-down timer has expired during a hold.
+    [[nodiscard]] const std::optional<IpAddress>& master() const { return master_; }
+
+    // Returns the facts for decide(). It is `ready` only with a grant. A backup also `follows` while it is held, and
+    // after it has lost its grant.
     [[nodiscard]] Member member() const {
         return {running_, state_, ready_ && policy_.is_granted(last_),
                 state_ == State::backup && (master_ || held() || has_lost_grant_)};
@@ -609,7 +658,9 @@ public:
     // True from Failover until Release, or until the router is master again.
     [[nodiscard]] bool preempt_suspended() const { return overrides().preempt_suspended; }
 
+    // Returns until when the router may be master. Time::max(): it needs no grant.
     [[nodiscard]] Time grant_end() const { return policy_.grant_end; }
+
     [[nodiscard]] bool needs_grant() const { return policy_.needs_grant(); }
     [[nodiscard]] Situation situation() const;
 
@@ -617,6 +668,8 @@ public:
     [[nodiscard]] bool gets_vetoes() const { return gets_vetoes_; }
 
     [[nodiscard]] const Counters& counters() const { return counters_; }
+
+    // Counts a discarded packet in counters(). It has no other effect.
     void count(Discard discard) { ++counters_.discarded[static_cast<std::size_t>(discard)]; }
 
 private:
@@ -713,6 +766,7 @@ private:
 };
 
 // Whether a reload must stop the router and start it again. The new machine inherits the operator's hold and failover.
+// That is so if its interface, VRID, source address, virtual MAC or version changes.
 [[nodiscard]] inline bool needs_new_machine(const model::VirtualRouter& before, const model::VirtualRouter& after) {
     const bool same_place = after.interface == before.interface && after.vrid == before.vrid &&
                             after.source4 == before.source4 && after.source6 == before.source6;

@@ -14,13 +14,17 @@ namespace lvs::checkers::grpc {
 
 inline constexpr std::uint64_t kServing = 1;
 
-// Returns the body of a request with a HealthCheckRequest for `service`. The name must have at most 255 bytes.
+// Returns the body of a request with a HealthCheckRequest for `service`. Asserts that the name has at most 255 bytes.
 [[nodiscard]] std::string encode_health_request(std::string_view service);
 
-// Returns the serving status in a HealthCheckResponse. Fails unless the body is exactly one uncompressed message.
+// Returns the serving status in a HealthCheckResponse, or 0 (UNKNOWN) if it has none. Fails with bad_message unless the
+// body is exactly one valid, uncompressed message.
 [[nodiscard]] Result<std::uint64_t> parse_health(std::span<const std::uint8_t> body);
 
-[[nodiscard]] std::string serving_name(std::uint64_t status);    // "NOT_SERVING"
-[[nodiscard]] std::string status_name(std::string_view number);  // "UNAVAILABLE" for "14"
+// Returns the name of a serving status, such as "NOT_SERVING". An unknown status gives its number.
+[[nodiscard]] std::string serving_name(std::uint64_t status);
+
+// Returns the name of a grpc-status: "UNAVAILABLE" for "14". Any other text gives "grpc-status 'TEXT'".
+[[nodiscard]] std::string status_name(std::string_view number);
 
 }  // namespace lvs::checkers::grpc

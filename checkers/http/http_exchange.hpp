@@ -37,19 +37,20 @@ class HttpExchange {
 public:
     static constexpr std::size_t kMaxBody = std::size_t{64} * 1024;  // bytes; the rest is not kept
 
-    // `host` is the value of Host or :authority. HTTP/1 sends no such field if it is empty.
+    // `host` is the value of Host or :authority. HTTP/1 sends no such field if it is empty. Without `stores_body` the
+    // exchange is complete after the head of the response.
     HttpExchange(const HttpRequest& request, std::string_view host, bool stores_body);
 
-    // Returns the bytes to send now. The first call returns the request.
+    // Returns the bytes to send now. The first call returns the request. Empty: there is nothing to send.
     [[nodiscard]] std::string take_output();
 
     // Takes bytes from the server. Returns false if the response is invalid; error() then says why.
     bool feed(std::span<const std::uint8_t> bytes);
 
-    // Call it when the server has closed the connection. Returns false if the response is incomplete.
+    // Call it when the server has closed the connection. Returns is_complete(), and does not set error().
     bool finish();
 
-    // Ends the exchange, for Probe::goodbye().
+    // Returns the last bytes for Probe::goodbye(): GOAWAY with HTTP/2, and none with HTTP/1.
     [[nodiscard]] Goodbye goodbye();
 
     // Returns whether the head of the final response has come. Interim responses are skipped.
@@ -58,8 +59,13 @@ public:
     // Returns true if no more of the response is needed: it has ended, or its stored part is whole.
     [[nodiscard]] bool is_complete() const;
 
+    // Returns the status code of the final response, or 0 before its head has come.
     [[nodiscard]] int status() const { return status_; }
+
+    // Returns the body so far, at most kMaxBody bytes. It stays empty without `stores_body`.
     [[nodiscard]] const std::string& body() const { return body_; }
+
+    // Returns why feed() has refused the response. Empty: it has not.
     [[nodiscard]] const std::string& error() const { return error_; }
 
     // Returns the last value of this field in the trailers or the head. It is empty if there is none.

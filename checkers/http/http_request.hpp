@@ -15,7 +15,8 @@ namespace lvs::checkers {
 // Returns whether the text has no control character. It may have spaces only if `spaces` is true.
 [[nodiscard]] bool is_plain(std::string_view text, bool spaces);
 
-// Returns the target as a value of the header Host. It has no port if that is the default one.
+// Returns the target as a value of the header Host. It has no port if that is the default one. An IPv6 address is in
+// brackets.
 [[nodiscard]] std::string host_of(const Endpoint& target, std::uint16_t default_port);
 
 // Parses lines of the form "Name: value". Fails for any other line, and for a field that the exchange sets itself.

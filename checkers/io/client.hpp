@@ -75,7 +75,9 @@ public:
         std::function<int(const CheckSpec&)> refuse_socket{};
     };
 
+    // Starts no process before start(). Asserts that there are 1 to 16 workers.
     WorkerClient(asio::io_context& io, Options options, Callbacks callbacks);
+
     ~WorkerClient();
     WorkerClient(const WorkerClient&) = delete;
     WorkerClient& operator=(const WorkerClient&) = delete;
@@ -84,16 +86,20 @@ public:
     // must outlive this object, or be replaced by nullptr before it is destroyed.
     void use_runner(runner::Runner* runner);
 
-    void set_script_sandbox(bool is_on) { has_script_sandbox_ = is_on; }  // for the next commands
+    // Sets whether later commands run in the sandbox, unless their check has its own setting. At first they do.
+    void set_script_sandbox(bool is_on) { has_script_sandbox_ = is_on; }
 
     // Call it before the first configure(). Checks that are configured before forget_former() start with the health
     // that `memory` has now. `memory` must outlive this object.
     void use_memory(Results& memory);
+
+    // Drops the results that use_memory() has read. Checks that are configured later do not start with them.
     void forget_former() { former_ = {}; }
 
+    // Starts the workers without waiting for them. Callbacks::on_worker reports each one that is ready or lost.
     void start();
 
-    // Sets the complete list of checks. Every spec must be valid (validate()), and every id must be unique.
+    // Sets the complete list of checks. Every spec must be valid (validate()). Asserts that every id is unique.
     void configure(const std::vector<CheckSpec>& specs);
 
     // Runs these checks at once, outside of their schedule. Unknown ids are ignored.
@@ -102,10 +108,11 @@ public:
     // Ends the workers at once. find() still works.
     void stop();
 
-    // Returns the results of a check, or null if no check has this id.
+    // Returns the results of a check, or null if no check has this id. The next configure() can invalidate the pointer.
     [[nodiscard]] const CheckInfo* find(CheckId id) const;
 
-    // Change the number of workers or their user, and restart them. The checks keep their health, history and schedule.
+    // These change the number of workers or their user, and restart the workers if the value is new. The checks keep
+    // their health, history and schedule. set_workers() asserts a count from 1 to 16.
     void set_workers(unsigned count);
     void set_user(const std::string& user);
 
@@ -115,8 +122,13 @@ public:
     // True if no lvsd-checker runs, or if lvsd-dbchecker is needed and keeps failing.
     [[nodiscard]] bool lacks_worker() const;
 
-    [[nodiscard]] std::size_t checks_run() const { return slot_of_.size(); }  // after merging
-    [[nodiscard]] unsigned ready() const;                                     // workers that run and have said hello
+    // Returns the number of configured checks. Identical ones count once.
+    [[nodiscard]] std::size_t checks_run() const { return slot_of_.size(); }
+
+    // Returns how many workers run and have said hello, including lvsd-dbchecker.
+    [[nodiscard]] unsigned ready() const;
+
+    // Returns the process ids of the workers that have a process now.
     [[nodiscard]] std::vector<pid_t> pids() const;
 
 private:

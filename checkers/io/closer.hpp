@@ -30,15 +30,21 @@ public:
     static constexpr Duration kLingerTime = std::chrono::seconds(5);         // for all steps together
     static constexpr std::uint64_t kMaxDiscarded = std::uint64_t{1} << 20U;  // bytes of one connection
 
+    // Creates the epoll set, or fails with the errno. Call it first.
     // `capacity`: the most connections that wait at a time. Beyond it, the oldest ones are closed early.
     [[nodiscard]] Result<void> open(std::size_t capacity);
 
-    // Takes a TCP socket in any state, and begins to end its connection. It never waits.
+    // Takes a TCP socket in any state, and begins to end its connection. It never waits. It ignores an empty Fd, and
+    // reports no error.
     void close(Fd socket, Goodbye goodbye = {});
 
-    // Call advance() when descriptor() is readable, and at deadline(). Without a connection there is no deadline.
+    // Returns the epoll descriptor, or -1 before open(). Call advance() when it is readable.
     [[nodiscard]] int descriptor() const { return epoll_.get(); }
+
+    // Returns when to call advance(), or nothing if no connection waits.
     [[nodiscard]] std::optional<Time> deadline() const;
+
+    // Discards input, sends the FINs that are due, and closes the connections that have ended or exceed a limit.
     void advance(Time now);
 
     // Waits until all connections have ended, which takes at most kLingerTime.

@@ -48,25 +48,40 @@ public:
     Driver(const Driver&) = delete;
     Driver& operator=(const Driver&) = delete;
 
+    // Creates the epoll sets and the secret for the seeds. Call it first. Fails with the errno of a system call.
     [[nodiscard]] Result<void> open();
 
-    // Adds a check or replaces the one with this id, which starts over. Ids are below wire::kMaxChecks.
+    // Adds a check or replaces the one with this id, which starts over. Asserts that the id is below wire::kMaxChecks.
+    // Fails, and changes nothing, if the check is invalid or its kind belongs to the other type of worker.
     [[nodiscard]] Result<void> put(const CheckSpec& spec, Time now);
+
+    // Removes a check, and ends its run without a verdict. It ignores an unknown id.
     void drop(CheckId id);
 
     // Starts a run at once. If a run is under way, the new one starts after it, because the old one began too early to
-    // count. When the new run has ended, take_urgent() returns the id.
+    // count. When the new run has ended, take_urgent() returns the id. It ignores an unknown id.
     void run_now(CheckId id, Time now);
+
+    // Returns the checks whose run from run_now() has ended since the last call.
     [[nodiscard]] std::vector<CheckId> take_urgent() { return std::exchange(urgent_, {}); }
 
-    // These answer on_ask. The driver ignores an answer that it did not request.
+    // Answers on_ask with the socket for the next run. It closes a socket that the driver has not requested.
     void give(CheckId id, Fd socket, Time now);
-    void refuse(CheckId id, int error_number, Time now);
-    void deliver(CheckId id, const runner::CommandEnd& end, Time now);
-    void deliver(CheckId id, const runner::WatchedFile& file, Time now);  // also accepted without a request
 
-    // Watches one file descriptor for the owner of the driver. events: EPOLLIN, EPOLLOUT.
+    // Answers on_ask with an errno in place of the socket, so the run is unchecked. It does nothing without a request.
+    void refuse(CheckId id, int error_number, Time now);
+
+    // Ends the run of a command with the verdict on `end`. It does nothing if no such run is under way.
+    void deliver(CheckId id, const runner::CommandEnd& end, Time now);
+
+    // Judges the fact of a check of Transport::local at once, also without a request. It ignores any other id.
+    void deliver(CheckId id, const runner::WatchedFile& file, Time now);
+
+    // Makes poll() call `handler` with the events of `fd`: EPOLLIN, EPOLLOUT. The driver has only one such handler.
+    // Fails with the errno of epoll_ctl(2).
     [[nodiscard]] Result<void> watch(int fd, std::uint32_t events, std::function<void(std::uint32_t)> handler);
+
+    // Replaces the events for the descriptor of watch(). Asserts that epoll_ctl(2) succeeds.
     void change_watch(int fd, std::uint32_t events) const;
 
     // Waits for the next events and timers, at most until `until`, and handles them.
@@ -76,12 +91,21 @@ public:
     void stop();
 
     [[nodiscard]] bool has(CheckId id) const { return find(id) != nullptr; }
-    [[nodiscard]] std::uint32_t slots() const { return static_cast<std::uint32_t>(checks_.size()); }
-    [[nodiscard]] std::uint32_t configured() const { return configured_; }
-    [[nodiscard]] std::uint32_t running() const { return running_; }
-    [[nodiscard]] Transition transition(CheckId id) const;  // asserts has(id)
 
-    // Returns the status if the check has run since the last call.
+    // Returns one more than the highest id that was ever put, or 0. It does not shrink after drop().
+    [[nodiscard]] std::uint32_t slots() const { return static_cast<std::uint32_t>(checks_.size()); }
+
+    // Returns the number of checks.
+    [[nodiscard]] std::uint32_t configured() const { return configured_; }
+
+    // Returns the number of runs under way.
+    [[nodiscard]] std::uint32_t running() const { return running_; }
+
+    // Returns the present health of a check, with the reason and the end of its last run. Asserts has(id).
+    [[nodiscard]] Transition transition(CheckId id) const;
+
+    // Returns the status if the check has run since the last call. Otherwise, and for an unknown id, it returns
+    // nothing.
     [[nodiscard]] std::optional<Status> take_status(CheckId id);
 
     // Returns the counts since the last call.

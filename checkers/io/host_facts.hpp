@@ -28,7 +28,8 @@ public:
     // `threads` outlive this object. `answer` also comes unasked, when a process that was found ends.
     HostFact(asio::io_context& loop, HostThreads& threads, LocalFact fact, Answer answer);
 
-    // Has `answer` called, at once or later. Requests during a search share its answer.
+    // Passes the fact to `answer`: at once for a process that was found and still runs, otherwise after a search.
+    // Requests during a search share its answer. Its error is 0, ENOENT, or EIO if the routes cannot be read.
     void ask();
 
 private:

@@ -11,6 +11,7 @@
 namespace lvs::checkers {
 
 // The source address that the routing table gives for `target`. For an address of this host, it is `target` itself.
+// Absent: there is no route, or no socket can be made.
 [[nodiscard]] std::optional<IpAddress> source_towards(const IpAddress& target);
 
 // Returns a non-blocking socket for one run, with the mark and the device of the check. It is not connected yet.

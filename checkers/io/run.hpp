@@ -21,7 +21,8 @@ struct Binding {
     model::ProxyProtocol header = model::ProxyProtocol::off;  // only TCP has one
 };
 
-// The PROXY header of a check, or nothing. `fd` has begun to connect.
+// Returns the PROXY header of a check: LOCAL in version 2, and the check's own connection in version 1. `fd` has begun
+// to connect. Empty: the protocol is off, or version 1 cannot read the address of `fd`.
 [[nodiscard]] std::string header_of(model::ProxyProtocol version, int fd, const Endpoint& target);
 
 class Run {
@@ -34,14 +35,21 @@ public:
     Run& operator=(const Run&) = delete;
     virtual ~Run() = default;
 
-    // Opens the socket, or takes `made`, and begins to connect. Returns a verdict if this fails at once.
+    // Opens the socket, or takes `made`, and begins to connect. Returns a verdict if this fails at once. `binding` may
+    // be null.
     [[nodiscard]] virtual std::optional<Verdict> open(const Endpoint& target, const Binding* binding, Fd made) = 0;
 
-    // Each part has a descriptor, or -1. It is to be watched edge-triggered, for input and output.
+    // Returns the number of sockets: 1, and one more for each voter.
     [[nodiscard]] virtual std::uint8_t parts() const { return 1; }
+
+    // Returns the descriptor of a part, or -1 if it has none. Watch it edge-triggered, for input and output.
     [[nodiscard]] virtual int descriptor(std::uint8_t part) const = 0;
 
+    // Handles the epoll events of a part. Returns the verdict if the run has ended, also by an error, and otherwise
+    // nothing.
     [[nodiscard]] virtual std::optional<Verdict> on_event(std::uint8_t part, std::uint32_t epoll_events) = 0;
+
+    // Returns the verdict on a run whose time is over. The reason can name `timeout`.
     [[nodiscard]] virtual Verdict on_deadline(Duration timeout) = 0;
 };
 
@@ -49,6 +57,8 @@ public:
 class RunSource {
 public:
     virtual ~RunSource() = default;
+
+    // Returns the next run, which is not open yet. It is never null.
     [[nodiscard]] virtual std::unique_ptr<Run> start() = 0;
 
     // Returns a connection whose end makes the check run at once. It is -1 during a run, or if there is none.
@@ -56,9 +66,10 @@ public:
 };
 using MakeRunSource = std::function<std::unique_ptr<RunSource>(const CheckSpec&, PlanPtr, std::shared_ptr<Closer>)>;
 
-// A run of a plan with voters: one SocketRun for the target, and one for each voter.
+// Returns a run of a plan with voters, never null. It has one SocketRun for the target, and one for each voter.
 [[nodiscard]] std::unique_ptr<Run> make_voted_run(PlanPtr plan, std::uint64_t seed, Closer& closer);
 
+// A run with one socket and one probe. It reports an error of the socket as a verdict.
 class SocketRun final : public Run {
 public:
     // The closer outlives the run.

@@ -17,12 +17,15 @@ inline constexpr std::uint32_t kWorkerFiles = 262'144;
 
 class Checker {
 public:
+    // With `make_source` the worker runs the SQL checks, and without it all others.
     explicit Checker(MakeRunSource make_source = {});
 
-    // Opens the driver and says hello. Call it before the sandbox closes.
+    // Opens the driver and says hello. Call it before the sandbox closes. Fails with the errno of a system call, or
+    // with not_connected if the daemon does not listen.
     [[nodiscard]] Result<void> open();
 
-    // Runs until the daemon closes the link, which is not an error.
+    // Runs until the daemon closes the link, which is not an error. Fails if the daemon sends a check that
+    // Driver::put() refuses.
     [[nodiscard]] Result<void> run();
 
 private:

@@ -12,6 +12,8 @@
 
 namespace lvs::checkers {
 
+// Returns the verdict on a line. "drain" and "maint" pass with weight 0, whatever else the line says. Otherwise it
+// fails for "down" and its synonyms, and if no word has a meaning. A percentage of at most 1000 sets the weight.
 // `who`, as in "the agent", begins the reason. The reason repeats no word of `sent`.
 [[nodiscard]] Verdict evaluate_agent_reply(std::string_view line, std::string_view who, std::string_view sent = {});
 

@@ -14,7 +14,8 @@ using Role = model::WantedRole;
 using model::role_in;
 inline constexpr std::array<std::string_view, 3> kRoles{"primary", "replica", "none"};
 
-// Adds the advice of a check that asks for `role` to a verdict that says whether the server has it.
+// Adds the advice of a check that asks for `role` to a verdict that says whether the server has it. A failure becomes
+// `standby`, and a success as the primary becomes `primary`. With Role::any nothing changes.
 [[nodiscard]] Verdict with_role(Verdict verdict, Role role);
 
 inline constexpr KeySpec kRoleKey{
@@ -39,14 +40,17 @@ struct Account {
     Role role = Role::any;
 };
 
-// Reads the keys `user` and `password_file`, each behind `prefix`.
+// Reads the keys `user` and `password_file`, each behind `prefix`. It also reads `role`. Fails with invalid_argument if
+// the user is no valid name, or if the file is not one line of 1 to 256 bytes. The user may be empty only if
+// `default_user` is.
 [[nodiscard]] Result<Account> account_in(const Params& params, std::string default_user,
                                          const std::string& prefix = "");
 
-// The verdict on a server that has said its role. `is_exclusive`: only one server can be the primary.
+// Returns the verdict on a server that has said its role. It passes if that is the wanted one, and otherwise fails with
+// the advice `standby`. `is_exclusive`: only one server can be the primary.
 [[nodiscard]] Verdict role_verdict(bool is_primary, Role wanted, bool is_exclusive = true);
 
-// A failure with the role that `verdict` has found.
+// Returns a failed verdict with this reason and condition, and with the role that `verdict` has found.
 [[nodiscard]] Verdict failed_despite(const Verdict& verdict, std::string why,
                                      ServerCondition condition = ServerCondition::unfit);
 
@@ -76,11 +80,13 @@ struct ReplicaRules {
 
     [[nodiscard]] bool is_empty() const { return !must_replicate && !max_lag; }
 
-    // `verdict` has passed the server as a replica. `lag`: in seconds; absent if the server does not know it.
+    // Returns `verdict`, which has passed the server as a replica, or a failure if the server breaks a rule.
+    // `lag` is in seconds. It is absent if the server does not know it, which breaks `max_lag`.
     [[nodiscard]] Verdict apply(Verdict verdict, bool replicates, std::optional<std::uint64_t> lag) const;
 };
 
-// Reads `require_replication` and `max_lag`. Fails if one of them is set, and the role is not "replica".
+// Reads `require_replication` and `max_lag`. Fails if one of them is set, and the role is not "replica". A replica must
+// replicate by default. Other roles have no rules.
 [[nodiscard]] Result<ReplicaRules> replica_rules_in(const Params& params);
 
 }  // namespace lvs::checkers

@@ -24,31 +24,52 @@ namespace lvs::checkers {
 // the bytes are not a message of the protocol, the line is "bytes " followed by these bytes.
 using Reader = std::optional<std::string> (*)(std::string& pending);
 
-// The readers of the protocols (dialog_messages.cpp).
+// Takes the first line out of `pending`, and returns it without LF or CR LF. Returns nothing if it is incomplete.
 [[nodiscard]] std::optional<std::string> read_line(std::string& pending);
-[[nodiscard]] std::optional<std::string> read_ssh(std::string& pending);   // a line, or "packet"
-[[nodiscard]] std::optional<std::string> read_ldap(std::string& pending);  // "result 0 TEXT"
-[[nodiscard]] std::optional<std::string> read_mqtt(std::string& pending);  // "connack 0"
+
+// Reads like read_line(). If a binary packet begins, it takes only the first byte and returns "packet".
+[[nodiscard]] std::optional<std::string> read_ssh(std::string& pending);
+
+// The Reader for LDAP. A bind response gives "result CODE TEXT", and any other message begins with "message".
+[[nodiscard]] std::optional<std::string> read_ldap(std::string& pending);
+
+// The Reader for MQTT. A CONNACK gives "connack CODE".
+[[nodiscard]] std::optional<std::string> read_mqtt(std::string& pending);
 
 // The helpers of these readers.
 inline constexpr std::size_t kMaxDialogMessage = 16384;  // a longer message does not belong to the protocol
-[[nodiscard]] std::size_t byte_at(std::string_view text, std::size_t at);  // 0 behind the end
+
+// Returns the byte at this index, or 0 behind the end.
+[[nodiscard]] std::size_t byte_at(std::string_view text, std::size_t at);
+
+// Removes the first `count` bytes from `pending`, or all if it has fewer, and returns them.
 [[nodiscard]] std::string take(std::string& pending, std::size_t count);
-[[nodiscard]] std::string take_all(std::string& pending);  // "bytes " and all of them
+
+// Empties `pending`, and returns "bytes " followed by its content.
+[[nodiscard]] std::string take_all(std::string& pending);
 
 // The probe of a dialog. It reads at most 64 KiB.
 class Conversation : public Probe {
 public:
+    // Sends the opening. If the protocol has none, the probe waits.
     Step on_connected() final { return Step::send(output_); }
+
+    // Passes each whole message to on_message(). Returns the verdict if there is one, and otherwise the bytes to send.
+    // The run fails after 64 KiB without a verdict.
     Step on_data(std::span<const std::uint8_t> bytes) final;
+
+    // Both fail the run. After a message, the reason says what was expected in its place.
     Verdict on_eof(const Progress& progress) final;
     Verdict on_deadline(const Progress& progress) final;
+
+    // Returns the protocol's goodbye. It is empty if there is none, or if the server has sent no message yet.
     Goodbye goodbye() final;
 
 protected:
     // `goodbye` is a literal that makes the server close the connection. It is empty if the protocol has none.
     Conversation(Reader read, std::string_view goodbye) : read_(read), goodbye_(goodbye) {}
 
+    // Takes one line of the Reader. It answers with send(), or ends the run with conclude().
     virtual void on_message(const std::string& message) = 0;
 
     // Compares the last message with the expected one: "expected 'ok', got 'error 1045'".
@@ -90,7 +111,7 @@ struct Dialog {
     std::string_view goodbye = {};  // sent last, whatever the verdict
 };
 
-// `dialog` must outlive the plan.
+// Returns a plan whose probes follow `dialog`. It is never null. `dialog` must outlive the plan.
 [[nodiscard]] PlanPtr make_dialog_plan(const Dialog& dialog);
 
 }  // namespace lvs::checkers

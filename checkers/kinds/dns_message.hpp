@@ -24,8 +24,14 @@ enum class RecordType : std::uint16_t {
     aaaa = 28,
     srv = 33
 };
-[[nodiscard]] std::optional<RecordType> parse_type(std::string_view name);     // "AAAA"
-[[nodiscard]] std::optional<std::uint8_t> parse_rcode(std::string_view name);  // "NXDOMAIN"
+
+// Parses the name of a record type in upper case, such as "AAAA". Returns nothing for any other text.
+[[nodiscard]] std::optional<RecordType> parse_type(std::string_view name);
+
+// Parses the name of a response code from "NOERROR" (0) to "REFUSED" (5). Returns nothing for any other text.
+[[nodiscard]] std::optional<std::uint8_t> parse_rcode(std::string_view name);
+
+// Returns a name such as "NXDOMAIN". A code above 5 gives "rcode NUMBER".
 [[nodiscard]] std::string rcode_name(std::uint8_t rcode);
 
 // The query's bytes, or none when the name is no domain name.
@@ -44,7 +50,8 @@ struct Parsed {
     Answer answer;
 };
 
-// `query` is the result of encode_query(). Match::other: the message answers another question or has another id.
+// Parses a server's answer to `query`, which is the result of encode_query(). Match::other: the message is no response,
+// answers another question or has another id. Match::broken: it is malformed. Only Match::answer has an `answer`.
 [[nodiscard]] Parsed parse_answer(std::span<const std::uint8_t> bytes, std::span<const std::uint8_t> query);
 
 }  // namespace lvs::checkers::dns

@@ -11,7 +11,8 @@
 
 namespace lvs::checkers::icmp {
 
-// The server echoes `token`. `size`: bytes of payload, at least 8. For IPv6, the kernel fills in the checksum.
+// Returns an echo request without an IP header. The server echoes `token`. `size` is the payload in bytes, and is
+// raised to 8. For IPv6, the kernel fills in the checksum.
 [[nodiscard]] std::string encode_echo(Family family, std::uint64_t token, std::size_t size);
 
 enum class Match {
@@ -25,7 +26,8 @@ struct Parsed {
     std::uint8_t code = 0;
 };
 
-// Parses a message from a ping socket or a raw socket. A raw IPv4 socket puts the IPv4 header in front.
+// Parses a message from a ping socket or a raw socket. A raw IPv4 socket puts the IPv4 header in front. A message that
+// is too short, or that lacks `token`, gives Match::other.
 [[nodiscard]] Parsed parse(Family family, std::span<const std::uint8_t> bytes, std::uint64_t token);
 
 }  // namespace lvs::checkers::icmp

@@ -15,7 +15,7 @@ public:
 
     void add(std::string_view bytes) { pending_ += bytes; }
 
-    // The next whole line without its end (LF or CR LF).
+    // Removes the next whole line, and returns it without LF or CR LF. Returns nothing if it is incomplete or too long.
     [[nodiscard]] std::optional<std::string> next() {
         const auto end = pending_.find('\n');
         if (end == std::string::npos || end > kMaxLine) return std::nullopt;
@@ -28,7 +28,7 @@ public:
     // True if the next line exceeds kMaxLine. next() then returns no more lines.
     [[nodiscard]] bool is_too_long() const { return pending_.size() > kMaxLine && pending_.find('\n') > kMaxLine; }
 
-    // Returns the bytes after the last complete line.
+    // Returns the bytes that next() has not taken yet.
     [[nodiscard]] const std::string& rest() const { return pending_; }
 
     void clear() { pending_.clear(); }

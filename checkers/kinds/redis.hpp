@@ -40,6 +40,7 @@ private:
     std::string got_;
 };
 
+// Returns the keys that configure the Sentinels of a redis check.
 [[nodiscard]] std::span<const KeySpec> sentinel_keys();
 
 // Returns the plan `server`, with the Sentinels as its voters if the check has any. Fails if their keys are invalid.

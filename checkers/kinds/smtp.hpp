@@ -14,11 +14,21 @@ namespace lvs::checkers {
 class SmtpReplies {
 public:
     enum class Result { incomplete, complete, broken };
-    // After `complete`, the bytes behind the reply are kept for the next call; add("") parses them.
+
+    // Takes bytes, and parses up to the end of one reply. It keeps the bytes behind the reply; add("") parses them.
+    // Returns `broken` for a line without a code, a line that is too long, or an incomplete reply after 16 KiB in all.
     Result add(std::string_view bytes);
-    [[nodiscard]] const std::string& last() const { return last_; }  // the last line of the complete reply
+
+    // Returns the last line of the latest complete reply. It is empty before the first one.
+    [[nodiscard]] const std::string& last() const { return last_; }
+
+    // Returns why add() has returned `broken`. Empty: it has not.
     [[nodiscard]] const std::string& error() const { return error_; }
-    [[nodiscard]] bool offers_tls() const { return offers_tls_; }  // some reply named STARTTLS
+
+    // Returns true if any reply so far has named STARTTLS.
+    [[nodiscard]] bool offers_tls() const { return offers_tls_; }
+
+    // Returns true if bytes have come that add() has not parsed yet.
     [[nodiscard]] bool has_more() const { return !lines_.rest().empty(); }
 
 private:

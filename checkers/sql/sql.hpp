@@ -53,11 +53,16 @@ struct Rows {
 class Connection {
 public:
     virtual ~Connection() = default;
+
+    // Runs the statement, and blocks until all rows have come. An error of the server is a Failure of the kind `error`.
+    // After any other kind the connection is unusable.
     [[nodiscard]] virtual Answer<Rows> query(const std::string& text) = 0;
 
-    // Asks the server to cancel the query after `limit`.
+    // Runs the statement like query(), and asks the server to cancel it after `limit`. With MySQL the first limit stays
+    // for the connection.
     [[nodiscard]] virtual Answer<Rows> query_within(const std::string& text, Duration limit) = 0;
 
+    // Returns the library's descriptor. The library still owns it.
     [[nodiscard]] virtual int socket() const = 0;
 };
 using ConnectionPtr = std::unique_ptr<Connection>;
@@ -83,11 +88,12 @@ public:
         return nullptr;
     }
 
-    // Asks for the role, and then runs the check's own query.
+    // Asks for the role, and then runs the check's own query. A wrong role or a wrong row gives a failed Verdict. An
+    // error of the server or the connection gives a Failure, for verdict_of().
     [[nodiscard]] Answer<Verdict> examine(Connection& connection, Duration timeout) const;
 
     // Returns the verdict on a failed login or query. A full server, or one that asks for a password, passes if the
-    // check has no question.
+    // check has no question. A fault of this host gives an unchecked verdict.
     [[nodiscard]] Verdict verdict_of(const Failure& failure) const;
 
     Login login;
@@ -128,7 +134,8 @@ public:
     Session(const SqlPlan& plan, Duration timeout, LogIn log_in)
         : plan_(plan), timeout_(timeout), log_in_(std::move(log_in)) {}
 
-    // Runs the check once, and logs in first if that is due. It blocks.
+    // Runs the check once, and logs in first if that is due. It blocks. A failed login or query is reported in the
+    // verdict.
     [[nodiscard]] Verdict run(Time now);
 
     // A member of a replication group can restart between two runs, and then takes writes outside its group. The end of

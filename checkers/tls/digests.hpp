@@ -6,7 +6,7 @@
 
 namespace lvs::checkers::digests {
 
-// Returns the 32 bytes of the HMAC (RFC 2104) with SHA-256.
+// Returns the 32 bytes of the HMAC (RFC 2104) with SHA-256. Asserts that OpenSSL succeeds.
 [[nodiscard]] std::string hmac_sha256(std::string_view key, std::string_view bytes);
 
 }  // namespace lvs::checkers::digests

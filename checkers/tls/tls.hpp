@@ -18,6 +18,8 @@ namespace lvs::checkers {
 // These two keys turn a layer on, and tls_keys() are its settings.
 extern const KeySpec kTlsKey;
 extern const KeySpec kStartTlsKey;
+
+// Returns the keys that configure TLS and STARTTLS, without the two above.
 [[nodiscard]] std::span<const KeySpec> tls_keys();
 
 // Returns a plan that runs `inner` after a handshake. If `inner` is null, the handshake is the whole check.

@@ -31,16 +31,26 @@ public:
         TlsSession session;        // to resume; null: a full handshake
         bool at_most_1_2 = false;  // offer no later version
     };
+
+    // Returns how to begin the next handshake. An unknown server, or one whose time has expired, gets a full handshake
+    // with all versions. `now` is in seconds.
     [[nodiscard]] Start next(const Endpoint& server, std::time_t now);
 
-    // Call it after a full handshake with all versions. `session` can be null. `seed` varies the expiry time.
+    // Call it after a full handshake with all versions. `session` can be null. `seed` varies the expiry time. It stores
+    // the session, and starts a new expiry time. It silently ignores a new server if it has kMax already.
     void put_new(const Endpoint& server, SSL_SESSION* session, std::time_t now, std::uint64_t seed);
 
-    // Call it after any other handshake. It replaces the session but keeps the expiry time.
+    // Call it after any other handshake. It replaces the session but keeps the expiry time. `session` must not be null.
+    // It does nothing for an unknown server.
     void renew(const Endpoint& server, SSL_SESSION* session);
 
-    void refuse_1_2(const Endpoint& server);  // the server does not speak TLS 1.2
-    void forget(const Endpoint& server);      // the next handshake is a full one with all versions
+    // Notes that the server does not speak TLS 1.2, and calls forget(). It does nothing for an unknown server.
+    void refuse_1_2(const Endpoint& server);
+
+    // Drops the server's session, so that the next handshake is a full one with all versions. Its entry stays.
+    void forget(const Endpoint& server);
+
+    // Returns the number of servers with an entry, including those without a session.
     [[nodiscard]] std::size_t size() const { return entries_.size(); }
 
 private:

@@ -26,14 +26,21 @@ struct Header {
     std::uint32_t sequence = 0;
 };
 
+// Appends the request that adds, changes or deletes one service or server.
 void encode_command(const Header& header, const Command& command, Bytes& out);
+
+// Each encode_get_*() appends one request that reads from the kernel, and cannot fail.
 void encode_get_services(const Header& header, Bytes& out);  // answered by a dump
 void encode_get_service(const Header& header, const ServiceKey& key, Bytes& out);
 void encode_get_dests(const Header& header, const ServiceKey& key, Bytes& out);  // answered by a dump
 void encode_get_info(const Header& header, Bytes& out);
 void encode_get_timeouts(const Header& header, Bytes& out);
 void encode_get_sync(const Header& header, Bytes& out);  // answered by a dump
+
+// Appends the request that starts or stops one synchronisation daemon.
 void encode_sync(const Header& header, const SyncStep& step, Bytes& out);
+
+// Appends the request that asks nlctrl for a family of generic netlink. parse_family() reads the answer.
 void encode_resolve(std::uint32_t sequence, std::string_view family_name, Bytes& out);
 
 // One netlink message. `attributes` points into the received bytes.
@@ -68,7 +75,10 @@ struct Timeouts {
 // has no address or no port.
 [[nodiscard]] Result<std::pair<DestKey, Dest>> parse_dest(const Message& message, Family service_family);
 
+// Parses the answer to encode_get_info(). Fails with bad_message if it has no version.
 [[nodiscard]] Result<Info> parse_info(const Message& message);
+
+// Parses the answer to encode_get_timeouts(). It never fails: a missing timeout is 0.
 [[nodiscard]] Result<Timeouts> parse_timeouts(const Message& message);
 
 // Returns a running synchronisation daemon, or nothing for a message of another type.
@@ -94,24 +104,35 @@ struct GenericFamily {
 inline constexpr std::string_view kExtension = "LVSD_IPVS";
 inline constexpr std::uint32_t kFamilyNews = 0x10;  // the multicast group of nlctrl
 
+// These append a request for the table's generation (parse_extension()), and one for the connection limit.
 void encode_get_generation(const Header& header, Bytes& out);
 void encode_get_limits(const Header& header, Bytes& out);
+
+// Parses the answer to encode_get_limits(). Returns nothing if it lacks the number of connections or the limit.
 [[nodiscard]] std::optional<Limits> parse_limits(const Message& message);
+
 void encode_get_fast(const Header& header, Bytes& out);  // answered by a dump
 
 // Returns the fast path of one service, or nothing if the message names no service.
 [[nodiscard]] std::optional<FastPaths> parse_fast(const Message& message);
 
+// Appends the request for the peers of the synchronisation daemons. parse_peers() reads the answer.
 void encode_get_peers(const Header& header, Bytes& out);
 
-// Returns nothing if the module cannot synchronise by unicast.
+// Parses the answer to encode_get_peers(). Returns nothing if the module cannot synchronise by unicast.
 [[nodiscard]] std::optional<PeersState> parse_peers(const Message& message);
 
+// Appends the request that replaces the peers. Without `settings.own` it has no other setting, and turns unicast off.
 void encode_set_peers(const Header& header, const PeerSettings& settings, Bytes& out);
 
-// Each appends one step of a batch. The module applies a step completely or not at all.
+// Appends the step of a batch that creates or replaces a service with all its servers. The module applies a step
+// completely or not at all.
 void append_service(const ServiceKey& key, const Service& service, Bytes& steps);
-void append_addition(std::span<const Command> commands, Bytes& steps);  // add_service, then its add_dests
+
+// Appends the step that creates a service. `commands` must be one add_service, followed by its add_dests.
+void append_addition(std::span<const Command> commands, Bytes& steps);
+
+// Appends the step that deletes a service with its servers.
 void append_removal(const ServiceKey& key, Bytes& steps);
 
 // Appends a request with these steps. With `expect`, it fails with ESTALE if the table has another generation.
@@ -122,6 +143,8 @@ struct ExtensionAnswer {
     std::optional<Generation> generation;
     std::optional<std::uint32_t> step;  // the step that made the batch fail
 };
+
+// Parses the answer to encode_get_generation() or encode_batch(). A member that the message lacks is absent.
 [[nodiscard]] ExtensionAnswer parse_extension(const Message& message);
 
 // Parses a report of a table change by any program, including lvsd. Returns nothing for other messages.

@@ -12,6 +12,7 @@
 namespace lvs::ipvs {
 
 // Opens a socket for such requests. It has no extended acks, because reading their texts would allocate memory.
+// `receive_queue` is in bytes. After an error the socket is closed, and requests on it fail.
 [[nodiscard]] netlink::Socket open_plain_socket(int receive_queue = 1 << 20);
 
 // Returns true if our IPVS module is loaded, and not the kernel's own.

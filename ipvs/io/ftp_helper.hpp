@@ -20,7 +20,7 @@
 namespace lvs::ipvs {
 
 // Returns an error text with advice if the helper does not serve all these ports, else an empty text. `listed` is the
-// content of /proc/net/ip_vs_app.
+// content of /proc/net/ip_vs_app. A missing helper is an error even without ports.
 [[nodiscard]] std::string helper_failure(std::string_view listed, const std::vector<std::uint16_t>& ports);
 
 class FtpHelper {
@@ -28,10 +28,13 @@ public:
     // Loads the module, and calls `done` when the attempt has ended.
     using Load = std::function<void(std::function<void()> done)>;
 
+    // Loads the module with modprobe. `list` is the path of the file that lists the helper's ports.
     explicit FtpHelper(asio::io_context& loop, std::string list = "/proc/net/ip_vs_app");
+
     FtpHelper(std::string list, Load load) : list_(std::move(list)), load_(std::move(load)) {}
 
-    // Call it after IPVS is loaded, and then periodically. It passes a lasting error to `report` only once.
+    // Loads the module in the background if the helper does not serve all `ports`. If it still does not, `report` gets
+    // the error later, and a lasting error only once. Call it after IPVS is loaded, and then periodically.
     void reconcile(const std::vector<std::uint16_t>& ports, std::function<void(const std::string&)> report);
 
     // Returns the error of the last reconcile(). It is empty if that has worked.

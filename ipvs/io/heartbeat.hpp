@@ -19,10 +19,19 @@ public:
     // Finds out whether our module is loaded, without loading it. A `lease` of 0 turns the heartbeat off.
     void detect(Duration lease);
 
+    // Gives the module the advert to repeat, for the lease of detect() but not longer than `at_most`. Returns 0 or an
+    // errno. Without our module it does nothing and returns 0.
     [[nodiscard]] int renew(const model::HeartbeatKey& key, std::span<const std::uint8_t> packets,
                             std::span<const std::uint8_t> mac, Duration interval, Duration at_most) override;
+
+    // Makes the module stop repeating the adverts of this router. It ignores errors.
     void end(const model::HeartbeatKey& key) override;
+
+    // Returns the time since the router's last advert. Absent: our module is missing, does not know the router, or
+    // fails.
     [[nodiscard]] std::optional<Duration> silence(const model::HeartbeatKey& key) override;
+
+    // Returns true if detect() has found our module, and no later request has missed it. The lease does not matter.
     [[nodiscard]] bool is_on() const override { return family_ != 0; }
 
 private:

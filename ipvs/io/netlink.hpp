@@ -49,7 +49,7 @@ public:
     Kernel& operator=(const Kernel&) = delete;
     ~Kernel() override;
 
-    // Reads the whole table.
+    // Reads the whole table. The handler gets it later, or an error: protocol_not_supported if the kernel has no IPVS.
     void read(std::function<void(Result<Table>)> handler);
 
     // With a scope, reads only the named services. The result omits services that do not exist.
@@ -57,34 +57,45 @@ public:
 
     // If an entry to add exists already, its settings are changed. If an entry to delete is gone, the deletion counts
     // as done. With our module, whole services are written in atomic batches. A refused entry does not block the
-    // others: it is retried alone, so that the error names its key.
+    // others: it is retried alone, so that the error names its key. The handler gets all errors inside its report.
     void apply(Job job, ApplyHandler handler) override;
 
+    // Passes the table's generation to the handler. It is absent with the kernel's own module, and if the request
+    // fails. An error means that IPVS cannot be found.
     void generation(GenerationHandler handler) override;
+
+    // Sets the one handler for changes of the table. Only our module reports them. A new module counts as lost changes.
     void watch(ChangesHandler handler) override;
 
     // Calls the handler when our module reports that clients could not connect to a server.
     void watch_failures(std::function<void(const std::vector<FailureReport>&)> handler);
 
+    // Passes the version of IPVS and the size of its connection table to the handler, or the error of the request.
     void info(std::function<void(Result<codec::Info>)> handler);
 
-    // For these two, the result is absent if the module does not know the request, like the kernel's own.
+    // These pass the statistics of the connection limit, and the fast path of each service, to the handler. The result
+    // is absent with the kernel's own module, and if the request fails. An error means that IPVS cannot be found.
     void limits(std::function<void(Result<std::optional<Limits>>)> handler);
     void fast_paths(std::function<void(Result<std::optional<FastPaths>>)> handler);
 
+    // Passes the timeouts of TCP and UDP connections to the handler, or the error of the request.
     void timeouts(std::function<void(Result<codec::Timeouts>)> handler);
 
+    // Passes the running synchronisation daemons of any program to the handler, or the error of the request.
     void sync_daemons(std::function<void(Result<SyncDaemons>)> handler);
 
-    // Carries out the steps up to the first that fails.
+    // Starts and stops synchronisation daemons, up to the first step that fails. The handler gets that error.
     void change_sync(std::vector<SyncStep> steps, std::function<void(const Result<void>&)> handler);
 
-    // The result is absent if the module has no unicast synchronisation, like the kernel's own.
+    // Passes the module's peers to the handler. The result is absent if the module has no unicast synchronisation, like
+    // the kernel's own, and if the request fails. An error means that IPVS cannot be found.
     void sync_peers(std::function<void(Result<std::optional<PeersState>>)> handler);
 
-    // Gives our module its peers. With the kernel's own module it does nothing, and succeeds.
+    // Gives our module its peers. With the kernel's own module it does nothing, and succeeds. The handler gets the
+    // kernel's error.
     void set_sync_peers(PeerSettings settings, std::function<void(const Result<void>&)> handler);
 
+    // Closes the sockets, and drops all operations without calling their handlers. Later operations are dropped, too.
     void close();
 
 private:

@@ -26,19 +26,22 @@ public:
     // `may_exist`: a former lvsd may have left the table.
     NftTable(asio::io_context& loop, Identity identity, bool may_exist, Report report);
 
-    // `content` is absent for no table. While there never was one, this does nothing and needs no nft.
-    // `has_rules`: clients depend on it. The call waits up to `patience` for a change to be written.
+    // Replaces the table in the background if `content` has changed. `content` is absent for no table. While there
+    // never was one, this does nothing and needs no nft.
+    // `has_rules`: clients depend on the table. Only then does the call wait up to `patience` for nft, and does a
+    // failure reach error() and the report, and get repeated.
     void reconcile(const std::optional<std::string>& content, bool has_rules, Duration patience = {});
 
     [[nodiscard]] std::string_view name() const { return identity_.name; }
 
-    // Deletes the table when lvsd stops. It waits up to two seconds.
+    // Deletes the table when lvsd stops. It waits up to two seconds. It ignores errors.
     void remove();
 
     // Returns false while clients depend on rules that nft has not written yet.
     [[nodiscard]] bool is_settled() const { return !has_rules_ || listing_.has_value(); }
 
-    // Why the table is not as desired. Empty: it is, or nft still runs.
+    // Returns why the last run of nft has failed. Empty: it has worked, none has ended yet, or no client depends on the
+    // table.
     [[nodiscard]] const std::string& error() const { return error_; }
 
 private:

@@ -25,11 +25,16 @@ public:
         const auto* head = reinterpret_cast<const nlattr*>(bytes.data());
         parse(head, static_cast<int>(bytes.size()));
     }
+
+    // Reads the attributes inside `nest`. A null `nest` has none.
     explicit Attributes(const nlattr* nest) {
         if (nest != nullptr) parse(static_cast<const nlattr*>(nla_data(nest)), nla_len(nest));
     }
+
+    // Returns the attribute, or null if it is missing. Throws std::out_of_range for a type above Max.
     [[nodiscard]] const nlattr* get(int type) const { return table_.at(static_cast<std::size_t>(type)); }
 
+    // Returns the value without changing its byte order. Absent: the attribute is missing, or has another size than T.
     template <class T>
     [[nodiscard]] std::optional<T> number(int type) const {
         const auto* found = get(type);
@@ -38,6 +43,8 @@ public:
         std::memcpy(&value, nla_data(found), sizeof value);
         return value;
     }
+
+    // Returns the text up to its first NUL. It is empty if the attribute is missing.
     [[nodiscard]] std::string text(int type) const {
         const auto* found = get(type);
         if (found == nullptr) return {};
@@ -45,7 +52,8 @@ public:
         return {data, strnlen(data, static_cast<std::size_t>(nla_len(found)))};
     }
 
-    // The kernel sends 16 bytes for either family; 4 are accepted for IPv4.
+    // The kernel sends 16 bytes for either family; 4 are accepted for IPv4. Absent: the attribute is missing or too
+    // short.
     [[nodiscard]] std::optional<IpAddress> address(int type, Family family) const {
         const auto* found = get(type);
         const std::size_t size = family == Family::ipv4 ? 4 : 16;
@@ -64,6 +72,7 @@ private:
 
 using ServiceNest = Attributes<IPVS_SVC_ATTR_MAX>;
 
+// Converts AF_INET or AF_INET6. Returns nothing for any other number, and for none.
 inline std::optional<Family> family_from(std::optional<std::uint16_t> number) {
     if (number == AF_INET) return Family::ipv4;
     if (number == AF_INET6) return Family::ipv6;

@@ -30,14 +30,21 @@ public:
 
     Session(asio::io_context& loop, Transport::Options options, bool load_module, Watch::Open open_watch);
 
+    // Appends an operation. It runs later from the loop, after the earlier ones. After close() it is silently dropped.
     void enqueue(std::shared_ptr<Operation> operation);
+
+    // Removes the running operation from the queue, and starts the next one from the loop.
     void next();
+
+    // Closes both sockets, and drops all operations and requests without calling their handlers.
     void close();
 
-    // Finds the numbers of the families, and then calls `then`. If they are known, it does so at once.
+    // Finds the numbers of the families, and then calls `then`. If they are known, it does so at once. `then` gets
+    // protocol_not_supported if the kernel has no IPVS, or the error of the request.
     void with_family(DoneHandler then);
 
-    void forget_family() { is_resolved_ = false; }  // the next operation asks again
+    // Makes the next with_family() ask the kernel for the numbers again.
+    void forget_family() { is_resolved_ = false; }
 
     // Valid after with_family(). True if the kernel has our module.
     [[nodiscard]] bool has_extension() const { return extension_.id != 0; }
@@ -48,12 +55,18 @@ public:
     // Sets the handler for servers that fail connections. Only our module reports them.
     void watch_failures(FailuresHandler handler) { on_failures_ = std::move(handler); }
 
-    void listen();          // has no effect when it listens already
-    void stop_listening();  // used while lvsd makes many changes itself
+    // Subscribes to the changes of the table. It does nothing without our module, or if it listens already.
+    void listen();
 
-    // These two send a request to the family "IPVS" and to "LVSD_IPVS". `on_message` may be empty.
+    // Unsubscribes from the changes while lvsd makes many itself. Reports of failures still come.
+    void stop_listening();
+
+    // These two send a request to the family "IPVS" and to "LVSD_IPVS". `on_message` may be empty. `on_done` gets the
+    // success or the error later, after the last message.
     void ask(Encoder encode, MessageHandler on_message, DoneHandler on_done, bool is_dump = false);
     void ask_extension(Encoder encode, MessageHandler on_message, DoneHandler on_done, bool is_dump = false);
+
+    // Returns how many requests may be in flight at a time.
     [[nodiscard]] std::size_t window() const { return transport_->window(); }
 
 private:

@@ -26,7 +26,8 @@ public:
     // Takes over the daemons of the former lvsd. Call it before the first reconcile().
     void restore(SyncDaemons daemons) { ours_ = std::move(daemons); }
 
-    // Starts and stops daemons until these run. Call it after a change of the configuration, and from time to time.
+    // Starts and stops daemons until these run. Call it after a change of the configuration, and from time to time. It
+    // works in the background, and passes errors to `report`. It never stops a daemon of another program.
     void reconcile(SyncDaemons desired);
 
     // The next reconcile() restarts the daemons. It does that by itself if their interface was deleted.
@@ -38,7 +39,7 @@ public:
     // Sets the handler that is called when running() has changed.
     void on_change(std::function<void()> handler) { on_change_ = std::move(handler); }
 
-    // Stops the daemons that lvsd has started.
+    // Stops the daemons that lvsd has started. It does not wait for that; errors go to `report`.
     void stop() { reconcile({}); }
 
     // The daemons that this lvsd or a former one has started, and that may still run.

@@ -34,8 +34,8 @@ public:
     SyncPeerReconciler(const SyncPeerReconciler&) = delete;
     SyncPeerReconciler& operator=(const SyncPeerReconciler&) = delete;
 
-    // Both daemons run on `interface`; it is empty if they do not run.
-    // Also call this when RemoteDirectors may have changed.
+    // Sets the kernel's peers in the background if `interface` or the RemoteDirectors have changed. Errors go to
+    // on_failure. Both daemons run on `interface`; it is empty if they do not run.
     void reconcile(std::string interface);
 
     // Calls the handler once, when all present peers have sent all their connections. The argument is the peer with the

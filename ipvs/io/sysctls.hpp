@@ -22,27 +22,32 @@ class Sysctls {
 public:
     explicit Sysctls(std::string directory = "/proc/sys/net/ipv4/vs") : directory_(std::move(directory)) {}
 
-    // Reads the sysctls and writes any that differ from the configuration. A lasting error is reported once.
+    // Reads the sysctls, and writes any that differ from `wanted`. Returns one entry for each change or error, but a
+    // lasting error only once.
     [[nodiscard]] std::vector<SysctlChange> reconcile(const DesiredSysctls& wanted);
 
     // Returns the error of the last reconcile(). It is empty if that has worked.
     [[nodiscard]] const std::string& failure() const { return failure_; }
 
     // The kernel's own module sends a sync record for every packet of a persistent service unless sync_refresh_period
-    // is set. If that sysctl is 0, this function sets it and returns the change.
+    // is set. If that sysctl is 0, this function sets it and returns the change. The new value is 10 seconds. Absent:
+    // it was not 0, or cannot be read or written.
     [[nodiscard]] std::optional<SysctlChange> set_sync_refresh_period();
 
-    // With net.ipv4.tcp_early_demux, the kernel drops a server's packet for a transparent socket before our module sees
-    // it (ipvs/kmod/late/divert.c). The sysctl also covers IPv6. Returns false if it stays on.
+    // Sets net.ipv4.tcp_early_demux to 0. Returns false if it stays on, and true if it is off or cannot be read.
+    // With it, the kernel drops a server's packet for a transparent socket before our module sees it
+    // (ipvs/kmod/late/divert.c). The sysctl also covers IPv6.
     [[nodiscard]] bool turn_off_early_demux();
 
-    // Restores the values that the first reconcile() found. Call it before the IPVS table is emptied:
-    // expire_nodest_conn would end the connections of the removed servers.
-    // Without it they continue when lvsd adds the servers again.
+    // Writes the values of found() back, ignores errors, and forgets the values. Call it before the IPVS table is
+    // emptied: expire_nodest_conn would end the connections of the removed servers. Without it they continue when lvsd
+    // adds the servers again.
     void restore();
 
-    // The values for restore(). inherit() takes those of the former lvsd; call it before the first reconcile().
+    // Returns the values that the sysctls had before lvsd changed them, for restore().
     [[nodiscard]] const SysctlValues& found() const { return found_; }
+
+    // Replaces found() with that of the former lvsd. Call it before the first reconcile().
     void inherit(SysctlValues found) { found_ = std::move(found); }
 
 private:

@@ -42,9 +42,13 @@ public:
     Transport(asio::io_context& loop, Options options);
     ~Transport() { close_socket(); }
 
+    // Queues a request, and opens the socket when it is needed. Every error comes later in Request::on_done: the
+    // kernel's errno, timed_out, or interrupted for an inconsistent dump. After close() nothing is sent or reported.
     void send(Request request);
+
     void close();  // drops all requests; no handler runs afterwards
 
+    // Returns how many requests may be in flight at a time.
     [[nodiscard]] std::size_t window() const { return options_.window; }
 
 private:

@@ -34,15 +34,20 @@ public:
     Watch(asio::io_context& loop, Open open);  // `open` is for tests: a socket in place of the kernel's
     ~Watch() { close(); }
 
+    // Sets the one handler. It runs from the loop after each read of the socket, and its news can be empty.
     void on_news(std::function<void(const News&)> handler) { handler_ = std::move(handler); }
+
+    // Opens the socket, and subscribes to new families. It does nothing if the socket is open, and fails silently.
     void open();
 
-    // These four join and leave the multicast groups of our module. Repeated calls have no effect.
+    // These four join and leave the multicast groups of our module. Repeated calls have no effect. A join opens the
+    // socket if necessary, ignores the group 0, and fails silently.
     void join_changes(std::uint32_t group) { join(changes_, group); }
     void join_failures(std::uint32_t group) { join(failures_, group); }
     void leave_changes() { leave(changes_); }
     void leave_failures() { leave(failures_); }
 
+    // Closes the socket, and drops the handler.
     void close();
 
 private:

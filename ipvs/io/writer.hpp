@@ -21,19 +21,22 @@ class Writer {
 public:
     explicit Writer(Bytes& out) : out_(out) {}
 
-    // Begins a nested attribute. Attributes written until end() are inside it.
+    // Begins a nested attribute. Attributes written until end() are inside it. Returns its offset, for end().
     [[nodiscard]] std::size_t begin(int type) {
         const auto at = out_.size();
         put(type, nullptr, 0);
         return at;
     }
 
+    // Ends the nested attribute that begin() has returned. Asserts that it has at most 65,535 bytes.
     void end(std::size_t nest) {
         const auto length = out_.size() - nest;
         LVS_ASSERT(length <= UINT16_MAX);
         const auto value = static_cast<std::uint16_t>(length);
         std::memcpy(out_.data() + nest + offsetof(nlattr, nla_len), &value, sizeof value);
     }
+
+    // Each appends one padded attribute. Numbers keep their byte order, and a text gets a final NUL.
     void u8(int type, std::uint8_t value) { put(type, &value, sizeof value); }
     void u16(int type, std::uint16_t value) { put(type, &value, sizeof value); }
     void u32(int type, std::uint32_t value) { put(type, &value, sizeof value); }
@@ -71,17 +74,19 @@ void put_request(const Header& header, std::uint8_t command, std::uint8_t versio
     std::memcpy(out.data() + at + NLMSG_HDRLEN, &generic, sizeof generic);
 }
 
+// Returns AF_INET or AF_INET6.
 inline std::uint16_t kernel_family(Family family) {
     return family == Family::ipv4 ? AF_INET : AF_INET6;
 }
 
-// Always 16 bytes, the form the kernel itself uses.
+// Appends an address as an attribute of 16 bytes, as the kernel does. Zeros follow an IPv4 address.
 inline void put_address(Writer& out, int type, const IpAddress& address) {
     std::array<std::uint8_t, 16> bytes{};
     std::copy(address.bytes().begin(), address.bytes().end(), bytes.begin());
     out.bytes(type, bytes.data(), bytes.size());
 }
 
+// Appends the attributes that name a service: its family, and its firewall mark or its protocol, address and port.
 inline void put_key(Writer& out, const ServiceKey& key) {
     out.u16(IPVS_SVC_ATTR_AF, kernel_family(family_of(key)));
     if (const auto* mark = std::get_if<FwmarkKey>(&key)) {
@@ -94,6 +99,7 @@ inline void put_key(Writer& out, const ServiceKey& key) {
     out.u16(IPVS_SVC_ATTR_PORT, htons(address.address.port));
 }
 
+// Appends the scheduler, the flags and the persistence of a service. The kernel refuses names that are too long.
 inline void put_service_settings(Writer& out, const ServiceSettings& settings, Family family) {
     // The kernel accepts 15 characters for a scheduler and 16 for a persistence engine. It refuses longer names.
     out.text(IPVS_SVC_ATTR_SCHED_NAME, settings.scheduler.substr(0, IP_VS_SCHEDNAME_MAXLEN));
@@ -105,12 +111,14 @@ inline void put_service_settings(Writer& out, const ServiceSettings& settings, F
     out.u32(IPVS_SVC_ATTR_NETMASK, family == Family::ipv4 ? htonl(settings.netmask) : settings.netmask);
 }
 
+// Appends the address, the port and the family of a server.
 inline void put_dest_key(Writer& out, const DestKey& key) {
     put_address(out, IPVS_DEST_ATTR_ADDR, key.address.address);
     out.u16(IPVS_DEST_ATTR_PORT, htons(key.address.port));
     out.u16(IPVS_DEST_ATTR_ADDR_FAMILY, kernel_family(key.address.address.family()));
 }
 
+// Appends the settings of a server. It omits the tunnel and the settings of our module if they have their defaults.
 inline void put_dest_settings(Writer& out, const DestSettings& settings) {
     out.u32(IPVS_DEST_ATTR_FWD_METHOD, static_cast<std::uint32_t>(settings.forward));
     out.u32(IPVS_DEST_ATTR_WEIGHT, static_cast<std::uint32_t>(settings.weight));

@@ -56,7 +56,7 @@ using Time = Clock::time_point;
 // Returns the form for sentences, which may be rounded: "500 ms", "1.5 s", "2 s".
 [[nodiscard]] std::string in_words(Duration value);
 
-// Rounds up, so that a wait does not end early.
+// Returns the span in whole milliseconds. It rounds up, so that a wait does not end early.
 [[nodiscard]] inline int milliseconds_of(Duration span) {
     return static_cast<int>(std::chrono::ceil<std::chrono::milliseconds>(span).count());
 }
@@ -71,18 +71,21 @@ struct Error {
 template <class T>
 using Result = std::expected<T, Error>;
 
+// Both return the error of a failed Result. `context` names the operation that has failed.
 [[nodiscard]] std::unexpected<Error> fail(std::errc code, std::string context);
 [[nodiscard]] std::unexpected<Error> fail_errno(int error_number, std::string context);
 
 // Prepends the caller's operation to the context of `inner`.
 [[nodiscard]] std::unexpected<Error> fail_in(std::string_view context, const Error& inner);
 
-[[nodiscard]] std::string to_string(const Error& error);  // "context: No such file or directory"
+// Returns "context: No such file or directory". An error without a code gives only its context.
+[[nodiscard]] std::string to_string(const Error& error);
 
 // Returns true if the errno says that this machine has no descriptor, memory or local port left. The peer did not cause
 // such an error.
 [[nodiscard]] bool is_shortage(int error_number);
 
+// Prints the place and the expression to standard error, and aborts the process.
 [[noreturn]] void assertion_failed(const char* expression, const char* file, int line);
 
 #define LVS_ASSERT(expression) \
@@ -97,10 +100,13 @@ enum class Family : std::uint8_t { ipv4 = 4, ipv6 = 6 };
 class IpAddress {
 public:
     constexpr IpAddress() = default;  // 0.0.0.0
+
+    // Accepts the same texts as inet_pton(3). Returns nothing for any other, such as one with brackets or a zone.
     [[nodiscard]] static std::optional<IpAddress> parse(std::string_view text);
+
     [[nodiscard]] static IpAddress from_v4(std::uint32_t host_order);
 
-    // Takes 4 or 16 bytes in network order.
+    // Takes 4 or 16 bytes in network order, for IPv4 or IPv6. It asserts that the size is one of these.
     [[nodiscard]] static IpAddress from_bytes(std::span<const std::uint8_t> bytes);
 
     [[nodiscard]] Family family() const { return family_; }
@@ -142,8 +148,13 @@ struct Prefix {
     std::uint8_t length = 32;
     friend auto operator<=>(const Prefix&, const Prefix&) = default;
 };
+
+// Returns nothing if the address is invalid, or if the length is no number or too large for the family.
 [[nodiscard]] std::optional<Prefix> parse_prefix(std::string_view text);
+
 [[nodiscard]] std::string to_string(const Prefix& prefix);
+
+// Returns whether the address is in the network, whose host bits do not count. It is false for another family.
 [[nodiscard]] bool contains(const Prefix& network, const IpAddress& address);
 
 // "192.0.2.10:80", "[2001:db8::1]:80".
@@ -152,15 +163,18 @@ struct Endpoint {
     std::uint16_t port = 0;
     friend auto operator<=>(const Endpoint&, const Endpoint&) = default;
 };
+
+// Returns nothing unless the text has an address and a port from 0 to 65535. IPv6 needs brackets; IPv4 must have none.
 [[nodiscard]] std::optional<Endpoint> parse_endpoint(std::string_view text);
+
 [[nodiscard]] std::string to_string(const Endpoint& endpoint);
 
 // ---- text ---------------------------------------------------------------------------------------------------
 
-// Parses an unsigned decimal number. The text must contain nothing else.
+// Parses an unsigned decimal number. Returns nothing if the text is empty or has anything but digits, or on overflow.
 [[nodiscard]] std::optional<std::uint64_t> parse_number(std::string_view text);
 
-// The lines without their line feeds. The last line needs none.
+// Returns views of the lines without their line feeds, empty lines included. The last line needs no line feed.
 [[nodiscard]] std::vector<std::string_view> lines_of(std::string_view text);
 
 // ---- templates ----------------------------------------------------------------------------------------------
@@ -184,6 +198,8 @@ class Bounded {
 public:
     static constexpr std::int64_t kMin = Min;
     static constexpr std::int64_t kMax = Max;
+
+    // Returns nothing if `value` is below Min or above Max.
     [[nodiscard]] static constexpr std::optional<Bounded> make(std::int64_t value) {
         if (value < Min || value > Max) return std::nullopt;
         return Bounded(static_cast<Rep>(value));

@@ -9,7 +9,7 @@
 
 namespace lvs {
 
-// Adds the big-endian words of 16 bits to `sum`, without folding it.
+// Returns `sum` plus the big-endian words of 16 bits, without folding it. An odd last byte is padded with zero.
 [[nodiscard]] constexpr std::uint32_t add_words(std::span<const std::uint8_t> bytes, std::uint32_t sum) {
     std::size_t i = 0;
     for (; i + 1 < bytes.size(); i += 2)

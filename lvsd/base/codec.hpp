@@ -41,6 +41,8 @@ inline constexpr bool kIsInstanceOf<Template<Arguments...>, Template> = true;
 template <class Rules>
 class Codec {
 public:
+    // Returns the bytes of the message. It does not validate them, but asserts that each string and list fits its
+    // count.
     template <class Message>
     [[nodiscard]] static Datagram encode(const Message& message) {
         Datagram bytes;
@@ -49,7 +51,7 @@ public:
         return bytes;
     }
 
-    // Fails unless the bytes are exactly one valid message.
+    // Fails with std::errc::bad_message unless the bytes are exactly one valid message.
     template <class Message>
     [[nodiscard]] static Result<Message> decode(std::span<const std::uint8_t> bytes) {
         WireReader in(bytes);
@@ -59,6 +61,7 @@ public:
         return message;
     }
 
+    // Appends the encoding of `value`. It asserts that each string and list fits its count.
     template <class T>
     static void write(WireWriter& out, const T& value) {
         if constexpr (requires { Rules::write(out, value); }) {
@@ -95,7 +98,8 @@ public:
         }
     }
 
-    // `value` must be newly constructed. It is meaningless unless in.ok() is still true afterwards.
+    // Decodes the next value into `value`, which must be newly constructed. Invalid input makes in.ok() false, and
+    // `value` is then meaningless.
     template <class T>
     static void read(WireReader& in, T& value) {
         if constexpr (requires { Rules::read(in, value); }) {

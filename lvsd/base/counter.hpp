@@ -7,7 +7,7 @@
 
 namespace lvs {
 
-// Returns by how much a counter has grown between two readings. One that was set back in between has not grown.
+// Returns by how much a counter has grown between two readings. Returns 0 if the later one is lower, as after a reset.
 template <class Count>
 [[nodiscard]] constexpr Count growth(Count earlier, Count later) {
     return later - std::min(earlier, later);

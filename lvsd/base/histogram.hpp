@@ -18,6 +18,8 @@ struct Histogram {
     std::array<std::uint64_t, kBounds.size() + 1> buckets{};
     double seconds = 0;  // the sum
 
+    // Counts the duration in the first bucket whose bound is not below it, and adds it to the sum. A negative one
+    // counts as 0.
     void observe(Duration value) {
         const double time = std::max(std::chrono::duration<double>(value).count(), 0.0);
         ++buckets[static_cast<std::size_t>(std::lower_bound(kBounds.begin(), kBounds.end(), time) - kBounds.begin())];
@@ -28,7 +30,9 @@ struct Histogram {
             buckets[i] += more.buckets[i];
         seconds += more.seconds;
     }
-    // The number of durations that were at most kBounds[i].
+
+    // Returns the number of durations that were at most kBounds[i]. `i` is not checked; kBounds.size() gives all of
+    // them.
     [[nodiscard]] std::uint64_t at_most(std::size_t i) const {
         return std::accumulate(buckets.begin(), buckets.begin() + i + 1, std::uint64_t{0});
     }

@@ -36,13 +36,19 @@ struct Field {
 };
 
 using LogSink = void (*)(Level level, const EventId& id, std::string_view message, std::span<const Field> fields);
+
+// Replaces the sink, which must not be null. The default one writes format_line() to standard error.
 void set_log_sink(LogSink sink);
+
+// Makes log() drop the events that are more verbose than this level. The default is Level::info.
 void set_log_level(Level most_verbose);
 
+// Both pass the event to the sink, unless set_log_level() excludes it. In the message and the values, line feeds and
+// tabs become spaces, and other control characters become "?".
 void log(Level level, const EventId& id, std::string_view message, std::initializer_list<Field> fields = {});
 void log(Level level, const EventId& id, std::string_view message, std::span<const Field> fields);
 
-// The plain form: `message key=value key="two words"`. Used by the stderr sink and by tests.
+// Returns the plain form, without a line feed: `warning event-name: message key=value key="two words"`.
 [[nodiscard]] std::string format_line(Level level, const EventId& id, std::string_view message,
                                       std::span<const Field> fields);
 

@@ -45,6 +45,8 @@ inline constexpr Duration kLongestSpan{INT64_MAX / 2};  // the sum of two does n
 template <class T>
 struct Mapping;
 
+// Fills the field or message with `value`. It clamps a Duration or a Time to its range, and asserts that the preserved
+// unknown fields can be parsed.
 template <class T, class Field>
 void write(const T& value, Field& field) {
     if constexpr (std::is_same_v<T, Field> || std::is_integral_v<T>) {
@@ -59,6 +61,7 @@ void write(const T& value, Field& field) {
     }
 }
 
+// Moves the content of the field or message into `value`. Returns false if it is invalid; both may have changed then.
 template <class Field, class T>
 [[nodiscard]] bool take(Field& field, T& value) {
     if constexpr (std::is_same_v<T, Field>) {
@@ -77,7 +80,7 @@ template <class Field, class T>
     }
 }
 
-// `Message` is the generated class.
+// Returns the serialized bytes of `value`. `Message` is the generated class.
 template <class Message, class T>
 [[nodiscard]] std::string encode(const T& value) {
     Message message;
@@ -85,7 +88,8 @@ template <class Message, class T>
     return message.SerializeAsString();
 }
 
-// Absent: the bytes are invalid. The caller limits their number.
+// Parses the bytes as the generated class `Message`, and converts it. Returns nothing if they or a field are invalid.
+// The caller limits the number of bytes.
 template <class Message, class T>
 [[nodiscard]] std::optional<T> decode(std::string_view bytes) {
     Message message;
@@ -98,19 +102,21 @@ template <class Message, class T>
 
 // ---- structs ----------------------------------------------------------------------------------------------
 
+// Returns false for an empty optional or a null pointer, and true for any other member.
 template <class T>
 [[nodiscard]] bool is_present(const T& member) {
     if constexpr (requires { *member; }) return static_cast<bool>(member);
     return true;
 }
 
-// After take(), a message has only unknown fields.
+// Returns whether a message still has content, which after take() is only unknown fields. It is false for other types.
 template <class Field>
 [[nodiscard]] bool has_unknown_fields(const Field& field) {
     if constexpr (requires { field.ByteSizeLong(); }) return field.ByteSizeLong() != 0;
     return false;
 }
 
+// Returns the number of members of the struct, without a member named `unknown`.
 template <class T>
 [[nodiscard]] constexpr std::size_t count_fields() {
     if constexpr (requires { &T::unknown; }) return boost::pfr::tuple_size_v<T> - 1;

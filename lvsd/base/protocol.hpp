@@ -34,6 +34,7 @@ struct WorkerProtocol {
     // Returns a number that changes with the members of the messages, and with `Rules::kMeaning` if there is one.
     [[nodiscard]] static std::uint64_t version();
 
+    // Both return the bytes of the message, without framing. They assert that each string and list fits its count.
     [[nodiscard]] static Datagram encode(const Command& command);
     [[nodiscard]] static Datagram encode(const Report& report);
 
@@ -47,16 +48,20 @@ namespace framing {
 inline constexpr std::size_t kMaxPiece = std::size_t{64} * 1024;   // bytes of a command in one datagram
 inline constexpr std::size_t kMaxReport = std::size_t{96} * 1024;  // bytes
 
+// Returns a worker's first datagram: the version in eight bytes, little-endian.
 [[nodiscard]] Datagram hello(std::uint64_t version);
+
+// Returns the datagram of one byte with which a worker shows that it lives. No report has these bytes.
 [[nodiscard]] Datagram heartbeat();
 
-// Returns the datagrams of an encoded command; there are `at_least` so many. Each has one byte more than its piece.
+// Cuts an encoded command into pieces of at most kMaxPiece bytes, and adds empty ones until there are `at_least`. Each
+// datagram has a byte that says whether it is the last, and then its piece. `at_least` must not be 0.
 [[nodiscard]] std::vector<Datagram> pieces(std::span<const std::uint8_t> command, std::size_t at_least = 1);
 
 // Joins the datagrams of pieces().
 class Reassembler {
 public:
-    // Returns the encoded command once its last piece has come. `datagram` is not empty.
+    // Returns the encoded command once its last piece has come, and nothing before. `datagram` must not be empty.
     [[nodiscard]] std::optional<Datagram> add(std::span<const std::uint8_t> datagram);
 
 private:

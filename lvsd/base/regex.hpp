@@ -27,7 +27,8 @@ public:
 
     static constexpr std::size_t kMaxPattern = 1024;
 
-    // The error says at which character (from 1) the pattern is wrong.
+    // Both fail with invalid_argument if the pattern has more than kMaxPattern bytes, or is invalid. The error then
+    // says at which character (from 1) it is wrong.
     [[nodiscard]] static Result<Regex> compile(std::string_view pattern, Options options);
     [[nodiscard]] static Result<Regex> compile(std::string_view pattern) { return compile(pattern, {}); }
 
@@ -35,6 +36,7 @@ public:
     // `groups`, unless that is null; a group that has not matched is empty.
     [[nodiscard]] Found search(std::string_view text, Groups* groups = nullptr) const;
 
+    // Returns the number of capturing groups in the pattern. The whole match does not count.
     [[nodiscard]] std::size_t group_count() const;
 
 private:

@@ -70,7 +70,8 @@ struct KeySpec {
     bool is_left_unset = false;
     bool may_be_single = false;  // strings: one string can stand for a list with only this item
 
-    // Free text is secret unless the row says otherwise. Numbers, addresses, choices and names of files are public.
+    // Returns who may see the value: `shown_to` for a string or strings without `choices`, and everybody for all
+    // others.
     [[nodiscard]] constexpr Audience audience() const {
         const bool is_free_text = (type == ValueType::string || type == ValueType::strings) && choices.empty();
         return is_free_text ? shown_to : Audience::everybody;
@@ -104,6 +105,7 @@ using ParamValue = std::variant<std::string, bool, std::int64_t, Duration, IpAdd
 // The parsed values of one table, defaults filled in; keys without value and default are absent.
 using Params = std::map<std::string, ParamValue, std::less<>>;
 
+// Returns a pointer to the value of `key` in `params`. It is null if the key is absent, or if its value is no T.
 template <class T>
 [[nodiscard]] const T* param(const Params& params, std::string_view key) {
     const auto found = params.find(key);

@@ -22,11 +22,12 @@ struct ScriptFault {
     std::string text;  // "PATH:LINE: the fault; the remedy". It quotes no command, because that can have a secret.
 };
 
-// Examines a command, its script, and the scripts that these name: at most 64 files.
-// A missing program is no fault here.
+// Returns the faults of a command, its script, and the scripts that these name: at most 64 files. The list is empty if
+// it finds none. A missing or unreadable program is no fault here.
 [[nodiscard]] std::vector<ScriptFault> script_faults(const std::vector<std::string>& argv, const ReadScript& read);
 
 // The absolute paths of the programs that `sh -c` or keepalived-notify starts for this command.
+// The list is empty for any other command.
 [[nodiscard]] std::vector<std::string> wrapped_programs(const std::vector<std::string>& argv);
 
 // Returns the files whose code a command runs, as far as its words show them: the program, the interpreter in its #!

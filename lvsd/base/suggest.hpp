@@ -15,8 +15,8 @@ namespace lvs {
 
 inline constexpr std::size_t kMaxCompared = 64;  // bounds the cost of edit_distance()
 
-// Damerau-Levenshtein distance: two swapped neighbours count as one typing error.
-// Neither text may be longer than kMaxCompared.
+// Returns the Damerau-Levenshtein distance: two swapped neighbours count as one typing error. Neither text may be
+// longer than kMaxCompared; a longer `b` throws std::out_of_range.
 [[nodiscard]] inline std::size_t edit_distance(std::string_view a, std::string_view b) {
     std::array<std::array<std::size_t, kMaxCompared + 1>, 3> rows{};
     std::iota(rows[0].begin(), rows[0].end(), std::size_t{0});

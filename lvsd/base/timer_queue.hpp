@@ -25,6 +25,7 @@ public:
         heap_.reserve(places_.capacity());
     }
 
+    // Starts the owner's timer, or moves it to `due` if it has one. The queue grows for a new owner.
     void set(Owner owner, When due) {
         if (owner >= places_.size()) places_.resize(owner + std::size_t{1}, kNone);
         auto place = places_[owner];
@@ -36,6 +37,7 @@ public:
         sink(rise(place));
     }
 
+    // Removes the owner's timer. It does nothing if there is none.
     void clear(Owner owner) {
         if (owner >= places_.size() || places_[owner] == kNone) return;
         const auto place = places_[owner];
@@ -47,12 +49,13 @@ public:
         sink(rise(place));
     }
 
+    // Returns the time of the earliest timer, or nothing if no timer is set.
     [[nodiscard]] std::optional<When> next() const {
         if (heap_.empty()) return std::nullopt;
         return heap_.front().due;
     }
 
-    // Removes the earliest timer if it is due at `now`, and returns its owner.
+    // Removes the earliest timer if its time is `now` or earlier, and returns its owner. Otherwise it returns nothing.
     [[nodiscard]] std::optional<Owner> pop(When now) {
         if (heap_.empty() || heap_.front().due > now) return std::nullopt;
         const auto owner = heap_.front().owner;

@@ -16,6 +16,7 @@
 
 namespace lvs {
 
+// Appends values to a vector, which must outlive it. Numbers are little-endian, in the size of their type.
 class WireWriter {
 public:
     explicit WireWriter(std::vector<std::uint8_t>& out) : out_(out) {}
@@ -27,17 +28,25 @@ public:
     }
     void signed_number(std::int64_t value) { number(static_cast<std::uint64_t>(value)); }
     void boolean(bool value) { number<std::uint8_t>(value ? 1 : 0); }
+
+    // Appends 64 bits of nanoseconds. It checks nothing, but the reader refuses a negative value or one above 2^61.
     void duration(Duration value) { signed_number(value.count()); }
+
+    // Appends 16 bits of length, and then the bytes. It asserts that the length fits.
     void text(std::string_view value) {
         LVS_ASSERT(value.size() <= std::numeric_limits<std::uint16_t>::max());
         number(static_cast<std::uint16_t>(value.size()));
         out_.insert(out_.end(), value.begin(), value.end());
     }
+
+    // Appends 32 bits of length, and then the bytes. It asserts that the length fits.
     void long_text(std::string_view value) {
         LVS_ASSERT(value.size() <= std::numeric_limits<std::uint32_t>::max());
         number(static_cast<std::uint32_t>(value.size()));
         out_.insert(out_.end(), value.begin(), value.end());
     }
+
+    // Appends a byte with 4 or 6 for the family, and then the 4 or 16 bytes of the address.
     void address(const IpAddress& value) {
         number(static_cast<std::uint8_t>(value.family()));
         out_.insert(out_.end(), value.bytes().begin(), value.bytes().end());
@@ -47,12 +56,18 @@ private:
     std::vector<std::uint8_t>& out_;
 };
 
+// Consumes the values that WireWriter has written. If a value is invalid or cut short, ok() becomes false and stays so.
+// This read and all later ones then return zero, false, an empty text or 0.0.0.0.
 class WireReader {
 public:
     explicit WireReader(std::span<const std::uint8_t> bytes) : rest_(bytes) {}
 
     [[nodiscard]] bool ok() const { return ok_; }
+
+    // Returns true if no bytes are left, which is also so after an invalid value.
     [[nodiscard]] bool is_at_end() const { return rest_.empty(); }
+
+    // Marks the input as invalid, and drops its rest.
     void refuse() {
         ok_ = false;
         rest_ = {};
@@ -67,12 +82,15 @@ public:
         return static_cast<T>(value);
     }
     std::int64_t signed_number() { return static_cast<std::int64_t>(number<std::uint64_t>()); }
+
+    // Reads one byte, and refuses any but 0 and 1.
     bool boolean() {
         const auto value = number<std::uint8_t>();
         if (value > 1) refuse();
         return value == 1;
     }
-    // Never negative, and small enough that sums and differences of two do not overflow.
+
+    // Reads nanoseconds. It refuses a negative value or one above 2^61, so sums and differences of two do not overflow.
     Duration duration() {
         constexpr std::int64_t kLimit = std::int64_t{1} << 61U;
         const auto value = signed_number();

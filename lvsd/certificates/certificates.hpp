@@ -18,10 +18,12 @@ namespace lvs::director {
 // Converts seconds since 1970. A time before 1970 or after the year 2262 becomes that limit.
 [[nodiscard]] status::WallTime wall_time_of(std::int64_t seconds);
 
-// Where the private key is if the file of the certificate has none, in the order of the search.
+// Returns where the private key may be if the certificate's file has none, in the order of the search: PATH.key, the
+// path with .key for its extension, and privkey.pem beside a fullchain.pem or cert.pem. It opens no file.
 [[nodiscard]] std::vector<std::string> key_files_of(const std::string& path);
 
-// Removes the key files from the matches of a pattern, and certbot's parts of a fullchain.pem.
+// Returns the paths without key files (*.key, privkey.pem). It also drops a cert.pem or chain.pem if the list has the
+// fullchain.pem of the same folder.
 [[nodiscard]] std::vector<std::string> without_key_files(const std::vector<std::string>& paths);
 
 // How well a certificate can serve clients, the worst first.
@@ -35,7 +37,8 @@ enum class Grade : std::uint8_t {
 // Whether the certificate has this name, or its wildcard.
 [[nodiscard]] bool has_name(const tls::CertificateInfo& info, const std::string& name);
 
-[[nodiscard]] inline bool is_valid_at(const tls::CertificateInfo& info, std::int64_t wall) {  // seconds since 1970
+// Returns whether `wall`, in seconds since 1970, is within the certificate's dates. Both ends count as valid.
+[[nodiscard]] inline bool is_valid_at(const tls::CertificateInfo& info, std::int64_t wall) {
     return info.begins <= wall && wall <= info.expires;
 }
 
@@ -59,18 +62,20 @@ public:
     // Makes the state that a read of these files would leave.
     CertificateFiles(const model::Config& config, std::map<std::string, File> files);
 
-    // Takes the file patterns from `certificates` of all services.
+    // Takes the file patterns from `certificates` of all services, and the hosts of their routes. It reads no file.
     void configure(const model::Config& config);
 
+    // Returns true if the configuration names no certificate file. Whether files exist does not matter.
     [[nodiscard]] bool is_empty() const { return patterns_.empty(); }
 
     // The usable texts of a service, in the order of its patterns and then by name. No file takes a name, or the first
     // place, from one of a higher grade whose director lacks it.
     [[nodiscard]] std::vector<tls::CertificateText> texts(const model::VirtualService& service) const;
 
-    // names() returns the host names in the service's valid certificates. With `lasting`, a certificate counts only if
-    // it also has a week left, or a tenth of its life.
+    // With `lasting`, a valid certificate counts only if it also has a week left, or a tenth of its life.
     enum class Validity : std::uint8_t { present, lasting };
+
+    // Returns the host names, wildcards included, in those files of the service that were valid at the last read.
     [[nodiscard]] std::set<std::string> names(const model::VirtualService& service, Validity validity) const;
 
     [[nodiscard]] const std::map<std::string, File>& files() const { return files_; }  // by path
@@ -91,8 +96,9 @@ public:
     // The files that exist, but have never had a usable text.
     [[nodiscard]] std::set<std::string> unusable() const;
 
-    // Why another director may serve TLS better, or empty: a service has no certificate, or a file has been unusable
-    // since the first read. A file that appears later does not count, because somebody may be copying it.
+    // Returns why another director may serve TLS better: a service has no certificate, or a file has been unusable
+    // since the first read. It is empty otherwise. A file that appears later does not count, because somebody may be
+    // copying it.
     [[nodiscard]] std::string error(const model::Config& config) const;
 
     // Returns "certificate PATH: ..." for each fault at the last read.
@@ -121,6 +127,7 @@ private:
 // The errors of a reload from `before` to `next`: one for each service that would lose its certificate or come without
 // one, and for each unusable file that it would add. Faults that exist already do not count, so that a first start can
 // be followed by other changes.
+// The list is empty if the reload may go on. Otherwise all faults of `next_files` follow. The errors name `path`.
 [[nodiscard]] std::vector<config::Diagnostic> lost_certificates(const model::Config& before,
                                                                 const CertificateFiles& files_before,
                                                                 const model::Config& next,

@@ -26,9 +26,13 @@ struct TlsFacts {
     std::set<std::uint64_t> removed{};                 // by the operator
     bool is_restored = false;  // this lvsd has started with the files of a backup, perhaps of another member
 
+    // Returns whether that director is among the connected members. It is false for this director itself.
     [[nodiscard]] bool reaches(std::uint64_t director) const { return std::ranges::count(connected, director) != 0; }
-    // The CA asks the master, which does not get the challenges of a director without a link.
+
+    // Returns true if this director is master, or is connected to any member, master or not. The CA asks the master,
+    // which does not get the challenges of a director without a link.
     [[nodiscard]] bool reaches_master() const { return is_master || !connected.empty(); }
+
     friend bool operator==(const TlsFacts&, const TlsFacts&) = default;
 };
 

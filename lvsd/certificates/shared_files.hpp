@@ -46,6 +46,7 @@ class SharedFiles {
 public:
     static constexpr Duration kUnusedLife = std::chrono::hours(1);
 
+    // Sets how the next update(), and only that one, treats missing files. The very first update() retains them anyway.
     void on_reload(MissingFiles missing) { missing_ = missing; }
 
     // Shares this director's files, and chooses the files to use. `local` has the files of the configuration in force.
@@ -53,10 +54,11 @@ public:
     void update(Time now, std::int64_t wall, cluster::ReplicatedSet& set, const TlsFacts& facts,
                 CertificateFiles local);
 
-    // Shares the files of a configuration that is not in force yet.
+    // Adds the files of a configuration that is not in force yet to `set`. It skips the paths that update() shares
+    // already.
     void offer(Time now, cluster::ReplicatedSet& set, const TlsFacts& facts, const CertificateFiles& candidate);
 
-    // The files that would be in use after a reload.
+    // Returns the files that would be in use after a reload that has read `candidate`. It changes nothing.
     [[nodiscard]] CertificateFiles preview(const cluster::ReplicatedSet& set, const TlsFacts& facts,
                                            CertificateFiles candidate, MissingFiles missing) const;
 

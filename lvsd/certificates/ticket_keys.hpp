@@ -32,7 +32,9 @@ public:
     // `is_needed`: a service of this director ends TLS.
     void update(Time now, cluster::ReplicatedSet& set, const TlsFacts& facts, bool is_needed);
 
-    [[nodiscard]] const std::vector<std::string>& secrets() const { return secrets_; }  // the first one encrypts
+    // Returns the secrets of the keys that had not expired at the last update(). The first one encrypts, and all
+    // decrypt. The list is empty if there is no key.
+    [[nodiscard]] const std::vector<std::string>& secrets() const { return secrets_; }
 
 private:
     [[nodiscard]] std::string next_secret();

@@ -23,8 +23,14 @@ class Tls {
 public:
     explicit Tls(std::string seed) : tickets_(std::move(seed)) {}  // secret random bytes
 
-    void on_reload(Time now, MissingFiles missing = MissingFiles::remove);  // also for the first configuration
-    void on_files() { deadline_ = Time{}; }                                 // the local files have changed
+    // Notes a new configuration, also the first one, and makes update() due. A reload shortens the pauses of failed
+    // orders.
+    void on_reload(Time now, MissingFiles missing = MissingFiles::remove);
+
+    // Makes update() due, because the local files have changed.
+    void on_files() { deadline_ = Time{}; }
+
+    // Stores a report of lvsd-acme, and makes update() due. The report of a job that has ended is ignored.
     void on_report(AcmeReported reported);
 
     // Orders the certificate of this host again, or all for "". Returns the hosts; empty: ACME has no such host.
@@ -38,8 +44,10 @@ public:
     bool update(Time now, std::int64_t wall, cluster::ReplicatedSet& set, TlsFacts facts, const model::Config& config,
                 const CertificateFiles& local, std::vector<events::Event>& events);
 
+    // Returns when update() is due next; the time may have passed. It is Time::max() while TLS is not in use.
     [[nodiscard]] Time deadline() const { return deadline_; }
 
+    // Returns the certificate files in use, which the last update() has chosen from all directors.
     [[nodiscard]] const CertificateFiles& files() const { return files_.in_use(); }
 
     // Returns the files that would be in use after a reload that has read `candidate`.
@@ -48,7 +56,8 @@ public:
         return files_.preview(set, facts_, candidate, missing);
     }
 
-    // Adds certificates and challenges to the services, and a service for port 80 if the CA needs one.
+    // Returns the services with the certificates and challenges of ACME, and with a service for port 80 if the CA needs
+    // one. If no service has `acme`, it returns them unchanged.
     [[nodiscard]] std::vector<proxy::Service> complete(std::vector<proxy::Service> services,
                                                        const model::Config& config) const;
 
@@ -57,11 +66,23 @@ public:
         return texts_.generation + served_.generation + challenges_.generation + faults_.generation;
     }
 
+    // Returns the secrets for session tickets, of which the first one encrypts. The list is empty if there is no key.
     [[nodiscard]] const std::vector<std::string>& ticket_secrets() const { return tickets_.secrets(); }
+
+    // Returns the orders and the inquiry for which this director must run lvsd-acme now.
     [[nodiscard]] const std::vector<AcmeJob>& jobs() const { return orders_.jobs(); }
+
+    // Returns the facts that the last update() has got.
     [[nodiscard]] const TlsFacts& facts() const { return facts_; }
+
+    // Returns the status of each file in use, and then of each ACME host, also of one without a certificate.
     [[nodiscard]] const std::vector<status::Certificate>& shown() const { return shown_; }
-    [[nodiscard]] std::map<std::string, status::WallTime> expiries() const;  // by file, or by "acme:HOST"
+
+    // Returns when each certificate expires, by the path of its file or by "acme:HOST". An ACME host without a
+    // certificate is left out. A file that was never usable has the time 0.
+    [[nodiscard]] std::map<std::string, status::WallTime> expiries() const;
+
+    // Appends at most two problems: the first fault of a file, and the first failure of ACME that needs an alert.
     void add_problems(status::Problems& out) const;
 
 private:

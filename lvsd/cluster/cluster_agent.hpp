@@ -22,10 +22,16 @@ public:
     // Records the addresses of the routers and services in force. Call it before the first flush().
     void set_addresses(const model::Config& config);
 
+    // Records whether a service has `shares_sources`. The next flush() puts that into ClusterSettings.
     void set_shares_ports(bool shares) { shares_ports_ = shares; }
 
+    // Gives the event to the replica. If it brings the key of a join, the history is cleared.
     void on_event(Time now, const cluster::LinkEvent& event);
+
+    // Records the result of a write of the store. An error sets store_failure(), and a retry follows after kStoreRetry.
     void on_stored(Time now, const ClusterStored& stored);
+
+    // Records the result of a WriteFiles. An error sets key_failure() or why_behind(), and a retry follows later.
     void on_written(Time now, const FilesWritten& written, Effects& out);
 
     // Takes the news of the other members. Call it early in each step.
@@ -58,7 +64,11 @@ public:
     [[nodiscard]] cluster::History& history() { return history_; }
     [[nodiscard]] const cluster::History& history() const { return history_; }
     [[nodiscard]] const cluster::Branches& branches() const { return branches_; }
+
+    // Returns the addresses of the routers and services in force. set_addresses() must have been called.
     [[nodiscard]] const cluster::ClientAddresses& client_addresses() const { return *client_addresses_; }
+
+    // Returns this director's name under `config`: its `name`, or Start::name if that is empty.
     [[nodiscard]] const std::string& name_in(const model::Cluster& config) const {
         return config.name.empty() ? host_name_ : config.name;
     }
@@ -79,6 +89,7 @@ public:
     // Returns true if it is stale for another reason than that it has met no member since its start.
     [[nodiscard]] bool is_behind() const { return is_behind_; }
 
+    // Returns the number of other members, also absent ones, as of the last flush(); 0 while the link is off.
     [[nodiscard]] std::size_t other_members() const { return members_.value.size(); }
 
     // Returns true while it writes the key or the files of the head, or is about to write these files.
@@ -87,12 +98,20 @@ public:
     // Returns true if the state directory has the history, has refused it, or has not answered in time.
     [[nodiscard]] bool is_history_stored(Time now) const;
 
-    [[nodiscard]] const std::string& store_failure() const { return store_.failure.value; }  // empty: none
-    [[nodiscard]] const std::string& key_failure() const { return key_failure_.value; }      // empty: none
-    [[nodiscard]] const std::string& why_behind() const { return behind_.value; }            // empty: it is not
-    [[nodiscard]] const std::vector<std::string>& replaced() const { return replaced_; }  // the notes of the last write
+    // Returns why the last write of the store has failed; empty if it has not.
+    [[nodiscard]] const std::string& store_failure() const { return store_.failure.value; }
+
+    // Returns why a new key cannot be written to its file; empty if no such write has failed, or a retry has worked.
+    [[nodiscard]] const std::string& key_failure() const { return key_failure_.value; }
+
+    // Returns why the head cannot be loaded or written; empty if nothing has failed. It is independent of is_behind().
+    [[nodiscard]] const std::string& why_behind() const { return behind_.value; }
+
+    // Returns a sentence for each file with local changes that the last write has replaced or removed.
+    [[nodiscard]] const std::vector<std::string>& replaced() const { return replaced_; }
 
     // Returns a sentence for each director that `files` name and that is no member.
+    // The result is empty if there are no other members.
     [[nodiscard]] std::vector<std::string> unknown_directors(const Files& files) const;
 
     [[nodiscard]] Deadline deadline() const override;

@@ -13,16 +13,34 @@ class ClusterRequests {
 public:
     ClusterRequests(ClusterAgent& agent, const Files& files) : agent_(agent), files_(files) {}
 
-    // `addresses`: those of this machine.
+    // Makes a token, and a key if there is none. It replies with the token once the key is written. It refuses if
+    // `channel` is false, if it has no address at which the link listens, or if the key cannot be written. `addresses`:
+    // those of this machine.
     void run(Time now, RequestId id, const dbus::ClusterInit& command, const model::Config& config,
              const cluster::InterfaceAddresses& addresses, Effects& out);
+
+    // Joins a cluster, and replies once its configuration is in force and on the disk. It refuses if `channel` is
+    // false, the address or the token is wrong, the member objects or cannot be reached, or a minute has passed.
     void run(Time now, RequestId id, const dbus::ClusterJoin& command, Effects& out);
+
+    // Removes a member, changes the key, and replies once the new key is written. It refuses if this director is no
+    // member, or unless the name fits exactly one other. If only the change of the key fails, the refusal says so.
     void run(Time now, RequestId id, const dbus::ClusterRemove& command, Effects& out);
+
+    // Changes the key, and replies once the new one is written. It refuses if this director is no member, if a member
+    // cannot be reached, or if the key has not changed after ten seconds.
     void run(Time now, RequestId id, const dbus::ClusterRekey& command, Effects& out);
+
+    // Confirms the head, and replies once the connected members have stored that, or after three seconds. It refuses if
+    // no configuration waits for a confirmation.
     void run(Time now, RequestId id, const dbus::Confirm& command, Effects& out);
+
+    // Replies at once with the old and new texts of the files that this configuration has changed, without private
+    // ones. It refuses a number that the history lacks.
     void run(Time now, RequestId id, const dbus::ReadRevision& command, Effects& out) const;
 
     // Replies once the connected members have stored the overrides as they are now. `answer` is a JSON object.
+    // After kStoreTimeout it replies anyway, and never with an error: it adds `stored` and `directors` to the answer.
     void await_overrides(Time now, RequestId id, std::string answer);
 
     // Replies like await_overrides(), but not before nftables has taken or refused the blocks here. Its driver limits
@@ -30,8 +48,10 @@ public:
     void await_blocks(Time now, RequestId id, std::string answer);
 
     // Asks the connected members, and replies with their counts and `own`.
+    // With `is_local` it asks nobody. A member that has not answered within three seconds shows as unknown or stopped.
     void await_counts(Time now, RequestId id, const dbus::CountConnections& command, const cluster::Counted& own);
 
+    // Records a member's answer for await_counts(). It ignores one for which no reply waits.
     void on_counted(cluster::DirectorId from, const cluster::Counted& counted);
 
     // Sends the replies that are complete or overdue. `is_writing_blocks` holds back those of await_blocks().
@@ -40,6 +60,7 @@ public:
     // Sends all replies that wait, as if they were overdue. Call it when lvsd stops.
     void answer_all(Time now, Effects& out);
 
+    // Returns when the first waiting reply is overdue; absent if none waits, apart from those held back for the blocks.
     [[nodiscard]] std::optional<Time> deadline() const;
 
 private:

@@ -53,6 +53,7 @@ void fill_report(heartbeat::Report& report, const status::Snapshot& snapshot);
 [[nodiscard]] std::vector<heartbeat::Link> links_of(const model::Config& config);
 
 // Returns the hash tree of the settings that all directors must share.
+// It is finished, and never null.
 [[nodiscard]] std::shared_ptr<const heartbeat::ConfigDigest> digest_of(const model::Config& config);
 
 // Returns the ids by which the directors of one cluster recognise each other (heartbeat::Settings::ids).
@@ -60,6 +61,7 @@ void fill_report(heartbeat::Report& report, const status::Snapshot& snapshot);
 
 // Whether the clients of a service arrive on this interface. Absent: the configuration does not show it, because no
 // virtual router has the address of some service.
+// In that case the interface of the router with the lowest VRID still counts as facing clients.
 [[nodiscard]] std::optional<bool> faces_clients(const model::Config& config, const std::string& interface);
 
 // Returns how the other directors want to receive synchronised connections. A silent one counts for `lease` longer,
@@ -85,13 +87,14 @@ struct ClusterView {  // local facts for the sentences
 // Returns the problems with the peers: two masters, other configurations and other Maglev tables.
 [[nodiscard]] status::Problems problems_of(const std::vector<status::Peer>& peers, const ClusterView& view);
 
-// Joins the facts of the replication link with the report of the same director, if there is one.
+// Adds the facts of the replication link to the entry of the same director. If the cluster link has none, it appends
+// one with the state `unknown`.
 void add_member(status::Cluster& shown, const cluster::MemberStatus& member);
 
 // Returns the problem of a member that is cut off. `port` is that of the replication link.
 [[nodiscard]] status::Problem problem_of(const cluster::MemberStatus& member, std::uint16_t port);
 
-// `peer` is the peer's current state. Returns nothing for Notice::Kind::changed.
+// Returns the event for a notice; nothing for Notice::Kind::changed. `peer` is the peer's current state.
 [[nodiscard]] std::optional<events::Event> event_of(heartbeat::Notice::Kind kind, const status::Peer& peer,
                                                     const ClusterView& view);
 

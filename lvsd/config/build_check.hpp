@@ -12,7 +12,7 @@
 
 namespace lvs::config {
 
-// Returns the row with this name, which must exist.
+// Returns the row with this name. The row must exist: otherwise the behaviour is undefined.
 inline const KeySpec& spec_of(std::span<const KeySpec> keys, std::string_view name) {
     return *std::ranges::find(keys, name, &KeySpec::key);
 }
@@ -28,10 +28,12 @@ public:
         }
     }
 
-    // The protocol of the service whose checks are read next; empty: it has none.
+    // Sets the protocol of the service whose checks are read next; empty: it has none. It becomes the default of their
+    // keys with KeySpec::follows_service. The text is not copied.
     void follow(std::string_view protocol) { protocol_ = protocol; }
 
-    // From `check` or `checks`; nullopt when neither is there.
+    // Returns the checks in `check` or `checks` of `owner`, or nullopt if it has neither key. Errors go to the report.
+    // A check without a known kind is left out, and a check with another error stays in the list.
     std::optional<std::vector<CheckDraft>> read(const Fields& owner, std::string_view where) {
         const auto* one = owner.table ? find(*owner.table, "check") : nullptr;
         const auto* many = owner.table ? find(*owner.table, "checks") : nullptr;

@@ -43,6 +43,7 @@ struct Diagnostic {
 };
 
 // Returns "file:line:column: message", or "file: message" for an error of the file as a whole.
+// A `command` follows after "; to fix it: ".
 [[nodiscard]] std::string to_string(const Diagnostic& diagnostic);
 
 // Returns the text of to_string(), but a reader who may not see the message gets only its place.
@@ -67,9 +68,11 @@ struct Sources {
 };
 
 // Whether a name in `preferred` or [director.NAME] means the director with this name or host name.
+// The name must equal `director`, or its part before the first dot. An empty name means nobody.
 [[nodiscard]] bool names_director(std::string_view written, std::string_view director);
 
-// Returns the paths that match a shell pattern, sorted.
+// Returns the paths that match a shell pattern, sorted. For a folder that it cannot list it returns that folder's
+// pattern, so that the caller gets an error when it reads that path.
 [[nodiscard]] std::vector<std::string> files_matching(const std::string& pattern);
 
 // The patterns of `include` in the text of a main file, as it has them. Empty also if the text is no valid TOML.
@@ -79,13 +82,15 @@ struct Sources {
 // whole reason. The operator names this file on the command line, so the rule of resolved_path.hpp does not apply.
 [[nodiscard]] Result<std::string> read_main_file(const std::string& path);
 
-// Reads an included file like read_main_file(), but by the rule of resolved_path.hpp.
+// Reads an included file by the rule of resolved_path.hpp. It stops one byte after kMaxFileSize, which is no error
+// here. The context of an error is its whole reason.
 [[nodiscard]] Result<std::string> read_included_file(const std::string& path);
 
 // Whether the mode of the file or of a folder above it keeps other users out. False if it does not exist.
 [[nodiscard]] bool is_restricted(const std::string& path);
 
-// Whether load() would read the same texts again.
+// Reads the files and matches the patterns again, and returns whether nothing has changed. Returns false if a file
+// cannot be read, or if `sources` has no files.
 [[nodiscard]] bool is_current(const Sources& sources);
 
 struct Loaded {
@@ -98,9 +103,11 @@ struct Loaded {
 // Reads a file that the configuration names, such as a certificate. The error's context says why it cannot be read.
 using ReadFile = std::function<Result<std::string>(const std::string& path)>;
 
-// `kinds` are the checker kinds a check may name, with their keys. Without `read_file`, a key that names a file
-// is an error. `director` is the name or the host name of this director, unless the file has `name` in [cluster]. It
-// selects [director.NAME] and `preferred`.
+// Parses and validates one text. Returns the configuration, or else all errors as diagnostics. `file` is only the name
+// in them; parse() does not follow `include`.
+// `kinds` are the checker kinds a check may name, with their keys. Without `read_file`, a key that names a file is an
+// error. `director` is the name or the host name of this director, unless the file has `name` in [cluster]. It selects
+// [director.NAME] and `preferred`.
 [[nodiscard]] Loaded parse(std::string_view text, std::string_view file, std::span<const KindSpec> kinds,
                            const ReadFile& read_file = {}, std::string_view director = {});
 
@@ -109,7 +116,8 @@ using Texts = std::map<std::string, std::string>;
 
 // Reads the file, the files it includes and the files that its checks name, then does the same as parse(). A file that
 // cannot be read is one error. So is an `include` without wildcards that matches no file.
-// With `instead`, these texts take the place of the disk; only a file that a check names may still come from there.
+// With `instead`, `include` matches only the paths in it. Any other file comes from the disk only if `instead` lacks
+// it.
 [[nodiscard]] Loaded load(const std::string& path, std::span<const KindSpec> kinds, std::string_view director = {},
                           const Texts* instead = nullptr);
 
@@ -170,7 +178,10 @@ struct KeyChange {
     bool is_local = false;  // the directors of a cluster may have different values
     bool needs_restart = false;
 };
-[[nodiscard]] std::string to_string(const KeyChange& change);  // "check: port: 80 -> 8080"
+
+// Returns one line for people: "check: port: 80 -> 8080". An empty value is shown as "default". A part that comes or
+// goes is "+ PART VALUE" or "- PART".
+[[nodiscard]] std::string to_string(const KeyChange& change);
 
 // Returns the keys of a router or a service that differ. `before` is null for a new object. `kinds` has the defaults of
 // the checks. `reader` is admins or everybody; a value that it may not see becomes kHidden.
@@ -189,9 +200,11 @@ using TakeSetting = std::function<void(std::string_view object, std::string_view
 void each_shared_setting(const Config& config, std::span<const KindSpec> kinds, const TakeSetting& take);
 
 // Compares the objects of two configurations by their names.
+// A renamed object is removed and added. `global` is true if any section without a name differs, such as [cluster].
 [[nodiscard]] Changes diff(const Config& before, const Config& after);
 
-[[nodiscard]] std::string to_string(const Changes& changes);  // one line for the log: "services: +a -b ~c"
+// Returns one line for the log: "services: +a -b ~c", or "no change". It names at most 20 objects of each kind.
+[[nodiscard]] std::string to_string(const Changes& changes);
 
 // The tables behind the parser; the manual and the schema are made from them.
 struct Section {
@@ -201,6 +214,8 @@ struct Section {
     std::string_view keys_of = {};  // the section that describes these keys; empty: this one
     std::string_view title = {};    // for a value of a key: "A server"; empty: it is a table of the file
 };
+
+// Returns all sections of lvsd.toml. The list is static.
 [[nodiscard]] std::span<const Section> sections();
 
 // JSON Schema (draft 2020-12) for editors and CI: keys, types, ranges, defaults; not the cross checks.

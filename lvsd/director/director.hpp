@@ -34,16 +34,23 @@ public:
     Director(const Director&) = delete;
     Director& operator=(const Director&) = delete;
 
+    // Gives the input to the part that records it; its effects come with the next step(). While lvsd starts or stops,
+    // it silently drops check results, failed connections, certificates and the messages of the replication link.
     void handle(Time now, Input input);
 
     // Derives all consequences of the facts. Call it when deadline() has come, and when `observed` may have changed.
     // Pass desired() to the drivers, then carry out the effects. Once lvsd is ending, carry out the effects first.
     [[nodiscard]] Outbox step(Time now, const Observed& observed);
 
+    // Returns when step() is due: kAtOnce if there is news, and absent if nothing is planned or lvsd has exited.
     [[nodiscard]] std::optional<Time> deadline() const;
+
+    // Returns true if step() is due at once. It has no clock, so a deadline that has merely passed does not count.
     [[nodiscard]] bool is_due() const { return deadline() == kAtOnce; }
 
     [[nodiscard]] const Desired& desired() const { return desired_; }  // only step() changes it
+
+    // Returns the status, made from the drivers' `readings` and the state of all parts.
     [[nodiscard]] status::Snapshot status(Readings readings) const;
 
 private:

@@ -25,13 +25,17 @@ public:
 template <class Effects>
 class DriverOf : public Driver {
 public:
+    // Carries out or starts one effect. A result or a failure comes back as an Input, if the effect has an answer.
     virtual void perform(Effects effect, const Desired& desired) = 0;
 };
 
 // The process that runs the Loop. As a driver it speaks to the service manager, and ends in the phase `exited`.
 class LoopOwner : public DriverOf<ProcessEffect> {
 public:
+    // Returns the monotonic time; in a simulation, the virtual one.
     [[nodiscard]] virtual Time now() const = 0;
+
+    // Returns the present state of the drivers for one step. The result refers to their data.
     [[nodiscard]] virtual Observed observe() = 0;
 
     // Sees the result of a step that began at `begin`, before any driver does.

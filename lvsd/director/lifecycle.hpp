@@ -34,8 +34,11 @@ public:
     // Asks for the facts that the first configuration needs. Call it in each step of the phase `reading`.
     void read_kernel(Time now, const model::Config& config);
 
+    // Gives the engine the table that read_kernel() has asked for. It ignores any other table.
     void on_table(const ipvs::Table& table);
-    void request_stop(Time now, Signal signal);  // only the first signal counts
+
+    // Records the request; next_phase_to_stop() acts on it. Only the first signal counts.
+    void request_stop(Time now, Signal signal);
 
     // Returns the phase to which a requested stop leads now; absent if the phase stays.
     // `must_drain`: lvsd-proxy may have clients on a virtual address.
@@ -45,13 +48,20 @@ public:
     // Returns the next phase if the present one has done its work or used up its time; otherwise nothing.
     [[nodiscard]] std::optional<Phase> next_phase(Time now, const Observed& observed, Progress progress) const;
 
+    // Sets the phase, and starts its time limit. For `stopping` it also decides the Ending. It asserts that `phase` is
+    // later than the present one.
     void enter(Time now, Phase phase, const Observed& observed);
 
     [[nodiscard]] bool is_stop_requested() const { return stop_.has_value(); }
+
+    // Returns true if the director has ever entered the phase `serving`.
     [[nodiscard]] bool has_served() const { return has_served_; }
 
     [[nodiscard]] Deadline deadline_in_any_phase() const override;
+
+    // Until the director has served, it hides the virtual routers, and reports if lvsd resumes the roles of a warden.
     void describe(Readings& readings) const override;
+
     [[nodiscard]] std::uint64_t generation() const override { return static_cast<std::uint64_t>(desired_.phase); }
 
 private:

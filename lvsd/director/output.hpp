@@ -21,7 +21,8 @@ public:
 
     [[nodiscard]] const Desired& desired() const { return desired_; }
 
-    [[nodiscard]] engine::Changes& changes() { return changes_; }  // for the engine; they come before the next effect
+    // Returns the list to which the engine adds its changes. They become an effect before the next one that is added.
+    [[nodiscard]] engine::Changes& changes() { return changes_; }
 
     // Returns the effects of this step, to add more. It first appends the effects of the engine's changes so far.
     [[nodiscard]] Effects& effects();
@@ -30,17 +31,25 @@ public:
     void add(Effect effect) { effects().push_back(std::move(effect)); }
     void emit(Time now, events::Event event) { add(Emit{std::move(event), now}); }
     void emit(Time now, std::vector<events::Event> events);
+
+    // Adds a Reply that answers the request with this error.
     void refuse(RequestId id, dbus::ErrorName error, std::string text);
+
+    // These two set the step's changes for IPVS and for lvsd-proxy. A second call in one step replaces the first.
     void set_patch(engine::Patch patch) { outbox_.patch = std::move(patch); }
     void set_pools(proxy::PoolChanges pools) { outbox_.pools = std::move(pools); }
     [[nodiscard]] bool has_patch() const { return outbox_.patch.has_value(); }
 
-    // Ends a step. The status has changed if the step has an event, or if `status_generation` is new.
+    // Ends a step: returns its output, and begins an empty one. Outbox::has_changed is set if the step has an Emit, or
+    // if `status_generation` is new.
     [[nodiscard]] Outbox take(Time now, std::uint64_t status_generation);
+
     struct LastStep {
         Time time{};
         bool had_patch = false, had_effects = false;
     };
+
+    // Describes the step that the last take() has ended.
     [[nodiscard]] const LastStep& last_step() const { return last_step_; }
 
 private:

@@ -21,6 +21,7 @@ using Effects = std::vector<Effect>;
 using Deadline = std::optional<Time>;  // absent or Time::max(): never
 inline constexpr Time kAtOnce{};
 
+// Returns the earliest of the deadlines; absent if each is absent or Time::max().
 [[nodiscard]] inline Deadline earliest(std::initializer_list<Deadline> deadlines) {
     auto due = Time::max();
     for (const auto& each : deadlines)
@@ -33,10 +34,12 @@ inline constexpr Time kAtOnce{};
     return deadline > last_step ? deadline : std::nullopt;
 }
 
+// Returns true if the deadline is `now` or earlier. An absent one never comes.
 [[nodiscard]] inline bool has_come(Deadline deadline, Time now) {
     return deadline && *deadline <= now;
 }
 
+// Converts a monotonic time to the wall clock, with the offset in `readings`.
 [[nodiscard]] inline status::WallTime wall_time_in(const Readings& readings, Time time) {
     return status::WallTime(time.time_since_epoch() + Duration(readings.wall_offset_ns));
 }
@@ -49,9 +52,13 @@ public:
     virtual ~Part() = default;
 
     virtual void on_phase(Time, Phase) {}  // the director has entered it
-    // When the part needs the next step. The first one counts only while Desired::is_running().
+
+    // Returns when the part needs the next step; absent: never. It counts only while Desired::is_running().
     [[nodiscard]] virtual Deadline deadline() const { return std::nullopt; }
+
+    // Returns a second such time, which also counts while lvsd starts or stops.
     [[nodiscard]] virtual Deadline deadline_in_any_phase() const { return std::nullopt; }
+
     virtual void describe(Readings&) const {}  // adds its share of the status
     // The sum of the generations of the values that describe() shows. A change that has an event need not count.
     [[nodiscard]] virtual std::uint64_t generation() const { return 0; }

@@ -23,7 +23,7 @@ enum class Phase : std::uint8_t {
     exited,
 };
 
-// What a director that ends leaves behind.
+// The things that an ending director leaves behind.
 struct Ending {
     bool detaches = false;     // the warden keeps the addresses and the sockets for the next lvsd
     bool is_restart = false;   // former proxy processes go on
@@ -38,8 +38,13 @@ struct DesiredPhase {
     Phase phase = Phase::reading;
     Ending ending;  // valid from `stopping` on
 
+    // Returns true from `preparing` to `leaving`.
     [[nodiscard]] bool is_running() const { return phase > Phase::reading && !is_ending(); }
+
+    // Returns true in `serving` and in `leaving`.
     [[nodiscard]] bool is_serving() const { return phase >= Phase::serving && !is_ending(); }
+
+    // Returns true from `stopping` on, so not yet in `leaving`.
     [[nodiscard]] bool is_ending() const { return phase >= Phase::stopping; }
 };
 

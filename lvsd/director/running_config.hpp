@@ -37,45 +37,69 @@ public:
     RunningConfig(Time now, const Start& start, engine::Engine& engine, Files& files, const HostMonitor& host,
                   ClusterAgent& cluster, HandoffWriter& handoff, Output& out, DesiredConfig& own);
 
-    // Takes the configuration and the files out of `candidate`.
+    // Puts `candidate` into force, and takes the configuration and the files out of it. It must be valid. `answers` are
+    // the lookups of its host names.
     void commit(Time now, ConfigLoaded& candidate, const LookupAnswers& answers);
 
     // Returns the copy that the engine would get for `config`; absent if that is `config` itself.
     [[nodiscard]] std::optional<model::Config> preview(Time now, const model::Config& config,
                                                        const model::HostAddresses& addresses) const;
 
-    // Whether this host can give a service of `config`, as it is written, to IPVS.
+    // Returns true if this host would give at least one service of `config`, as it is written, to IPVS.
     [[nodiscard]] bool would_use_ipvs(const model::Config& config) const;
 
+    // Records the answer of a lookup, and emits its events. The engine gets new addresses with the next update().
     void on_resolved(Time now, const model::HostKey& key, const runner::CommandEnd& answer);
-    void read_added_servers();  // from the replicated set
+
+    // Reads added() from the replicated set, if that has changed. The engine gets them with the next update().
+    void read_added_servers();
 
     // Gives the engine a new copy if one of its sources has changed.
     void resolve_if_outdated(Time now);
 
-    // Does the work of resolve_if_outdated(), and lets needless former addresses go. It waits for the end of a probe.
+    // Does the work of resolve_if_outdated(), and drops the former addresses that are no longer needed. It does nothing
+    // while the host is being probed.
     void update(Time now);
 
+    // Applies the operators' orders for servers to the engine. It does nothing while the engine's copy is outdated.
     void update_orders(Time now);
-    void update_choices(Time now, const Observed& observed);
-    void begin_lookups(Time now);
-    void derive();
-    void record();  // its share of the handoff
 
+    // Chooses the server of each service with `select = "one"`, and sets DesiredConfig::choices.
+    void update_choices(Time now, const Observed& observed);
+
+    // Adds a LookUp effect for each host name that is due.
+    void begin_lookups(Time now);
+
+    // Updates the generation, the written configuration and the warden's configuration in DesiredConfig.
+    void derive();
+
+    // Copies its share into the handoff: overrides, choices, services, timers and the addresses of host names.
+    void record();
+
+    // Returns the path of the main file with which lvsd has started.
     [[nodiscard]] const std::string& path() const { return path_; }
+
     [[nodiscard]] const Files& files() const { return files_; }
+
+    // Returns the configuration in force as its files have it: with host names, and without added servers.
     [[nodiscard]] const model::Config& written() const { return written_ ? *written_ : engine_.config(); }
+
     [[nodiscard]] engine::Engine& engine() { return engine_; }
     [[nodiscard]] const engine::Engine& engine() const { return engine_; }
     [[nodiscard]] const Resolution& resolution() const { return resolution_.value; }
     [[nodiscard]] const HostNames& names() const { return names_; }
+
+    // Returns the servers that operators have added by command, as of the last read_added_servers().
     [[nodiscard]] const std::vector<cluster::Item<AddedServer>>& added() const { return added_; }
+
     [[nodiscard]] ServerOrders& orders() { return orders_; }
     [[nodiscard]] Primaries& primaries() { return primaries_; }
     [[nodiscard]] const Choices& choices() const { return choices_; }
 
-    // Two generations: the number of commits, and of the copies that the engine has got. Each can rise alone.
+    // Returns the number of commits: 0 before the first configuration, and 1 after the start.
     [[nodiscard]] std::uint64_t reloads() const { return loaded_.generation; }
+
+    // Returns the number of copies that the engine has got. It can rise without reloads(), and the reverse.
     [[nodiscard]] std::uint64_t resolutions() const { return resolution_.generation; }
 
     [[nodiscard]] Deadline deadline() const override;

@@ -13,11 +13,17 @@ template <class T>
 struct Versioned {
     T value{};
     std::uint64_t generation = 0;  // rises with every new value
+
+    // Takes `next` as a new generation only if it differs from the value.
     void set(T next) {
         if (next != value) replace(std::move(next));
     }
+
+    // Takes `next` as a new generation, even if it equals the value.
     void replace(T next) { edit() = std::move(next); }
-    T& edit() {  // for a change in place
+
+    // Raises the generation, and returns the value for a change in place.
+    T& edit() {
         ++generation;
         return value;
     }
@@ -27,12 +33,14 @@ struct Versioned {
 class LastSeen {
 public:
     [[nodiscard]] bool is_behind(std::uint64_t generation) const { return seen_ != generation; }
-    // Returns whether it was behind.
+
+    // Records `generation` as seen. Returns true if it differs from the one seen before, which is 0 at first.
     bool catch_up(std::uint64_t generation) {
         const bool was_behind = is_behind(generation);
         seen_ = generation;
         return was_behind;
     }
+
     [[nodiscard]] bool has_seen_any() const { return seen_ != 0; }
 
 private:
@@ -42,7 +50,7 @@ private:
 // Tells a driver which desired values it has not applied yet. It knows a value by its address, so that must not change.
 class Applied {
 public:
-    // Returns true once for each new generation of `value`. The caller then applies it.
+    // Returns true once for each new generation of `value`, but not for generation 0. The caller then applies it.
     template <class T>
     [[nodiscard]] bool is_due(const Versioned<T>& value) {
         return is_due(value.generation);

@@ -14,6 +14,8 @@ public:
     // Asks the driver for the facts that the running configuration needs. It does nothing during a probe.
     void read();
 
+    // Stores the driver's answer, which also answers a probe. If the facts have changed and lvsd is not ending, the
+    // engine learns which services can use late binding.
     void on_facts(Time now, HostFacts next);
 
     // A probe reads the facts for a configuration that is about to run. `config` must be valid until the next step.
@@ -24,7 +26,7 @@ public:
 
     [[nodiscard]] const HostFacts& facts() const { return facts_.value; }
 
-    // Rises with the facts that resolve_full_nat() takes.
+    // Rises when the facts that resolve_full_nat() takes have changed.
     [[nodiscard]] std::uint64_t network_generation() const { return network_.generation; }
 
     [[nodiscard]] std::uint64_t generation() const override { return facts_.generation; }

@@ -13,7 +13,7 @@ namespace lvs {
 inline constexpr std::string_view kLocalProxyHeader("\r\n\r\n\0\r\nQUIT\n\x20\0\0\0", 16);
 inline constexpr std::string_view kProxySignature = kLocalProxyHeader.substr(0, 12);
 
-// Version 1 for TCP, with its line end. Both ends have the same family.
+// Returns the header of version 1 for TCP, with its CRLF. Both ends must have the same family; it does not check that.
 [[nodiscard]] inline std::string proxy_header_v1(const Endpoint& from, const Endpoint& to) {
     return fmt::format("PROXY TCP{} {} {} {} {}\r\n", from.address.is_v4() ? 4 : 6, to_string(from.address),
                        to_string(to.address), from.port, to.port);

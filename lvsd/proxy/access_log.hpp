@@ -27,6 +27,7 @@ struct Access {
 };
 
 // Returns the line for an access that has ended at `now`. The line ends with a newline.
+// Every format other than `json` gives the text format, even `off`.
 [[nodiscard]] std::string access_line(AccessLog format, std::string_view service, std::string_view client,
                                       const Access& access, Time now);
 

@@ -50,7 +50,7 @@ public:
     // Sets the time for the following calls.
     void set_time(Time now) { now_ = now; }
 
-    // Reserves a minimum of descriptors for each of so many services.
+    // Reserves a minimum of descriptors for each of so many services. A single service needs none.
     void set_service_count(std::size_t count);
 
     // ---- connections; each one exists until remove()
@@ -84,25 +84,32 @@ public:
     // The PROXY header and the TLS handshake are done. `subject` is that of the client's certificate, if it has one.
     void on_open(ClientConnection& client, bool speaks_http2, std::optional<std::string> subject = {});
 
+    // Opens the connection for its streams. Call it when the server has accepted it, and after the TLS handshake.
     void on_connected(ServerConnection& server);
+
+    // Decodes the bytes, passes the messages on, and wakes the connection. It stores the bytes that the codec cannot
+    // take yet. Invalid input ends the stream or the connection; see ending().
     void on_received(Connection& connection, std::string_view bytes);
 
     // The peer has closed its side. It had not acknowledged the last `unacknowledged` bytes by then; 0 if unknown.
     void on_input_end(Connection& connection, std::size_t unacknowledged);
 
-    // A client has closed its side. The driver knows that even while it does not read.
+    // Notes that a client has closed its side. The driver knows that even while it does not read.
     static void on_hangup(Connection& client) { client.has_hung_up = true; }
 
-    // The connection has failed. `reason` is static text.
+    // Ends a connection that has failed, and its streams. The request of a failed server may get another attempt.
+    // `reason` is static text.
     // `is_reset`: the peer sent a TCP reset, as a server does that closes with unread bytes.
     void on_failed(Connection& connection, std::string_view reason, bool is_reset);
 
     // The server has acknowledged nothing for `silence`, although TCP has sent bytes again. It may have lost power.
+    // Resets the connection if that has lasted `connect_timeout` and all its requests may be repeated.
     void on_unacknowledged(ServerConnection& server, Duration silence);
 
+    // Takes `size` bytes that the driver has written off the output. If that makes room, it calls advance().
     void on_sent(Connection& connection, std::size_t size);
 
-    // Destroys the connection. Call it after Ending::close or Ending::reset.
+    // Destroys the connection. Call it after Ending::close or Ending::reset. It asserts that no stream is left.
     void remove(Connection& connection);
 
     // ---- what to do
@@ -120,18 +127,23 @@ public:
     // splice_target(), and before writing the output.
     void advance(Connection& connection);
 
+    // Returns true if the driver should read from the connection now. If only the room on the other side is missing,
+    // the connection is woken when there is some.
     [[nodiscard]] bool wants_input(Connection& connection);
+
+    // Returns what the driver must do with the socket now. Unless the end is forced, that is `none` while output waits.
     [[nodiscard]] static Ending ending(const Connection& connection);
 
     // Returns the connection that takes the next input bytes of `from` unchanged, or null. Sets `size` to their number.
     [[nodiscard]] static Connection* splice_target(const Connection& from, std::uint64_t& size);
 
-    // Wakes `from` when its splice_target() has sent some of its output.
+    // Wakes `from` when its splice_target() has sent some of its output. `from` must have such a target.
     static void await_target(Connection& from);
 
     // The driver has moved `size` bytes of `from` into a pipe. They are now Output::piped of the target.
     void on_spliced(Connection& from, std::size_t size);
 
+    // Returns the records since the last call. Without `access_log`, only the proxy's own 502, 503 and 504 make one.
     [[nodiscard]] std::vector<Record> take_records() { return std::exchange(records_, {}); }
 
     // ---- time
@@ -152,11 +164,13 @@ public:
     // signal that a server has room again.
     void serve_queue();
 
+    // Returns true if a request may wait: in the queue of a pool, for its next attempt, or for a password check.
     [[nodiscard]] bool has_queue() const { return !waiting_.empty() || !retries_.empty() || has_logins(); }
 
     // Each connection closes after its next response. At `end`, the rest is cut; Mode::tcp only if no lvsd follows.
     void drain(Time end) { end_ = end; }
 
+    // Gives Ending::close to the shared connections to servers that have no stream. Private connections stay.
     void close_idle_servers();
 
     // ---- addresses that move (move.hpp)
@@ -172,12 +186,14 @@ public:
     void on_address_lost(const IpAddress& address);
 
     // ---- `basic_auth`: the driver computes one hash at a time
+    // Returns true if a request waits for the check of its password.
     [[nodiscard]] bool has_logins() const { return !logins_.empty(); }
 
     // Returns the next check to compute. Returns null if none waits, or if the previous one has no result yet.
     [[nodiscard]] const PasswordCheck* next_password();
 
-    // Takes the result of the check that next_password() has returned.
+    // Takes the result of the check that next_password() has returned, and resumes the requests that it answers.
+    // `has_hash`: the password is the one of the hash. It throws if no check runs.
     void on_password(bool has_hash);
 
     // ---- the files of routes with `webroot`
@@ -186,10 +202,15 @@ public:
     [[nodiscard]] bool wants_files() const;
 
     void on_files_requested() { files_requested_ = now_; }
+
+    // Replaces all files by lvsd's answer, which maps each path to its text. serve_queue() then answers the requests.
     void on_files(std::map<std::string, std::string> files);
 
+    // Returns the number of client connections. tcp_clients() counts those among them with Mode::tcp.
     [[nodiscard]] std::size_t clients() const { return clients_; }
     [[nodiscard]] std::size_t tcp_clients() const { return tcp_clients_; }
+
+    // Returns the connections of both clients and servers, in no fixed order.
     [[nodiscard]] const std::vector<std::unique_ptr<Connection>>& connections() const { return all_; }
 
 private:

@@ -20,7 +20,9 @@ public:
     // left out.
     void write(std::span<const Prefix> networks);
 
+    // Returns true if the address is in a blocked network.
     [[nodiscard]] bool contains(const IpAddress& client) const { return generation_ != 0 && search(client); }
+
     [[nodiscard]] std::uint64_t generation() const { return generation_; }  // rises with every change
 
 private:

@@ -26,6 +26,7 @@ struct Hello {
 };
 
 // Reads the ClientHello from `bytes`, which must be all that the client has sent so far.
+// Hello::state says whether it needs more bytes, or refuses them.
 [[nodiscard]] Hello read_hello(std::span<const std::uint8_t> bytes);
 
 }  // namespace lvs::proxy

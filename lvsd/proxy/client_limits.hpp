@@ -22,7 +22,8 @@ namespace lvs::proxy {
 // A hash of an IPv4 address, or of the /64 of an IPv6 address. Equal `salt`s share a count.
 [[nodiscard]] std::uint64_t client_key(const IpAddress& client, std::uint64_t salt);
 
-// Counts a request, unless it exceeds the rate. Then the result is the time until a request would pass.
+// Counts a request and returns nullopt. If the request exceeds the rate, it is not counted, and the result is the time
+// until one would pass.
 [[nodiscard]] std::optional<Duration> take_request(SharedMemory& memory, Time now, std::uint64_t key,
                                                    const model::Rate& rate);
 
@@ -34,8 +35,8 @@ public:
     CountedConnection& operator=(const CountedConnection&) = delete;
     ~CountedConnection();
 
-    // Counts the connection; call it at most once. Returns false if the client has `limit` connections besides this
-    // one. A connection whose bucket is full is not counted.
+    // Counts the connection until the destructor runs; call it at most once. Returns false if the client has `limit`
+    // connections besides this one. If its bucket is full, the connection is not counted, and the result is true.
     [[nodiscard]] bool take(SharedMemory& memory, std::size_t row, std::uint64_t key, std::uint32_t limit);
 
 private:
@@ -53,6 +54,7 @@ public:
     // Sets this worker's number, and returns the sum of all workers. Set it to 0 before the end.
     std::uint64_t set(SharedMemory& memory, std::size_t row, std::uint64_t key, std::size_t count);
 
+    // Returns this worker's number, as last set.
     [[nodiscard]] std::size_t count() const { return count_; }
 
 private:

@@ -48,7 +48,10 @@ public:
         return clients_ > share + share / kTolerance;
     }
 
+    // Adds `time` to how long this worker has yielded in this second. From kPatience on, should_yield() is false.
     void on_yielded(Duration time) { yielded_ += time; }
+
+    // Gives the worker its whole kPatience again.
     void on_second() { yielded_ = {}; }
 
 private:

@@ -24,7 +24,9 @@ struct ClientKey {
     std::uint64_t service = 0;  // service_of() its name, plus 1 for IPv6
     std::uint64_t network = 0;  // the first bytes of the address
 
+    // Returns the hash without its lowest bit, which `service` needs for the family.
     [[nodiscard]] static std::uint64_t service_of(std::uint64_t name_hash) { return name_hash & ~std::uint64_t{1}; }
+
     [[nodiscard]] static ClientKey of(std::uint64_t name_hash, const IpAddress& client) {
         ClientKey out{service_of(name_hash) + (client.is_v6() ? 1U : 0U)};
         if (client.is_v6())
@@ -33,7 +35,10 @@ struct ClientKey {
             std::memcpy(&out.network, client.bytes().data(), 4);
         return out;
     }
+
+    // Returns the client as a /32 of IPv4 or a /64 of IPv6.
     [[nodiscard]] Prefix prefix() const;
+
     friend auto operator<=>(const ClientKey&, const ClientKey&) = default;
 };
 
@@ -53,10 +58,14 @@ struct ClientLoad {
         limited += other.limited;
         denied += other.denied;
     }
+
+    // Adds 1 to `limited` or to `denied`. Rejection::none changes nothing.
     void add(Rejection rejection) {
         if (rejection != Rejection::none) ++(rejection == Rejection::limited ? limited : denied);
     }
-    // A limited client must not be lost among busy ones, and neither must one with few large transfers.
+
+    // Returns the score that ranks a client. A limited client must not be lost among busy ones, and neither must one
+    // with few large transfers.
     [[nodiscard]] std::uint64_t weight() const { return connections + requests + 16 * limited + bytes / 65536; }
 };
 
@@ -68,7 +77,8 @@ struct ClientEntry {
 };
 using ClientBucket = std::array<ClientEntry, 4>;
 
-// Adds `load` to the entry of this client, which may replace another one. `seed` is a secret random number.
+// Adds `load` to the entry of this client, and returns that entry. A new client replaces the one with the lowest rank
+// in its bucket. `seed` is a secret random number. `buckets` must not be empty.
 inline ClientEntry& count_client(std::span<ClientBucket> buckets, std::uint64_t seed, const ClientKey& key,
                                  const ClientLoad& load) {
     auto& bucket = buckets[mixed((key.network ^ seed) + key.service) % buckets.size()];

@@ -45,6 +45,7 @@ public:
 
     // Finds the route for the first bytes of a connection, and chooses a server. Returns nullopt if the decision needs
     // more bytes.
+    // It never fails: invalid bytes, or a route that needs the proxy or has no server, give the verdict "mine".
     [[nodiscard]] std::optional<Verdict> decide(SharedMemory& memory, Time now, ServiceConfig& config,
                                                 const BindRequest& bind_request);
 

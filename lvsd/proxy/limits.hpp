@@ -21,7 +21,8 @@ public:
     Limits() = default;
     Limits(SharedMemory& memory, std::size_t row) : memory_(&memory), own_(memory.cells.at(row).data()) {}
 
-    // Counts a request of this rank. False: the server is at its limit, and the request must wait.
+    // Counts a request of this rank, and returns true. Returns false, and counts nothing, if the server is at its limit
+    // or a request with a lower rank waits for the place. A server without a slot is never counted, and gives true.
     [[nodiscard]] bool take(const Member& server, Time rank) {
         if (server.slots.own == SharedMemory::kNoSlot) return true;
         if (!take(server.slots.own, server.limit_in_service(), rank)) return false;

@@ -16,8 +16,10 @@ namespace lvs::proxy {
 struct Slots {
     std::uint16_t own = 0;    // for its service; it also has the deadline of TCP connections
     std::uint16_t group = 0;  // for all services with its [server_group]
-    // Schedulers and persistence know the server by this one.
+
+    // Returns the slot of the group, or else that of the service. Schedulers and persistence know the server by it.
     [[nodiscard]] std::uint16_t widest() const { return group != 0 ? group : own; }
+
     friend bool operator==(const Slots&, const Slots&) = default;
 };
 
@@ -31,8 +33,13 @@ struct Member {
     std::string name{}, host{}, cookie{};  // copied from its model::RealServer
     bool has_own_count = false;            // `limit` holds only for the slot of its group
     bool is_last_resort = false;           // it is the sorry server, or serves although it has failed
+
+    // Returns the limit for the slot of its service. It is 0, which means no limit, with `has_own_count`.
     [[nodiscard]] std::uint32_t limit_in_service() const { return has_own_count ? 0 : limit; }
+
+    // Returns true if it gets new requests, or still those of its sessions.
     [[nodiscard]] bool is_in_use() const { return weight != 0 || has_sessions; }
+
     friend bool operator==(const Member&, const Member&) = default;
 };
 

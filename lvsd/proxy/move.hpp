@@ -44,6 +44,7 @@ public:
     // Updates the copy. Returns true if lvsd has written the moves since the last call.
     bool read(const SharedMemory& memory);
 
+    // Returns true if no address was moving at the last read().
     [[nodiscard]] bool empty() const { return entries_.empty(); }
 
     // Returns nullopt if the address does not move.

@@ -23,14 +23,16 @@ public:
     // just as it ends.
     static constexpr Duration kPeriod = std::chrono::seconds(11);
 
+    // Returns true during the kPeriod after on_lost() has begun an overload.
     [[nodiscard]] bool is_active(Time now) const { return now < end_.load(); }
 
-    // A waiting request has got a server.
+    // Notes that a waiting request has got a server. Ten of them make up for one loss, but they end no overload.
     void on_served() {
         if (const auto score = score_.load(); score != 0) score_ = score - 1;
     }
 
     // A request has met a full queue or `queue_timeout`, or it has waited and its client has left without a response.
+    // Eight losses that served requests have not made up for begin an overload. A pause of kPeriod clears the count.
     void on_lost(Time now) {
         const bool is_first = last_loss_.exchange(now) < now - kPeriod;
         const auto score = std::min((is_first ? 0U : score_.load()) + kLoss, kThreshold);

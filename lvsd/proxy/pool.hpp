@@ -28,7 +28,7 @@ struct PoolConfig {
 
 using ServerChanges = std::vector<std::pair<std::uint32_t, Member>>;  // by position in PoolConfig::servers
 
-// Returns the servers of `after` that differ from those of `before`. Both lists must have the same size.
+// Returns the servers of `after` that differ from those of `before`. It asserts that both lists have the same size.
 [[nodiscard]] ServerChanges changes_between(const std::vector<Member>& before, const std::vector<Member>& after);
 
 struct Exchange;
@@ -44,9 +44,15 @@ public:
         orphaned,  // its service is gone, and nobody checks the servers. The last requests get them, but wait for none
     };
 
+    // Replaces the settings and the servers. The queue and the round of the scheduler go on.
     void configure(PoolConfig config);
+
+    // Replaces the servers at these positions. It throws std::out_of_range for a position that the pool does not have.
     void change(const ServerChanges& changes);
+
+    // Sets State::removed, and takes all servers out of use. find() still finds them.
     void on_removed();
+
     void on_orphaned() { state_ = State::orphaned; }
 
     [[nodiscard]] State state() const { return state_; }
@@ -59,11 +65,14 @@ public:
     [[nodiscard]] Scheduler& scheduler() { return scheduler_; }
     [[nodiscard]] std::size_t servers_up() const { return servers_up_; }  // healthy, and in use for new requests
 
-    // Both return the server with this stats_key(), or null if there is no such server.
+    // Returns the server with this stats_key(), in use or not, or null if the pool does not have it.
     [[nodiscard]] const Member* find(std::uint64_t server) const;
+
+    // Returns the server with this stats_key(), or null if the pool lacks it or Member::is_in_use() is false.
     [[nodiscard]] const Member* find_in_use(std::uint64_t server) const;
 
-    // The stats_key() of the server that the value of a sticky cookie names; 0: it names none.
+    // Returns the stats_key() of the server in use whose `cookie` is this value. It reads any other value as a
+    // hexadecimal key, which need not be that of a server, and returns 0 if that fails.
     [[nodiscard]] std::uint64_t server_of(std::string_view cookie) const;
 
     // Only the Balancer changes these.

@@ -25,6 +25,7 @@ struct ProxyHeader {
 };
 
 // Reads either version from the first bytes of a connection. Extensions (TLVs) are skipped.
+// The state is `more` for an incomplete header, and `refused` for invalid bytes or more than kMaxProxyHeader.
 [[nodiscard]] ProxyHeader read_proxy_header(std::string_view bytes);
 
 }  // namespace lvs::proxy

@@ -44,11 +44,15 @@ public:
     // The routes must have passed the validation of the configuration file.
     explicit RouteTable(std::vector<model::RouteMatch> routes);
 
+    // Returns the matching route with the greatest precedence, and of equal ones the first. The result has no route if
+    // none matches, or if a regular expression was too costly.
     [[nodiscard]] Found find(const Request& request) const;
 
-    // Returns the groups that the route's `path_regex` captures in the path. They are empty if it has none.
+    // Returns the groups that the route's `path_regex` captures in the path. They are empty if it has none, or if it
+    // does not match. `route` must be a valid position.
     [[nodiscard]] Regex::Groups groups(std::uint32_t route, std::string_view path) const;
 
+    // Returns the conditions of the route at this position, which must be valid.
     [[nodiscard]] const model::RouteMatch& match_of(std::uint32_t route) const { return routes_[route].match; }
 
     // Returns the position and the Judgement of each route whose host matches, by position. It is slow.

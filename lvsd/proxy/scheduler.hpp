@@ -50,15 +50,17 @@ public:
     [[nodiscard]] const Member* choose(SharedMemory& memory, const Endpoint& client, Avoided avoided,
                                        std::optional<std::uint64_t> key = {});
 
-    // The server of a persistent client. Null: it has none that it can use.
+    // Returns the server of a persistent client. Returns null without persistence, if the client has no entry or an
+    // expired one, or if its server is avoided or has weight 0.
     [[nodiscard]] const Member* pinned(SharedMemory& memory, Time now, const IpAddress& client, Avoided avoided) const;
 
-    // Pins a client to the server, if the pool has persistence. Returns false if another worker has just pinned the
-    // client to another server, which pinned() now returns.
+    // Pins a client to the server, and returns true. Without persistence it only returns true. Returns false if the
+    // client is pinned to another usable server, as when another worker was faster; pinned() returns that one.
     [[nodiscard]] bool pin(SharedMemory& memory, Time now, const IpAddress& client, const Member& server,
                            Avoided avoided) const;
 
-    // The client still has a connection in this slot. Its time begins again, unless it has another server by now.
+    // Restarts the persistence time of a client that still has a connection in this slot. It does nothing if the
+    // client's entry has expired or names another server.
     void renew(SharedMemory& memory, Time now, const IpAddress& client, std::uint16_t slot) const;
 
 private:

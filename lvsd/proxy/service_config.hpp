@@ -31,7 +31,10 @@ struct Route {
     model::Rules rules{};
     model::RouteSettings settings{};
     std::string name{};  // empty: that of its match
+
+    // Returns the route's key in the counters.
     [[nodiscard]] std::uint64_t key() const { return stats_key(name.empty() ? name_of(match) : name); }
+
     friend bool operator==(const Route&, const Route&) = default;
 };
 
@@ -39,16 +42,22 @@ struct Route {
 class Rewrite {
 public:
     Rewrite(const model::HeaderRules& of_service, const model::HeaderRules& of_route);
+
+    // Returns true if a `set` rule names this header, whatever its case. removes() does the same for `remove`.
     [[nodiscard]] bool sets(std::string_view name) const { return !set_.empty() && has(set_, name); }
     [[nodiscard]] bool removes(std::string_view name) const { return !removed_.empty() && has(removed_, name); }
+
+    // Returns true if add() has a field to append, from `set` or from `add`.
     [[nodiscard]] bool adds() const { return !added_.empty(); }
 
     // Erases the fields that the rules remove or set.
     void remove(http::Fields& fields) const;
 
     // Appends the fields that the rules set or add. A field whose variables leave it empty is left out.
+    // In a request, a rule for Host changes the authority instead.
     void add(http::Head& head, const Variables& variables) const;
 
+    // Returns true if there is a `replace` rule.
     [[nodiscard]] bool replaces() const { return !replaced_.empty(); }
 
     // Applies the rules of `replace`. A line is removed if its new value is empty, or if the search in it is too
@@ -58,9 +67,16 @@ public:
     // Calls remove(), replace() and add(), in this order.
     void apply_to_response(http::Head& head, Variables variables) const;
 
+    // Returns true if neither the service nor the route has a rule.
     [[nodiscard]] bool is_empty() const { return is_empty_; }
+
+    // Returns true if a value in the rules has a variable that reads a header of the request.
     [[nodiscard]] bool reads_request_headers() const { return reads_request_headers_; }
+
+    // Returns true if the rules set or add a header that authenticates the whole connection to the server.
     [[nodiscard]] bool logs_in() const { return logs_in_; }
+
+    // Returns true if a value that the rules set, add or replace has this variable.
     [[nodiscard]] bool uses(model::Variable variable) const;
 
 private:
@@ -110,6 +126,8 @@ struct ServiceConfig {
                   model::ProxySettings with = {}, std::string_view name = {}, const ServiceConfig* former = nullptr);
 
     [[nodiscard]] http::HeadLimits request_limits() const { return {settings.max_header_size, settings.max_headers}; }
+
+    // Returns the index of `route`, which must be an element of `routes`.
     [[nodiscard]] std::uint32_t position_of(const PreparedRoute& route) const {
         return static_cast<std::uint32_t>(&route - routes.data());
     }

@@ -33,11 +33,14 @@ public:
     };
     using Messages = std::vector<Message>;  // for each worker, in order
 
-    // Takes the complete list of services, with their slots. `listening`: the addresses that have a socket.
+    // Takes the complete list of services, with their slots, and returns the messages for the differences. `listening`:
+    // the addresses that have a socket. A service without such an address, or without needs_listeners(), is dropped. A
+    // new service gets no Put while it is starting.
     [[nodiscard]] Messages configure(std::vector<Service> services, const std::set<Endpoint>& listening);
 
     // Returns the messages for a service of the latest configure() that has other weights in `pools`. The work does not
     // depend on its other pools.
+    // The list is empty if no server differs, or if the workers do not have the service.
     [[nodiscard]] Messages update_pools(const Service& service, const std::set<std::size_t>& pools,
                                         const SlotTable& slots);
 
@@ -56,8 +59,10 @@ private:
 
 struct ServiceState;
 
-// Both apply a command in a worker. The first one moves from `put`, but leaves `tls` and `late` to the caller.
+// Gives the service in a worker a new ServiceConfig. It moves from `put`, and leaves `tls` and `late` to the caller.
 void update_service(ServiceState& service, wire::Put& put);
+
+// Changes servers in the pools of the present ServiceConfig. It throws std::out_of_range for an unknown position.
 void update_service(ServiceState& service, const wire::SetServers& servers);
 
 }  // namespace lvs::proxy

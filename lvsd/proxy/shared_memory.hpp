@@ -73,7 +73,9 @@ struct SharedMemory {
         std::atomic<std::uint32_t> accepts;  // 1: the process takes new clients
     };
 
+    // Returns the number of rows up to the last one in use, and at most kRows. Some of them may be free.
     [[nodiscard]] std::size_t row_count() const { return std::min<std::size_t>(used_rows, kRows); }
+
     // The requests or connections that all processes have with this slot's server.
     [[nodiscard]] std::uint64_t count(std::uint16_t slot) const {
         std::int64_t sum = 0;

@@ -30,9 +30,11 @@ public:
     bool update(Time now, std::vector<Service>& services);
 
     // Takes the new `deadlines` and weights of a service of the latest list. Returns false if some server got no slot.
+    // It throws std::out_of_range for another service, unless that has routes and is starting.
     bool update_deadlines(Time now, const Service& service);
 
     // Sets the slots of each Member in a pool of a service of the latest list.
+    // It leaves a server alone that is not in the service's `deadlines`.
     void assign(const Service& service, PoolConfig& pool) const;
 
     // The connections or requests of a server (its stats_key()) in all processes. Absent: it has no slot.

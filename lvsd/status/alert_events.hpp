@@ -24,10 +24,12 @@ struct AlertName {  // as its events have it
 
 class AlertEvents {
 public:
-    // A former lvsd has reported the beginning of this alert, and not its end. If it lasts, it begins again.
+    // Takes over an alert whose beginning a former lvsd has reported, but not its end. If the alert lasts, update()
+    // reports its beginning again, with the detail `repeat`. Otherwise it reports the end after kRestartPatience.
     void inherit(const AlertName& name) { open_.try_emplace(name.id, Open{name}).first->second.is_inherited = true; }
 
-    // Returns the events that are due. `alerts` must be all alerts of a new, full snapshot.
+    // Returns an event for each urgent alert whose beginning or end has now lasted long enough. It ignores other
+    // alerts. `alerts` must be all alerts of a new, full snapshot.
     [[nodiscard]] std::vector<Event> update(Time now, const std::vector<status::Alert>& alerts);
 
     // Returns when update() needs a new snapshot, or nothing if no event is pending.

@@ -10,10 +10,12 @@
 
 namespace lvs::status {
 
-// Sets the state `failing` and adds `why` to the reason, unless the state is that or worse already.
+// Sets the state `failing` and adds `why` to the reason. It does nothing if the state is that or worse already, or if
+// the service is leaving.
 void mark_as_failing(Service& service, std::string_view why);
 
 // Computes `alerts` of the daemon. A service whose clients fail by one of them becomes `failing`.
+// A service that is up but has several primaries becomes `degraded`.
 void find_alerts(Snapshot& snapshot, const Problems& problems, const HostCommands& host = kWithSystemd);
 
 // Calls find_alerts(), and computes `totals` of the daemon.

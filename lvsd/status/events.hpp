@@ -51,7 +51,7 @@ struct Event {
     [[nodiscard]] std::string_view name() const { return id->name; }
 };
 
-// An event about lvsd as a whole.
+// Returns an event about lvsd as a whole, without time and sequence number. It points to `id`, which must outlive it.
 [[nodiscard]] Event daemon_event(const EventId& id, Level level, std::string message, Details details = {});
 
 // The limits on each text of an event and on the number of details. append() cuts off the excess.
@@ -62,15 +62,21 @@ class Stream {
 public:
     static constexpr std::size_t kCapacity = 8192;
 
+    // `capacity` is the number of events that it keeps. Asserts that it is not 0.
     explicit Stream(std::size_t capacity = kCapacity);
 
-    // Numbers the event and keeps it. The reference is valid until the next append().
+    // Numbers the event, cuts it to kMaxText and kMaxDetails, and keeps it. A full stream drops its oldest event.
+    // Asserts that `id` is not null. The returned reference is valid until the next append().
     const Event& append(Event event);
 
-    [[nodiscard]] std::uint64_t newest() const { return newest_; }  // 0: none yet
-    [[nodiscard]] std::uint64_t oldest() const;                     // the oldest event still kept; newest() + 1: none
+    // Returns the sequence number of the newest event, or 0 if there is none yet.
+    [[nodiscard]] std::uint64_t newest() const { return newest_; }
 
-    // The first event after `sequence` that is kept; null: there is none yet.
+    // Returns the sequence number of the oldest event that is kept, or newest() + 1 if there is none.
+    [[nodiscard]] std::uint64_t oldest() const;
+
+    // Returns the first kept event with a number above `sequence`, or null if there is none yet. If the next event has
+    // been dropped, that is the oldest one.
     [[nodiscard]] const Event* first_after(std::uint64_t sequence) const;
 
     [[nodiscard]] std::size_t size() const { return kept_.size(); }

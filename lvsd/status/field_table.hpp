@@ -10,6 +10,7 @@
 
 namespace lvs::status {
 
+// A visitor that does nothing. HasFields uses it to test whether fields() exists for a type.
 struct AnyVisitor {
     template <class T>
     void operator()(std::string_view, const T&, const FieldOptions& = {}) {}
@@ -35,6 +36,8 @@ template <template <class> class HandlerOf>
 struct FieldCollector {
     using Table = std::vector<TableField<std::remove_const_t<decltype(HandlerOf<bool>::kValue)>>>;
 
+    // Appends a row for the member to `table`, or for a struct the rows of its fields. It skips a member with
+    // FieldOptions::has_objects.
     template <class T>
     void operator()(std::string_view name, const T& member, FieldOptions options = {}) {
         if (options.has_objects) return;

@@ -35,11 +35,14 @@ inline constexpr FieldOptions kObjects{.has_objects = true};
 inline constexpr FieldOptions kUnprefixed{.is_unprefixed = true};
 inline constexpr FieldOptions kServerTraffic{.is_unprefixed = true, .is_server_traffic = true};
 
+// Returns `options` with the name and the help text of the field's metric, which is a gauge.
 [[nodiscard]] constexpr FieldOptions gauge(std::string_view metric, std::string_view help, FieldOptions options = {}) {
     options.metric = metric;
     options.help = help;
     return options;
 }
+
+// Returns `options` with the name and the help text of the field's metric, which is a counter.
 [[nodiscard]] constexpr FieldOptions counter(std::string_view metric, std::string_view help,
                                              FieldOptions options = {}) {
     options.is_counter = true;

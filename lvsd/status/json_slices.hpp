@@ -19,7 +19,7 @@ public:
     // A part of the JSON: either its text, or the object from which the text will be made.
     using Piece = std::variant<std::string, const Snapshot*, const Overview*, const Service*, const Server*>;
 
-    // `Root` is Snapshot or Overview.
+    // `Root` is Snapshot or Overview. `root` must not be null. Nothing is written before the first write().
     template <class Root>
     explicit JsonSlices(std::shared_ptr<const Root> root) : root_(root), rest_{Piece(root.get())} {}
 
@@ -27,7 +27,9 @@ public:
     void write(std::size_t bytes);
 
     [[nodiscard]] bool is_complete() const { return rest_.empty(); }
-    [[nodiscard]] std::string take_text() { return std::move(text_); }  // call it once, when the text is complete
+
+    // Moves the whole text out. Call it once, when is_complete(); an earlier call gets only a part.
+    [[nodiscard]] std::string take_text() { return std::move(text_); }
 
 private:
     std::shared_ptr<const void> root_;  // owns the objects in `rest_`

@@ -83,7 +83,8 @@ using Problems = std::vector<Problem>;
 // Adds a problem with this detail, unless `error` is empty.
 void add_error(Problems& problems, Cause cause, const std::string& error);
 
-// The alert of one problem, without its severity. The advice for a wrong key depends on `cluster`.
+// Returns the alert of one problem. It leaves `is_urgent` and `since` unset. The advice for a wrong key depends on
+// `cluster`, and `host` has the commands that the advice names.
 [[nodiscard]] Alert alert_of(const Problem& problem, const Cluster& cluster, const HostCommands& host = kWithSystemd);
 
 }  // namespace lvs::status

@@ -355,8 +355,13 @@ struct Cluster {
     bool replicates = false;        // the replication link is on
     std::vector<Revision> history;  // the oldest first
     Witness witness{};
-    [[nodiscard]] std::vector<Peer> peers() const;      // the directors with a report on the cluster link
-    [[nodiscard]] std::vector<Member> members() const;  // sorted by name
+
+    // Returns the other directors that have a report on the cluster link: those whose state is not `unknown`.
+    [[nodiscard]] std::vector<Peer> peers() const;
+
+    // Returns the other directors that the replication link knows, connected or not, sorted by name.
+    [[nodiscard]] std::vector<Member> members() const;
+
     friend bool operator==(const Cluster&, const Cluster&) = default;
 };
 
@@ -651,7 +656,11 @@ struct Service {
     // and those that no server has accepted.
     Responses responses{};
     std::string failure{};  // in TCP and TLS mode: why many connections fail; not in the JSON
+
+    // Whether the mode is tls or http. It does not read `routes`, which a summary leaves empty.
     [[nodiscard]] bool has_routes() const { return mode == ServiceMode::tls || mode == ServiceMode::http; }
+
+    // Returns the first virtual address, or nothing for a service with a firewall mark.
     [[nodiscard]] std::optional<Endpoint> first_address() const {
         if (addresses.empty()) return std::nullopt;
         return addresses.front();
@@ -704,16 +713,21 @@ struct Overview : Snapshot {                              // `services` has the 
     std::uint64_t matching = 0;                           // services that match the pattern
 };
 
-// Returns the snapshot with only the selected services, in their order, and at most kOverviewCertificates certificates.
+// Returns the snapshot with one page of the matching services: at most `count` from position `first`, in the selected
+// order. A `count` of 0 gives none. They have servers only with `with_servers`. The result has at most
+// kOverviewCertificates certificates.
 [[nodiscard]] Overview overview_of(const Snapshot& snapshot, const Selection& selection);
 
-// The text that follows the name of a director: "announces 192.0.2.10", "has left".
+// Returns the text that follows the name of a director: "announces 192.0.2.10", "is leaving and announces 192.0.2.10",
+// "is starting" or "has left". An empty `announces` is shown as "addresses".
 [[nodiscard]] std::string membership_text(Membership membership, std::string_view announces);
 
 // The name in JSON, on D-Bus and in labels. to_string(Family) of lvs_base gives the name for people.
 [[nodiscard]] inline std::string_view word(Family family) {
     return family == Family::ipv4 ? "ipv4" : "ipv6";
 }
+
+// Returns the name of the value in JSON, on D-Bus and in labels, or "?" if it has none.
 template <model::Worded E>
 [[nodiscard]] std::string_view word(E value) {
     return to_string(value);
@@ -732,9 +746,12 @@ template <model::Worded E>
 [[nodiscard]] std::string to_json(const std::vector<Certificate>& certificates);
 [[nodiscard]] std::string to_json(const std::vector<Member>& members);
 
-// For lvsctl. Unknown members are skipped and missing ones keep their defaults, so lvsctl also works with a newer or
-// older lvsd. A member of the wrong type is an error.
+// Parses the text of to_json(), for lvsctl. Unknown members are skipped and missing ones keep their defaults, so lvsctl
+// also works with a newer or older lvsd. Fails with bad_message for a text that is no JSON object, for a member of the
+// wrong type or range, and for an unknown name of an enum's value.
 [[nodiscard]] Result<Snapshot> parse_json(std::string_view text);
+
+// Parses the JSON of an Overview. It skips unknown members and fails with bad_message, as parse_json() does.
 [[nodiscard]] Result<Overview> parse_overview(std::string_view text);
 
 // `text` with U+FFFD in place of every byte that is not part of well-formed UTF-8, of NUL, and of Unicode's

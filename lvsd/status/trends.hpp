@@ -19,7 +19,9 @@ struct TrendPoint {
     double seconds = 0;                      // the time of all these requests
     std::uint64_t active_connections = 0;
     std::uint64_t connection_rate = 0, byte_rate = 0;  // per second; the bytes of both directions
-    [[nodiscard]] Duration mean_time() const;          // 0 without requests
+
+    // Returns the mean time of one request, but at most a day. It is 0 without requests.
+    [[nodiscard]] Duration mean_time() const;
 };
 using Trend = std::vector<TrendPoint>;  // the oldest first
 
@@ -35,6 +37,7 @@ void fields(V& visit, S& s) {
     visit("byte_rate", s.byte_rate);
 }
 
+// Returns a JSON array with one object for each point, on one line.
 [[nodiscard]] std::string to_json(const Trend& trend);
 
 class Trends {
@@ -43,11 +46,12 @@ public:
     static constexpr Duration kSpan = std::chrono::minutes(15);
     static constexpr std::size_t kServicesMax = 250;  // about 4 MB; further services count only in the sum
 
-    // Adds a point, unless the last one is younger than kStep. A clock that was set back drops the past.
+    // Adds a point, unless the last one is younger than kStep, and drops the points older than kSpan. The first
+    // snapshot only sets the start. A clock that was set back drops the past.
     void record(const Snapshot& snapshot);
 
-    // Returns the trend of a service, or for an empty name the sum of all services. The result is empty if the service
-    // had no traffic within kSpan.
+    // Returns the trend of a service, or for an empty name the sum of all services. The trend of a service is empty if
+    // it is unknown, had no traffic within kSpan, or is beyond kServicesMax.
     [[nodiscard]] Trend of(const std::string& service) const;
 
 private:

@@ -40,9 +40,16 @@ public:
     // An address that names no interface goes to `device`. Without a device it goes to the interface `index`.
     AddressSet(int index, Plan plan, std::shared_ptr<Device> device = nullptr);
 
+    // Returns the interface of the addresses that name none. The address thread changes it to the device's, once that
+    // exists.
     [[nodiscard]] int index() const { return index_; }
+
+    // Returns the device for the virtual MAC, or null if the router has none.
     [[nodiscard]] const std::shared_ptr<Device>& device() const { return device_; }
+
     [[nodiscard]] std::uint64_t routes_id() const { return routes_id_; }  // a hash of routes and rules; 0: it has none
+
+    // Returns whether the host had an own IPv6 address in the subnet of address `i` when the set was made.
     [[nodiscard]] bool has_subnet_of(std::size_t i) const { return plan_.has_subnet[i]; }
 
     // False when the router has left the master state: an unfinished addition then stops after its current chunk.
@@ -118,21 +125,34 @@ public:
     AddressWriter(const AddressWriter&) = delete;
     AddressWriter& operator=(const AddressWriter&) = delete;
 
+    // Opens the netlink sockets, and fails if it cannot.
     [[nodiscard]] Result<void> open();
+
+    // Starts the address thread, with SCHED_FIFO if the priority is above 0 and that is allowed. It returns no error.
     [[nodiscard]] Result<void> start(int realtime_priority);
-    void stop();  // finishes all jobs first
+
+    // Waits for all jobs, and joins the thread. Does nothing if it does not run.
+    void stop();
 
     // Sets the leftovers, with the interface index of each address. Call it before start().
     void find(std::set<std::pair<int, Prefix>> addresses, std::vector<MarkedDevice> devices);
-    void sweep();  // before start(); afterwards it is a job
+
+    // Removes the leftovers that no set has adopted, and ignores errors. Call it once, after find() and before start();
+    // afterwards it is a job.
+    void sweep();
 
     // Our netlink port id. The kernel's notifications name the port that made a change. Valid after open().
     [[nodiscard]] std::uint32_t port() const { return netlink_.port(); }
 
-    // For the VRRP thread. post() never waits for the kernel. next() returns false if no result is waiting.
+    // Queues a job from the VRRP thread. It never waits and never fails; next() later has the result, with any errors.
     void post(AddressJob job);
+
+    // Returns a descriptor that a new result makes readable, until clear_wakeup().
     [[nodiscard]] int result_fd() const { return results_ready_.fd(); }
+
+    // Moves the oldest result to `result`. Returns false if none is waiting. For the VRRP thread.
     [[nodiscard]] bool next(AddressResult& result);
+
     void clear_wakeup() const { results_ready_.clear(); }
 
 private:

@@ -17,19 +17,36 @@ public:
     }
     void configure();  // takes peers, password and checksum from the router
 
-    // `receiver` gets the adverts that arrive. False: there is no socket; try again at deadline().
+    // Joins the socket of `link`, so that `receiver` gets the adverts that arrive. If the socket cannot be opened, it
+    // reports Problem::socket and returns false; try again at deadline().
     [[nodiscard]] bool join(Time now, Instance& receiver, const Link& link);
+
+    // Gives up the socket. Does nothing if it has not joined one.
     void leave(Instance& receiver);
+
+    // Returns when to repeat a failed join(). Absent: no retry is planned.
     [[nodiscard]] std::optional<Time> deadline() const { return join_at_; }
+
     void clear_deadline() { join_at_.reset(); }
 
-    // `may_fail`: the interface is lost, so an error is not reported.
+    // Sends an advert to the group or the peers, with its unicast copies, and renews the heartbeat; priority 0 ends it.
+    // Does nothing without a socket. An error is reported as Problem::send, unless `may_fail`: the interface is lost.
     void send(Time now, std::uint8_t priority, bool may_fail);
 
-    void adopt_checksum(Checksum checksum);  // unless the configuration names one
+    // Uses this kind of checksum for our adverts from now on, unless the configuration names one.
+    void adopt_checksum(Checksum checksum);
+
+    // Records whether an accepted advert came by multicast, and wakes the owner if Unicast::multicast() changes. Does
+    // nothing with `peers`.
     void note_advert(Time now, const IpHeader& ip_header, const Advert& advert);
+
     void note_state_change() { unicast_.note_state_change(); }
-    [[nodiscard]] bool set_member(const model::AdvertMember& member);  // true: it has lacked our adverts
+
+    // Adds or updates a member. Returns true if it begins to get unicast copies, so it has lacked our adverts. With
+    // `peers` it does nothing and returns false.
+    [[nodiscard]] bool set_member(const model::AdvertMember& member);
+
+    // Takes the checksum and the unicast members from the former process, unless the configuration sets them.
     void resume(const SavedRole& former);
 
     [[nodiscard]] const Policy& policy() const { return policy_; }
@@ -37,6 +54,8 @@ public:
     [[nodiscard]] Checksum checksum() const { return checksum_; }
 
     [[nodiscard]] model::HeartbeatKey heartbeat_key() const;
+
+    // Stops the module from repeating this router's advert. Does nothing without the module.
     void end_heartbeat();
 
     // Returns the time of this router's last advert: the module's last one or `own`, whichever is later.

@@ -18,12 +18,19 @@ public:
     // Begins a pass that may be slow. A pass that is under way goes on instead, or it might never reach its end.
     void repeat();
 
+    // Returns whether repeat() has begun the last pass, and not start().
     [[nodiscard]] bool is_repeat() const { return is_repeat_; }
+
     void stop() { next_ = SIZE_MAX; }
+
+    // Returns whether the present pass has addresses left.
     [[nodiscard]] bool has_more() const { return next_ < placement_.addresses().size(); }
+
+    // Returns the end of the pause after a full queue of the interface. announce() sends nothing before it.
     [[nodiscard]] Time paused_until() const { return paused_until_; }
 
-    // Sends up to `budget` announcements. Returns has_more().
+    // Sends up to `budget` announcements, as far as `pacer` allows, and returns has_more(). A full queue causes a pause
+    // of 5 ms. After another error it silently skips the addresses of that interface.
     bool announce(Pacer& pacer, Time now, std::uint32_t budget);
 
 private:

@@ -19,12 +19,15 @@ public:
         int interface = 0;  // the interface index
     };
 
-    // A socket filter lets only ARP packets for Ethernet and IPv4 pass.
+    // Opens a socket that receives the ARP packets of all interfaces, for Ethernet and IPv4 only. Fails if the kernel
+    // refuses, for example without CAP_NET_RAW.
     [[nodiscard]] Result<void> open();
+
     [[nodiscard]] int fd() const { return fd_.get(); }
 
     // Sends an ARP probe for the address on this interface. Does nothing if there is no such interface.
     // With a `sender` it is an ordinary request.
+    // It ignores a failure to send.
     void ask(const std::string& interface, const IpAddress& address, const IpAddress& sender = {}) const;
 
     // Returns the sender of the next ARP packet from another host, or nothing when none is waiting.
@@ -35,6 +38,7 @@ private:
 };
 
 // Whether an interface of this network namespace has the MAC address.
+// Also false if the interfaces cannot be listed.
 [[nodiscard]] bool is_own_mac(const Mac& mac);
 
 }  // namespace lvs::vrrp

@@ -53,19 +53,25 @@ struct ArpSettings {
     friend bool operator==(const ArpSettings&, const ArpSettings&) = default;
 };
 
-// Convert between the former settings of a parent and the alias of a device. from_alias() returns nothing if the alias
-// has no settings.
+// Returns the alias of a device that stores its parent's former settings: "lvsd vrrp arp_ignore=0 arp_announce=0".
 [[nodiscard]] std::string to_alias(const ArpSettings& settings);
+
+// Reads the text of to_alias(). Returns nothing if the alias has no settings.
 [[nodiscard]] std::optional<ArpSettings> from_alias(const std::string& alias);
 
 class MacvlanManager {
 public:
+    // Opens the netlink socket, and fails if it cannot.
     [[nodiscard]] Result<void> open();
 
-    // Each returns 0 or an errno.
-    int ensure(Device& device);  // creates the device if needed, in state down
+    // Creates the device in state down, or adopts a leftover, and sets `device.index`. Does nothing if that is set.
+    // Returns 0 or an errno; after an error the index is 0.
+    int ensure(Device& device);
+
+    // Sets the device up or down. Returns 0 or an errno: ENODEV if it does not exist.
     int set_up(const Device& device, bool up);
 
+    // Removes the device if it exists, and ignores errors. The last IPv4 device restores its parent's ARP settings.
     void destroy(Device& device);
 
     // Sets the devices that a former lvsd has left. ensure() reuses one of them instead of creating a new one.

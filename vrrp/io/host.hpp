@@ -50,18 +50,31 @@ struct AdvertPort {
 class Host {
 public:
     virtual ~Host() = default;
+
+    // Numbers the event, queues it, and wakes the owner. If the queue is full, the event is dropped and counted as
+    // lost.
     virtual void emit(RawEvent event) = 0;
+
     virtual void wake_owner() = 0;  // the status has changed without an event
 
-    // Returns nullptr and sets `error` if the socket cannot be opened.
+    // Registers the instance for its VRID on the shared socket of the interface and family. The port is valid until
+    // leave(). Returns null and sets `error` to an errno if the socket cannot be opened.
     virtual AdvertPort* join(Instance& instance, const Link& link, int& error) = 0;
+
+    // Undoes join(). The last user closes the socket and destroys `port`.
     virtual void leave(Instance& instance, AdvertPort& port) = 0;
 
+    // Queues a job for the address thread, and never waits. The result comes later to AddressOwner::on_result().
     virtual void post(AddressJob job) = 0;
+
+    // Returns the interface of this name, or null if there is none. Our own devices are not found.
     [[nodiscard]] virtual const Link* link(const std::string& name) const = 0;
+
+    // Sends at most FrameSocket::kBatch frames on the interface `index`. Returns how many went out, or an errno.
     virtual std::expected<std::size_t, int> send_frames(int index, std::span<const FrameSocket::Frame> frames) = 0;
 
-    // Rate limit for events that other hosts or programs cause. True if one may be reported now.
+    // Takes a token for an event that other hosts or programs cause: one a second, with a burst of 16. False: there is
+    // none, so drop the event.
     [[nodiscard]] virtual bool may_emit(Time now) = 0;
 
     virtual int send_frame(int index, std::span<const std::uint8_t> frame) = 0;  // 0 or an errno
@@ -71,7 +84,9 @@ public:
 // Exponential back-off for retries, from 1 s to 30 s.
 class Retry {
 public:
+    // Returns the time of the next retry, and doubles the wait for the one after it.
     [[nodiscard]] Time next(Time now) { return now + std::exchange(wait_, std::min(2 * wait_, kLongest)); }
+
     void reset() { wait_ = kFirst; }
 
 private:

@@ -81,7 +81,7 @@ inline constexpr std::uint32_t kDeviceMark = 0x6c767364;  // IFLA_GROUP of devic
 
 inline constexpr std::size_t kEventCapacity = 4096;
 
-// Identifies a router of one family across restarts, whatever its name is.
+// Returns a hash of the interface, the VRID and the family. It identifies a router across restarts, whatever its name.
 [[nodiscard]] std::uint64_t place_of(const model::VirtualRouter& router, Family family);
 
 // One router of one family, for the next process. The VRRP thread writes it after every step.
@@ -101,7 +101,8 @@ struct SavedRole {
 };
 using Roles = SharedTable<SavedRole>;
 
-// The masters and the grants in `roles`, which belong to the routers of `config`.
+// Returns the request of the masters in `roles`, with the saved grants. Backups ask for nothing. `config` gives the
+// addresses; a router that is not in both is left out.
 [[nodiscard]] model::GrantRequest saved_grant_request(const model::Config& config, const Roles& roles);
 
 // Returns true if any router in `roles` needed a grant when it was saved.
@@ -128,6 +129,8 @@ public:
     VrrpService& operator=(const VrrpService&) = delete;
 
     // Removes the leftovers of a killed lvsd and starts the threads.
+    // Fails with address_in_use if another service runs in this network namespace, and if a socket cannot be opened.
+    // Asserts that this one does not run yet.
     [[nodiscard]] Result<void> start();
 
     // Sends adverts of priority 0, removes the addresses and joins the threads. drain() still returns the last events.
@@ -140,13 +143,16 @@ public:
     // name, or with one VRID on the same interface and family, or with unknown trackers) changes nothing. A tracker
     // that stays keeps its health. New routers in `held` start as held; existing routers are not affected. `known` has
     // the first results of new trackers, where available, so that a router starts with the right priority.
+    // It returns an error only for an invalid set, and does not wait: later trouble comes as events. Asserts that the
+    // service runs.
     [[nodiscard]] Result<void> apply(const model::Config& config, const std::set<std::string>& held = {},
                                      std::map<std::string, bool> known = {});
 
     // Limits the gratuitous ARP and neighbour advertisements of each interface. A value of 0 counts as 1.
     void set_garp_rate(std::uint32_t per_second, std::uint32_t burst);
 
-    // All functions below ignore unknown names.
+    // All functions below ignore unknown names. The commands only queue a message, and do nothing unless the service
+    // runs.
 
     // Reports the result of a tracker that this service does not watch itself: all but those of interfaces and routers.
     void set_tracker(const std::string& tracker, bool good);
@@ -164,27 +170,39 @@ public:
     void set_grants(const std::optional<model::Grants>& grants);
 
     // Returns the grants that the routers ask for. It waits for the VRRP thread. event_fd() reports a change.
+    // The request is empty unless the service runs.
     [[nodiscard]] model::GrantRequest grant_request() const;
 
-    // The operator's commands. Each applies to a router and its sync group. hold(): stay backup until release().
-    // failover(): a master steps down and does not preempt the next master until release(). It takes over if that
-    // master fails.
+    // Makes the router and its sync group step down, and stay backup until release(). It is a command of the operator.
     void hold(const std::string& router);
+
+    // Ends hold() and the effect of failover() for the router and its sync group.
     void release(const std::string& router);
+
+    // Makes a master and its sync group step down. They do not preempt the next master until release(), but take over
+    // if it fails. A backup and an address owner ignore it.
     void failover(const std::string& router);
 
-    // The decisions of the directors (vrrp.hpp). The first two also apply to the router's sync group. Once a router has
-    // got a veto, each change of its RouterStatus::situation makes event_fd() readable.
+    // Makes a master and its sync group step down without an advert of priority 0, because the directors have agreed on
+    // a successor. A backup and an address owner ignore it.
     void yield(const std::string& router);
+
+    // Makes a backup and its sync group take over at once, because the master has yielded. It still needs its grants,
+    // and a held router ignores it. A master announces its addresses again.
     void take_over(const std::string& router);
+
+    // Replaces the veto of each named router; the others keep theirs. Once a router has got a veto, each change of its
+    // RouterStatus::situation makes event_fd() readable.
     void set_vetoes(const std::map<std::string, Veto>& by_router);
 
     // A master sends gratuitous ARP and neighbour advertisements as after a takeover.
     void send_garp(const std::string& router);
 
-    // Returns a descriptor that is readable while there is something to drain, or RouterStatus::multicast is new.
+    // Returns a descriptor that a new event makes readable, until drain(). It also signals some changes of snapshot()
+    // and grant_request() that have no event.
     [[nodiscard]] int event_fd() const;
 
+    // Takes all waiting events, oldest first, and clears event_fd(). It does not wait, so the result may be empty.
     [[nodiscard]] std::vector<Event> drain();
 
     // The number of events dropped because the queue was full. Use snapshot() to get the current state.

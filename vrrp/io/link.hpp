@@ -52,31 +52,47 @@ struct PlacedAddress {
 
 class LinkTable {
 public:
+    // Subscribes to the notifications, and reads all interfaces and addresses. Fails if netlink does.
     [[nodiscard]] Result<void> open();
+
     [[nodiscard]] int fd() const { return netlink_.fd(); }
 
-    // Reads the pending notifications. Returns true if links or unmarked addresses changed.
+    // Reads the pending notifications. Returns true if links or unmarked addresses have changed, or if it has tried to
+    // read everything again. A failure of that shows in is_stale().
     bool read();
 
     // True if the last dump failed or was inconsistent. Call read() to retry, even if the socket is not readable.
     [[nodiscard]] bool is_stale() const { return stale_; }
 
+    // Returns the interface of this name, or null; our own devices are not found. The next read() may invalidate it.
     [[nodiscard]] const Link* find(const std::string& name) const;
+
+    // Returns whether the interface is a bond that has changed its port since forget(), or is above one. False for an
+    // unknown index.
     [[nodiscard]] bool has_new_port(int index) const;
+
+    // Returns how often read() has found that notifications were lost.
     [[nodiscard]] std::uint64_t overruns() const { return overruns_; }
+
     [[nodiscard]] std::uint64_t dumps() const { return dumps_; }  // how often everything was read
     void forget();  // clears the lists of removed, duplicate and downed entries after the VrrpThread has handled them
 
-    // Marked addresses found by the first dump, and all addresses deleted since the last call.
+    // Returns the addresses with our mark that the last dump has found. After open() they are a former lvsd's.
     [[nodiscard]] std::vector<PlacedAddress>& leftovers() { return leftovers_; }
+
+    // Returns all addresses that were deleted since forget(), also those that are not ours.
     [[nodiscard]] std::vector<PlacedAddress>& removed() { return removed_; }
 
-    // Virtual addresses for which duplicate address detection found another host.
+    // Returns the virtual addresses for which duplicate address detection has found another host since forget().
     [[nodiscard]] std::vector<PlacedAddress>& duplicates() { return duplicates_; }
 
-    // Our own devices. They are not listed as links, because no router runs on them.
+    // Returns our own devices by interface index. They are not listed as links, because no router runs on them.
     [[nodiscard]] const std::map<int, MarkedDevice>& devices() const { return devices_; }
+
+    // Returns the indexes of our devices that have vanished since forget().
     [[nodiscard]] std::vector<int>& removed_devices() { return removed_devices_; }
+
+    // Returns the indexes of our devices that have gone from up to down since forget().
     [[nodiscard]] std::vector<int>& downed_devices() { return downed_devices_; }
 
 private:

@@ -14,15 +14,19 @@ public:
     Peers(const InstanceCore& core, const Placement& placement, Reporter& reporter)
         : core_(core), placement_(placement), reporter_(reporter) {}
 
+    // Records the sender of an accepted advert. Beyond kMaxPeers it replaces the one that has been silent longest.
     void note_peer(Time now, const IpAddress& source, std::uint8_t priority);
 
-    // The last advert, unless it came before `since`.
+    // Returns the latest advert of any peer, with the silence until `now`. Absent: none has come at or after `since`.
     [[nodiscard]] std::optional<PeerAdvert> last_peer_advert(Time now, Time since) const;
 
     // Reports the first advert with other addresses than ours, and again after forget_mismatch().
+    // It counts every such advert, and ignores one of priority 0.
     void check_list(Time now, const Advert& advert);
+
     void forget_mismatch() { list_differs_ = false; }
 
+    // Appends the known peers to `status.peers`, and sets `status.address_list_mismatches`.
     void add_to(RouterStatus& status) const;
 
 private:

@@ -26,21 +26,28 @@ public:
     explicit Placement(const InstanceCore& core) : core_(core) { configure(); }
     void configure();  // takes the entries of this family from the router
 
-    // The advertised addresses come first.
+    // Returns the router's addresses of this family: the advertised ones first, then the excluded ones.
     [[nodiscard]] const std::vector<model::VirtualAddress>& addresses() const { return addresses_; }
+
     [[nodiscard]] std::span<const std::uint8_t> wire_list() const { return wire_list_; }  // as an advert lists them
+
+    // Returns whether addresses() has the address, so an excluded one counts, too.
     [[nodiscard]] bool is_virtual(const IpAddress& address) const;
+
     [[nodiscard]] const std::vector<IpAddress>& needed() const { return needed_; }  // the grant for each of addresses()
 
     // True if the interface of addresses()[i] has an IPv6 address of the host in the same subnet.
+    // Always false for IPv4, and for an address on the device for the virtual MAC.
     [[nodiscard]] bool has_subnet_of(std::size_t i) const;
 
     // True if the interface has a virtual address as its own, as an owner must.
     [[nodiscard]] bool owns(const Link& link) const;
 
-    // Returns the source address for adverts, or nothing if the interface has no usable one.
+    // Returns the source address for adverts: the configured one, or else the interface's first IPv4 or link-local IPv6
+    // address. It chooses a virtual one last. Absent: the interface lacks the configured one, or has no usable one.
     [[nodiscard]] std::optional<IpAddress> pick_source(const Link& link) const;
 
+    // Returns whether the router has a route or a rule in this family.
     [[nodiscard]] bool has_routes() const { return !routes_.empty() || !rules_.empty(); }
 
     // True if the kernel chooses the interface of some route. A change of any interface may then remove that route.
@@ -53,13 +60,17 @@ public:
         return place_[i] == SIZE_MAX ? nullptr : &others_[place_[i]];
     }
 
-    Found find_devices();  // updates others()
+    // Updates others() from the present interfaces, and returns what has changed since the last call.
+    Found find_devices();
+
+    // Returns whether one of others() has appeared, vanished or got another index since find_devices().
     [[nodiscard]] bool devices_moved() const;
 
     // The first tracked one of others() that does not exist, is down or has no carrier; or null.
     [[nodiscard]] const std::string* missing_device() const;
 
     // The messages for the kernel, with the present numbers of the interfaces. `device`: null without a virtual MAC.
+    // The result is never null. The kernel later refuses an entry whose interface is missing.
     [[nodiscard]] std::shared_ptr<AddressSet> new_set(std::shared_ptr<Device> device) const;
 
 private:

@@ -24,6 +24,8 @@ public:
         const std::uint64_t one = 1;
         [[maybe_unused]] const auto n = ::write(fd_.get(), &one, sizeof one);  // full = already readable
     }
+
+    // Makes fd() unreadable until the next notify(). It never blocks.
     void clear() const {
         std::uint64_t value = 0;
         [[maybe_unused]] const auto n = ::read(fd_.get(), &value, sizeof value);
@@ -47,6 +49,8 @@ public:
         head_.store(head + 1, std::memory_order_release);
         return true;
     }
+
+    // Moves the oldest item to `value`. Returns false, and leaves `value` alone, if the ring is empty.
     [[nodiscard]] bool pop(T& value) {
         const auto tail = tail_.load(std::memory_order_relaxed);
         if (tail == head_.load(std::memory_order_acquire)) return false;
@@ -71,6 +75,7 @@ public:
     Mailbox& operator=(const Mailbox&) = delete;
     ~Mailbox() { (void)take(); }
 
+    // Adds an item, which must not be null. It does not wake the reader.
     void put(std::unique_ptr<T> item) {
         T* raw = item.release();
         T* head = head_.load(std::memory_order_relaxed);
@@ -80,7 +85,7 @@ public:
         } while (!head_.compare_exchange_weak(head, raw, std::memory_order_release, std::memory_order_relaxed));
     }
 
-    // Everything that was put, oldest first.
+    // Removes all items, and returns the oldest; `next` links the others in order. Null: the mailbox is empty.
     [[nodiscard]] std::unique_ptr<T> take() {
         std::unique_ptr<T> newest_first(head_.exchange(nullptr, std::memory_order_acquire));
         std::unique_ptr<T> oldest_first;

@@ -14,7 +14,10 @@ public:
     // Records a failure, and emits an event if its errno is new. An errno of 0 ends the failure.
     void report(Time now, const Failure& failure);
 
+    // Returns the last report() of this problem. Its `error` is 0 if the failure has ended or has never occurred.
     [[nodiscard]] const Failure& last(Problem what) const { return failures_[static_cast<std::size_t>(what)]; }
+
+    // Returns one entry for each Problem, indexed by its value. Only those with an `error` are present failures.
     [[nodiscard]] std::span<const Failure> failures() const { return failures_; }
 
     // Emits an event, and records no failure. `error` is an errno, or 0.

@@ -16,19 +16,25 @@ struct RouteMessages {
     IpAddress about;  // for reports: the destination of a route, or the source of a rule
 };
 
-// `device`: the index of the output interface; 0: the kernel chooses it.
+// Builds the messages for a route, and sends nothing. `device`: the index of the output interface; 0: the kernel
+// chooses it.
 [[nodiscard]] RouteMessages route_messages(const model::Route& route, int device);
+
+// Builds the messages for a rule, and sends nothing.
 [[nodiscard]] RouteMessages rule_messages(const model::Rule& rule);
 
 // Removes every route and rule with our mark, waiting for each. Not for the VRRP thread.
+// Fails only if netlink cannot be opened or a listing is incomplete. It ignores a failed removal.
 [[nodiscard]] Result<void> clear_routes();
 
 // Detects when another program removes a route or rule with our mark. A socket filter drops other route changes. The
 // kernel does not report routes that it removes together with an interface or an address. VrrpService thread only.
 class RouteWatch {
 public:
-    // `ours`: the netlink port that our own removals come from. Its removals of routes are not reported.
+    // Subscribes to the removals, and fails if netlink does. `ours`: the netlink port that our own removals come from.
+    // Its removals of routes are not reported.
     [[nodiscard]] Result<void> open(std::uint32_t ours);
+
     [[nodiscard]] int fd() const { return netlink_.fd(); }
 
     struct Gone {
@@ -36,8 +42,8 @@ public:
         [[nodiscard]] bool of(Family family) const { return family == Family::ipv4 ? ipv4 : ipv6; }
     };
 
-    // Reads the pending notifications. After an overrun it reports both families, and again when the queue is empty,
-    // because the kernel drops all notifications until then.
+    // Reads the pending notifications, and returns the families that have lost a route or rule. After an overrun it
+    // reports both families, and again when the queue is empty, because the kernel drops all notifications until then.
     [[nodiscard]] Gone read();
 
 private:

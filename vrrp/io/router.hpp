@@ -17,10 +17,13 @@ struct Router : model::VirtualRouter {
     friend bool operator==(const Router&, const Router&) = default;
 };
 
-// The routers in their order, or why they cannot run together.
+// Returns the routers in their order, each with its group. Fails with invalid_argument for a duplicate name or VRID, an
+// unknown tracker, or settings that the router's VRRP version cannot have.
 [[nodiscard]] Result<std::vector<Router>> routers_of(const model::Config& config);
 
+// Returns the router's settings for its Machine. It drops the entries of `garp_repeat` beyond Repeats::kMax.
 [[nodiscard]] Config machine_config(const Router& router);
+
 [[nodiscard]] Tracker::Config tracker_config(const model::Tracker& tracker);
 
 }  // namespace lvs::vrrp::io

@@ -19,10 +19,13 @@ struct Datagram {
 // Adverts of one family on one interface, sent and received.
 class AdvertSocket {
 public:
+    // Opens a non-blocking raw socket on the interface, and joins VRRP's multicast group. Fails if the kernel refuses a
+    // step, for example without CAP_NET_RAW.
     [[nodiscard]] static Result<AdvertSocket> open(Family family, int index, const std::string& interface);
+
     [[nodiscard]] int fd() const { return fd_.get(); }
 
-    // Lets the kernel drop adverts of routers that are not ours.
+    // Lets the kernel drop the adverts of all other VRIDs. It ignores a failure, which only costs wakeups.
     void only(std::span<const std::uint8_t> vrids);
 
     // Sends a VRRP message without IP header. Returns 0 or an errno.
@@ -44,6 +47,7 @@ private:
 // Sends whole Ethernet frames; receives nothing.
 class FrameSocket {
 public:
+    // Opens a non-blocking packet socket. Fails if the kernel refuses, for example without CAP_NET_RAW.
     [[nodiscard]] Result<void> open();
 
     static constexpr std::size_t kBatch = 64;
@@ -53,6 +57,7 @@ public:
     };
 
     // Sends up to kBatch frames on the interface `index`. Returns how many went out, at least one, or an errno.
+    // Asserts that there are no more than kBatch.
     std::expected<std::size_t, int> send(int index, std::span<const Frame> frames);
 
     int send_one(int index, std::span<const std::uint8_t> frame);  // 0 or an errno

@@ -66,8 +66,13 @@ struct Shared {
 class VrrpThread final : public Host {
 public:
     VrrpThread(VrrpServiceOptions options, Shared& shared);
-    [[nodiscard]] Result<void> open();  // owner's thread, before run()
-    void run();                         // until Command::stop
+
+    // Opens the sockets, removes a former lvsd's leftovers unless there are roles to resume, and starts the address
+    // thread. Fails if a socket, netlink or epoll_pwait2 does. Call it on the owner's thread, before run().
+    [[nodiscard]] Result<void> open();
+
+    // Runs the loop on the calling thread until a `stop` or `detach` command. Failures become events.
+    void run();
 
 private:
     using Key = std::pair<std::uint32_t, Family>;

@@ -12,6 +12,7 @@
 
 namespace lvs::checkers::sql {
 
+// Returns the error value of an Answer, without a code of the server.
 [[nodiscard]] std::unexpected<Failure> failure(Failure::Kind kind, std::string text);
 
 // Holds a library's connection open when the library has closed its socket, and then passes it to the Closer.
@@ -22,7 +23,8 @@ public:
     CloseGuard(CloseGuard&&) = default;
     ~CloseGuard() { closer_.close(std::move(socket_)); }
 
-    // Duplicates `socket`, and ends the connection that it has held before.
+    // Duplicates `socket`, and ends the connection that it has held before. If no descriptor is left, it silently holds
+    // nothing.
     void hold(int socket);
 
 private:
@@ -44,13 +46,17 @@ public:
         : target(server), binding(how), closer(std::move(shared_closer)) {}
 
     // ---- for the thread of the run
-    // Finds the faults that would end the library's connect() at once. The library has only words for them.
+    // Finds the faults that would end the library's connect() at once. The library has only words for them. Fails with
+    // `unreachable` without a route, with `local` if this host lacks a resource or the source address, and with `lost`
+    // after cut().
     [[nodiscard]] Answer<void> find_route() const;
 
-    // Waits until the library's new socket is connected, and sends the PROXY header.
+    // Waits until the library's new socket is connected, and sends the PROXY header. Fails with `unreachable` if the
+    // server does not accept it, with `lost` after a reset or cut(), and with `local` if this host lacks a resource.
     [[nodiscard]] Answer<void> connect(int socket);
 
-    // Begins an exchange on a connected socket. It may receive Run::kMaxReceived bytes.
+    // Begins an exchange on a connected socket. It may receive Run::kMaxReceived bytes. Fails with `lost` after cut(),
+    // and with `local` if no descriptor is left.
     [[nodiscard]] Answer<void> use(int socket);
 
     // Waits for `events` of poll(2) without a timeout, and returns those that have occurred. Fails after cut(), and if

@@ -14,13 +14,14 @@ struct TlsPaths {
 };
 
 // Both functions connect to the target of `interruptible` and log in. They block. `interruptible` must outlive the
-// connection.
+// connection. The result is never null; a refused or broken login gives a Failure.
 [[nodiscard]] Answer<ConnectionPtr> log_in_postgres(const Login& login, const TlsPaths& paths,
                                                     InterruptibleSocket& interruptible);
 [[nodiscard]] Answer<ConnectionPtr> log_in_mysql(const Login& login, const TlsPaths& paths,
                                                  InterruptibleSocket& interruptible);
 
-// Loads the plugins for the login methods. Call it before the sandbox closes.
+// Loads the plugins for the login methods. Call it before the sandbox closes. A missing plugin is no error. It fails
+// only if the library has no memory.
 [[nodiscard]] Result<void> load_mysql_plugins();
 
 // Returns the source of the runs of an SQL check. `plan` must be an SqlPlan.

@@ -23,10 +23,20 @@ public:
              VirtualRouters& routers, AnnouncedRoutes& routes, WitnessAgent& witness, TlsAgent& tls, Blocks& blocks,
              Output& out);
 
+    // Queues the command for the next update(), or gives it to the Reloader if it belongs in the queue of reloads.
+    // While lvsd starts or stops, it answers NotReady at once. Every answer is a Reply effect.
     void on_request(Request request);
+
+    // Takes a member's question or answer about a command to servers, and ignores other messages.
     void on_message(Time now, const cluster::Envelope& envelope) { servers_.on_message(now, envelope); }
+
+    // Answers the callers of ListClients that wait for this count.
     void on_counted(Time now, const ClientsCounted& counted) { client_lists_.on_counted(now, counted); }
+
+    // Answers all commands that still wait when the phase becomes `stopping`. Other phases have no effect.
     void on_phase(Time now, Phase phase) override;
+
+    // Runs the queued commands in their order, and ends the commands to servers whose wait is over.
     void update(Time now, const Observed& observed);
     // Sends the replies that have waited for other members.
     void send_replies(Time now, const Observed& observed) {

@@ -22,6 +22,7 @@ public:
     static constexpr std::size_t kRequestMax = 65536;     // bytes of one message
     static constexpr std::size_t kDraftMax = 32U << 20U;  // the same, for a client that may apply a configuration
 
+    // Raises the limit for one message from kRequestMax to kDraftMax.
     void allow_drafts() { request_max_ = kDraftMax; }
 
     // Returns how many of `bytes` may go to sd-bus now: at most up to the end of the current message. Returns nothing

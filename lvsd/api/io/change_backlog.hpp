@@ -22,7 +22,12 @@ public:
 
     using Emit = std::function<void(events::Event, Time)>;
     ChangeBacklog(asio::io_context& loop, Emit emit) : loop_(loop), emit_(std::move(emit)) {}
+
+    // Queues the changes with the time `now`. If none waited before, it emits up to kAtOnce of them before it returns.
+    // The others follow in their order, kInATurn in each turn of the loop.
     void add(Time now, const engine::Changes& changes);
+
+    // Emits all waiting changes before it returns.
     void emit_all() { emit_some(changes_.size()); }
 
 private:

@@ -26,7 +26,8 @@
 
 namespace lvs::director {
 
-// The user of a command (runner::Command::user) that runs as `name`, or as nobody if there is no such user.
+// Returns "NAME,nobody". As runner::Command::user, this runs a command as `name`, or as nobody if there is no such
+// user.
 [[nodiscard]] std::string or_nobody(const std::string& name);
 
 // Selects the configured commands for an event, and builds their environment. Pure.
@@ -36,8 +37,10 @@ public:
     NotifyPlan(const model::Config& config, std::string user);  // `user` becomes runner::Command::user
 
     // Returns the commands to run for the event. The object's own command comes first, then the one of [notify].
+    // The list is empty if `events` in [notify] does not name the event.
     [[nodiscard]] std::vector<runner::Command> commands_for(const events::Event& event) const;
 
+    // Returns whether the configuration has no notify program at all.
     [[nodiscard]] bool empty() const { return everything_.empty() && routers_.empty() && services_.empty(); }
 
 private:
@@ -64,14 +67,19 @@ public:
     Notifier(asio::io_context& loop, runner::Runner& runner, metrics::Stats::Notify& stats, Emit emit);
 
     void configure(const model::Config& config);  // queued commands keep their old settings
+
+    // Queues the programs that are configured for the event, if any. A program that fails causes an event later.
     void on_event(const events::Event& event);
+
+    // Returns whether no notify program runs or waits.
     [[nodiscard]] bool is_idle() const { return under_way_ == 0; }
 
     // Describes a program whose last run for a kind of event failed or was left out. Empty: there is none.
     // configure() forgets these failures.
     [[nodiscard]] std::string failure() const { return failures_.empty() ? "" : failures_.begin()->second; }
 
-    // Calls `done` from the loop when no program runs or waits.
+    // Calls `done` once, from the loop, when no program runs or waits. It polls every 20 ms. A second call replaces the
+    // first one's `done`.
     void when_idle(std::function<void()> done);
 
     void stop();  // kills running programs and drops queued ones

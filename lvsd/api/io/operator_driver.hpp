@@ -39,32 +39,66 @@ public:
 
     OperatorDriver(asio::io_context& loop, const Options& options, runner::Runner& runner, metrics::Stats& stats,
                    StatusPublisher& publisher, const LoopCallbacks& callbacks, Refresh refresh);
-    [[nodiscard]] Result<void> listen(const std::string& socket_path);  // fails if another lvsd does
+
+    // Serves D-Bus on the private socket. Returns an error if it cannot be bound, for example because another lvsd has
+    // it. Call it before the other functions, because it creates the BusServer.
+    [[nodiscard]] Result<void> listen(const std::string& socket_path);
+
+    // Starts the watchdog, which also measures the delay of the loop.
     void start();
+
+    // Serves D-Bus on the system bus, too. A missing bus is no error: lvsd tries again.
     void use_system_bus();
+
+    // Kills the notify programs, and ends the watchdog, the metrics, D-Bus and the timeline.
     void close();
 
+    // Gives a new configuration to the metrics, the notify programs and the timeline. A metrics address that cannot be
+    // bound causes only an event and a problem.
     void reconcile(const Desired& desired) override;
+
+    // A Reply must have the id of a request that has no answer yet.
     void perform(OperatorEffect effect, const Desired& desired) override;
+
+    // Emits the changes that still wait, and closes nothing. close() does that.
     void stop(const Desired& desired) override;
 
     // Tells the service manager whether lvsd reloads or is ready. Call it after all other drivers have seen `desired`.
     void report_readiness(const Desired& desired);
 
-    // Tells the service manager that lvsd ends, and publishes no further status.
+    // Tells the service manager that lvsd ends, and cancels the snapshots that are scheduled.
     void report_stop();
 
     // Asks for a turn when the last notify program has ended.
+    // It does nothing if none runs or waits.
     void await_notify_programs();
 
-    void emit(events::Event event, Time when);                   // every event passes through here
-    void emit_alerts(const std::vector<status::Alert>& alerts);  // if one has begun or ended
-    void find_alerts_later();                                    // the last snapshot was a summary, which lacks some
+    // Gives the event to the stream, the log, the timeline, D-Bus and the notify programs. Every event passes through
+    // here. `when` is its time on the monotonic clock.
+    void emit(events::Event event, Time when);
+
+    // Takes all present alerts, and emits the events that are due for those that have begun or ended.
+    void emit_alerts(const std::vector<status::Alert>& alerts);
+
+    // Schedules a full snapshot in 5 s, unless one is scheduled for the alerts already. Call it after a snapshot that
+    // was only a summary, because that lacks some alerts.
+    void find_alerts_later();
+
+    // Records the snapshot for the trends, and publishes it on D-Bus. It must not be null.
     void show(StatusPublisher::Snapshot snapshot);
+
+    // Returns whether a D-Bus client wants signals about changes of the status.
     [[nodiscard]] bool is_watched() const { return bus_->is_watched(); }
+
+    // Sends the line for `systemctl status` to the service manager, unless it has not changed.
     void set_status_line(std::string line);
+
+    // Returns whether a command from D-Bus still waits for its Reply.
     [[nodiscard]] bool has_callers() const { return !callers_.empty(); }
+
     [[nodiscard]] bool is_notifier_idle() const { return notifier_.is_idle(); }
+
+    // Appends the failures of notify programs, of storing the timeline, and of the metrics, if there are any.
     void add_problems(status::Problems& out) const;
 
 private:

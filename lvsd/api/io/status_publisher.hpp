@@ -21,8 +21,9 @@ public:
     static constexpr Duration kFirst = std::chrono::seconds(5);       // at the start the kernel's table comes first
     static constexpr Duration kApplying = std::chrono::milliseconds(250);  // other directors wait for this one
 
-    // Call this after a change. Returns the delay until the next snapshot, or nothing if one is already scheduled.
-    // `waits_for_kernel`: the kernel's table is not written yet.
+    // Call this after a change. Returns the delay until the next snapshot, or nothing if one with this or a shorter
+    // delay is scheduled already. The delay is kFirst if the first snapshot `waits_for_kernel` to get its table,
+    // kApplying if `is_applying`, and otherwise kSoon.
     [[nodiscard]] std::optional<Duration> on_change(bool waits_for_kernel, bool is_applying = false);
 
     // Call this when a snapshot is complete. It stays fresh for five times the processor time that it `took`. So a
@@ -47,12 +48,25 @@ public:
     using Show = std::function<Snapshot(Cause)>;
     StatusPublisher(asio::io_context& loop, Show show);
 
+    // Schedules show() after the delay that PublishTimes::on_change() chooses.
     void on_change(bool waits_for_kernel, bool is_applying);
+
+    // Calls the Show function now, and cancels a scheduled call. If that returns null, shown() stays but is stale.
     void show(Cause cause);
+
+    // Makes is_fresh() false until the next snapshot.
     void expire() { times_.expire(); }
+
+    // Returns whether shown() may still answer a caller: it is younger than five times its cost, and has not expired.
     [[nodiscard]] bool is_fresh() const;
-    [[nodiscard]] bool is_old() const;  // the graphs need a snapshot, even if nothing changes and nobody asks
+
+    // Returns whether the graphs need a new snapshot, even if nothing changes and nobody asks. They do 10 s after the
+    // last show(), or after 1,000 times the cost of a snapshot if that is longer.
+    [[nodiscard]] bool is_old() const;
+
     [[nodiscard]] const Snapshot& shown() const { return shown_; }  // null: nothing yet
+
+    // Cancels the scheduled show(), if there is one.
     void stop() { timer_.cancel(); }
 
 private:
@@ -64,7 +78,8 @@ private:
     Snapshot shown_;
 };
 
-// The line in `systemctl status`.
+// Returns the line for `systemctl status`, such as "Master of 1/2 virtual routers, 3/4 servers up in 2 services".
+// Faults of the self-check, of IPVS and of the configuration follow it.
 [[nodiscard]] std::string status_line(const status::Snapshot& snapshot);
 
 }  // namespace lvs::director

@@ -5,6 +5,8 @@
 // A connection reads its request, may wait for a document of lvsd, and writes its response. It makes progress when it
 // is accepted, when its response begins, and with each kProgressBytes of that. Single bytes are no progress, so a slow
 // client stalls like an idle one. When places or memory run out, a stalled connection gives way.
+//
+// A function that takes an id throws std::out_of_range if the table does not have it.
 #pragma once
 
 #include <cstdint>
@@ -33,17 +35,20 @@ public:
     static constexpr Duration kResponseTime = std::chrono::seconds(60);
 
     // Adds a connection and returns its id. All clients of a Unix socket have the same `host`.
+    // It does not enforce kMaxConnections, so ask is_full() first.
     [[nodiscard]] ConnectionId add(Time now, const IpAddress& host);
 
     // Lets the connection wait for lvsd's answer. Returns false if too many queries of the page wait already.
     [[nodiscard]] bool enqueue(ConnectionId id, const wire::Query& query);
 
     // Records that the response has begun, or that the client has taken another kProgressBytes of it.
+    // The connection then no longer waits for lvsd, and `body` counts against kMaxBodyBytes.
     void on_progress(Time now, ConnectionId id, std::shared_ptr<const std::string> body);
 
     void remove(ConnectionId id);
 
     // Returns the query to send to lvsd after `previous`, or nothing if no connection waits.
+    // The metrics and the page take turns. Within each, the oldest connection comes first.
     [[nodiscard]] std::optional<wire::Query> next_query(const wire::Query& previous) const;
 
     // Returns the connections that one answer to `query` serves.
@@ -59,7 +64,8 @@ public:
     // kMaxBodyBytes, or four times the largest one if that is more.
     [[nodiscard]] std::vector<ConnectionId> victims_for_memory() const;
 
-    // Returns the connections that have exceeded kRequestTime or kResponseTime.
+    // Returns the connections that were accepted kResponseTime ago, or kRequestTime ago if they still have no request.
+    // Like the victims, they stay in the table until remove().
     [[nodiscard]] std::vector<ConnectionId> expired(Time now) const;
 
 private:

@@ -23,16 +23,25 @@ class Samples {
 public:
     Samples(std::string& out, std::string_view family, Type type) : out_(out), family_(family), type_(type) {}
 
-    void labels(std::string_view labels) { labels_ = labels; }  // the row's labels: `service="web"`; may be empty
+    // Sets the labels of the samples that follow, such as `service="web"`. They may be empty, and are not copied.
+    void labels(std::string_view labels) { labels_ = labels; }
 
-    // `extra` are more labels: `reason="ttl"`.
+    // Each add() appends one line to `out`. A counter gets the suffix _total. `extra` are more labels: `reason="ttl"`.
     void add(double value, std::string_view extra = {});
+
+    // `value` must not be negative, because it is written as an unsigned number.
     template <std::integral T>
     void add(T value, std::string_view extra = {}) {
         integer(static_cast<std::uint64_t>(value), extra);
     }
+
+    // Writes the duration in seconds.
     void add(Duration seconds, std::string_view extra = {});
-    void add(status::WallTime time, std::string_view extra = {});  // time zero writes no sample
+
+    // Writes the seconds since the epoch. Time zero writes no sample.
+    void add(status::WallTime time, std::string_view extra = {});
+
+    // Writes a line for each bucket, and the lines _sum and _count.
     void add(const Histogram& histogram, std::string_view extra = {});
 
 private:
@@ -98,8 +107,11 @@ struct Family {
     bool is_server_traffic = false;  // left out unless status::Snapshot::server_traffic is set
 };
 
+// Returns all families of this kind of row: first the computed ones, then those that status/fields.hpp names. The table
+// lives as long as the process.
 template <class Row>
 [[nodiscard]] std::span<const Family<Row>> families();
+
 template <>
 std::span<const Family<DaemonRow>> families<DaemonRow>();
 template <>

@@ -26,7 +26,9 @@ namespace lvs::metrics {
 struct PageFile {
     std::string_view path, text;
 };
-[[nodiscard]] std::span<const PageFile> page_files();  // CMakeLists.txt builds them in
+
+// Returns the files of the page, each with its URL path. CMakeLists.txt builds them into the program.
+[[nodiscard]] std::span<const PageFile> page_files();
 
 // The parts of a request that decide its answer. An absent field is empty.
 struct Request {
@@ -43,9 +45,12 @@ struct Response {
 };
 
 // Returns the response, or the query whose document lvsd must supply first. `settings.hosts` has all known names.
+// The response is 405 for other methods than GET and HEAD, 421 for an unknown host name, and 404 for an unknown path or
+// an invalid query.
 [[nodiscard]] std::variant<Response, wire::Query> route(const Request& request, const wire::Settings& settings);
 
 // Returns the response that carries lvsd's answer to `query`.
+// An empty `document` gives 404 Not Found.
 [[nodiscard]] Response document_response(const wire::Query& query, std::string document);
 
 // Returns an error in plain text. `status` is a code with its phrase, such as "404 Not Found".

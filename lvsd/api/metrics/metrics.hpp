@@ -36,6 +36,8 @@ template <class T>
 class ByName {
 public:
     static constexpr std::size_t kMax = 64;
+
+    // Returns the item of `name`, and creates it if needed. Once there are kMax names, a new one gets the item "other".
     [[nodiscard]] T& operator[](std::string_view name) {
         if (const auto found = items_.find(name); found != items_.end()) return found->second;
         return items_[items_.size() < kMax ? std::string(name) : std::string("other")];
@@ -76,6 +78,8 @@ struct Stats {
 // ---- as text --------------------------------------------------------------------------------------------
 
 enum class Format : std::uint8_t { text, open_metrics };
+
+// Returns the value of the Content-Type header for this format, with its version and charset.
 [[nodiscard]] std::string_view content_type(Format format);
 
 // Returns the format for a request with this Accept header: OpenMetrics if it names that, and otherwise text.
@@ -83,12 +87,15 @@ enum class Format : std::uint8_t { text, open_metrics };
 
 class Exposition {
 public:
+    // `snapshot` must not be null.
     Exposition(std::shared_ptr<const status::Snapshot> snapshot, Stats stats, Format format);
+
     ~Exposition();
     Exposition(Exposition&&) noexcept;
     Exposition& operator=(Exposition&&) noexcept;
 
-    // Appends the next part, about `size` bytes. False: that was the last.
+    // Appends the next part to `out`, about `size` bytes. Returns false if that was the last part. Further calls then
+    // append nothing.
     [[nodiscard]] bool next(std::string& out, std::size_t size);
 
 private:

@@ -25,8 +25,10 @@ struct PageQuery {
     status::SortOrder order = status::SortOrder::name;
     std::uint32_t first = 0;  // the number of services that the overview skips
 
-    // Whether `name` is short and no pattern. Anybody may ask, and a pattern can be costly.
+    // Returns whether `name` has at most 100 printable ASCII characters, and no blank or character of a pattern. It may
+    // be empty. Anybody may ask, and a pattern can be costly.
     [[nodiscard]] bool is_valid() const;
+
     friend bool operator==(const PageQuery&, const PageQuery&) = default;
 };
 

@@ -16,7 +16,13 @@ public:
                   ClusterRequests& requests, Output& out)
         : engine_(engine), blocks_(blocks), replica_(replica), requests_(requests), out_(out) {}
 
+    // Blocks the network on all members. The Reply waits a limited time for them, except in a dry run. It
+    // refuses with InvalidArgument for a bad network, and with LimitsExceeded beyond kMaxBlocks. Without `force` it
+    // refuses with Guarded if the network is very wide, or has a server, a trusted proxy or all allowed clients.
     void run(Time now, const Call& call, const dbus::BlockClient& command);
+
+    // Ends the block of exactly this network, and replies as above. A network without a block is no error. It refuses
+    // with InvalidArgument if the network is bad, or only overlaps a blocked one.
     void run(Time now, const Call& call, const dbus::UnblockClient& command);
 
 private:

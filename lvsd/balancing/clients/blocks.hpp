@@ -46,8 +46,10 @@ public:
         : config_(config), replica_(replica), out_(out), own_(own) {}
 
     // Blocks a network on all members, in place of its former blocks.
+    // `block.network` must be spelt as client_text() does. The caller enforces kMaxBlocks.
     void add(Time now, const BlockedClient& block);
 
+    // Ends the blocks of exactly this network on all members. Blocks that only overlap it stay. It may have none.
     void remove(Time now, const Prefix& network);
 
     // Reads the blocks again if their items have changed or one has ended, and emits the changes.
@@ -56,10 +58,15 @@ public:
     // Computes DesiredClients::blocked. Call it after TableWriter::derive().
     void derive(Time now);
 
+    // Returns the longest block of each network, as of the last add(), remove() or update().
     [[nodiscard]] const std::map<Prefix, Block>& in_force() const { return in_force_.value; }
 
+    // Returns when the next block ends, or Time::max() if none does.
     [[nodiscard]] Deadline deadline() const override { return next_end_; }
+
+    // Adds a note that names the first blocked network and counts the others, if there is a block.
     void describe(Readings& readings) const override;
+
     [[nodiscard]] std::uint64_t generation() const override { return in_force_.generation; }
 
 private:

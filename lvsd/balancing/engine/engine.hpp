@@ -166,6 +166,8 @@ using OverrideMap = std::map<ServerId, Overrides>;
 // ---- from one lvsd to the next ----------------------------------------------------------------------------
 
 using ServiceIdentity = model::Identity<ipvs::ServiceKey>;
+
+// Returns the name and the IPVS keys of each service, in the same order.
 [[nodiscard]] std::vector<ServiceIdentity> identities_of(const std::vector<model::VirtualService>& services);
 
 struct KnownService {
@@ -307,7 +309,8 @@ struct ServerStatus {
     Overrides overrides;
 };
 
-// Returns the key of the server in the IPVS service `key`.
+// Returns the key of the server in the IPVS service `key`. That is its address, but with the port of `key` if the
+// server follows the service's port.
 [[nodiscard]] ipvs::DestKey dest_key(const ipvs::ServiceKey& key, const ServerStatus& server);
 
 // The state of a service's late binding. With `closed` the entry stays, and lvsd-proxy gets all new connections.
@@ -342,6 +345,8 @@ struct ServiceStatus {
     std::vector<std::vector<std::size_t>> pool_servers;  // for each pool, the positions in `servers`
     std::set<std::size_t> sticky_pools;                  // a route with `sticky_cookie` uses them
     bool has_sorry_pools = false;                        // the sorry server takes the pools without a quorum
+
+    // Returns whether IPVS forwards for this service, alone or by late binding. It need not be active.
     [[nodiscard]] bool uses_ipvs() const { return config->runs_on(model::Planes::ipvs) || late != Late::no; }
 
     // Whether a pool uses this one of its servers, if the server has a weight.
@@ -416,6 +421,7 @@ public:
     [[nodiscard]] Preview preview(Time now, const model::Config& config, const std::vector<Trial>& trials = {}) const;
 
     // Returns a configured service as it would be if its servers had the overrides `wanted`. It ignores other services.
+    // A server that `wanted` lacks keeps its overrides. It throws std::out_of_range if `name` is not configured.
     [[nodiscard]] ServiceStatus preview_overrides(Time now, const std::string& name, const OverrideMap& wanted) const;
 
     // Takes the kernel's table as it was before this process changed it.
@@ -455,13 +461,17 @@ public:
     // A check ran again and has another reason for the same state. Changes only the reasons in services().
     void on_reason(CheckId id, bool up, std::string_view reason);
 
-    // Connections to a server failed. Returns the checks to run at once.
+    // Takes the module's report of failed connections to a server, and may eject the server. Returns the checks to run
+    // at once: none if the server is unknown or not ready. Without a new ejection, it returns a check at most once a
+    // second.
     [[nodiscard]] std::vector<CheckId> on_failure(Time now, const ipvs::FailureReport& report, Changes& out);
 
-    // A check has run, whether that changed the health or not.
+    // Takes one run of a check, whether that changed the health or not. It can begin or end an ejection, and end the
+    // wait of a server that returns. An unknown id is ignored.
     void on_run(Time now, CheckId id, const Run& run, Changes& out);
 
-    // A virtual router became master of a family, or ceased to be.
+    // Records whether this director is master of a virtual router for a family. The services with `active = "master"`
+    // that follow this router enter or leave desired().
     void on_role(Time now, std::string_view router, Family family, bool is_master, Changes& out);
 
     // Sets how far the kernel supports late binding for one family.
@@ -469,12 +479,15 @@ public:
 
     // Makes `server` the choice of this service, whatever its health. Absent, or no server of it: the engine chooses.
     // `is_backup`: the clients are on another director, so a failure of `server` here does not make the service down.
+    // An unknown service is ignored.
     void follow(Time now, std::string_view service, std::optional<Endpoint> server, bool is_backup, Changes& out);
 
     // Remembers the present choice as ServiceStatus::primary, also through reloads.
+    // An unknown service is ignored.
     void confirm_primary(std::string_view service);
 
-    // Sets all deposed servers of a service with `select = "one"`, each with its successor. They get no connections.
+    // Sets all deposed servers of a service with `select = "one"`. They get no connections. `deposed` maps each of them
+    // to its successor. An unknown service or server is ignored.
     void set_deposed(Time now, std::string_view name, const std::map<Endpoint, Endpoint>& deposed, Changes& out);
 
     // Returns the checks that should run at once, because of the verdicts and returns since the last call.
@@ -483,8 +496,12 @@ public:
     // With true, every service keeps its choice or stays without one, because the configuration still lacks servers.
     void defer_choices(Time now, bool defers, Changes& out);
 
-    // An override for an unknown server takes effect when the server appears. An absent `value` removes the override.
+    // Drains the server as an operator's override. An absent `value` removes the override. An override for an unknown
+    // server takes effect when the server appears.
     void set_admin(Time now, const ServerId& server, std::optional<AdminOverride> value, Changes& out);
+
+    // Sets the operator's weight for the server, in place of the configured one. An absent `value` removes the
+    // override. An override for an unknown server takes effect when the server appears.
     void set_weight(Time now, const ServerId& server, std::optional<WeightOverride> value, Changes& out);
 
     // Makes the checks of a server urgent, but each at most once a second. An unknown server is ignored.
@@ -503,9 +520,11 @@ public:
     // Rises whenever the state or the weight of a server may have changed.
     [[nodiscard]] std::uint64_t generation() const;
 
+    // Returns the IPVS table that the kernel should have now, including via entries and removed services that drain.
     [[nodiscard]] const ipvs::Table& desired() const;
 
     // Returns the keys of desired() that have changed since the last call.
+    // It includes the keys of removed entries, and may include an entry that was written again unchanged.
     [[nodiscard]] std::set<ipvs::ServiceKey> take_dirty();
 
     // Returns each proxied service of service_list(), with the pools whose servers may have changed
@@ -515,6 +534,7 @@ public:
     // Returns the services with draining servers. Read them from the kernel soon, and call on_kernel().
     [[nodiscard]] std::set<ipvs::ServiceKey> draining() const;
 
+    // Returns whether any server has a drain that has not ended, by an operator or after a reload.
     [[nodiscard]] bool has_drains() const;
 
     // Returns whether the server is configured, and has a drain that has not ended.
@@ -526,8 +546,11 @@ public:
     // Returns the check with this id, or null if there is none.
     [[nodiscard]] const CheckWanted* check(CheckId id) const;
 
+    // Returns whether the check has had a verdict, even an assumed one. It returns false for an unknown id.
     [[nodiscard]] bool has_verdict(CheckId id) const;
-    [[nodiscard]] bool has_check(const CheckWanted& wanted) const;  // with this id and these settings
+
+    // Returns whether a check with the id of `wanted` exists, and has the same target and settings.
+    [[nodiscard]] bool has_check(const CheckWanted& wanted) const;
 
     // Returns the name of a via entry of desired(), such as "the check of 10.0.0.11:80 through web". Returns null if
     // `key` is no via entry.
@@ -539,18 +562,37 @@ public:
     // Returns whether a check still lacks its first verdict.
     [[nodiscard]] bool is_waiting_for_verdicts() const;
 
-    [[nodiscard]] bool binds_late() const;  // a service with routes has an entry in desired()
+    // Returns whether the kernel supports late binding and a service uses it, even if only for its existing
+    // connections.
+    [[nodiscard]] bool binds_late() const;
+
+    // Returns the configuration of the last configure(). It is empty before the first.
     [[nodiscard]] const model::Config& config() const;
+
+    // Returns the role that on_role() has reported. It returns false for an unknown router.
     [[nodiscard]] bool is_master(std::string_view router, Family family) const;
+
     [[nodiscard]] bool is_master(std::string_view router) const;              // in at least one family
     [[nodiscard]] const ServiceStatus* service(std::string_view name) const;  // null: it is not configured
-    [[nodiscard]] bool has_server(const ServerId& server) const;              // in the configuration
-    [[nodiscard]] std::vector<KnownService> known_services() const;           // for restore()
-    [[nodiscard]] std::vector<ServerTimer> timers() const;                    // for resume()
+
+    // Returns whether the configuration has this server, also as a sorry server. A removed one that drains does not
+    // count.
+    [[nodiscard]] bool has_server(const ServerId& server) const;
+
+    // Returns all services, including removed ones that drain, for restore() in the next lvsd.
+    [[nodiscard]] std::vector<KnownService> known_services() const;
+
+    // Returns the running slow starts, and the deadlines of drains without an override, for resume() in the next lvsd.
+    [[nodiscard]] std::vector<ServerTimer> timers() const;
+
+    // Returns all overrides, including those of servers that are not configured.
     [[nodiscard]] const OverrideMap& overrides() const;
 
-    [[nodiscard]] std::vector<ServiceStatus> services() const;  // in file order, then removed services that drain
-    [[nodiscard]] std::vector<const ServiceStatus*> service_list() const;  // valid until anything changes
+    // Returns a copy of each service's status: first in the order of the file, then the removed services that drain.
+    [[nodiscard]] std::vector<ServiceStatus> services() const;
+
+    // Returns the same as services() without a copy. The pointers are never null, and valid until the engine changes.
+    [[nodiscard]] std::vector<const ServiceStatus*> service_list() const;
 
 private:
     struct Impl;

@@ -63,6 +63,8 @@ struct Plan {
     std::string notice;                 // a sentence: what clients would notice
     bool is_noticed = false;            // clients would or may notice something
     [[nodiscard]] bool needs_force() const { return !guard.empty(); }
+
+    // Returns whether the reload would change nothing. Faults and warnings do not count.
     [[nodiscard]] bool empty() const {
         return kernel.empty() && routers.empty() && services.empty() && settings.empty() && uncertified.empty();
     }
@@ -88,6 +90,7 @@ struct PlanFacts {
 [[nodiscard]] Plan make_plan(Time now, const Engine& engine, const model::Config& next, const PlanFacts& facts);
 
 // A step of make_plan(): fills in the notice, and the members about checks and unserved services.
+// It does nothing if the plan is empty.
 void add_notice(Plan& plan, const Engine& engine, const model::Config& next, const Preview& preview,
                 const std::vector<Trial>& trials);
 
@@ -102,8 +105,8 @@ void plan_overrides(OverridePlan& plan, const ServiceStatus& before, const Servi
 
 inline constexpr std::size_t kFreeRemovals = 3;  // removing up to this many never needs force
 
-// Returns whether a reload that removes `removed` of `before` servers or addresses has to be forced.
-// `percent` is `max_removed_percent`.
+// Returns whether a reload that removes `removed` of `before` servers or addresses has to be forced. It has to if they
+// are more than kFreeRemovals, and more than `percent` (`max_removed_percent`) of `before`.
 [[nodiscard]] bool exceeds_removal_limit(std::uint8_t percent, std::size_t removed, std::size_t before);
 
 // Returns one line for each change, such as "+ server 10.0.0.1:80 of web". Warnings begin with "!".

@@ -35,12 +35,14 @@ struct ViaEntry {
 };
 
 // Returns the via entry that the check needs, or nothing if it goes straight to the server. `base` is `check_mark`.
+// A service with a firewall mark has no address to connect to, so its checks get nothing, too.
 [[nodiscard]] std::optional<ViaEntry> via_of(std::uint32_t base, const model::VirtualService& service,
                                              const model::RealServer& server, const model::Check& check);
 
 // Returns whether `entry` has the settings and the server of `via`.
 [[nodiscard]] bool is_entry_of(const ViaEntry& via, const ipvs::Service& entry);
 
+// Returns whether a server of the service, or its sorry server, has a check with `via = "service"`.
 [[nodiscard]] bool has_via(const model::VirtualService& service);
 
 // The firewall mark of each via entry.
@@ -55,9 +57,11 @@ public:
     // Returns the record of `via`. A new entry gets the lowest free mark that the table `taken` does not use.
     const Known& find_or_add(const ViaEntry& via, const ipvs::Table& taken);
 
+    // Counts one more check that uses the entry. It throws std::out_of_range unless find_or_add() has added `key`.
     void use(const ViaKey& key) { ++known_.at(key).users; }
 
     // Removes one user. If that was the last user, forgets the via entry and returns its mark.
+    // Returns nothing if users remain, or if the key is unknown.
     std::optional<ipvs::FwmarkKey> leave(const ViaKey& key);
 
     // Returns the label of the via entry with this key, or null if there is none.

@@ -14,7 +14,7 @@ using TrackerResults = std::map<std::string, model::TrackerResult>;  // by the t
 
 struct DesiredHealth {
     Versioned<std::vector<engine::CheckWanted>> checks;
-    Versioned<TrackerResults> trackers;  // of all but those of interfaces, which the VRRP thread watches itself
+    Versioned<TrackerResults> trackers;  // without interface trackers, which the VRRP thread watches itself
 };
 
 // Looks up a host name, in place of a lookup of this name that still runs. Resolved answers.

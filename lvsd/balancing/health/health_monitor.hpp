@@ -18,15 +18,29 @@ public:
     HealthMonitor(RunningConfig& config, const HostMonitor& host, const Tls& tls, Output& out, DesiredHealth& own)
         : config_(config), host_(host), tls_(tls), out_(out), own_(own) {}
 
+    // Gives a check's verdict to its tracker or to the engine. If a check with `via` has failed, it also asks for a
+    // read of the check's IPVS entry. An unknown id is ignored.
     void on_result(Time now, const CheckResult& result);
+
+    // Gives one run of a check to its tracker, its side check or the engine, whether it changed the health or not.
     void on_run(Time now, const CheckRun& run);
+
+    // Records that this host could not run a check. The server's health stays, but the self-check can fail.
     void on_skipped(const CheckSkipped& check);
+
+    // Gives the module's reports of failed connections to the engine, and adds a RunChecks effect for the urgent
+    // checks.
     void on_failures(Time now, const ConnectionsFailed& failed);
+
+    // Updates the desired checks after a change of the servers, and adds a RunChecks effect for the urgent ones. While
+    // the director serves, it also updates the self-check and the results of the trackers.
     void derive(Time now, const Observed& observed);
 
     [[nodiscard]] const SelfCheck& self_check() const { return self_check_; }
 
+    // Adds the result of the self-check, the reasons of the trackers, and the problems of checks and obstacles.
     void describe(Readings& readings) const override;
+
     [[nodiscard]] std::uint64_t generation() const override {
         return skipped_.generation() + side_.generation() + tracked_.generation() + own_.trackers.generation;
     }

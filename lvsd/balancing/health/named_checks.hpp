@@ -34,6 +34,7 @@ private:
     std::unordered_map<checkers::CheckId, Check> checks_;
 };
 
+// Returns the check as a worker takes it. A check with `via` gets the mark and the server of its via entry.
 [[nodiscard]] checkers::CheckSpec check_spec(const engine::CheckWanted& wanted);
 
 }  // namespace lvs::director

@@ -18,13 +18,20 @@ public:
     Poller(RunningConfig& config, HostMonitor& host, const Handoff& handoff, Output& out)
         : config_(config), host_(host), handoff_(handoff), out_(out) {}
 
+    // Takes counters that were read from the kernel. It finds failed clients in them, and gives the engine the
+    // connections of draining servers.
     void on_kernel(Time now, const KernelRead& read);
+
+    // Does the polls that are due: it reads the host's facts, updates the outliers, and counts the clients of drains.
     void update(Time now, const Observed& observed);
 
     [[nodiscard]] const Outliers& outliers() const { return outliers_; }
 
     [[nodiscard]] Deadline deadline() const override { return earliest({next_poll_, next_count_}); }
+
+    // Points `readings` to the outliers and the failed clients of this object.
     void describe(Readings& readings) const override;
+
     [[nodiscard]] std::uint64_t generation() const override { return outliers_.generation(); }
 
 private:

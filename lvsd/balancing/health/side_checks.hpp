@@ -32,7 +32,10 @@ public:
     // Records the finding of a run. Returns false if the check is no side check.
     bool on_run(model::CheckId id, model::ServerCondition found);
 
+    // Appends a problem for each blocked source address and each Sentinel that names no primary, by the last runs.
     void add_problems(status::Problems& out) const;
+
+    // Rises when a side check comes, goes or has another finding.
     [[nodiscard]] std::uint64_t generation() const { return found_.generation; }
 
 private:

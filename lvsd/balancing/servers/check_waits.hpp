@@ -33,17 +33,23 @@ public:
     CheckWaits(engine::Engine& engine, cluster::Replica& replica) : engine_(engine), replica_(replica) {}
 
     // Begins to wait for `servers`, which the target of `command` names.
+    // The wait lasts for the command's timeout, at most kLongestTimeout, or for kDefaultTimeout if that is 0. update()
+    // returns the outcome.
     void begin(Time now, RequestId id, const dbus::OverrideServer& command, std::vector<engine::ServerId> servers);
 
+    // Begins a wait that a member asks for, or records a member's result for a wait here. It ignores other messages.
     void on_message(Time now, const cluster::Envelope& envelope);
 
-    // Returns the commands of this director whose wait has ended.
+    // Returns the commands of this director whose wait has ended, and sends members the results of theirs. A timeout
+    // shows in Outcome::failure. It does this at most every 100 ms, and returns an empty list in between.
     [[nodiscard]] std::vector<Outcome> update(Time now);
 
     // Ends all waits because lvsd stops, and returns the commands of this director.
     [[nodiscard]] std::vector<RequestId> cancel_all();
 
+    // Returns the number of waits, including those that other members have asked for.
     [[nodiscard]] std::size_t size() const { return waits_.size(); }
+
     [[nodiscard]] Deadline deadline() const { return waits_.empty() ? std::nullopt : Deadline(next_update_); }
 
 private:
@@ -52,7 +58,7 @@ private:
         std::string target{};
         Time since{}, until{};
         std::optional<cluster::DirectorId> asker{};  // the member that has the command; absent: this director
-        cluster::Poll<std::string> failures{};       // those of the other members; empty: its checks have passed
+        cluster::Poll<std::string> failures{};       // by member; empty: its checks have passed
     };
     [[nodiscard]] std::string recheck(Time now, const Wait& wait);
     [[nodiscard]] bool advance(Time now, Wait& wait);

@@ -48,17 +48,30 @@ struct Authority {  // clients get the choice of this service, here or on the di
 
 class Choices {
 public:
-    void configure(const model::Config& config);  // whenever the engine gets one
-    // `serves`: the director is in a phase in which it may have clients.
+    // Takes the services with `select = "one"`. Call it whenever the engine gets a configuration.
+    void configure(const model::Config& config);
+
+    // Computes this director's rank for each service, and tells the engine whose choice to follow. It renews own(),
+    // authorities() and deadline(). `serves`: the director is in a phase in which it may have clients.
     void update(Time now, engine::Engine& engine, const RemoteChoices& remote, bool serves, engine::Changes& out);
+
+    // Returns when update() is due next, or nothing if only an input can change a rank.
     [[nodiscard]] std::optional<Time> deadline() const { return deadline_; }
 
     // False while a director that starts must still listen for the master's choices.
     [[nodiscard]] bool has_listened() const { return has_listened_; }
+
+    // Returns the choices and ranks to send on the cluster link. A service without a choice is left out.
     [[nodiscard]] const std::vector<heartbeat::Choice>& own() const { return own_; }
+
+    // Returns the services whose address this director holds, or in which it follows a choice.
     [[nodiscard]] const std::vector<Authority>& authorities() const { return authorities_; }
+
+    // Returns the engine's choices for the next lvsd. A service without a choice is left out.
     [[nodiscard]] std::vector<engine::KnownChoice> known(const engine::Engine& engine) const;
-    [[nodiscard]] const std::set<ipvs::ServiceKey>& keys() const { return keys_; }  // the keys of these services
+
+    // Returns the IPVS keys of all services with `select = "one"`.
+    [[nodiscard]] const std::set<ipvs::ServiceKey>& keys() const { return keys_; }
 
 private:
     struct Service {

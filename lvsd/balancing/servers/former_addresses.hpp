@@ -33,6 +33,7 @@ struct FormerAddress {
 
 class FormerAddresses {
 public:
+    // Begins with the former addresses `all`, and with the addresses that the host names are `known` to have had.
     FormerAddresses(std::vector<FormerAddress> all, model::HostAddresses known)
         : all_(std::move(all)), known_(std::move(known)) {}
 

@@ -42,12 +42,22 @@ public:
     Primaries(cluster::Replica& replica, engine::Engine& engine, engine::Changes& changes)
         : replica_(replica), engine_(engine), changes_(changes) {}
 
-    // Call it after Engine::configure(). `is_reload`: the items follow their services to new names and addresses.
+    // Gives the engine the deposed servers of its new configuration. Call it after Engine::configure(). With
+    // `is_reload` the items follow their services to new names and addresses.
     void after_configure(Time now, bool is_reload);
-    // Call these in every step, before and after Choices::update().
+
+    // Reinstates the deposed servers that a later run has found to be a replica, or the only one that the cluster
+    // manager names. Call it in every step, before Choices::update().
     void lift(Time now);
+
+    // Remembers the chosen primary of each service in `authorities`, and deposes the server that it has replaced. Call
+    // it in every step, after Choices::update().
     void depose(Time now, const std::vector<Authority>& authorities);
+
+    // Lets a deposed server be chosen again, on all members. It does nothing if the server is not deposed.
     void reinstate(Time now, const engine::ServerId& server);
+
+    // Returns the events about servers that were deposed or reinstated since the last call.
     [[nodiscard]] std::vector<events::Event> take_events();
 
 private:

@@ -30,10 +30,26 @@ public:
                    HandoffWriter& handoff, Output& out)
         : config_(config), cluster_(cluster), cluster_requests_(cluster_requests), handoff_(handoff), out_(out) {}
 
+    // Drains, enables or reinstates the servers of the target, or changes their weight. A Reply effect answers, perhaps
+    // only after the votes and the checks. Its errors are NotAuthorized, NoSuchServer, InvalidArgument, LimitsExceeded,
+    // Guarded and CheckFailed. After CheckFailed the command stays in force.
     void run(Time now, const Call& call, const dbus::OverrideServer& command);
+
+    // Adds a server to a service or a route on all members, without a vote. A Reply effect answers. It refuses an
+    // unknown service with NoSuchServer. It refuses with InvalidArgument if the target or the weight is bad, or if the
+    // server does not fit or is in the file already.
     void run(Time now, const Call& call, const dbus::AddServer& command);
+
+    // Removes a server that AddServer has added, with the guard and the votes of a drain. A Reply effect answers. It
+    // refuses a server of the file with InvalidArgument, and an unknown one with NoSuchServer.
     void run(Time now, const Call& call, const dbus::RemoveServer& command);
+
+    // Counts the connections that are left to the draining servers of the target, here and on the members. A Reply
+    // effect answers. A limited caller gets NotAuthorized unless it may drain them, and NoSuchServer for an unknown
+    // target.
     void run(Time now, const Call& call, const dbus::CountConnections& command);
+
+    // Answers a member's request for a vote, a count or checks, or records its answer. It ignores other messages.
     void on_message(Time now, const cluster::Envelope& envelope);
 
     // Ends the changes that have their votes, in their order, and those whose wait for checks is over.
@@ -42,6 +58,7 @@ public:
     // Refuses all commands that wait, because lvsd stops.
     void answer_all();
 
+    // Returns when update() is due for a vote or a wait for checks, or nothing if nothing waits.
     [[nodiscard]] Deadline deadline() const;
 
 private:

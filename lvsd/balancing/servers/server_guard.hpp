@@ -23,6 +23,7 @@ inline constexpr const char* kRemoveAction = "remove";  // in a cluster::ServerC
 
 // The plan of `change`. `pending` are changes that may take effect at the same time, so they count where they take
 // traffic from a server.
+// It changes nothing. The plan is empty if the target names no server.
 [[nodiscard]] engine::OverridePlan plan_change(Time now, const RunningConfig& config,
                                                const cluster::ServerChange& change,
                                                const std::vector<cluster::ServerChange>& pending = {});

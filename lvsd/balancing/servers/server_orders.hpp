@@ -43,7 +43,7 @@ struct ServerOrder {
     std::string director;           // where it was given
     std::vector<std::uint64_t> replaces{};
     ServerRef former{};       // the target before its last change, for the directors that still have that configuration
-    std::string user{};       // who gave it, for events: "alice", "deploy (for alice)"
+    std::string user{};       // the user that gave it, for events: "alice", "deploy (for alice)"
     bool is_limited = false;  // the user has only the rights of `may_drain`
     cluster::UnknownFields unknown{};
 };
@@ -62,7 +62,8 @@ struct Additions {
     std::vector<std::string> notes;  // sentences about the ones that `config` has no place for
 };
 
-// Gives `config` the servers that it does not have already.
+// Gives `config` the servers that it does not have already, and returns them. A server that does not fit is no error:
+// it is left out, and gets a note.
 Additions add_servers(model::Config& config, std::vector<cluster::Item<AddedServer>> added);
 
 // Returns the service that has the address of `target`, or else the one with its name. Returns null if there is none.
@@ -80,20 +81,27 @@ public:
     // Prepares the overrides of the former lvsd for the engine. An override whose order is lost becomes a local one.
     void restore(engine::OverrideMap& overrides, std::set<std::uint64_t> passed_over);
 
-    // Carries out a command that override_request() accepts.
+    // Sets or ends the override of each server in the engine. Unless the command is local, it also adds an order for
+    // the other members. override_request() must accept the command.
     void give(Time now, const dbus::OverrideServer& command, const std::vector<engine::ServerId>& servers,
               const dbus::Caller& caller);
 
-    // Call it in every step. Returns the events of the orders of other directors.
+    // Erases obsolete orders, and makes the engine's overrides match the others. Returns an event for each override
+    // that it sets or ends, such as by an order of another director. Call it in every step.
     [[nodiscard]] std::vector<events::Event> update(Time now);
 
-    // Call these around Engine::configure(). The items then follow their servers to new names.
-    void before_configure(const std::vector<engine::KnownService>& services);  // as the engine has them now
+    // Notes the orders that name their services as `services` does, which are those that the engine has now. Call it
+    // before Engine::configure().
+    void before_configure(const std::vector<engine::KnownService>& services);
+
+    // Writes the noted orders again with the new names of their servers, and erases those that the reload has ended.
+    // Call it after Engine::configure().
     void after_configure();
 
+    // Returns when the next order expires, or nothing if none does.
     [[nodiscard]] std::optional<Time> deadline() const { return expiry_; }
 
-    // The orders that a local command has replaced on this director.
+    // Returns the ids of the orders that a local command has replaced on this director.
     [[nodiscard]] const std::set<std::uint64_t>& passed_over() const { return passed_over_; }
 
 private:

@@ -25,18 +25,24 @@ public:
     void hold_back(Time now, engine::Patch& patch, const ipvs::Table& sent, const std::set<ipvs::ServiceKey>& exclusive,
                    std::uint32_t check_mark);
 
+    // Records that the listing of take_listing() has ended. The next hold_back() lets those servers go.
     void on_listed() { listed_ = std::exchange(listing_, {}); }
 
     // Returns the services whose sessions are listed now. The next patch must have them.
     [[nodiscard]] std::set<ipvs::ServiceKey> released() const;
 
     // Returns the servers whose sessions to list now, each of them once. `is_settled`: the kernel has all patches.
+    // Returns nothing if no server waits, or an earlier listing is under way. It waits at most 200 ms for `is_settled`.
     [[nodiscard]] std::optional<ipvs::Departures> take_listing(Time now, bool is_settled);
 
     // Returns true once when the listed sessions are to be reset. `is_settled`: the kernel has all patches.
+    // It waits at most 200 ms for that.
     [[nodiscard]] bool take_reset(Time now, bool is_settled);
 
+    // Returns when take_listing() or take_reset() stops waiting for the kernel, or nothing if neither waits.
     [[nodiscard]] std::optional<Time> deadline() const;
+
+    // Returns whether a server is still held back in the table. A reset that is still due does not count.
     [[nodiscard]] bool is_busy() const { return !waiting_.empty() || !listing_.empty() || !listed_.empty(); }
 
 private:

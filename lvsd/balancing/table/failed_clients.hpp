@@ -35,9 +35,11 @@ public:
     // kernel's table may not show.
     void forget_unanswered(const ipvs::ServiceKey& service);
 
+    // Returns the failures of the server as of the last read. They are zero for an unknown server.
     [[nodiscard]] Failures of(const ipvs::ServiceKey& service, const ipvs::DestKey& server) const;
 
     // Returns a server of the service that has lost most of its latest packets to IPsec, within the last minute.
+    // Returns nothing if there is none. Fewer than three drops do not count.
     [[nodiscard]] std::optional<Endpoint> stopped_by_ipsec(const ipvs::ServiceKey& service) const;
 
 private:

@@ -26,6 +26,7 @@ namespace lvs::director {
 // ends after two minutes without a repair, or after two comparisons of the table if they take longer.
 class RepeatedDrift {
 public:
+    // Records a repair of the table. An event without repairs is ignored.
     // `interval`: the time between two comparisons of the table.
     void on_drift(const ipvs::Drifted& drifted, Time now, Duration interval);
 
@@ -47,17 +48,23 @@ public:
     // Whether to query the module's version after this event: it is not known yet, or IPVS has failed since.
     [[nodiscard]] bool wants_version(const ipvs::ReconcileEvent& event) const;
 
+    // Records the module as "lvsd" or "stock", and its version. The kernel packs that as 0x010201 for 1.2.1.
     void on_version(bool is_ours, std::uint32_t version);
 
     // Takes the module's counters. Returns an event if connections were refused since the last one, at most one in
     // ten minutes.
     [[nodiscard]] std::optional<events::Event> on_limits(const ipvs::Limits& limits, Time now, status::WallTime wall);
 
-    // Call this when lvsctl shows the counters. Returns true if it is time to read them again.
+    // Call this when lvsctl shows the counters. Returns true if it is time to read them again, and then counts that
+    // read as begun. It returns false while IPVS fails.
     [[nodiscard]] bool begin_counting(Time now);
 
+    // Returns whether IPVS fails because the kernel does not have it.
     [[nodiscard]] bool lacks_ipvs() const { return has_failed() && lacks_ipvs_; }
+
+    // Returns whether the reconciler has reported a failure, and no recovery since.
     [[nodiscard]] bool has_failed() const { return !status_.last_error.empty(); }
+
     [[nodiscard]] const status::IpvsStatus& status() const { return status_; }
 
 private:

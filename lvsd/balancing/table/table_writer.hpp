@@ -17,22 +17,33 @@ public:
     TableWriter(RunningConfig& config, const HostMonitor& host, const Lifecycle& lifecycle, HandoffWriter& handoff,
                 Output& out, DesiredTable& own);
 
+    // Takes SessionsListed. The next update() removes the servers that waited for it.
     void on_listed() { closing_.on_listed(); }
 
     // Makes the next patch of the table. The services with `select = "one"` on an address in `expiring` lose their
     // server, which closes their sessions.
     void update(Time now, const Observed& observed, const std::set<IpAddress>& expiring);
 
-    void close_sessions(Time now, const Observed& observed);  // after update()
+    // Adds the ResetSessions and ListSessions effects that are due for servers that leave. Call it after update().
+    void close_sessions(Time now, const Observed& observed);
+
+    // Updates DesiredTable apart from the table itself: the kernel's settings, the via entries and the need for the
+    // module.
     void derive();
-    void record(const Observed& observed);  // its share of the handoff
+
+    // Writes lvsd's share of the kernel to the handoff: its IPVS entries, sysctls and synchronisation daemons, and
+    // whether it filters clients.
+    void record(const Observed& observed);
 
     // Returns whether the kernel has the engine's table, or cannot take it.
     [[nodiscard]] bool is_written(const Observed& observed) const;
 
+    // Returns whether a removed server still stays in the table until its sessions are listed.
     [[nodiscard]] bool is_closing() const { return closing_.is_busy(); }
 
     [[nodiscard]] Deadline deadline() const override;
+
+    // Corrects the status of IPVS if no service uses it: a missing IPVS is no error then. Otherwise it does nothing.
     void describe(Readings& readings) const override;
 
 private:

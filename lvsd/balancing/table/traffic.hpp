@@ -20,6 +20,7 @@ class RecentRates {
 public:
     // Sets `recent_rates` of the services, whose counters were read at `counted` from the kernel, and `now` from
     // lvsd-proxy.
+    // The rates are connections per second, or requests for HTTP. A service without recent traffic gets none.
     void fill(status::WallTime counted, status::WallTime now, std::vector<status::Service>& services);
 
 private:
@@ -54,10 +55,12 @@ private:
 
 class MaglevChecksums {
 public:
+    // Replaces all checksums with those in `paths`.
     void on_read(const ipvs::FastPaths& paths);
 
     // Returns the checksum of a service with these entries in the kernel, or nothing if it does not have the scheduler
     // mh of our module.
+    // With several entries it is the sum of their checksums.
     [[nodiscard]] std::optional<std::uint32_t> of(const std::vector<ipvs::ServiceKey>& keys) const;
 
 private:

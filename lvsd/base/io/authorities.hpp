@@ -13,7 +13,8 @@ struct AuthoritiesFile {
     const char* path;
 };
 
-// Call it before the sandbox closes; later calls make no system call. On RHEL, /etc/ssl/certs has only symbolic links.
+// Returns the place of RHEL's file if that exists, and otherwise Debian's, which may be missing, too. Call it before
+// the sandbox closes; later calls make no system call. On RHEL, /etc/ssl/certs has only symbolic links.
 [[nodiscard]] inline const AuthoritiesFile& authorities_file() {
     static constexpr AuthoritiesFile kDebian{"/etc/ssl/certs", "/etc/ssl/certs/ca-certificates.crt"};
     static constexpr AuthoritiesFile kRhel{"/etc/pki/ca-trust/extracted/pem",

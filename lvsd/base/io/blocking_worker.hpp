@@ -27,6 +27,8 @@ public:
     BlockingWorker(const BlockingWorker&) = delete;
     BlockingWorker& operator=(const BlockingWorker&) = delete;
 
+    // Queues `call` for the thread, and returns at once. Later the loop calls `done` with the result, unless this
+    // object is gone by then. An exception from `call` ends the process.
     template <class Call, class Done>
     void run(Call call, Done done) {
         add([call = std::move(call), done = std::move(done)]() mutable -> std::function<void()> {
@@ -36,7 +38,7 @@ public:
         });
     }
 
-    // Waits until every call has returned, at most for `limit`. The second functions may still be due.
+    // Waits until every call has returned, and returns false if `limit` passes first. Their `done` may still be due.
     [[nodiscard]] bool wait(std::chrono::nanoseconds limit) const;
 
 private:

@@ -9,6 +9,7 @@
 
 namespace lvs {
 
+// Returns the time of a clock of clock_gettime(2) in nanoseconds, or 0 if the clock cannot be read.
 [[nodiscard]] inline std::int64_t read_clock_ns(clockid_t id) {
     timespec now{};
     clock_gettime(id, &now);

@@ -32,7 +32,7 @@ public:
     // Returns true once a call has found that lvsd has closed the link. The worker should then end.
     [[nodiscard]] bool is_closed() const { return is_closed_; }
 
-    // For a worker that goes on without lvsd. Nothing is sent afterwards.
+    // Closes the link, for a worker that goes on without lvsd. Afterwards is_closed() is true, and nothing is sent.
     void close() {
         is_closed_ = true;
         ::close(kLinkFd);
@@ -43,7 +43,8 @@ public:
     bool send_heartbeat() { return send_datagram(framing::heartbeat()); }
     [[nodiscard]] bool send(const Report& report) { return send_datagram(Protocol::encode(report)); }
 
-    // Waits for room. That cannot deadlock, because lvsd never waits for a worker.
+    // Sends the report, and waits for room if necessary. If the link is closed, it drops the report silently. It cannot
+    // deadlock, because lvsd never waits for a worker.
     void send_waiting(const Report& report) {
         const auto datagram = Protocol::encode(report);
         while (!send_datagram(datagram) && !is_closed_)
@@ -51,6 +52,8 @@ public:
     }
 
     // Reads one datagram without blocking. Returns a command if that was its last piece.
+    // Returns nothing otherwise, also if no datagram waits or the link has closed. It asserts that the command is
+    // valid.
     [[nodiscard]] std::optional<Received> receive() {
         static std::array<std::uint8_t, framing::kMaxPiece + 1> buffer;
         const auto size = receive_message(kLinkFd, buffer, fds_);

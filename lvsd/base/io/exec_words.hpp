@@ -8,7 +8,8 @@
 
 namespace lvs {
 
-// The pointers are valid as long as `words` is. They are not const only because the C interface requires it.
+// Returns a pointer to each word, and then a null pointer. The pointers are valid as long as `words` is. They are not
+// const only because the C interface requires it.
 [[nodiscard]] inline std::vector<char*> exec_words(const std::vector<std::string>& words) {
     std::vector<char*> out;
     out.reserve(words.size() + 1);

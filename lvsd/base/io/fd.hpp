@@ -9,6 +9,7 @@
 
 namespace lvs {
 
+// Owns a file descriptor, and closes it in the end. An empty Fd has -1, and converts to false.
 class Fd {
 public:
     Fd() = default;
@@ -23,8 +24,13 @@ public:
     ~Fd() { reset(); }
 
     [[nodiscard]] int get() const { return fd_; }
+
+    // Returns the descriptor without closing it, or -1 if there is none. This object is empty afterwards.
     [[nodiscard]] int release() { return std::exchange(fd_, -1); }
+
     [[nodiscard]] explicit operator bool() const { return fd_ >= 0; }
+
+    // Closes the present descriptor, if there is one, and takes `fd`. It ignores an error of close(2).
     void reset(int fd = -1) {
         if (fd_ >= 0) ::close(fd_);
         fd_ = fd;

@@ -33,6 +33,7 @@ inline constexpr int kLinkFd = 3;                      // in a child of lvsd, it
 }
 
 // Sends one datagram. Returns the number of bytes, or -1 and errno, like send(2). The descriptors stay the caller's.
+// It asserts that there are at most kMaxFdsPerMessage of them.
 [[nodiscard]] inline ssize_t send_message(int link, std::span<const std::uint8_t> bytes, std::span<const Fd> fds = {}) {
     LVS_ASSERT(fds.size() <= kMaxFdsPerMessage);
     alignas(cmsghdr) std::array<char, CMSG_SPACE(kMaxFdsPerMessage * sizeof(int))> control{};

@@ -28,9 +28,11 @@ struct FileIdentity {
 [[nodiscard]] FileIdentity file_identity_of(uid_t user);
 
 // Returns the rights that all members of `group` have.
+// The user is kAnonymous. A group that /etc/group lacks is no error; it is named by its number.
 [[nodiscard]] FileIdentity file_identity_of_group(gid_t group);
 
 // Returns an identity with no more rights than either of these has.
+// It has the groups that both have. Its user is theirs if that is the same, and otherwise kAnonymous.
 [[nodiscard]] FileIdentity common_rights(const FileIdentity& first, const FileIdentity& second);
 
 // While this object lives, the calling thread has that identity. Do not nest two of them.

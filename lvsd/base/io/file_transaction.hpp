@@ -43,15 +43,18 @@ public:
 
     // Makes `path` and the folders above it, as far as they are missing. Below the folder of another user, they belong
     // to that user.
+    // It makes them at once, with `permissions`; existing folders do not change.
     [[nodiscard]] Result<void> make_folders(const std::string& path, const Permissions& permissions);
 
     // Stages a regular file, and makes missing folders with mode 0755. A symbolic link stays, and its target is
     // replaced. Another owner needs CAP_CHOWN, or CAP_SETUID and CAP_SETGID. Without these the file stays with this
     // user, and no other group gets the rights of the wanted one.
+    // It fails if something other than a regular file is at `path`.
     [[nodiscard]] Result<void> write(const std::string& path, std::string_view text, const Permissions& permissions,
                                      ReadBack read_back = ReadBack::yes);
 
     // Stages the removal of a file, or of a link itself. A missing one is no error.
+    // It fails if the path cannot be walked, or if its folder may not be changed.
     [[nodiscard]] Result<void> remove(const std::string& path);
 
     // Carries out the changes in the order of their staging. Each one is atomic and outlives a loss of power. After an
@@ -72,7 +75,7 @@ private:
     std::vector<std::string> new_folders_;
 };
 
-// A transaction with one file.
+// Creates or replaces one file atomically, by FileTransaction::write() and commit(). After an error the old file stays.
 [[nodiscard]] Result<void> replace_file(const std::string& path, std::string_view text, const Permissions& permissions,
                                         ReadBack read_back = ReadBack::yes);
 

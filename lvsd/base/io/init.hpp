@@ -22,7 +22,8 @@ struct Supervised {
     std::function<void()> clean_up;        // after the last daemon, unless that has stopped in order
 };
 
-// Call it before any thread starts. Returns the exit status, in the parent and in each child.
+// Runs the daemon in a child, and supervises it. Call it before any thread starts. In a child it returns the result of
+// `daemon.run`. In the parent it returns 0 after an orderly stop, and otherwise 1.
 [[nodiscard]] int run_init(const Supervised& daemon);
 
 // Returns true if run_init() is the parent of this process.

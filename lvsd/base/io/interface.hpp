@@ -13,7 +13,8 @@
 
 namespace lvs {
 
-// In the network namespace of the calling thread. 0: there is no such interface.
+// Returns the index of the interface in the network namespace of the calling thread. Returns 0 if there is no such
+// interface, or after any other error.
 [[nodiscard]] inline unsigned interface_index(const std::string& name) {
     const Fd any(::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0));
     unsigned index = 0;

@@ -26,8 +26,12 @@ public:
     LineQueue(const LineQueue&) = delete;
     LineQueue& operator=(const LineQueue&) = delete;
 
+    // Queues the line for the thread, and never waits for the receiver. If kMax lines wait, it drops and counts the
+    // line.
     void add(Line line);
-    bool flush(Duration timeout);  // true: all lines were written
+
+    // Waits until all queued lines are written. Returns false if the timeout passes first; the lines then stay queued.
+    bool flush(Duration timeout);
 
 private:
     ~LineQueue() = default;

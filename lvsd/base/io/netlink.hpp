@@ -32,11 +32,15 @@ void free_message(nl_msg* message);
 using Message = std::unique_ptr<nl_msg, Freer<free_message>>;
 
 // Begins a request; nla_put() adds attributes. Unless `flags` is NLM_F_DUMP, it asks for an acknowledgement.
+// The result is never null: it asserts that there is memory, and that the body fits.
 [[nodiscard]] Message make_message(int type, int flags, const void* body, std::size_t size);
+
 template <class Body>
 [[nodiscard]] Message make_message(int type, int flags, const Body& body) {
     return make_message(type, flags, &body, sizeof body);
 }
+
+// Both return a copy of the whole message, with its header. `message` must not be null.
 [[nodiscard]] Bytes bytes_of(const Message& message);
 [[nodiscard]] Bytes bytes_of(const nlmsghdr& message);
 [[nodiscard]] inline View view_of(const nlmsghdr& message) {
@@ -74,33 +78,50 @@ public:
     // The message is valid during the call. A lambda that captures at most two pointers needs no allocation.
     using Handler = std::function<void(nlmsghdr&)>;
 
+    // Opens the socket in place of the former one. Fails with the errno if it cannot create or connect it, attach the
+    // filter, or join a group. Other options that the kernel refuses are no error.
     [[nodiscard]] Result<void> open(const Options& options);
 
     // For tests: uses a non-blocking datagram socket in place of the kernel's.
+    // It takes ownership of the descriptor, and fails only if `fd` has an error, which it returns.
     [[nodiscard]] Result<void> adopt(const Result<int>& fd, const Options& options);
 
-    Fd release() { return std::move(fd_); }  // a received datagram stays valid
+    // Hands the descriptor to the caller; is_open() is false afterwards. A received datagram stays valid.
+    Fd release() { return std::move(fd_); }
 
     [[nodiscard]] bool is_open() const { return static_cast<bool>(fd_); }
+
+    // Returns the descriptor, or -1 if the socket is not open.
     [[nodiscard]] int fd() const { return fd_.get(); }
-    [[nodiscard]] std::uint32_t port() const;  // notifications name the port that made the change
+
+    // Returns the socket's netlink port, or 0 if it is not open. Notifications name the port that made the change.
+    [[nodiscard]] std::uint32_t port() const;
 
     // Sends a request or a dump request, and waits for the end of the answer. The handler gets the replies. If the
     // socket was opened with groups, it also gets the notifications that come in between.
+    // A failure is in Answer::error: the errno of the kernel or of the socket, or ETIMEDOUT after Options::timeout.
     Answer request(View message, const Handler& handler = {});
 
     // Sends the requests in one datagram, and waits for their acknowledgements. Returns 0 or an errno for each.
+    // If the socket fails or times out, each request without an acknowledgement gets that errno.
     [[nodiscard]] std::vector<int> batch(std::span<const Bytes> messages);
 
+    // Subscribes to a multicast group. Returns false if the kernel refuses, and errno then has the reason.
     [[nodiscard]] bool join(std::uint32_t group);
+
+    // Unsubscribes from a multicast group, and ignores errors.
     void leave(std::uint32_t group);
 
     // Passes the notifications of at most `limit` datagrams to the handler. Never waits.
+    // An error of the socket, other than a loss of notifications, counts as an empty queue.
     Reading read(int limit, const Handler& handler);
 
-    // For callers that match the answers themselves. Both return an errno, and neither waits nor allocates.
+    // Sends one datagram, for callers that match the answers themselves. Returns 0 or an errno. It never waits or
+    // allocates.
     [[nodiscard]] int send(View datagram);
-    // The datagram is valid until the next call. EAGAIN: there is none. EMSGSIZE: it did not fit into the buffer.
+
+    // Returns the next datagram, which is valid until the next call, or an errno. It never waits or allocates. EAGAIN:
+    // there is none. EMSGSIZE: it did not fit into the buffer. A datagram from a process is returned as empty.
     [[nodiscard]] std::expected<View, int> receive();
 
 private:

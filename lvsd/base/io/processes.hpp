@@ -11,7 +11,7 @@ namespace lvs {
 // the kernel denies access to the executable of a process, its name and its command line decide.
 [[nodiscard]] int find_process(const std::string& name);
 
-// True if /proc is mounted so that no group sees the processes of other users.
+// Returns true if /proc hides process 1, and so those of other users, even from the group of its mount option `gid`.
 [[nodiscard]] bool processes_are_hidden();
 
 }  // namespace lvs

@@ -10,8 +10,9 @@
 
 namespace lvs {
 
-// `argv` begins with an absolute path. Returns the output, error output included. Fails if the program cannot start, is
-// killed at the `timeout`, or has an exit status other than 0; the error then has the first line of the output.
+// Runs `argv`, which begins with an absolute path, with `input` as its standard input and only PATH as its environment.
+// Returns the output, error output included. Fails with the errno if the program cannot start, and with timed_out if it
+// is killed at the `timeout`. Any other end but status 0 gives operation_canceled, with the first line of the output.
 [[nodiscard]] Result<std::string> run_program(const std::vector<std::string>& argv, std::string_view input,
                                               Duration timeout);
 

@@ -14,7 +14,8 @@
 
 namespace lvs {
 
-// Reads at most 256 KiB. It opens no device or pipe, and reads nothing from /proc, whose files have the size 0.
+// Returns the first 256 KiB of a regular file. Returns nothing if the path leads to no such file, or if it cannot be
+// opened. The text is empty after a read error, and for the files of /proc, which have the size 0.
 [[nodiscard]] inline std::optional<std::string> read_script(const std::string& path) {
     const auto resolved = resolve_path(path);
     if (!resolved || !S_ISREG(resolved->about.st_mode)) return std::nullopt;

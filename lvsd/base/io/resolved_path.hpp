@@ -35,6 +35,7 @@ struct PathRights {
     std::string because_of{};                // the part that this identity can change
 
     // Makes a system call with these rights, and returns its result. A negative result becomes an error.
+    // That error has the errno. It is a refusal if root cannot take the identity, or gets EACCES under it.
     [[nodiscard]] Result<int> call(const std::function<int()>& system_call) const;
 };
 
@@ -52,6 +53,7 @@ struct ResolvedPath {
     std::string foreign_part{};  // the first part that somebody else can change; empty: only root can change the path
 
     // Opens or creates the entry. `flags` and `mode` are those of open(2), and O_CLOEXEC and O_NOCTTY are implied.
+    // It fails with ENOENT if a folder is missing, or if the entry is missing and `flags` lacks O_CREAT.
     [[nodiscard]] Result<Fd> open(int flags, mode_t mode = 0) const;
 
     // Returns an error unless `folder_rights` allow making and removing this entry.
@@ -61,15 +63,17 @@ struct ResolvedPath {
 enum class LastLink : std::uint8_t { follow, stay };
 
 // Walks `path`, which may be relative. A part that does not exist is no error. It follows at most 40 links.
+// It fails with the kernel's errno, such as ENOTDIR or ELOOP, or with a refusal by the rule.
 [[nodiscard]] Result<ResolvedPath> resolve_path(const std::string& path, LastLink last_link = LastLink::follow);
 
-// Resolves `path`, and opens it.
+// Resolves `path`, and opens it with the `flags` and `mode` of open(2). Fails with the errno, or with a refusal.
 [[nodiscard]] Result<Fd> open_path(const std::string& path, int flags, mode_t mode = 0);
 
 // Returns an error unless the rule and the kernel allow making and removing an entry at `path`. It changes nothing.
 [[nodiscard]] Result<void> check_replaceable(const std::string& path, LastLink last_link = LastLink::follow);
 
 // Returns the content of a regular file of at most `max_bytes`, by the rule. It never waits for a pipe or a device.
+// A larger file or another kind of file gives a refusal. A missing one gives ENOENT.
 [[nodiscard]] Result<std::string> read_path(const std::string& path, std::size_t max_bytes = 64U << 20U);
 
 // Returns the sorted matches of a pattern of glob(7). For a folder that it cannot list, it returns the pattern of that
@@ -80,10 +84,12 @@ enum class LastLink : std::uint8_t { follow, stay };
 // It begins with the action: "run /opt/check as root: ...". An error of the kernel means that nobody could run it.
 [[nodiscard]] Result<void> check_root_may_run(const std::vector<std::string>& argv);
 
-// Returns an error that is a whole sentence for the operator.
+// Returns an error without a code, whose context is a whole sentence for the operator.
 [[nodiscard]] inline std::unexpected<Error> refusal(std::string sentence) {
     return std::unexpected(Error{{}, std::move(sentence)});
 }
+
+// Returns true if the error has no code: it comes from refusal(), and not from the kernel.
 [[nodiscard]] inline bool is_refusal(const Error& error) {
     return !error.code;
 }
@@ -91,7 +97,8 @@ enum class LastLink : std::uint8_t { follow, stay };
 // Returns the reason of an error of these functions, to follow a colon: "No such file or directory", or the refusal.
 [[nodiscard]] std::string reason_of(const Error& error);
 
-// Returns such an error with the action that has failed, such as "read /etc/lvsd/key".
+// Returns the error with the action that has failed, such as "read /etc/lvsd/key". The action goes before the sentence
+// of a refusal. In an error with a code, it replaces the context.
 [[nodiscard]] std::unexpected<Error> fail_to(const std::string& action, const Error& error);
 
 // Returns the name in /proc by which system calls that take no O_PATH descriptor reach this very file.

@@ -18,7 +18,8 @@ struct Route {
     friend bool operator==(const Route&, const Route&) = default;
 };
 
-// Returns nothing if there is no route, or if the kernel does not answer.
+// Returns the kernel's route to an IPv4 address. Returns nothing for every IPv6 address, if there is no route, or if
+// the kernel does not answer.
 [[nodiscard]] std::optional<Route> route_to(const IpAddress& address);
 
 struct NextHop {
@@ -29,17 +30,20 @@ struct NextHop {
 };
 
 // Returns how this host would send to an IPv4 or IPv6 address, or nothing if there is no route.
+// It also returns nothing if the kernel does not answer, or names no interface or no source address.
 [[nodiscard]] std::optional<NextHop> next_hop_to(const IpAddress& address);
 
 // Whether an interface has the address, or a route of type "local" covers it. IPv4 and IPv6.
+// It is false if the kernel does not answer.
 [[nodiscard]] bool is_local_address(const IpAddress& address);
 
 // Whether the table has a route to exactly `to`, with a next hop that can send.
 // It reads the whole table, so it can block.
+// It fails if the table cannot be read. A table that does not exist gives false.
 [[nodiscard]] Result<bool> has_route(const Prefix& to, std::uint32_t table);
 
-// Removes the learned entries of these addresses from the neighbour cache. False: it cannot be read.
-// The call can block.
+// Removes the learned entries of these addresses from the neighbour cache. The call can block. Returns false only if
+// the cache cannot be read; it ignores a removal that fails.
 bool remove_neighbors(const std::set<IpAddress>& addresses);
 
 // The result of accept_local(): the sysctl was set already, is set now, or cannot be set.
@@ -49,9 +53,11 @@ enum class Accepting { already, now, no };
 [[nodiscard]] Accepting accept_local(const std::string& interface);
 
 // Whether the interface accepts a packet only if the route to its source uses the same interface (rp_filter 1).
+// The higher of the values for the interface and for "all" counts. An unreadable one counts as 0.
 [[nodiscard]] bool is_strict(const std::string& interface);
 
 // Whether packets of this family are forwarded from at least one interface to others.
+// For IPv6 only the sysctl for "all" counts. An unreadable sysctl counts as off.
 [[nodiscard]] bool forwards(Family family);
 
 }  // namespace lvs

@@ -21,8 +21,12 @@ using Route = std::unique_ptr<rtnl_route, Freer<rtnl_route_put>>;
 // These never return null.
 [[nodiscard]] Address make_address(const IpAddress& address);
 [[nodiscard]] Address make_address(const Prefix& prefix);
+
+// Returns a link object that has only this interface index. It is never null.
 [[nodiscard]] Link make_link(int index);
-// `type`: RTN_*. `protocol` marks the route as ours. Its scope is global.
+
+// Returns a route object of global scope, without a next hop. It is never null. `type` is one of RTN_*, and `protocol`
+// marks the route as ours.
 [[nodiscard]] Route make_route(const Prefix& to, std::uint8_t type, std::uint32_t table, std::uint8_t protocol);
 
 // Returns nothing if `address` is null, or no IP address.
@@ -32,8 +36,8 @@ using Route = std::unique_ptr<rtnl_route, Freer<rtnl_route_put>>;
 [[nodiscard]] Link parse_link(nlmsghdr& message);
 [[nodiscard]] Route parse_route(nlmsghdr& message);
 
-// Calls a builder of libnl, such as rtnl_route_build_add_request(), with all its arguments but the last. The request
-// asks for an acknowledgement. An object that the builder refuses is a bug.
+// Calls a builder of libnl, such as rtnl_route_build_add_request(), with all its arguments but the last. Returns the
+// request, which asks for an acknowledgement. It asserts that the builder succeeds, so the result is never null.
 template <class Builder, class... Arguments>
 [[nodiscard]] Message build(Builder builder, Arguments... arguments) {
     nl_msg* message = nullptr;

@@ -27,6 +27,7 @@ template <class Record>
 class SharedTable {
 public:
     // Maps the table in `file` if it has this format. Otherwise makes an empty table.
+    // It fails only if it cannot make or map the memory for that.
     [[nodiscard]] static Result<SharedTable> open(Fd file = {}) {
         static_assert(std::is_trivially_copyable_v<Record>);
         if (auto table = map(std::move(file)); table && table->layout_->format == kFormat) return table;
@@ -38,7 +39,10 @@ public:
         return table;
     }
 
+    // Returns the descriptor of the shared memory, with which open() finds these records again.
     [[nodiscard]] const Fd& file() const { return file_; }
+
+    // Returns the records up to the highest index that at() has reached since the last clear(), in any process.
     [[nodiscard]] std::span<const Record> records() const {
         return {layout_->records.data(), std::min(layout_->size, Record::kCapacity)};
     }

@@ -20,7 +20,8 @@ struct SocketAddress {
     [[nodiscard]] const sockaddr* get() const { return reinterpret_cast<const sockaddr*>(&storage); }
 };
 
-// `interface` is the scope of an IPv6 address that is link-local or multicast.
+// Converts the endpoint for bind(2) or connect(2). `interface` is an interface index. It becomes the scope of an IPv6
+// address that is link-local or multicast, and is ignored for other addresses.
 [[nodiscard]] inline SocketAddress socket_address(const Endpoint& endpoint, unsigned interface = 0) {
     SocketAddress converted;
     const auto bytes = endpoint.address.bytes();
@@ -43,6 +44,7 @@ struct SocketAddress {
     return converted;
 }
 
+// Returns the address and the port, without the scope. It reads any family other than AF_INET6 as IPv4.
 [[nodiscard]] inline Endpoint endpoint_of(const sockaddr_storage& storage) {
     if (storage.ss_family == AF_INET6) {
         const auto& v6 = reinterpret_cast<const sockaddr_in6&>(storage);
@@ -52,7 +54,8 @@ struct SocketAddress {
     return {IpAddress::from_bytes({reinterpret_cast<const std::uint8_t*>(&v4.sin_addr), 4}), ntohs(v4.sin_port)};
 }
 
-// An abstract name of unix(7) belongs to the network namespace, and vanishes with its socket.
+// Returns the address of an abstract Unix socket, and silently cuts `name` to 107 bytes. Such a name belongs to the
+// network namespace, and vanishes with its socket (unix(7)).
 [[nodiscard]] inline SocketAddress abstract_address(std::string_view name) {
     SocketAddress out;
     sockaddr_un address{};
@@ -64,6 +67,7 @@ struct SocketAddress {
 }
 
 // Whether the other end of a Unix socket belongs to root or to the user of this process.
+// It is false if the kernel does not name the peer.
 [[nodiscard]] inline bool is_own_or_root(int socket) {
     ucred other{};
     socklen_t size = sizeof other;

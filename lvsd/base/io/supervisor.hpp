@@ -60,25 +60,38 @@ public:
     Supervisor(const Supervisor&) = delete;
     Supervisor& operator=(const Supervisor&) = delete;
 
+    // Starts the process, and replaces it whenever it is lost. on_ready follows its hello. If it cannot be started,
+    // on_lost is called from inside this function, and a retry follows. Do not call it while a process runs.
     void start();
+
+    // Ends the process without a call of on_lost, and starts no other. It blocks for up to Program::grace, kills the
+    // process, and waits up to a second more. With Program::linger, a ready process gets that long to exit, and nothing
+    // blocks.
     void stop();
 
     // Stops the supervision, but lets the process live on. The process sees the end of its link.
     void detach();
 
     // Sends a message with its descriptors. Drops it while no process is ready; send the whole state in on_ready.
+    // It never blocks: the message waits in a queue while the link is full.
     void send(std::vector<std::uint8_t> message, std::vector<Fd> fds = {});
 
     // Sends a message also to a process that is still starting. The link holds the message and its descriptors until
     // the process reads them, even if the daemon ends first.
+    // While there is no process, the message is dropped.
     void send_early(std::vector<std::uint8_t> message, std::vector<Fd> fds);
 
-    [[nodiscard]] std::size_t unsent() const { return unsent_.size(); }  // messages
+    // Returns the number of messages that wait for room in the link.
+    [[nodiscard]] std::size_t unsent() const { return unsent_.size(); }
+
+    // Returns true from the accepted hello of the present process until its loss or stop().
     [[nodiscard]] bool is_ready() const { return ready_; }
 
     // True if three processes in a row could not start or ended early, until one has run for ten seconds.
     [[nodiscard]] bool is_failing() const;
 
+    // Returns the PID of the present process, ready or not. It is absent before start(), after stop() or detach(), and
+    // until a lost process is replaced.
     [[nodiscard]] std::optional<pid_t> pid() const;
 
 private:

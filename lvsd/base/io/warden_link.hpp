@@ -15,6 +15,7 @@
 
 namespace lvs {
 
+// Returns the reserved name of the warden for the lvsd that has its private socket at this path.
 [[nodiscard]] inline std::string warden_name(const std::string& private_socket) {
     return "lvsd/failover/warden/" + std::to_string(hash_of(private_socket));
 }
@@ -24,7 +25,8 @@ struct WardenCall {
     std::string sentence;
 };
 
-// Absent: no warden answers. Anybody can bind an abstract name, so only root and our own user are trusted.
+// Connects to the warden, and returns the link with its first message. It blocks, for at most `timeout` in each step.
+// Returns nothing if no warden answers. Anybody can bind an abstract name, so only root and our own user are trusted.
 [[nodiscard]] inline std::optional<WardenCall> call_warden(const std::string& private_socket,
                                                            std::chrono::seconds timeout) {
     const auto address = find_holder(warden_name(private_socket));

@@ -42,7 +42,8 @@ public:
         send_encoded(Protocol::encode(command), std::move(fds));
     }
 
-    // Does the same for a command that is encoded once for several workers.
+    // Sends a command that Protocol::encode() has encoded once for several workers. Like send(), it never blocks, and
+    // drops the command while no process is ready.
     void send_encoded(const Datagram& command, std::vector<Fd> fds) {
         for (auto& piece : framing::pieces(command, 1 + fds.size() / kMaxFdsPerMessage)) {
             const auto end = fds.begin() + static_cast<std::ptrdiff_t>(std::min(fds.size(), kMaxFdsPerMessage));

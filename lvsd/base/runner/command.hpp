@@ -52,7 +52,8 @@ struct CommandEnd {
     std::string errors{};
     [[nodiscard]] bool is_success() const { return how == How::exited && number == 0; }
 
-    // The runner was lost or has refused, or no process, descriptor or memory was left. So the command has no result.
+    // Returns true if the fault is lvsd's, so that the command has no result: the runner was lost or has refused, or no
+    // process, descriptor or memory was left.
     [[nodiscard]] bool is_own_fault() const;
 
     friend bool operator==(const CommandEnd&, const CommandEnd&) = default;

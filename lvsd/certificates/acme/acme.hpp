@@ -68,13 +68,14 @@ struct Response {                  // the last one that uacme has got
 struct Rules;
 using Protocol = WorkerProtocol<Command, Report, Rules>;
 
-// Whether the text has only the characters of base64url and dots, as a token and a key authorization do.
+// Returns whether the text has 1 to 256 characters, all of base64url or dots, as a token and a key authorization do.
 [[nodiscard]] bool is_token(std::string_view text);
 
 // Cuts the text to kMaxReason bytes, and puts "?" in place of each byte that is not printable ASCII.
 [[nodiscard]] std::string plain_text(std::string_view text);
 
 // Why uacme failed, from its output: the `detail` of the CA's problem document, or else the first error.
+// The reason is never empty. `last` gives `retry_after`, at most kLongestRetryAfter, if its status is 400 or above.
 [[nodiscard]] Failed failure_in(std::string_view output, Response last = {});
 
 // Whether the output of uacme says that the CA has deactivated or revoked the account.

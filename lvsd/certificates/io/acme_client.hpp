@@ -18,6 +18,7 @@ public:
         : loop_(loop), program_(std::move(program)), on_report_(std::move(on_report)) {}
 
     // Starts a process for each new job, stops those of all other jobs, and lets the approved challenges proceed.
+    // If a process cannot start or is lost, `on_report` gets acme::Failed for its job, perhaps from inside this call.
     void reconcile(const std::vector<AcmeJob>& jobs);
 
 private:

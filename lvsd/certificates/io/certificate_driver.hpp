@@ -16,6 +16,8 @@ public:
     CertificateDriver(asio::io_context& loop, const std::string& acme_program, const LoopCallbacks& callbacks)
         : reader_(loop, callbacks.handle), acme_(loop, acme_program, callbacks.handle) {}
 
+    // Watches the certificate files of a new configuration, and runs exactly the desired ACME jobs. Results and
+    // failures go to `callbacks.handle`.
     void reconcile(const Desired& desired) override {
         if (applied_.is_due(desired.config_generation)) reader_.watch(desired.files->certificates);
         acme_.reconcile(desired.tls->jobs());

@@ -13,14 +13,18 @@ namespace lvs::director {
 
 class CertificateReader {
 public:
-    // Finds and reads the files. This blocks. Returns whether one has changed.
+    // Finds the files of the patterns, and reads those whose ctime has changed. This blocks. Returns whether the list
+    // of files or a ctime has changed. It never fails: an unusable file gets a fault, and retains its last usable text.
     static bool reload(CertificateFiles& files, std::int64_t wall_ns);
 
     CertificateReader(asio::io_context& loop, std::function<void(CertificatesRead)> on_read)
         : on_read_(std::move(on_read)), blocking_worker_(loop), timer_(loop) {}
 
-    // Reads a copy of `files` every few seconds, on another thread. The result of a read that has begun is dropped.
+    // Reads a copy of `files` every five seconds on another thread, and passes each result to `on_read`, changed or
+    // not. It replaces the former watch, and drops the result of a read that has begun. Without patterns it only stops.
     void watch(const CertificateFiles& files);
+
+    // Ends the watch without waiting, and drops the result of a read that has begun.
     void stop();
 
 private:
@@ -34,7 +38,8 @@ private:
     std::uint64_t watches_ = 0;  // rises when the result of a read that has begun becomes useless
 };
 
-// The faults of all files, for `lvsd --check`. The certificates in the state directory count, too.
+// Reads the certificate files, and returns warnings for `lvsd --check`: faults, files that no client gets, a missing
+// uacme, an unreadable `ca_file`. The certificates in the state directory count, too. Each warning names `path`.
 [[nodiscard]] std::vector<config::Diagnostic> certificate_warnings(const model::Config& config, const std::string& path,
                                                                    const std::string& state_dir);
 

@@ -44,6 +44,8 @@ public:
     void set_handshake(bool is_pending) { listen_ = is_pending ? kListenInHandshake : kListen; }
 
     [[nodiscard]] bool has_begun() const { return begun_.has_value(); }
+
+    // Returns true once the joiner waits no longer, whether or not it has got the connections.
     [[nodiscard]] bool has_ended() const { return has_ended_; }
 
     enum class Job : std::uint8_t { none, send, count };
@@ -52,18 +54,24 @@ public:
     // `is_on`: the synchronisation daemons of this director run.
     [[nodiscard]] Job update(Time now, bool is_on, bool is_master, const std::vector<Member>& others);
 
+    // Ends the job that update() has returned; there must be one. `connections`: the number sent, or kFailed, for
+    // `send`, and the number here for `count`. With too few, the joiner asks again, at most kTries times in all.
     void on_done(std::uint32_t connections);
 
     // If both directors use our kernel module, the module sends all connections and repairs losses itself. The master
     // then answers kFailed at once. The joiner ends its count job with this call when its module has all connections.
     void on_synced(std::uint32_t there, std::uint32_t here);
 
+    // Returns our request and our answer, for Report::conn_sync.
     [[nodiscard]] const SyncState& sync_state() const { return sync_state_; }
+
     struct Outcome {
         std::string master;
         std::optional<std::uint32_t> there;  // the master's count; absent: it has not answered
         std::uint32_t here = 0;
-        // 0.1% may be missing, because connections end during the transfer.
+
+        // Returns true if we have as many connections as the master has sent; false if `there` is absent. 0.1% may be
+        // missing, because connections end during the transfer.
         [[nodiscard]] bool is_whole() const { return there && here >= *there - *there / 1000; }
     };
     [[nodiscard]] const std::optional<Outcome>& outcome() const { return outcome_; }  // absent: there was no master
@@ -95,9 +103,12 @@ struct SpotCheckResult {
     std::vector<std::uint32_t> missing{};
 };
 
+// Returns the verdict of the first director that is not complete, among the present and ready ones with virtual
+// routers. If there is no such director at all, the result is `unsynchronised`.
 [[nodiscard]] SpotCheckResult result_of(const SpotCheck& own, const std::vector<Member>& others);
 
-// The question to answer next, or null. The next director waits until the previous one has seen its answer.
+// Returns the question of a present director to answer next; it points into `others`. Null: nobody asks, or the
+// director that `own` answers has not seen that answer yet.
 [[nodiscard]] const SpotCheck* next_question(const SpotCheck& own, const std::vector<Member>& others);
 
 }  // namespace lvs::heartbeat

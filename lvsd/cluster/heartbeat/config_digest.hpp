@@ -60,6 +60,9 @@ public:
     void finish();
 
     [[nodiscard]] std::uint64_t hash() const { return hash_; }  // equal for equal settings; never 0 after finish()
+
+    // Returns the count and the hash of the settings in each of the 16 branches below `branch`; all zero if it has
+    // none. Call finish() first.
     [[nodiscard]] Sums sums(Branch branch) const;
 
     // Returns the next branch to compare, or the first difference, or monostate if both directors agree on this branch.

@@ -198,6 +198,8 @@ enum class Ignored : std::uint8_t {
     cluster,         // the sender shares no virtual router or announced address
 };
 inline constexpr std::size_t kIgnored = 8;
+
+// Returns the name of the enumerator, such as "replay".
 [[nodiscard]] std::string_view to_string(Ignored reason);
 
 struct Link {  // an interface to send hellos on
@@ -233,7 +235,9 @@ struct Datagram {
     std::string interface;  // empty: by the routing table
     std::vector<std::uint8_t> bytes;
 };
-[[nodiscard]] IpAddress group_of(Family family);  // the VRRP multicast group, which passes wherever VRRP works
+
+// Returns the VRRP multicast group, 224.0.0.18 or ff02::12. It passes wherever VRRP works.
+[[nodiscard]] IpAddress group_of(Family family);
 
 struct Notice {  // an event that concerns another director
     enum class Kind : std::uint8_t {
@@ -276,12 +280,14 @@ public:
     Channel(const Channel&) = delete;
     Channel& operator=(const Channel&) = delete;
 
+    // Takes new settings, and sends nothing. The known directors stay, except those in Settings::removed.
     void configure(Settings settings);
 
     // Sets the digest of the configuration that the next report names.
     void set_digest(std::shared_ptr<const ConfigDigest> digest);
 
     // Sets this director's report, and sends it if it has changed.
+    // Changes in quick succession wait for the next tick(). `advert_senders` get hellos by unicast.
     void set_report(Time now, Report report, std::vector<IpAddress> advert_senders, Effects& out);
 
     // Sets this director's choices, at most model::kMaxChoices, and sends them if they have changed.
@@ -291,24 +297,31 @@ public:
     void set_routers(Time now, std::vector<OwnRouter> routers, Effects& out);
 
     // Sets this director's stances, and sends the changed ones at once.
+    // Without a key it sends nothing.
     void set_stances(std::vector<Stance> stances, Effects& out);
 
-    // Sends the ballot on all paths. It does nothing without a key.
+    // Sends the ballot on all paths to its receivers. It does nothing without a key, or for a vote without addresses.
     void send_ballot(const Ballot& ballot, Effects& out);
 
+    // Takes one datagram, and adds the answers and notices to `out`. It never fails: ignored() counts an unusable one.
     void receive(Time now, const Arrival& arrival, std::span<const std::uint8_t> bytes, Effects& out);
 
     // Notices silent directors, and sends the hellos and reports. Call it at next(), after passing all pending
     // datagrams to receive().
+    // Before next() it does nothing.
     void tick(Time now, Effects& out);
 
+    // Returns when tick() is due. receive() and the setters can make that earlier.
     [[nodiscard]] Time next() const { return next_; }
 
     // Sends a bye to all directors. `is_final`: this is no restart, so the connections of this director end.
     void leave(Time now, Effects& out, bool is_final = false);
 
+    // Returns the other directors that have answered a challenge, also those that are gone or stopped.
     [[nodiscard]] std::vector<Member> members() const;
-    [[nodiscard]] Partners partners() const;  // none without a key
+
+    // Returns the same directors as members(), with the stances of the present ones; none without a key.
+    [[nodiscard]] Partners partners() const;
 
     // For each service the choice with the highest rank among the present directors, sorted by service. A change causes
     // the notice `changed`.
@@ -319,6 +332,8 @@ public:
 
     [[nodiscard]] bool has_pending_handshake() const;         // a director is heard, but has not answered our challenge
     [[nodiscard]] std::vector<IpAddress> unanswered() const;  // configured peers that never answered
+
+    // Returns how many datagrams were not used since the start. The index is the value of Ignored.
     [[nodiscard]] const std::array<std::uint64_t, kIgnored>& ignored() const { return ignored_; }
 
     // The last sender with another key, if that was within the last ten seconds. Other clusters have other keys, so

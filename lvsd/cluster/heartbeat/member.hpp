@@ -18,7 +18,10 @@ namespace lvs::heartbeat {
 // so it also accepts a counter that is up to 63 below the highest one.
 class Window {
 public:
+    // Records the counter, and returns true. Returns false for 0, for a repeated one, and for one that is too old.
     [[nodiscard]] bool accept(std::uint64_t counter);
+
+    // Returns the highest accepted counter; 0 before the first one.
     [[nodiscard]] std::uint64_t highest() const { return highest_; }
 
 private:
@@ -64,18 +67,44 @@ struct Known {
     Time asked{}, searched{};
     bool is_searching = false;
 
-    void begin(std::uint64_t with_session, std::uint64_t with_nonce);  // forgets the previous session's state
+    // Starts a new session. It forgets the window, roles, choices, sources and stances, but not `member`.
+    void begin(std::uint64_t with_session, std::uint64_t with_nonce);
+
+    // Records that a message has arrived on this path. With kMaxPaths paths, a new one replaces the longest silent one.
+    // `is_answer`: the director confirms that it hears us there.
     void record_arrival(Time now, const Arrival& arrival, bool is_answer);
-    bool learn(Time now, const Report& report);                    // true: the report has changed
-    bool learn(Time now, std::span<const Choice> reported);        // true: one has changed
-    bool learn(Time now, std::span<const AdvertSource> reported);  // true: one has changed
-    bool forget_choices(Time now);                                 // true: one was not repeated for kSilence
+
+    // Records the report and its roles. Returns true only if more than the roles and `config_age` has changed.
+    bool learn(Time now, const Report& report);
+
+    // Records the choices, up to model::kMaxChoices, and removes none. Returns true if one is new or has changed.
+    bool learn(Time now, std::span<const Choice> reported);
+
+    // Records the sources, up to kMaxRoles, and removes none. Returns true if one is new or has changed.
+    bool learn(Time now, std::span<const AdvertSource> reported);
+
+    // Removes the choices that were not repeated for kSilence. Returns true if there was one.
+    bool forget_choices(Time now);
+
+    // Records the addresses and the stances of the message. A stance from a later message stays.
     void learn_stances(Time now, const Message& message);
-    void forget_old(Time now, std::span<const Network> networks);  // a path stays while both ends have their addresses
-    [[nodiscard]] const Path& best_path() const;                   // the path that was heard most recently
-    [[nodiscard]] bool lacks_hellos(const std::string& interface) const;  // its unicast arrives, but not its multicast
-    [[nodiscard]] bool is_second_master(std::uint64_t router) const;      // it has said so again since both are master
+
+    // Removes the stances, roles, sources and paths that have been silent for too long. best_path() stays, and so does
+    // a path while both ends have their addresses. `networks`: ours.
+    void forget_old(Time now, std::span<const Network> networks);
+
+    // Returns the path that was heard most recently. There must be one; it does not check that.
+    [[nodiscard]] const Path& best_path() const;
+
+    // Returns true if no multicast of this director has arrived on our interface: never, or not for kSilence before its
+    // last message.
+    [[nodiscard]] bool lacks_hellos(const std::string& interface) const;
+
+    // Returns true if both directors are master of the router, and this one has said so again since that began.
+    [[nodiscard]] bool is_second_master(std::uint64_t router) const;
+
     // Updates `contests`. True: a report has confirmed one of them at least kContest after it began.
+    // `mastered`: the routers of which we are master, sorted.
     [[nodiscard]] bool contest(Time now, std::span<const std::uint64_t> mastered);
 };
 

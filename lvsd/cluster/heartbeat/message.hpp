@@ -37,7 +37,9 @@ inline constexpr std::size_t kChoicesPerMessage = 52;
 inline constexpr std::size_t kAddressesPerVote = 48;
 inline constexpr std::size_t kSourcesPerMessage = 37;
 inline constexpr std::size_t kRoomForStances = kMaxMessage - kHeader - 18 * kMaxNetworks;
-[[nodiscard]] inline std::size_t max_size_of(const Stance& stance) {  // bytes in a message
+
+// Returns an upper bound for the bytes that this stance takes in a message.
+[[nodiscard]] inline std::size_t max_size_of(const Stance& stance) {
     return 84 + stance.unserved.size() + 19 * stance.hints.size();
 }
 
@@ -76,12 +78,13 @@ struct Message {
 };
 
 // Returns the datagram of a message, with its HMAC unless `key` is empty.
+// It silently cuts long texts and lists, but asserts that the report has at most kRolesPerMessage roles.
 [[nodiscard]] std::vector<std::uint8_t> write(const Message& message, std::string_view key);
 
 // Returns the message in a datagram, or why it must be ignored. With an empty `key`, the HMAC must be all zeros.
 [[nodiscard]] std::expected<Message, Ignored> read(std::span<const std::uint8_t> bytes, std::string_view key);
 
-// Writes the HMAC into the header. Does nothing without a key.
+// Writes the HMAC into the header. It does nothing without a key. With one, it asserts that `bytes` has a whole header.
 void seal(std::span<std::uint8_t> bytes, std::string_view key);
 
 }  // namespace lvs::heartbeat

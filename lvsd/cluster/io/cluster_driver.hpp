@@ -24,16 +24,24 @@ public:
                   std::function<OwnState()> read_own);
 
     void reconcile(const Desired& desired) override;
+
+    // Gives a LinkCommand to the replication link, and sends a Ballot on the cluster link.
     void perform(ClusterEffect effect, const Desired& desired) override;
+
+    // Sends a bye on the cluster link, and closes both links.
     void stop(const Desired& desired) override;
 
     // Reports the OwnState to the peers soon, because it may have changed. A burst of calls reads it once.
+    // It does nothing while the cluster link is off.
     void report_soon();
 
-    // Returns true if another active director takes traffic, or if lvsd cannot know.
+    // Returns true if a present director has joined and announces addresses, or if the cluster link is off, so that
+    // lvsd cannot know.
     [[nodiscard]] bool has_other_member() const;
 
+    // Appends PeerChannel::problems(), and the reason why the replication link accepts no connections, if there is one.
     void add_problems(status::Problems& out) const;
+
     [[nodiscard]] PeerChannel& channel() { return channel_; }
 
 private:

@@ -51,6 +51,8 @@ public:
     void update(Time now);
 
     [[nodiscard]] std::uint64_t generation() const;  // rises with the items that it reads
+
+    // Returns the members whose heads have forked from ours, as of the last update(). A clone has none.
     [[nodiscard]] const std::vector<Fork>& forks() const { return forks_; }
 
     // Returns the merged lineages of all heads, also of absent members. A child of the result ends every known fork.

@@ -26,6 +26,8 @@ struct Content {
 };
 // A large text that never changes. The state directory has it in a file of its own.
 using Blob = std::shared_ptr<const Content>;
+
+// Returns a blob whose hash and checksum are both hash_of(text). It is never null.
 [[nodiscard]] inline Blob make_blob(std::string text) {
     const auto hash = hash_of(text);
     return std::make_shared<const Content>(Content{hash, hash, std::move(text)});

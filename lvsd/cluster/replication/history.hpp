@@ -95,6 +95,8 @@ public:
 
     // Records files that are in force, and that the operator has put there. It numbers the revision. Its parents are
     // those in its lineage, and base().
+    // If the head has these files, it only marks them as written, unless the lineage brings a shared ancestor that the
+    // head lacks.
     void record(Time now, Revision revision, const Blob& files);
 
     // Calls record() at a start, unless the files are those of an apply that lvsd has not finished.
@@ -103,13 +105,18 @@ public:
     // Records the hash of the files of an open rollout; 0 if none is open.
     void propose(std::uint64_t hash);
 
+    // Records that the disk now has the files of this entry.
     void on_written(const Entry& entry);
+
+    // Forgets all entries, and which files the disk has.
     void clear();
 
-    // Appends a descendant of the head, with a number above all others.
+    // Appends an entry, with a number above all others. It replaces one with the same id. The caller must have checked
+    // that it descends from the head.
     void adopt(Entry entry);
 
     // Adds to the head the ancestors of another lineage that has the same files.
+    // The history must not be empty.
     void merge_into_head(Time now, const Lineage& lineage);
 
     // Takes the revisions that are due here and the confirmations, and erases what nobody needs from the set.
@@ -129,7 +136,7 @@ public:
 
     [[nodiscard]] const Entry* entry_of(RevisionId id) const;  // null: there is none
 
-    // The lineage of the files on the disk, which an operator would edit.
+    // Returns the lineage of the files on the disk, which an operator would edit; empty if the history is.
     [[nodiscard]] Lineage base(Time now) const;
 
     // Whether these files are on the disk only because lvsd has not written the head.
@@ -140,6 +147,8 @@ public:
 
     [[nodiscard]] const std::vector<Entry>& entries() const { return entries_; }  // the oldest first
     [[nodiscard]] const Disk& disk() const { return disk_; }
+
+    // Returns the highest number of all entries, also of lapsed ones; 0 if the history is empty.
     [[nodiscard]] std::uint32_t last_number() const;
 
     // Returns the entry with this number; null if there is none. Number 0 means the newest one that has not lapsed and
@@ -149,7 +158,9 @@ public:
     // The hashes of the files that rollouts have brought. Overwriting one of them loses nobody's work.
     [[nodiscard]] std::vector<std::uint64_t> distributed() const;
 
-    [[nodiscard]] std::vector<std::uint64_t> hashes() const;                // one for the files of each entry
+    // Returns the hash of each entry's Bundle, the oldest first.
+    [[nodiscard]] std::vector<std::uint64_t> hashes() const;
+
     [[nodiscard]] std::uint64_t generation() const { return generation_; }  // rises with every change
 
 private:
@@ -163,7 +174,8 @@ private:
     std::uint64_t generation_ = 0;
 };
 
-// Commits a rollout. An older revision stays due only if this one may lapse or is for one director.
+// Commits a rollout: adds the revision to `set`, and makes it due at `directors`. An older revision stays due there
+// only if this one may lapse or is for one director.
 void commit(Time now, ReplicatedSet& set, const Revision& revision, const Blob& files,
             const std::vector<DirectorId>& directors);
 

@@ -94,24 +94,38 @@ public:
     Replica(DirectorId id, std::string seed);
 
     // Merges a state from the disk into a set. Its ages count from `taken`, and are marked as estimated.
+    // It silently skips a state that ReplicatedSet::merge() refuses.
     void restore(Topic topic, Time taken, const SetState& state);
 
+    // Takes new settings; the connections follow in update(). A key that the operator has changed cancels a rekey.
     void configure(Time now, Settings settings);
-    void set_neighbors(std::vector<Neighbor> neighbors);  // one for each address
+
+    // Sets the directors that the cluster link knows, with one entry for each address. update() connects to them.
+    void set_neighbors(std::vector<Neighbor> neighbors);
 
     // Ends the pauses between the attempts to connect. Call it when the network may have changed.
     void redial();
 
+    // Takes an event of the link. It merges states at once, and queues other messages for take_messages(). An invalid
+    // message closes its connection.
     void on_event(Time now, const LinkEvent& event);
 
     // Records that the state directory has this version of a set. The members learn it with the next flush().
     void on_stored(Topic topic, Version version);
 
-    // Call these two in every step, before and after the sets are used. Messages leave after the states of the sets.
+    // Expires tokens, advances a change of the key, and dials the members that are not connected. Call it in every
+    // step, before the sets are used.
     void update(Time now);
+
+    // Returns the commands for the link since the last call. Messages leave after the states of the changed sets. Call
+    // it in every step, after the sets are used.
     [[nodiscard]] std::vector<LinkCommand> flush(Time now);
 
+    // Returns when update() is due for a dial, a token or the end of the wait after a start; absent if it is not.
     [[nodiscard]] std::optional<Time> deadline() const;
+
+    // Returns the port and the secrets of the key, the next keys and the tokens; `clients` stays null. The port is 0
+    // while the link is off: without a port, without a key, and on a clone.
     [[nodiscard]] LinkSettings link() const;
 
     [[nodiscard]] ReplicatedSet& set(Topic topic) { return sets_.at(static_cast<std::size_t>(topic)); }
@@ -120,41 +134,74 @@ public:
     [[nodiscard]] ReplicatedSet& shared() { return set(Topic::shared); }
     [[nodiscard]] const ReplicatedSet& shared() const { return set(Topic::shared); }
 
-    void send(DirectorId to, Message message);  // also to this director; it is lost without a connection
+    // Queues a message for the next flush(), which silently drops it if there is no connection. A message to this
+    // director goes straight to take_messages().
+    void send(DirectorId to, Message message);
+
+    // Returns and forgets the messages that have arrived, in their order. The states of the sets are not among them.
     [[nodiscard]] std::vector<Envelope> take_messages() { return std::exchange(inbox_, {}); }
+
     [[nodiscard]] bool has_messages() const { return !inbox_.empty(); }
 
     [[nodiscard]] DirectorId id() const { return id_; }
     [[nodiscard]] const std::string& name() const { return settings_.name; }
+
+    // Returns the next pseudo-random number from the seed. It is never 0, and unfit for a secret.
     [[nodiscard]] std::uint64_t random();
-    [[nodiscard]] std::vector<MemberStatus> members() const;  // the others
+
+    // Returns the other members, sorted by name: also absent ones, and the neighbors with the same key. The result
+    // is empty while the link is off.
+    [[nodiscard]] std::vector<MemberStatus> members() const;
+
+    // Returns the other members that are connected and have sent their state.
     [[nodiscard]] std::vector<DirectorId> connected() const;
 
-    // Returns a number for the present connection to this director, or to itself; 0 if there is none.
+    // Returns a number that identifies the present connection to `director`, and differs for the next one. It is 0
+    // unless `director` is among connected(). For our own id() it is constant, and not 0.
     [[nodiscard]] std::uint64_t epoch(DirectorId director) const;
 
+    // Returns true if the member has reported that its set covers `version`; false if it is not connected, and for this
+    // director itself.
     [[nodiscard]] bool has_seen(DirectorId member, Topic topic, const Version& version) const;
+
+    // Returns true if the state directory of this director or of a member covers `version`; false for a member that is
+    // not connected.
     [[nodiscard]] bool has_stored(DirectorId member, Topic topic, const Version& version) const;
-    [[nodiscard]] bool is_stored_by_all(Topic topic, ItemId item) const;  // also by the members that are away
-    [[nodiscard]] bool is_shared_everywhere() const;                      // the connected members have the shared set
+
+    // Returns true if this director and all members have stored the item. It is false while a member is away, and
+    // during the wait after a start.
+    [[nodiscard]] bool is_stored_by_all(Topic topic, ItemId item) const;
+
+    // Returns true if each connected member has seen the shared set as it is now; also if none is connected.
+    [[nodiscard]] bool is_shared_everywhere() const;
 
     // Returns true while a member that can be reached may be about to send its state.
     [[nodiscard]] bool is_catching_up() const;
 
-    [[nodiscard]] bool is_settled() const { return is_settled_ && !awaits_state_; }  // after a start or a join
+    // Returns true once the members have sent their states after the start, or three seconds have passed. After a join
+    // it is false again until a member has sent its state.
+    [[nodiscard]] bool is_settled() const { return is_settled_ && !awaits_state_; }
 
     // membership.cpp
+
+    // Returns the cluster's key, even if its file does not have it yet; empty if there is none.
     [[nodiscard]] const std::string& key() const { return new_key_.empty() ? settings_.key : new_key_; }
-    [[nodiscard]] bool is_key_written() const { return new_key_.empty(); }  // configure() has had it
+
+    // Returns false while key() is a new one that configure() has not got from the file yet.
+    [[nodiscard]] bool is_key_written() const { return new_key_.empty(); }
+
+    // Returns how often a key has been replaced or removed since the start. The first key does not count.
     [[nodiscard]] std::uint64_t key_generation() const { return key_generation_; }
 
     // The key and the sets have come with the disk of another machine. The link is off until join() or invite().
     void mark_as_clone() { is_clone_ = true; }
     [[nodiscard]] bool is_clone() const { return is_clone_; }
 
-    [[nodiscard]] std::string channel_key() const;  // for lvsd/cluster/heartbeat; a clone has one of its own
+    // Returns the key for lvsd/cluster/heartbeat. It is key(), except that a clone has one of its own.
+    [[nodiscard]] std::string channel_key() const;
 
     // Returns a new token with which a director can join. It makes a key if there is none, and on a clone.
+    // The token works once, and for kTokenLife. A ninth open token ends the oldest one.
     [[nodiscard]] std::string invite(Time now);
 
     // Returns the directors that have joined with our tokens since the last call.
@@ -178,13 +225,20 @@ public:
     // Sets the addresses of the virtual routers and services in force.
     void set_addresses(std::set<std::string> addresses) { addresses_ = std::move(addresses); }
 
-    void set_configurations(std::vector<std::uint64_t> hashes) { configurations_ = std::move(hashes); }  // the history
+    // Sets the hashes of the files in the history. A newcomer is refused if it needs a configuration that they lack.
+    void set_configurations(std::vector<std::uint64_t> hashes) { configurations_ = std::move(hashes); }
+
+    // Returns the state of the last join(), also after its end; absent if there has been none.
     [[nodiscard]] const std::optional<Joining>& joining() const { return joining_; }
 
     // Begins a change of the key, and returns the new one. key() has it once all members have stored it.
     [[nodiscard]] std::string change_key(Time now);
 
+    // Removes the member on all directors, closes its connections, and ends all tokens. It does not change the key, and
+    // does not check that `member` is one.
     void remove(Time now, DirectorId member);
+
+    // Returns the directors that were removed from the cluster, and have not joined again.
     [[nodiscard]] const std::set<DirectorId>& removed() const { return removed_; }
 
 private:

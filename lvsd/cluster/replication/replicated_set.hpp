@@ -91,9 +91,15 @@ public:
         return insert({static_cast<std::uint8_t>(T::kKind), added, encode(value), std::move(blob), has_estimated_age});
     }
 
-    void mark_as_estimated();  // the ages of all items
+    // Marks the ages of all present items as estimated, so that a merge may correct them.
+    void mark_as_estimated();
+
+    // Returns true if the item's age is estimated; false if it is counted, or if there is no such item.
     [[nodiscard]] bool is_estimated(ItemId id) const;
+
+    // Erases the item; other directors follow when they merge. It does nothing if there is no such item.
     void erase(ItemId id);
+
     template <class T, class Fits>
     void erase_if(Fits fits) {
         for (const auto& item : all<T>())
@@ -102,6 +108,7 @@ public:
 
     // Returns the items of this type by id, which is the same order on all directors. It decodes them, so call it only
     // after generation<T>() has changed.
+    // It silently skips an item that cannot be decoded.
     template <class T>
     [[nodiscard]] std::vector<Item<T>> all() const {
         std::vector<Item<T>> out;
@@ -118,7 +125,10 @@ public:
         return generations_.at(static_cast<std::size_t>(T::kKind));
     }
     [[nodiscard]] std::uint64_t generation() const { return generation_; }  // rises with every change of state()
+
+    // Returns the additions and erasures that this set has seen, also its own.
     [[nodiscard]] const Version& version() const { return seen_; }
+
     [[nodiscard]] bool empty() const { return entries_.empty(); }
 
     // Returns the state for another director. It has no payloads for `known`, the changes that the receiver is sure to

@@ -37,16 +37,33 @@ public:
 
     // Sends `prepare` to the connected ones of `members`. This director has the files already, and only votes.
     Rollout(Time now, Replica& replica, Prepare prepare, const std::vector<MemberStatus>& members);
+
+    // Records a director's answer to Prepare or Switch. A refusal sets failure(), except in a dry run. It ignores a
+    // vote for another revision, from a stranger, or after the switching.
     void on_vote(DirectorId from, Vote vote);
+
+    // Advances the rollout: it notices timeouts and lost connections, sends Switch and Finish, and commits.
     void update(Time now, Replica& replica);
 
+    // Returns when the present wait times out. It stays set after the end.
     [[nodiscard]] Time deadline() const { return deadline_; }
+
     [[nodiscard]] bool has_ended() const { return stage_ == Stage::ended; }
     [[nodiscard]] bool is_dry_run() const { return prepare_.is_dry_run; }
+
+    // Returns true once the revision is in the shared set. It stays false in a dry run, after a failure, and if all
+    // directors had these files already.
     [[nodiscard]] bool is_committed() const { return is_committed_; }
-    [[nodiscard]] const std::string& failure() const { return failure_; }  // "lb-b refuses: ..."; empty: none
+
+    // Returns why the rollout has failed, such as "lb-b refuses: ..."; empty if it has not. In a dry run it is always
+    // empty, and directors() has the refusals.
+    [[nodiscard]] const std::string& failure() const { return failure_; }
+
+    // Returns the revision. It gets its number and its final lineage only when all directors have switched.
     [[nodiscard]] const Revision& revision() const { return prepare_.revision; }
-    [[nodiscard]] const std::vector<Director>& directors() const { return directors_; }  // in the order of switching
+
+    // Returns all directors, with this one and the absent ones. After the planning they are in the order of switching.
+    [[nodiscard]] const std::vector<Director>& directors() const { return directors_; }
 
 private:
     enum class Stage : std::uint8_t { planning, switching, writing, ended };

@@ -54,11 +54,16 @@ struct Clocks {
 // Returns the microseconds since 1970; 0 for an earlier time.
 [[nodiscard]] std::uint64_t microseconds_of(status::WallTime time);
 
+// Returns true if the timeline stores this event: its level is `notice` or more severe.
 [[nodiscard]] inline bool is_recorded(const events::Event& event) {
     return event.level <= Level::notice;
 }
+
+// Returns the event as the timeline stores it, with its JSON, its quota and its owner.
 [[nodiscard]] Record record_of(const events::Event& event, std::uint64_t run, const std::string& director);
-[[nodiscard]] std::size_t bytes_of(const Record& record);  // the size of its texts
+
+// Returns the bytes that the record takes from its quota: the sizes of its JSON, its director and its owner.
+[[nodiscard]] std::size_t bytes_of(const Record& record);
 
 // Converts the times of the sender's present run to our clock, if its clock differs by more than a second. A slow
 // connection never counts as a wrong clock. `asked`: when our question has left.

@@ -15,8 +15,13 @@ public:
     TimelineLink(cluster::Replica& replica, Output& out) : replica_(replica), out_(out) {}
 
     void update();  // reports the connections that have begun or ended; call it before on_message()
+
+    // Passes a WantEvents or Events to the driver, as an effect. It ignores other messages.
     void on_message(const cluster::Envelope& envelope);
-    void send(timeline::PeerMessage message);  // it is lost if its connection has ended
+
+    // Sends a WantEvents or Events to its member. It silently drops other content, and a message whose connection has
+    // ended.
+    void send(timeline::PeerMessage message);
 
 private:
     cluster::Replica& replica_;

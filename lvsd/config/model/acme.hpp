@@ -23,6 +23,7 @@ inline constexpr std::uint16_t kChallengePort = 80;  // for http-01, RFC 8555 8.
 }
 
 // Whether lvsd can order a certificate for this `host` of a route.
+// The host must be a name with a dot, and no IP address. The challenge dns-01 also needs a `dns_hook`.
 [[nodiscard]] inline bool can_order(const Acme& acme, const std::string& host) {
     return host.contains('.') && !host.starts_with('[') && !IpAddress::parse(host) &&
            (!acme.dns_hook.empty() || !uses_dns_challenge(acme, host));
@@ -40,7 +41,8 @@ inline constexpr std::uint16_t kChallengePort = 80;  // for http-01, RFC 8555 8.
     return out;
 }
 
-// The addresses that the CA connects to for the hosts of this service.
+// Returns the addresses that the CA connects to: each virtual address of the service, with port 80. The list is empty
+// for a service without `acme`, and with the challenge dns-01.
 [[nodiscard]] inline std::vector<Endpoint> challenge_addresses(const Acme& acme, const VirtualService& service) {
     if (!service.acme || acme.challenge == "dns-01") return {};
     auto out = addresses_of(service);

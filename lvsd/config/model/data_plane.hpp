@@ -32,6 +32,8 @@ enum class Planes : std::uint8_t {
 [[nodiscard]] constexpr Planes operator|(Planes a, Planes b) {
     return static_cast<Planes>(static_cast<unsigned>(a) | static_cast<unsigned>(b));
 }
+
+// Whether the two sets have a data plane in common.
 [[nodiscard]] constexpr bool intersect(Planes a, Planes b) {
     return (static_cast<unsigned>(a) & static_cast<unsigned>(b)) != 0;
 }
@@ -97,20 +99,24 @@ struct HostAbilities {
 [[nodiscard]] DataPlane resolve_plane(const VirtualService& service, ServerTraits servers = {});
 
 // Returns the data plane of the service on one host. `service.plane` must be the result of resolve_plane().
+// That plane stays, unless the host cannot serve it and lvsd-proxy may: the result is then a TcpPlane with the reason.
 [[nodiscard]] DataPlane plane_on_host(const VirtualService& service, IpvsModule module, const HostAbilities& host);
 
-// The data plane on a host that has the kernel's own IPVS module.
+// Returns the data plane on a host that has the kernel's own IPVS module. That is `plane`, unless our module would
+// write a PROXY header: then it is a TcpPlane with Fallback::stock_module.
 [[nodiscard]] DataPlane with_stock_module(const DataPlane& plane);
 
 // Whether lvsd-proxy could listen for the service: it has TCP, and addresses with a port.
 [[nodiscard]] bool suits_proxy(const VirtualService& service);
 
-// Returns the keys of the service that act in IPVS, but not on its present data plane.
+// Returns the keys that the service sets and that act in IPVS, but not on its present data plane. The list is empty for
+// a service in IPVS.
 [[nodiscard]] std::vector<std::string_view> ignored_ipvs_keys(const VirtualService& service);
 
 // Whether the service runs in IPVS, but may fall back to lvsd-proxy (IpvsPlane::is_optional).
 [[nodiscard]] bool is_ipvs_optional(const DataPlane& plane);
 
+// Returns the set that has only this data plane.
 [[nodiscard]] Planes kind_of(const DataPlane& plane);
 
 // Returns why lvsd-proxy serves the service in place of full NAT, or Fallback::none if it does not.

@@ -26,15 +26,17 @@ class Heartbeat {
 public:
     virtual ~Heartbeat() = default;
 
-    // lvsd has just sent these IP packets. `mac`: their source MAC address; empty: the interface's.
-    // `at_most` shortens the lease. Returns 0 or an errno.
+    // Gives the module the IP packets that lvsd has just sent, to repeat every `interval`, and starts the lease anew.
+    // `mac` is their source MAC address; empty: the interface's. `at_most` shortens the lease.
+    // Returns 0 or an errno. Without our module it returns 0.
     [[nodiscard]] virtual int renew(const HeartbeatKey& key, std::span<const std::uint8_t> packets,
                                     std::span<const std::uint8_t> mac, Duration interval, Duration at_most) = 0;
 
-    // Makes the module stop repeating the adverts of this router.
+    // Makes the module stop repeating the adverts of this router. It ignores errors.
     virtual void end(const HeartbeatKey& key) = 0;
 
-    // The time since the last advert of lvsd or the module. Absent: the module does not know this router.
+    // Returns the time since the last advert of lvsd or the module. Absent: the module is not loaded, does not know
+    // this router, or could not be asked.
     [[nodiscard]] virtual std::optional<Duration> silence(const HeartbeatKey& key) = 0;
 
     // Whether our module is loaded and the heartbeat is turned on.

@@ -35,13 +35,14 @@ struct HostRecord {
 };
 using HostAddresses = std::map<HostKey, std::vector<HostRecord>>;  // each list is sorted and not empty
 
-// The configuration with one server for each address of a name. A name without addresses gives none. If two entries
-// have the same address and port, the one without a name counts, or else the first. A sorry server takes the lowest
-// address. `conflicts` gets a sentence for each server that a route wants with another weight or tier.
+// Returns the configuration with one server for each address of a name. A name that `known` lacks gives none. If two
+// entries have the same address and port, the one without a name counts, or else the first. A sorry server takes the
+// lowest address, and is dropped if it has none or another server has it.
+// `conflicts` gets a sentence for each server that a route wants with another weight or tier.
 [[nodiscard]] Config with_addresses(Config config, const HostAddresses& known,
                                     std::vector<std::string>* conflicts = nullptr);
 
-// The host names, each with the highest `resolve` setting among its servers.
+// Returns the lookups that the servers and sorry servers need. Each has Resolve::follow if any of its servers has.
 [[nodiscard]] std::map<HostKey, Resolve> host_names_in(const Config& config);
 
 }  // namespace lvs::model

@@ -29,6 +29,7 @@ struct Election {  // one address family of a virtual router
 };
 using RouterIdentity = Identity<Election>;
 
+// Returns the identity of each router, in the same order: its name, and one key for each of its elections.
 [[nodiscard]] inline std::vector<RouterIdentity> identities_of(const std::vector<VirtualRouter>& routers) {
     std::vector<RouterIdentity> out;
     for (const auto& router : routers) {

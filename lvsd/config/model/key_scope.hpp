@@ -34,27 +34,36 @@ struct KeyScope {
         return service.runs_on(planes) || (also != nullptr && also(service));
     }
 
+    // Returns a copy that also applies to services of other planes that meet `condition`. It replaces a former one.
     [[nodiscard]] constexpr KeyScope or_if(Condition condition) const {
         auto out = *this;
         out.also = condition;
         return out;
     }
+
+    // Returns a copy that applies only in a table that meets this condition.
     [[nodiscard]] constexpr KeyScope needing(Needs what) const {
         auto out = *this;
         out.needs = what;
         return out;
     }
+
+    // Returns a copy for a key that blocks late binding unless it has its default.
     [[nodiscard]] constexpr KeyScope no_late_binding() const {
         auto out = *this;
         out.blocks_late_binding = true;
         return out;
     }
-    // For a key without which a service would admit more or encrypt less than the file says.
+
+    // Returns a copy for a key that services of other planes must not ignore in [service_defaults]. Use it for a key
+    // without which a service would admit more or encrypt less than the file says.
     [[nodiscard]] constexpr KeyScope never_skipped() const {
         auto out = *this;
         out.is_skippable = false;
         return out;
     }
+
+    // Returns a copy with this advice for a file that has the key in the wrong place. The text is not copied.
     [[nodiscard]] constexpr KeyScope hint(std::string_view text) const {
         auto out = *this;
         out.advice = text;
@@ -62,11 +71,13 @@ struct KeyScope {
     }
 };
 
-// On other planes the key gets a warning.
+// Returns the scope of a key that applies to these planes. On other planes the key gets a warning.
 [[nodiscard]] constexpr KeyScope used_on(Planes planes) {
     return {.planes = planes};
 }
-// On other planes the key is an error. Take this if ignoring it could admit or expose anything.
+
+// Returns the scope of a key that is an error on all other planes. Take this if ignoring the key could admit or expose
+// anything.
 [[nodiscard]] constexpr KeyScope only_on(Planes planes) {
     return {.planes = planes, .is_strict = true};
 }

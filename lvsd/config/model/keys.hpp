@@ -37,6 +37,8 @@ inline constexpr std::int64_t kDay = 24 * kHour;
 
 // ---- how the type of a member is written in the file ------------------------------------------------------
 
+// Converts a member of type T to the value of its key with get(), and back with set(). set() expects a value that
+// lvsd/config has validated, and throws std::bad_variant_access for a value of another type.
 template <class T>
 struct Written;
 
@@ -158,6 +160,7 @@ struct Member {
 };
 
 // A row that says where its key applies, who may read the value, and what clients notice when it changes.
+// The constructor asserts that only a key with free text is secret.
 struct KeyRow : Member {
     constexpr KeyRow(KeyScope scope, Audience audience, Impact impact, const Member& row) : Member(row) {
         key.shown_to = audience;
@@ -166,10 +169,13 @@ struct KeyRow : Member {
         LVS_ASSERT(key.audience() == audience);  // only free text can be secret
     }
 };
+
+// Returns the rows of all parts as one list, in their order.
 [[nodiscard]] std::vector<Member> join_rows(std::initializer_list<std::span<const KeyRow>> parts);
 
 namespace detail {
 
+// These return whether both values name the same files, but differ in the content that was read from them.
 inline bool has_other_content(const FileText& before, const FileText& after) {
     return before.path == after.path && before != after;
 }
@@ -187,6 +193,7 @@ struct OwnerOf<T S::*> {
     using type = S;
 };
 
+// Follows the member pointers from `object`, and returns a reference to the last member.
 template <auto First, auto... Rest>
 constexpr auto& place(auto& object) {
     if constexpr (sizeof...(Rest) == 0)
@@ -207,7 +214,8 @@ struct Inner<std::optional<T>> {
 
 }  // namespace detail
 
-// The pointers lead to the member that has the content of the files which the key names.
+// Returns the row with Access::has_other_content set. The pointers lead to the member that has the content of the files
+// which the key names.
 template <auto First, auto... Rest>
 constexpr Member with_content(Member row) {
     using Owner = typename detail::OwnerOf<decltype(First)>::type;
@@ -218,6 +226,8 @@ constexpr Member with_content(Member row) {
     return row;
 }
 
+// Returns the row for a key that reads and writes a member. It takes the type and the choices from that member, and
+// also the range of a Bounded unless `key` has one.
 // The pointers lead from the section's object to the member: member<&VirtualService::tunnel, &Tunnel::type>(...).
 template <auto First, auto... Rest>
 constexpr Member member(KeySpec key) {
@@ -280,6 +290,7 @@ constexpr Member member(KeySpec key) {
     return member;
 }
 
+// Gives a key its own impact, in place of that of its section.
 [[nodiscard]] constexpr Member with_impact(Impact impact, Member member) {
     member.access.impact = impact;
     return member;
@@ -295,7 +306,8 @@ template <class S, bool (*Matters)(const S&)>
 // The rows of one section, in the order of the manual. Keys and accesses have the same indices.
 class Members {
 public:
-    // `defaults`: an object as it is when the file says nothing.
+    // Copies the rows, and takes the default of each key from `defaults`. That is an object as it is when the file says
+    // nothing, and it must outlive this one.
     Members(std::span<const Member> rows, const void* defaults, Impact impact);
 
     [[nodiscard]] std::span<const KeySpec> keys() const { return keys_; }
@@ -305,8 +317,11 @@ public:
         return access_[static_cast<std::size_t>(&key - keys_.data())];
     }
 
+    // Returns the section's object as it is when the file says nothing. It is never null for a result of members_of().
     [[nodiscard]] const void* defaults() const { return defaults_; }
-    [[nodiscard]] const KeySpec* find(std::string_view key) const;  // null: there is no such row
+
+    // Returns the element of keys() with this name, or null if there is none.
+    [[nodiscard]] const KeySpec* find(std::string_view key) const;
 
     // The impact when a whole table comes or goes, and that of a row which names none.
     [[nodiscard]] Impact impact() const { return impact_; }
@@ -336,19 +351,39 @@ template <class S, const auto& Rows, Impact Usual = Impact::visible>
 [[nodiscard]] const Members& announce_members();
 [[nodiscard]] const Members& acme_members();
 [[nodiscard]] const Members& service_members();
-[[nodiscard]] std::span<const Member> proxy_rows();          // the rows of a service for lvsd-proxy
-[[nodiscard]] std::vector<Member> service_rows_of_routes();  // the rows that a route has, too
+
+// Returns the rows of a service for lvsd-proxy, including service_rows_of_routes(). service_members() has them, too.
+[[nodiscard]] std::span<const Member> proxy_rows();
+
+// Returns the rows of a service whose keys a route has, too. Their object is a VirtualService.
+[[nodiscard]] std::vector<Member> service_rows_of_routes();
+
 [[nodiscard]] const Members& server_members();
-[[nodiscard]] const Members& http_route_members();  // the object is a RouteEntry
+
+// Returns the rows of an item in `routes` of a service. Their object is a RouteEntry.
+[[nodiscard]] const Members& http_route_members();
+
+// Returns the rows of [server_group.NAME]. Their object is a ServerGroup.
 [[nodiscard]] const Members& group_members();
+
 [[nodiscard]] const Members& check_members();
 [[nodiscard]] const Members& router_members();
 [[nodiscard]] const Members& sync_group_members();
 [[nodiscard]] const Members& tracker_members();
+
+// Returns the rows of a virtual router's address. Their object is a VirtualAddress.
 [[nodiscard]] const Members& address_members();
+
+// Returns the rows of an item in `peers` of a virtual router. Their object is a Peer.
 [[nodiscard]] const Members& peer_members();
+
+// Returns the rows of an item in `routes` of a virtual router. Their object is a Route.
 [[nodiscard]] const Members& route_members();
+
+// Returns the rows of an item in `rules` of a virtual router. Their object is a Rule.
 [[nodiscard]] const Members& rule_members();
+
+// Returns the rows of an item in `track` of a virtual router. Their object is a Track.
 [[nodiscard]] const Members& track_members();
 
 inline constexpr std::string_view kNameChars = "A-Za-z0-9._-";

@@ -10,7 +10,8 @@
 
 namespace lvs::model {
 
-// Whether the first bytes of a connection choose the server for the whole connection.
+// Whether the service has routes and `late_binding` on, so that the first bytes of a connection choose its server. It
+// ignores late_binding_blocker().
 [[nodiscard]] bool decides_once(const VirtualService& service);
 
 // The setting that keeps every connection in lvsd-proxy, such as "`proxy_protocol`". Empty: there is none.
@@ -19,7 +20,8 @@ namespace lvs::model {
 // Whether the service asks for late binding, and no setting blocks it.
 [[nodiscard]] bool may_bind_late(const VirtualService& service);
 
-// A service with routes makes lvsd load the IPVS module only if this is true.
+// Whether any service has `late_binding` on, even if a setting blocks it. A service with routes makes lvsd load the
+// IPVS module only if this is true.
 [[nodiscard]] inline bool asks_for_late_binding(const Config& config) {
     return std::ranges::count(config.services, LateBindingMode::on, &VirtualService::late_binding) != 0;
 }

@@ -64,7 +64,8 @@ struct RealServer {
     std::vector<Check> checks;          // empty = always up
     Require require = Require::all;     // how many of them must pass
 
-    // Overrides and choices follow this host name to another address. Empty: they stay with the address.
+    // Returns the host name that overrides and choices follow to another address. It is empty if the server has no host
+    // name or has siblings: they then stay with the address.
     [[nodiscard]] std::string own_host() const { return has_siblings ? "" : host; }
 
     friend bool operator==(const RealServer&, const RealServer&) = default;
@@ -121,6 +122,7 @@ struct HttpRoute {
     return name_of(route.match) + (route.number == 0 ? "" : " #" + std::to_string(route.number));
 }
 
+// Whether the route has a pool, and not one of the actions `redirect`, `respond` and `webroot`.
 [[nodiscard]] inline bool takes_servers(const HttpRoute& route) {
     return std::holds_alternative<ToPool>(route.action);
 }
@@ -176,7 +178,10 @@ struct VirtualService {
     std::optional<RealServer> added_servers;              // absent: see config::add_server()
     std::vector<std::string> notify;                      // argv of a program run for its events; empty: none
     DataPlane plane = IpvsPlane{};                        // from resolve_plane(); no other member says who serves it
+
+    // Whether the data plane of the service is one of `planes`.
     [[nodiscard]] bool runs_on(Planes planes) const { return intersect(kind_of(plane), planes); }
+
     [[nodiscard]] bool ends_tls() const { return acme || !certificates.empty(); }
     friend bool operator==(const VirtualService&, const VirtualService&) = default;
 };
@@ -196,7 +201,9 @@ struct VirtualService {
     return out;
 }
 
-// How long IPVS keeps a silent flow of this service. Absent: the timeout of the network namespace.
+// Returns how long IPVS keeps a silent flow of this service: its `idle_timeout`, or by default 15 seconds for a UDP
+// service that has only the ports 53 and 123. Absent: the timeout of the network namespace applies. It is always absent
+// for a service in lvsd-proxy.
 [[nodiscard]] inline std::optional<Duration> ipvs_idle_timeout(const VirtualService& service) {
     if (service.runs_on(Planes::proxy)) return std::nullopt;
     if (service.proxy.idle_timeout || service.protocol != Protocol::udp) return service.proxy.idle_timeout;
@@ -286,6 +293,8 @@ struct Config {
     std::vector<SyncGroup> sync_groups;
     std::vector<Tracker> trackers;
     std::vector<VirtualService> services;
+
+    // Whether any service runs on one of `planes`.
     [[nodiscard]] bool uses(Planes planes) const {
         return std::ranges::any_of(services, [planes](const VirtualService& each) { return each.runs_on(planes); });
     }

@@ -14,11 +14,13 @@ class MovingAddresses {
 public:
     explicit MovingAddresses(const Config& config);  // reads only routers and sync groups
 
-    // Returns the addresses of the service's family, each with its `device`, in the order of the file. The result is
-    // empty if no router has the service's addresses, or routers that move apart. A firewall mark has a master only
-    // through `router`, or if all routers move together.
+    // Returns the virtual addresses that move with the service, each with its `device`, in the order of the file. They
+    // have the service's family, and none is link-local. The result is empty unless all addresses of the service belong
+    // to routers that move together. A firewall mark has a master only through `router`, or if all routers move
+    // together.
     [[nodiscard]] std::vector<VirtualAddress> of(const VirtualService& service) const;
 
+    // Whether any virtual router has this address, also as an excluded one.
     [[nodiscard]] bool is_virtual(const IpAddress& address) const { return by_address_.contains(address); }
 
 private:

@@ -57,9 +57,10 @@ struct Rules {
     std::vector<ErrorPage> pages{};          // `error_pages`, read
     BasicAuth basic_auth{};
 
+    // Whether `allow` or `deny` is set.
     [[nodiscard]] bool filters_clients() const { return allow.is_given() || deny.is_given(); }
 
-    // Whether the client passes `allow` and `deny`.
+    // Whether the client is in `allow`, if that is set, and not in `deny`.
     [[nodiscard]] bool admits(const IpAddress& client) const {
         return (!allow.is_given() || allow.contains(client)) && !deny.contains(client);
     }

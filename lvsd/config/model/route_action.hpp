@@ -40,6 +40,7 @@ struct Webroot {
 
 using RouteAction = std::variant<ToPool, Redirect, Respond, Webroot>;
 
+// Returns the key that selects the action in the file: "servers", "redirect", "respond" or "webroot".
 [[nodiscard]] inline std::string_view action_key(const RouteAction& action) {
     return std::visit([]<class Action>(const Action&) { return Action::kKey; }, action);
 }
@@ -50,7 +51,7 @@ using RouteAction = std::variant<ToPool, Redirect, Respond, Webroot>;
     return respond != nullptr ? respond->status : std::uint16_t{0};
 }
 
-// The number of `monitor`; 0: there is none.
+// Returns how many servers must be up for a route with `monitor`, or 0 for any other route.
 [[nodiscard]] inline std::uint32_t monitored_servers(const RouteAction& action) {
     const auto* to = std::get_if<ToPool>(&action);
     return to != nullptr ? to->monitor : 0;

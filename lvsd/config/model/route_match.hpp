@@ -31,7 +31,8 @@ struct RouteMatch {
     friend bool operator==(const RouteMatch&, const RouteMatch&) = default;
 };
 
-// The hosts or the server names, without ports. The only item of a route for every host is empty.
+// Returns the hosts or the TLS server names of the route, without ports. An empty item stands for every host, so the
+// list is never empty.
 [[nodiscard]] std::vector<std::string> host_patterns(const RouteMatch& match);
 
 struct PathPattern {
@@ -44,7 +45,8 @@ struct PathPattern {
 // every path has that as its only item.
 [[nodiscard]] std::vector<PathPattern> path_patterns(const RouteMatch& match);
 
-// The number of conditions besides host and path.
+// Returns the number of conditions besides host and path. Each item of `headers`, `query` and `servers_up` is one, and
+// so is each of `suffixes`, `regex`, `methods`, `clients` and `exact_host` that is set.
 [[nodiscard]] std::size_t count_conditions(const RouteMatch& match);
 
 // The matching route with the greatest Precedence wins, and then the first in the file.
@@ -77,15 +79,20 @@ struct HealthCondition {
     std::string route;
     bool is_below = false;
     std::uint64_t count = 0;
+
+    // Whether the condition is true while `route` has this many servers up.
     [[nodiscard]] bool holds(std::size_t servers_up) const { return (servers_up < count) == is_below; }
 };
+
+// Parses "ROUTE < N" or "ROUTE >= N". Returns nothing for any other text. It does not test whether the route exists.
 [[nodiscard]] std::optional<HealthCondition> parse_health_condition(std::string_view text);
 
 // Returns a name such as "example.org/api/" or "*/api* GET". It leaves out the priority, and the secret items of
 // `headers` and `query`.
 [[nodiscard]] std::string name_of(const RouteMatch& match);
 
-// True: `wide` certainly matches every request that `narrow` matches.
+// Returns true if `wide` certainly matches every request that `narrow` matches. False can also mean that it cannot
+// tell, as with two different regular expressions.
 [[nodiscard]] bool includes(const RouteMatch& wide, const RouteMatch& narrow);
 
 }  // namespace lvs::model

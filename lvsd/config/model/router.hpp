@@ -105,9 +105,11 @@ struct VirtualRouter {
 // A router without addresses has only one: for the family of its source address, else of its first peer, else IPv4.
 [[nodiscard]] bool has_election(const VirtualRouter& router, Family family);
 
-// The eight password bytes in the adverts. `text` has at most eight bytes, or is "0x" and sixteen hexadecimal digits.
-// password_of() returns nothing for any other text.
+// The eight password bytes in the adverts.
 using Password = std::array<std::uint8_t, 8>;
+
+// Returns the bytes of a text of at most eight bytes, padded with zeros, or decodes "0x" and sixteen hexadecimal
+// digits. Returns nothing for any other text.
 [[nodiscard]] std::optional<Password> password_of(std::string_view text);
 
 struct SyncGroup {
@@ -134,7 +136,7 @@ struct Tracker {
     Prefix route{};             // `target` as a prefix
     std::uint32_t table = 254;  // route
 
-    // Returns false if lvsd knows the fact without a check (tracker_check.hpp).
+    // Whether a check decides the tracker (tracker_check.hpp). False for the kinds interface, service and router.
     [[nodiscard]] bool is_check() const {
         return kind != Kind::interface && kind != Kind::service && kind != Kind::router;
     }

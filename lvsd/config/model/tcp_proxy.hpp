@@ -12,6 +12,7 @@ namespace lvs::model {
     return {{IpAddress(), port}, {*IpAddress::parse("::"), port}};
 }
 
+// Whether any virtual address of the service is 0.0.0.0 or ::.
 [[nodiscard]] inline bool has_wildcard(const VirtualService& service) {
     return std::ranges::any_of(addresses_of(service), &IpAddress::is_unspecified, &Endpoint::address);
 }

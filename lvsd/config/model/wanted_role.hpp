@@ -12,16 +12,20 @@ namespace lvs::model {
 
 enum class WantedRole : std::uint8_t { any, primary, replica };
 
-// Returns the role that the key `role` names. Without the key it is WantedRole::any.
+// Returns the role that the key `role` names: `any` for "none" or without the key, `primary` for "primary", and
+// otherwise `replica`.
 [[nodiscard]] WantedRole role_in(const Params& params);
 
 // Returns the role that a path of Patroni's REST API asks for, such as "/primary". The path may have a query.
+// Any path that asks neither for the primary nor for "/replica" gives WantedRole::any.
 [[nodiscard]] WantedRole role_of_patroni_path(std::string_view path);
 
 // Returns the role that a check demands: by the key `role`, or else by a path of Patroni or an expected text of Redis.
+// Without any of these it is WantedRole::any.
 [[nodiscard]] WantedRole wanted_role(std::string_view kind, const Params& params);
 
-// Whether only one server of a cluster should pass. Galera has many writers.
+// Whether the check demands the role primary, so that only one server should pass. False with `galera`, which has many
+// writers.
 [[nodiscard]] bool asks_for_primary(const Check& check);
 
 }  // namespace lvs::model

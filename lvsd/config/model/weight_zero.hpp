@@ -24,20 +24,23 @@ enum class ZeroHarm : std::uint8_t {
 // Returns how weight 0 would harm the clients of the service. `templates_expire` is Global::expire_quiescent_template.
 [[nodiscard]] ZeroHarm harm_of_weight0(const VirtualService& service, bool templates_expire);
 
-// The default of `on_failure` for this service.
+// Returns the default of `on_failure`: `remove` with Select::one or if weight 0 would harm clients, and else `weight0`.
+// `templates_expire` is Global::expire_quiescent_template.
 [[nodiscard]] OnFailure usual_on_failure(const VirtualService& service, bool templates_expire);
 
-// Whether the scheduler assigns each client or address to one server, so that a server without new connections matters.
+// Whether the scheduler assigns each client or address to one server: sh, mh or dh.
 [[nodiscard]] bool assigns_clients(const VirtualService& service);
 
-// Whether the kernel has a flag for this scheduler that makes it pass over servers with weight 0.
+// Whether the scheduler is sh or mh, for which the kernel has a flag to pass over servers with weight 0. It does not
+// say whether the service sets that flag.
 [[nodiscard]] bool has_fallback_flag(const VirtualService& service);
 
 // Whether a server without new connections must leave the table, because the scheduler would refuse its clients.
+// That holds only for dh with VirtualService::fallback.
 [[nodiscard]] bool refuses_at_zero(const VirtualService& service);
 
-// Whether the service can get packets of a protocol without connections. IPVS then sends all packets from one port of a
-// client to the same server.
+// Whether IPVS sends all packets from one port of a client to the same server, although they have no connection. That
+// holds for a service with UDP or a firewall mark, unless it has `one_packet`.
 [[nodiscard]] bool has_flows(const VirtualService& service);
 
 }  // namespace lvs::model

@@ -24,7 +24,7 @@ struct Witness {
     friend bool operator==(const Witness&, const Witness&) = default;
 };
 
-// The text of `password_file` without the end of its line.
+// Returns the text of `password_file` without the end of its line. It is empty if no such file was read.
 [[nodiscard]] std::string etcd_password(const Witness& witness);
 
 struct EtcdUrl {

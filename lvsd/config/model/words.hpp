@@ -12,6 +12,8 @@
 
 namespace lvs::model {
 
+// A value of an enum and its name. words(E) returns the static list of all such pairs, and ignores its argument's
+// value.
 template <class E>
 struct Word {
     E value;
@@ -108,7 +110,8 @@ inline constexpr std::array kForwards{Word{Forward::nat, "nat"}, Word{Forward::f
 constexpr auto& words(Forward) {
     return kForwards;
 }
-// Whether the director replaces the destination address. The server's replies then pass the director.
+
+// Whether IPVS replaces the destination address: true only for `nat` and `fullnat`. Replies then pass the director.
 [[nodiscard]] constexpr bool is_nat(Forward forward) {
     return forward == Forward::nat || forward == Forward::fullnat;
 }
@@ -224,6 +227,7 @@ concept Worded = requires(E value) {
     words(value);
 };
 
+// Returns the name of the value, or "?" if it has none.
 template <Worded E>
 [[nodiscard]] constexpr std::string_view to_string(E value) {
     for (const auto& word : words(value))

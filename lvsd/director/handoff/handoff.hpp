@@ -82,6 +82,7 @@ struct Recovered {
 };
 
 // Reads every record that it can. After a reboot it leaves out the changes that lvsd had made to the machine.
+// It never fails: Recovered::damage names the first fault.
 [[nodiscard]] Recovered parse_handoff(std::string_view file, const Machine& machine);
 
 // The copies that a new lvsd finds. Absent: there is none.
@@ -89,7 +90,8 @@ struct Copies {
     std::optional<std::string> file, spare, warden;
 };
 
-// Returns the newest of the copies.
+// Returns the copy with the highest serial number; an empty handoff if there is none. `hosts` and `proxied` come only
+// from the warden's copy. It never fails: Recovered::damage names the first fault of `file`.
 [[nodiscard]] Recovered recover(const Copies& copies, const Machine& machine);
 
 }  // namespace lvs::director

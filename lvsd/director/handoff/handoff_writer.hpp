@@ -18,29 +18,36 @@ public:
 
     [[nodiscard]] const Handoff& operator*() const { return handoff_; }
     [[nodiscard]] const Handoff* operator->() const { return &handoff_; }
+
+    // Sets one member of the handoff. If its value changes, the next update() has the handoff written.
     template <class T>
     void set(T Handoff::*member, const std::type_identity_t<T>& value) {
         if (handoff_.*member != value) versioned_.edit().*member = value;
     }
 
-    // Has the handoff written once more, although it has not changed.
+    // Has the handoff written once more, although it has not changed. It does nothing if there has never been one.
     void write_again() {
         if (handoff_.serial != 0) retry_ = kAtOnce;
     }
 
-    [[nodiscard]] bool is_modified() const;  // since the last update()
+    // Returns true if the handoff or the orders have changed since the last update().
+    [[nodiscard]] bool is_modified() const;
 
     // Records a new IPVS service, and holds it back until the state directory names it. Otherwise a crash could leave
     // it in the kernel for ever.
+    // It skips a service that the handoff has, and holds none back while the state directory is overdue.
     void own(Time now, const ipvs::ServiceKey& key);
 
     [[nodiscard]] const std::set<ipvs::ServiceKey>& held_back() const { return held_back_; }
 
-    // Returns the services that were held back, once the state directory has answered or is overdue.
+    // Returns and forgets the services that were held back, once the state directory has answered, even with an error,
+    // or is overdue. Until then the result is empty.
     [[nodiscard]] std::set<ipvs::ServiceKey> take_released(Time now);
 
-    // A service that is no longer desired stays in the handoff until it has left the kernel.
+    // Marks an owned service as no longer desired. It stays in the handoff until forget_retired() removes it.
     void retire(const ipvs::ServiceKey& key);
+
+    // Removes the retired services that have left the kernel from the handoff. One that is desired again stays owned.
     void forget_retired(const ipvs::Table& desired, const ipvs::Owned& in_kernel);
 
     // Replies once the changes of this step are stored, or with `not_stored` after a failure or kStoreTimeout.
@@ -50,14 +57,17 @@ public:
     // step.
     void update(Time now, Effects& out);
 
-    // Returns the version of the orders that the state directory has from now on; absent: the same as before.
+    // Records the result of a write. After an error it emits an event, and tries again after kStoreRetry. Returns the
+    // version of the orders that the state directory has from now on; absent: the same as before.
     [[nodiscard]] std::optional<cluster::Version> on_stored(Time now, const Stored& stored, Effects& out);
 
     // Returns true if nothing waits for the state directory, so that lvsd may exit.
     [[nodiscard]] bool is_idle(Time now) const;
 
-    // Damage of the state directory that the start has found. Its alert lasts for an hour, or until forget_damage().
+    // Emits an event for damage of the state directory that the start has found; an empty text does nothing. The alert
+    // lasts for an hour, or until forget_damage().
     void report_damage(Time now, const std::string& damage, Effects& out);
+
     void forget_damage() { damage_.set({}); }
 
     [[nodiscard]] Deadline deadline() const override;

@@ -33,6 +33,9 @@ class MainLoop final : private LoopOwner {
 public:
     MainLoop(asio::io_context& io, const Options& options);
 
+    // Opens the sockets, recovers the former state, and plans the first turn; the caller then runs `io`. `loaded` must
+    // have a configuration. Fails if a folder or a socket cannot be made, the routers cannot start, or `lvsctl restore`
+    // runs or was interrupted.
     [[nodiscard]] Result<void> start(config::Loaded loaded);
 
 private:

@@ -32,6 +32,7 @@ struct Options {
 // Loads and validates the configuration. Both `lvsd --check` and a reload use this function.
 // `instead`: texts by path, in place of the files on the disk. With them, the key of the cluster need not be in its
 // file yet.
+// After an error the result has no configuration, and its diagnostics say why.
 [[nodiscard]] config::Loaded load(const std::string& path, std::string_view director,
                                   const config::Texts* instead = nullptr);
 
@@ -51,8 +52,9 @@ struct PreflightReport {
 // use it.
 [[nodiscard]] model::Config choose_planes(const model::Config& config);
 
-// Runs until SIGTERM, SIGINT or SIGUSR2. Returns the exit status of the process.
-[[nodiscard]] int run(const Options& options, config::Loaded loaded);  // `loaded` must have a configuration
+// Runs until SIGTERM, SIGINT or SIGUSR2. Returns the exit status: 0 after a stop, and 1 if lvsd cannot start, which it
+// logs. `loaded` must have a configuration.
+[[nodiscard]] int run(const Options& options, config::Loaded loaded);
 
 struct CheckToRun {
     std::string server;   // "web/10.0.0.11:80"

@@ -14,7 +14,11 @@ class Watchdog {
 public:
     Watchdog(asio::io_context& loop, ServiceManager& manager, Histogram& delay)
         : manager_(manager), delay_(delay), watchdog_(loop), probe_(loop) {}
+
+    // Starts both timers. It sends no keep-alives unless systemd has set a watchdog. The delay is measured twice a
+    // second.
     void start();
+
     void stop();
 
 private:

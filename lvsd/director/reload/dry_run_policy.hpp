@@ -21,8 +21,9 @@ public:
     // `running` must outlive this object.
     explicit DryRunPolicy(const engine::Engine& running);
 
-    // A check with a program or with credentials may differ from a running one only in its timing. Its target counts,
-    // too: that is the environment of the program, and the receiver of the credentials.
+    // Returns true if a dry run may try this check. One without a program and without credentials is always allowed.
+    // Any other may differ from a running one only in its timing. Its target counts, too: that is the environment of
+    // the program, and the receiver of the credentials.
     [[nodiscard]] bool allows(const engine::CheckWanted& wanted) const;
 
 private:

@@ -19,7 +19,9 @@ public:
             const SelfCheck& self_check, Output& out)
         : config_(config), host_(host), replica_(replica), tls_(tls), self_check_(self_check), out_(out) {}
 
-    [[nodiscard]] std::vector<config::Diagnostic> errors_of(const Reload& reload) const;  // empty: it can be planned
+    // Returns the errors of the reload's candidate, or else the certificates that it would lose without `force`. Empty:
+    // it can be planned.
+    [[nodiscard]] std::vector<config::Diagnostic> errors_of(const Reload& reload) const;
 
     // Asks for the lookups and the kernel's table that the plan needs. The reload must have its candidate.
     void begin(Time now, Reload& reload);

@@ -64,7 +64,9 @@ struct Reload {
     engine::Plan plan{};
     std::string self_check_error{};  // why the self-check would surely fail afterwards; `plan` also guesses
 
+    // Returns false for a plan or another dry run.
     [[nodiscard]] bool applies() const { return !command.rollout.is_dry_run; }
+
     [[nodiscard]] const char* verb() const { return purpose == Purpose::rollback ? "rollback" : "apply"; }
 
     // Only an operator who applies the files of this director removes its certificates.
@@ -75,12 +77,16 @@ struct Reload {
 
     // A dry run shares no certificate, so only its coordinator knows which ones there would be.
     [[nodiscard]] bool knows_certificates() const { return applies() || role != Role::participant; }
+
+    // Returns true if it has no caller and belongs to no rollout, as after SIGHUP.
     [[nodiscard]] bool is_signal() const { return !id && role == Role::alone; }
 
-    // These two need the candidate.
+    // Returns the configuration that this reload would put into force, as it is written. It needs a valid candidate.
     [[nodiscard]] const model::Config& next(const RunningConfig& running) const {
         return candidate->is_same ? running.written() : *candidate->loaded.config;
     }
+
+    // Returns a summary of the differences between the written configuration and next(). It needs a valid candidate.
     [[nodiscard]] std::string changes_text(const RunningConfig& running) const {
         return config::to_string(candidate->is_same ? config::Changes{}
                                                     : config::diff(running.written(), next(running)));

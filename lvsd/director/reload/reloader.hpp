@@ -29,25 +29,46 @@ public:
           planner_(config, host, cluster.replica(), tls, self_check, out),
           rollouts_(config, cluster, tls, out) {}
 
-    void start(Time now, ConfigLoaded loaded);  // the first configuration needs no plan
+    // Puts the first configuration into force without a plan, and records it in the history. It must be valid.
+    void start(Time now, ConfigLoaded loaded);
+
+    // Each of these three queues a request, which gets one Reply from a later step. A full queue refuses it at once
+    // with `not_ready`. A `user` that is not empty replaces the one in the command.
     void queue(RequestId id, const dbus::Plan& command, const std::string& user);
     void queue(RequestId id, dbus::Apply command, const std::string& user);
     void queue(RequestId id, dbus::Rollback command, const std::string& user);
 
+    // Queues a reload of this director's own files, for SIGHUP. It does nothing once lvsd is ending.
     void on_signal();
+
+    // Each of these four gives an answer to the request that runs, and drops it if none waits. update() acts on it.
     void on_loaded(ConfigLoaded loaded);
     void on_resolved(const Resolved& resolved);
     void on_table(ipvs::Table table);
     void on_trial(const TrialRun& run);
+
+    // Gives the result of a write to the ClusterAgent. If the write has replaced edited files, it refuses the queued
+    // applies of lvsd's own file.
     void on_written(Time now, const FilesWritten& written);
+
+    // Takes a Prepare, Vote, Switch or Finish of a rollout, and ignores other messages. It refuses a Prepare while
+    // another apply is under way, or lvsd stops.
     void on_message(Time now, const cluster::Envelope& envelope);
+
+    // In the phase `stopping`, it answers all open requests. Only a committed rollout succeeds.
     void on_phase(Time now, Phase phase) override;
 
+    // Advances the requests in their order, until one must wait. It does nothing once a stop is requested.
     void update(Time now, const Observed& observed);
+
+    // Advances the rollouts that this director coordinates, and answers those that have ended.
     void update_rollouts(Time now) { rollouts_.update(now, reloads_); }
+
+    // Updates DesiredReload: whether a SIGHUP is not done, and the trials of the request that runs.
     void derive();
 
-    [[nodiscard]] bool has_rollout() const;  // a reload is part of one, or loads the head
+    // Returns true if a queued or running reload is part of a rollout, or loads the head. Dry runs do not count.
+    [[nodiscard]] bool has_rollout() const;
 
     [[nodiscard]] Deadline deadline() const override;
     void describe(Readings& readings) const override;

@@ -20,13 +20,14 @@ public:
     Rollouts(const RunningConfig& config, ClusterAgent& cluster, TlsAgent& tls, Output& out)
         : config_(config), cluster_(cluster), tls_(tls), out_(out) {}
 
-    // Answers the caller. In a rollout the answer is this director's vote.
+    // Answers the caller, if there is one. In a rollout the answer goes to the coordinator as this director's vote.
     void reply(const Reload& reload, dbus::Answer answer);
 
     // Returns a new revision for the reload's candidate. It has no number and no lineage yet.
     [[nodiscard]] cluster::Revision revision_of(const Reload& reload, std::string summary);
 
-    // Adds the files of a reload that is no rollout to the history.
+    // Adds the files of a reload that is no rollout to the history. Without `force`, it skips files that are on the
+    // disk only because lvsd has not written the head yet.
     void record(Time now, const Reload& reload, std::string summary);
 
     // Why the files would undo a configuration that they do not descend from. Empty: they would not, or they may.
@@ -38,16 +39,24 @@ public:
     // Sets the files and the role of a reload that is about to load. Returns false if it has refused the reload.
     [[nodiscard]] bool choose_files(Time now, Reload& reload);
 
+    // Returns the effect that loads the reload's files. In a rollout it also asks for a comparison with the disk.
     [[nodiscard]] ReadConfig read_request(const Reload& reload) const;
 
     // ---- the coordinator ----------------------------------------------------------------------------------
 
-    // Sends the files to the members. Returns false if it has refused the reload.
+    // Starts the rollout, and sends the files to the members. Returns false if it has refused the reload, because a
+    // member cannot be reached. That stops neither a dry run nor `--partial`.
     [[nodiscard]] bool begin(Time now, Reload& reload);
 
+    // Gives the vote to the rollout of its revision. It ignores a vote for any other revision.
     void on_vote(cluster::DirectorId from, const cluster::Vote& vote);
+
+    // Advances the rollouts. It answers the caller of one that has ended, once `reloads` has no work left for it.
     void update(Time now, const std::deque<Reload>& reloads);
-    void answer_all();  // lvsd stops
+
+    // Answers and forgets all rollouts, because lvsd stops. A committed one succeeds, and the others are refused.
+    void answer_all();
+
     [[nodiscard]] Deadline deadline() const;
 
     // ---- every director of a rollout ----------------------------------------------------------------------
@@ -61,9 +70,11 @@ public:
     // Returns why this director refuses the files of a rollout, although they are valid; empty if it does not.
     [[nodiscard]] std::string objection_to(const Reload& reload) const;
 
-    // Votes for the rollout once the history is stored. Returns true if it has refused instead, which ends the reload.
+    // Votes for the rollout, and sets the stage `accepted`. It does nothing until the history is stored. Returns true
+    // only if it has refused instead, which ends the reload.
     [[nodiscard]] bool accept(Time now, Reload& reload);
 
+    // Answers a dry run with its plan; in a rollout it votes. `objection`: why an apply would be refused, or empty.
     void end_dry_run(const Reload& reload, const std::string& objection);
 
 private:

@@ -28,6 +28,8 @@ enum class Preference : std::uint8_t {
     low_preference,  // a route with a worse metric: routers use it while no other director has a better one
     full,
 };
+
+// Returns "withdrawn", "low preference", or "announced" for `full`.
 [[nodiscard]] std::string_view word_of(Preference preference);
 
 struct Offer {  // the state of one service
@@ -51,8 +53,10 @@ public:
     [[nodiscard]] std::vector<Announced> update(Time now, Duration hold_down, const std::vector<Offer>& offers,
                                                 Preference limit = Preference::full, Preference cap = Preference::full);
 
-    // When to call update() again if nothing else happens.
+    // Returns when the next hold-down ends, so that update() must run again. Absent: no level waits to rise.
     [[nodiscard]] std::optional<Time> deadline() const;
+
+    // Returns the levels of the last update(), also `withdrawn`. An address that has no level yet is missing.
     [[nodiscard]] const std::map<IpAddress, Preference>& levels() const { return levels_; }
 
 private:

@@ -26,13 +26,27 @@ class Claims final : public Part {
 public:
     Claims(RunningConfig& config, Output& out, DesiredClaims& own) : engine_(config.engine()), out_(out), own_(own) {}
 
+    // Restarts the claim of a router whose state has changed, and asks for another run after a contest. Ignores routers
+    // without `claim`, and the IPv6 events of a router that has IPv4, too.
     void on_event(const vrrp::Event& event);
-    void on_partners(const heartbeat::Partners& partners);
-    void on_end(Time now, const ClaimEnded& ended);
-    void derive(Time now);  // Desired::claims and Desired::claimed
 
+    // Asks for another run of every claim if a director that was gone is no longer so.
+    void on_partners(const heartbeat::Partners& partners);
+
+    // Records the result of a run; a failed one is repeated after 1 to 8 s. Emits an event, except for a repeated
+    // failure or a routine refresh. Ignores a run that is no longer desired.
+    void on_end(Time now, const ClaimEnded& ended);
+
+    // Begins the runs that are due, and updates Desired::claims and Desired::claimed. Begins none before the routers
+    // run.
+    void derive(Time now);
+
+    // Returns when the next run is due. Absent: none is planned.
     [[nodiscard]] Deadline deadline() const override;
+
+    // Adds a problem for each router whose last run has failed.
     void describe(Readings& readings) const override;
+
     [[nodiscard]] std::uint64_t generation() const override { return own_.claimed.generation; }
 
 private:

@@ -31,8 +31,11 @@ public:
         std::vector<events::Event> events;
     };
 
+    // Replaces the watched addresses by the IPv4 addresses of all routers, including the excluded ones.
     void configure(const model::Config& config);
-    void set_masters(Time now, const std::set<std::string>& routers);  // the IPv4 masters
+
+    // Sets the routers that are master of IPv4 here. The addresses of a new master are watched after 3 s.
+    void set_masters(Time now, const std::set<std::string>& routers);
 
     // Returns whether on_arp() would take the sender for a new rival. The caller drops such a packet if this host has
     // sent it.
@@ -41,9 +44,15 @@ public:
     // Records the sender of an ARP packet. Returns false if it is no rival; deadline() is then unchanged.
     bool on_arp(Time now, const vrrp::ArpSender& sender);
 
+    // Returns the probes, gratuitous ARP and events that are due. The caller must send and emit them.
     [[nodiscard]] Effects step(Time now);
-    [[nodiscard]] Time deadline() const;         // when step() is due
-    [[nodiscard]] std::string describe() const;  // an address for which another host answers now, or empty
+
+    // Returns when step() is due. There always is such a time, even without addresses.
+    [[nodiscard]] Time deadline() const;
+
+    // Describes the first conflict in which another host has replied: "it answers ARP for 192.0.2.1 of web". Empty:
+    // there is none.
+    [[nodiscard]] std::string describe() const;
 
 private:
     struct Address {

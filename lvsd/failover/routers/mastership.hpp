@@ -37,8 +37,11 @@ enum class Motive : std::uint8_t {  // the most urgent one is last
     cut_off,       // no neighbor answers this director, but one answers the other
     second_master,
 };
+
 // Why the director with `own` should leave the addresses to `other`. Except for `cut_off`, `other` is worse in nothing.
 // So two directors never have a motive towards each other.
+// Returns `none` if there is no reason, if `other` is not ready, or if only one of them has a result of probes. It
+// never returns `preemption` or `second_master`. `preempts`: the router has `preempt`.
 [[nodiscard]] Motive motive_to_yield(const heartbeat::Stance& own, const heartbeat::Stance& other, bool preempts);
 
 inline constexpr Duration kFirstHoldDown = std::chrono::seconds(10), kLongestHoldDown = std::chrono::minutes(15);
@@ -48,24 +51,38 @@ public:
     Mastership(cluster::DirectorId id, RunningConfig& config, Output& out, DesiredRouters& own)
         : id_(id), config_(config), out_(out), own_(own) {}
 
+    // These functions only record facts. The next derive() acts on them.
     void on_routers(RoutersRead read) { routers_.set(std::move(read.routers)); }
     void on_reach(ReachRead read) { reach_.set(std::move(read)); }
     void on_partners(heartbeat::Partners partners);
     void set_stale(bool is_stale) { is_stale_.set(is_stale); }      // a stale director does not preempt
     void set_behind(bool is_behind) { is_behind_.set(is_behind); }  // ClusterAgent::is_behind()
+
+    // Sets the number of members besides this one. With fewer than two, this backup never goes last.
     void set_other_members(std::size_t count) { other_members_.set(count); }
+
     void set_drain_time(Duration time) { drain_time_.set(time); }  // above 0, a backup asks before it preempts
 
     // Why a service would lose its servers in a switchover. Empty: none would, as far as this director knows.
     [[nodiscard]] std::string objection_to_switchover() const;
-    // The routers of a planned move. Each stays master until let_go(), which takes its group along. Call derive() after
-    // it.
+
+    // Returns the routers of a planned move. Each stays master until let_go().
     [[nodiscard]] std::set<std::string> leaving() const { return leaving_.value; }
+
+    // Makes the router and its group yield to the planned successor. Does nothing unless leaving() has the router. Call
+    // derive() after it.
     void let_go(Time now, const std::string& router);
+
+    // Updates the desired stances, vetoes and probes, and adds the commands to yield or to take over. Without the
+    // cluster's key or the cluster link there are none.
     void derive(Time now);
 
+    // Returns when derive() is due: at once after new facts. Absent: all is calm.
     [[nodiscard]] Deadline deadline() const override;
+
+    // Adds problems for lost networks and lost adverts, and notes that say why a router does not preempt.
     void describe(Readings& readings) const override;
+
     [[nodiscard]] std::uint64_t generation() const override {
         return problems_.generation + notes_.generation + leaving_.generation;
     }

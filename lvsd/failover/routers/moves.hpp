@@ -24,13 +24,24 @@ public:
 
     Moves(const engine::Engine& engine, Output& out, DesiredRouters& own) : engine_(engine), out_(out), own_(own) {}
 
+    // Ends the moves of the router's addresses in this family, because they are here again.
     void on_master(const std::string& router, Family family);
+
+    // Marks the router's addresses in this family as gone. From the next update() on, lvsd-proxy resets their
+    // connections, until 1 s after `now`.
     void on_loss(Time now, const std::string& router, Family family);
-    // `leaving`: the routers that wait to give up their addresses. The drain of any other one is called off.
+
+    // Advances the stages, and sets Desired::moves. `leaving`: the routers that wait to give up their addresses. The
+    // drain of any other one is called off.
     void update(Time now, const Names& leaving, const proxy::OpenConnections& open);
-    // Also true for a backup, and for a router on whose addresses lvsd-proxy does not listen.
+
+    // Returns whether all addresses of these routers have reached `drained`, so that they may move. Also true for a
+    // backup, and for a router on whose addresses lvsd-proxy does not listen.
     [[nodiscard]] bool are_drained(const Names& routers) const;
+
+    // Returns when the next stage times out, so that update() is due. Absent: no stage has a time limit.
     [[nodiscard]] Deadline deadline() const;
+
     [[nodiscard]] std::uint64_t generation() const { return moves_.generation; }
 
 private:

@@ -20,16 +20,25 @@ public:
     static constexpr std::uint64_t kSilentRounds = 4;  // then a neighbor counts as unreachable
     static constexpr std::size_t kMax = 64;
 
-    // Earlier ones are asked first. In a full list it replaces the last one that is no gateway or hint, and is silent.
+    // Adds a neighbor to ask; earlier ones are asked first. Ignores a known one, and a link-local one that is no
+    // gateway. In a full list it replaces the last silent one that is no gateway or hint, or else is dropped.
     void add(const IpAddress& address, bool is_gateway = false);
+
     // Takes the hints() of the other directors. They are asked before the other neighbors, and anew after a change.
     void set_peer_hints(const std::set<IpAddress>& addresses);
+
+    // Records that the neighbor has answered in this round. Ignores an address that is not in the list.
     void on_answer(const IpAddress& address);
+
     // Begins a round. Returns the neighbor to ask, if any is known.
     [[nodiscard]] std::optional<IpAddress> next_round();
-    // Call it at the end of a round. The silence of `directors` does not show which side is cut off.
-    // It is unknown until the neighbors that are likely to improve it have had their probes.
+
+    // Returns the best that answers: a `gateway`, or other `neighbors`. If none does, it returns `isolated`, or `alone`
+    // if only `directors` and new neighbors are silent: their silence does not show which side is cut off. It is
+    // `unknown` for the first kSilentRounds, and until the neighbors that are likely to improve it have had their
+    // probes. Call it at the end of a round.
     [[nodiscard]] heartbeat::Reach reach(const std::set<IpAddress>& directors) const;
+
     // Returns a neighbor that answers, or else at most heartbeat::kMaxHints others, first the ones that have ever
     // answered. None is a director.
     [[nodiscard]] std::vector<IpAddress> hints(const std::set<IpAddress>& directors) const;

@@ -18,7 +18,8 @@ class ServiceRouters {
 public:
     explicit ServiceRouters(const model::Config& config);
 
-    // Returns their names, each once.
+    // Returns the names of the service's routers, each once: its `router` if it is active only on the master, or else
+    // those that have one of its addresses. If none has, it returns all routers, or none for an announced service.
     [[nodiscard]] std::vector<std::string> of(const model::VirtualService& service) const;
 
 private:
@@ -60,6 +61,8 @@ struct PoolHealth {
 // Returns which pools of the group have no server. The result is empty while the health of one is not known.
 [[nodiscard]] PoolHealth pool_health_of(const RouterGroup& group, const engine::Engine& engine);
 
+// Returns whether PoolHealth::unserved has the bit of this position in RouterGroup::pools. False beyond the end of the
+// string. Positions that are 8 * heartbeat::kMaxUnserved apart share a bit.
 [[nodiscard]] bool is_unserved(const std::string& unserved, std::size_t pool);
 
 }  // namespace lvs::director

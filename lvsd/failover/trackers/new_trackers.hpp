@@ -18,13 +18,24 @@ namespace lvs::director {
 class NewTrackers {
 public:
     NewTrackers() = default;
+
+    // Finds the trackers to try, by comparing `next` with the engine's configuration. It runs nothing itself.
     NewTrackers(const engine::Engine& engine, const model::Config& next);
+
     // Leaves out the trackers that a dry run may not try. faults() names them, but they need no force.
     void restrict_to(const DryRunPolicy& policy);
 
-    [[nodiscard]] const std::vector<engine::CheckWanted>& checks() const { return checks_; }  // for Desired::trials
+    // Returns the checks that the caller must run once, for Desired::trials. on_trial() takes their results.
+    [[nodiscard]] const std::vector<engine::CheckWanted>& checks() const { return checks_; }
+
+    // Returns the trackers of interfaces that the caller must try, by the id of the trial. One without a name stands
+    // for the interface and the source address of a router.
     [[nodiscard]] const InterfaceTrials& interfaces() const { return interfaces_; }
-    void on_trial(const TrialRun& run);  // the first result counts
+
+    // Records the result of a trial. Only the first one counts, and an unknown id is ignored.
+    void on_trial(const TrialRun& run);
+
+    // Returns whether every trial has a result. True if there is nothing to try.
     [[nodiscard]] bool has_all_results() const;
 
     // Returns a fault for each router that a tracker would keep from being master. A tracker without a result counts as

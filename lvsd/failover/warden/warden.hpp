@@ -31,11 +31,13 @@ struct WardenConfig {  // the settings of a warden
     std::uint32_t table = 0;  // the routing table of announced addresses; 0: none
     friend bool operator==(const WardenConfig&, const WardenConfig&) = default;
 };
-// Absent: there is nothing to guard, and no warden runs.
+
+// Returns the warden's settings. Absent: no warden runs, because the configuration has no virtual routers, table for
+// announced routes, services in lvsd-proxy, checks or host names.
 [[nodiscard]] std::optional<WardenConfig> warden_config_of(const model::Config& config);
 
-// The warden takes lvsd for hanging after this time. It then only withdraws routes, so without a table the time is
-// long.
+// Returns the time after which a silent lvsd may count as hanging: 5 s with a routing table, otherwise one hour. The
+// warden then only withdraws routes.
 [[nodiscard]] Duration longest_silence(const WardenConfig& config);
 
 // The warden waits this long for a new lvsd that has taken the handoff, even beyond the lease.
@@ -47,17 +49,28 @@ public:
     // With `proxy_lease`, nobody serves the services with routes meanwhile, so another director should take over then.
     Lease(Time now, Duration lease, std::optional<Duration> proxy_lease);
 
-    void on_successor(Time now) { successor_ = now + kPreparation; }  // a new lvsd has taken the handoff
-    void on_successor_lost() { successor_.reset(); }
-    void on_start_failed(Time now);
-    void release();  // the new lvsd takes over, or stops
+    // Notes that a new lvsd has taken the handoff. end() is then at least kPreparation from `now`.
+    void on_successor(Time now) { successor_ = now + kPreparation; }
 
-    // Returns true once, when the routers must lower their priorities. A successor runs its own proxy.
+    // Notes that the new lvsd has gone before it took over. The original end counts again.
+    void on_successor_lost() { successor_.reset(); }
+
+    // Makes a pending lowering of the priorities due at once. Does nothing without `proxy_lease`.
+    void on_start_failed(Time now);
+
+    // Ends the lease at once, because the new lvsd takes over or stops. end() is then Time{}.
+    void release();
+
+    // Returns true once, when `proxy_lease` has passed or a start has failed: the routers must lower their priorities.
+    // It is false while there is a successor, which runs its own proxy.
     [[nodiscard]] bool take_lowering(Time now);
+
     [[nodiscard]] bool has_lowered() const { return has_lowered_; }
     [[nodiscard]] bool has_successor() const { return successor_.has_value(); }
     [[nodiscard]] bool is_released() const { return end_ == Time{}; }
-    [[nodiscard]] Time end() const { return std::max(end_, successor_.value_or(end_)); }  // the routers stop then
+
+    // Returns when the routers stop: at the end of the lease, or of a successor's kPreparation if that is later.
+    [[nodiscard]] Time end() const { return std::max(end_, successor_.value_or(end_)); }
 
 private:
     Time end_;
@@ -65,10 +78,15 @@ private:
     bool has_lowered_ = false;
 };
 
-// A starting lvsd renews the grants of the routers that the warden still runs. Absent: they need none any more.
-// The text has an address and a time in each line; a line that cannot be read grants nothing.
+// A starting lvsd renews the grants of the routers that the warden still runs. Their text has at most this size.
 inline constexpr std::size_t kMaxGrantsText = 64 * (model::kMaxGrants + 1);
+
+// Returns a line for each grant, with its address and its end in nanoseconds of the monotonic clock. Returns "off" if
+// `grants` is absent: the routers need none any more.
 [[nodiscard]] std::string print_grants(const std::optional<model::Grants>& grants);
+
+// Reads the text of print_grants(). Returns nothing only for "off". It never fails: it skips a bad address and stops at
+// a bad time, so these grant nothing.
 [[nodiscard]] std::optional<model::Grants> parse_grants(std::string_view text);
 
 // Messages of one byte: a sign of life, and the warden's reply if it has withdrawn the routes meanwhile.

@@ -18,19 +18,34 @@ namespace lvs::witness {
 class Lease {
 public:
     explicit Lease(DirectorId own) : own_(own) {}
+
+    // Sets the director's name for its key, and the ttl. Another ttl needs a new lease. No lock lasts beyond now + ttl.
     void configure(Time now, std::string name, Duration ttl);
 
     // Returns the next request, if one is due: once for each `stamp`, which is not in the future, and at once if the
     // key must change. `granted`: the addresses that this director may hold now.
+    // `wanted`: the addresses to lock. It returns nothing while a request has no answer.
     [[nodiscard]] std::optional<Request> update(Time stamp, const Addresses& wanted, const Addresses& granted);
+
+    // Takes the answer to the open request, and ignores any other. A success extends the locks in our key. An error
+    // only sets failure().
     void on_answer(const Answer& answer);
 
-    [[nodiscard]] Time end_of(const IpAddress& address) const;  // Time{}: it has none
+    // Returns when our lock of the address ends, which may be in the past. Time{}: there is none.
+    [[nodiscard]] Time end_of(const IpAddress& address) const;
+
     // The other director whose key had this address when etcd last answered, or null.
     [[nodiscard]] const Record* holder_of(const IpAddress& address) const;
-    [[nodiscard]] Time answered() const { return answered_; }              // the stamp of the last request that worked
+
+    // Returns the stamp of the last request that has worked. Time{}: none has.
+    [[nodiscard]] Time answered() const { return answered_; }
+
     [[nodiscard]] const std::string& failure() const { return failure_; }  // why the last request failed, or empty
+
+    // Returns whether etcd had the alarm NOSPACE in its last good answer. False before the first one.
     [[nodiscard]] bool is_etcd_full() const { return view_.is_full; }
+
+    // Returns whether our user lacked the permission to write in the last good answer. False before the first one.
     [[nodiscard]] bool is_read_only() const { return view_.is_read_only; }
 
 private:

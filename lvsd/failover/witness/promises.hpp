@@ -24,20 +24,41 @@ public:
     Promises(Time now, DirectorId own) : own_(own), started_(now), stamp_(now) {}
     void set_directors(std::set<DirectorId> others) { others_ = std::move(others); }
 
+    // Returns whether the last set_directors() has named this director.
     [[nodiscard]] bool knows(DirectorId director) const { return others_.contains(director); }
+
     void begin_round(Time now);  // the next requests get a new stamp
+
+    // Returns the time of the present round, which identifies its requests. Every round has a later one.
     [[nodiscard]] Time stamp() const { return stamp_; }
+
+    // Builds this round's request for a promise of the addresses. It records and sends nothing.
     [[nodiscard]] heartbeat::Vote request(heartbeat::Standing standing, std::vector<IpAddress> addresses) const;
+
+    // Only records which directors the sender knows. give() answers the request.
     void on_request(DirectorId from, const heartbeat::Vote& vote) { known_to_[from] = vote.directors; }
+
+    // Promises the addresses for kPromise, and forgets the promises that we got for them. Returns the vote to send to
+    // `to`. `stamp` is that of its request.
     [[nodiscard]] heartbeat::Vote give(Time now, DirectorId to, Duration stamp, std::vector<IpAddress> addresses);
+
+    // Records the promise until kPromise after our request. Ignores an unknown director and a stamp that is not of a
+    // recent round. It skips an address that we have promised since that round.
     void on_promise(DirectorId from, const heartbeat::Vote& promise);
+
+    // Notes that the director has stopped, which frees us from our promises to it.
     void on_release(DirectorId from);
+
+    // Frees the entries of the addresses whose promises have all ended.
     void forget_old(Time now);
 
-    // The end of the promise of all other directors. A director that knows no other one has none.
+    // Returns until when all other directors have promised us the address. Time{}: they have not, or no other director
+    // is known.
     [[nodiscard]] Time end_of(const IpAddress& address) const;
-    // The end of this director's own promises. `is_held`: it has a grant, so no former process has promised the
-    // address.
+
+    // Returns until when this director's own promises of the address bind it; Time{} or a past time: they do not. That
+    // includes kPromise after the start, for the promises of a former process. `is_held`: it has a grant, so no former
+    // process has promised the address.
     [[nodiscard]] Time bound_until(const IpAddress& address, bool is_held) const;
 
 private:

@@ -41,26 +41,49 @@ class Arbiter {
 public:
     // Continues the grants in `first`. A master that has needed none so far gets the time to find a reason.
     Arbiter(Time now, DirectorId own, const model::GrantRequest& first);
-    void configure(Time now, std::string name, Duration ttl);  // before the first update(), too
+
+    // Sets the director's name and the ttl of the lease. Call it before the first update(), too.
+    void configure(Time now, std::string name, Duration ttl);
+
     void set_directors(std::set<DirectorId> others) { promises_.set_directors(std::move(others)); }
     // The operator knows that the silent directors are off. It does not count against one that is known to serve.
     void set_forced(bool is_forced) { is_forced_ = is_forced; }
 
+    // Replaces the addresses that the routers hold or want. A new address makes the next round due at once.
     void on_grant_request(Time now, model::GrantRequest request);
+
+    // Takes another director's request, promise or release. For a request it adds a promise to `out`, for the addresses
+    // that we neither may hold nor want with a better standing.
     void on_ballot(Time now, const heartbeat::Ballot& ballot, Effects& out);
+
+    // Takes etcd's answer to Effects::request. An error only shows in lease().failure().
     void on_answer(const Answer& answer) { lease_.on_answer(answer); }
-    void update(Time now, Effects& out);  // after every input, and at deadline()
+
+    // Computes grants(), and adds the ballots and the request to etcd that are due. Call it after every input, and at
+    // deadline().
+    void update(Time now, Effects& out);
+
+    // Returns when the next round of requests begins: at most kRenewal after the last one.
     [[nodiscard]] Time deadline() const { return next_round_; }
 
     [[nodiscard]] const model::Grants& grants() const { return grants_; }
+
+    // Returns the addresses of all masters and candidates in the last GrantRequest, with or without a grant.
     [[nodiscard]] const Addresses& requested() const { return requested_; }
+
     [[nodiscard]] const Lease& lease() const { return lease_; }
     // The requested addresses without a grant, and since when.
     [[nodiscard]] const std::map<IpAddress, Time>& waiting() const { return waiting_; }
+
+    // Returns whether, within kRecent, another director has said that it serves the address, or etcd has shown it in
+    // another director's key.
     [[nodiscard]] bool is_served_elsewhere(Time now, const IpAddress& address) const;
+
     struct Reasons {  // each holds for all grants, and there is at least one
         bool promise = false, lease = false;
     };
+
+    // Returns whether the promises cover all grants, and whether the lease does. Both are false without grants.
     [[nodiscard]] Reasons reasons(Time now) const;
 
 private:

@@ -19,19 +19,38 @@ public:
                  DesiredWitness& own)
         : config_(config), replica_(replica), handoff_(handoff), out_(out), own_(own) {}
 
+    // Passes on which addresses the routers hold or want. The first request starts the Arbiter. Does nothing without a
+    // witness.
     void on_grant_request(Time now, model::GrantRequest request);
+
+    // Records which directors answer on the cluster link, and which are master.
     void on_partners(const heartbeat::Partners& partners);
+
+    // Gives another director's vote to the Arbiter; the next update() sends any reply. Drops it if no Arbiter runs.
     void on_ballot(Time now, const heartbeat::Ballot& ballot);
+
+    // Gives etcd's answer to the Arbiter. Drops it if no Arbiter runs.
     void on_answer(const witness::Answer& answer);
+
+    // Records the addresses of a host name of etcd. A failed lookup causes no event.
     void on_resolved(Time now, const Resolved& resolved);
+
+    // Forces grants for the addresses that this director waits for and nobody serves, until the outage ends. Refuses
+    // without a witness, without such an address, and without `force`.
     void run(Time now, const Call& call, const dbus::Takeover& command);
+
+    // Runs the Arbiter if it is due, adds its ballots, its request and the lookups to the output, and sets
+    // DesiredWitness. Does nothing before the first configuration.
     void update(Time now);
 
     // The addresses whose grants are about to end, or just have. A reset of their sessions needs the address.
     [[nodiscard]] const witness::Addresses& expiring() const { return expiring_; }
 
     [[nodiscard]] Deadline deadline() const override;
+
+    // Adds the problems of the witness, and sets `readings.cluster.witness`.
     void describe(Readings& readings) const override;
+
     [[nodiscard]] std::uint64_t generation() const override {
         return problems_.generation + shown_.generation + own_.can_get_grants.generation;
     }

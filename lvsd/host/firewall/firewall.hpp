@@ -47,7 +47,8 @@ struct Arrival {
 // NAT can redirect it, or it can reach an expression that lvsd does not know.
 [[nodiscard]] std::optional<std::string> dropping_chain(const Ruleset& ruleset, const Arrival& arrival);
 
-// The rule whose NAT surely redirects a new packet for this host: "ip nat DOCKER handle 7".
+// Returns the rule whose NAT surely redirects a new packet for this host: "ip nat DOCKER handle 7". Returns nothing if
+// no rule surely does.
 [[nodiscard]] std::optional<std::string> redirecting_rule(const Ruleset& ruleset, const Arrival& arrival);
 
 // The sysctls that decide the conntrack state of the packets.
@@ -67,7 +68,7 @@ struct Path {
     friend auto operator<=>(const Path&, const Path&) = default;
 };
 
-// The paths of the owned services, in the order of the table.
+// Returns one path for each server of each owned service, in the order of the table.
 [[nodiscard]] std::vector<Path> paths_of(const ipvs::Table& table, const ipvs::Owned& owned);
 
 struct Judgement {
@@ -82,9 +83,10 @@ struct Judgement {
 using Judgements = std::map<ipvs::ServiceKey, Judgement>;
 
 // Decides whether the established packets of the path may skip the rules. The cost is linear in the number of rules.
+// It never fails: an expression that lvsd does not know is a blocker.
 [[nodiscard]] Judgement judge(const Ruleset& ruleset, Tracking tracking, const Path& path);
 
-// Combines two judgements: the result holds for both paths.
+// Combines two judgements, so that `into` holds for both paths. If both have a blocker, that of `into` stays.
 void merge(Judgement& into, const Judgement& other);
 
 }  // namespace lvs::firewall

@@ -26,23 +26,30 @@ struct Reading {
     bool translates = false;     // NAT, which ends the rule
     std::vector<std::pair<Match, Verdict>> verdicts{};  // the first that matches holds
 
+    // Adds a condition: to `reach` before the first effect, and to `rest` after it.
     void add_test(Match match);
+
+    // Sets `effect`, unless the rule has one already.
     void add_effect(std::string_view what);
 
     // A limit: an effect, and a test that some packets fail.
     void add_limit();
 
-    // A lookup in a set whose members have an effect.
+    // Adds the test of a lookup in a set. `what` is the effect that its members have; empty: they have none.
     void add_lookup(Match is_member, bool inverts, std::string_view what);
 
-    [[nodiscard]] bool is_over() const;  // no packet gets further
+    // Returns true if no packet gets to the next expression of the rule.
+    [[nodiscard]] bool is_over() const;
 };
 
-// The views in the result point into `rule`.
+// Evaluates the rule for the packet. It never fails; an unknown expression is named in Reading::unknown. The views in
+// the result point into `rule`.
 [[nodiscard]] Reading read_rule(const Table& table, const Rule& rule, const Packet& packet);
 
-// The expressions "match" and "target", which hold an extension of iptables.
+// Adds an expression "match", which holds an extension of iptables, to `out`. An unknown one sets Reading::unknown.
 void read_match(const Attributes& data, const Packet& packet, Reading& out);
+
+// Adds the effect, verdict or NAT of a target of iptables to `out`. An unknown one sets Reading::unknown.
 void read_target(const Attributes& data, Reading& out);
 
 }  // namespace lvs::firewall

@@ -30,9 +30,14 @@ public:
     [[nodiscard]] bool has(int type) const { return find(type).has_value(); }
     [[nodiscard]] View bytes(int type) const { return find(type).value_or(View()); }
     [[nodiscard]] Attributes nest(int type) const { return Attributes(bytes(type)); }
-    [[nodiscard]] std::uint64_t wide(int type) const;  // big-endian
+
+    // Reads the attribute as a big-endian number. number() returns its lowest 32 bits.
+    [[nodiscard]] std::uint64_t wide(int type) const;
     [[nodiscard]] std::uint32_t number(int type) const { return static_cast<std::uint32_t>(wide(type)); }
+
+    // Returns the attribute up to its first NUL. The view points into the bytes.
     [[nodiscard]] std::string_view text(int type) const;
+
     [[nodiscard]] Bytes value(int type) const;                   // the NFTA_DATA_VALUE in a nest
     [[nodiscard]] std::vector<Attributes> list(int type) const;  // the members of a nest
 
@@ -46,7 +51,7 @@ struct Verdict {
     std::string chain{};
 };
 
-// Returns the verdict in a nest of NFTA_DATA_*, or nothing if the nest has a value.
+// Returns the verdict in a nest of NFTA_DATA_*, or nothing if the nest has a value or is empty.
 [[nodiscard]] std::optional<Verdict> verdict_in(const Attributes& data);
 
 struct Expression {
@@ -97,10 +102,17 @@ struct Ruleset {
     bool has_flow_offload = false;                                 // a rule adds connections to a flowtable
     std::set<Family> legacy_nat;  // iptables-legacy has the table "nat", which the module cannot see
 
-    // Each takes the attributes of one message of a dump, in this order.
+    // Each of these four takes the attributes of one message of a dump. Call them in this order. None fails.
+    // add_table() ignores all families except ip, ip6 and inet.
     void add_table(std::uint8_t family, const Attributes& message);
+
+    // Adds a chain to its table. It does nothing if add_table() has not stored that table.
     void add_chain(std::uint8_t family, const Attributes& message);
+
+    // Adds a set, without its elements, to its table. It does nothing if add_table() has not stored that table.
     void add_set(std::uint8_t family, const Attributes& message);
+
+    // Appends a rule to its chain. The rule of an unknown table counts only for `has_notrack` and `has_flow_offload`.
     void add_rule(std::uint8_t family, const Attributes& message);
 
     // Whether it still describes the firewall after the elements of `message` were added or removed.

@@ -18,9 +18,13 @@ enum class Match : std::uint8_t {
     no,
 };
 
-// These three are AND, OR and NOT for results that may be undecided.
+// Returns `a` AND `b`, which is the later of the two in the order of Match.
 [[nodiscard]] Match both(Match a, Match b);
+
+// Returns `a` OR `b`. If both are undecided, `by_packet` wins.
 [[nodiscard]] Match either(Match a, Match b);
+
+// Exchanges `yes` and `no` if `inverts` is true. An undecided result stays as it is.
 [[nodiscard]] Match inverted(Match match, bool inverts = true);
 
 struct Octet {
@@ -34,17 +38,24 @@ struct Value {
     Bytes least{};  // a lower bound of the same size, if there is one
     Bytes never{};  // the value does not begin with these octets
 
+    // Returns a value of which all bits are known.
     [[nodiscard]] static Value of(View bytes);
+
+    // Returns `size` unknown octets that are the same in all packets of a flow.
     [[nodiscard]] static Value by_flow(std::size_t size) { return {std::vector(size, Octet{.varies = false})}; }
+
+    // Returns `size` unknown octets that can differ between the packets of a flow.
     [[nodiscard]] static Value by_packet(std::size_t size) { return {std::vector(size, Octet{})}; }
 
     // A number in host order, of which the bits `unknown` are not known.
     [[nodiscard]] static Value of_host(std::uint32_t bits, std::uint32_t unknown = 0, bool varies = false);
 
-    // The result of a test that the known bits do not decide.
+    // Returns the result of a test that the known bits do not decide: `by_packet` if an unknown bit can differ within a
+    // flow, and otherwise `by_flow`.
     [[nodiscard]] Match undecided() const;
 
     // Compares as big-endian numbers. Both bounds belong to the range.
+    // Returns undecided() if the known bits do not decide, and `by_packet` if a bound has another size than the value.
     [[nodiscard]] Match is_within(const Bytes& first, const Bytes& last) const;
 };
 
@@ -74,9 +85,16 @@ struct Packet {
     bool is_for_this_host = false;   // false: unknown
     bool may_be_translated = false;  // by the NAT of conntrack
 
+    // Returns `protocol` as one octet. If it is 0, the octet is unknown, but fixed within a flow.
     [[nodiscard]] Value protocol_value() const;
+
+    // Returns `size` octets of the IP header from `offset` on. Octets behind the header are unknown.
     [[nodiscard]] Value network_header(std::size_t offset, std::size_t size) const;
+
+    // Returns `size` octets of the transport header from `offset` on. At most the ports and TCP's flags are known.
     [[nodiscard]] Value transport_header(std::size_t offset, std::size_t size) const;
+
+    // Returns `yes` if all of `states` are among these bits, `no` if none is, and otherwise `by_packet`.
     [[nodiscard]] Match has_state(std::uint32_t any_of) const;
 };
 

@@ -7,7 +7,8 @@
 
 namespace lvs::director {
 
-// Logs each missing capability with its purpose. Returns false if the virtual routers of `config` cannot run.
+// Returns false, and logs an error, if `config` has virtual routers and lvsd lacks CAP_NET_ADMIN or CAP_NET_RAW. Any
+// other missing capability gets a warning, but only as root. Returns true if the capabilities cannot be read.
 [[nodiscard]] bool check_capabilities(const model::Config& config);
 
 }  // namespace lvs::director

@@ -12,8 +12,10 @@
 
 namespace lvs::director {
 
-// Never loads the module, but keeps net.ipv4.tcp_early_demux at 0 if a service may use late binding. `has_entries`: the
-// engine uses late binding now. Returns true if the proxy's workers need new sockets.
+// Updates `facts`, and reports no error. Returns true if it has newly found our module with late binding, so that the
+// proxy's workers need new sockets.
+// It never loads the module, but keeps net.ipv4.tcp_early_demux at 0 if a service may use late binding. `has_entries`:
+// the engine uses late binding now.
 bool read_host(HostFacts& facts, const model::Config& config, bool has_entries, ipvs::Sysctls& sysctls);
 
 }  // namespace lvs::director

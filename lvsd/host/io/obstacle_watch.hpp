@@ -19,7 +19,8 @@ class ObstacleWatch {
 public:
     explicit ObstacleWatch(asio::io_context& loop);
 
-    // Call it every second. Returns the total obstacles of the last search. A new `generation` ends the pause.
+    // Starts a search if one is due, and does not wait for it. Returns the total obstacles of the services that had one
+    // in both of the last two searches. A new `generation` ends the pause. Call it every second.
     [[nodiscard]] const preflight::Obstacles& poll(const model::Config& config, std::uint64_t generation);
 
 private:

@@ -32,7 +32,7 @@ struct HostFacts {
     std::uint64_t buckets = 0, connections = 0;      // in the kernel's own IPVS module; 0: it is not loaded
 };
 
-// The virtual addresses, and their interfaces.
+// Maps each address of a virtual router, also an excluded one, to the name of its interface.
 [[nodiscard]] std::map<IpAddress, std::string> holders_of(const model::Config& config);
 
 // kube-proxy makes this device in IPVS mode. In that mode it deletes all IPVS services that it does not know.
@@ -52,6 +52,7 @@ inline constexpr const char* kKubeProxyDevice = "kube-ipvs0";
 // Finds, while lvsd runs, the services with an address that no virtual router and no interface has. Pure.
 class UnassignedAddresses {
 public:
+    // Takes the addresses that poll() checks from now on. Earlier results stay for the addresses that remain.
     void configure(const model::Config& config);
 
     // Checks the next batch of addresses, so the cost per call is bounded. Returns true if the result has changed and

@@ -17,12 +17,18 @@ class Output {
 public:
     std::string bytes;
     std::size_t piped = 0;  // bytes that the driver holds in a pipe; they go before `bytes`
+
+    // Returns the part of `bytes` that is not sent yet. It does not include the piped bytes.
     [[nodiscard]] std::string_view rest() const { return std::string_view(bytes).substr(sent_); }
+
+    // Returns the number of unsent bytes, the piped ones included.
     [[nodiscard]] std::size_t size() const { return bytes.size() - sent_ + piped; }
+
     [[nodiscard]] bool is_empty() const { return size() == 0; }
     [[nodiscard]] std::uint64_t total_sent() const { return total_sent_; }
 
-    // Frees the memory of the sent bytes, because most connections are idle most of the time.
+    // Consumes `size` sent bytes: piped ones if there are any, and otherwise those of rest(). It must not exceed that
+    // part. It frees their memory, because most connections are idle most of the time.
     void on_sent(std::size_t size) {
         total_sent_ += size;
         if (piped != 0)
@@ -77,6 +83,8 @@ public:
     // A client's new stream begins with a Head, or with a Reset that has a status.
     [[nodiscard]] virtual std::optional<Event> decode(std::string_view& bytes, bool is_last) = 0;
 
+    // Returns false while the driver should not read from the peer. Only HTTP/2 does, while many frames wait for the
+    // peer.
     [[nodiscard]] virtual bool wants_input() const { return true; }
 
     // Says that the stream's Data so far has been passed on, so the peer may send more. Only a multiplexed codec acts.
@@ -92,9 +100,13 @@ public:
     virtual void send(StreamId stream, const Reset& reset) = 0;
 
     virtual void flush() {}  // moves waiting messages into `output`, as far as it has room
+
+    // Returns whether the caller should send more on this stream now. This is advice: send() does not check it.
     [[nodiscard]] virtual bool has_room(StreamId /*stream*/) const {
         return output.piped == 0 && output.size() < kRoom;
     }
+
+    // Returns whether output of this stream still waits. By default, any unsent byte of the connection counts.
     [[nodiscard]] virtual bool has_unsent(StreamId /*stream*/) const { return !output.is_empty(); }
 
     // Rises while the peer takes messages.
@@ -103,9 +115,14 @@ public:
     Output output;
 
     // ---- splice(2)
-    [[nodiscard]] virtual std::uint64_t raw_bytes() const { return 0; }  // the next so many input bytes are Data
-    virtual void skip(std::size_t /*size*/) {}                           // the driver has taken some of those
-    [[nodiscard]] virtual bool sends_raw() const { return false; }       // Data goes to the peer as it is
+    // Returns how many of the next input bytes are plain Data, which the driver may splice. 0: it must call decode().
+    [[nodiscard]] virtual std::uint64_t raw_bytes() const { return 0; }
+
+    // Consumes `size` input bytes that the driver has spliced. It must not exceed raw_bytes().
+    virtual void skip(std::size_t /*size*/) {}
+
+    // Returns true if Data goes to the peer without framing now, so that it may be piped.
+    [[nodiscard]] virtual bool sends_raw() const { return false; }
 
     // ---- the connection
     [[nodiscard]] State state() const { return state_; }
@@ -117,21 +134,35 @@ public:
 
     // ---- only to a client
     virtual void announce_drain() {}  // asks for no more requests, but still takes them (RFC 9113 6.8)
+
+    // Sets the limits for the heads and trailers that the client sends from now on.
     virtual void set_limits(HeadLimits /*limits*/) {}
-    virtual void allow_resets(std::uint32_t /*count*/) {}  // so many streams without a response were no attack
+
+    // Says that `count` streams without a response were no attack. Only HTTP/2 counts such streams.
+    virtual void allow_resets(std::uint32_t /*count*/) {}
+
+    // Returns true while only a part of a request's head has come. Only HTTP/1 ever does.
     [[nodiscard]] virtual bool is_in_head() const { return false; }
-    virtual void time_out() { state_ = State::closed; }  // it has had no stream for too long
+
+    // Ends a connection that has had no stream for too long.
+    virtual void time_out() { state_ = State::closed; }
 
     // ---- only to a server
-    [[nodiscard]] virtual StreamId open_stream() { return 1; }  // its Head must be sent next
+    // Begins a stream, and returns its id. Its Head must be sent next. It does not check capacity(); the caller does.
+    [[nodiscard]] virtual StreamId open_stream() { return 1; }
+
     enum class Capacity : std::uint8_t {
         none,
         unknown,  // the server has not yet said how many streams it takes
         client,   // a stream of the same client may follow, because the server may have left bytes or a challenge
         any,
     };
+
+    // Returns whether the connection can take a further stream now, and from which clients.
     [[nodiscard]] virtual Capacity capacity() const { return Capacity::none; }
-    [[nodiscard]] virtual std::uint32_t stream_limit() const { return 1; }  // at a time; 0: unknown
+
+    // Returns how many streams the server takes at a time, or 0 if that is not known yet.
+    [[nodiscard]] virtual std::uint32_t stream_limit() const { return 1; }
 
 protected:
     State state_ = State::open;
@@ -142,6 +173,8 @@ protected:
 struct Channel {
     Codec* codec = nullptr;
     StreamId id = 0;
+
+    // Sends the message on this stream. `codec` must not be null.
     template <class Part>
     void send(const Part& message) const {
         codec->send(id, message);

@@ -14,9 +14,18 @@ namespace lvs::http {
 class Http1Codec : public Codec {
 public:
     using Codec::send;
+
+    // Appends the Data to `output`, as a chunk if the body is chunked. It ignores empty Data, and a stream that has
+    // ended.
     void send(StreamId stream, const Data& data) override;
+
+    // Writes the last chunk and the trailers. It drops them silently unless the body is chunked and the stream is
+    // current.
     void send(StreamId stream, const Trailers& trailers) override;
+
+    // Ends the outgoing message, or this direction of a tunnel. It ignores a stream that has ended.
     void send(StreamId stream, End end) override;
+
     [[nodiscard]] std::uint64_t raw_bytes() const override;
     void skip(std::size_t size) override { parser_.skip(size); }
     [[nodiscard]] bool sends_raw() const override { return out_ != Phase::head && !sends_chunks_; }
@@ -51,8 +60,14 @@ public:
     void send(StreamId stream, const Head& head) override;
     void send(StreamId stream, const Reset& reset) override;
     void set_limits(HeadLimits limits) override { parser_.set_limits(limits); }
+
+    // Makes the next final response say `Connection: close`. The connection ends after that one.
     void drain() override { is_persistent_ = false; }
+
     [[nodiscard]] bool is_in_head() const override { return state_ == State::open && parser_.is_in_head(); }
+
+    // Closes the connection. But if a part of a head has come, the next decode() returns a Reset with status 408
+    // instead.
     void time_out() override;
 
 private:
@@ -77,6 +92,9 @@ public:
     void send(StreamId stream, const Head& head) override;
     void send(StreamId stream, const Reset& reset) override;
     [[nodiscard]] StreamId open_stream() override { return ++stream_; }
+
+    // Returns `none` unless the connection is idle and reusable. Then it returns `client` if the server may have left
+    // bytes or a challenge, and otherwise `any`.
     [[nodiscard]] Capacity capacity() const override;
 
 private:

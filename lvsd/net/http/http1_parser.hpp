@@ -23,21 +23,29 @@ public:
     Http1Parser(Reads reads, HeadLimits limits, Tolerance tolerance = Tolerance::proxy)
         : limits_(limits), tolerance_(tolerance), is_strict_(reads == Reads::requests) {}
 
-    // Consumes `bytes` up to the end of the next message. Without a result it has consumed all. After a Reset the
-    // parser consumes everything and returns nothing.
+    // Returns the next message, and consumes `bytes` up to its end; Data points into them. Without a result it has
+    // consumed all. Invalid input gives a Reset with a status, which is 502 for a response. After that the parser
+    // consumes everything and returns nothing.
     [[nodiscard]] std::optional<Message> next(std::string_view& bytes);
 
     // Call it when the sender has closed. Returns true if that ends the body. The parser then returns no more messages.
     [[nodiscard]] bool on_close();
 
     void set_limits(HeadLimits limits) { limits_ = limits; }
-    void set_answers_head(bool answers_head) { answers_head_ = answers_head; }  // for the next response
+
+    // Says whether the following responses answer a HEAD request, and so have no body.
+    void set_answers_head(bool answers_head) { answers_head_ = answers_head; }
+
     void begin_tunnel();  // between messages: all further bytes are Data
 
-    // The next so many bytes are Data as they are. skip() consumes some of them unseen.
+    // Returns how many of the next bytes are Data as they are: the rest of the body or the chunk, and 0 outside of
+    // these. It is UINT64_MAX in a tunnel, and in a body that ends with the connection.
     [[nodiscard]] std::uint64_t raw_bytes() const { return at_ == At::body ? left_ : 0; }
+
+    // Consumes `size` bytes of Data unseen. It must not exceed raw_bytes(), and nothing checks that.
     void skip(std::size_t size);
 
+    // Returns true if a part of a head has come, but not its end.
     [[nodiscard]] bool is_in_head() const { return at_ <= At::fields && size_ != 0; }
 
     // Returns whether the latest head has the version 1.0.
@@ -46,7 +54,7 @@ public:
     // Returns whether the latest response describes a body that it must not have.
     [[nodiscard]] bool omits_body() const { return omits_body_; }
 
-    // The server has broken a rule, so its next response might not begin where the parser expects it.
+    // Returns true once the server has broken a rule, so its next response might not begin where the parser expects it.
     [[nodiscard]] bool is_doubtful() const { return is_doubtful_; }
 
 private:

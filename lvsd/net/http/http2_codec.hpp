@@ -25,6 +25,7 @@ struct nghttp2_session;
 namespace lvs::http {
 
 // Returns the name of the code in RFC 9113 7, such as "CANCEL".
+// An unknown code gives "unknown".
 [[nodiscard]] std::string_view name_of(ErrorCode code);
 
 class Http2Codec final : public Codec {
@@ -46,16 +47,36 @@ public:
     void send(StreamId stream, End end) override;
     void send(StreamId stream, const Reset& reset) override;
     void flush() override;
+
+    // Returns false while the output or the stream's own buffer is full. For an unknown stream only the output counts.
     [[nodiscard]] bool has_room(StreamId stream) const override;
+
+    // Returns true until the stream's END_STREAM is in `output`, even if no Data waits. It is false for an unknown
+    // stream.
     [[nodiscard]] bool has_unsent(StreamId stream) const override;
+
+    // Returns the number of body bytes that were written to `output` as DATA frames. Other frames do not count.
     [[nodiscard]] std::uint64_t progress() const override { return progress_; }
+
     void set_limits(HeadLimits limits) override { limits_ = limits; }
     void allow_resets(std::uint32_t count) override { unanswered_ -= std::min(unanswered_, count); }
+
+    // Queues a GOAWAY that refuses no stream yet. It does nothing after drain().
     void announce_drain() override;
+
+    // Takes no more streams, and lets the open ones finish. A client gets a GOAWAY; for a server capacity() becomes
+    // `none`.
     void drain() override;
+
+    // Writes a GOAWAY without an error, and sets the state to `lingering`. Open streams are lost.
     void time_out() override;
+
     [[nodiscard]] StreamId open_stream() override;
+
+    // Returns `any` while a further stream fits, and never `client`. While the server's limit is not known, it returns
+    // `unknown` if a stream is open, and otherwise `none`.
     [[nodiscard]] Capacity capacity() const override;
+
     [[nodiscard]] std::uint32_t stream_limit() const override { return stream_limit_; }
 
     // Returns the first error of the whole connection. It is empty if there was none.

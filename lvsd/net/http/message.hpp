@@ -61,36 +61,47 @@ public:
     // Adds a field. Returns false, and adds nothing, if the name is no token or the value has a control character.
     [[nodiscard]] bool add(std::string_view name, std::string_view value, Case letters = Case::any);
 
-    // Adds up to `limit` lines of the usual form "Name: value\r\n", with the checks of add(). Returns their bytes.
+    // Adds up to `limit` lines of the usual form "Name: value\r\n", with the checks of add(). It stops without an error
+    // at the first other or incomplete line. Returns the number of bytes that it has taken, which may be 0.
     [[nodiscard]] std::size_t add_lines(std::string_view text, std::size_t limit);
 
     // Adds a field without any check. The caller vouches for its name and value.
     void add_valid(const Field& field);
 
     void reserve(std::size_t bytes);
+
+    // Removes the last field. The list must not be empty.
     void pop_back() { entries_.pop_back(); }
+
     template <class Predicate>
     void erase_if(Predicate is_erased) {
         std::erase_if(entries_, [&](const Entry& entry) { return is_erased(field_of(entry)); });
     }
 
-    // Like erase_if(), and a loop over all(), but only for the fields that are not Known::other.
+    // Erases the fields for which `is_erased` returns true. It skips those that are Known::other.
     template <class Predicate>
     void erase_known_if(Predicate is_erased) {
         std::erase_if(entries_, [&](const Entry& entry) { return is_known(entry) && is_erased(field_of(entry)); });
     }
+
+    // Calls `take` with each Field that is not Known::other, in their order.
     template <class Take>
     void each_known(Take take) const {
         for (const auto& entry : entries_)
             if (is_known(entry)) take(field_of(entry));
     }
 
+    // Returns a view of every Field, in their order. It is valid until the list changes.
     [[nodiscard]] auto all() const {
         return entries_ | std::views::transform([this](const Entry& entry) { return field_of(entry); });
     }
     [[nodiscard]] std::size_t size() const { return entries_.size(); }
-    [[nodiscard]] std::size_t bytes() const { return text_.size(); }  // with the erased fields
-    void append_lines(std::string& out) const;                        // "Name: value\r\n" for each field
+
+    // Returns the size of all fields as lines "Name: value\r\n". Erased fields still count.
+    [[nodiscard]] std::size_t bytes() const { return text_.size(); }
+
+    // Appends "Name: value\r\n" to `out` for each field.
+    void append_lines(std::string& out) const;
 
 private:
     struct Entry {
@@ -177,10 +188,12 @@ enum class Tolerance : std::uint8_t {
 
 // Both functions validate a head that has its first line and all its fields. They move the fields that the proxy writes
 // itself into the members of `head` and `hop`. The codec sets `has_body`. A result says why the head is invalid.
+// They return nothing for a valid head.
 [[nodiscard]] std::optional<Reset> finish_request(Head& head, HopByHop& hop);
+
 [[nodiscard]] std::optional<Reset> finish_response(Head& head, HopByHop& hop, Tolerance tolerance = Tolerance::proxy);
 
-// Removes the fields that must not come after the body (RFC 9110 6.5.1).
+// Removes the fields that must not come after the body (RFC 9110 6.5.1): all that are not Known::other.
 void finish_trailers(Fields& fields);
 
 // Returns false if the response has no body, whatever its fields say (RFC 9110 6.4.1).

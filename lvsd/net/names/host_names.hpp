@@ -29,23 +29,33 @@ public:
 
     explicit HostNames(model::HostAddresses known) : known_{std::move(known)} {}
 
-    // Replaces the names. The caller has begun a lookup for each of them.
+    // Replaces the names, and forgets the addresses of all others. The caller has begun a lookup for each of them, so
+    // none is due until its answer comes.
     void configure(const Wanted& wanted);
 
-    // The known addresses of these names. A name that moves to other name servers has its former ones.
+    // Returns the known addresses of these names, and leaves out a name that has none. A name that moves to other name
+    // servers has its former addresses.
     [[nodiscard]] model::HostAddresses known_for(const Wanted& wanted) const;
 
     // Takes the result of a lookup, and appends its events to `out`. It ignores an answer that only a plan asked for.
+    // After a failed lookup the name retains its addresses, and is due again after five seconds or more.
     void on_answer(Time now, const model::HostKey& key, const runner::CommandEnd& answer,
                    std::vector<events::Event>& out);
 
-    [[nodiscard]] std::vector<model::HostKey> take_due(Time now);  // the names to look up again
+    // Returns the names that the caller must look up again now. They are not due again before their on_answer().
+    [[nodiscard]] std::vector<model::HostKey> take_due(Time now);
+
+    // Returns when take_due() has a name next, or nothing if no further lookup is planned.
     [[nodiscard]] std::optional<Time> deadline() const {
         return due_ == Time::max() ? std::nullopt : std::optional(due_);
     }
 
+    // Returns true if no name is configured. Known addresses do not count.
     [[nodiscard]] bool empty() const { return names_.empty(); }
+
+    // Returns the last addresses of each name, also those from the constructor. A name without any has no entry.
     [[nodiscard]] const model::HostAddresses& known() const { return known_.value; }
+
     [[nodiscard]] std::uint64_t generation() const { return known_.generation; }  // rises when known() changes
 
     // Returns whether the first lookup of some name has not ended yet.

@@ -27,12 +27,14 @@ inline constexpr FileKeys kServerKeys{.ca = "server_ca", .certificate = "server_
 
 // Returns a context that trusts `files.ca` and presents `files.certificate`. Without `ca` it trusts nobody until
 // trust_system() is called. The context of an error is a sentence: "`ca` is "/etc/ca.pem", but ...".
+// It fails with invalid_argument if the text of a file cannot be used.
 [[nodiscard]] Result<TlsContext> client_context(const ClientFiles& files, FileKeys keys = {});
 
 // Sets the PEM text of the system's authorities. Call it before the first trust_system() of this process.
 void set_system_authorities(std::string text);
 
 // Makes the context trust the system's authorities. All contexts share them, and the first call decodes them.
+// They replace its former ones. If set_system_authorities() has given none, the context trusts nobody.
 void trust_system(SSL_CTX* context);
 
 // Sends `name` in the handshake unless it is an address (RFC 6066 3). With `is_verified`, the server's certificate must

@@ -22,10 +22,12 @@ struct Certificate {
     TlsKey key;
     CertificateInfo info;
 
+    // Returns OpenSSL's number for the type of the key, such as EVP_PKEY_RSA or EVP_PKEY_EC.
     [[nodiscard]] int key_type() const { return EVP_PKEY_get_base_id(key.get()); }
 };
 
 // Returns a context for TLS 1.2 and later. It ignores OpenSSL's configuration file, which no sandbox could open.
+// The result is never null: it asserts that OpenSSL succeeds.
 [[nodiscard]] TlsContext new_context(const SSL_METHOD* method);
 
 // Returns the first certificate of the text, with the others as its chain, and with its private key. Fails if one of

@@ -28,6 +28,7 @@ inline int no_passphrase(char* /*buffer*/, int /*size*/, int /*writing*/, void* 
 }
 
 // Returns a BIO that reads `text`. It makes no copy, so the text must outlive it.
+// The result is null if OpenSSL has no memory, or if the view has a null pointer.
 [[nodiscard]] inline std::unique_ptr<BIO, Freer<BIO_free_all>> memory(std::string_view text) {
     return {BIO_new_mem_buf(text.data(), static_cast<int>(text.size())), Freer<BIO_free_all>()};
 }

@@ -26,12 +26,18 @@ public:
         server_failed,  // it counts against the server
     };
 
+    // Begins an attempt with this server. Earlier failures stay.
     void begin(const Endpoint& server) {
         server_ = server;
         state_ = State::unconnected;
     }
     void on_connected() { state_ = State::connected; }
+
+    // Sets State::server_failed. Unlike on_lost(), it does not add the server to failed().
     void on_server_failed() { state_ = State::server_failed; }
+
+    // Adds the server to failed(). The loss of an idle connection does that only from the third repeat on. If the
+    // server may have read some of the request, final_status() becomes 502.
     void on_lost(const Loss& loss) {
         state_ = loss.was_idle ? State::unconnected : State::server_failed;
         has_lost_idle_ |= loss.was_idle;
@@ -39,7 +45,8 @@ public:
         if (!loss.was_idle || ++repeats_ >= kMaxRepeats) failed_.push_back(server_);
     }
 
-    // RFC 9113 8.7. A server that ends each connection after a few streams refuses the others again and again.
+    // Notes that the server has refused the stream (RFC 9113 8.7). A server that ends each connection after a few
+    // streams does that again and again. So it joins failed() only after 100 refusals, or after 3 of a first stream.
     void on_refused(bool was_first_stream) {
         state_ = State::unconnected;
         if (++refusals_ >= kMaxRefusals || (was_first_stream && ++repeats_ >= kMaxRepeats)) failed_.push_back(server_);
@@ -53,7 +60,11 @@ public:
 
     [[nodiscard]] State state() const { return state_; }
     [[nodiscard]] const Endpoint& server() const { return server_; }  // the latest one, as configured
+
+    // Returns the servers that have failed since forget_failed(). The next attempt avoids them.
     [[nodiscard]] const std::vector<Endpoint>& failed() const { return failed_; }
+
+    // Returns the size of failed(), plus the failures that forget_failed() has removed from it.
     [[nodiscard]] std::size_t failures() const { return forgotten_ + failed_.size(); }
 
     // Returns true if no server has read any part of the request.

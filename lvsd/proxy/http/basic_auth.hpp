@@ -29,16 +29,20 @@ struct PasswordCheck {
     friend bool operator==(const PasswordCheck&, const PasswordCheck&) = default;
 };
 
-// Returns the check for the request's Authorization field, or nullopt if it has no credentials that could be right.
+// Returns the check for the request's Authorization field; an unknown user gets a decoy. Returns nullopt if the request
+// has not exactly one such field with valid Basic credentials, or if the realm has no users.
 [[nodiscard]] std::optional<PasswordCheck> password_check(const Realm& realm, const http::Fields& fields);
 
-// Compares two texts in a time that does not show where they differ.
+// Returns true if both texts are equal. The time that it takes does not show where they differ.
 [[nodiscard]] bool is_same_secret(std::string_view given, std::string_view secret);
 
 // The checks that have passed. A removed user or a new password has no hash in here, so nothing needs to expire.
 class KnownPasswords {
 public:
+    // Returns true if this password has passed for this hash. It is always false for a decoy.
     [[nodiscard]] bool contains(const PasswordCheck& check) const;
+
+    // Remembers a check that has passed. If the table is full, it first forgets all others.
     void add(const PasswordCheck& check);
 
 private:

@@ -28,11 +28,14 @@ public:
     Compressor& operator=(const Compressor&) = delete;
 
     // Changes the final head of the response. Returns true if the body must go through write().
+    // Returns false if the response or the client does not suit gzip, or if memory is short. The head may change even
+    // then, for example by a Vary field.
     [[nodiscard]] bool begin(http::Head& response);
 
+    // Compresses the bytes, which flush() or finish() then returns. Call all three only after begin() returned true.
     void write(std::string_view bytes);
 
-    // Returns the next compressed bytes. With them, the client can read all that was written.
+    // Returns the next compressed bytes, or an empty string. With them, the client can read all that was written.
     [[nodiscard]] std::string flush();
 
     // Returns the last compressed bytes.

@@ -20,6 +20,8 @@ struct Relayed {
 };
 
 // Reads X-Forwarded-For and X-Forwarded-Proto. Absent: `peer` is no trusted proxy.
+// The client is the last address in X-Forwarded-For that is not trusted. If the list ends or has an invalid item before
+// that, it is the trusted address that the search has reached, which may be `peer`.
 [[nodiscard]] std::optional<Relayed> relayed_by(const model::Networks& trusted, const IpAddress& peer,
                                                 const http::Fields& fields);
 

@@ -23,12 +23,19 @@ public:
 
     void expect_tunnel() { kind_ = Kind::tunnel; }  // it will have no head
     void begin_tunnel() { phase_ = Phase::body; }
-    void on_head(const http::Head& head);  // a final one, or status 101
+
+    // Takes a final head, or status 101, and begins the body. Status 101 makes a tunnel. A status from 300 on, or a
+    // head that closes the connection, stops the upload.
+    void on_head(const http::Head& head);
+
     void end() { phase_ = Phase::done; }
 
     [[nodiscard]] Phase phase() const { return phase_; }
     [[nodiscard]] Kind kind() const { return kind_; }
-    [[nodiscard]] const std::optional<std::uint64_t>& length() const { return length_; }  // as the server has promised
+
+    // Returns the bytes of the body that the server has promised, and 0 without a body. It is absent before the head,
+    // in a tunnel, and for a body of unknown length.
+    [[nodiscard]] const std::optional<std::uint64_t>& length() const { return length_; }
 
 private:
     std::optional<std::uint64_t> length_;
@@ -51,6 +58,7 @@ struct LocalReply {
     std::string_view challenge{};  // that of a Realm; empty: none
 };
 
+// Returns a reply with status 401. It points into `realm`, and `reason` is static text for the log.
 [[nodiscard]] inline LocalReply unauthorized(const Realm& realm, std::string_view reason) {
     return {.status = 401, .reason = reason, .challenge = realm.challenge};
 }
@@ -58,9 +66,11 @@ struct LocalReply {
 // The page of the route, which may be null, or else of the service. Null: neither has one.
 [[nodiscard]] const model::ErrorPage* error_page(const ServiceConfig& service, const Route* route, int status);
 
-// Returns the head, and gives the reply its body. `route` may be null.
+// Returns the head of the reply. An error or a redirect without a body gets one: that of its error_page(), which also
+// sets the status, or else a line of plain text. `route` may be null.
 [[nodiscard]] http::Head render(LocalReply& reply, const ServiceConfig& service, const Route* route);
 
+// Returns the standard phrase, such as "Not Found", or "Status" for an unknown code.
 [[nodiscard]] std::string_view reason_phrase(int status);
 
 }  // namespace lvs::proxy

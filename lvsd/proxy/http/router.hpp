@@ -36,6 +36,7 @@ struct Destination {
                                                  Request& request, Destination& out);
 
 // Applies the route's rules for response headers, and adds the sticky cookie for the server with this address.
+// `to` must have a route. It adds no cookie if the client has sent the right one, or if `address` is empty.
 void rewrite_response(http::Head& head, const Request& request, const Destination& to, const Endpoint& address);
 
 }  // namespace lvs::proxy

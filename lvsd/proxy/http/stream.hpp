@@ -39,12 +39,28 @@ public:
            Start start);
 
     // ---- what happened
+    // Takes a message of the client. A head is routed, and the body goes on to the server, if one is attached. A
+    // request that is refused or invalid gets a response of the proxy itself, or a reset.
     void on_request(Time now, http::Message&& message);
+
+    // Passes a message of the server on to the client. After a refused stream the request needs a server again, if it
+    // can be repeated. After any other fault the client gets status 502 or a reset.
     void on_response(Time now, http::Message&& message);
+
+    // Ends the stream, and cancels it at the server. The client gets nothing more.
     void on_client_lost();
+
+    // Ends the stream with a reset to both sides, because `lvsctl block` has blocked its client.
     void on_blocked() { abort({http::ErrorCode::internal, 0, "the client is blocked"}); }
+
+    // Drops the server. If the request can be repeated, needs_server() is true again. Otherwise the client gets status
+    // 502 or a reset.
     void on_server_lost(const Loss& loss);
+
     void on_progress(Time now) { active_ = now; }  // a slow peer has taken bytes
+
+    // Ends the stream if it has been silent for its timeout: with status 408 or 504, or with a reset if a response has
+    // begun. A password that was not checked within `queue_timeout` gives status 429.
     void on_time(Time now);
 
     // Continues with the configuration of a reload. Call it only with Mode::tcp.
@@ -52,29 +68,44 @@ public:
 
     // ---- `basic_auth`; it comes before the server
     [[nodiscard]] bool awaits_login() const { return destination_.login != nullptr; }
+
+    // Returns the next check that the request must pass. Call it only while awaits_login().
     [[nodiscard]] const PasswordCheck& password_check() const { return destination_.login->checks.back().second; }
+
+    // Takes the result of password_check(). A wrong password gives status 401. After a right one, a second check may
+    // follow. Call it only while awaits_login().
     void on_password(bool is_right);
 
     // ---- `compress`
+    // Returns true while the stream has a compressor. It drops that at the head of a response that stays as it is.
     [[nodiscard]] bool may_compress() const { return destination_.compressor != nullptr; }
-    void flush_compressor();  // call it after the last message of a read
+
+    // Sends the client all that the compressor holds, if there is one. Call it after the last message of a read.
+    void flush_compressor();
 
     // ---- the server
+    // Returns true if the stream has no server and has not ended. That includes the wait for a login or a file.
     [[nodiscard]] bool needs_server() const { return server_.codec == nullptr && !has_ended(); }
 
     // Sends the request so far. `address` is as configured, and `port` is the one of the connection.
     void attach(http::Channel server, const Endpoint& address, std::uint16_t port);
 
+    // Notes that the connection to the server is open. A tunnel begins here, and cannot go to another server any more.
     void on_connected();
+
+    // Lets the failed servers be tried again. They still count in Attempts::failures().
     void forget_failed_servers() { attempts_.forget_failed(); }
 
-    // Answers the client with an error. The log gets `reason`, unless a server has failed.
+    // Answers the client with status 503, with 502 if a server may have read the request, or with 429 during a login.
+    // Without HTTP it ends the connection. The log gets `reason`, unless a server has failed.
     void on_no_server(std::string_view reason);
 
-    // Answers a request for a route with `webroot`. `text` is null if there is no such file.
+    // Answers a request for a route with `webroot` with status 200 and `text`, or with 404 if `text` is null.
     void on_file(const std::string* text);
 
-    // Whether the request should take the risk of a connection that has been idle for this long.
+    // Returns true if the request may take the risk of a connection that has been idle for this long. One that can
+    // always be repeated may. Any other may if it is not its client's first, and `idle` is less than a second. No
+    // request may after it has lost an idle connection.
     [[nodiscard]] bool may_reuse(Duration idle) const;
 
     // ---- the state
@@ -86,9 +117,16 @@ public:
     [[nodiscard]] const Access& access() const { return access_; }     // without the texts of the request
     [[nodiscard]] RequestFailure failure() const { return failure_; }  // valid if it has ended with no status or 5xx
     [[nodiscard]] ServiceConfig& config() const { return *config_; }
+
+    // Returns the route. Call it only if destination() has one; it does not check that.
     [[nodiscard]] ServiceConfig::PreparedRoute& route() const { return *destination_.route; }
+
     [[nodiscard]] Pool& pool() const { return *route().pool; }  // only if it has needed a server
+
+    // Returns the time of the latest message of either side, or of on_progress().
     [[nodiscard]] Time last_active() const { return active_; }
+
+    // Returns true for TCP or TLS that is passed through, and after status 101.
     [[nodiscard]] bool is_tunnel() const { return response_.kind() == Response::Kind::tunnel; }
 
     // Returns true if the server could take more of the request, and the client owes it.
@@ -100,6 +138,7 @@ public:
     // Both messages have ended, but the last bytes of an upload or of a tunnel still wait in a codec.
     [[nodiscard]] bool is_flushing() const;
 
+    // Returns true if both messages have ended and the stream does not flush any more. It can then be destroyed.
     [[nodiscard]] bool is_over() const { return has_ended() && !is_flushing(); }
 
 private:

@@ -15,14 +15,23 @@ public:
     explicit TunnelCodec(Peer peer) : peer_(peer), has_head_(peer == Peer::server) {}
 
     using Codec::send;
+
+    // A TLS client gets its Head when the ClientHello is complete. An invalid one closes the codec without an event.
     [[nodiscard]] std::optional<Event> decode(std::string_view& bytes, bool is_last) override;
+
     void send(StreamId /*stream*/, const Head& /*head*/) override {}
     void send(StreamId stream, const Data& data) override;
     void send(StreamId stream, End end) override;
+
+    // Aborts the connection. For a TLS client, a Reset with a status closes it in order instead, and status 404 first
+    // sends the alert "unrecognized_name".
     void send(StreamId stream, const Reset& reset) override;
+
     [[nodiscard]] std::uint64_t raw_bytes() const override;
     [[nodiscard]] bool sends_raw() const override { return true; }
     [[nodiscard]] bool is_in_head() const override { return !has_head_ && !hello_.empty(); }
+
+    // Aborts the connection of a TCP client, and closes any other in order.
     void time_out() override { state_ = peer_ == Peer::tcp_client ? State::aborted : State::closed; }
 
 private:

@@ -23,8 +23,8 @@ public:
     // Begins to watch the local address of a new client.
     void on_client(const IpAddress& local);
 
-    // Returns the addresses that have been missing for kPatience. Call it every second.
-    // `used`: the local addresses of all clients.
+    // Returns the watched addresses that the host once had, and has lacked for kPatience. Call it every second.
+    // `used`: the local addresses of all clients. It stops watching the others.
     [[nodiscard]] std::vector<IpAddress> find_lost(Time now, const std::set<IpAddress>& used);
 
 private:

@@ -48,7 +48,8 @@ public:
     // object must live until the handshake is done.
     [[nodiscard]] TlsConnection accept(int socket, Alpn highest = Alpn::http2) const;
 
-    // Returns a number that changes with `client_ca`. A session from before such a change must not be resumed.
+    // Returns a number that changes with `client_ca` and `client_certificate`; it is 0 without `client_ca`. A session
+    // from before such a change must not be resumed.
     [[nodiscard]] std::uint64_t policy() const { return policy_; }
 
 private:

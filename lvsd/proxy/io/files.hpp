@@ -9,7 +9,9 @@
 
 namespace lvs::proxy {
 
-// Appends the small, world-readable files. `folder` ends with a slash. A missing folder counts as empty.
+// Appends the regular, world-readable files of up to 4,096 bytes, and skips links and hidden files. `folder` ends with
+// a slash. A missing folder counts as empty. It fails if it cannot read the folder, or after 256 entries if there are
+// more.
 [[nodiscard]] Result<void> read_folder(const std::string& folder, wire::Files& out);
 
 struct LogFile {
@@ -21,7 +23,7 @@ struct LogFile {
 // Opens a regular file for appending, or creates it.
 [[nodiscard]] Result<LogFile> open_log(const std::string& path);
 
-// Whether open_log() would succeed in this process. It creates and changes nothing.
+// Returns the error that open_log() would have in this process, or success. It creates and changes nothing.
 [[nodiscard]] Result<void> check_log(const std::string& path);
 
 }  // namespace lvs::proxy

@@ -38,7 +38,7 @@ public:
     // Applies the rules for the journal from now on. Call it if standard error leads to the journal.
     void use_journal() { has_journal_ = true; }
 
-    // Queues a line, which must end with a newline.
+    // Queues a line, which must end with a newline. If the queue is full, it drops the line and counts it.
     void add(const File& file, std::string_view line);
 
     // Lets the thread release the file after its lines, because close(2) can block, too.

@@ -73,32 +73,40 @@ public:
     void set_workers(unsigned count);
 
     // Takes the complete list of services and sends the changes to the workers. The first service starts the workers.
+    // It returns no error. An address that it cannot listen on goes to on_refused, and a failed start to on_worker.
     void configure(std::vector<Service> services);
 
     // `services` is the list of the latest configure() with these changes. Sends only the servers that differ.
     void update_pools(const std::vector<Service>& services, const PoolChanges& changes);
 
+    // Sends the secrets for TLS session tickets to all workers, also to later ones. The first secret encrypts.
     void set_ticket_secrets(std::vector<std::string> secrets);
+
+    // Replaces the addresses that move. The listening sockets ignore their SYNs, the workers drain or reset their
+    // connections, and open_connections() begins anew. An empty map ends all moves.
     void set_moves(Moves moves);
 
     // Replaces the blocked networks. They must be sorted, and none may contain another.
     void set_blocked(std::vector<Prefix> networks);
 
-    // Returns the heaviest clients. A client can have a count from each worker.
+    // Returns the heaviest clients, unsorted. A client can have a count from each worker.
     [[nodiscard]] std::vector<ClientCount> read_clients() const;
 
+    // Returns the latest count of connections for each moving address. An address is absent until it has been counted.
     [[nodiscard]] const OpenConnections& open_connections() const { return counter_.open(); }
 
     // Gives each worker a new socket for late binding. Call it when the kernel module has been loaded.
     void join_late_binding() const;
 
-    // The error of an address that cannot be listened on. configure() tries again.
+    // Returns the error of the first address in refused(), or nullopt if there is none. configure() tries again.
     [[nodiscard]] std::optional<Error> refusal() const;
 
     // Why clients get no answer: an address cannot be listened on, or all workers keep failing. Empty: neither.
+    // The address of an optional service does not count.
     [[nodiscard]] std::string error() const;
 
     // Opens the access logs anew, because one may have been rotated. Call it every second.
+    // It returns at once, and another thread opens the files. A failure shows in resource_error().
     void reopen_logs();
 
     // Shows the workers that an lvsd runs, and frees the rows of processes that have ended. Call it every second.
@@ -125,22 +133,33 @@ public:
 
     // Returns the counters of one part of a service. The active requests of a server include those that came through a
     // removed service.
+    // They are zero for an unknown service or part, except for `active` of a server that still has connections.
     [[nodiscard]] StatsTable::Total total(const std::string& service, std::uint64_t part) const;
 
+    // Returns the listening sockets by their address.
     [[nodiscard]] const std::map<Endpoint, Fd>& listeners() const { return listeners_; }
+
     [[nodiscard]] std::uint64_t listener_generation() const { return listener_generation_; }  // rises when they change
-    [[nodiscard]] std::vector<Fd> memory_for_handoff() const;  // empty without a listener
+
+    // Returns new descriptors for the two files of the SharedMemory, or none without a listener or without that memory.
+    [[nodiscard]] std::vector<Fd> memory_for_handoff() const;
+
+    // Returns the pids of this lvsd's workers that have a process now. The list has none of a former lvsd.
     [[nodiscard]] std::vector<pid_t> pids() const;
 
     // Takes over the listening sockets with their accept queues, and memory_for_handoff() in its order, from the
     // previous lvsd. Call it before the first configure().
+    // If the memory is missing or has another format, it silently makes a new one when the workers start.
     void adopt(std::vector<Fd> descriptors);
 
     // Lets the processes go on alone. They take no more clients, and end when their connections have ended.
     void detach();
 
+    // Stops the workers, which ends their connections, and closes the listening sockets.
     void stop();
-    [[nodiscard]] const std::map<Endpoint, Error>& refused() const { return refused_; }  // it cannot listen there
+
+    // Returns the addresses that lvsd cannot listen on, each with its latest error.
+    [[nodiscard]] const std::map<Endpoint, Error>& refused() const { return refused_; }
 
 private:
     using Reported = std::map<std::uint32_t, Time>;  // when a wire::Shortage last had the service with this id

@@ -24,8 +24,10 @@ public:
 
     [[nodiscard]] SharedMemory& memory() const { return *memory_; }
 
-    // Both return new descriptors: that of the control part, and then that of the counters.
+    // Returns new descriptors: a read-only one of the control part, and then one of the counters.
     [[nodiscard]] std::vector<Fd> for_worker() const { return with_counters(read_only_control_); }
+
+    // Returns new, writable descriptors for the next lvsd: that of the control part, and then that of the counters.
     [[nodiscard]] std::vector<Fd> for_handoff() const { return with_counters(control_); }
 
 private:

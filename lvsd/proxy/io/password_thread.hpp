@@ -24,7 +24,8 @@ public:
     // Begins a check. Call it only after the result of the previous one was taken.
     void start(const PasswordCheck& check);
 
-    // Returns whether the password has the hash, or nullopt if no result waits.
+    // Takes the result of the check, without waiting: true if the password is the one of the hash, and false also if
+    // the hash cannot be computed. Returns nullopt if no result waits.
     [[nodiscard]] std::optional<bool> take_result();
 
 private:

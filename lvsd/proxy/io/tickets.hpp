@@ -21,7 +21,8 @@ public:
     // The first secret encrypts, and all decrypt. An empty list changes nothing: a handshake may be under way.
     void set_secrets(const std::vector<std::string>& secrets);
 
-    // Call it before the handshake. A session resumes only in a service of the same name.
+    // Lets the connection use these keys; without a secret it gets no tickets. Call it before the handshake. A session
+    // resumes only with the same `service` and the same `policy` (Certificates::policy()).
     void attach(SSL* connection, const std::string& service, std::uint64_t policy = 0) const;
 
 private:

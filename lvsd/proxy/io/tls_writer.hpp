@@ -37,8 +37,10 @@ public:
     // Sends the waiting records. False: some are left, and errno says why.
     [[nodiscard]] bool flush();
 
-    // Both are encrypted bytes.
+    // Returns the encrypted bytes that wait for the socket.
     [[nodiscard]] std::size_t unsent() const { return records_.size(); }
+
+    // Returns the encrypted bytes that the socket has taken since attach().
     [[nodiscard]] std::uint64_t total_sent() const { return total_sent_; }
 
 private:

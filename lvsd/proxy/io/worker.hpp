@@ -44,10 +44,12 @@ public:
     Proxy(const Proxy&) = delete;
     Proxy& operator=(const Proxy&) = delete;
 
-    // Call it before install_seccomp(). `max_files`: how many descriptors this process may have.
+    // Sets up epoll, reads the system's certificate authorities, and greets lvsd. It fails only if epoll does. Call it
+    // before install_seccomp(). `max_files`: how many descriptors this process may have.
     [[nodiscard]] Result<void> open(std::uint32_t max_files);
 
-    // Runs until lvsd and the last client are gone, and then returns success.
+    // Runs until lvsd and the last client are gone. Only then does it return the error, if it has failed to add a
+    // listening socket to epoll.
     [[nodiscard]] Result<void> run();
 
 private:

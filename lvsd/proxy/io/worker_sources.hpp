@@ -18,10 +18,12 @@ inline constexpr std::uint32_t kStream = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLL
 // Several processes wait for the same socket, and only one must wake for each connection.
 inline constexpr std::uint32_t kAccept = EPOLLIN | EPOLLEXCLUSIVE;
 
+// Returns true if errno says that the last call should be tried again: EAGAIN or EINTR.
 inline bool would_block() {
     return errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR;
 }
 
+// Returns the local address and port of the socket. It ignores an error of getsockname(2).
 inline Endpoint local_end_of(int socket) {
     sockaddr_storage address{};
     socklen_t size = sizeof address;
@@ -30,7 +32,9 @@ inline Endpoint local_end_of(int socket) {
 }
 
 struct Proxy::Service : ServiceState {
+    // Replaces the certificates and `tls_policy`, and moves from `tls`. Without a certificate, no TLS ends here.
     void take(wire::Tls& tls);
+
     std::shared_ptr<const Certificates> certificates;  // owners: this service and handshakes; null: no TLS ends here
     std::vector<Listener*> listeners;
 };
@@ -56,6 +60,8 @@ struct Proxy::Socket : Source {
     Socket(Fd socket, Connection& of) : Source(Kind::socket, std::move(socket)), connection(of) {
         of.socket = fd.get();
     }
+
+    // Sets the flags for these events of epoll. It clears none.
     void on_events(std::uint32_t events) {
         can_read |= (events & (EPOLLIN | EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0 || (tls && !connection.is_open);
         can_write |= (events & (EPOLLOUT | EPOLLHUP | EPOLLERR)) != 0;
@@ -63,12 +69,14 @@ struct Proxy::Socket : Source {
         has_failed |= (events & EPOLLERR) != 0;
         has_urgent |= (events & EPOLLPRI) != 0;
     }
-    void begin_tls(TlsConnection with) {  // null: OpenSSL has failed
+
+    // Takes the TLS connection, and gives its output to `tls_writer`. Null means that OpenSSL has failed.
+    void begin_tls(TlsConnection with) {
         tls = std::move(with);
         if (tls) tls_writer.attach(tls.get(), fd.get());
     }
 
-    // A large read promises more of them. A few bytes are cheaper to copy.
+    // Updates `splices` after a read of `size` bytes. A large read promises more, and a few bytes are cheaper to copy.
     void on_read(ssize_t size) {
         if (size >= 8192)
             splices = 8;
@@ -76,7 +84,7 @@ struct Proxy::Socket : Source {
             --splices;
     }
 
-    // The kernel reports an error only once, so the socket remembers it.
+    // Marks the socket as failed, and stores the first errno, because the kernel reports an error only once.
     void on_error(int number) {
         can_read = true;
         has_ended = true;

@@ -15,6 +15,9 @@ namespace lvs::director {
 class HungServers {
 public:
     using Totals = std::function<proxy::StatsTable::Total(std::uint64_t part)>;
+
+    // Reads the counters, and notes since when each server has owed a response. It forgets all servers while the
+    // service uses late binding or has no client.
     void update(Time now, const engine::ServiceStatus& status, const Totals& total_of);
 
     // Returns true if at least ten requests wait for the servers in use of this pool, and each of these servers has

@@ -38,6 +38,7 @@ namespace lvs::director {
 using ProxyTotals = std::function<proxy::StatsTable::Total(const std::string& service, std::uint64_t part)>;
 
 // The counters of a whole service in TCP or TLS mode, with each connection as one request.
+// A connection that has reached no server counts as status 5xx.
 [[nodiscard]] proxy::Counts connections_as_requests(const proxy::Counts& whole);
 
 class Outliers {
@@ -60,14 +61,17 @@ public:
     // Rises when a failure, a fault or an ejection begins or ends.
     [[nodiscard]] std::uint64_t generation() const { return outliers_.generation; }
 
-    // Returns null if the part has had no request.
+    // Returns the state of a part as of the last update(), or null if it is unknown or has had no request.
     [[nodiscard]] const Part* find(const std::string& service, std::uint64_t part) const;
 
+    // Returns true if the route or the whole service fails by the rules above. It is false for a server or an unknown
+    // part.
     [[nodiscard]] bool is_failing(const std::string& service, std::uint64_t part) const;
 
-    // Returns the sum of the part's recent requests.
+    // Returns the sum of the part's recent requests. It is zero for an unknown part.
     [[nodiscard]] proxy::Counts recent(const std::string& service, std::uint64_t part) const;
 
+    // Returns true if this server in a pool was ejected at the last update(). It is false for an unknown part.
     [[nodiscard]] bool is_ejected(const std::string& service, std::uint64_t part) const;
 
     // Returns the totals and the recent requests of a part for the status. With `is_route`, a request without a status

@@ -19,13 +19,14 @@ namespace lvs::director {
                                                            const CertificateFiles& certificates,
                                                            const Outliers& outliers = {});
 
-// Updates the changed pools in `services`, a result of proxied_services() for the same configuration. The work does not
-// depend on the number of other pools. Absent: more than servers has changed, so make the list anew.
+// Updates the changed pools in `services`, a result of proxied_services() for the same configuration, and returns their
+// positions. The work does not depend on the number of other pools. Returns nullopt if more than servers has changed;
+// then make the list anew.
 [[nodiscard]] std::optional<proxy::PoolChanges> update_pools(std::vector<proxy::Service>& services,
                                                              const std::vector<engine::ChangedPools>& changed,
                                                              const Outliers& outliers = {});
 
-// Fills in the routes and the traffic of such a service.
+// Adds the traffic, the queues and the routes of a service of lvsd-proxy to `out`, which must have its servers already.
 void show_routes(const engine::ServiceStatus& status, const ProxyTotals& total_of, status::Service& out,
                  const Outliers& outliers = {});
 
@@ -36,7 +37,8 @@ struct LateBinding {
     std::array<bool, 2> is_forwarding{};  // IPv4 and IPv6
     bool has_early_demux = false;         // net.ipv4.tcp_early_demux must be 0, and lvsd cannot set it
 
-    // Returns which services of this family can use late binding.
+    // Returns `none` if the module lacks late binding. Returns `existing_only` if the host does not forward this
+    // family, or with `has_early_demux`. Otherwise it returns `all`.
     [[nodiscard]] engine::LateBindingSupport support(Family family) const;
 
     // Returns whether the service uses late binding, and if not, why. Returns nullopt if it cannot apply, because the

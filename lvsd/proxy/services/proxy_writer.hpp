@@ -13,7 +13,11 @@ public:
     ProxyWriter(RunningConfig& config, const Tls& tls, const Outliers& outliers, Output& out, DesiredProxy& own)
         : config_(config), tls_(tls), outliers_(outliers), out_(out), own_(own) {}
 
+    // Emits KillOrphanedProxies in Phase::taking_over, if a service of lvsd-proxy has Select::one.
     void on_phase(Time now, Phase phase) override;
+
+    // Emits the changed pools if only servers have changed, and otherwise replaces Desired::proxy. It does nothing if
+    // the configuration, the certificates, the outliers and the engine are as before.
     void update();
 
 private:

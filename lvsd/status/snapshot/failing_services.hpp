@@ -19,7 +19,9 @@ void mark_failing_services(const Readings& readings, const engine::Engine& engin
 // The engine does not know the state `failing`, so it cannot say since when a service has had it.
 class FailingSince {
 public:
-    void fill(status::Snapshot& snapshot);  // sets `since` of its services
+    // Sets `since` of each failing service to the time of the first snapshot in which it failed. After a recovery,
+    // `since` is at least the time of that snapshot. Call it for each new snapshot.
+    void fill(status::Snapshot& snapshot);
 
 private:
     struct Change {

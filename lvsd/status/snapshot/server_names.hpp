@@ -14,6 +14,7 @@ namespace lvs::director {
 
 class ServerNames {
 public:
+    // Learns the name, or else the host name, of each server. The names of removed servers stay until the next call.
     void configure(const model::Config& config);
 
     // If the details `service` and `server` are those of a server with a name: adds the detail `server_name`, and puts

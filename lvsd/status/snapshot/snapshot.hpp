@@ -58,14 +58,16 @@ struct Readings {
     Extent extent = Extent::full;
 };
 
-// Returns the previous clock offset, unless the wall clock was set. A newly measured offset differs slightly each time,
-// and would change every timestamp in every snapshot.
+// Returns `before_ns`, or `measured_ns` if they differ by 100 ms or more, because then the wall clock was set. A newly
+// measured offset differs slightly each time, and would change every timestamp in every snapshot.
 [[nodiscard]] std::int64_t steady_offset(std::int64_t before_ns, std::int64_t measured_ns);
 
-// The routers alone, with monotonic times and without the reasons of their trackers.
+// Returns the status of each configured router, with monotonic times and without the reasons of its trackers. A router
+// that `vrrp` does not know has no instances.
 [[nodiscard]] std::vector<status::Router> router_states(const model::Config& config, const vrrp::Snapshot& vrrp);
 
-// Returns why a router cannot use one of its interfaces, for the first such router. Absent: all routers can.
+// Returns a sentence about the first router that cannot add a virtual address, or whose address or route needs an
+// interface that is missing or down. Absent: no router has such a fault.
 [[nodiscard]] std::optional<std::string> interface_fault(const vrrp::Snapshot& vrrp);
 
 // Returns the state with its alerts and totals. `announced` has, by service, the state of its announcement.

@@ -29,20 +29,28 @@ public:
     // The last word for "router NAME", "quorum SERVICE" and "server SERVICE ADDRESS:PORT".
     using Notified = std::map<std::string, std::string>;
 
-    void restore(const Notified& former) { notified_.replace(former); }  // before the first configure()
+    // Takes over the last words of a former lvsd, so that they are not repeated. Call it before the first configure().
+    void restore(const Notified& former) { notified_.replace(former); }
+
+    // Learns which objects have a program, and forgets all others. It makes no event. A renamed router keeps its word.
+    // A new server counts as UP, or as DOWN if one of its checks starts down.
     void configure(const model::Config& config);
+
+    // Returns the last word of each object with a program, for restore() in the next lvsd.
     [[nodiscard]] const Versioned<Notified>& notified() const { return notified_; }
 
-    // Returns `shown`, and then an event for each other router of the sync group that has a transition.
+    // Records an event of VRRP; `shown` is its event_of(). Returns `shown`, with the detail `transition` if its router
+    // has one, and then an event for each other router of the sync group that has a transition.
     [[nodiscard]] Events on_event(const vrrp::Event& event, events::Event shown);
 
     // Makes up for lost events of VRRP: returns the transitions if the role differs from that of the last event.
+    // It returns none for an unknown router or family, and before the first event of that family.
     [[nodiscard]] Events on_role(const std::string& name, Family family, bool is_master);
 
-    // Returns the transitions of the routers in FAULT, which stop without an event.
+    // Returns the STOP transitions of the routers in FAULT, which stop without an event of VRRP.
     [[nodiscard]] Events on_stop();
 
-    // Sets `is_transition` in the changes of quorums and servers.
+    // Sets `is_transition` in each change of a quorum or a server that gives it a new word, and records that word.
     void mark(engine::Changes& changes);
 
 private:

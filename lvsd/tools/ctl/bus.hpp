@@ -32,20 +32,22 @@ public:
     using Fill = std::function<int(sd_bus_message*)>;
     static constexpr std::uint64_t kDeadlineUs = 10'000'000;
 
-    // Calls a method of the Manager, and returns the reply. Without `fill` the call has no arguments.
+    // Calls a method of the Manager, and returns the reply. Without `fill` the call has no arguments. The reply is
+    // never null. Fails if lvsd refuses, cannot be reached, or does not answer within `deadline_us` microseconds.
     [[nodiscard]] std::expected<MessagePtr, CallFailure> request(const char* method, const Fill& fill = {},
                                                                  std::uint64_t deadline_us = kDeadlineUs) const;
 
-    // Calls a method of the Manager, for callers that need not know whether lvsd itself refused.
+    // Calls request() with the default deadline, for callers that need not know whether lvsd itself refused.
     [[nodiscard]] Result<MessagePtr> call(const char* method, const Fill& fill = {}) const;
 
     // Names the connection for errors: "socket /run/lvsd/lvsd.sock".
     [[nodiscard]] const std::string& where() const { return where_; }
 
-    // Makes wait_signal() return the Manager's signals of this name.
+    // Makes wait_signal() return the Manager's signals of this name. It replaces an earlier name. Fails if lvsd or the
+    // bus refuses, or cannot be reached.
     [[nodiscard]] Result<void> subscribe(const char* signal);
 
-    // Waits for the next signal. An error means that the connection to lvsd is lost.
+    // Waits without a deadline for the next subscribed signal, and returns it. An error means that lvsd is lost.
     [[nodiscard]] Result<MessagePtr> wait_signal();
 
 private:

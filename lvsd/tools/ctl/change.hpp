@@ -13,10 +13,11 @@ namespace lvs::ctl {
 
 inline constexpr std::uint64_t kLong = 120'000'000;  // microseconds; lvsd needs long to plan a large file
 
-// Asks lvsd with the deadline kLong. On a terminal it says after two seconds what it waits for.
+// Asks lvsd with the deadline kLong. On a terminal it says after two seconds what it waits for. It returns and fails as
+// ask() does.
 [[nodiscard]] Result<std::string> ask_patiently(const Source& source, MethodCall question, std::string_view waits_for);
 
-// Converts a duration that is_duration() has accepted. An empty text gives 0.
+// Returns a duration such as "30s" in microseconds. An empty text gives 0. Any other text must pass is_duration().
 [[nodiscard]] std::uint64_t microseconds(const std::string& span);
 
 // Refuses a duration of 0, because on D-Bus it means "never".
@@ -25,9 +26,11 @@ inline constexpr std::uint64_t kLong = 120'000'000;  // microseconds; lvsd needs
 // Returns a JSON string after printable(). Throws if the value is no string.
 [[nodiscard]] std::string text_of(const boost::json::value& text);
 
+// Adds the flag --dry-run, which sets `is_dry_run`.
 void declare_dry_run(CLI::App& app, bool& is_dry_run);
 
-// Prints the answer of a dry run. Returns kFailed if a director would refuse the command.
+// Prints the answer of a dry run. Returns kFailed if a director would refuse the command. Throws if the answer is not
+// the expected JSON.
 [[nodiscard]] int report_dry_run(const Context& context, const std::string& answer);
 
 // The state from which --json derives `changed`. Nothing without --json, or if lvsd does not give it.

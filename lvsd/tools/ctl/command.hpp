@@ -39,7 +39,11 @@ public:
     Command(const Command&) = delete;
     Command& operator=(const Command&) = delete;
     virtual ~Command() = default;
+
+    // Adds the command's options and arguments to `app`, before the command line is parsed.
     virtual void declare(CLI::App& app) = 0;
+
+    // Does the work, and returns the exit status. It prints its own errors; main.cpp reports an exception as a failure.
     virtual int run(const Context& context) = 0;
 
     // Returns the path of a configuration that main.cpp reads on the caller's machine. Empty: there is none.
@@ -58,7 +62,7 @@ std::unique_ptr<Command> make_command() {
     return std::make_unique<T>();
 }
 
-// The tables, each in the file that implements its commands.
+// Each function returns the static table of the commands that one file implements.
 [[nodiscard]] std::span<const CommandRow> show_commands();        // show.cpp
 [[nodiscard]] std::span<const CommandRow> events_commands();      // events_command.cpp
 [[nodiscard]] std::span<const CommandRow> apply_commands();       // apply.cpp
@@ -76,6 +80,7 @@ std::unique_ptr<Command> make_command() {
 
 // ---- shared by the commands
 
+// Returns the validator for an option whose value is a duration such as "30s" or "2h".
 [[nodiscard]] const CLI::Validator& is_duration();
 
 // Warns on standard error if the client is blocked. It stays silent if the caller may not list the blocks.

@@ -60,12 +60,15 @@ struct MethodCall {
     std::uint64_t deadline_us = 10'000'000;
 };
 
-// Returns the answer. The error code operation_canceled means that lvsd refused; its reason is the error's context.
+// Connects to lvsd, calls the method, and returns its answer. It blocks up to the deadline. The error code
+// operation_canceled means that lvsd or its warden refused; the reason is the error's context. Any other error names
+// the socket or the bus.
 [[nodiscard]] Result<std::string> ask(const Source& source, const MethodCall& question);
 
 // Returns the JSON of Describe(). The error names the socket or bus that was tried.
 [[nodiscard]] Result<std::string> fetch_description(const Source& source);
 
+// Returns lvsd's state with only the selected services. Fails as ask() does, or if the answer cannot be parsed.
 [[nodiscard]] Result<status::Overview> fetch_overview(const Source& source, const status::Selection& selection,
                                                       std::uint64_t deadline_us = MethodCall{}.deadline_us);
 
@@ -95,12 +98,15 @@ public:
     explicit Table(std::vector<Column> columns, std::vector<std::string_view> minor = {})
         : columns_(std::move(columns)), minor_(std::move(minor)) {}
 
-    void add(std::vector<Cell> row);  // one cell per column
+    // Appends a row, and makes its texts printable(). The row must have one cell for each column; nothing checks that.
+    void add(std::vector<Cell> row);
 
+    // Returns the titles, and then the rows.
     // Every column is as wide as its widest cell. If that is wider than `width`, sentences go below their rows, then
     // the minor columns are dropped, and then the widest ones are cut. With `one_line_each`, sentences are cut instead.
     [[nodiscard]] Lines lines(std::size_t width, bool one_line_each = false) const;
 
+    // Returns lines() as one text, with a line end after each line. `color` turns ANSI colours on.
     [[nodiscard]] std::string render(bool color, std::size_t width = kAnyWidth) const;
 
 private:
@@ -111,14 +117,17 @@ private:
     std::vector<std::vector<Cell>> rows_;
 };
 
-// Appends the text, broken between words. The first line begins with `lead`, the others with `indent` spaces.
+// Appends the text, broken between words. The first line begins with `lead`, the others with `indent` spaces. An empty
+// text appends nothing.
 void wrap(Lines& out, const Cell& text, std::size_t width, std::string_view lead = "", std::size_t indent = 2);
 
 // Cuts the text to at most `width` characters; "~" stands for the rest.
 [[nodiscard]] std::string shorten(std::string_view utf8, std::size_t width);
 
-// `color` turns ANSI colours on.
+// Joins the lines. Each loses its trailing blanks, and gets a line end. `color` turns ANSI colours on.
 [[nodiscard]] std::string to_text(const Lines& lines, bool color);
+
+// Returns the text between the ANSI codes of its style. It stays as it is without `color`, or if it is plain or empty.
 [[nodiscard]] std::string paint(std::string_view text, Style style, bool color);
 
 // Replaces control characters, including C1, by '?'.
@@ -147,7 +156,7 @@ struct View {
 // Renders `lvsctl status --all`, with every router, service and server.
 [[nodiscard]] std::string render_status(const status::Snapshot& snapshot, const View& view);
 
-// Writes a time span in its two largest units: "3d4h", "12m", "0s".
+// Writes a time span in its two largest units: "3d4h", "12m", "0s". A negative span gives "0s".
 [[nodiscard]] std::string short_span(Duration span);
 
 }  // namespace lvs::ctl

@@ -13,13 +13,14 @@ namespace lvs::ctl {
 // Reads a configuration file, and the files that it includes by a relative pattern.
 //
 // `path` may be "-" or a pipe. An empty text from those is an error, because the program that should write it has
-// failed.
+// failed. It also fails if a file cannot be read, or if all have more than 30 MiB together.
 [[nodiscard]] Result<model::DraftFiles> read_draft(const std::string& path);
 
 // Encodes a draft for the standard input of the lvsctl on another host.
 [[nodiscard]] std::string encode_draft(const model::DraftFiles& draft);
 
-// Reads the result of encode_draft() from standard input.
+// Reads the result of encode_draft() from standard input. Fails with bad_message unless that is a JSON array with a
+// file. Throws if a file lacks a member.
 [[nodiscard]] Result<model::DraftFiles> receive_draft();
 
 }  // namespace lvs::ctl

@@ -29,7 +29,8 @@ struct Filter {
 // Returns the names by which a person can mean a server: NAME[:PORT] and ADDRESS[:PORT], each also after SERVICE/.
 [[nodiscard]] std::vector<std::string> names_of(const status::Service& service, const status::Server& server);
 
-// Returns whether one of those names matches one of the patterns, or there is no pattern.
+// Returns whether one of those names matches one of the patterns, or there is no pattern. Only a pattern with a slash
+// applies to the names with SERVICE/.
 [[nodiscard]] bool has_name(const status::Service& service, const status::Server& server,
                             const std::vector<std::string>& patterns);
 
@@ -39,10 +40,19 @@ enum class CheckDetail : std::uint8_t { last_result, history };
 // Returns the checks of the servers of `service`; the text is empty if they have none.
 [[nodiscard]] std::string checks_table(const status::Service& service, CheckDetail detail, const View& view);
 
+// Returns the table of the servers that pass the filter; without any it has only the titles. A last line counts the
+// rows beyond the limit.
 [[nodiscard]] std::string servers_table(const status::Snapshot& snapshot, const Filter& filter, const View& view);
-[[nodiscard]] std::string routers_table(const status::Snapshot& snapshot, const Filter& filter, const View& view);
-[[nodiscard]] std::string certificates_table(const status::Snapshot& snapshot, const View& view);  // certificates.cpp
 
+// Returns the table of the routers that pass the filter, with one row for each IP family. A line counts the rows beyond
+// the limit. If the filter names routers, a table of their trackers follows.
+[[nodiscard]] std::string routers_table(const status::Snapshot& snapshot, const Filter& filter, const View& view);
+
+// Returns the table of all certificates, or a sentence if lvsd has none. In certificates.cpp.
+[[nodiscard]] std::string certificates_table(const status::Snapshot& snapshot, const View& view);
+
+// These return a JSON array of the servers, or of the routers' instances, that pass the filter. It has no line end, and
+// silently lacks the rows beyond the limit.
 [[nodiscard]] std::string servers_json(const status::Snapshot& snapshot, const Filter& filter);
 [[nodiscard]] std::string routers_json(const status::Snapshot& snapshot, const Filter& filter);
 

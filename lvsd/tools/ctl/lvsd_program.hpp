@@ -18,8 +18,9 @@ namespace lvs::ctl {
 // Becomes `PROGRAM ARGUMENTS`. Returns only if the program cannot be started: kFailed, after a message.
 [[nodiscard]] int become(const std::string& program, std::vector<std::string> arguments);
 
+// The end of a program. One that cannot be executed has the status 1, and `err` says why.
 struct LvsdOutput {
-    int status = -1;       // its exit status; -1: it was killed, or not started
+    int status = -1;       // its exit status; -1: it was killed, or no process could be made
     std::string out, err;  // standard output; standard error without the last line end
 };
 

@@ -20,7 +20,8 @@ int report_failure(const std::string& text, int status = kFailed);
 // Prints on standard error why lvsd refused, or that it cannot be reached and what to do. Returns kFailed.
 int report_error(const Error& error);
 
-// Every command that can change something calls this before it returns kDone. Its document must be an object.
+// Records the member `changed` of the JSON document, which must be an object. Every command that can change something
+// calls this before it returns kDone.
 void report_changed(bool has_changed);
 
 // The document with the members `error` and `changed`, as one line. Empty: nothing was recorded, as after a stream.

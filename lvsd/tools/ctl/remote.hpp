@@ -15,7 +15,8 @@ namespace lvs::ctl {
 inline constexpr const char* kSshOption = "--by-ssh";
 
 // Runs this command line on another host.
-// `host` is [USER@]HOST[:PORT], and `words` are the arguments of this process. Returns the exit status.
+// `host` is [USER@]HOST[:PORT], and `words` are the arguments of this process. Returns the exit status. If SSH fails or
+// the host has no lvsctl, it prints that and returns kFailed.
 [[nodiscard]] int run_over_ssh(const std::string& host, std::span<char*> words, const Context& context);
 
 // The person behind sudo, doas or su; empty: none.

@@ -41,12 +41,16 @@ struct EventFilter {
 [[nodiscard]] Level level_of(std::string_view word);
 [[nodiscard]] events::Subject subject_of(std::string_view word);
 
-[[nodiscard]] std::string event_time(status::WallTime time);  // "2026-11-22 15:04:05.123"
+// Returns the local time with milliseconds: "2026-11-22 15:04:05.123".
+[[nodiscard]] std::string event_time(status::WallTime time);
 
-// The last events of lvsd, the oldest first. In watch.cpp.
+// Returns at most `count` of the last events of lvsd, the oldest first. Fails if lvsd cannot be reached, refuses, or
+// misses the deadline. In watch.cpp.
 [[nodiscard]] Result<std::vector<WatchedEvent>> past_events(const Source& source, std::uint64_t count,
                                                             std::uint64_t deadline_us = MethodCall{}.deadline_us);
 
+// Returns true if the event is not older than `since`, and matches a pattern of each list that is not empty. `objects`
+// also applies to the event's service and server.
 [[nodiscard]] bool passes(const EventFilter& filter, const WatchedEvent& watched);
 
 // Returns an event as one line, such as this one:
@@ -54,12 +58,15 @@ struct EventFilter {
 //                           service=web"
 [[nodiscard]] std::string watch_line(const WatchedEvent& watched, const View& view);
 
-[[nodiscard]] Cell event_cell(const events::Event& event);  // as a sentence
+// Returns the event as a sentence, in the colour of its level.
+[[nodiscard]] Cell event_cell(const events::Event& event);
 
-// The last few events of these services, virtual routers and servers ("web 10.0.0.7:80"), as sentences.
+// The last few events of these services, virtual routers and servers ("web 10.0.0.7:80"), as sentences. It has a title
+// and at most ten events, without those of checks. Empty: there are none.
 [[nodiscard]] std::string last_events_text(const std::vector<WatchedEvent>& events, const std::set<std::string>& names,
                                            const View& view);
 
+// Returns the event as one line of JSON, with a line end.
 [[nodiscard]] std::string watch_json(const WatchedEvent& watched);
 
 }  // namespace lvs::ctl

@@ -12,7 +12,8 @@
 
 namespace lvs::import_from {
 
-// Text that could not be read becomes a remark of the draft.
+// Returns the top-level statements of the file and of those that it includes. It never fails: text that cannot be read
+// becomes a remark of the draft.
 [[nodiscard]] std::vector<Statement> read_blocks(const SourceFile& file, const Options& options, Draft& draft);
 
 // Splits as keepalived splits commands: both kinds of quotes join, and a backslash begins an escape sequence of C.

@@ -46,6 +46,8 @@ public:
 
     // Registers a file, and returns its number for Place::file.
     std::uint32_t add_file(const std::string& path);
+
+    // Returns the path for a result of add_file(). Throws std::out_of_range for any other number.
     [[nodiscard]] const std::string& file(std::uint32_t number) const { return files_.at(number); }
 
     // Adds a remark about a difference that does not change the behaviour.
@@ -60,18 +62,24 @@ public:
         warn(place, target, "UNSAFE: " + text);
     }
 
+    // Returns true after any call of unsafe().
     [[nodiscard]] bool is_unsafe() const { return is_unsafe_; }
 
     // Shortens a name, and replaces the characters that lvsd refuses by '-'. An empty name becomes "unnamed".
     [[nodiscard]] static std::string valid_name(std::string_view wanted);
 
-    // Reserves and returns a valid name like `wanted` that no other object of the section has.
+    // Reserves and returns a valid name like `wanted` that no other object of the section has. A name that is taken
+    // gets "-2", "-3" and so on.
     [[nodiscard]] std::string name(std::string_view section, std::string_view wanted);
 
     // Reserves and returns a name for the service, after its port or its firewall mark.
     [[nodiscard]] std::string service_name(const model::VirtualService& service);
 
+    // Returns the remarks in the order of their addition. Repeated ones are dropped, and after 2000 a last one says
+    // that the rest is missing.
     [[nodiscard]] const std::vector<Remark>& remarks() const { return remarks_; }
+
+    // Returns the same remarks as comments for lvsd.toml. One that matters begins with "LOOK: ".
     [[nodiscard]] const std::vector<config::Comment>& comments() const { return comments_; }
 
 private:

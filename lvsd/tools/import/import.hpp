@@ -97,10 +97,13 @@ struct Imported {
     [[nodiscard]] bool needs_review() const;
 };
 
+// Translates one file into an lvsd.toml. It never fails: the result has the problems as remarks, and says whether lvsd
+// accepts it. `kinds` are the kinds of checks that lvsd has.
 [[nodiscard]] Imported import_text(Format format, const SourceFile& file, std::span<const KindSpec> kinds,
                                    const Options& options);
 
-// Makes one configuration of several files, such as keepalived.conf and haproxy.cfg.
+// Makes one configuration of several files, such as keepalived.conf and haproxy.cfg. Like import_text(), it reports all
+// problems inside its result.
 [[nodiscard]] Imported import_texts(const std::vector<std::pair<Format, SourceFile>>& files,
                                     std::span<const KindSpec> kinds, Options options);
 

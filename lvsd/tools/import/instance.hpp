@@ -31,6 +31,8 @@ struct Instance {
     Programs programs = {};
     const RouterGroup* group = nullptr;
     std::string group_script = {};
+
+    // Returns true if the router has the priority 255 of an address owner.
     [[nodiscard]] bool is_owner() const { return router.priority.value() == 255; }
 };
 

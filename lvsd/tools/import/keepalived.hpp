@@ -56,13 +56,23 @@ void each_statement(const std::vector<Statement>& statements, Block block, const
 
 // For most keywords, keepalived reads the digits that a word begins with. For some it wants nothing but digits.
 enum class Digits : std::uint8_t { leading, only };
+
+// Takes the first argument as a number from `least` to `max`. Otherwise it drops the statement with a remark, and
+// returns nothing. A number with other characters adds a LOOK, or is dropped with Digits::only.
 [[nodiscard]] std::optional<std::int64_t> number_in(const Statement& statement, std::int64_t least, std::int64_t max,
                                                     const Scope& scope, Digits digits = Digits::leading);
+
+// Takes the first argument as seconds from `least` to `max`. Otherwise it drops the statement with a remark, and
+// returns nothing. Like keepalived, it reads a number with a unit as microseconds, and adds a LOOK.
 [[nodiscard]] std::optional<Duration> seconds_in(const Statement& statement, Duration least, Duration max,
                                                  const Scope& scope);
-[[nodiscard]] std::optional<bool> bool_in(const Statement& statement, const Scope& scope);  // no argument: true
 
-// Reads garp_master_delay or garp_master_refresh, within the limits of lvsd.
+// Takes the first argument as parse_bool() reads it; no argument means true. Otherwise it drops the statement with a
+// remark, and returns nothing.
+[[nodiscard]] std::optional<bool> bool_in(const Statement& statement, const Scope& scope);
+
+// Reads garp_master_delay or garp_master_refresh, within the limits of lvsd. An invalid value adds a remark, and leaves
+// `into` as it is.
 void read_garp(const Statement& statement, std::optional<Duration>& into, const Scope& scope);
 
 // ---- addresses, routes and rules, in the syntax of ip(8). For a line that is left out, these return nullopt.
@@ -73,6 +83,8 @@ struct Entry {
     const Statement* line = nullptr;
     bool is_tracked = true;  // it has no `no_track`
 };
+
+// These parse one line of virtual addresses, routes or rules. They return nothing for a line that is left out.
 [[nodiscard]] std::optional<Entry<model::VirtualAddress>> address_in(const Statement& line, const Scope& scope);
 [[nodiscard]] std::optional<Entry<model::Route>> route_in(const Statement& line, const Scope& scope);
 // Priority 0: the line has none.
@@ -86,9 +98,13 @@ inline constexpr std::size_t kMaxAddresses = 4096;  // per service
 
 // ---- programs
 
-// Takes "/path argument 'another one'". env(1) finds a program without a path.
+// Takes "/path argument 'another one'". env(1) finds a program without a path. Returns the words of the command. If it
+// is empty or a quote stays open, it drops the statement with a remark, and returns nothing.
 [[nodiscard]] std::optional<Words> program_in(const Statement& statement, const Scope& scope);
-[[nodiscard]] std::string user_in(const Statement& statement, std::size_t at);  // takes "USER [GROUP]"
+
+// Takes "USER [GROUP]" from word `at` on, and returns the user. Empty: there is none. A group with another name stays
+// in the account.
+[[nodiscard]] std::string user_in(const Statement& statement, std::size_t at);
 
 // Adds a LOOK if keepalived would not run the program on this machine, or if its text needs keepalived.
 // An empty `user` is the global one.
@@ -105,7 +121,8 @@ struct Programs {
     std::vector<Program> list;
 };
 
-// Takes "notify_master PROGRAM [USER [GROUP]]".
+// Takes "notify_master PROGRAM [USER [GROUP]]". It adds the program for the state `when`. An invalid command, or a
+// second one for that state, is dropped with a remark.
 void add_program(Programs& programs, std::string when, const Statement& statement, const Globals& globals,
                  const Scope& scope);
 
@@ -118,7 +135,7 @@ struct NotifyName {
     std::string name;
 };
 
-// These return a shell script that runs the programs.
+// These return a shell script that runs the programs. It is empty if there is no program for its events.
 [[nodiscard]] std::string router_script(const Programs& programs, const NotifyName& name, const Globals& globals);
 [[nodiscard]] std::string service_script(const Programs& programs, const Globals& globals);
 
@@ -128,7 +145,8 @@ void lift_sandbox(Draft& draft);
 // Adds the events to [notify]. The first call also sets its user and its timeout.
 void use_notify(Draft& draft, const Globals& globals, std::initializer_list<std::string_view> events);
 
-// Takes the smtp_alert of a block.
+// Takes the smtp_alert of a block. Without a recipient and a server, or for an invalid value, it adds a remark and
+// leaves `into` as it is.
 void read_alert(const Statement& statement, std::optional<bool>& into, const Globals& globals, const Scope& scope);
 
 // ---- trackers
@@ -156,16 +174,26 @@ public:
     };
 
     Trackers(Draft& draft, const Globals& globals) : draft_(draft), globals_(globals) {}
-    void define(const Statement& statement);  // vrrp_script, vrrp_track_process, track_file
 
-    // Reads track_script or the like, with lines "NAME [weight N [reverse]]". It knows only the definitions so far.
+    // Reads a vrrp_script, vrrp_track_process or track_file. It drops the statement with a remark if the name is taken,
+    // or if it has nothing to track. The draft gets the tracker only through track().
+    void define(const Statement& statement);
+
+    // Reads track_script or the like, with lines "NAME [weight N [reverse]]". It knows only the definitions so far. It
+    // appends to `uses`, and drops an unknown or repeated name with a remark.
     void read_uses(const Statement& statement, std::vector<Use>& uses, const Scope& scope);
+
+    // Returns the tracker of this interface, and creates it at the first call.
     [[nodiscard]] Known& interface(const std::string& name);
 
     // True, with a remark, for a tracker of HAProxy if lvsd replaces that, too.
     [[nodiscard]] bool leaves_out(const Use& use, const Scope& scope) const;
 
-    [[nodiscard]] model::Track track(const Use& use, const Scope& scope);  // adds the tracker to the draft
+    // Returns the name and the weight for a router's `track`. The first use adds the tracker to the draft; an inverted
+    // use adds one of its own.
+    [[nodiscard]] model::Track track(const Use& use, const Scope& scope);
+
+    // Adds a note for each defined tracker that no router uses.
     void note_unused() const;
 
 private:
@@ -178,7 +206,11 @@ private:
 
 // ---- the parts
 
+// Translates the blocks vrrp_instance and vrrp_sync_group, with their trackers, into the draft. Problems become
+// remarks.
 void import_routers(const std::vector<Statement>& statements, const Globals& globals, Draft& draft);
+
+// Translates the blocks virtual_server and virtual_server_group into the draft. Problems become remarks.
 void import_services(const std::vector<Statement>& statements, const Globals& globals, Draft& draft);
 
 // Check settings from a check, its real server or its virtual server. The innermost block wins.
@@ -195,10 +227,12 @@ struct CheckTimes {
 // Returns the handlers that fill `times`. `times` and `scope` must outlive the handlers.
 [[nodiscard]] Handlers time_handlers(CheckTimes& times, Block block, const Scope& scope);
 
-// The checks of one TCP_CHECK or the like. A check without a port has that of its server.
+// The checks of one TCP_CHECK or the like. A check without a port has that of its server. The keyword must pass
+// is_check(). If lvsd has no such check, the result is empty and a LOOK says so.
 [[nodiscard]] std::vector<model::Check> checks_in(const Statement& statement, const CheckTimes& times,
                                                   const Globals& globals, const Scope& scope);
 
-[[nodiscard]] bool is_check(std::string_view keyword);  // "TCP_CHECK"
+// Returns true for the keyword of a check in keepalived, such as "TCP_CHECK", even if lvsd has no counterpart.
+[[nodiscard]] bool is_check(std::string_view keyword);
 
 }  // namespace lvs::import_from

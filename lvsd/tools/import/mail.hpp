@@ -12,7 +12,8 @@ namespace lvs::import_from {
 // returns "".
 [[nodiscard]] std::string mail_word(const Statement& statement, std::size_t at, const Scope& scope);
 
-// Sets `command` and `events` of [notify]. Call it after all files.
+// Sets `command` and `events` of [notify]. Call it after all files. It does nothing if no Mail sends anything. The
+// first Mail gives the server and the addresses for all.
 void settle_mail(Draft& draft);
 
 }  // namespace lvs::import_from

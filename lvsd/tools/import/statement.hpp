@@ -25,16 +25,24 @@ public:
     Statement& operator=(Statement&&) = default;
 
     [[nodiscard]] std::size_t size() const { return words_.size(); }
-    [[nodiscard]] const std::string& peek(std::size_t at = 1) const;  // leaves the word in the account
+
+    // Returns a word, and leaves it in the account. The text is empty behind the last word.
+    [[nodiscard]] const std::string& peek(std::size_t at = 1) const;
+
     [[nodiscard]] const std::string& keyword() const { return peek(0); }
 
-    // These remove a word from the account; take_if() does so only if it equals `word`, and returns whether it does.
-    // Call them only for a word that reaches the result.
+    // Removes a word from the account, and returns it. The text is empty behind the last word. Call it only for a word
+    // that reaches the result.
     const std::string& take(std::size_t at = 1) const;
+
+    // Takes the word only if it exists and equals `word`. Returns whether it has taken it.
     bool take_if(std::size_t at, std::string_view word) const;
 
+    // Returns true if the word has left the account, or does not exist.
     [[nodiscard]] bool is_taken(std::size_t at) const { return at >= size() || is_taken_[at]; }
-    [[nodiscard]] std::string text() const;  // for remarks: the line in backquotes, without a password
+
+    // Returns the line in backquotes for a remark, cut to 200 bytes. A line with a password gives only its keyword.
+    [[nodiscard]] std::string text() const;
 
     Place place;
     std::vector<Statement> block;
@@ -52,6 +60,8 @@ private:
 class Scope {
 public:
     explicit Scope(Draft& draft, Target target = {}) : draft_(&draft), target_(std::move(target)) {}
+
+    // Returns the scope of this key in the same table.
     [[nodiscard]] Scope at(std::string key) const { return Scope(*draft_, {target_.table, std::move(key)}); }
 
     // These add a remark about this part of the result; Draft describes the three kinds. They take no word.
@@ -62,10 +72,16 @@ public:
     // Calls unsafe() if the statement may protect something, and warn() otherwise. It takes no word.
     void report_loss(const Statement& statement, const std::string& text) const;
 
-    // These take all words of the statement and of its block.
+    // Takes all words of the statement and of its block, and adds `text`: by report_loss() if it matters, else as a
+    // note.
     void drop(const Statement& statement, bool matters, std::string text) const;
-    void ignore(const Statement& statement, std::string_view why) const;     // keepalived ignores it, too
-    void leave_out(const Statement& statement, std::string_view why) const;  // a LOOK
+
+    // Drops a statement that keepalived ignores, too, with a note. If it has a parameter "${", it calls leave_out().
+    void ignore(const Statement& statement, std::string_view why) const;
+
+    // Drops the statement with the LOOK "STATEMENT is left out: WHY". That is unsafe if the statement may protect
+    // something.
+    void leave_out(const Statement& statement, std::string_view why) const;
 
     // Returns the nearest value within lvsd's limits, with a LOOK if that is another value.
     [[nodiscard]] Duration fit(Duration value, Duration least, Duration max, const Statement& source) const;

@@ -64,6 +64,8 @@ struct Host {
 // A row keeps its number for the life of this object, because graphs depend on it. No number is used twice.
 class Mib {
 public:
+    // Returns all objects of the MIB for this status, and the rows that have traps. It numbers new rows, and forgets
+    // those that have gone.
     [[nodiscard]] View view_of(const status::Snapshot& status, const Host& host);
 
 private:

@@ -39,14 +39,18 @@ public:
     // Returns the peer of a Unix socket (SO_PEERCRED in unix(7)), or nothing if the kernel does not name it.
     [[nodiscard]] std::optional<Credentials> credentials_of(int socket) const;
 
-    // Looks up the names of the user and the groups. It calls `done` once, at once or within kNameTimeout.
+    // Looks up the names of the user and the groups. It calls `done` once, at once or within kNameTimeout. It never
+    // fails: Account::names is empty for root, after a timeout, and if too many lookups wait.
     void find_names(const Credentials& client, const Done& done);
 
-    // Asks the bus who has sent `call`. It calls `done` once, at once or later.
+    // Asks the bus who has sent `call`. It calls `done` once, at once or later. `done` gets nothing if the bus does not
+    // name the sender, or if kWaitingMax calls of this sender wait already.
     void find_sender(sd_bus_message* call, const OnSender& done);
 
-    // These two drop the waiting calls without an answer.
+    // Drops the waiting calls of find_sender(). Their callbacks never run.
     void on_bus_lost() { questions_.clear(); }
+
+    // Drops the waiting calls of find_names(). Their callbacks never run.
     void stop() { searches_.clear(); }
 
 private:

@@ -14,6 +14,7 @@
 
 namespace lvs::dbus {
 
+// Returns `span` in whole microseconds, or 0 if it is negative.
 inline std::uint64_t microseconds(std::chrono::nanoseconds span) {
     const auto count = std::chrono::duration_cast<std::chrono::microseconds>(span).count();
     return count < 0 ? 0 : static_cast<std::uint64_t>(count);
@@ -22,6 +23,7 @@ inline std::uint64_t microseconds(std::chrono::nanoseconds span) {
 template <class T>
 concept Address = std::same_as<T, IpAddress> || std::same_as<T, Endpoint> || std::same_as<T, Prefix>;
 
+// Returns the D-Bus signature of T. Enums and addresses are strings, and an optional is an array.
 template <class T>
 [[nodiscard]] std::string signature_of() {
     if constexpr (std::same_as<T, bool>)
@@ -44,6 +46,7 @@ template <class T>
         return std::string("a").append(signature_of<typename T::value_type>());
 }
 
+// Returns signature_of<T>() as a text that lives as long as the process.
 template <class T>
 [[nodiscard]] const char* signature() {
     static const auto text = signature_of<T>();
@@ -55,9 +58,14 @@ class ValueWriter {
 public:
     explicit ValueWriter(sd_bus_message* message = nullptr) : message_(message) {}
 
-    [[nodiscard]] int result() const { return result_; }  // the first error of sd-bus, as a negative errno
+    // Returns the first error of sd-bus as a negative errno, or a number from 0 up if there was none. After an error
+    // the writer appends nothing more, but it still counts.
+    [[nodiscard]] int result() const { return result_; }
+
+    // Returns the bytes of all values so far in the wire format, including their padding.
     [[nodiscard]] std::size_t size() const { return size_; }
 
+    // Appends a number or a bool as it is, an enum or an address as text, and a struct as an a{sv} of its fields.
     template <class T>
     void write(const T& value) {
         if constexpr (std::integral<T> && sizeof(T) == 8) {
@@ -81,6 +89,8 @@ public:
             write(item);
         close();
     }
+
+    // Appends an array with one element, or an empty array if `value` is absent.
     template <class T>
     void write(const std::optional<T>& value) {
         open_array(signature<T>());
@@ -96,8 +106,14 @@ public:
         }
         close();
     }
+
+    // Appends the text, after it has made it valid UTF-8.
     void write(const std::string& value) { text(value); }
+
+    // Appends the microseconds since the epoch, or 0 for an earlier time.
     void write(status::WallTime value) { write(microseconds(value.time_since_epoch())); }
+
+    // Appends the duration in microseconds, as a signed number.
     void write(Duration value) { write(value / std::chrono::microseconds(1)); }
 
     // The visitor of status/fields.hpp: writes one entry of an a{sv}.

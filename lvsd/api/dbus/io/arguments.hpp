@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Reads the arguments of a method in their order. sd-bus has checked the signature, but not the contents of the
-// options. After an error, values are empty. Private to lvs_dbus.
+// options. A bad argument sets error(), so check that after the last one. Private to lvs_dbus.
 #pragma once
 
 #include <fmt/format.h>
@@ -24,13 +24,19 @@ public:
 
     explicit Arguments(sd_bus_message* call) : call_(call) {}
 
+    // Reads the next argument as a string. If it is invalid or has more than 65,536 bytes, this sets error() and
+    // returns an empty text.
     [[nodiscard]] std::string text();
+
+    // Reads the next argument as a `u`. If that fails, it sets error() and returns 0.
     [[nodiscard]] std::uint32_t number();
 
-    // Reads an a{sv}. An unknown name is an error, because a misspelt `local` must not change all directors.
+    // Reads an a{sv}, and stores each value where its entry of `known` points. A wrong type or range sets error(), and
+    // so does a repeated name. An unknown name does too, because a misspelt `local` must not change all directors.
     void read_options(const std::vector<Option>& known);
 
-    // Returns the value that `word` names, and refuses an unknown word. `name` is that of the argument, for the error.
+    // Returns the value that `word` names. For an unknown word it sets error() and returns E{}. `name` is that of the
+    // argument, for the error.
     template <model::Worded E>
     [[nodiscard]] E choice(std::string_view name, const std::string& word) {
         const auto value = model::from_word<E>(word);
@@ -42,7 +48,9 @@ public:
     // Records `why` as the error of the call, unless it has one already.
     void refuse(std::string why);
 
-    [[nodiscard]] const std::optional<std::string>& error() const { return error_; }  // the first one
+    // Returns the text of the first error, or nothing if all arguments so far were valid.
+    [[nodiscard]] const std::optional<std::string>& error() const { return error_; }
+
     [[nodiscard]] sd_bus_message* call() const { return call_; }
 
 private:

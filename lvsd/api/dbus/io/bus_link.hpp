@@ -14,10 +14,20 @@ public:
     BusLink(const BusLink&) = delete;
     BusLink& operator=(const BusLink&) = delete;
 
+    // Connects and requests the bus name, without waiting for the answer. After a failure it logs one warning, and
+    // tries again with a delay that doubles up to kRetryMax.
     void start();
+
+    // Closes the connection and ends the retries. Calls that wait for the bus or for polkit get no answer.
     void stop();
+
+    // Queues the signals for these changes. Without a connection they are dropped.
     void notify(std::span<const Change> changes);
+
+    // Sends the new events of the stream as signals, in a later turn of the loop. Without a connection it does nothing.
     void on_event();
+
+    // Returns whether lvsd owns kBusName on the system bus now.
     [[nodiscard]] bool has_name() const { return has_name_; }
 
 private:

@@ -59,7 +59,8 @@ public:
     // If another process (a second lvsd) listens on it, that is an error.
     [[nodiscard]] Result<void> listen(const std::string& path);
 
-    // Replaces the snapshot that clients see, and sends signals for the differences. O(n); never null.
+    // Replaces the snapshot that clients see, and sends signals for the differences. It takes O(n), and asserts that
+    // `snapshot` is not null.
     void update(std::shared_ptr<const status::Snapshot> snapshot);
 
     // Whether a client has shown that it wants the signals of update(): it has subscribed, or has read properties on
@@ -72,25 +73,28 @@ public:
     // Sets the event stream for Manager.ReadEvents() and the signal Event. The stream must outlive this object.
     void show_events(const events::Stream& stream);
 
-    // Answers Manager.Timeline(), at once or later.
+    // Sets the handler that answers Manager.Timeline(), at once or later. Without one, callers get NotReady.
     void on_timeline(std::function<void(const events::Query&, Reply)> handler);
 
     // Sends the new events of the stream to the subscribers.
     void on_event();
 
-    // Called before a client's call is answered, so that main can update the counters with update(). Its time counts
-    // as part of the call. `is_screen`: the call is Overview().
+    // Sets the handler that runs before a client's call is answered, so that main can update the counters with
+    // update(). Its time counts as part of the call. `is_screen`: the call is Overview().
     void on_call(std::function<void(bool is_screen)> handler);
 
-    // Answers calls that plan or change something. Called on the loop, from inside a call; it may call update().
+    // Sets the handler for authorized calls that plan or change something. Without one, callers get NotReady. It runs
+    // on the loop, and may call update().
     void on_command(CommandHandler handler);
 
     // Closes every connection and cancels pending handlers. Call it before waiting for the io_context to run out of
     // work.
     void stop();
 
-    // For tests and status: whether the name is owned, and how many clients the private socket has.
+    // Returns whether lvsd owns kBusName on the system bus now.
     [[nodiscard]] bool has_bus_name() const;
+
+    // Returns the number of clients that are connected to the private socket.
     [[nodiscard]] std::size_t client_count() const;
 
 private:

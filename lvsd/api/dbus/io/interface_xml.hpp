@@ -13,6 +13,8 @@
 
 namespace lvs::dbus {
 
+// Returns a whole XML document with the methods, signals and properties of `vtable`. It asserts that every argument has
+// a name.
 [[nodiscard]] std::string interface_xml(const char* interface, const sd_bus_vtable* vtable);
 
 }  // namespace lvs::dbus

@@ -71,37 +71,56 @@ public:
     Link(const Link&) = delete;
     Link& operator=(const Link&) = delete;
 
-    [[nodiscard]] Result<void> start();  // publishes the objects and begins to serve
-    void notify(std::span<const Change> changes);
-    void on_event();  // the stream has new events
-    void stop();
-    void schedule_pump();  // call it after sending a message on bus()
+    // Publishes the objects and begins to serve. Returns an error if sd-bus refuses the objects.
+    [[nodiscard]] Result<void> start();
 
+    // Queues the signals for these changes, unless the link is closed or has not subscribed. More than kChangesMax
+    // changes at once close the link of a client that is no admin.
+    void notify(std::span<const Change> changes);
+
+    // Sends the new events of the stream in a later turn of the loop, unless the link is closed or has not subscribed.
+    void on_event();
+
+    // Closes the connection, and drops the waiting calls without an answer. It does not call `on_closed`.
+    void stop();
+
+    // Lets the link read and write in a later turn of the loop. Call it after sending a message on bus().
+    void schedule_pump();
+
+    // Returns the connection, or null once the link is stopped or lost.
     [[nodiscard]] sd_bus* bus() const { return bus_.get(); }
+
     [[nodiscard]] const Objects& objects() const { return *published_.objects; }
     [[nodiscard]] Published& published() const { return published_; }
     [[nodiscard]] Role role() const { return role_; }
+
+    // Records the peer of the private socket. An admin may then send messages of up to FrameGuard::kDraftMax bytes.
     void set_client(const Credentials& client);
 
-    // Records the person for whom the sender of `call` says that it acts. The bus has room for kPersonsMax senders.
+    // Records the person for whom the sender of `call` says that it acts. Beyond kPersonsMax senders, it forgets the
+    // oldest.
     void set_acting_for(sd_bus_message* call, std::string person);
 
     // Returns the person for whom the sender of `call` acts. Empty: it has named none.
     [[nodiscard]] std::string acting_for(sd_bus_message* call) const;
 
-    [[nodiscard]] const std::optional<Credentials>& client() const { return client_; }  // absent: the bus
+    // Returns the peer of the private socket, or nothing on the link to the bus.
+    [[nodiscard]] const std::optional<Credentials>& client() const { return client_; }
 
     // Lets the receiver get signals. Returns false if the private socket has too many subscribers already.
     [[nodiscard]] bool subscribe();
 
-    // Returns the number of messages that sd-bus has not written yet.
+    // Returns the number of messages that sd-bus has not written yet, or 0 if the link is closed.
     [[nodiscard]] std::uint64_t unsent() const;
 
     // Keeps `call` until the returned function is called. That function calls `send` if the link is still open.
     // Meanwhile a client's next request waits.
+    // Call the function at most once. If `send` returns a negative errno, the caller gets that as its error.
     [[nodiscard]] Reply defer(sd_bus_message* call, int (*send)(const Link&, sd_bus_message*, const Answer&));
 
     // Sets a received message aside until it is its sender's turn. Then sd-bus dispatches it a second time.
+    // On the bus, the sender gets LimitsExceeded instead if too many calls wait, or if it is no admin and its arguments
+    // are too large.
     void queue(sd_bus_message* message);
 
     // Returns whether this is the second dispatch of `message`.
@@ -157,8 +176,11 @@ private:
     bool pump_scheduled_ = false;
 };
 
-// link_events.cpp: one event as a signal; Manager.ReadEvents().
+// Sends `event` as the signal Manager.Event. Returns a negative errno if sd-bus fails.
 [[nodiscard]] int emit_event(sd_bus* bus, const events::Event& event);
+
+// Handles Manager.ReadEvents(): replies with the events after a sequence number, at most 1,000 of them. `userdata` is
+// the manager's View. Returns a negative errno if sd-bus fails.
 int read_events(sd_bus_message* m, void* userdata, sd_bus_error* error);
 // The D-Bus signature of an event, and the names of its parts as sd-bus wants them.
 inline constexpr const char* kEventSignature = "ttssssssssa{ss}";
@@ -168,7 +190,7 @@ inline constexpr const char* kEventNames =
 // The Link that received a message. Call it only inside a callback of an object of publish_objects().
 [[nodiscard]] Link& link_of(sd_bus_message* m);
 
-// link_objects.cpp: adds the object tree to the bus of `link`.
+// Adds the object tree to the bus of `link`. Returns a negative errno if sd-bus fails.
 [[nodiscard]] int publish_objects(Link& link);
 
 }  // namespace lvs::dbus

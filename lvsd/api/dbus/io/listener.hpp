@@ -23,10 +23,19 @@ public:
     Listener(const Listener&) = delete;
     Listener& operator=(const Listener&) = delete;
 
+    // Creates the socket with mode 0666, and accepts clients from now on. It replaces a stale socket. Returns an error
+    // if a process listens at `path`, if another kind of file is there, or if the socket cannot be bound.
     [[nodiscard]] Result<void> listen(const std::string& path);
+
+    // Closes the socket and all clients, and removes the socket's file.
     void stop();
+
+    // Queues the signals for these changes, for each client that has subscribed.
     void notify(std::span<const Change> changes);
+
+    // Sends the new events of the stream to each client that has subscribed, in a later turn of the loop.
     void on_event();
+
     [[nodiscard]] std::size_t client_count() const { return clients_.size(); }
 
 private:

@@ -48,14 +48,20 @@ public:
     // Returns the object at `path`, or null if there is none.
     [[nodiscard]] const View* find(std::string_view path) const;
 
-    // Returns the indices of all objects below `prefix` and of the one at it, in the order of their paths.
+    // Returns the indices of all objects whose path begins with the text `prefix`, in the order of their paths. So
+    // ".../web" also finds ".../web2".
     [[nodiscard]] std::span<const std::uint32_t> below(std::string_view prefix) const;
 
+    // Returns the indices of all objects, in the order of their paths.
     [[nodiscard]] std::span<const std::uint32_t> all() const { return layout_->by_path; }
+
+    // These two take an index from all() or below(), and do not check it.
     [[nodiscard]] const std::string& path(std::uint32_t index) const { return layout_->paths[index]; }
     [[nodiscard]] const View& view(std::uint32_t index) const { return views_[index]; }
     [[nodiscard]] const status::Snapshot& snapshot() const { return *snapshot_; }
     [[nodiscard]] std::shared_ptr<const status::Snapshot> shared_snapshot() const { return snapshot_; }
+
+    // Returns whether both share one Layout, because it was reused from `previous`. Equal paths are not enough.
     [[nodiscard]] bool same_layout(const Objects& other) const { return layout_ == other.layout_; }
 
 private:

@@ -23,9 +23,12 @@ public:
         PropertySet properties{};  // if neither is set: the changed properties
     };
 
+    // Merges the change into the item of its object. If an object is added and removed before take(), the two cancel
+    // out.
     void put(const Change& change);
 
     // Takes the next item, round robin in the order of paths, so a busy object cannot starve the others.
+    // Returns nothing if the outbox is empty.
     [[nodiscard]] std::optional<Item> take();
 
     [[nodiscard]] bool empty() const { return pending_.empty(); }

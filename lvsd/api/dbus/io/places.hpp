@@ -32,6 +32,8 @@ struct Credentials {    // a client as it was when it connected
         auto rights = effective_capabilities();
         return rights && rights->reset(CAP_NET_BIND_SERVICE).none();
     }
+
+    // Returns whether the client owns the daemon or is a member of kGroup.
     [[nodiscard]] bool is_admin() const { return owns_daemon() || is_in_group; }
 };
 
@@ -57,6 +59,7 @@ public:
         return place;
     }
 
+    // Returns whether anybody still holds a place.
     [[nodiscard]] bool is_used() const { return !std::ranges::all_of(taken_, is_free); }
 
 private:

@@ -45,9 +45,13 @@ public:
     using Done = std::function<void(const Refusal&)>;
 
     // Judges the sender of `call`, which has arrived on `from`. Calls `done` once, at once or later.
+    // `done` gets nothing if the call may go ahead, and otherwise the error for the caller: NotAuthorized,
+    // InteractiveAuthorizationRequired, or LimitsExceeded if kWaitingMax calls wait already.
     void authorize(const Link& from, sd_bus_message* call, const Request& request, const Done& done);
 
+    // Sets the link to the system bus, on which authorize() asks polkit.
     void use_bus(std::weak_ptr<Link> bus) { bus_ = std::move(bus); }
+
     void on_bus_lost();                  // refuses all waiting calls
     void forget() { waiting_.clear(); }  // drops them without an answer
 

@@ -30,11 +30,17 @@ struct Property {
     const void* (*object)(const View& view);  // the struct that has the field
     status::TableField<PropertyType> field;
 
+    // Returns the address of this property's value in the snapshot. `view` must be of the property's kind.
     [[nodiscard]] const void* in(const View& view) const { return field.in(object(view)); }
+
+    // Returns false only for a property about a server's traffic, while Snapshot::server_traffic is off.
     [[nodiscard]] bool exists(bool server_traffic) const { return server_traffic || !field.options.is_server_traffic; }
 };
 
+// Returns the full name of the kind's interface, such as "org.linuxvirtualserver.Lvsd1.Manager".
 [[nodiscard]] const char* interface_name(Kind kind);
+
+// Returns the table of the kind, which lives as long as the process. Its positions are the bits of a PropertySet.
 [[nodiscard]] std::span<const Property> properties(Kind kind);
 
 // The bytes of all properties of an object in a message.
@@ -44,6 +50,7 @@ struct Property {
 [[nodiscard]] PropertySet changed_properties(const View& before, const View& after);
 
 // The vtable of a kind: `methods` first, then its properties. It must outlive every bus it is added to.
+// Without `server_traffic` it leaves out the properties about a server's traffic.
 [[nodiscard]] std::vector<sd_bus_vtable> make_vtable(Kind kind, std::span<const sd_bus_vtable> methods,
                                                      bool server_traffic = true);
 

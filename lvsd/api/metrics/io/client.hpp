@@ -37,11 +37,13 @@ public:
 
     // Applies the settings. Only another `listen` ends connections. If it cannot be bound, nothing listens until the
     // next call. A Unix socket has mode 0666, so every user who can reach its path can read the metrics.
+    // A failure to bind calls Callbacks::on_failure before this returns, and shows in add_problems().
     void configure(const model::Metrics& settings);
 
     // Ends the worker, and closes and removes the socket.
     void stop();
 
+    // Appends a problem if the socket could not be bound, and one if three workers were lost since one ran steadily.
     void add_problems(status::Problems& problems) const;
 
 private:

@@ -23,6 +23,8 @@ public:
 
     // Returns 0 if the check may have a socket. Otherwise EAGAIN (the kernel's table has no entry for the check yet),
     // ENETUNREACH (no route) or kAnswersAreRefused.
+    // A check without `via` always gets 0. For IPv4 without NAT, this may set the sysctl `accept_local` and emit an
+    // event.
     [[nodiscard]] int refuse(Time now, const checkers::CheckSpec& spec, const ipvs::Table& table, bool is_nat);
 
 private:

@@ -35,10 +35,16 @@ public:
     // Starts and stops the daemons as the configuration asks. Call it only while IPVS is loaded: it would load IPVS.
     void reconcile_daemons();
 
+    // Stops the kernel's synchronisation daemons that lvsd has started.
     void stop_daemons() { daemon_reconciler_.stop(); }
+
+    // Returns the daemons that lvsd has started, also in a former process, for the handoff.
     [[nodiscard]] const ipvs::SyncDaemons& own_daemons() const { return daemon_reconciler_.ours(); }
+
     [[nodiscard]] bool runs_a_daemon() const { return !daemon_reconciler_.running().empty(); }
-    [[nodiscard]] std::string interface() const;  // empty unless the daemons of both roles run
+
+    // Returns the interface of the daemons. It is empty unless the daemons of both roles run.
+    [[nodiscard]] std::string interface() const;
 
     // Returns why synchronisation fails: a fault of the interface, or else of the daemons, or else of the peers.
     // Empty: it does not fail.
@@ -52,16 +58,24 @@ public:
     // calls does that once.
     void reconcile_soon();
 
-    // This director joins: it gets the connections of the master while its phase is `catching_up`.
+    // Call it when the phase has changed. In `catching_up` this director begins to get the master's connections. In
+    // `taking_over` it stops waiting for them, and emits how many it has got.
     void on_phase();
+
+    // Returns whether the wait for the master's connections has ended, even if some of them are missing.
     [[nodiscard]] bool has_caught_up() const { return bulk_sync_.has_ended(); }
 
     // Sends all connections before a planned failover. The kernel's own module may have left out young and idle ones.
+    // It calls `done` once, also after a failure, which causes only an event. It sends nothing and calls `done` at once
+    // unless both daemons run, or if our module reaches all peers by itself.
     void send_all(std::function<void()> done);
 
     // Does send_all(), and then asks the other directors for a sample of the connections. The argument of `done` says
     // why a failover would break connections; it is empty if they have arrived.
     using Verified = std::function<void(const std::string& error)>;
+
+    // It calls `done` once. It does so at once with an error if another verification runs, and at once without an error
+    // if no synchronisation is configured.
     void send_and_verify(Verified done);
 
 private:

@@ -36,39 +36,65 @@ public:
     // `desired` outlives this object. Its handoff says what the former lvsd has left.
     KernelDriver(asio::io_context& loop, const Desired& desired, metrics::Stats& stats, Callbacks callbacks);
 
+    // Takes the new `reconcile_interval`, and loads the module if late binding needs it. It warns if the kernel's own
+    // module cannot serve `passive_check`.
     void on_reload();
-    void on_settings();  // Desired::kernel has changed
+
+    // Begins to update the tables in nftables and the sysctls. Call it when Desired::kernel has changed.
+    void on_settings();
+
+    // Carries out Desired::ending. Unless the table stays, it restores the sysctls and removes lvsd's tables in
+    // nftables. With `stops_table` it stops the reconciler, and is_stopped() becomes true when that is done.
     void stop();
+
+    // Reads the kernel's whole table, and answers later with TableFound. After an error that has an empty table.
     void read_table();
 
-    // Call it while a synchronisation daemon runs. See ipvs::Sysctls::set_sync_refresh_period().
+    // Calls ipvs::Sysctls::set_sync_refresh_period(), but only with the kernel's own module and a persistent service.
+    // Call it while a synchronisation daemon runs.
     void set_sync_refresh_period();
 
     // lvsctl gets the last counters and their age at once. This starts a new read for its next request.
+    // It does nothing if IPVS is unused or fails, or if the last such read was too recent.
     void count_for_screen();
 
+    // Sets the status of IPVS in `out`, and points it to the kernel's table as last read, the shares of the fast path
+    // and the Maglev checksums.
     void add_readings(Readings& out) const;
+
+    // Appends the failures of sysctls and of the FTP helper, and repeated drift. error() is not among them.
     void add_problems(status::Problems& out) const;
+
+    // Returns whether stop() has finished with the table. It stays false without `stops_table` in Desired::ending.
     [[nodiscard]] bool is_stopped() const { return is_stopped_; }
 
     // Returns the first command of the last repair while another program keeps changing our entries. Empty: none does.
     [[nodiscard]] std::string repeated_drift() const { return drift_.last_repair(monotonic_now()); }
 
     [[nodiscard]] const status::IpvsStatus& status() const { return status_.status(); }
+
+    // Returns whether the IPVS table and the nftables tables for full NAT and client filters are all as desired.
     [[nodiscard]] bool is_settled() const {
         return reconciler_.is_settled() && source_nat_.is_settled() && client_filter_.is_settled();
     }
+
+    // Returns whether IPVS has no error and its table is as desired. nftables does not count.
     [[nodiscard]] bool is_available() const { return !status_.has_failed() && reconciler_.is_settled(); }
 
-    // Returns why the kernel is not as desired. Empty: it is.
+    // Returns the error of IPVS, or else that of nftables. It is empty if there is none, even while a change is under
+    // way.
     [[nodiscard]] const std::string& error() const {
         if (status_.has_failed()) return status().last_error;
         return source_nat_.error().empty() ? client_filter_.error() : source_nat_.error();
     }
 
+    // Returns why a sysctl could not be set. It is empty if none has failed, or if lvsd does not use IPVS.
     [[nodiscard]] std::string sysctl_failure() const {
         return desired_.kernel.value.is_used ? settings_.failure() : "";
     }
+
+    // Returns why the FTP helper is not as desired. It is empty if nothing has failed, or if no service needs the
+    // helper.
     [[nodiscard]] std::string helper_failure() const {
         return desired_.kernel.value.helper_ports ? helper_.failure() : "";
     }

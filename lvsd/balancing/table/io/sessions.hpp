@@ -26,10 +26,13 @@ public:
     // `has_source_nat`: nftables does the full NAT.
     void list(ipvs::Departures departures, bool has_source_nat);
 
-    // Begins to reset the listed sessions.
+    // Begins to reset the listed sessions, and returns at once. Only a host that has the address sends anything, so a
+    // backup does not. Errors of sending are ignored.
     void reset();
 
-    [[nodiscard]] const std::string& failure() const { return failure_; }  // empty: the last list() worked
+    // Returns why the last list() was incomplete, or could not open its raw sockets. It is empty if that worked.
+    [[nodiscard]] const std::string& failure() const { return failure_; }
+
     void forget_failure() { failure_.clear(); }
 
 private:

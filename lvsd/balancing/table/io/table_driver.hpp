@@ -24,13 +24,21 @@ public:
 
     void reconcile(const Desired& desired) override;
     void perform(TableEffect effect, const Desired& desired) override;
+
+    // Stops the synchronisation daemons unless the table stays, and then does KernelDriver::stop().
     void stop(const Desired& desired) override;
 
     // Returns true while the kernel has neither taken nor refused the first table of this lvsd.
+    // It is true only in the phase `preparing`, and only if lvsd uses IPVS.
     [[nodiscard]] bool awaits_first_table();
 
+    // Appends the problems of KernelDriver, of the synchronisation, of loading the module, and of resetting sessions.
     void add_problems(status::Problems& out) const;
+
+    // Sets the status of IPVS in `out`, with the interface of the synchronisation. It also points `out` to the kernel's
+    // table, the shares of the fast path and the Maglev checksums.
     void add_readings(Readings& out) const;
+
     [[nodiscard]] KernelDriver& kernel() { return kernel_; }
     [[nodiscard]] ConnSync& conn_sync() { return conn_sync_; }
 

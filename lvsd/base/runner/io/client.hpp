@@ -6,7 +6,7 @@
 //   run(key, command, done)   runs the command as its user, with a timeout, without a shell
 //
 // Rules
-//   - Commands of one key run one after another, in the order they were given. Those of different keys run at the same
+//   - Commands of one key run one after another, in the order they were given. Different keys run at the same
 //     time. The timeout counts from the start.
 //   - Each Purpose has places of its own: Options::max_running commands run, and Options::max_waiting wait in order.
 //     Beyond that a command ends at once as not_started (ENOBUFS). So slow checks delay no tracker and no claim.
@@ -74,23 +74,33 @@ public:
     Runner(const Runner&) = delete;
     Runner& operator=(const Runner&) = delete;
 
+    // Queues the command behind the others of its key, and returns at once. Later the loop calls `done` once, with the
+    // result or the failure. An invalid command ends as not_started with EINVAL; one beyond a full queue with ENOBUFS.
     void run(const Key& key, Command command, Done done);
 
     // Drops the waiting commands of this key, or of all keys of this purpose, and kills the running ones.
+    // Their `done` is never called.
     void cancel(const Key& key);
+
     void cancel(Purpose purpose);
 
+    // Watches the file until unwatch(). The loop calls `changed` with its content soon, and again after each change. A
+    // missing or unreadable file is reported in WatchedFile::error.
     [[nodiscard]] WatchId watch(std::string path, Changed changed);
+
+    // Ends the watch, so that its callback is not called again. It ignores an unknown id.
     void unwatch(WatchId id);
 
-    // Kills everything, now.
+    // Ends the runner processes and their programs, except detached ones. Drops all commands and watches without a
+    // callback.
     void stop();
 
     // Both return a number of commands. A cancelled one runs until it has ended.
     [[nodiscard]] std::size_t running(Purpose purpose) const;
     [[nodiscard]] std::size_t waiting(Purpose purpose) const;
 
-    // Both return nothing while that process does not run.
+    // Both return a PID: that of the process for sandboxed commands, and that of the process for files. They return
+    // nothing while that process does not run. Each one starts with its first use.
     [[nodiscard]] std::optional<pid_t> pid() const { return commands_.pid(); }
     [[nodiscard]] std::optional<pid_t> files_pid() const { return files_.pid(); }
 

@@ -27,45 +27,70 @@ public:
     PeerChannel(asio::io_context& loop, std::string place, std::string hostname, Callbacks callbacks);
 
     // Starts, changes or stops the channel for this configuration.
+    // The channel is off with `channel = false`, and if there is neither a virtual router nor a way to find the other
+    // announcing directors. An unusable key stops it, too, and problems() reports that.
     void configure(const model::Config& config, const Files& files, const ClusterSettings& cluster);
 
     // Applies a new key or new members to a running channel. A key also starts a channel that has lacked one.
     void follow(const ClusterSettings& cluster);
 
+    // Returns this director's Report::id: a hash of the machine ID, the state directory and the host name.
     [[nodiscard]] std::uint64_t id() const { return hash_of(place_ + hostname_); }
+
+    // Returns one entry for each path to each known director; none without a key, or while the channel is off.
     [[nodiscard]] std::vector<cluster::Neighbor> neighbors() const;
+
     [[nodiscard]] bool is_running() const { return driver_.is_running(); }
 
     // Reports the state to the other directors. Call it only while the channel runs.
     void set_own_state(OwnState own);
 
     // Reports the facts that the other directors only show on their screens.
+    // It does nothing while the channel is off.
     void show(const status::Snapshot& snapshot, std::int64_t wall_offset_ns);
 
+    // Returns the other directors and the counts of ignored datagrams; only our name while the channel is off.
+    // `wall_offset_ns`: the wall clock minus the monotonic clock.
     [[nodiscard]] status::Cluster status(std::int64_t wall_offset_ns) const;
+
+    // Returns the problems of the link and of the other directors, such as a wrong key, a silent peer or two masters.
+    // While the channel is off, only an unusable key is one.
     [[nodiscard]] status::Problems problems() const;
+
     // Gives `bulk_sync` the reports of the other directors, and sends them its request or answer.
+    // Returns the job to start now. While the channel is off, it ends `bulk_sync`, and returns `none`.
     [[nodiscard]] heartbeat::BulkSync::Job update_bulk_sync(heartbeat::BulkSync& bulk_sync, bool is_on);
 
     // Returns how the other directors want to receive synchronised connections.
+    // While the channel is off, the result says only that, or `broken` if the key is unusable.
     [[nodiscard]] ipvs::RemoteDirectors others() const;
 
     // Reports where this director wants to receive them; absent: by multicast. `is_on`: its sync daemons run.
     void set_unicast_address(const std::optional<IpAddress>& unicast, bool is_on);
 
-    [[nodiscard]] std::vector<heartbeat::Member> members() const;  // none while the channel is off
+    // Returns the other directors, also those that are gone or stopped; none while the channel is off.
+    [[nodiscard]] std::vector<heartbeat::Member> members() const;
+
+    // Returns true if this director, by its last report, holds connections that a starting director must get.
     [[nodiscard]] bool has_connections() const { return report_.has_connections(); }
 
-    // These four send their argument to the other directors.
+    // These four send their argument to the other directors. While the channel is off, the first three only record it.
+    // A ballot is silently dropped then; stances and ballots also need a key.
     void set_spot_check(const heartbeat::SpotCheck& spot_check);
     void set_choices(std::vector<heartbeat::Choice> choices) { driver_.set_choices(std::move(choices)); }
     void set_stances(std::vector<heartbeat::Stance> stances) { driver_.set_stances(std::move(stances)); }
     void send_ballot(const heartbeat::Ballot& ballot) { driver_.send_ballot(ballot); }
 
+    // Returns the best choice of the present directors for each service; an empty result while the channel is off.
     [[nodiscard]] RemoteChoices choices() const;
+
+    // Returns the present directors of each virtual router, and whether they need adverts by unicast. After a stop the
+    // last list stays.
     [[nodiscard]] const std::vector<model::AdvertMember>& advert_members() const {
         return driver_.channel().advert_members();
     }
+
+    // Sends a bye, and closes the sockets, if the channel runs. `is_final`: this is no restart.
     void stop(bool is_final) { driver_.stop(is_final); }
 
 private:

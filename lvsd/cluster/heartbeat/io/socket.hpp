@@ -15,7 +15,8 @@ namespace lvs::heartbeat {
 
 class Socket {
 public:
-    // All packets have the hop limit 255.
+    // Opens a non-blocking socket on this port of all addresses. All its packets have the hop limit 255. Fails with the
+    // errno, for example if the port is in use or the machine lacks the family.
     [[nodiscard]] static Result<Socket> open(Family family, std::uint16_t port);
 
     // Joins the multicast group_of() the family on these interfaces, and leaves it on all others. Ignores errors.

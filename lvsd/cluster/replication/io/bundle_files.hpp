@@ -21,6 +21,7 @@ namespace lvs::cluster {
 [[nodiscard]] std::vector<std::uint64_t> restricted_texts(const config::Sources& sources);
 
 // Returns what install_files() would do to the disk. `known`: hashes of texts that may be replaced without a warning.
+// It never fails: DiskChange::error says why the write would.
 [[nodiscard]] DiskChange compare_files(const Bundle& bundle, const std::string& main,
                                        std::span<const std::uint64_t> known);
 
@@ -28,6 +29,7 @@ namespace lvs::cluster {
 // not known to `replaced` in the state directory, and returns a sentence for it. No file changes until all are on the
 // disk. No text of `restricted` becomes readable by everybody. While it changes several files, the state directory has
 // a journal with all of them.
+// It fails if a file cannot be read, copied or written.
 [[nodiscard]] Result<std::vector<std::string>> install_files(const Bundle& bundle, const std::string& main,
                                                              std::span<const std::uint64_t> known,
                                                              const std::string& state_dir,
@@ -38,9 +40,10 @@ namespace lvs::cluster {
 [[nodiscard]] std::optional<config::Texts> unfinished_texts(const std::string& main, const std::string& state_dir);
 
 // Completes such a write, if there is one. A file that somebody has edited since then stays.
+// It fails if a file cannot be replaced, and the journal then stays.
 [[nodiscard]] Result<void> finish_install(const std::string& main, const std::string& state_dir);
 
-// Abandons such a write.
+// Abandons such a write: it removes the journal, and leaves the files as they are. It ignores errors.
 void remove_journal(const std::string& state_dir);
 
 }  // namespace lvs::cluster

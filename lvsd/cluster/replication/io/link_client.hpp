@@ -23,9 +23,17 @@ public:
     };
     LinkClient(asio::io_context& loop, std::string program, Callbacks callbacks);
 
+    // Starts the process, and listens on this director's own addresses; with port 0 it calls stop(). If it cannot
+    // listen, it sets failure(), and tries again each second.
     void reconcile(const LinkSettings& settings);
+
+    // Passes the command to the process. A Dial starts the process if necessary, and `on_event` later gets Opened or
+    // Closed. A Send on a connection that is not open is silently lost.
     void carry_out(LinkCommand command);
+
+    // Ends the process, and closes the listening sockets. `on_event` gets Closed for each connection.
     void stop();
+
     [[nodiscard]] const std::string& failure() const { return failure_; }  // why nobody can connect; empty: they can
 
 private:

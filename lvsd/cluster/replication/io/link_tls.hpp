@@ -15,7 +15,9 @@ namespace lvs::cluster {
 
 class LinkTls {
 public:
+    // Asserts that OpenSSL can be set up.
     LinkTls();
+
     LinkTls(const LinkTls&) = delete;
     LinkTls& operator=(const LinkTls&) = delete;
 

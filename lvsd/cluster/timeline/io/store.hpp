@@ -31,7 +31,10 @@ public:
     explicit Store(std::string path) : path_(std::move(path)), is_owner_(false) {}
 
     // Adds all or none. Skips the known ones, and makes room in a full quota as kShares says.
+    // A record is known unless its sequence number is above the last one of its run. Fails if SQLite does.
     [[nodiscard]] Result<void> add(const std::vector<Record>& records);
+
+    // Returns the last stored sequence number of each run, even if that event was evicted. Fails if SQLite does.
     [[nodiscard]] Result<Known> known();
 
     // Visits the records after position `id`, in the order of arrival.

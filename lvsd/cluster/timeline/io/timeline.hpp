@@ -24,13 +24,20 @@ public:
     Timeline(std::string path, std::uint64_t run, std::size_t quota_bytes = kQuotaBytes)
         : store_(std::move(path), quota_bytes), run_(run) {}
 
+    // Queues an own record for the next flush(). While kMaxUnstored wait, it loses the record, and read() reports that.
     void add(Record own);
+
+    // Takes a member's message. It stores the records of an answer at once, and flush() answers a question. It silently
+    // drops invalid records, an answer that nobody has asked for, and messages that come before Connected.
     void receive(Clocks now, PeerMessage message);
+
     // Stores the news, and returns the messages to send. After a failure(), call it again later.
     [[nodiscard]] std::vector<PeerMessage> flush(Clocks now);
     [[nodiscard]] const std::string& failure() const { return failure_; }  // in the last flush(); empty: none
 
-    // The answer of Timeline() in lvsd/api/dbus/api.md. It has about 1 MiB at most.
+    // Returns the JSON of Timeline() in lvsd/api/dbus/api.md: the newest events of the query's span, the oldest first,
+    // and about 1 MiB at most. It never fails: it adds a sentence to `notes` if events are unreadable or missing.
+    // `director` is this director's name, and no filter.
     [[nodiscard]] std::string read(const events::Query& query, const std::string& director,
                                    std::vector<std::string> notes);
 
@@ -38,7 +45,8 @@ public:
     // span can be read.
     [[nodiscard]] static Result<std::string> read_stored(std::string path, const events::Query& query);
 
-    // The alerts whose beginning former runs of this director have reported, and not their end.
+    // Returns the alerts whose beginning this director has stored, and not their end. It ignores an error of the
+    // database, and then returns only those that it has read.
     [[nodiscard]] std::vector<events::AlertName> open_alerts(const std::string& director);
 
 private:

@@ -22,15 +22,32 @@ namespace lvs::director {
 class TimelineWriter {
 public:
     using OnOpenAlerts = std::function<void(const std::vector<events::AlertName>&)>;
+
+    // With an empty `state_dir`, the events stay in memory.
     TimelineWriter(asio::io_context& loop, const std::string& state_dir, LoopCallbacks callbacks,
                    OnOpenAlerts on_open_alerts);
 
-    void set_director(std::string name);  // nothing is written before the first call
+    // Sets this director's name. Nothing is written before the first call. After that call, `on_open_alerts` gets the
+    // alerts that former runs have left open.
+    void set_director(std::string name);
+
+    // Queues an own event for the disk, if is_recorded() is true for it. While kMaxUnstored events wait, it loses the
+    // event, and read() reports their number.
     void add(const events::Event& event);
+
+    // Queues a member's message for the timeline. It replaces a waiting one of the same kind from that member.
     void receive(timeline::PeerMessage message);
+
+    // Calls `reply` later with the JSON of Timeline::read(), after writing the waiting events. The reply is never an
+    // error: its `notes` name a database that cannot be read, lost events, and the absent directors of `cluster`.
     void read(const events::Query& query, const status::Cluster& cluster, dbus::Reply reply);
-    void close();                                                          // waits at most a second for the disk
-    [[nodiscard]] const std::string& failure() const { return failure_; }  // empty: none
+
+    // Writes the waiting events, and blocks for at most a second. It reports no failure.
+    void close();
+
+    // Returns why the last batch could not be stored or exchanged; empty if it could. The writer tries again each
+    // second.
+    [[nodiscard]] const std::string& failure() const { return failure_; }
 
 private:
     struct Batch {

@@ -25,12 +25,21 @@ public:
     // `manager` has the listening sockets, and outlives this object. `on_lapse` goes to the Warden.
     HandoffDriver(asio::io_context& loop, const Options& options, const proxy::ProxyManager& manager,
                   const LoopCallbacks& callbacks, std::function<void()> on_lapse);
-    [[nodiscard]] Recovered read_former();  // call it once, when the store is open
 
+    // Returns the newest handoff from the former warden and the disk; an empty one if there is none. It never fails:
+    // see Recovered::damage. Call it once, when the store is open.
+    [[nodiscard]] Recovered read_former();
+
+    // Starts to write a new handoff, and gives it to our warden while Desired::gives_handoff(). The director gets the
+    // result of the write as a Stored.
     void reconcile(const Desired& desired) override;
+
+    // Leaves our warden running if the ending detaches and no former warden waits. Otherwise it dismisses ours.
     void stop(const Desired& desired) override;
 
+    // Appends the failures of our warden: of its process, of its lock on the routing table, and of its handoff.
     void add_problems(status::Problems& out) const;
+
     [[nodiscard]] warden::HandoffStore& store() { return store_; }
     [[nodiscard]] const Warden& own_warden() const { return warden_; }
 

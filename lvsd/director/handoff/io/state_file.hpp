@@ -16,6 +16,7 @@
 namespace lvs::director {
 
 // Applies Handoff::forget_commands() to the handoff in this state directory, if there is one. No lvsd may be using it.
+// An unreadable file counts as none, so only the write can fail.
 [[nodiscard]] Result<void> forget_commands(const std::string& directory);
 
 class StateFile {
@@ -23,8 +24,11 @@ public:
     StateFile(asio::io_context& loop, std::string directory, const std::string& socket_path,
               std::function<void(Stored)> on_stored);
 
-    // Reads the state directory. `copies` has the warden's part.
+    // Reads the file and its spare copy, and returns the newest of these and `copies.warden`. It blocks, and never
+    // fails: Recovered::damage names a file that is unreadable or damaged. Without any copy the handoff is empty.
     [[nodiscard]] Recovered recover_with(Copies copies);
+
+    // Returns the bytes for Write::text, with this machine's boot and clock. It writes nothing.
     [[nodiscard]] std::string print(const Handoff& handoff) const;
 
     struct Write {
@@ -33,7 +37,8 @@ public:
         bool allows_spare = true;
     };
 
-    // Replaces the file, and then calls `on_stored`. While a write runs, only the newest text waits.
+    // Starts to replace the file, and later calls `on_stored` with the error, if any. While a write runs, only the
+    // newest text waits; one that it displaces gets no call.
     void write(Write next);
 
 private:

@@ -23,6 +23,7 @@ namespace lvs::director {
 
 // Returns a host that advertises the VRID of `router` in another version of VRRP, or without the router's first
 // address. It listens for up to one and a half advert intervals. The router must have an address.
+// Absent: the first advert of that VRID fits the router, none has come, or the socket cannot be opened.
 [[nodiscard]] std::optional<IpAddress> find_vrid_conflict(const model::VirtualRouter& router);
 
 }  // namespace lvs::director

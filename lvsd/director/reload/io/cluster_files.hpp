@@ -17,18 +17,24 @@ struct Places {
     std::string state_dir;
 };
 
-// The secret in `key_file`, or else in the file cluster.key of the state directory. Empty: there is none. An error says
-// what to do. This blocks.
+// Returns the secret in `key_file`, or else in the file cluster.key of the state directory; empty if there is no
+// `key_file` and no such file. Fails if the file cannot be read, or the key has fewer than 16 characters. This blocks.
 [[nodiscard]] Result<std::string> read_key(const model::Cluster& cluster, const std::string& state_dir);
-[[nodiscard]] bool is_missing(const Result<std::string>& key);  // its file does not exist
+
+// Returns true if this result of read_key() is empty, or says that the file does not exist.
+[[nodiscard]] bool is_missing(const Result<std::string>& key);
 
 class ClusterFiles {
 public:
     ClusterFiles(asio::io_context& loop, Places places, std::function<void(Input)> on_done)
         : places_(std::move(places)), on_done_(std::move(on_done)), config_worker_(loop), store_worker_(loop) {}
 
+    // Starts to write the key and the files. `on_done` later gets a FilesWritten, which has the error, if any.
     void write(WriteFiles files);
-    void store(const Versioned<cluster::Store>& next);  // while a write runs, only the newest one waits
+
+    // Starts to write the store. `on_done` later gets a ClusterStored, which has the error, if any. While a write runs,
+    // only the newest store waits; one that it displaces gets no answer.
+    void store(const Versioned<cluster::Store>& next);
 
 private:
     Places places_;

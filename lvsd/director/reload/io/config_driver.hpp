@@ -18,10 +18,15 @@ class ConfigDriver final : public DriverOf<ConfigEffect> {
 public:
     ConfigDriver(asio::io_context& loop, const Places& places, const LoopCallbacks& callbacks);
 
+    // Starts to write a new Desired::store. After a reload or a write, it compares the files with those in force.
     void reconcile(const Desired& desired) override;
+
     void perform(ConfigEffect effect, const Desired& desired) override;
+
+    // Stops only the watch. The store is still written afterwards.
     void stop(const Desired&) override { watch_.stop(); }
 
+    // Sets when the files on the disk were changed, if they are not in force, and why lvsd would not start with them.
     void add_readings(Readings& readings) const;
 
 private:

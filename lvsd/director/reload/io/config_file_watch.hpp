@@ -32,16 +32,23 @@ struct Compared {
 };
 
 // Reads the files at `path`, and compares them with those in force. It can take as long as a reload.
+// The result is empty if they are the same. A file that is unreadable or invalid shows in OnDisk::error.
 [[nodiscard]] Compared compare_disk(const std::string& path, const config::Sources& in_force);
 
 class ConfigFileWatch {
 public:
     using Sources = std::shared_ptr<const config::Sources>;
     using OnChange = std::function<void(const OnDisk&)>;
+
     // `path`: the file that lvsd reads when it starts.
+    // If inotify is not available, it silently compares only in configure().
     ConfigFileWatch(asio::io_context& loop, std::string path, OnChange on_change);
 
+    // Sets the files in force, which must not be null, and starts a comparison. It first takes back a reported
+    // difference. `on_change` gets each result that differs from the last one.
     void configure(Sources in_force);
+
+    // Stops watching for good. A comparison that runs can still call `on_change`.
     void stop();
 
 private:

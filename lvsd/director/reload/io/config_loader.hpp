@@ -12,7 +12,8 @@
 
 namespace lvs::director {
 
-// Reads the other files of a valid configuration. This blocks.
+// Adds the cluster's key, the certificates and this machine's interfaces to a valid configuration. This blocks. It
+// never fails: Files::key has the error of an unusable key. `before`: the files in force.
 [[nodiscard]] ConfigLoaded read_named_files(config::Loaded loaded, const Places& places, Files before = {});
 
 class ConfigReader {
@@ -22,7 +23,8 @@ public:
     ConfigReader(asio::io_context& loop, Places places, Done done)
         : loop_(loop), places_(std::move(places)), done_(std::move(done)), timer_(loop) {}
 
-    // One read at a time. It times out after kTimeout with a diagnostic.
+    // Starts a read, and later calls `done` once. Errors, and a timeout after kTimeout, arrive as diagnostics in its
+    // argument. Only one read may run at a time.
     void read(const ReadConfig& request, const Files& in_force);
 
 private:

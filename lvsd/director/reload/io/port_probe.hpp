@@ -9,6 +9,7 @@
 namespace lvs::director {
 
 // Tries the addresses of each service that lvsd-proxy serves, or would serve on a host without IPVS.
+// It never fails: the result has the error of each address that cannot be bound.
 [[nodiscard]] PortProbe probe_ports(const model::Config& config);
 
 }  // namespace lvs::director

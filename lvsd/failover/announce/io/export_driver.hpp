@@ -15,10 +15,15 @@ public:
     ExportDriver(asio::io_context& loop, std::function<void(events::Event)> emit)
         : emit_(std::move(emit)), timer_(loop) {}
 
+    // Writes Desired::exports if they have changed, and removes our routes from a former table. A failure causes an
+    // event, and stays in failure() until a write succeeds.
     void reconcile(const Desired& desired) override;
+
+    // Ends the repairs if lvsd detaches, because the warden then guards the routes. It removes no route.
     void stop(const Desired& desired) override;
 
-    // Writes the desired routes again, whatever the kernel has now.
+    // Makes the kernel's routes equal the desired ones now, and restarts the interval. Does nothing without a table. An
+    // error goes to failure().
     void repair();
 
     // Returns why the last write has failed; empty if it has not.

@@ -23,7 +23,9 @@ struct ExportRoute {  // to one address; a blackhole, because it leads nowhere
     friend auto operator<=>(const ExportRoute&, const ExportRoute&) = default;
 };
 
-[[nodiscard]] Result<std::set<ExportRoute>> read_export_routes(std::uint32_t table);  // needs no privileges
+// Returns our routes of both families in `table`; none if the table does not exist. Fails if netlink does. It needs no
+// privileges.
+[[nodiscard]] Result<std::set<ExportRoute>> read_export_routes(std::uint32_t table);
 
 // Makes our routes in `table` equal to `desired`, and reads them back to verify. Returns an error if they still differ.
 //

@@ -16,7 +16,11 @@ public:
     ClaimDriver(runner::Runner& runner, std::function<void(ClaimEnded)> on_end)
         : runner_(runner), on_end_(std::move(on_end)) {}
 
+    // Starts each new run of Desired::claims, and kills those that have left it. `on_end` gets the result later, also a
+    // failure. Does nothing unless the director serves.
     void reconcile(const Desired& desired) override;
+
+    // Kills all running `claim` programs.
     void stop(const Desired&) override { runner_.cancel(runner::Purpose::claim); }
 
 private:

@@ -20,9 +20,17 @@ public:
     using GarpSender = std::function<void(const std::string& router)>;
     ConflictDetector(asio::io_context& loop, Emit emit, GarpSender send_garp);
 
+    // Replaces the watched addresses by the IPv4 addresses of the routers in `config`.
     void configure(const model::Config& config) { conflicts_.configure(config); }
-    void set_masters(const std::set<std::string>& routers);  // the IPv4 masters
+
+    // Sets the routers that are master of IPv4 here. The first master starts the detection. If the socket cannot be
+    // opened then, the detection silently stays off.
+    void set_masters(const std::set<std::string>& routers);
+
+    // Ends the detection. set_masters() does not restart it.
     void stop();
+
+    // Describes a present conflict: "it answers ARP for 192.0.2.1 of web". Empty: there is none.
     [[nodiscard]] std::string failure() const { return conflicts_.describe(); }
 
 private:

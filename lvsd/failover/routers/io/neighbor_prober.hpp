@@ -15,14 +15,17 @@
 
 namespace lvs::director {
 
-// Opens an ICMPv6 socket that receives the neighbor advertisements of one interface. It is not open on a machine
-// without IPv6.
+// Opens a non-blocking ICMPv6 socket that receives the neighbor advertisements of the interface with this index.
+// Returns an empty Fd after any failure, for example on a machine without IPv6.
 [[nodiscard]] Fd open_neighbor_discovery(unsigned interface);
 
 class NeighborProber {
 public:
     NeighborProber(asio::io_context& loop, std::function<void(Input)> handle)
         : handle_(std::move(handle)), timer_(loop) {}
+
+    // Probes the given interfaces, and passes a ReachRead to `handle` in every round, the first one at once. Without
+    // interfaces it ends the probes, and passes one empty ReachRead. It reports no socket errors.
     void reconcile(const NeighborProbes& probes);
 
 private:

@@ -28,12 +28,19 @@ public:
     RouterDriver(asio::io_context& loop, warden::HandoffStore& store, ReadMembers read_members,
                  const LoopCallbacks& callbacks);
 
-    // Starts the VRRP thread without routers, unless the former warden still runs them. Fails if the thread cannot
-    // start.
+    // Starts the VRRP thread without routers, and fails if it cannot. Does nothing while the former warden runs them.
+    // If `config` has no routers, it only removes the leftovers of an earlier lvsd.
     [[nodiscard]] Result<void> start(const model::Config& config);
 
+    // Passes the changed values on, and answers the trials of interfaces. The routers are applied only while the
+    // director serves. If that fails, it emits an event, and add_problems() has the error.
     void reconcile(const Desired& desired) override;
+
+    // Queues a command or gratuitous ARP for the VRRP thread. Silently does nothing without that thread.
     void perform(RouterEffect effect, const Desired& desired) override;
+
+    // Ends the VRRP thread, and reports its last events. If lvsd detaches, the addresses stay for the warden. Otherwise
+    // the masters send priority 0 and remove them, also those of a former warden.
     void stop(const Desired& desired) override;
 
     // Looks for addresses of services that no interface has. Call it every second.
@@ -42,14 +49,19 @@ public:
     // Lets our kernel module send the adverts for at most `lease` while lvsd is away, if that module is loaded.
     void detect_module(Duration lease) { heartbeat_.detect(lease); }
 
+    // Ends only the detection of address conflicts.
     void close() { conflicts_.stop(); }
 
+    // Returns whether the VRRP thread has been started, with or without routers. It stays true after stop().
     [[nodiscard]] bool routers_run() const { return vrrp_.has_value(); }
 
     // Returns the state of all routers, or nothing if the VRRP thread has not started. It waits for that thread.
     [[nodiscard]] std::optional<vrrp::Snapshot> read_routers() const;
 
+    // Adds a problem if the routers could not be applied, and one if another host answers for a virtual address.
     void add_problems(status::Problems& problems) const;
+
+    // Points `readings.unassigned_address` to the results of poll(). This object owns them.
     void add_readings(Readings& readings) const { readings.unassigned_address = &unassigned_; }
 
 private:

@@ -23,7 +23,11 @@ namespace lvs::director {
 class StaleNeighbors {
 public:
     explicit StaleNeighbors(asio::io_context& loop) : worker_(loop) {}
+
+    // Records the addresses of each router, including the excluded ones, but no link-local ones.
     void configure(const std::vector<model::VirtualRouter>& routers);
+
+    // Begins the removal in the background if the event says that a router has become master. A failure is ignored.
     void on_event(const vrrp::Event& event);
 
 private:

@@ -52,27 +52,50 @@ void send_handoff(const Descriptors& handoff, const std::function<void(std::uint
 class HandoffStore {
 public:
     // Takes the handoff of the former lvsd, if a warden has one. Otherwise it begins a new one.
+    // A warden that is silent for 3 s counts as none. Fails only if the shared memory for the roles or the results
+    // cannot be opened.
     [[nodiscard]] Result<void> open(const std::string& private_socket);
-    [[nodiscard]] bool is_pending() const { return static_cast<bool>(former_); }  // that warden still runs the routers
+
+    // Returns whether the former warden still runs the routers: open() has got its handoff, and neither take_over() nor
+    // end_lease() has followed.
+    [[nodiscard]] bool is_pending() const { return static_cast<bool>(former_); }
+
+    // Returns whether the former warden is pending, and has saved the role of at least one router.
     [[nodiscard]] bool resumes() const { return is_pending() && !roles_->records().empty(); }
+
+    // Returns whether the saved role for the router's interface, VRID and family is master. False if there is none.
     [[nodiscard]] bool was_master(const model::VirtualRouter& router, Family family) const;
 
     // Returns the request for the routers of the former warden. It confirms no withdrawal, and its backups ask for
     // nothing.
     [[nodiscard]] model::GrantRequest grant_request();
 
+    // Sends the grants to the former warden, without waiting; absent: its routers need none any more. Does nothing
+    // unless is_pending(), and ignores a failure.
     void set_grants(const std::optional<model::Grants>& grants) const;
 
-    // Both return when that warden's routers have ended. After end_lease() they have sent adverts with priority 0.
+    // Ends the former warden's routers without priority 0, so that ours can resume their roles. Without saved roles it
+    // acts like end_lease(). It waits up to 3 s for their end, and does nothing unless is_pending().
     void take_over();
+
+    // Makes the former warden send priority 0 and remove the addresses. It waits up to 3 s for that, and does nothing
+    // unless is_pending().
     void end_lease() { send_to_warden(kEndLease); }
 
+    // Returns the roles of the routers, which the wardens share. Call it only after open() has succeeded.
     [[nodiscard]] vrrp::Roles& roles() { return *roles_; }
+
+    // Returns our own copy of the former lvsd's check results. Call it only after open() has succeeded.
     [[nodiscard]] checkers::Results& results() { return *results_; }
+
+    // Hands out the former lvsd-proxy's listening sockets and shared memory, once. Empty: the handoff had none.
     [[nodiscard]] std::vector<Fd> take_listeners() { return std::exchange(listeners_, {}); }
-    [[nodiscard]] std::optional<std::string> take_state();  // the director's; absent: no warden has given one
+
+    // Hands out the bytes of the former director's state, once. Absent: no warden has given one, or it is taken.
+    [[nodiscard]] std::optional<std::string> take_state();
 
     // Returns the descriptors for our own warden. `state`: the bytes of the director's own handoff.
+    // Fails if the warden's socket or the file with the routers cannot be made.
     [[nodiscard]] Result<Descriptors> make_handoff(const model::Config& config, const std::map<Endpoint, Fd>& listeners,
                                                    std::string_view state);
 

@@ -10,12 +10,26 @@ namespace lvs::warden {
 
 class InterimVrrp {
 public:
-    void take(std::uint8_t kind, std::vector<Fd> fds);  // a piece of the handoff
-    void begin(Duration lease, pid_t parent);           // that lvsd has ended
+    // Collects a piece of the handoff. With kLastPiece the pieces replace the former handoff; too few leave none. If
+    // the routers in it cannot be parsed, it logs that and has no routers.
+    void take(std::uint8_t kind, std::vector<Fd> fds);
+
+    // Starts the lease and the routers, after the lvsd `parent` has ended. Does nothing without a handoff. If another
+    // process runs the routers, it drops the handoff. It only logs other failures.
+    void begin(Duration lease, pid_t parent);
+
+    // Returns whether it holds a handoff: from the last piece until the lease is over.
     [[nodiscard]] bool is_active() const { return !handoff_.empty(); }
-    [[nodiscard]] bool has_lowered_priorities() const { return lease_ && lease_->has_lowered(); }  // no proxy has come
-    [[nodiscard]] bool is_released() const { return lease_ && lease_->is_released(); }             // by the next lvsd
-    void serve(Duration max);  // serves callers; stops the routers when the lease is over
+
+    // Returns whether it has lowered the priorities, because no lvsd-proxy has come in time.
+    [[nodiscard]] bool has_lowered_priorities() const { return lease_ && lease_->has_lowered(); }
+
+    // Returns whether the next lvsd has taken over or has ended the lease.
+    [[nodiscard]] bool is_released() const { return lease_ && lease_->is_released(); }
+
+    // Waits at most `max` for callers, and answers them. Stops the routers when the lease is over. Call it after
+    // begin(). Without a handoff it only sleeps.
+    void serve(Duration max);
 
 private:
     [[nodiscard]] Result<void> start_routers(Duration lease, pid_t parent);

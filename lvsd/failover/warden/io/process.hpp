@@ -10,7 +10,8 @@
 
 namespace lvs::warden {
 
-// `words`: --parent PID --warden LEASE_MS TABLE. Returns the exit status.
+// Runs the warden until lvsd has ended and nothing is left to guard. `words`: --parent PID --warden LEASE_MS TABLE.
+// Returns the exit status: 0, or 1 if the routes could not be withdrawn, or 2 for wrong words.
 [[nodiscard]] int run_warden(const std::vector<std::string>& words);
 
 // Withdraws the routes of an lvsd that has died together with its warden. Does nothing while an lvsd uses the table.

@@ -29,14 +29,29 @@ public:
     };
     Warden(asio::io_context& loop, Callbacks callbacks);
 
-    void reconcile(const std::optional<warden::WardenConfig>& config);  // starts, replaces or dismisses the process
+    // Starts or replaces the process if `config` has changed; absent: kills it. A former warden guards until the new
+    // one is ready. Errors cause events, and show in failure() and table_lock_failure().
+    void reconcile(const std::optional<warden::WardenConfig>& config);
+
+    // Kills the warden, so that nothing guards the addresses and routes after lvsd has ended.
     void dismiss() { reconcile(std::nullopt); }
-    void detach();  // the lease begins now
+
+    // Lets the warden run on alone, and releases the table lock. The lease begins now.
+    void detach();
+
+    // Replaces the handoff, and sends it to the warden if one runs. Every later warden gets it, too.
     void set_handoff(warden::Descriptors handoff);
+
+    // Returns whether a warden is wanted, but not ready. That includes the time after the loss of one.
     [[nodiscard]] bool is_starting() const { return process_ && !process_->is_ready(); }
+
+    // Returns whether a warden is ready and the handoff has been sent to it.
     [[nodiscard]] bool has_handoff() const { return !handoff_.empty() && process_ && !is_starting(); }
-    // Why the process does not run, and why it cannot guard the announced routes. Empty: no failure.
+
+    // Returns why the process was lost. Empty: it was not, or another one is ready.
     [[nodiscard]] const std::string& failure() const { return failure_; }
+
+    // Returns why lvsd could not lock the routing table, so that the warden cannot guard the routes. Empty: no failure.
     [[nodiscard]] const std::string& table_lock_failure() const { return table_lock_failure_; }
 
 private:

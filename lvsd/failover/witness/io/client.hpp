@@ -20,12 +20,19 @@ public:
     // The loop calls `on_answer`, never a function below.
     Client(asio::io_context& loop, std::string program, std::function<void(Answer)> on_answer);
 
+    // Starts or replaces the process if the settings have changed; absent: kills it. A request that the killed process
+    // was working on gets an Answer with an error.
     void configure(const std::optional<model::Witness>& settings);
+
     // Sets the addresses of the host names in the URLs. A member of etcd whose name has none is not asked.
     void set_hosts(const HostAddresses& hosts);
-    // One at a time: a request that still waits for its answer gets none.
+
+    // Sends the request when the process is ready. `on_answer` follows within kTimeout, and any failure is in its
+    // Answer. One at a time: an earlier request that still waits for its answer gets none.
     void send(Request request);
-    // No answer follows. With `revoke` it has the last lease revoked, and blocks for at most 0.5 s.
+
+    // Ends the process; no answer follows. With `revoke` it first has the last lease revoked, and blocks for at most
+    // 0.5 s.
     void stop(bool revoke);
 
 private:

@@ -24,9 +24,12 @@ public:
 
     Connection(const model::Witness& settings, model::EtcdUrl url);
 
-    // Connects to `address` unless the connection is open. `token` may be empty. After a failure, call close().
+    // Sends the call, and returns the response with any HTTP status. Connects to `address` unless the connection is
+    // open. `token` may be empty. Fails for an error of TCP or TLS, at the deadline, and for a response that is too
+    // large or not HTTP. After a failure, call close().
     [[nodiscard]] OrReason<Response> post(const IpAddress& address, const Call& call, const std::string& token,
                                           Time deadline);
+
     void close();
 
 private:

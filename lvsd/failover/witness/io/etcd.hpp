@@ -23,8 +23,11 @@ public:
     // Starts the threads, so call it before the sandbox closes. They send nothing before the first run().
     explicit Etcd(model::Witness settings);
 
+    // Replaces the addresses of all members whose URL has this host name. Ignores another name.
     void set_addresses(const wire::Host& host);
-    // Returns within `timeout`. The reason of a failure names each URL.
+
+    // Returns the view of the first member that carries out the job, within `timeout`. If none does, the reason names
+    // each URL. It also fails if the members belong to different clusters, or if the result of a write is not known.
     [[nodiscard]] OrReason<View> run(const Job& job, Duration timeout);
 
 private:

@@ -23,14 +23,28 @@ struct Call {
     std::string_view path;
     std::string body;
 };
+
+// Builds the request for a token, which comes in Reply::token. None of these functions sends anything.
 [[nodiscard]] Call login_call(const std::string& user, const std::string& password);
+
+// Builds the request for a new lease. `ttl` is rounded down to whole seconds.
 [[nodiscard]] Call grant_call(Duration ttl);
+
+// Builds the request that keeps a lease alive for another ttl.
 [[nodiscard]] Call renew_call(LeaseId lease);
+
+// Builds the request that ends a lease, and so deletes its keys.
 [[nodiscard]] Call revoke_call(LeaseId lease);
+
+// Builds the request for a member's status, whose reply sets View::is_full.
 [[nodiscard]] Call status_call();
-// Deletes a key that no director has. That needs the permission to write, and makes no new revision.
+
+// Builds a request that deletes a key that no director has. That needs the permission to write, and makes no new
+// revision.
 [[nodiscard]] Call empty_write_call(const std::string& prefix);
-// Step 2 of the request. Without `put` it only reads, and etcd writes nothing to its log.
+
+// Builds step 2 of the Request, with `lease` for the key. Without `put` it only reads, and etcd writes nothing to its
+// log.
 [[nodiscard]] Call transaction_call(const std::string& prefix, const Request& request, LeaseId lease);
 
 // The response to any of these calls. It has the members that belong to its call.
@@ -41,7 +55,9 @@ struct Reply {
     bool has_records = false;
     View view{};  // `ttl` is 0 if the lease has expired
 };
-// Fails for a damaged response, and for a damaged value of a director's key. It skips other keys.
+
+// Parses a response with status 200, and skips keys that are not those of directors. Fails for an error from etcd, a
+// damaged response, and a damaged value of a director's key.
 [[nodiscard]] OrReason<Reply> parse_reply(std::string_view body, const std::string& prefix);
 
 // A response with another status than 200.
@@ -51,6 +67,9 @@ struct Refusal {
     std::int64_t code = 0;                                  // the gRPC status
     std::string message{};
 };
+
+// Reads the code and the message from the first line of `body`. If that is no error of etcd, the code is 0 and the
+// message is the line itself. The message is cut and made printable.
 [[nodiscard]] Refusal parse_refusal(std::string_view body);
 
 }  // namespace lvs::witness

@@ -22,8 +22,9 @@ public:
     Member(const model::Witness& settings, const model::EtcdUrl& url)
         : settings_(settings), connection_(settings, url) {}
 
-    // `addresses` are those of the URL's host; after a failure the next one is tried. Only a login outlasts the
-    // deadline.
+    // Logs in if necessary, carries out the job, and returns etcd's reply or the reason of the failure. It blocks; only
+    // a login outlasts the deadline. `addresses` are those of the URL's host; after a failure the next one is tried.
+    // Without any it fails at once.
     [[nodiscard]] OrReason<Reply> run(const Job& job, const Addresses& addresses, Time deadline);
 
 private:

@@ -15,7 +15,7 @@ namespace lvs::witness::wire {
 
 inline constexpr std::size_t kMaxText = 500;  // bytes of a name or a reason
 
-// Printable ASCII of at most kMaxText bytes.
+// Returns the first kMaxText bytes of `text`, with '?' for each byte that is not printable ASCII.
 [[nodiscard]] inline std::string printable(std::string_view text) {
     std::string out(text.substr(0, kMaxText));
     std::ranges::replace_if(
@@ -44,7 +44,11 @@ using Report = std::variant<Done, Failed>;
 
 struct Rules {
     using Count = std::uint32_t;
+
+    // Returns whether the reason is printable ASCII of at most kMaxText bytes.
     static bool validate(const Failed& failed) { return failed.reason == printable(failed.reason); }
+
+    // Returns whether the name in every record is printable ASCII of at most kMaxText bytes.
     static bool validate(const View& view) {
         return std::ranges::all_of(view.records, [](const Record& each) { return each.name == printable(each.name); });
     }
@@ -53,6 +57,8 @@ struct Rules {
         for (const auto& each : addresses)
             out.address(each);
     }
+
+    // Adds the addresses that write() has encoded. It stops when `in` fails, which the caller must check.
     static void read(WireReader& in, Addresses& addresses) {
         for (auto left = in.number<Count>(); left > 0 && in.ok(); --left)
             addresses.insert(in.address());

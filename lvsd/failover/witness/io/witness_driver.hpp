@@ -20,10 +20,12 @@ public:
         client_.set_hosts(desired.witness_hosts.value);
     }
 
+    // Sends the request. `callbacks.handle` later gets a witness::Answer, which also carries any failure.
     void perform(WitnessEffect effect, const Desired&) override {
         client_.send(std::get<witness::Request>(std::move(effect)));
     }
 
+    // Ends lvsd-witness. A final stop first revokes the lease, and blocks for at most 0.5 s.
     void stop(const Desired& desired) override { client_.stop(desired.ending.is_final()); }
 
 private:

@@ -10,14 +10,15 @@
 
 namespace lvs::firewall {
 
-// Needs CAP_NET_ADMIN. It can take seconds with large sets, so do not call it on the main loop. If the rules change
-// meanwhile, the result is a mixture or an error. `legacy_nat` stays empty.
+// Reads the tables of the families ip, ip6 and inet, or returns the error of netlink. Needs CAP_NET_ADMIN. It can take
+// seconds with large sets, so do not call it on the main loop. If the rules change meanwhile, the result is a mixture
+// or an error. `legacy_nat` stays empty.
 [[nodiscard]] Result<Ruleset> read_nftables();
 
 // Returns true if the family ip, ip6 or inet has a table of this name, and false also after an error. It is quick.
 [[nodiscard]] bool has_table(std::string_view name);
 
-// The families in which iptables-legacy has the table "nat".
+// Returns the families in which iptables-legacy has the table "nat". A family that it cannot read is left out.
 [[nodiscard]] std::set<Family> read_legacy_nat();
 
 // The notifications of nftables. They show when a ruleset need not be read again: a large blocklist has only got or
@@ -25,7 +26,10 @@ namespace lvs::firewall {
 class Changes {
 public:
     enum class Kind : std::uint8_t { none, members, rules };
-    // The changes since the last call; `rules` also if they are not known. Call it before each read_nftables(), too.
+
+    // Returns the changes since the last call, without waiting. `members` means that `ruleset` is still valid. The
+    // result is `rules` also if the changes are not known: at the first call, and after an error. Call it before each
+    // read_nftables(), too.
     [[nodiscard]] Kind read(const Ruleset& ruleset);
 
 private:

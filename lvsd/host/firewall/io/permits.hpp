@@ -27,10 +27,12 @@ public:
     };
     Permits(asio::io_context& loop, Callbacks callbacks);
 
-    // Begins a round, because the module may be a new one. Call this and on_table() only while our module is loaded.
+    // Schedules a round, because the module may be a new one. Call this and on_table() only while our module is loaded.
+    // If a round cannot read the rules or give the permits, on_judged gets that error as the blocker of each service.
     void on_module();
 
-    // The kernel's table was compared with the desired one. `has_changed`: it may have new servers, which need permits.
+    // Schedules a round after the kernel's table was compared with the desired one. `has_changed`: it may have new
+    // servers, which need permits. Such a change needs no round while the host is known to have no firewall.
     void on_table(bool has_changed);
 
 private:

@@ -12,6 +12,7 @@
 namespace lvs::preflight {
 
 // Returns the addresses of all listening TCP sockets in this network namespace.
+// A table of /proc/net that cannot be read counts as empty.
 [[nodiscard]] std::set<Endpoint> read_listeners();
 
 // Returns a warning, with `path` as its file, for each service of lvsd-proxy on whose port another program listens.

@@ -29,7 +29,8 @@ public:
     // caller still owns the socket.
     [[nodiscard]] TlsConnection connect(Time now, int socket, const ConnectRequest& request);
 
-    void expire(Time now);  // forgets the contexts that no connection has needed for long
+    // Forgets the contexts that connect() has not used for two hours, with their sessions. Open connections go on.
+    void expire(Time now);
 
 private:
     using Session = std::unique_ptr<SSL_SESSION, Freer<SSL_SESSION_free>>;
@@ -52,6 +53,7 @@ private:
 [[nodiscard]] std::string_view handshake_fault(const SSL* connection);
 
 // Reads the system's authorities for trust_system(). Call it before the sandbox closes.
+// A missing or unreadable file is no error, but trust_system() then trusts nobody.
 void read_system_authorities();
 
 // Fails with a sentence that names the key if a file of these settings cannot be used.

@@ -27,16 +27,29 @@ public:
     // Takes over the descriptors and the processes of the handoff.
     void adopt(std::vector<Fd> listeners, std::vector<Process> former);
 
+    // Gives the manager the ticket secrets, the services and the moves, each only if it has changed.
     void reconcile(const Desired& desired) override;
+
+    // Sends changed pools to the workers, kills orphaned processes, or answers a trace through the callbacks.
     void perform(ProxyEffect effect, const Desired& desired) override;
+
+    // Stops the workers, or lets them finish their connections if the ending detaches them. Except in a restart, it
+    // also kills the processes of former lvsd.
     void stop(const Desired& desired) override;
 
     // Does the work that nothing announces, such as listening on a port that has become free. Call it every second.
     void poll(const Desired& desired);
 
+    // Appends a problem for the first address that lvsd cannot listen on, for a resource that the workers lack, and for
+    // each service that holds scarce descriptors, is overloaded, or is stalled at `max_connections`.
     void add_problems(status::Problems& out) const;
+
+    // Returns the lvsd-proxy processes of former lvsd that still run, and then those of this one.
     [[nodiscard]] const std::vector<Process>& read_processes() { return processes_.update(manager_.pids()); }
+
+    // Returns true if a process of a former lvsd may have connections that totals() does not include.
     [[nodiscard]] bool has_uncounted_former() const { return !manager_.counts_all_of(processes_.former()); }
+
     [[nodiscard]] const ProxyTotals& totals() const { return totals_; }
     [[nodiscard]] proxy::ProxyManager& manager() { return manager_; }
 

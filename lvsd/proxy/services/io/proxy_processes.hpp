@@ -12,12 +12,13 @@ namespace lvs::director {
 // The lvsd-proxy processes of this lvsd, and those of former ones that still finish their connections.
 class ProxyProcesses {
 public:
+    // Replaces the list of former processes by that of the handoff.
     void restore(std::vector<Process> former) { former_ = std::move(former); }
 
     // Forgets the former processes that have ended. Returns the other ones, and then those of `own`.
     [[nodiscard]] const std::vector<Process>& update(const std::vector<pid_t>& own);
 
-    // Returns the pids of the processes of former lvsd.
+    // Returns the pids of the processes of former lvsd. It includes those that have ended since the last update().
     [[nodiscard]] std::vector<std::uint32_t> former() const;
 
     // Sends SIGKILL to the former processes that `should_kill` selects, and forgets them.

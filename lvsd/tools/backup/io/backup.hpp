@@ -45,13 +45,15 @@ using Entries = std::map<std::string, Entry>;  // by name in the archive, withou
 // Returns the name that an absolute path has in the archive: "files/etc/lvsd/lvsd.toml".
 [[nodiscard]] std::string name_of_file(const std::string& path);
 
-// Returns the bytes of an archive with these entries and their checksums.
+// Returns the bytes of an archive with these entries and their checksums. Fails if libarchive does.
 [[nodiscard]] Result<std::string> pack(Entries entries);
 
+// Returns the entries of an archive, without SHA256SUMS.
 // A process without privileges parses the bytes. A link, a device, an unsafe name or a wrong checksum is an error.
 [[nodiscard]] Result<Entries> unpack(const std::string& bytes);
 
-// Writes the archive for the caller alone, also in the folder of another user.
+// Writes the archive with mode 0600 for the caller, also in the folder of another user. It replaces an existing file.
+// Fails if the file cannot be written.
 [[nodiscard]] Result<void> save_archive(const std::string& path, const std::string& bytes);
 
 struct Request {
@@ -78,9 +80,12 @@ using Matching = std::function<std::vector<std::string>(const std::string& patte
 // Returns the files that exist according to `matching`, and that a valid configuration names for any director.
 [[nodiscard]] std::set<std::string> named_files(const config::Loaded& loaded, const Matching& matching);
 
+// Writes the configuration in force, its files and the state to `request.archive`, and returns what it has saved. Fails
+// if the configuration is invalid, or if a file cannot be read or the archive cannot be written.
 [[nodiscard]] Result<Summary> back_up(const Request& request);
 
-// The configuration that lvsd has last run with, or else the one on the disk.
+// The configuration that lvsd has last run with, or else the one on the disk. If that is invalid, the result has
+// diagnostics and no `config`. An unreadable store counts as empty.
 [[nodiscard]] config::Loaded load_in_force(const Request& request);
 
 // ---- report.cpp

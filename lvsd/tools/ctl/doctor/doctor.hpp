@@ -41,11 +41,14 @@ struct Facts {
 // Returns the faults, the urgent ones first. Empty: this director is healthy.
 [[nodiscard]] std::vector<Finding> diagnose(const Facts& facts);
 
+// Returns the findings as a numbered list with evidence and command. An urgent first one also gets a headline. Without
+// findings, the text says that this director is healthy.
 [[nodiscard]] std::string findings_text(const std::vector<Finding>& findings, const View& view);
 
 // Names the services whose responses pass neither this director nor a check. Empty: there is none.
 [[nodiscard]] std::string untested_text(const status::Snapshot& snapshot, const View& view);
 
+// Returns one line with a JSON array. Each finding has the members `summary`, `detail` and `command`.
 [[nodiscard]] std::string findings_json(const std::vector<Finding>& findings);
 
 }  // namespace lvs::ctl

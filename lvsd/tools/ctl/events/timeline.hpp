@@ -27,11 +27,13 @@ struct Timeline {
 // Returns one page of events, in the JSON of the method Timeline() (lvsd/api/dbus/api.md).
 using ReadPage = std::function<Result<std::string>(const events::Query&)>;
 
-// Returns the last `count` wanted events in the span of `query`.
+// Returns the last `count` wanted events in the span of `query`. Fails with the error of `read_page`, or with
+// bad_message for a malformed page.
 [[nodiscard]] Result<Timeline> read_timeline(const ReadPage& read_page, events::Query query, std::uint64_t count,
                                              const std::function<bool(const TimelineEvent&)>& is_wanted);
 
-// Calls read_timeline() with the pages of the running lvsd. `deadline_us` applies to each page.
+// Calls read_timeline() with the pages of the running lvsd. `deadline_us` applies to each page. It also fails if lvsd
+// cannot be reached, and with operation_canceled if lvsd refuses.
 [[nodiscard]] Result<Timeline> fetch_timeline(const Source& source, events::Query query, std::uint64_t count,
                                               const std::function<bool(const TimelineEvent&)>& is_wanted,
                                               std::uint64_t deadline_us = MethodCall{}.deadline_us);

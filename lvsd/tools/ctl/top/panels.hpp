@@ -12,14 +12,18 @@
 
 namespace lvs::ctl {
 
-// The new connections of the last minute, as bars of several lines. `is_utf8`: the terminal has block characters.
+// The new connections of the last minute, as bars of several lines. `is_utf8`: the terminal has block characters. It is
+// empty if all rates are 0, or if `width` is too small.
 [[nodiscard]] Lines chart_panel(const status::Service& service, std::size_t width, bool is_utf8);
 
+// Returns one row for each route of the HTTP services, with its requests, errors and response time.
 [[nodiscard]] Lines routes_panel(std::span<const status::Service> services, std::size_t width);
 
-// The events of this service and its servers. An empty name means all events.
+// The events of this service and its servers. An empty name means all events. The newest comes first. Events of checks
+// and debug events are left out.
 [[nodiscard]] Lines events_panel(std::span<const WatchedEvent> events, std::string_view service, const View& view);
 
+// Returns one row for each revision of the configuration, the newest first.
 [[nodiscard]] Lines history_panel(std::span<const status::Revision> history, const View& view);
 
 // The panels, each after an empty line, in at most `room` lines. They share the room equally, and lose their last rows.

@@ -21,26 +21,37 @@ public:
 
     explicit Top(bool is_utf8) : is_utf8_(is_utf8) {}
 
+    // Sets the size of the terminal in characters, and scrolls so that the cursor stays visible.
     void resize(std::size_t width, std::size_t height);
 
     // Returns the services that the screen needs. Ask lvsd for them every second, and whenever the result has changed.
     [[nodiscard]] status::Selection selection() const;
+
+    // Takes lvsd's answer for selection(). After an error the last state stays, and the screen shows the error.
     void on_answer(Result<status::Overview> answer);
 
-    // A large terminal also shows lvsd's last events.
+    // Returns true from 36 lines on. A large terminal also shows panels, and needs lvsd's last events.
     [[nodiscard]] bool is_large() const;
+
+    // Replaces the events for the panel. The oldest comes first.
     void on_events(std::vector<WatchedEvent> events) { events_ = std::move(events); }
 
-    // Returns a command that the operator has confirmed. on_done() gets lvsd's answer to it.
+    // Handles a key. Returns a call only if the key confirms a drain or an enable; pass lvsd's answer to on_done().
     [[nodiscard]] std::optional<MethodCall> on_key(int key);
+
+    // Takes lvsd's answer to the call from on_key(). An error is shown in the last line until the next key.
     void on_done(const Result<std::string>& answer);
 
+    // Returns true after the operator has quit with `q`.
     [[nodiscard]] bool has_ended() const { return has_ended_; }
 
     struct Screen {
         Lines lines;
         std::optional<std::size_t> selected;  // the line of the cursor
     };
+
+    // Returns exactly as many lines as the terminal has, and at least one. `selected` is absent if the table has no
+    // row.
     [[nodiscard]] Screen screen(status::WallTime now) const;
 
 private:

@@ -23,9 +23,17 @@ struct CapturedPacket {
 class PacketTrace {
 public:
     PacketTrace(Client client, status::Service service) : client_(client), service_(std::move(service)) {}
+
+    // Counts a packet between the client and the service or its servers, also in a tunnel. It ignores any other packet.
     void add(const CapturedPacket& captured);
+
+    // Returns sentences that say where the packets end, and what to check. It is never empty, even without packets.
     [[nodiscard]] std::string verdict() const;
+
+    // Returns one line for each count, followed by verdict().
     [[nodiscard]] std::string text(const View& view) const;
+
+    // Returns one line of JSON with the members `seen` (the counts) and `verdict`.
     [[nodiscard]] std::string json() const;
 
 private:
@@ -44,7 +52,8 @@ private:
 };
 
 // For the duration `time`, calls `each` with the headers of every packet that contains `address`. Needs CAP_NET_RAW to
-// start, and drops root permanently before it reads a packet. In capture.cpp.
+// start, and drops root permanently before it reads a packet. In capture.cpp. It blocks, and fails with the errno only
+// if it cannot start.
 [[nodiscard]] Result<void> capture(const IpAddress& address, Duration time,
                                    const std::function<void(const CapturedPacket&)>& each);
 

@@ -43,7 +43,9 @@ struct Client {
     IpAddress address;
     std::optional<std::uint16_t> port;
 };
-[[nodiscard]] std::optional<Client> parse_client(std::string_view text);  // "192.0.2.7", "192.0.2.7:40000"
+
+// Parses an address with an optional port: "192.0.2.7", "192.0.2.7:40000". Returns nothing for any other text.
+[[nodiscard]] std::optional<Client> parse_client(std::string_view text);
 
 struct Traced {
     std::vector<ConnectionRow> open{};  // connections of this client to the service
@@ -61,13 +63,19 @@ using ReadText = std::function<std::optional<std::string>(const std::string& pat
 [[nodiscard]] model::Networks read_networks(const std::vector<std::string>& written, const ReadText& read,
                                             std::vector<std::string>& unread);
 
+// Returns the server that the client's connection has or would get, and why. It never fails: if the client is refused
+// or the choice cannot be predicted, `server` is absent and `why` explains that. `read` reads the files of `allow` and
+// `deny`.
 [[nodiscard]] Traced trace(const Client& client, const status::Service& service, const Tables& tables,
                            const ReadText& read = {});
 
+// Returns the lines for people: at most ten open connections, the chosen server with its reason, and the other servers.
 [[nodiscard]] std::string trace_text(const Client& client, const status::Service& service, const Traced& traced);
+
+// Returns one line of JSON with the members `server` (null if absent), `why`, `connections` and `others`.
 [[nodiscard]] std::string trace_json(const Traced& traced);
 
-// Says why a server gets no new connections.
+// Says why a server gets no new connections: its state and reason, or "weight 0" if it is up.
 [[nodiscard]] std::string why_not(const status::Server& server);
 
 // ---- requests to services with routes
@@ -77,12 +85,16 @@ struct Url {
     std::uint16_t port = 0;
     std::string authority{};
 };
-[[nodiscard]] std::optional<Url> parse_url(std::string_view text);  // "https://www.example.org/api/x?y"
+
+// Parses a URL such as "https://www.example.org/api/x?y". The default port is 80 or 443, and the default target "/".
+// Returns nothing for a scheme other than http and https, and for an invalid host or port.
+[[nodiscard]] std::optional<Url> parse_url(std::string_view text);
 
 // Reads lvsd's answer to TraceRequest(). `others` gets all servers of the route, each with its share or with the reason
-// why it has none.
+// why it has none. Throws if the answer is not the expected JSON.
 [[nodiscard]] Traced trace_of_answer(std::string_view json, const status::Service& service);
 
+// Returns the lines for people: the request and its service, the steps in `traced.why`, and one line for each server.
 [[nodiscard]] std::string trace_text(const Url& url, const status::Service& service, const Traced& traced);
 
 }  // namespace lvs::ctl

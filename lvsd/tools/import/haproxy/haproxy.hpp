@@ -218,37 +218,65 @@ struct File {
     [[nodiscard]] const Proxy* backend(std::string_view name) const;
 };
 
-// read.cpp
+// Splits the file into one statement for each line with words. A conditional, a variable of the environment or more
+// than kMaxStatements lines add a remark. In read.cpp, like the next three.
 [[nodiscard]] std::vector<Statement> read_lines(const SourceFile& source, Draft& draft);
+
+// Reads all sections into `file`. It never fails: unknown words stay in the account, or get a remark. A text without a
+// section clears Draft::is_recognised.
 void read_proxies(const std::vector<Statement>& statements, File& file);
 
-// Parses a time of HAProxy. A number without a unit counts milliseconds. The result is at most 365 days.
+// Parses a time of HAProxy. A number without a unit counts milliseconds. The result is at most 365 days. Absent: it has
+// no number, or an unknown unit.
 [[nodiscard]] std::optional<Duration> parse_time(std::string_view text);
 
 // Takes all words from word `first` on.
 void take_from(const Statement& statement, std::size_t first);
 
-// servers.cpp. The functions that return a bool say whether they know the statement.
+// Adds a `bind` to the proxy. If lvsd cannot listen on its address, it leaves the line out with a remark. In
+// servers.cpp, like the next three.
 void read_bind(const Statement& statement, Proxy& proxy, File& file);
+
+// Takes the TLS option at word `at` into `tls`, and moves `at` to its last word. Returns false, and changes nothing,
+// for any other word.
 [[nodiscard]] bool read_tls_option(const Statement& statement, std::size_t& at, model::TlsSettings& tls, File& file);
+
+// Adds a `server` or `server-template` to the proxy, or updates its `default-server`. If lvsd cannot use the address,
+// it leaves the line out with a remark.
 void read_server(const Statement& statement, Proxy& proxy, File& file);
 
-// Returns the list of ciphers without the words that this OpenSSL lacks.
+// Returns the list of ciphers without the words that this OpenSSL lacks. If no cipher is left, it returns lvsd's
+// default with a LOOK.
 [[nodiscard]] std::string known_ciphers(const Bind& bind, const File& file, const Scope& scope);
 
-// checks.cpp
-void begin_checks(std::span<const Statement> section, Proxy& proxy, const Scope& scope);  // before its lines are read
+// Drops the inherited check steps unless the section continues the check of `defaults`. Call it before the lines of the
+// section are read. In checks.cpp, like the next two.
+void begin_checks(std::span<const Statement> section, Proxy& proxy, const Scope& scope);
+
+// Reads a line about health checks into the proxy. Returns false if it does not know the line.
 [[nodiscard]] bool read_check(const Statement& statement, Proxy& proxy, File& file);
+
+// Returns the checks of a server: one for each distinct connection of the backend's check, and one for its agent.
+// Empty: the server has neither `check` nor an agent.
 [[nodiscard]] std::vector<model::Check> checks_of(const Server& server, const Proxy& backend, const File& file,
                                                   const Scope& scope);
 
-// tuning.cpp
-[[nodiscard]] bool read_tuning(const Statement& statement, File& file);  // also limits and logs of the process
-[[nodiscard]] bool read_proxy_tuning(const Statement& statement, Proxy& proxy, File& file);
-[[nodiscard]] bool read_option_tuning(const Statement& statement, std::size_t& at);  // in `bind` or `server`
-[[nodiscard]] std::uint32_t connection_limit(std::string_view text);                 // 0: none
+// Reads a line about the tuning, the limits or the logs of the process, or drops it with a remark. Returns false if it
+// does not know the line. In tuning.cpp, like the next three.
+[[nodiscard]] bool read_tuning(const Statement& statement, File& file);
 
-// users.cpp
+// Does the same for a line of a proxy, and stores `log`, `maxconn`, `retries` and options in it.
+[[nodiscard]] bool read_proxy_tuning(const Statement& statement, Proxy& proxy, File& file);
+
+// Returns true if word `at` is an option of `bind` or `server` that only tunes HAProxy. It then takes the option's
+// value, if it has one, and moves `at` there.
+[[nodiscard]] bool read_option_tuning(const Statement& statement, std::size_t& at);
+
+// Parses the value of `maxconn`, and limits it to 10 million. 0: there is no limit, or the text is no number.
+[[nodiscard]] std::uint32_t connection_limit(std::string_view text);
+
+// Adds the users of a section `userlist` to File::users. A user with an unsupported hash is left out with a LOOK. In
+// users.cpp.
 void read_users(std::span<const Statement> section, File& file);
 
 // databases.cpp
@@ -258,11 +286,13 @@ void read_users(std::span<const Statement> section, File& file);
 // Gives a TCP service `select = "one"` if such a backend uses one server at a time. `service` has its servers already.
 void settle_select(const Proxy& backend, const Scope& scope, model::VirtualService& service);
 
-// redis.cpp
+// Turns a TCP check that talks to Redis into a check of the kind redis, with its keys and Sentinels. It leaves other
+// checks alone. In redis.cpp.
 void translate_redis(Proxy& backend, const File& file, const Scope& scope);
 
 // acl.cpp
-// Reads "if ..." or "unless ..." from word `at` on. Without more words the condition always holds.
+// Reads "if ..." or "unless ..." from word `at` on. Without more words the condition always holds. It takes the words.
+// Absent: they are no such condition, or it has too many terms; no word is taken then.
 [[nodiscard]] std::optional<Condition> read_condition(const Statement& statement, std::size_t at, const Proxy& proxy,
                                                       const File& file);
 
@@ -276,10 +306,11 @@ void translate_redis(Proxy& backend, const File& file, const Scope& scope);
 // harmless.cpp. Takes the option of `bind` or `server` at word `at` with a LOOK, if its loss admits nobody.
 void skip_harmless_option(const Statement& line, std::size_t& at, const Scope& scope);
 
-// mail.cpp. `services` are those of this file.
+// Adds a Mail to the draft for each checked backend with a complete `email-alert`. `services` are those of this file.
+// In mail.cpp.
 void import_mail(const File& file, std::span<const model::VirtualService> services);
 
-// rules.cpp
+// Reads a line with a rule into the proxy. Returns false if it is no rule or cannot be translated. In rules.cpp.
 [[nodiscard]] bool read_rule(const Statement& statement, Proxy& proxy, File& file);
 
 // routes.cpp

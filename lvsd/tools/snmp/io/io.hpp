@@ -17,7 +17,8 @@ struct Shared {
     std::deque<Trap> traps;  // they wait while snmpd is away
 };
 
-// Follows the lvsd at this private socket. `router_id` empty: the director's name.
+// Reads the status of the lvsd at this private socket for ever, and puts its objects and traps into `shared`. While
+// lvsd stays away, there are no objects. An empty `router_id` means the director's name.
 [[noreturn]] void run_reader(Shared& shared, const std::string& socket, const std::string& router_id);
 
 // Answers the requests of snmpd, and sends it the traps. Returns only if net-snmp cannot start.
