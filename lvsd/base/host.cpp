@@ -57,8 +57,10 @@ std::optional<std::string> normalise_host(std::string_view text) {
 std::optional<std::string> normalise_pattern(std::string_view text) {
     const bool is_wildcard = text.starts_with("*.");
     if (is_wildcard) text.remove_prefix(2);
-    if (text.empty() || (!text.starts_with('[') && text.find(':') != std::string_view::npos) || text.ends_with(':'))
-        return std::nullopt;
+
+    const bool has_port = text.contains(':') && !text.ends_with(']');
+    if (text.empty() || has_port) return std::nullopt;
+
     auto name = normalise_host(text);
     if (!name || (is_wildcard && name->starts_with('['))) return std::nullopt;
     return is_wildcard ? "*." + *name : name;

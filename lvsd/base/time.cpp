@@ -2,6 +2,7 @@
 #include <fmt/core.h>
 
 #include <charconv>
+#include <cmath>
 #include <limits>
 
 #include "lvsd/base/base.hpp"
@@ -68,7 +69,7 @@ std::optional<Duration> parse_duration(std::string_view text) {
         total += number * static_cast<double>(unit->nanoseconds);
         if (total > kLimit) return std::nullopt;
     }
-    return Duration(static_cast<std::int64_t>(total + 0.5));
+    return Duration(std::llround(total));
 }
 
 std::string to_string(Duration value) {

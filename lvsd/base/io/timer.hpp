@@ -33,6 +33,10 @@ public:
         };
     }
 
+    // Puts `callback` in the place of the pending one, for the same handler.
+    // Call it only while is_pending() is true; it does not check that.
+    void replace(Callback callback) { *callback_ = std::move(callback); }
+
     void cancel() { callback_.reset(); }
     [[nodiscard]] bool is_pending() const { return callback_ && *callback_; }
 
@@ -45,8 +49,15 @@ class Timer {
 public:
     explicit Timer(asio::io_context& loop) : timer_(loop) {}
 
-    // Replaces the wait that is pending. With a delay of zero or less, the callback runs in a later turn of the loop.
+    // Runs `callback` once on the loop after `delay`. It replaces a pending wait, whose callback then never runs. With
+    // a delay of zero or less, the callback runs in a later turn of the loop.
     void start(Duration delay, PendingCall::Callback callback) {
+        // A wait that is due keeps its place in the loop. Otherwise a flood of events that each start it would starve it.
+        if (delay <= Duration::zero() && is_pending() && timer_.expiry() <= asio::steady_timer::clock_type::now()) {
+            call_.replace(std::move(callback));
+            return;
+        }
+
         timer_.expires_after(delay);
         timer_.async_wait(call_.expect(std::move(callback)));
     }
@@ -79,7 +90,8 @@ public:
         return watched;
     }
 
-    // Does the same for a descriptor that stays the caller's. It must stay open until close().
+    // Watches `fd` in place of the former descriptor, but never closes it. It must stay open until close(). Fails if
+    // epoll(7) refuses it, and nothing is watched then.
     [[nodiscard]] Result<void> borrow(int fd) {
         close();
 
@@ -89,7 +101,7 @@ public:
         return {};
     }
 
-    // Cancels both waits, and lets go of the descriptor.
+    // Cancels both waits without a callback. It closes a descriptor from open(), but not one from borrow().
     void close() {
         readable_.cancel();
         writable_.cancel();
@@ -98,9 +110,12 @@ public:
     }
 
     [[nodiscard]] bool is_open() const { return descriptor_.is_open(); }
+
+    // Returns the watched descriptor, or -1 if there is none.
     [[nodiscard]] int fd() { return descriptor_.native_handle(); }
 
-    // Each of the two does nothing while its former wait is pending, or while there is no descriptor.
+    // Both call back once, when the descriptor is ready or has an error. Each drops the new callback silently while its
+    // former wait is pending, or while there is no descriptor.
     void await_readable(PendingCall::Callback callback) {
         await(Descriptor::wait_read, readable_, std::move(callback));
     }

@@ -23,7 +23,8 @@ TEST(Host, has_one_form) {
 TEST(Host, has_patterns_for_routes) {
     EXPECT_EQ(normalise_pattern("*.Example.org."), "*.example.org");
     EXPECT_EQ(normalise_pattern("example.org"), "example.org");
-    for (const auto* bad : {"", "*", "*.", "a.*.org", "*a.org", "a.org:80", "*.*.org", "*.[::1]", "a.org:"})
+    EXPECT_EQ(normalise_pattern("[::1]"), "[::1]");
+    for (const auto* bad : {"", "*", "*.", "a.*.org", "*a.org", "a.org:80", "[::1]:80", "*.*.org", "*.[::1]", "a.org:"})
         EXPECT_EQ(normalise_pattern(bad), std::nullopt) << bad;
 }
 

@@ -162,12 +162,7 @@ void Driver::carry_out(const Effects& effects) {
 }
 
 void Driver::arm() {
-    if (!is_running_) return;
-
-    // Each datagram leads here. If it replaced a wait that has expired, a flood would put off the tick forever.
-    if (timer_.is_pending() && armed_for_ == channel_.next()) return;
-    armed_for_ = channel_.next();
-    timer_.start(armed_for_ - monotonic_now(), [this] { on_timer(); });
+    if (is_running_) timer_.start(channel_.next() - monotonic_now(), [this] { on_timer(); });
 }
 
 void Driver::on_timer() {

@@ -25,8 +25,13 @@ public:
     ~Driver();
 
     // Starts the channel, or applies new settings to a running one. The known members are kept.
+    // The sockets open on first use, and failure() reports an error.
     void configure(Settings settings, std::uint16_t port);
+
     void set_digest(std::shared_ptr<const ConfigDigest> digest) { channel_.set_digest(std::move(digest)); }
+
+    // These three call the Channel's function of that name, and send its datagrams. While the channel is stopped, they
+    // silently drop their arguments.
     void set_report(Report report, std::vector<IpAddress> advert_senders);
     void send_ballot(const Ballot& ballot);
     void set_routers(std::vector<OwnRouter> routers);
@@ -38,7 +43,9 @@ public:
     // Sends a bye, and closes the sockets. configure() starts the channel again. `is_final`: this is no restart.
     void stop(bool is_final = false);
 
+    // Returns true between configure() and stop(), even if no socket could be opened.
     [[nodiscard]] bool is_running() const { return is_running_; }
+
     [[nodiscard]] const Channel& channel() const { return channel_; }
     [[nodiscard]] const std::string& failure() const { return failure_; }  // why a port cannot be opened, or empty
 
@@ -61,7 +68,6 @@ private:
     std::uint16_t number_ = 0;
     std::vector<std::shared_ptr<Port>> ports_;
     Timer timer_;
-    Time armed_for_{};  // the Channel::next() for which `timer_` waits
     std::string failure_;
     bool is_running_ = false;
 };

@@ -29,6 +29,23 @@ TEST(Timer, ACallbackThatIsDueDoesNotRunOnceItIsCancelledOrItsTimerIsGone) {
     EXPECT_FALSE(first.is_pending());
 }
 
+TEST(Timer, AFloodOfEventsThatStartItAgainDoesNotStarveIt) {
+    asio::io_context loop;
+    FdWatch always_readable(loop);
+    ASSERT_TRUE(always_readable.open(Fd(::eventfd(1, EFD_CLOEXEC))));
+    Timer timer(loop);
+    int events = 0;
+
+    std::function<void()> on_event = [&] {
+        timer.start({}, [&always_readable] { always_readable.close(); });
+        if (++events < 1000) always_readable.await_readable(on_event);
+    };
+    on_event();
+    loop.run();
+
+    EXPECT_LT(events, 1000);
+}
+
 TEST(Timer, ANewWaitReplacesThePendingOne) {
     asio::io_context loop;
     Timer timer(loop);
