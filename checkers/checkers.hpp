@@ -78,10 +78,12 @@ struct CheckSpec : model::Check {
 // A hash that is equal for checks that same_check() accepts, and the same in every process.
 [[nodiscard]] std::uint64_t identity(const CheckSpec& spec);
 
-// Finds errors that the key table does not rule out: an unknown kind, a timeout of zero, a line break in a path.
+// Finds errors that the key table does not rule out: an unknown kind, a timeout of zero, a line break in a path. It
+// returns the first one, with a text for the operator.
 [[nodiscard]] Result<void> validate(const CheckSpec& spec);
 
-// Finds the same errors as validate(), except for those in the kind and its own keys.
+// Fails with invalid_argument if a time, `rise` or `fall` is out of range, if the texts are too long for a message, or
+// if source and target have different families. Unlike validate(), it ignores the kind and its own keys.
 [[nodiscard]] Result<void> validate_settings(const CheckSpec& spec);
 
 // The kinds of checks there are, with their keys, for the configuration and the manual.
@@ -105,8 +107,10 @@ struct Verdict {
     // A run that fails with an obstacle got no answer. A run that passes with one got its answer in another way.
     Finding finding{};
     std::optional<Endpoint> named_primary = std::nullopt;  // the answer of a Voter
-    bool passes_at_first = false;                          // only if unchecked: a check without a state becomes up
+    bool counts_as_up = false;                             // only if unchecked: the check becomes up all the same
 
+    // These make a verdict with the outcome ok, failed and unchecked. They cut `why` to kMaxReason bytes, and put a dot
+    // in place of each byte that is not printable ASCII.
     [[nodiscard]] static Verdict good(std::string why);
     [[nodiscard]] static Verdict bad(std::string why, ServerCondition condition = ServerCondition::unfit);
     [[nodiscard]] static Verdict skipped(std::string why);
@@ -145,25 +149,31 @@ public:
     Probe& operator=(const Probe&) = delete;
     virtual ~Probe() = default;
 
+    // Returns the first step, after the socket has connected. A server that speaks first needs Step::wait().
     virtual Step on_connected() = 0;
+
+    // Takes the next bytes of the stream, or one datagram. A wrong answer gives a step with a failed verdict.
     virtual Step on_data(std::span<const std::uint8_t> bytes) = 0;
 
-    // The peer has closed the connection, so the probe must decide now.
+    // The peer has closed the connection, so the probe must decide now. By default the run fails.
     virtual Verdict on_eof(const Progress& progress);
 
-    // The transport failed; error_number is an errno.
+    // Judges a failure of the transport; `error_number` is an errno. By default the run fails, but it is unchecked if
+    // this host lacks a resource.
     virtual Verdict on_error(int error_number, const Progress& progress);
 
+    // Judges a run whose time is over. By default the run fails, with "no connection in" or "no response in".
     virtual Verdict on_deadline(const Progress& progress);
 
-    // Judges the end of the plan's command, for Transport::command.
+    // Judges the end of the plan's command, for Transport::command. By default the run is unchecked.
     virtual Verdict on_command(const runner::CommandEnd& end);
 
-    // Judges the plan's fact, for Transport::local. The verdict counts at once, regardless of `rise` and `fall`.
+    // Judges the plan's fact, for Transport::local. The verdict counts at once, regardless of `rise` and `fall`. By
+    // default the run is unchecked.
     virtual Verdict on_file(const runner::WatchedFile& file);
 
     // Returns the goodbye that the protocol allows at this point. It is the last call into a connected probe, and comes
-    // however the run ends: with any verdict, or without one.
+    // however the run ends: with any verdict, or without one. By default it is empty.
     virtual Goodbye goodbye() { return {}; }
 };
 
@@ -210,18 +220,22 @@ public:
     // True if a TCP connection ends with a reset, and not in order. `has_header`: it begins with a PROXY header.
     [[nodiscard]] virtual bool closes_by_reset(bool /*has_header*/) const { return false; }
 
-    // Returns the command that a check of Transport::command runs. The caller sets its timeout.
+    // Returns the command that a check of Transport::command runs. The caller sets its timeout. Other plans return an
+    // empty one.
     [[nodiscard]] virtual runner::Command command(const Endpoint& target) const;
 
-    // Returns the fact that a check of Transport::local asks for.
+    // Returns the fact that a check of Transport::local asks for. Other plans return a file without a path.
     [[nodiscard]] virtual LocalFact fact() const { return {}; }
 
-    // The plan outlives the probe. `seed` is for probes that need a number that an attacker cannot guess.
+    // Returns the probe for one run. It is null only for an SQL check. The plan must outlive the probe.
+    // `seed` is for probes that need a number that an attacker cannot guess.
     [[nodiscard]] virtual std::unique_ptr<Probe> start(const Endpoint& target, std::uint64_t seed) const = 0;
 
+    // Returns the other hosts that each run asks about the target. Empty: the target's own verdict counts.
     [[nodiscard]] virtual std::span<const Voter> voters() const { return {}; }
 
-    // Joins the target's own verdict with the votes that have come so far. Returns nothing only to wait for more.
+    // Joins the target's own verdict with the votes that have come so far. Returns nothing only to wait for more. By
+    // default it returns `own`.
     [[nodiscard]] virtual std::optional<Verdict> count_votes(const Endpoint& target, const Verdict& own,
                                                              std::span<const Verdict> votes) const;
 };
@@ -246,12 +260,15 @@ inline constexpr int kAnswersAreRefused = 76;  // ENOTUNIQ
 // Counts results: `rise` successes in a row make the state up, and `fall` failures in a row make it down.
 class HealthCounter {
 public:
+    // Asserts that `rise` and `fall` are above 0.
     HealthCounter(std::uint32_t rise, std::uint32_t fall, Health initial);
 
-    // True when the state changed. From `unknown` the first result decides.
+    // Counts one result, and returns true if the state has changed. From `unknown` the first result decides.
     bool on_result(bool ok);
 
+    // Sets the state, and forgets the results that contradicted the old one.
     void reset(Health state) { *this = {rise_, fall_, state}; }
+
     [[nodiscard]] Health state() const { return state_; }
 
     // Results in a row that contradict the state.
@@ -269,20 +286,23 @@ private:
 
 // The advice that counts after a run. `health` has counted the run, and `standby` too if the run has failed. A standby
 // stays one until it is up, or until `fall` runs in a row have got no role. A primary ceases to be one with its first
-// failure.
+// failure. A success of a server that is up resets `standby` to down.
 [[nodiscard]] Advice settled_advice(const Verdict& verdict, const HealthCounter& health, HealthCounter& standby);
 
 // The result of a check over all its runs: the health, and the weight, advice and finding that count.
 class Assessment {
 public:
+    // Begins with the initial state of `spec`. With Transport::local, `rise` and `fall` of the health are 1.
     Assessment(const CheckSpec& spec, Transport transport);
 
-    // Counts the verdict of a run. Returns true if the health, the weight, the advice or the finding has changed.
+    // Counts the verdict of a run. Returns true if the health, the weight, the advice or the finding has changed. An
+    // unchecked run changes nothing, except as Verdict::counts_as_up says.
     bool on_verdict(Verdict verdict);
 
     [[nodiscard]] const HealthCounter& health() const { return health_; }
 
-    // The last verdict, with the weight, advice and finding that count.
+    // The last verdict, with the weight, advice and finding that count. Before the first run it is unchecked, with the
+    // reason "not checked yet".
     [[nodiscard]] const Verdict& last() const { return last_; }
 
 private:
@@ -301,7 +321,8 @@ private:
 // The times at which a check starts: a fixed interval, with a phase and a jitter that follow from the seed.
 class Schedule {
 public:
-    // `seed` is the check's identity. jitter is cut to interval / 4.
+    // `seed` is the check's identity. `jitter` is cut to interval / 4. Asserts that the interval is positive and the
+    // jitter is not negative.
     Schedule(Duration interval, Duration jitter, std::uint64_t seed);
 
     // The first scheduled start after `time`.

@@ -75,7 +75,7 @@ bool Assessment::on_verdict(Verdict verdict) {
     const auto before = result();
 
     if (verdict.outcome == Outcome::unchecked) {
-        if (verdict.passes_at_first && health_.state() == Health::unknown) health_.reset(Health::up);
+        if (verdict.counts_as_up) health_.reset(Health::up);
         verdict.weight_percent = last_.weight_percent;
         verdict.advice = last_.advice;
         verdict.finding = last_.finding;

@@ -8,6 +8,7 @@
 #include "checkers/kinds/agent_reply.hpp"
 #include "checkers/reason.hpp"
 #include "lvsd/base/text.hpp"
+#include "lvsd/config/model/tracker_check.hpp"
 
 namespace lvs::checkers {
 
@@ -34,15 +35,16 @@ constexpr std::array kFileKeys{
 struct FilePlan final : Plan {
     std::string path;
     std::string missing;
+    bool is_tracker = false;
     [[nodiscard]] Transport transport() const override { return Transport::local; }
     [[nodiscard]] LocalFact fact() const override { return LocalFile{path}; }
     [[nodiscard]] std::unique_ptr<Probe> start(const Endpoint& target, std::uint64_t seed) const override;
 };
 
-// The file exists, but nobody knows what it means. That must not keep a server or a director from its first clients.
+// The file exists, but nobody knows what it means. That must not keep clients from a server or a director.
 Verdict unclear(const std::string& why) {
     auto verdict = Verdict::skipped("not checked: " + why);
-    verdict.passes_at_first = true;
+    verdict.counts_as_up = true;
     return verdict;
 }
 
@@ -69,9 +71,7 @@ public:
         if (file.error == ENOENT) return when_missing();
         if (file.error == EINVAL) return unclear("the path is not a regular file");
         if (file.error == EFBIG) return unclear("the file has more than 4 KiB");
-        if (file.error != 0)
-            return Verdict::skipped("not checked: cannot read the file: " +
-                                    std::generic_category().message(file.error));
+        if (file.error != 0) return when_unreadable(file.error);
 
         return evaluate_line(std::string_view(file.text).substr(0, file.text.find_first_of("\r\n")));
     }
@@ -82,6 +82,14 @@ private:
         if (plan_.missing == "down") return Verdict::bad("there is no such file");
         return Verdict::skipped("not checked: there is no such file");
     }
+
+    // A fault of this host says nothing about a server. But a tracker judges this host, and another one can take over.
+    [[nodiscard]] Verdict when_unreadable(int error_number) const {
+        const auto why = "cannot read the file: " + std::generic_category().message(error_number);
+        if (plan_.is_tracker && !is_shortage(error_number)) return Verdict::bad(why);
+        return Verdict::skipped("not checked: " + why);
+    }
+
     const FilePlan& plan_;
 };
 
@@ -93,6 +101,7 @@ Result<PlanPtr> make_file(const Params& params) {
     auto plan = std::make_shared<FilePlan>();
     plan->path = value_or<std::string>(params, "path", "");
     plan->missing = value_or<std::string>(params, "missing", "down");
+    plan->is_tracker = params.contains(model::kIsTracker);
     if (!plan->path.starts_with('/') || plan->path.ends_with('/') || plan->path.find('\0') != std::string::npos)
         return fail(std::errc::invalid_argument, "path must be the absolute path of a file");
     return plan;
@@ -105,10 +114,9 @@ const Kind kFile{
      .doc =
          "Reads the state of the server from the first line of a file: up, ready, a number above 0, or nothing; down, "
          "failed, stopped or 0; drain (no new connections); maint (maintenance); or a percentage of the configured "
-         "weight, as in \"75%\". Text after # is ignored. Any other line raises an alert and leaves the state as it "
-         "is; "
-         "without a state, it counts as up. lvsd reads the file again when it changes, and applies the new state at "
-         "once: `rise` and `fall` do not count.",
+         "weight, as in \"75%\". Text after # is ignored. Any other line counts as up, and raises an alert. "
+         "lvsd reads the file again when it changes, and applies the new state at once: `rise` and `fall` do not "
+         "count.",
      .keys = kFileKeys,
      .needs_port = false,
      .has_socket = false},

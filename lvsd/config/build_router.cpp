@@ -146,6 +146,10 @@ void read_kind(TrackerDraft& out, std::string_view where, Report& report) {
     if (relative)
         report.add(fields.place_of(to_string(tracker.kind)),
                    fmt::format("`{}` is not an absolute path; begin it with \"/\"", to_string(tracker.kind)));
+
+    const bool names_no_file = tracker.target.ends_with('/') || tracker.target.contains('\0');
+    if (tracker.kind == Tracker::Kind::file && names_no_file)
+        report.add(fields.place_of("file"), "`file` is not the path of a file; name one in that folder");
 }
 
 void read_tracked_route(TrackerDraft& out, Report& report) {

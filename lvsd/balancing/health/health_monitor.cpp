@@ -23,7 +23,7 @@ void HealthMonitor::on_skipped(const CheckSkipped& check) {
 }
 
 void HealthMonitor::on_run(Time now, const CheckRun& run) {
-    if (tracked_.on_run(run.id)) return;
+    if (tracked_.on_run(run)) return;
     if (side_.on_run(run.id, run.condition)) return;
     if (run.confirmed) engine_.on_reason(run.id, run.confirmed->up, run.confirmed->reason);
     engine_.on_run(now, run.id, run.run, out_.changes());

@@ -35,10 +35,15 @@ std::optional<WorkerArguments> parse_worker_arguments(int argc, char** argv) {
     if ((argc != 3 && !has_user) || std::string_view(argv[1]) != "--parent") return std::nullopt;
     const auto parent = parse_number(argv[2]).value_or(0);
     if (parent == 0 || parent > INT32_MAX) return std::nullopt;
-    const auto* entry = has_user ? getpwnam(argv[4]) : nullptr;
-    return WorkerArguments{static_cast<pid_t>(parent), entry != nullptr && entry->pw_uid != 0
-                                                           ? Identity{entry->pw_uid, entry->pw_gid}
-                                                           : Identity{}};
+
+    WorkerArguments arguments{static_cast<pid_t>(parent), {}};
+    if (!has_user) return arguments;
+
+    if (std::string_view(argv[4]) == kSameUser)
+        arguments.identity = {.user = 0, .group = 0};
+    else if (const auto* entry = getpwnam(argv[4]); entry != nullptr && entry->pw_uid != 0)
+        arguments.identity = {entry->pw_uid, entry->pw_gid};
+    return arguments;
 }
 
 void worker_main(const char* name, int argc, char** argv, Result<void> (*serve)(const WorkerArguments&)) {
@@ -92,6 +97,8 @@ Result<void> clear_capabilities() {
 }
 
 Result<void> change_user(const Identity& identity) {
+    if (identity.user == 0) return {};
+
     if (setgroups(0, nullptr) != 0) return fail_errno(errno, "sandbox: setgroups");
     if (setresgid(identity.group, identity.group, identity.group) != 0) return fail_errno(errno, "sandbox: setresgid");
     if (setresuid(identity.user, identity.user, identity.user) != 0) return fail_errno(errno, "sandbox: setresuid");

@@ -407,7 +407,8 @@ constexpr std::array kTracker{
                .type = ValueType::string,
                .min = 2,
                .max = 4095,
-               .doc = "Up while this file exists and does not begin with \"0\" or \"down\". An absolute path. "
+               .doc = "Up while this file exists and does not say that it is down, as a check of the kind `file` "
+                      "reads it. An absolute path. "
                       "While a program has the file open for writing and has not written its first word, the tracker "
                       "keeps its state.",
                .example = R"("/run/lvsd/ready")"}),

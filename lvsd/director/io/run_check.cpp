@@ -67,7 +67,7 @@ int run_check(const Options& options, model::Config config, const CheckToRun& wh
 
     for (const auto& [key, resolve] : host_names_in(config)) {
         ++lookups;
-        checks.look_up(key);
+        checks.resolve(key);
     }
     run_until([&lookups] { return lookups == 0; }, kLookupTimeout);
 

@@ -63,9 +63,16 @@ bool TrackerChecks::on_result(const CheckResult& result) {
     return true;
 }
 
-bool TrackerChecks::on_run(model::CheckId id) {
-    if (skipped_.value.contains(id)) skipped_.edit().erase(id);
-    return find(id) != checks_.end();
+bool TrackerChecks::on_run(const CheckRun& run) {
+    const auto found = find(run.id);
+    if (found == checks_.end()) return false;
+
+    if (skipped_.value.contains(run.id)) skipped_.edit().erase(run.id);
+
+    auto& result = found->second.result;
+    const bool stays_down = result && !result->good && run.confirmed && !run.confirmed->up;
+    if (stays_down) result->why = run.confirmed->reason;
+    return true;
 }
 
 bool TrackerChecks::on_skipped(const CheckSkipped& skipped) {

@@ -18,19 +18,31 @@ public:
     static constexpr std::uint32_t kFirstId = 1U << 31U;  // between the ids of the engine and those of SideChecks
 
     // Returns the check of a tracker whose is_check() is true.
+    // It throws for any other tracker. Without an address the target is 127.0.0.1.
     [[nodiscard]] static engine::CheckWanted check_of(const model::Tracker& tracker, const model::Global& global,
                                                       model::CheckId id);
 
     // Appends its checks to `checks`. An unchanged check keeps its id and its result, also under another name.
     void configure(const model::Config& config, std::vector<engine::CheckWanted>& checks);
-    // These return false if the check is not one of a tracker.
+
+    // Stores the result for result_of(). Returns false, and does nothing, if the check is not one of a tracker.
     bool on_result(const CheckResult& result);
-    bool on_run(model::CheckId id);
+
+    // Clears the problem of a skipped check, and updates the reason of a tracker that stays down. Returns false if the
+    // check is not one of a tracker.
+    bool on_run(const CheckRun& run);
+
+    // Records a problem, unless the check has a result and `missing = "unchecked"`. The last result stays. Returns
+    // false if the check is not one of a tracker.
     bool on_skipped(const CheckSkipped& skipped);
 
-    // Absent: there is none yet, or the tracker is of another kind.
+    // Returns the last result of the tracker's check, before `invert` and the delays apply. Absent: there is none yet,
+    // or no tracker of this name has a check.
     [[nodiscard]] std::optional<model::TrackerResult> result_of(const std::string& tracker) const;
+
+    // Adds a problem for each check that this machine cannot run.
     void add_problems(status::Problems& out) const;
+
     [[nodiscard]] std::uint64_t generation() const { return skipped_.generation; }
 
 private:

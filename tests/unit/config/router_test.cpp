@@ -309,6 +309,7 @@ TEST(TrackerErrors, WhatItWatches) {
               "`service` and `router`, "
               "expected exactly one\n");
     EXPECT_EQ(in_tracker("file = 'run/x'"), "2:8: `file` is not an absolute path; begin it with \"/\"\n");
+    EXPECT_EQ(in_tracker("file = '/run/'"), "2:8: `file` is not the path of a file; name one in that folder\n");
     EXPECT_EQ(in_tracker("script = ['true']"), "2:10: `script` is not an absolute path; begin it with \"/\"\n");
     EXPECT_EQ(in_tracker("service = 'web'"), "2:11: there is no [virtual_service.web]\n");
     EXPECT_EQ(in_tracker("router = 'web'"), "2:10: there is no [virtual_router.web]\n");

@@ -3,7 +3,9 @@
 
 #include <fmt/core.h>
 
+#include "lvsd/base/io/capabilities.hpp"
 #include "lvsd/base/io/runtime.hpp"
+#include "lvsd/base/io/sandbox.hpp"
 #include "lvsd/base/overloaded.hpp"
 #include "lvsd/director/io/wall_time.hpp"
 #include "lvsd/net/names/host_names.hpp"
@@ -11,6 +13,30 @@
 #include "lvsd/status/snapshot/event_of.hpp"
 
 namespace lvs::director {
+namespace {
+
+// The user namespace of a rootless container has all capabilities, but only one user (user_namespaces(7)).
+bool may_change_user() {
+    const auto rights = effective_capabilities();
+    if (rights && !(rights->test(CAP_SETUID) && rights->test(CAP_SETGID))) return false;
+    return !read_file("/proc/self/setgroups").value_or("").starts_with("deny");
+}
+
+// The kinds that only trackers have are not listed, and have no socket.
+bool has_socket(const engine::CheckWanted& wanted) {
+    return std::ranges::any_of(checkers::kinds(), [&wanted](const KindSpec& kind) {
+        return kind.kind == wanted.check.kind && kind.has_socket;
+    });
+}
+
+// A container for VRRP alone may lack the right to change the user, and its trackers must still run. Without a socket
+// the worker gets no byte from the network.
+std::string user_for(const std::vector<engine::CheckWanted>& checks, const model::Global& global) {
+    const bool must_stay_root = ::geteuid() == 0 && !may_change_user();
+    return must_stay_root && std::ranges::none_of(checks, has_socket) ? kSameUser : global.checker_user;
+}
+
+}  // namespace
 
 CheckDriver::CheckDriver(asio::io_context& loop, const Options& options, runner::Runner& runner,
                          const ipvs::Table& table, metrics::Stats& stats, LoopCallbacks callbacks)
@@ -47,7 +73,7 @@ void CheckDriver::reconcile(const Desired& desired) {
 }
 
 void CheckDriver::perform(CheckEffect effect, const Desired&) {
-    std::visit(Overloaded{[this](const LookUp& lookup) { look_up(lookup.key); },
+    std::visit(Overloaded{[this](const LookUp& lookup) { resolve(lookup.key); },
                           [this](const RunChecks& run) { workers_.run_now(run.ids); }},
                effect);
 }
@@ -61,7 +87,7 @@ void CheckDriver::reconcile_checks(const std::vector<engine::CheckWanted>& check
     }
     names_.configure(checks);
 
-    workers_.set_user(global.checker_user);
+    workers_.set_user(user_for(checks, global));
     workers_.set_script_sandbox(global.script_sandbox);
     workers_.set_workers(global.checker_workers);
     if (!status_.is_started() && !specs.empty()) {
@@ -76,8 +102,9 @@ void CheckDriver::reconcile_trials(const std::vector<engine::CheckWanted>& trial
     trials_.reset();
     if (trials.empty()) return;
 
-    const auto on_run = [this](const checkers::Status& status) {  // a check that cannot run here fails
-        const bool passed = status.outcome == checkers::Outcome::ok &&
+    // A trial begins without a state, so its one run decides. A check that cannot run here stays unknown, and fails.
+    const auto on_run = [this](const checkers::Status& status) {
+        const bool passed = status.state == checkers::Health::up && status.outcome != checkers::Outcome::failed &&
                             status.finding.condition != model::ServerCondition::login_refused;
         callbacks_.handle(TrialRun{status.id, {passed, status.reason, status.weight_percent}});
     };
@@ -87,19 +114,23 @@ void CheckDriver::reconcile_trials(const std::vector<engine::CheckWanted>& trial
         if (up) trials_->run_now(ids);
     };
     trials_.emplace(
-        loop_, checkers::WorkerClient::Options{.program = options_.checker_path, .user = global.checker_user},
+        loop_, checkers::WorkerClient::Options{.program = options_.checker_path, .user = user_for(trials, global)},
         checkers::WorkerClient::Callbacks{
             .on_transition = [](const checkers::Transition&) {}, .on_status = on_run, .on_worker = run_all});
 
     std::vector<checkers::CheckSpec> specs;
-    std::ranges::transform(trials, std::back_inserter(specs), check_spec);
+    for (const auto& trial : trials) {
+        specs.push_back(check_spec(trial));
+        specs.back().start = checkers::Health::unknown;
+    }
+
     trials_->use_runner(&runner_);
     trials_->set_script_sandbox(global.script_sandbox);
     trials_->start();
     trials_->configure(specs);
 }
 
-void CheckDriver::look_up(const model::HostKey& key) {
+void CheckDriver::resolve(const model::HostKey& key) {
     const auto& [name, family, is_srv, name_servers] = key;
     const auto* version = family == Family::ipv4 ? "4" : "6";
     const runner::Key task{runner::Purpose::lookup, fmt::format("{} {} {} {}", name, version, is_srv, name_servers)};

@@ -30,14 +30,20 @@ public:
     // The first check starts the workers. The health that they know already is reported before reconcile() returns.
     void reconcile(const Desired& desired) override;
     void perform(CheckEffect effect, const Desired& desired) override;
+
+    // Ends the workers and the trials, and cancels scripts and lookups. No verdict is reported afterwards.
     void stop(const Desired& desired) override;
 
     // Runs these checks once, in place of the former trials. A TrialRun answers each.
+    // A check that cannot run here fails. An empty list only ends the former trials.
     void reconcile_trials(const std::vector<engine::CheckWanted>& trials, const model::Global& global);
 
     // Looks up a host name, in place of a lookup of this name that still runs. Resolved answers.
-    void look_up(const model::HostKey& key);
+    // It does so later, also after a failure or a timeout.
+    void resolve(const model::HostKey& key);
 
+    // Returns whether no lvsd-checker runs, or lvsd-dbchecker is needed and keeps failing.
+    // It returns false until the first check has started the workers.
     [[nodiscard]] bool lacks_workers() const { return status_.is_started() && workers_.lacks_worker(); }
 
     // Returns the status of the workers, with the memory that they use now.

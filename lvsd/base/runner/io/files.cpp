@@ -138,12 +138,15 @@ void Files::on_readable() {
     }
 }
 
-// Compares only inode numbers, not the content: a process may be writing the file, and inotify reports when it closes
-// it. No event says that a folder above the file has new permissions.
+// No event says that a folder above the file has new permissions. Nor does one come for a file in /sys or on NFS, or
+// while a writer keeps the file open. An empty file may be in the middle of a write, so it waits for its event.
 void Files::rescan() {
     for (auto& [id, entry] : entries_) {
         const bool was_denied = entry.told && entry.told->error == EACCES;
-        if (was_denied || entry.folder_watch < 0 || entry.number != number_of(entry.path)) refresh(id, entry);
+        if (was_denied || entry.folder_watch < 0 || entry.number != number_of(entry.path))
+            refresh(id, entry);
+        else if (!is_unwritten(entry.path))
+            report(id, entry);
     }
 }
 

@@ -26,19 +26,27 @@ public:
     Jobs(const Jobs&) = delete;
     Jobs& operator=(const Jobs&) = delete;
 
+    // Starts the program; its timeout counts from `now`. `ended` gets the result later. If no process can be made or
+    // watched, `ended` gets not_started from inside this call.
     void start(std::uint32_t job, const Command& command, Time now);
+
+    // Sends SIGKILL to the job's process group, and ignores an unknown job. `ended` still gets its end.
     void kill(std::uint32_t job);
 
     // Reaps the programs that have ended, and the orphans that this process has inherited from them.
+    // It calls `ended` for each program that is not reported yet, and never waits.
     void reap(Time now);
 
-    // The time between these two does not count for any deadline.
+    // Postpones the deadlines, so that the time from `begin` to `end` does not count for any timeout.
     void on_pause(Time begin, Time end);
 
     // Kills the programs whose timeout is over. A detached one is only reported.
     void on_deadlines(Time now);
 
+    // Returns when on_deadlines() is due next, or nothing if no program waits for its report.
     [[nodiscard]] std::optional<Time> next_deadline() const;
+
+    // Returns the number of programs that are not reaped yet, also those that were already reported as timed out.
     [[nodiscard]] std::size_t running() const { return jobs_.size(); }
 
 private:
@@ -59,14 +67,21 @@ public:
     using FileNumber = std::pair<dev_t, ino_t>;  // zero, zero: there is none
     explicit Files(Read read) : read_(std::move(read)) {}
 
-    // Returns the descriptor of inotify(7). Call on_readable() whenever it has input.
+    // Opens inotify(7), and returns the descriptor, which stays this object's, or the errno. Call on_readable()
+    // whenever it has input.
     [[nodiscard]] Result<int> open();
 
+    // Watches `path` under `id`, in place of a former path. It reports the content or the error to `read` from inside
+    // this call, unless the file has a writer and no complete line. Later it reports only changes.
     void watch(std::uint32_t id, const std::string& path);
+
+    // Ends the watch, and ignores an unknown id.
     void unwatch(std::uint32_t id);
+
+    // Reads the events of inotify, and reports each watched file whose content or error has changed.
     void on_readable();
 
-    // Finds changes that inotify does not report: a missing folder has appeared, or a symbolic link has a new target.
+    // Finds changes that inotify does not report: a new folder, a new target of a link, or a write without a close.
     void rescan();
 
     // Reads the files again that were being written at the last read. Returns true if some still are.
@@ -92,7 +107,9 @@ private:
     std::map<std::uint32_t, Entry> entries_;
 };
 
-// Never waits; anything but a regular file is an error. Absent: the file has a writer and no complete line yet.
+// Returns the text of the file, or an errno in WatchedFile::error: EINVAL if it is no regular file, EFBIG above
+// kMaxFile, and EACCES after a refusal. Returns nothing if the file has a writer and no complete line yet. It waits for
+// no pipe.
 [[nodiscard]] std::optional<WatchedFile> read_small_file(const std::string& path);
 
 }  // namespace lvs::runner
