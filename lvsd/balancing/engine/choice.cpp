@@ -90,16 +90,16 @@ bool stays_in_doubt(const Service& service) {
     if (!servers.empty() && std::ranges::none_of(servers, has_primary_check)) return false;
     if ((service.followed && position_of(service, *service.followed)) || service.sums.named == 1) return false;
 
-    std::size_t claims = 0;
+    std::size_t primaries = 0;
     for (std::size_t i = 0; i < service.configured; ++i) {
         const auto& status = service.status.servers[i];
         if (status.deposed_by || status.overrides.admin || !has_primary_check(servers[i])) continue;
         if (status.evidence == PrimaryEvidence::none) return true;
         // The first verdict after a reload can be that of a trial, which names no role.
         const bool passes = status.evidence != PrimaryEvidence::denied && has_passed(service.servers[i]);
-        if (passes || status.evidence >= PrimaryEvidence::own || status.role == Role::primary) ++claims;
+        if (passes || status.evidence >= PrimaryEvidence::own || status.role == Role::primary) ++primaries;
     }
-    return claims > 1 || service.sums.ready == 0 || service.is_deferred;
+    return primaries > 1 || service.sums.ready == 0 || service.is_deferred;
 }
 
 std::optional<Choice> next_choice(const Service& service) {

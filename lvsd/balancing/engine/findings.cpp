@@ -168,7 +168,7 @@ Standing standing_of(const Service& service) {
     const auto& sums = service.sums;
     Standing out;
     if (!service.status.config->runs_on(model::Planes::layer4)) return out;
-    if (sums.claims != 0) out.best_evidence = sums.named != 0 ? PrimaryEvidence::named : PrimaryEvidence::own;
+    if (sums.primaries != 0) out.best_evidence = sums.named != 0 ? PrimaryEvidence::named : PrimaryEvidence::own;
     out.uses_donors = sums.donors != 0 && sums.usable == 0 && (sums.unknown == 0 || service.standing.uses_donors);
     return out;
 }

@@ -108,9 +108,9 @@ struct Sums {
     std::size_t other_role = 0;
     std::size_t partly_down = 0;  // ready, but down in some of their pools
     std::size_t serving = 0;
-    std::size_t ejected = 0;            // ready servers that are ejected
-    std::size_t usable = 0;             // ready servers that have a weight and are no donors
-    std::size_t claims = 0, named = 0;  // usable servers with at least this PrimaryEvidence
+    std::size_t ejected = 0;               // ready servers that are ejected
+    std::size_t usable = 0;                // ready servers that have a weight and are no donors
+    std::size_t primaries = 0, named = 0;  // usable servers with at least this PrimaryEvidence
     std::size_t donors = 0;
     std::array<std::int64_t, kTiers> ready_weight{};
 };
@@ -162,6 +162,7 @@ struct Service {
     std::optional<ipvs::ServiceSettings> found;            // a removed service of the former lvsd: its entry's settings
     std::map<Endpoint, std::size_t> index;                 // positions in `servers`, without leaving servers
 
+    // Returns whether `servers` has removed servers that still drain.
     [[nodiscard]] bool has_leaving() const { return servers.size() > configured + (sorry ? 1 : 0); }
 };
 
@@ -202,13 +203,24 @@ struct ByCheck {
 // Updates the derived data of a service: eligibility, sums, mode, states, desired entries.
 class ServerSelector {
 public:
+    // It writes the entries to `desired`, and adds their keys to `dirty`, which may be null.
     ServerSelector(const Slots& slots, ipvs::Table& desired, std::set<ipvs::ServiceKey>* dirty)
         : slots_(slots), desired_(desired), dirty_(dirty) {}
 
+    // Computes the health of all servers anew, and then the mode, the states and the service's entries in `desired`. It
+    // appends the changes of states to `out`.
     void update_all(Time now, Service& service, Changes& out);
+
+    // Does the same after a change of the server at `index`. It updates the others only if that change affects them.
     void update_server(Time now, Service& service, std::size_t index, Changes& out);
-    void explain(Service& service, std::size_t index);  // a check has another reason for its state
+
+    // Updates the reason of a server after a check has given another reason for the same state. It reports no change.
+    void explain(Service& service, std::size_t index);
+
+    // Sets the server's ejection, or ends it if `ejection` is absent. Then it updates the service.
     void set_ejection(Time now, Service& service, std::size_t index, std::optional<Ejection> ejection, Changes& out);
+
+    // Erases the entry from `desired` and marks its key dirty. It does nothing if there is no such entry.
     void remove(const ipvs::ServiceKey& key);
 
 private:
@@ -234,8 +246,14 @@ private:
 };
 
 // drain_and_slow_start.cpp
+
+// Starts a drain at `now`, in place of a running one. With a `deadline` it ends then at the latest.
 void begin_drain(Time now, ServerStatus& status, Server& server, std::optional<Time> deadline);
+
+// Forgets the server's drain, whether it is running or finished.
 void end_drain(ServerStatus& status, Server& server);
+
+// Returns whether the server has a drain that has not finished.
 [[nodiscard]] bool is_draining(const ServerStatus& status, const Server& server);
 
 // Returns whether a draining server still gets the requests that have its sticky cookie.
@@ -250,58 +268,103 @@ void end_drain(ServerStatus& status, Server& server);
 // Returns the next time at which a drain of the service can end or a slow start takes a step, if there is one.
 [[nodiscard]] std::optional<Time> next_due(Time now, const Service& service);
 
-[[nodiscard]] std::string connections_left(const ServerStatus& status);  // ", 3 connections left" or nothing
+// Returns a text such as ", 3 connections left". It is empty without a drain, and before the drain's first count.
+[[nodiscard]] std::string connections_left(const ServerStatus& status);
 
 // The weight of the operator's override, or else the configured weight.
 [[nodiscard]] std::int32_t wanted_weight(const ServerStatus& status);
 
 // findings.cpp
+
+// Stores the verdict in the slot, and updates no server. The slot can be up despite a verdict of down, if the server
+// was alive and now reports that it is the primary (CheckSlot::is_ahead).
 void take_verdict(Time now, CheckSlot& slot, const Verdict& verdict);
-void apply_findings(const Slots& slots, Service& service, std::size_t index);  // corrects the health by up and down
+
+// Sums up the findings of the server's checks: its role, obstacle and Findings. They can correct its health: to up if
+// only an obstacle hides a healthy server, and to down if another server is the primary.
+void apply_findings(const Slots& slots, Service& service, std::size_t index);
+
+// Returns the best evidence that a usable server is the primary, and whether donors must serve, from Service::sums. A
+// service with routes gets the default, because its routes can lead to different clusters.
 [[nodiscard]] Standing standing_of(const Service& service);
+
+// Decides whether a failed server keeps its sessions for now (engine.hpp, "Sessions"), and records that in
+// Server::spared_since and Service::spared.
 void update_spared(Time now, Service& service, std::size_t index);
 
 // returns.cpp
+
 // Returns nothing if the runs that began at `since` or later confirm the health of the server, be it up or down.
+// Otherwise it names a check that has no such run yet, or whose run has failed without marking the server down.
 [[nodiscard]] std::optional<Unconfirmed> find_unconfirmed(const Slots& slots, const Service& service, std::size_t index,
                                                           Time since);
 
 // server_selector.cpp
-[[nodiscard]] std::string reason_of(const CheckSlot& slot);  // "tcp: connection refused"
+
+// Returns the kind of the check with the reason of its last verdict, such as "tcp: connection refused".
+[[nodiscard]] std::string reason_of(const CheckSlot& slot);
 
 // The weight that the ready servers need for a quorum. The hysteresis depends on whether they have it now.
 [[nodiscard]] std::int64_t weight_for_quorum(const model::VirtualService& config, bool has_it);
 
-// The last tier that is needed to reach the quorum.
+// Returns the last tier that is needed to reach the quorum, or kTiers - 1 if all tiers together do not reach it.
+// `ready_weight` has the weight of the ready servers of each tier.
 [[nodiscard]] std::uint8_t last_tier_of(const model::VirtualService& config,
                                         const std::array<std::int64_t, kTiers>& ready_weight);
 
 // choice.cpp
-[[nodiscard]] bool selects_one(const Service& service);     // false for a removed service
-[[nodiscard]] bool stays_in_doubt(const Service& service);  // for a service that is in doubt
+
+// Returns whether the service has `select = "one"`. It returns false for a removed service.
+[[nodiscard]] bool selects_one(const Service& service);
+
+// Returns whether a service that is in doubt still cannot tell which server is the primary. choice.cpp has the rules.
+[[nodiscard]] bool stays_in_doubt(const Service& service);
+
+// Returns the server that the service should use now, by the rules of choice.cpp. If none can serve, that is the
+// present choice. Returns nothing if the service does not select one server, or has never had a choice and finds none.
 [[nodiscard]] std::optional<Choice> next_choice(const Service& service);
+
+// Returns whether the server at `index` is the service's present choice. The sorry server never is.
 [[nodiscard]] bool is_choice(const Service& service, std::size_t index);
 
 // pools.cpp
+
+// Fills the indices of a new service in both directions: from each pool to its servers, and from each server to its
+// pools. A pool keeps the quorum that its namesake has in `before`, which may be null.
 void index_pools(Service& service, const Service* before);
-void index_pool_checks(Service& service, const Service* before);  // after the checks have got their ids
+
+// Empties Server::pool_checks of each server whose pools all have the same checks. For the others, the health in each
+// pool comes from `before`, which may be null. Call it after Engine::Impl::intern_checks().
+void settle_pool_checks(Service& service, const Service* before);
+
+// Returns the positions of the pools that have the server at `index`. The list is empty for the sorry server, for a
+// removed server, and in a service without pools.
 [[nodiscard]] std::span<const std::size_t> pools_of(const Service& service, std::size_t index);
 
-// Updates the pools of this server, or all. Returns the servers of the pools that have changed.
+// Computes the quorum and the tiers of the pools of the server `only`, or of all pools if it is absent. Returns the
+// positions of the servers of those pools whose status has changed.
 std::set<std::size_t> update_pools(Service& service, std::optional<std::size_t> only);
 
-void mark_pools(Service& service, std::size_t index);  // the pools of this server have changed
+// Marks the pools of this server for Engine::take_changed_pools(). For the sorry server it marks all pools.
+void mark_pools(Service& service, std::size_t index);
 
 // leaving.cpp
-// Whether a removed server stays in the table until it has drained.
+
+// Returns whether the server at `index` may have connections, so that it must drain if a reload removes it.
 [[nodiscard]] bool has_traffic(const ipvs::Table& table, const Service& service, std::size_t index);
 
+// Returns whether `table` has the server under any key of the service, whatever its weight.
 [[nodiscard]] bool is_in_table(const ipvs::Table& table, const ServiceStatus& service, const ServerStatus& server);
 
 // Returns how long a server may drain when its service changes from `before` to `after`. Zero: it does not drain.
 [[nodiscard]] Duration drain_time(const ServiceStatus& before, const ServiceStatus& after);
 
+// Appends a copy of a removed server to `service`, where it drains for at most `timeout`. A drain that runs already
+// keeps its deadline, if it has one.
 void add_leaving(Time now, Service& service, const ServerStatus& status, const Server& server, Duration timeout);
+
+// Starts a drain of the sorry server that lasts at most `timeout`, unless an operator has drained it. The service must
+// have a sorry server.
 void drain_sorry(Time now, Service& service, Duration timeout);
 
 // The state of the engine, with pointers to the services.
@@ -350,66 +413,186 @@ struct Engine::Impl : EngineState {
     // Returns a ServerSelector that writes to `desired`, and notes the changed keys in `dirty`.
     [[nodiscard]] ServerSelector selector() { return {slots, desired, &dirty}; }
 
+    // Implements Engine::configure(). The other functions with a namesake in Engine have its contract, too, unless a
+    // comment says otherwise.
     void configure(Time now, model::Config config, Changes& out);
+
     void on_verdict(Time now, CheckId id, const Verdict& verdict, Changes& out);
+
+    // Follows up a verdict about the server at `index`, whose evidence was `before`. It hurries the checks of other
+    // servers if this one has a new role or is spared, and ends the sessions of spared servers that have a refuge.
     void after_verdict(Time now, Service& service, std::size_t index, PrimaryEvidence before, Changes& out);
+
+    // Does the part of Engine::on_run() that is not about ejections: it stores the run as the check's last one, and
+    // updates returns, deposed servers and spared servers. An unknown id is ignored.
     void note_run(Time now, CheckId id, const Run& run, Changes& out);
+
+    // Adds the server's checks to `urgent_checks`, except those that were hurried within kUrgentPause.
     void hurry(Time now, const ServerStatus& server);
 
     // Ends the sessions of spared servers, if the server `refuge` can take their clients.
     void close_spared(Time now, Service& service, std::size_t refuge, Changes& out);
 
+    // Implements Engine::on_reason(). It ignores an unknown id, an assumed state, and an `up` that is not the check's
+    // state.
     void on_reason(CheckId id, bool up, std::string_view reason);
+
+    // Implements Engine::on_failure(). Returns the checks to run at once, or none if the server is unknown or not
+    // ready.
     [[nodiscard]] std::vector<CheckId> on_failure(Time now, const ipvs::FailureReport& report, Changes& out);
+
+    // Does the part of Engine::on_run() that begins, proves or ends ejections. An unknown id is ignored.
     void on_run(Time now, CheckId id, const Run& run, Changes& out);
+
+    // Returns the configured service with this IPVS key, and the position of the server in it. The service is null if
+    // either is not configured.
     [[nodiscard]] std::pair<Service*, std::size_t> find_server(const ipvs::ServiceKey& key, const ipvs::DestKey& dest);
+
+    // Takes the connection counts of draining servers from `table`, and ends the drains that are over. `fresh` has the
+    // services that were just read; absent: all.
     void on_kernel(Time now, const ipvs::Table& table, Changes& out, const ipvs::Scope& fresh);
+
+    // Records the router's role, and activates or deactivates the services that follow it.
     void on_role(Time now, std::string_view router, Family family, bool is_master, Changes& out);
+
+    // Replaces all overrides of the server and applies them. That can begin a return. The overrides of an unknown
+    // server are only stored.
     void set_overrides(Time now, const ServerId& server, Overrides value, Changes& out);
+
+    // Ends the overrides and drains that are due, and takes the next steps of slow starts.
     void advance(Time now, Changes& out);
 
+    // Returns a new service for `config`, which must outlive it. It is never null, and has neither checks nor entries
+    // until replace(). It takes over the state of its predecessor `before`, which is null for a new service.
     [[nodiscard]] std::unique_ptr<Service> build(Time now, const model::VirtualService& config,
                                                  const Service* before) const;
+
+    // Appends a configured server to a service that is being built, with the overrides that are stored for it.
     void add_server(Time now, Service& service, const model::RealServer& server, bool is_sorry) const;
+
+    // Copies the state of `before` and of the servers that stay into the new `service`. Removed servers that may have
+    // connections begin to drain in it.
     void take_over(Time now, Service& service, const Service& before) const;
+
+    // Gives a new service with `select = "one"` its first choice: that of `before` or of the former lvsd, or else a
+    // server that the table shows in use. `before` may be null. It does nothing for other services.
     void inherit_choice(Service& service, const Service* before) const;
+
+    // Returns a leaving service in which the servers of `before` drain, under those of its keys that are not in `live`.
+    // It may have no servers. Returns null if no key is left. `live` always has the keys of the new configuration.
     [[nodiscard]] std::unique_ptr<Service> leave(Time now, const Service& before, const Keys& live) const;
+
+    // Adds draining servers for those that the table has under the keys of a new service, and that the service lacks.
+    // They come from the former lvsd, or from another service that had the address. `before` may be null.
     void drain_remains(Time now, Service& service, const Service* before) const;
+
+    // Makes leaving services for the entries of the former lvsd that still have connections and are not in `live`.
     void leave_former(Time now, const Keys& live, Changes& out);
+
+    // Adds the service to `leaving` and writes its entries. If it has no servers, this removes its entries instead.
     void add_to_leaving(Time now, std::unique_ptr<Service> service, Changes& out);
+
+    // Takes the keys in `live` away from the leaving services, and destroys those that have no key left.
     void shrink_leaving(const Keys& live);
+
+    // Makes the names of leaving services unique. One whose name is taken gets its key: "web@TCP 192.0.2.10:80".
     void name_leaving();
+
+    // Carries the roles of the routers `before` over to the new configuration. A router that keeps its interface and
+    // VRID keeps its role, even under another name. Every other router starts as a backup.
     void move_roles(const std::vector<model::VirtualRouter>& before);
+
+    // Retires the services that a reload has removed or rebuilt. Their keys that are not in `live` drain or leave the
+    // table, and the checks that no server uses any more go.
     void leave_all(Time now, const Services& gone, const Keys& live, Changes& out);
+
+    // Completes a service from build(): it registers its checks, writes its entries, and appends it to `services`. It
+    // does not remove the predecessor `before`, which may be null.
     void replace(Time now, std::unique_ptr<Service> service, const Service* before, Changes& out);
+
+    // Returns whether the service has `active = "always"`, or this director is master of its router for its family.
     [[nodiscard]] bool is_active(const model::VirtualService& config) const;
+
+    // Returns `open` if the kernel and the service allow late binding now. Otherwise it returns `closed` if the kernel
+    // can keep the connections of an earlier late binding, by `before` or by the former lvsd, and else `no`.
     [[nodiscard]] Late late_of(const model::VirtualService& of, Late before) const;
+
+    // Computes ServiceStatus::late of all configured services anew, and updates those in which it changes.
     void update_late_binding(Time now, Changes& out);
+
+    // Returns whether the server has a weight above 0 under a key of the service. In the first configure() it reads the
+    // table of kernel_seen(), and later `desired`.
     [[nodiscard]] bool was_in_use(const ServiceStatus& service, const ServerStatus& server) const;
+
+    // Returns the id of the slot that has an equal check of the same target, and adds the slot if there is none. It
+    // also adds the via entry that the check needs. It does not register the server as a user.
     [[nodiscard]] CheckId intern(const model::VirtualService& service, const model::RealServer& server,
                                  const model::Check& check);
+
+    // Adds the via entry to `desired`, or updates it there. Returns its mark, with the server and its forwarding
+    // method.
     ViaMark enter(const ViaEntry& via);
+
+    // Removes one user of a via entry. After the last one it erases the entry from `desired`, unless its mark is in
+    // `live`.
     void leave_via(const ViaKey& key, const Keys& live);
+
+    // Gives the servers of a new service the ids of their checks, also by pool, and registers them as users.
     void intern_checks(Service& service);
+
+    // Unregisters the service's servers from their slots. The slots stay until purge_checks().
     void drop_checks(Service& service);
+
+    // Removes the slots that no server uses, and the via entries that no check needs any more.
     void purge_checks(const Keys& live);
+
     void settle(Time now, Service& service);  // updates `timers` and `draining`; call it after a service has changed
-    void time_ramps(Time now, Service& service);  // sets the timer for the next step of a slow start
+
+    // Sets the timer for the next step of a slow start. It does nothing without `slow_start`, or if a step is due
+    // already.
+    void time_ramps(Time now, Service& service);
+
+    // Removes the service from `timers` and `draining`. Call it before the service is destroyed.
     void forget(Service& service);
+
+    // Ends the drains that are over, updates the whole service, and sets its timer. It destroys a leaving service that
+    // has no servers left, so `service` may dangle afterwards.
     void reselect(Time now, Service& service, Changes& out);
+
+    // Marks the servers whose drain is over as drained. It erases the removed ones among them, and reports those in
+    // `out`.
     void finish_drains(Time now, Service& service, Changes& out);
+
+    // Removes the overrides that have expired by `now`, and appends an OverrideEnded for each.
     void expire_overrides(Time now, Changes& out);
+
+    // Adds the expiry times of `value` to `expiries` if `is_there`, and otherwise erases them.
     void note_expiry(const ServerId& server, const Overrides& value, bool is_there);
-    void note_overrides(const ServerId& server, Overrides value);  // does not apply them
+
+    // Stores `value` in `overrides` and `expiries`, but does not apply it. An empty `value` erases the server's entry.
+    void note_overrides(const ServerId& server, Overrides value);
+
+    // Lets the overrides follow their services to new names, and their host names to new addresses. It appends an
+    // OverrideMoved or OverrideEnded for each that changes. `predecessors` maps each new service to its position in
+    // `before`. Call it before the new services are built.
     void move_overrides(const std::vector<ServiceIdentity>& before, const model::Predecessors& predecessors,
                         Changes& out);
+
+    // Gives the server its stored overrides, and updates its service. It does nothing if the server is not configured.
     void apply_overrides(Time now, const ServerId& id, Changes& out);
-    [[nodiscard]] std::pair<Service*, std::size_t> find_server(const ServerId& id) const;  // null: it is not configured
+
+    // Returns the service and the position of the server in it. The service is null if either is not configured.
+    [[nodiscard]] std::pair<Service*, std::size_t> find_server(const ServerId& id) const;
 
     // Sets `next.returned` and makes the checks urgent, if the server returns by getting these overrides.
+    // It clears `next.returned` if `next` drains the server, or if the server is not configured.
     void begin_return(Time now, const ServerId& id, Overrides& next);
 
-    void update_return(Time now, const ServerId& id, Changes& out);  // ends it if the health is confirmed
+    // Ends the wait of a server that has returned, if new runs confirm that it works or if it is no longer configured.
+    // It does nothing for a server that does not wait.
+    void update_return(Time now, const ServerId& id, Changes& out);
+
+    // Calls update_return() for every server that has returned and still waits.
     void update_returns(Time now, Changes& out);
 
     Services services;
@@ -420,6 +603,9 @@ struct Engine::Impl : EngineState {
 
 // Applies overrides to a server, when the server is built and when they change.
 void take_overrides(Time now, ServerStatus& status, Server& server, const Overrides& value);
+
+// Returns whether the server can get connections, by its health and its overrides. A deposed server is `down`. One that
+// was in use before its first verdict is `ready`, and so is a donor that is the last resort.
 [[nodiscard]] Eligibility eligibility_of(const ServerStatus& status, const Server& server);
 
 }  // namespace lvs::engine

@@ -79,28 +79,20 @@ void index_pools(Service& service, const Service* before) {
 
 // Until new checks have results, a pool goes on with the health that the server had in it. In a new pool the server
 // waits for them.
-void index_pool_checks(Service& service, const Service* before) {
+void settle_pool_checks(Service& service, const Service* before) {
     const auto& config = *service.status.config;
-    std::set<std::size_t> apart;
-    for (const auto& pool : config.pools)
-        for (const auto& each : pool.servers)
-            if (each.checks) apart.insert(service.index.at(each));
-
-    for (auto& server : service.servers)
-        server.pool_checks.clear();
-    for (const auto index : apart) {
-        const auto& server = config.servers[index];
-        const auto former = health_in_pools(before, server.address);
-        for (const auto pool : pools_of(service, index)) {
-            const auto& use =
-                *std::ranges::find(config.pools[pool].servers, server.address, &model::PoolServer::endpoint);
-            auto& own = service.servers[index].pool_checks[pool];
-            for (const auto& check : use.checks.value_or(server.checks))
-                own.ids.push_back(service.status.servers[index].checks.at(
-                    static_cast<std::size_t>(std::ranges::find(server.checks, check) - server.checks.begin())));
-            if (const auto found = former.find(config.pools[pool].name); found != former.end())
-                own.health = found->second;
+    for (std::size_t index = 0; index < config.servers.size(); ++index) {
+        auto& by_pool = service.servers[index].pool_checks;
+        const auto differ = [](const auto& a, const auto& b) { return a.second.ids != b.second.ids; };
+        if (std::ranges::adjacent_find(by_pool, differ) == by_pool.end()) {
+            by_pool.clear();
+            continue;
         }
+
+        const auto former = health_in_pools(before, config.servers[index].address);
+        for (auto& [pool, checks] : by_pool)
+            if (const auto found = former.find(config.pools[pool].name); found != former.end())
+                checks.health = found->second;
     }
 }
 

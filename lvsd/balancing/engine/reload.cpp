@@ -256,16 +256,35 @@ void Engine::Impl::leave_via(const ViaKey& key, const Keys& live) {
     dirty.insert(*mark);
 }
 
+// A check runs once for each way in which the pools connect to its server.
 void Engine::Impl::intern_checks(Service& service) {
     const auto& of = *service.status.config;
     const model::ProxiedConnections proxied(of);
-    for (std::size_t i = 0; i < of.servers.size() + (of.sorry_server ? 1 : 0); ++i) {
-        const auto& server = server_at(of, i);
-        for (const auto& check : server.checks) {
-            const auto id = intern(of, server, proxied.adapt(check, server));
-            service.status.servers[i].checks.push_back(id);
-            slots.at(id).users.emplace(std::pair(service.serial, i), &service);
+
+    const auto add_check = [&](std::size_t index, const model::Check& check, std::optional<std::size_t> pool) {
+        const auto& server = server_at(of, index);
+        const auto id = intern(of, server, proxied.adapt(check, server, pool));
+        const bool is_new = slots.at(id).users.emplace(std::pair(service.serial, index), &service).second;
+        if (is_new) service.status.servers[index].checks.push_back(id);
+        return id;
+    };
+
+    for (auto& server : service.servers)
+        server.pool_checks.clear();
+
+    for (std::size_t pool = 0; pool < of.pools.size(); ++pool) {
+        for (const auto& use : of.pools[pool].servers) {
+            const auto index = service.index.at(use);
+            auto& ids = service.servers[index].pool_checks[pool].ids;
+            for (const auto& check : use.checks ? *use.checks : of.servers[index].checks)
+                ids.push_back(add_check(index, check, pool));
         }
+    }
+
+    for (std::size_t index = 0; index < of.servers.size() + (of.sorry_server ? 1 : 0); ++index) {
+        if (!pools_of(service, index).empty()) continue;
+        for (const auto& check : server_at(of, index).checks)
+            add_check(index, check, std::nullopt);
     }
 }
 
@@ -308,7 +327,7 @@ void Engine::Impl::replace(Time now, std::unique_ptr<Service> service, const Ser
     service->serial = next_serial++;
     intern_checks(*service);
     end_stale_ejections(*service);
-    index_pool_checks(*service, before);
+    settle_pool_checks(*service, before);
     selector().update_all(now, *service, out);
     settle(now, *service);
     services.push_back(std::move(service));

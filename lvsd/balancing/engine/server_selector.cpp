@@ -47,7 +47,7 @@ void count(Service& service, std::size_t index, bool in) {
 
     const bool is_usable = ready && !server.found.is_donor && wanted_weight(status) > 0 && status.asked_percent != 0;
     add(sums.usable, is_usable);
-    add(sums.claims, is_usable && status.evidence >= PrimaryEvidence::own);
+    add(sums.primaries, is_usable && status.evidence >= PrimaryEvidence::own);
     add(sums.named, is_usable && status.evidence == PrimaryEvidence::named);
     add(sums.donors, server.found.is_donor);
     if (ready) sums.ready_weight.at(status.tier) += in ? wanted_weight(status) : -wanted_weight(status);

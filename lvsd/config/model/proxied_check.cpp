@@ -4,8 +4,6 @@
 #include <algorithm>
 #include <array>
 
-#include "lvsd/config/model/pools.hpp"
-
 namespace lvs::model {
 namespace {
 
@@ -33,6 +31,16 @@ void inherit_name(Params& params, const ServerTls& tls, const RealServer& server
     }
 }
 
+// If the route has only one host, "${host}" is that name. `route` may be null.
+ServerTls with_known_host(ServerTls tls, const HttpRoute* route) {
+    if (tls.name != "${host}" || route == nullptr) return tls;
+
+    const auto hosts = host_patterns(route->match);
+    const bool is_one_name = hosts.size() == 1 && !hosts.front().empty() && !hosts.front().starts_with('*');
+    if (is_one_name) tls.name = hosts.front();
+    return tls;
+}
+
 void inherit_tls(Params& params, const ServerTls& tls, const RealServer& server) {
     params.emplace("tls", true);
     params.emplace(kIsProxied, true);
@@ -54,34 +62,28 @@ void inherit_tls(Params& params, const ServerTls& tls, const RealServer& server)
 
 }  // namespace
 
-ProxiedConnections::ProxiedConnections(const VirtualService& service) : service_(service) {
-    std::vector<bool> is_seen(service.pools.size());
+ProxiedConnections::ProxiedConnections(const VirtualService& service)
+    : service_(service), first_routes_(service.pools.size()) {
     for (const auto& route : service.routes) {
-        const auto* pool = pool_of(service, route);
-        if (pool == nullptr) continue;
-
-        auto seen = is_seen[static_cast<std::size_t>(pool - service.pools.data())];
-        if (seen) continue;
-        seen = true;
-
-        for (const auto& server : pool->servers)
-            by_server_.emplace(server.endpoint(), &route.settings);
+        const auto* to = std::get_if<ToPool>(&route.action);
+        if (to != nullptr && first_routes_.at(to->pool) == nullptr) first_routes_[to->pool] = &route;
     }
 }
 
-Check ProxiedConnections::adapt(Check check, const RealServer& server) const {
+Check ProxiedConnections::adapt(Check check, const RealServer& server, std::optional<std::size_t> pool) const {
     const bool goes_elsewhere = check.address.value_or(server.address.address) != server.address.address ||
                                 check.port.value_or(server.address.port) != server.address.port;
     if (goes_elsewhere || !service_.runs_on(Planes::tcp | Planes::http)) return check;
 
-    const auto found = by_server_.find(server.address);
-    const auto& settings = found == by_server_.end() ? service_.route_settings : *found->second;
+    const auto* route = pool ? first_routes_.at(*pool) : nullptr;
+    const auto& settings = route == nullptr ? service_.route_settings : route->settings;
 
     if (speaks_http(check) && service_.runs_on(Planes::http)) {
         check.params.emplace(kIsProxied, true);
         if (settings.server_protocol == ServerProtocol::http2) check.params.emplace("http", std::string("2"));
     }
-    if (settings.tls.is_on && may_be_encrypted(check)) inherit_tls(check.params, settings.tls, server);
+    if (settings.tls.is_on && may_be_encrypted(check))
+        inherit_tls(check.params, with_known_host(settings.tls, route), server);
     return check;
 }
 

@@ -4,8 +4,9 @@
 // would serve, or keep one up that the proxy refuses.
 #pragma once
 
-#include <map>
+#include <optional>
 #include <string_view>
+#include <vector>
 
 #include "lvsd/config/model/model.hpp"
 
@@ -20,14 +21,15 @@ class ProxiedConnections {
 public:
     explicit ProxiedConnections(const VirtualService& service);  // the service outlives this object
 
-    // Returns `check` with the TLS and the HTTP version of the first route that leads to the server, as far as the
-    // check has no such keys of its own. A check of another address or port stays as it is, as in HAProxy, and so does
-    // a check of a server whose traffic lvsd-proxy neither reads nor encrypts.
-    [[nodiscard]] Check adapt(Check check, const RealServer& server) const;
+    // Returns `check` with the TLS and the HTTP version of the connections to `server`, as far as the check has no
+    // such keys of its own. `pool` is a position in VirtualService::pools, whose first route counts; absent: the
+    // settings of the service count. A check of another address or port stays as it is, as in HAProxy, and so does a
+    // check of a server whose traffic lvsd-proxy neither reads nor encrypts.
+    [[nodiscard]] Check adapt(Check check, const RealServer& server, std::optional<std::size_t> pool) const;
 
 private:
     const VirtualService& service_;
-    std::map<Endpoint, const RouteSettings*> by_server_;
+    std::vector<const HttpRoute*> first_routes_;  // by pool
 };
 
 }  // namespace lvs::model

@@ -183,3 +183,30 @@ def test_certificate_files(site, kind):
     site.start()
 
     site.assert_one_verdict({name: case[-1] for name, case in cases.items()})
+
+
+def test_each_route_to_one_server_has_the_verdict_of_its_own_settings(site):
+    root = issue(site.cluster.directory, "root")
+    named = issue(site.cluster.directory, "named", root, "subjectAltName=DNS:right.example.org")
+    site.add("shared", f'server_tls = true\nserver_ca = "{root}"', patient("http"), certificate=named)
+
+    # With "${host}", the route's one host is the name.
+    servers = f'servers = ["{site.cluster["s1"].address()}:{site.ports["shared"]}"]'
+    names = {"wrong": "wrong.example.org", "right": "right.example.org", "other": "${host}"}
+    routes = [f'{{ host = "{host}.example.org", server_name = "{name}", {servers} }}' for host, name in names.items()]
+    site.config = site.config.replace(f"{{ {servers} }}", ", ".join(routes), 1)
+    site.start()
+
+    def verdicts() -> dict[str, bool]:
+        service = next(each for each in site.director.status()["services"] if each["name"] == "shared")
+        down = {pool["pool"] for pool in service["servers"][0]["pools"] if pool["down"]}
+        return {host: f"{host}.example.org" not in down for host in names}
+
+    def is_served(host: str) -> bool:
+        url = f"http://{site.cluster['d1'].address()}:{site.ports['shared'] + 1000}/"
+        return site.cluster["c1"].run(["curl", "-s", "-H", f"Host: {host}.example.org", url]).stdout == "ok"
+
+    expected = {"wrong": False, "right": True, "other": False}
+    wait_for(lambda: is_served("right"), 20, "the route with the right name serves")
+    wait_for(lambda: verdicts() == expected, 20, "each pool has its own verdict")
+    assert {host: is_served(host) for host in names} == expected
