@@ -109,10 +109,14 @@ void HttpExchange::feed_http2(std::string_view bytes) {
 
     // nghttp2 ends a failed session only after it has sent GOAWAY.
     http2_->flush();
-    if (has_ended_) return;
+
+    // A response can still follow the server's GOAWAY (RFC 9113 6.8), so that only explains a failure.
+    const bool may_go_on = error_.empty() && http2_->state() == http::Codec::State::open;
+    if (has_ended_ || may_go_on) return;
+
     if (!http2_->connection_error().empty())
         error_ = http2_->connection_error();
-    else if (error_.empty() && http2_->state() != http::Codec::State::open)
+    else if (error_.empty())
         error_ = "the connection ended before the response was complete";
 }
 

@@ -22,6 +22,15 @@ namespace {
 // Perhaps only this one connection hangs. The time doubles while the server does not answer.
 constexpr Duration kFirstPatience = std::chrono::seconds(10);
 
+// A thread that outlasts the cut of its connection by this time is busy inside its library.
+constexpr Duration kLongestAfterCut = std::chrono::seconds(10);
+
+// Nothing else stops such a thread. lvsd starts another worker, and the checks keep their health.
+[[noreturn]] void end_worker() {
+    fmt::print(stderr, "lvsd-dbchecker: a client library does not return, so this process ends\n");
+    ::_exit(1);
+}
+
 // A file in memory. libpq refuses a key that others may read.
 class MemoryFile {
 public:
@@ -77,6 +86,7 @@ struct SharedState {
     Fd wakeup;  // an eventfd, while a run waits
     Time began{};
     Duration patience = kFirstPatience;
+    std::optional<Time> first_cut;  // when the present thread ran out of patience
 };
 
 class ThreadedRun final : public Run {
@@ -114,7 +124,11 @@ public:
             return Verdict::bad("no connection in " + in_words(timeout), ServerCondition::gone);
         }
 
-        if (state_->is_working && monotonic_now() - state_->began > timeout + state_->patience) {
+        const auto now = monotonic_now();
+        if (state_->is_working && state_->first_cut && now - *state_->first_cut > kLongestAfterCut) end_worker();
+
+        if (state_->is_working && now - state_->began > timeout + state_->patience) {
+            if (!state_->first_cut) state_->first_cut = now;
             state_->interruptible.cut();
             state_->patience = std::min(2 * state_->patience, Session::kLongestPause);
         }
@@ -138,6 +152,7 @@ private:
         state_->is_working = true;
         has_thread_ = true;
         state_->began = monotonic_now();
+        state_->first_cut.reset();
         return std::nullopt;
     }
 
