@@ -123,7 +123,7 @@ def test_trace_says_what_the_proxy_does(site):
             client.sendall("\r\n".join([f"{method} {target} HTTP/1.1", "Host: a", *headers, "", ""]).encode())
             return client.recv(100).split()[1].decode()
 
-    assert traced()["server"] == f"{site.s1}:8080"
+    assert traced()["server"] == traced("--header=Host: b")["server"] == f"{site.s1}:8080"
     for status, method, headers in (
         ("413", "POST", ["Content-Length: 11"]),
         ("501", "CONNECT", []),

@@ -2,6 +2,7 @@
 //
 // lvsctl trace: reads the kernel's tables for trace.hpp.
 #include <fmt/core.h>
+#include <strings.h>
 
 #include <algorithm>
 #include <array>
@@ -12,6 +13,7 @@
 
 #include "lvsd/base/io/resolved_path.hpp"
 #include "lvsd/base/suggest.hpp"
+#include "lvsd/base/text.hpp"
 #include "lvsd/tools/ctl/command.hpp"
 #include "lvsd/tools/ctl/outcome.hpp"
 #include "lvsd/tools/ctl/trace/packets.hpp"
@@ -82,9 +84,15 @@ private:
         const auto snapshot = fetch_snapshot(context);
         if (!snapshot) return kFailed;
 
+        // As with curl, a header Host replaces the one of the URL.
+        auto authority = url.authority;
         std::string fields;
-        for (const auto& line : headers_)
-            fields += line + "\r\n";
+        for (const auto& line : headers_) {
+            if (::strncasecmp(line.c_str(), "Host:", 5) == 0)
+                authority = trimmed(std::string_view(line).substr(5));
+            else
+                fields += line + "\r\n";
+        }
         const CallOptions options{{"method", method_}, {"fields", fields}, {"client", from_}};
 
         std::string text;
@@ -95,8 +103,7 @@ private:
                 return report_failure(
                     fmt::format("several services have the port {}; with --json, name one", url.port));
 
-            const auto answer =
-                ask(context.source, {"TraceRequest", {service.name, url.authority, url.target, options}});
+            const auto answer = ask(context.source, {"TraceRequest", {service.name, authority, url.target, options}});
             if (!answer) return report_error(answer.error());
 
             const auto traced = trace_of_answer(*answer, service);
