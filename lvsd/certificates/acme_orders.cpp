@@ -33,7 +33,7 @@ Duration span_of(std::int64_t count) {
     return seconds(std::clamp(count, -kYear, kYear));
 }
 
-bool is_claim_of_other(Time now, const cluster::Item<AcmeAttempt>& item, const TlsFacts& facts) {
+bool is_reserved_by_other(Time now, const cluster::Item<AcmeAttempt>& item, const TlsFacts& facts) {
     return item.value.is_running && facts.reaches(item.value.director) && now - item.added < kAbandoned;
 }
 
@@ -116,7 +116,7 @@ void AcmeOrders::read(Time now, const cluster::ReplicatedSet& set, const TlsFact
     for (const auto& item : set.all<AcmeAttempt>()) {
         if (!hosts_.contains(item.value.host)) continue;
         auto& host = hosts_.at(item.value.host);
-        host.is_claimed |= is_claim_of_other(now, item, facts);
+        host.is_reserved |= is_reserved_by_other(now, item, facts);
         if (!has_settings(item.value)) continue;
         if (!host.attempt || progress(item.value) > progress(host.attempt->value)) host.attempt = item;
     }
@@ -160,7 +160,7 @@ void AcmeOrders::schedule(Time now, Host& host) const {
         host.due = std::max(now + span_of(info.expires - third - wall_), earliest);
     }
 
-    if (!host.attempt || host.is_claimed) return;
+    if (!host.attempt || host.is_reserved) return;
     PauseFacts facts{.has_reloaded = reloaded_ > host.attempt->added};
     if (host.served) {
         const auto& info = host.served->value.info;
@@ -172,14 +172,14 @@ void AcmeOrders::schedule(Time now, Host& host) const {
 }
 
 bool AcmeOrders::has_room(Time now, const std::string& host) const {
-    const auto is_claimed = [](const auto& entry) { return entry.second.is_claimed; };
-    if (account_key_.empty()) return own_.empty() && std::ranges::none_of(hosts_, is_claimed);
+    const auto is_reserved = [](const auto& entry) { return entry.second.is_reserved; };
+    if (account_key_.empty()) return own_.empty() && std::ranges::none_of(hosts_, is_reserved);
 
     const bool uses_dns = model::uses_dns_challenge(settings_, host);
     // A domain and its wildcard have the same TXT record.
     const auto twin = hosts_.find(host.starts_with("*.") ? host.substr(2) : "*." + host);
     if (twin != hosts_.end() && uses_dns && model::uses_dns_challenge(settings_, twin->first))
-        if (is_claimed(*twin) || own_.contains(twin->first)) return false;
+        if (is_reserved(*twin) || own_.contains(twin->first)) return false;
 
     std::size_t all = 0, fresh = 0;
     for (const auto& [name, own] : own_) {
@@ -191,19 +191,19 @@ bool AcmeOrders::has_room(Time now, const std::string& host) const {
 }
 
 // Takes the host with the fewest attempts first.
-void AcmeOrders::claim(Time now, cluster::ReplicatedSet& set, const TlsFacts& facts) {
+void AcmeOrders::reserve(Time now, cluster::ReplicatedSet& set, const TlsFacts& facts) {
     const bool can_order = facts.is_settled && facts.is_serving && facts.reaches_master();
     // While the master works through many hosts, a backup has no reason to step in.
     const auto is_fresh = [now](const auto& entry) {
         const auto& host = entry.second;
-        return host.is_claimed && host.attempt && now < host.attempt->added + kFreshOrder;
+        return host.is_reserved && host.attempt && now < host.attempt->added + kFreshOrder;
     };
     const bool stands_by = !facts.is_master && std::ranges::any_of(hosts_, is_fresh);
 
     std::optional<AcmeAttempt> next;
     for (auto& [name, host] : hosts_) {
         if (host.due > now) deadline_ = std::min(deadline_, host.due);
-        const bool is_open = can_order && host.due <= now && !host.is_claimed && !own_.contains(name);
+        const bool is_open = can_order && host.due <= now && !host.is_reserved && !own_.contains(name);
         host.seen_due = is_open ? std::min(host.seen_due, now) : Time::max();
         if (!is_open) continue;
 
@@ -221,8 +221,9 @@ void AcmeOrders::claim(Time now, cluster::ReplicatedSet& set, const TlsFacts& fa
     }
 
     if (!next) return;
-    own_.emplace(next->host,
-                 Own{.claim = set.add(now, *next), .attempt = *next, .begun = now, .proceeds = now + kSharingLimit});
+    own_.emplace(
+        next->host,
+        Own{.reservation = set.add(now, *next), .attempt = *next, .begun = now, .proceeds = now + kSharingLimit});
     deadline_ = now;
 }
 
@@ -297,14 +298,14 @@ bool AcmeOrders::advance(Time now, Own& own, cluster::ReplicatedSet& set, const 
     const auto attempts = set.all<AcmeAttempt>();
     const auto is_earlier = [&](const auto& item) {
         const bool competes = item.value.host == attempt.host || account_key_.empty();
-        return competes && item.id < own.claim && is_claim_of_other(now, item, facts);
+        return competes && item.id < own.reservation && is_reserved_by_other(now, item, facts);
     };
-    // The claim is gone if another director has ended an order for this host, and after renew() or a join.
+    // The reservation is gone if another director has ended an order for this host, and after renew() or a join.
     const bool must_give_up = !hosts_.contains(attempt.host) || !has_settings(attempt) ||
-                              std::ranges::count(attempts, own.claim, &cluster::Item<AcmeAttempt>::id) == 0 ||
+                              std::ranges::count(attempts, own.reservation, &cluster::Item<AcmeAttempt>::id) == 0 ||
                               (!own.job && std::ranges::any_of(attempts, is_earlier));
     if (must_give_up) {
-        set.erase(own.claim);
+        set.erase(own.reservation);
         return false;
     }
 
@@ -382,7 +383,7 @@ void AcmeOrders::describe(Time now) {
     failure_.clear();
     for (const auto& [name, host] : hosts_) {
         auto& shown = shown_.emplace_back(status::Certificate{.names = {name}});
-        shown.is_ordering = host.is_claimed || own_.contains(name);
+        shown.is_ordering = host.is_reserved || own_.contains(name);
         if (host.due > now) shown.next_order = wall_time_of(wall_ + std::chrono::ceil<seconds>(host.due - now).count());
 
         std::string fault;
@@ -428,7 +429,7 @@ void AcmeOrders::update(Time now, std::int64_t wall, cluster::ReplicatedSet& set
     // An order of a former lvsd has ended with it. The other directors cannot know that.
     for (auto& item : set.all<AcmeAttempt>()) {
         const auto own = own_.find(item.value.host);
-        if (own != own_.end() && own->second.claim == item.id) continue;
+        if (own != own_.end() && own->second.reservation == item.id) continue;
         if (!item.value.is_running || item.value.director != facts.id) continue;
         set.erase(item.id);
         item.value.director = 0;
@@ -439,7 +440,7 @@ void AcmeOrders::update(Time now, std::int64_t wall, cluster::ReplicatedSet& set
     if (facts.is_settled) erase_unused(now, set);
     for (auto& [name, host] : hosts_)
         if (!own_.contains(name)) schedule(now, host);
-    claim(now, set, facts);
+    reserve(now, set, facts);
     inquire(now, set, facts);
 
     jobs_.clear();

@@ -3,13 +3,13 @@
 // Decides when this director orders a certificate by ACME, and keeps the results. lvsd-acme carries out the order
 // (lvsd/certificates/acme/acme.hpp). Each host has a certificate of its own, so one that fails blocks no other.
 //
-//   due ─► claimed ─► running ─► a certificate, or a failed attempt
+//   due ─► reserved ─► running ─► a certificate, or a failed attempt
 //
 // All state is in the replicated set, so another director or the next lvsd goes on. An attempt is added before it
-// begins. It is a claim: no connected director orders that host, and of two simultaneous claims the one with the lower
-// id stays. It also counts towards the backoff if its director dies. A backup leaves an order to the master for a
-// minute, and directors take turns after a failure. A challenge is on all connected directors before the CA hears of
-// it.
+// begins. It is a reservation: no connected director orders that host, and of two simultaneous reservations the one
+// with the lower id stays. It also counts towards the backoff if its director dies. A backup leaves an order to the
+// master for a minute, and directors take turns after a failure. A challenge is on all connected directors before the
+// CA hears of it.
 //
 // A certificate is due after two thirds of its life, or when the operator or the CA's renewal information says so.
 // Orders of different hosts run side by side, once there is an account.
@@ -35,7 +35,7 @@ struct AcmeAccount {
     cluster::UnknownFields unknown{};
 };
 
-// An order that runs or has failed. While it runs, it is its director's claim on the host.
+// An order that runs or has failed. While it runs, it is its director's reservation of the host.
 struct AcmeAttempt {
     static constexpr cluster::Kind kKind = cluster::Kind::acme_order;
     std::string directory, host;
@@ -84,7 +84,9 @@ struct PauseFacts {
     Duration left{};            // from the attempt to its expiry; negative: it had expired
 };
 
-// Returns the pause from this attempt to the next one (acme_pauses.cpp).
+// Returns the pause from this attempt to the next one. It grows with the failures: from 5 s to 10 min for transient
+// ones, and from 2 s to 6 h for others. A reload or a near expiry shortens it. It is at least the CA's `retry_after`,
+// unless the certificate would expire meanwhile.
 [[nodiscard]] Duration pause_after(const AcmeAttempt& attempt, const PauseFacts& facts);
 
 class AcmeOrders {
@@ -93,24 +95,42 @@ public:
     // and then after 635 s.
     static constexpr std::chrono::minutes kLongestOrder{35};
 
+    // Sets the settings and the hosts that need a certificate, and forgets all other hosts. The next update() acts on
+    // them.
     void configure(const model::Acme& settings, std::set<std::string> hosts);
-    void on_reload(Time now) { reloaded_ = now; }  // the operator may have repaired something
+
+    // Shortens the pauses after earlier failures from the next update() on, because the operator may have repaired
+    // something.
+    void on_reload(Time now) { reloaded_ = now; }
 
     // Makes the certificate due, and ends the pause or the order of this host.
     void renew(cluster::ReplicatedSet& set, const std::string& host) const;
 
+    // Stores a report of lvsd-acme for the next update(). It ignores one whose serial belongs to no present job.
     void on_report(AcmeReported reported);
 
-    // Advances this director's orders, and claims one that is due. `wall` is in seconds since 1970.
+    // Advances this director's orders, and reserves one that is due. `wall` is in seconds since 1970.
+    // A failed order appends an event to `events`, and is tried again after a pause.
     void update(Time now, std::int64_t wall, cluster::ReplicatedSet& set, const TlsFacts& facts,
                 std::vector<events::Event>& events);
 
+    // Returns when update() is due next, or Time::max() if nothing is planned.
     [[nodiscard]] Time deadline() const { return deadline_; }
 
+    // Returns the orders and the inquiry for which this director must run lvsd-acme, as of the last update().
     [[nodiscard]] const std::vector<AcmeJob>& jobs() const { return jobs_; }
+
+    // Returns the open http-01 challenges of all directors. The map leads from the URL's path to the key authorization.
     [[nodiscard]] const proxy::Challenges& challenges() const { return challenges_; }
-    [[nodiscard]] cluster::Blob text_of(const std::string& host) const;  // null: it has no certificate
+
+    // Returns the PEM chain and key that serve this host, even if they have expired. It is null if the host has no
+    // certificate, or is not configured.
+    [[nodiscard]] cluster::Blob text_of(const std::string& host) const;
+
+    // Returns whether the host has a certificate that was valid at the last update().
     [[nodiscard]] bool has_valid(const std::string& host) const;
+
+    // Returns the status of each configured host as of the last update(), also of one without a certificate.
     [[nodiscard]] const std::vector<status::Certificate>& shown() const { return shown_; }
 
     // Returns "HOST: FAULT" for the first host whose fault needs an alert. It is empty if there is none.
@@ -120,7 +140,7 @@ private:
     struct Host {
         std::optional<cluster::Item<AcmeCertificate>> served, newest;  // `newest` is of the configured CA
         std::optional<cluster::Item<AcmeAttempt>> attempt;             // the last one with these settings
-        bool is_claimed = false;                                       // by another director
+        bool is_reserved = false;                                      // by another director
         Duration pause{};
         Time due{};
         Time seen_due = Time::max();  // since when this director could have ordered it
@@ -131,7 +151,7 @@ private:
         std::optional<acme::Report> report{};
     };
     struct Own {
-        cluster::ItemId claim;
+        cluster::ItemId reservation;
         AcmeAttempt attempt;
         Time begun{};
         std::optional<AcmeJob> job{};
@@ -145,7 +165,7 @@ private:
     void erase_unused(Time now, cluster::ReplicatedSet& set) const;
     void schedule(Time now, Host& host) const;
     [[nodiscard]] bool has_room(Time now, const std::string& host) const;
-    void claim(Time now, cluster::ReplicatedSet& set, const TlsFacts& facts);
+    void reserve(Time now, cluster::ReplicatedSet& set, const TlsFacts& facts);
     [[nodiscard]] AcmeJob make_job(const std::string& host);
     [[nodiscard]] bool may_proceed(Time now, Own& own, const TlsFacts& facts);
     // False: the order has ended.

@@ -9,7 +9,7 @@ namespace lvs::model {
 namespace {
 
 void name_pools(VirtualService& service) {
-    std::map<std::string, std::set<std::uint32_t>> claims;  // the pools that a name could mean
+    std::map<std::string, std::set<std::uint32_t>> meanings;  // the pools that a name could mean
     for (const auto& route : service.routes) {
         const auto* to = std::get_if<ToPool>(&route.action);
         if (to == nullptr) continue;
@@ -17,12 +17,12 @@ void name_pools(VirtualService& service) {
         if (!pool.name.empty()) continue;
 
         pool.name = name_of(route);
-        claims[pool.name].insert(to->pool);
-        if (!pool.group.name.empty()) claims[pool.group.name].insert(to->pool);
+        meanings[pool.name].insert(to->pool);
+        if (!pool.group.name.empty()) meanings[pool.group.name].insert(to->pool);
     }
 
     for (auto& pool : service.pools)
-        if (claims[pool.group.name].size() == 1) pool.name = pool.group.name;
+        if (meanings[pool.group.name].size() == 1) pool.name = pool.group.name;
 }
 
 }  // namespace
