@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Where reloads, restarts, names and overrides meet, with real processes. sim/cluster tries their combinations."""
 
-import json
 import os
 import shutil
 import signal
 import socket
+import subprocess
 from pathlib import Path
 
 import pytest
@@ -259,15 +259,20 @@ def test_a_pipe_in_place_of_the_state_file_is_replaced(node, server):
     wait_for((director.state / "handoff").is_file, 20, "it is a file again")
 
 
+def remove_folder(folder):
+    """Removes the folder, and also a file that lvsd writes into it meanwhile."""
+    wait_for(lambda: subprocess.run(["rm", "-rf", folder]).returncode == 0, 20, "the folder is removed")
+
+
 def test_a_removed_state_directory_is_written_again_at_a_stop(director):
     ctl(director, "drain", "--now", "--force", f"web/{SERVER}")
-    shutil.rmtree(director.state)
+    remove_folder(director.state)
     director.stop()
     director.start().wait_servers("web", {SERVER: "drained"})
 
 
 @pytest.mark.parametrize(
-    "damage", [shutil.rmtree, lambda state: (state / "handoff").write_text("x")], ids=["removed", "changed"]
+    "damage", [remove_folder, lambda state: (state / "handoff").write_text("x")], ids=["removed", "changed"]
 )
 def test_a_state_that_another_program_destroys_is_written_again(director, damage):
     ctl(director, "drain", "--now", "--force", f"web/{SERVER}")
