@@ -546,8 +546,17 @@ std::optional<vrrp::Veto> Mastership::veto_of(Time now, Group& group, const Othe
     auto out = veto_preemption(now, group, master == others.end() ? nullptr : &*master);
     defer_to_master(now, group, others);
     out.takeover = std::max({now, group.defers_until, defer_to_backup(now, group, others)}) - now;
+
     const bool is_listening = master == others.end() && !group.own.is_master && now < *begun_ + kFirstListen;
-    if (is_listening && out == vrrp::Veto{}) return std::nullopt;
+    if (is_listening) {
+        const bool has_own_veto = own_.vetoes.value.contains(group.config.first().router);
+        if (out == vrrp::Veto{} && !has_own_veto) return std::nullopt;
+
+        // Any veto ends that of the former lvsd. So it forbids a takeover until a living master must have been heard.
+        const bool is_master_known = group.is_named || group.adverts == Adverts::arrive;
+        if (!is_master_known) out.takeover = std::max(out.takeover, *begun_ + heartbeat::kSilence - now);
+    }
+
     out.goes_last = goes_last(group, others);
     return out;
 }
