@@ -258,7 +258,7 @@ void World::disturb(Kind kind, Host& host, Random& random) {
                                                    : Host::Disk::slow;
         host.had_bad_disk = true;
     }
-    if (kind == Kind::file_damaged && host.handoff && host.handoff->ends_with("}\n"))
+    if (kind == Kind::file_damaged && host.handoff && director::parse_handoff(*host.handoff, {}).damage.empty())
         host.handoff->resize(host.handoff->size() - 3);
     if (kind == Kind::foreign_change) change_table_behind(host, random);
     if (kind == Kind::module_missing && host.connections.empty()) {
