@@ -13,6 +13,7 @@
 #include <span>
 #include <vector>
 
+#include "lvsd/base/base.hpp"
 #include "lvsd/base/io/fd.hpp"
 
 namespace lvs {

@@ -38,7 +38,7 @@ bool is_same_witness(const std::optional<model::Witness>& one, const std::option
 
 void Rollouts::reply(const Reload& reload, dbus::Answer answer) {
     if (reload.part.revision != 0)
-        send_vote(reload, std::move(answer));
+        send_vote(reload, answer);
     else if (reload.id)
         out_.add(Reply{*reload.id, std::move(answer)});
 }
@@ -375,10 +375,10 @@ bool Rollouts::accept(Time now, Reload& reload) {
     return false;
 }
 
-void Rollouts::send_vote(const Reload& reload, dbus::Answer answer) {
+void Rollouts::send_vote(const Reload& reload, const dbus::Answer& answer) {
     cluster_.replica().send(reload.part.coordinator, cluster::Vote{reload.part.revision, answer.error_text});
     for (auto& each : rollouts_)
-        if (each.rollout.revision().id == reload.part.revision) each.own = std::move(answer);
+        if (each.rollout.revision().id == reload.part.revision) each.own = answer;
 }
 
 }  // namespace lvs::director

@@ -85,7 +85,7 @@ private:
         std::vector<Refusal> refusals{};  // in a dry run
     };
     [[nodiscard]] std::vector<std::string> notes_on(const Reload& reload) const;
-    void send_vote(const Reload& reload, dbus::Answer answer);
+    void send_vote(const Reload& reload, const dbus::Answer& answer);
 
     const RunningConfig& config_;
     ClusterAgent& cluster_;

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lvsd/api/commands/replies.hpp"
 #include "lvsd/base/messages.hpp"
 
 namespace lvs::director {

@@ -171,8 +171,10 @@ bool take_authority(Head& head, std::string_view host_field) {
         if (!split_target(head)) return false;
         host = normalise_host(head.authority);
     }
-    if (host) head.host = *std::move(host);
-    return host.has_value();
+    if (!host) return false;
+
+    head.host = *std::move(host);
+    return true;
 }
 
 }  // namespace
@@ -285,7 +287,9 @@ std::optional<Reset> finish_request(Head& head, HopByHop& hop) {
             if (std::exchange(hop.has_host, true)) return invalid(400, "the request has two Host fields");
             host = value;
         } else if (known == Known::content_length) {
-            if (head.length || !(head.length = read_length(value))) return invalid(400, "Content-Length is invalid");
+            const bool is_repeated = head.length.has_value();
+            head.length = read_length(value);
+            if (is_repeated || !head.length) return invalid(400, "Content-Length is invalid");
         } else if (known == Known::transfer_encoding) {
             if (std::exchange(hop.is_chunked, true)) return invalid(400, "the request has two transfer codings");
             if (!is_same(value, "chunked")) return invalid(501, "the transfer coding is not supported");

@@ -31,7 +31,7 @@ bool has_family(Instance& out, const IpAddress& address, const Statement& line) 
 }
 
 std::optional<IpAddress> instance_address(Instance& out, const Statement& line, std::size_t at) {
-    const std::string word = line.take(at);
+    const auto& word = line.take(at);
     const auto address = IpAddress::parse(word.substr(0, word.find('/')));  // keepalived ignores a prefix length
     if (!address) out.scope.leave_out(line, "expected an address");
     return address && has_family(out, *address, line) ? address : std::nullopt;

@@ -160,7 +160,7 @@ Lookup find_services(const model::HostKey& key) {
     auto lookup = query_all(key, ns_t_srv);
     std::erase_if(lookup.additional, [family](const auto& each) { return each.second.family() != family; });
 
-    for (auto record : std::exchange(lookup.answer.records, {})) {
+    for (const auto& record : std::exchange(lookup.answer.records, {})) {
         if (record.port == 0 || record.target.empty()) continue;
         if (!lookup.additional.contains(record.target)) {
             const auto target = find_addresses({record.target + '.', family, false, key.name_servers});
