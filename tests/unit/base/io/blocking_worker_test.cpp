@@ -35,16 +35,19 @@ TEST(BlockingWorker, CallsRunInOrderElsewhereAndTellTheLoop) {
 
 TEST(BlockingWorker, ACallThatHangsHoldsUpNeitherTheLoopNorTheEnd) {
     asio::io_context loop;
+    const auto begun = std::make_shared<std::binary_semaphore>(0);
     const auto release = std::make_shared<std::binary_semaphore>(0);
     const auto done = std::make_shared<std::atomic<int>>(0);
     std::optional<BlockingWorker> worker(std::in_place, loop);
     for (int i = 0; i < 2; ++i)
         worker->run(
-            [release, done] {
+            [begun, release, done] {
+                begun->release();
                 release->acquire();
                 return ++*done;
             },
             [](int) { ADD_FAILURE() << "the owner is gone"; });
+    begun->acquire();
     EXPECT_FALSE(worker->wait(10ms));
     loop.run();
     worker.reset();
