@@ -70,6 +70,7 @@ nav:
   - Explanations:
       - forwarding.md
       - Late binding: late-binding.md
+      - ranking.md
       - split-brain.md
       - Performance: performance.md
       - Architecture: lvsd/ARCHITECTURE.md

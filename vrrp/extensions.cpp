@@ -154,15 +154,13 @@ void Machine::expect_advert(Time now, Adverts adverts, Duration interval) {
 }
 
 Situation Machine::situation() const {
-    const auto adverts = state_ == State::backup ? adverts_ : Adverts::awaited;
-    const bool asks_first = needs_grant() || policy_.veto.preempt_notice > Duration(0);
     return {.state = state_,
-            .adverts = adverts,
+            .adverts = state_ == State::backup ? adverts_ : Adverts::awaited,
             .priority = priority_.value(),
             .interval = master_interval_,
             .held = held(),
             .preempt_suspended = preempt_suspended(),
-            .wants_to_preempt = adverts == Adverts::arrive && policy_.notice_since && asks_first,
+            .is_running = running_,
             .is_ready = ready_};
 }
 
@@ -275,11 +273,11 @@ void Machine::listen_first(Time now, Effects& out) {
 // ---- restarts ---------------------------------------------------------------------------------------------
 
 Role Machine::role() const {
-    const auto mark = [this](Time veto_end) { return last_ < veto_end ? Role::kVetoed : std::uint16_t{0}; };
+    const auto mark = [](bool is_vetoed) { return is_vetoed ? Role::kVetoed : std::uint16_t{0}; };
     return {.state = state_,
             .preempt_suspended = preempt_suspended(),
-            .takeover_veto = mark(policy_.takeover_veto_end()),
-            .preemption_veto = mark(policy_.preemption_veto_end()),
+            .takeover_veto = mark(last_ < policy_.takeover_veto_end()),
+            .preemption_veto = mark(policy_.vetoes_preemption(last_)),
             .last_sent = last_sent_,
             .interval = state_ == State::master ? sent_interval_ : master_interval_,
             .master = master_,

@@ -145,7 +145,7 @@ void Machine::receive_as_backup(Time now, const Received& input) {
 
     // The priority is greater than or equal to the local one.
     if (advert.priority >= priority_.value()) {
-        policy_.forget_lower_master();
+        policy_.lower_since.reset();
         follow(now, input);
         return;
     }
@@ -262,7 +262,7 @@ void Machine::become_backup(Time now, Reason reason, Duration wait, Effects& out
     timers_ = {.master_down = now + wait};
 
     expect_advert(now, Adverts::awaited, master_interval_);
-    policy_.forget_lower_master();
+    policy_.lower_since.reset();
     ready_ = false;
     master_.reset();
     down_reason_ = Reason::master_down;

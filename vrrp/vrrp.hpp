@@ -45,8 +45,10 @@
 //   - Late: if a machine did not run for so long that another router has probably taken over, it listens first. A
 //     master steps down and listens for one interval plus skew. A backup listens for the same time. A driver must
 //     pass on all received packets before it calls advance().
-//   - Veto, Yield and TakeOver are not in the RFC. Directors with a key use them to agree on one master. Every veto
-//     ends by itself, and a machine that gets none of the three is plain VRRP.
+//   - After Failover, the backup treats the two priorities as exchanged: it preempts again if the master's priority
+//     falls by more than their difference.
+//   - Veto, Yield and TakeOver are not in the RFC. Directors with a key use them to follow their ranking. A veto
+//     against a takeover ends by itself, and a machine that gets none of the three is plain VRRP.
 //   - With a witness, a backup that would take over is only Ready until it has a Grant, and a master steps down when
 //     its Grant ends. Such a backup cannot preempt by an advert, so it waits for the master to Yield.
 //   - Restart: role() is all that the next process needs. resume() takes the place of Start there. The other routers
@@ -416,11 +418,10 @@ struct Promote {};   // sync group: all members are ready
 struct Demote {};    // sync group: another member left master
 // Replaces the last veto. The first two durations count from now.
 struct Veto {
-    Duration takeover{};        // the lack of adverts causes no takeover; any advert ends this
-    Duration preemption{};      // a master of lower priority stays, unless it has a penalty
-    bool is_strict = false;     // it stays with a penalty, too
-    Duration preempt_notice{};  // a preemption first waits this long for the master to yield
-    bool goes_last = false;     // a takeover waits one more interval, so that any other backup comes first
+    Duration takeover{};     // the lack of adverts causes no takeover; any advert ends this
+    Duration preemption{};   // a master of lower priority stays, unless it has a penalty; max(): until the next veto
+    bool is_strict = false;  // it stays with a penalty, too
+    bool goes_last = false;  // a takeover waits one more interval, so that any other backup comes first
     friend bool operator==(const Veto&, const Veto&) = default;
 };
 struct Yield {};     // step down without an advert of priority 0, which would call every backup
@@ -447,8 +448,8 @@ struct Situation {
     std::uint8_t priority = 0;
     Duration interval{};  // the master's
     bool held = false, preempt_suspended = false;
-    bool wants_to_preempt = false;  // it waits for Veto::preempt_notice
-    bool is_ready = false;          // it waits for Promote or for a Grant
+    bool is_running = false;  // also during its startup delay
+    bool is_ready = false;    // it waits for Promote or for a Grant
     friend bool operator==(const Situation&, const Situation&) = default;
 };
 
@@ -549,12 +550,9 @@ struct PreemptionPolicy {
         std::optional<std::uint8_t> previous;  // in the last followed advert; absent: we do not follow this master
     };
 
-    // Decides about an advert whose priority is lower than ours, but not 0. It starts the preempt delay and the notice
-    // when they are due. An owner does not call it, because it discards every advert (RFC 9568 7.1).
+    // Decides about an advert whose priority is lower than ours, but not 0. It starts the preempt delay when that is
+    // due. An owner does not call it, because it discards every advert (RFC 9568 7.1).
     [[nodiscard]] Preemption on_lower_advert(Time now, const Config& config, const Priorities& priorities);
-
-    // Cancels the preempt delay and the notice.
-    void forget_lower_master();
 
     // Returns how long a backup with this skew time waits after an advert of priority 0.
     [[nodiscard]] Duration wait_after_priority_zero(Duration skew) const;
@@ -562,8 +560,8 @@ struct PreemptionPolicy {
     // Returns until when the lack of adverts causes no takeover. Without a veto the time is in the past.
     [[nodiscard]] Time takeover_veto_end() const { return veto_since + veto.takeover; }
 
-    // Returns until when a master of lower priority must stay. Without a veto the time is in the past.
-    [[nodiscard]] Time preemption_veto_end() const { return veto_since + veto.preemption; }
+    // Returns whether a veto says that a master of lower priority must stay.
+    [[nodiscard]] bool vetoes_preemption(Time now) const { return now - veto_since < veto.preemption; }
 
     [[nodiscard]] bool needs_grant() const { return grant_end != Time::max(); }
 
@@ -573,9 +571,8 @@ struct PreemptionPolicy {
     Overrides overrides;
     Veto veto;
     Time veto_since{};
-    Time grant_end = Time::max();      // Time::max(): no grant is needed
-    std::optional<Time> lower_since;   // the start of Config::preempt_delay
-    std::optional<Time> notice_since;  // the start of Veto::preempt_notice: since then the backup would preempt
+    Time grant_end = Time::max();     // Time::max(): no grant is needed
+    std::optional<Time> lower_since;  // the start of Config::preempt_delay
 
 private:
     [[nodiscard]] bool must_preempt(const Config& config, const Priorities& priorities) const;

@@ -238,6 +238,7 @@ OwnState own_state_of(const Desired& desired, const vrrp::Snapshot& vrrp, bool h
         own.fault = "it reaches neither the witness nor all directors";
     else
         own.fault = interface_fault(vrrp);
+    if (!own.fault && !desired.not_ready_reason.value.empty()) own.fault = desired.not_ready_reason.value;
 
     for (const auto& router : config.routers)
         if (!router.claim.empty()) ++own.claims;

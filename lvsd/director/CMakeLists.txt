@@ -19,7 +19,8 @@ set(parts
     director/reload/new_ports.cpp director/reload/planner.cpp director/reload/reloader.cpp director/reload/rollouts.cpp
     director/running_config.cpp
     failover/announce/announced_routes.cpp failover/claims/claims.cpp failover/routers/address_conflicts.cpp
-    failover/routers/mastership.cpp failover/routers/moves.cpp failover/routers/neighbors.cpp
+    failover/ranking/explain.cpp failover/ranking/mastership.cpp failover/ranking/ranking.cpp
+    failover/ranking/succession.cpp failover/routers/moves.cpp failover/routers/neighbors.cpp
     failover/routers/router_groups.cpp failover/routers/virtual_routers.cpp failover/trackers/new_trackers.cpp
     failover/trackers/self_check.cpp failover/trackers/tracker_checks.cpp failover/witness/witness_agent.cpp
     host/host_monitor.cpp

@@ -208,9 +208,6 @@ void Director::derive(Time now, const Observed& observed) {
 
         claims_.derive(now);  // first, so that it begins one step after the routers
         routers_.derive(cluster_.is_stale());
-        mastership_.set_stale(cluster_.is_stale().value);
-        mastership_.set_behind(cluster_.is_behind());
-        mastership_.set_other_members(cluster_.other_members());
         mastership_.derive(now);
     }
 

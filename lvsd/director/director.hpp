@@ -23,7 +23,7 @@
 #include "lvsd/balancing/table/table_writer.hpp"
 #include "lvsd/cluster/timeline/timeline_link.hpp"
 #include "lvsd/failover/claims/claims.hpp"
-#include "lvsd/failover/routers/mastership.hpp"
+#include "lvsd/failover/ranking/mastership.hpp"
 #include "lvsd/proxy/services/proxy_writer.hpp"
 
 namespace lvs::director {
@@ -80,11 +80,11 @@ private:
     TableWriter table_{config_, host_, lifecycle_, handoff_, out_, desired_};
     ProxyWriter proxy_{config_, tls_.state(), poller_.outliers(), out_, desired_};
     Blocks blocks_{config_, cluster_.replica(), out_, desired_};
-    Mastership mastership_{start_.id, config_, out_, desired_};
-    VirtualRouters routers_{config_, cluster_.replica(), mastership_, handoff_, out_, desired_};
     Claims claims_{config_, out_, desired_};
-    AnnouncedRoutes routes_;
     WitnessAgent witness_{config_, cluster_.replica(), handoff_, out_, desired_};
+    Mastership mastership_{config_, cluster_, witness_, claims_, out_, desired_};
+    VirtualRouters routers_{config_, cluster_.replica(), mastership_, handoff_, out_, desired_};
+    AnnouncedRoutes routes_;
     Reloader reloader_{config_, host_, cluster_, tls_, health_.self_check(), lifecycle_, out_, desired_};
     Commands commands_{config_, cluster_, handoff_, reloader_, routers_, routes_, witness_, tls_, blocks_, out_};
     // In the order of their problems in the status.

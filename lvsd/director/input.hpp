@@ -136,8 +136,13 @@ struct RoutersRead {  // after every change, once Desired::vetoes has a generati
     std::map<std::pair<std::string, Family>, RouterSituation> routers;
 };
 struct ReachRead {  // answers Desired::probes, and comes again after every change
-    std::map<std::string, heartbeat::Reach> interfaces;
-    std::map<std::string, std::vector<IpAddress>> hints;  // by interface: neighbors that a backup could probe
+    struct Interface {
+        heartbeat::Reach reach = heartbeat::Reach::unknown;
+        std::vector<IpAddress> hints{};  // neighbors that another director could probe
+        friend bool operator==(const Interface&, const Interface&) = default;
+    };
+    std::map<std::string, Interface> interfaces;  // the searched ones
+    std::set<std::string> without_gateway;        // the watched ones whose gateway has not answered its last probe
     friend bool operator==(const ReachRead&, const ReachRead&) = default;
 };
 struct Stored {  // the state directory has the handoff with this serial number, or refused it

@@ -296,10 +296,10 @@ private:
 
         if (instance.held && count(AlertKind::router_held))
             add(AlertKind::router_held, {}, about("is held, so this director does not take over"),
-                "an operator ran lvsctl hold", "lvsctl release " + router.name);
+                "an operator ran lvsctl hold or drain --director", "lvsctl release " + router.name);
         if (!instance.held && instance.preempt_suspended && count(AlertKind::router_held))
             add(AlertKind::router_held, instance.since, about("leaves its addresses to the other director"),
-                "an operator ran lvsctl failover", "lvsctl release " + router.name);
+                "an operator ran lvsctl switchover or failover", "lvsctl release " + router.name);
 
         if (instance.state == RouterState::fault && !awaits_trackers(instance) && count(AlertKind::router_fault))
             add(AlertKind::router_fault, instance.since, about("cannot be master"), instance.explanation,
@@ -429,7 +429,11 @@ private:
             return peer.ready && peer.same_config && peer.routers != 0 && peer.masters == 0 &&
                    peer.servers_up > servers_up;
         });
-        if (better != peers.end()) command += fmt::format("  # {} sees more servers: lvsctl switchover", better->name);
+
+        // Directors that rank each other move the addresses by themselves.
+        const auto is_ranked = [](const Router& router) { return router.ranking.size() > 1; };
+        if (better != peers.end() && std::ranges::none_of(snapshot_.routers, is_ranked))
+            command += fmt::format("  # {} sees more servers: lvsctl switchover", better->name);
 
         add(AlertKind::service_down, service.state >= ServiceState::sorry ? service.since : WallTime{},
             fmt::format("service {} has no server for {} clients{}", service.name, route == nullptr ? "its" : "the",

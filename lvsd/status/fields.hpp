@@ -213,12 +213,24 @@ void fields(V& visit, S& s) {
     visit("ignored", s.ignored, counter("adverts_ignored", "Adverts received and ignored, by reason.", kSilent));
 }
 
+template <class V, Either<RankedDirector> S>
+void fields(V& visit, S& s) {
+    visit("director", s.director);
+    visit("master", s.is_master);
+    visit("may_hold", s.may_hold);
+    visit("priority", s.priority);
+    visit("element", s.element);
+    visit("reason", s.reason);
+    visit("not_ready_reason", s.not_ready_reason);
+}
+
 template <class V, Either<Router> S>
 void fields(V& visit, S& s) {
     visit("name", s.name, kConstant);
     visit("interface", s.interface);
     visit("vrid", s.vrid);
     visit("sync_group", s.sync_group);
+    visit("ranking", s.ranking);
     visit("instances", s.instances, kObjects);
 }
 

@@ -261,12 +261,24 @@ struct RouterInstance {
     friend bool operator==(const RouterInstance&, const RouterInstance&) = default;
 };
 
+struct RankedDirector {  // a line of the ranking of a router
+    std::string director;
+    bool is_master = false;
+    bool may_hold = false;       // the addresses
+    std::uint32_t priority = 0;  // with its trackers
+    std::string element{};  // the one that puts it behind the first director, such as "servers"; empty: it is first
+    std::string reason{};   // the same in words: "reaches no server of web"
+    std::string not_ready_reason{};  // why a switchover to it would harm clients; empty: it would not, or it is master
+    friend bool operator==(const RankedDirector&, const RankedDirector&) = default;
+};
+
 struct Router {
     std::string name;  // unique
     std::string interface;
     std::uint32_t vrid = 0;
     std::vector<RouterInstance> instances;  // one or two, IPv4 first
     std::string sync_group{};               // empty: none
+    std::vector<RankedDirector> ranking{};  // the best one first; empty without the cluster's key
     friend bool operator==(const Router&, const Router&) = default;
 };
 

@@ -46,3 +46,6 @@ lvs_simulator(tls_sim 5 200 LIBS lvs_director SOURCES tls_sim.cpp)
 lvs_simulator(witness_sim 30 5000 LIBS lvs_witness lvs_vrrp SOURCES witness/main.cpp)
 
 add_subdirectory(cluster)
+
+# Clients are served under lasting faults.
+lvs_simulator(availability_sim 10 1000 LIBS lvs_sim_world SOURCES availability/main.cpp availability/site.cpp)

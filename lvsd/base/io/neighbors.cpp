@@ -12,12 +12,19 @@
 namespace lvs {
 
 // A dump of all routes can be huge. So this asks for the route to addresses that are reserved for benchmarks.
-std::vector<IpAddress> read_gateways(unsigned interface) {
-    std::vector<IpAddress> out;
+std::vector<std::pair<std::string, IpAddress>> read_default_gateways() {
+    std::vector<std::pair<std::string, IpAddress>> out;
     for (const auto* remote : {"198.19.255.254", "2001:2::fffe"}) {
         const auto hop = next_hop_to(*IpAddress::parse(remote));
-        if (hop && hop->gateway && interface_index(hop->interface) == interface) out.push_back(*hop->gateway);
+        if (hop && hop->gateway) out.emplace_back(hop->interface, *hop->gateway);
     }
+    return out;
+}
+
+std::vector<IpAddress> read_gateways(unsigned interface) {
+    std::vector<IpAddress> out;
+    for (const auto& [name, address] : read_default_gateways())
+        if (interface_index(name) == interface) out.push_back(address);
     return out;
 }
 

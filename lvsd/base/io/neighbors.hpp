@@ -4,13 +4,18 @@
 // If the kernel does not answer, there are none.
 #pragma once
 
+#include <string>
+#include <utility>
 #include <vector>
 
 #include "lvsd/base/base.hpp"
 
 namespace lvs {
 
-// The next hops towards the Internet that are on this interface, at most one for each family.
+// The next hops towards the Internet with the names of their interfaces, at most one for each family.
+[[nodiscard]] std::vector<std::pair<std::string, IpAddress>> read_default_gateways();
+
+// The default gateways that are on this interface.
 [[nodiscard]] std::vector<IpAddress> read_gateways(unsigned interface);
 
 // At most `max` entries of the neighbor table that have a link address. Stale ones come last.

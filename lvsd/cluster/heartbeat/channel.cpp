@@ -147,6 +147,7 @@ void Channel::tick(Time now, Effects& out) {
     }
     std::erase_if(candidates_, [now](const Candidate& one) { return now - one.since > kChallengeTimeout; });
 
+    update_relays(now);
     update_adverts(out);
     send_hellos(now, out);
     find_networks(out);
@@ -378,10 +379,7 @@ void Channel::on_member(Time now, const Arrival& arrival, const Message& message
         out.notices.push_back({Notice::Kind::changed, member});
     if (message.kind == Kind::choices && is_newest && from.learn(now, message.choices))
         out.notices.push_back({Notice::Kind::changed, member});
-    if (message.kind == Kind::stances && !settings_.key.empty()) {
-        from.learn_stances(now, message);
-        out.has_stances = true;
-    }
+    if (message.kind == Kind::stances && !settings_.key.empty()) on_stances(now, message, from, out);
     if (message.kind == Kind::vote && !settings_.key.empty())
         out.ballots.push_back({member.last_report.id, message.vote});
 

@@ -15,7 +15,8 @@
 // else is unicast, on every network on which two directors hear each other.
 //
 // With a key, directors also tell each other their addresses, and so find every network that they share. They send
-// their stances (stance.hpp), from which they agree on one master.
+// their stances (stance.hpp), by which they rank each other. A director passes the stances of a second one on to a third
+// one that does not hear it.
 //
 // Adverts by unicast. For each virtual router a director reports the source address of its adverts, and whether
 // multicast reaches it. From that, adverts.cpp decides which directors need a copy of the adverts.
@@ -271,6 +272,7 @@ struct Arrival {
 struct Message;    // message.hpp
 struct Known;      // member.hpp
 struct Candidate;  // member.hpp
+struct Relayed;    // member.hpp
 
 class Channel {
 public:
@@ -320,7 +322,7 @@ public:
     // Returns the other directors that have answered a challenge, also those that are gone or stopped.
     [[nodiscard]] std::vector<Member> members() const;
 
-    // Returns the same directors as members(), with the stances of the present ones; none without a key.
+    // Returns the directors of members() and those that are only relayed, with their stances; none without a key.
     [[nodiscard]] Partners partners() const;
 
     // For each service the choice with the highest rank among the present directors, sorted by service. A change causes
@@ -368,6 +370,10 @@ private:
     void send_choices(std::uint64_t session, const Path& path, std::size_t parts, Effects& out);
     void send_sources(std::uint64_t session, const Path& path, std::size_t parts, Effects& out);
     void send_stances(std::span<const Stance> stances, std::uint64_t session, const Path& path, Effects& out);
+    void on_stances(Time now, const Message& message, Known& from, Effects& out);
+    void relay(const Message& message, const Known& from, Effects& out);
+    void on_relayed(Time now, const Message& message);
+    void update_relays(Time now);
     void find_networks(Effects& out);
     void update_networks(Known& known, Effects& out) const;
     [[nodiscard]] bool misses_adverts_of(const Known& known) const;
@@ -393,6 +399,8 @@ private:
     std::vector<IpAddress> advert_senders_;  // the senders of VRRP adverts
     std::vector<Known> known_;
     std::vector<Candidate> candidates_;
+    std::vector<Relayed> relayed_;
+    std::vector<std::uint64_t> heard_;                                 // Message::heard, as of the last tick
     std::vector<IpAddress> answered_;                                  // configured peers that have answered
     std::vector<std::pair<std::uint64_t, std::uint64_t>> challenges_;  // session and counter of recent challenges
     std::array<std::uint64_t, kIgnored> ignored_{};

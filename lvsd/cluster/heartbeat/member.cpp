@@ -28,6 +28,31 @@ bool Window::accept(std::uint64_t counter) {
     return true;
 }
 
+void RemoteStances::learn(Time now, std::uint64_t counter, std::span<const Stance> stances) {
+    last_seen_ = now;
+    for (const auto& stance : stances) {
+        if (entries_.size() == kMaxRoles && !entries_.contains(stance.group)) continue;
+        auto& entry = entries_[stance.group];
+        if (counter > entry.counter) entry = {stance, now, counter};
+    }
+}
+
+void RemoteStances::forget_old(Time last_word) {
+    std::erase_if(entries_, [last_word](const auto& each) { return last_word - each.second.last_seen > kSilence; });
+}
+
+const Stance* RemoteStances::find(std::uint64_t group) const {
+    const auto found = entries_.find(group);
+    return found == entries_.end() ? nullptr : &found->second.stance;
+}
+
+std::map<std::uint64_t, Stance> RemoteStances::all() const {
+    std::map<std::uint64_t, Stance> stances;
+    for (const auto& [group, entry] : entries_)
+        stances.emplace(group, entry.stance);
+    return stances;
+}
+
 void Known::begin(std::uint64_t with_session, std::uint64_t with_nonce) {
     session = with_session;
     nonce = with_nonce;
@@ -35,7 +60,7 @@ void Known::begin(std::uint64_t with_session, std::uint64_t with_nonce) {
     roles.clear();
     choices.clear();
     sources.clear();
-    stances.clear();
+    stances = {};
     ours = 0;
     theirs = 0;
 }
@@ -115,18 +140,8 @@ bool Known::forget_choices(Time now) {
     return std::erase_if(choices, [now](const auto& entry) { return now - entry.second.second > kSilence; }) != 0;
 }
 
-void Known::learn_stances(Time now, const Message& message) {
-    addresses = message.addresses;
-    stances_seen = now;
-    for (const auto& stance : message.stances) {
-        if (stances.size() == kMaxRoles && !stances.contains(stance.group)) continue;
-        auto& known = stances[stance.group];
-        if (message.counter > known.counter) known = {stance, now, message.counter};
-    }
-}
-
 void Known::forget_old(Time now, std::span<const Network> networks) {
-    std::erase_if(stances, [this](const auto& entry) { return member.last_seen - entry.second.last_seen > kSilence; });
+    stances.forget_old(member.last_seen);
     std::erase_if(roles, [now](const RemoteRole& role) { return now - role.last_seen > kForget; });
     std::erase_if(sources, [now](const auto& entry) { return now - entry.second.second > kSilence; });
 

@@ -29,15 +29,43 @@ private:
     std::uint64_t seen_ = 0;  // bit i: highest_ - i
 };
 
+// The stances of one session of a director.
+class RemoteStances {
+public:
+    // Records the stances of the message with this counter. A stance from a later message stays.
+    void learn(Time now, std::uint64_t counter, std::span<const Stance> stances);
+
+    // Removes the stances that the director has not repeated for kSilence before `last_word`.
+    void forget_old(Time last_word);
+
+    // Returns the stance of this group, or null.
+    [[nodiscard]] const Stance* find(std::uint64_t group) const;
+
+    // Returns the stances by group.
+    [[nodiscard]] std::map<std::uint64_t, Stance> all() const;
+
+    // Returns the time of the last learn(). Time{}: there was none.
+    [[nodiscard]] Time last_seen() const { return last_seen_; }
+
+private:
+    struct Entry {
+        Stance stance;
+        Time last_seen{};
+        std::uint64_t counter = 0;  // messages on two networks overtake each other
+    };
+    std::map<std::uint64_t, Entry> entries_;
+    Time last_seen_{};
+};
+
+struct Relayed {  // a director whose stances another one passes on
+    Origin origin;
+    RemoteStances stances{};
+};
+
 struct Known {
     struct RemoteRole {
         Role role;
         Time last_seen{};
-    };
-    struct RemoteStance {
-        Stance stance;
-        Time last_seen{};
-        std::uint64_t counter = 0;  // messages on two networks overtake each other
     };
     struct Contest {
         std::uint64_t router = 0;
@@ -53,10 +81,10 @@ struct Known {
     std::vector<RemoteRole> roles;      // by router
     std::map<std::uint64_t, std::pair<Choice, Time>> choices;        // by service, with the time of the last message
     std::map<std::uint64_t, std::pair<AdvertSource, Time>> sources;  // by router, with the time of the last message
-    std::map<std::string, Time> hellos;             // by our interface: when the last one arrived by multicast
-    std::map<std::uint64_t, RemoteStance> stances;  // by group
-    Time stances_seen{};
+    std::map<std::string, Time> hellos;  // by our interface: when the last one arrived by multicast
+    RemoteStances stances;
     std::vector<IpAddress> addresses;  // as it last reported them
+    std::vector<std::uint64_t> heard;  // the same
     std::vector<Contest> contests;
     bool is_contested = false;  // both are masters for longer than kContest, and the notice was sent
 
@@ -85,9 +113,6 @@ struct Known {
 
     // Removes the choices that were not repeated for kSilence. Returns true if there was one.
     bool forget_choices(Time now);
-
-    // Records the addresses and the stances of the message. A stance from a later message stays.
-    void learn_stances(Time now, const Message& message);
 
     // Removes the stances, roles, sources and paths that have been silent for too long. best_path() stays, and so does
     // a path while both ends have their addresses. `networks`: ours.

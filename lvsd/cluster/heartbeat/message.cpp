@@ -25,6 +25,8 @@ struct Body {  // the members of a Message that follow its header, as far as its
     std::vector<Stance> stances;
     std::vector<IpAddress> addresses;
     std::optional<Vote> vote;
+    std::vector<std::uint64_t> heard;
+    std::optional<Origin> origin;
 };
 
 }  // namespace lvs::heartbeat
@@ -44,11 +46,13 @@ LVS_PROTO_FIELDS(heartbeat::Sums::Sum, count, hash);
 LVS_PROTO_FIELDS(heartbeat::Sums, below, first);
 LVS_PROTO_FIELDS(heartbeat::Choice, service, server, rank);
 LVS_PROTO_FIELDS(heartbeat::AdvertSource, router, address, multicast);
-LVS_PROTO_FIELDS(heartbeat::Stance, group, vrid, is_master, is_ready, is_behind, priority, handicap, misses_adverts,
-                 is_missed, cuts, reach, pools, unserved, drain_time, wants_to_preempt, successor, hints);
+LVS_PROTO_FIELDS(heartbeat::Stance, group, vrid, is_master, may_hold, reach, best_reach, claim_fails, pools, unserved,
+                 priority, handicap, preempts, restraint, master, successor, has_claimed, misses_adverts, is_missed,
+                 cuts, hints);
+LVS_PROTO_FIELDS(heartbeat::Origin, id, name, session, counter);
 LVS_PROTO_FIELDS(heartbeat::Vote, kind, stamp, standing, addresses, directors);
 LVS_PROTO_FIELDS(heartbeat::Body, ids, is_mutual, report, branch, sums, choices, sources, is_final, stances, addresses,
-                 vote);
+                 vote, heard, origin);
 
 }  // namespace lvs::protobuf
 
@@ -116,7 +120,8 @@ void limit(std::vector<Stance>& stances) {
     for (auto& stance : stances) {
         limit_size(stance.unserved, kMaxUnserved);
         stance.reach = std::min(stance.reach, Reach::gateway);
-        stance.drain_time = std::min<Duration>(stance.drain_time, std::chrono::minutes(1));
+        stance.best_reach = std::min(stance.best_reach, Reach::gateway);
+        stance.restraint = std::min(stance.restraint, Restraint::no_witness);
         limit_size(stance.hints, kMaxHints);
         size += max_size_of(stance);
         if (size <= kRoomForStances) ++count;
@@ -127,6 +132,7 @@ void limit(std::vector<Stance>& stances) {
 void limit(Body& body) {
     limit(body.stances);
     limit_size(body.addresses, kMaxNetworks);
+    limit_size(body.heard, kMaxMembers);
     limit_size(body.ids, kIdsPerMessage);
     limit_size(body.choices, kChoicesPerMessage);
     limit_size(body.sources, kSourcesPerMessage);
@@ -137,6 +143,10 @@ void limit(Body& body) {
         source.multicast = std::min(source.multicast, model::Multicast::dropped);
 
     if (body.report) limit(*body.report);
+    if (body.origin) {
+        limit_text(body.origin->name, kMaxName);
+        body.addresses.clear();
+    }
     if (body.vote) {
         limit_size(body.vote->addresses, kAddressesPerVote);
         limit_size(body.vote->directors, 2 * kMaxMembers);
@@ -186,6 +196,8 @@ std::string write_body(const Message& message) {
         case Kind::stances:
             body.stances = message.stances;
             body.addresses = message.addresses;
+            body.heard = message.heard;
+            body.origin = message.origin;
             break;
     }
 
@@ -207,6 +219,8 @@ bool read_body(std::span<const std::uint8_t> bytes, Message& message) {
     message.sources = std::move(body->sources);
     message.stances = std::move(body->stances);
     message.addresses = std::move(body->addresses);
+    message.heard = std::move(body->heard);
+    message.origin = std::move(body->origin);
     if (body->vote) message.vote = std::move(*body->vote);
     message.is_final = body->is_final.value_or(false);
 
@@ -218,6 +232,20 @@ bool read_body(std::span<const std::uint8_t> bytes, Message& message) {
 }
 
 }  // namespace
+
+std::vector<std::vector<Stance>> in_portions(std::span<const Stance> stances) {
+    std::vector<std::vector<Stance>> portions(1);
+    std::size_t used = 0;
+    for (const auto& stance : stances) {
+        used += max_size_of(stance);
+        if (used > kRoomForStances) {
+            portions.emplace_back();
+            used = max_size_of(stance);
+        }
+        portions.back().push_back(stance);
+    }
+    return portions;
+}
 
 void seal(std::span<std::uint8_t> bytes, std::string_view key) {
     if (!key.empty()) std::ranges::copy(tag_of(bytes, key), bytes.begin() + kTag);

@@ -36,11 +36,11 @@ inline constexpr std::size_t kIdsPerMessage = 8;
 inline constexpr std::size_t kChoicesPerMessage = 52;
 inline constexpr std::size_t kAddressesPerVote = 48;
 inline constexpr std::size_t kSourcesPerMessage = 37;
-inline constexpr std::size_t kRoomForStances = kMaxMessage - kHeader - 18 * kMaxNetworks;
+inline constexpr std::size_t kRoomForStances = kMaxMessage - kHeader - 18 * kMaxNetworks - 9 * kMaxMembers;
 
 // Returns an upper bound for the bytes that this stance takes in a message.
 [[nodiscard]] inline std::size_t max_size_of(const Stance& stance) {
-    return 84 + stance.unserved.size() + 19 * stance.hints.size();
+    return 100 + stance.unserved.size() + 19 * stance.hints.size();
 }
 
 enum class Kind : std::uint8_t {
@@ -54,6 +54,13 @@ enum class Kind : std::uint8_t {
     sources = 8,    // follows a report, too
     stances = 9,    // follows a report, and comes at once after a change; only with a key
     vote = 10,      // only with a key
+};
+
+struct Origin {            // the message whose stances another director passes on
+    std::uint64_t id = 0;  // Report::id of its sender
+    std::string name{};
+    std::uint64_t session = 0, counter = 0;
+    friend bool operator==(const Origin&, const Origin&) = default;
 };
 
 struct Message {
@@ -74,6 +81,8 @@ struct Message {
     std::vector<Stance> stances{};        // they fit into kRoomForStances
     std::vector<IpAddress> addresses{};   // with stances: the sender's Settings::networks
     Vote vote{};                          // with at most kAddressesPerVote
+    std::vector<std::uint64_t> heard{};   // with stances: Report::id of the directors that the sender hears itself
+    std::optional<Origin> origin{};       // with the stances of another director, in place of `addresses` and `heard`
     friend bool operator==(const Message&, const Message&) = default;
 };
 
@@ -83,6 +92,9 @@ struct Message {
 
 // Returns the message in a datagram, or why it must be ignored. With an empty `key`, the HMAC must be all zeros.
 [[nodiscard]] std::expected<Message, Ignored> read(std::span<const std::uint8_t> bytes, std::string_view key);
+
+// Divides the stances into lists that fit into one message each. Without stances there is one empty list.
+[[nodiscard]] std::vector<std::vector<Stance>> in_portions(std::span<const Stance> stances);
 
 // Writes the HMAC into the header. It does nothing without a key. With one, it asserts that `bytes` has a whole header.
 void seal(std::span<std::uint8_t> bytes, std::string_view key);

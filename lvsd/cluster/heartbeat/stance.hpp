@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The facts from which directors with a key agree on one master. lvsd/failover/routers/mastership.hpp has the rules.
+// The facts by which directors with a key rank each other. lvsd/failover/ranking has the rules.
 #pragma once
 
 #include <cstdint>
@@ -14,13 +14,25 @@
 
 namespace lvs::heartbeat {
 
-// The hosts that answer a director on a network, from worst to best.
+// The best host that answers a director on a network, from worst to best.
 enum class Reach : std::uint8_t {
-    unknown,   // it does not ask, or waits for the first answers
-    isolated,  // it knows neighbors, and none answers
-    alone,     // it knows none
+    unknown,  // it does not ask, or waits for the first answers
+    nobody,
+    insiders,  // only directors and real servers, which may be cut off together with it
     neighbors,
     gateway,
+};
+
+// Why a backup does not take the addresses for its higher priority alone. With several reasons it names the last one.
+enum class Restraint : std::uint8_t {
+    none,
+    settling,      // it has only just met the master, and may not have noticed a cut yet
+    switchover,    // the operator has moved the addresses away
+    hold_down,     // it has had to yield, or has failed to take over
+    cut,           // a network does not connect all directors, and this one may be on the wrong side
+    failed_claim,  // from here on it also comes after the other backups
+    old_configuration,
+    no_witness,
 };
 
 inline constexpr std::size_t kMaxUnserved = 512;  // bytes
@@ -31,22 +43,34 @@ struct Stance {
     std::uint64_t group = 0;  // router_id() of the router with the lowest VRID
     std::uint8_t vrid = 0;    // that VRID
     bool is_master = false;
-    bool is_ready = false;   // it is master or could be
-    bool is_behind = false;  // its configuration is out of date
+
+    // The ranking reads these.
+    bool may_hold = false;              // its routers run, and neither the operator nor the witness forbids it
+    Reach reach = Reach::unknown;       // the worst on the networks that any director names in `cuts`
+    Reach best_reach = Reach::unknown;  // the best on those networks
+    bool claim_fails = false;           // the cloud sends the clients elsewhere
+    std::uint64_t pools = 0;            // a hash of the list of pools behind the addresses
+    std::string unserved{};             // bit i: pool i (modulo 8 * kMaxUnserved) has no server; no zeros at the end
     std::uint8_t priority = 0;
     std::uint8_t handicap = 0;  // the priority that it has lost by trackers and penalties
+    bool preempts = false;      // it has `preempt`, and its `preempt_delay` is over
+    Restraint restraint = Restraint::none;
+
+    // The hand-over. Directors are named by their Report::id, and 0 is none.
+    std::uint64_t master = 0;     // it gets the stances of this master
+    std::uint64_t successor = 0;  // it has just left the addresses to this director
+    bool has_claimed = false;     // as the master, it has made the cloud send it the clients
+
+    // The search for a cut.
     bool misses_adverts = false;
-    bool is_missed = false;        // a master's answer to `misses_adverts`
-    std::uint64_t cuts = 0;        // bit i: the network of election i (modulo 64) does not connect all directors
-    Reach reach = Reach::unknown;  // the worst on those networks
-    std::uint64_t pools = 0;       // a hash of the list of pools behind the addresses; 0: their health is not known
-    std::string unserved{};        // bit i: pool i (modulo 8 * kMaxUnserved) has no server; no zeros at the end
-    Duration drain_time{};         // a master needs this long before a preemption
-    bool wants_to_preempt = false;
-    std::uint64_t successor = 0;     // Report::id of the director to which it has just yielded; 0: none
-    std::vector<IpAddress> hints{};  // neighbors on the first network that is cut; a backup may know no client
+    bool is_missed = false;          // a master's answer to `misses_adverts`
+    std::uint64_t cuts = 0;          // bit i: the network of election i (modulo 64) may be cut
+    std::vector<IpAddress> hints{};  // neighbors on the first of those networks; a backup may know no client
     friend bool operator==(const Stance&, const Stance&) = default;
 };
+
+// The way on which the stances of a director arrive.
+enum class Way : std::uint8_t { direct, relayed, witness };
 
 struct Partner {  // another director
     std::uint64_t id = 0;
@@ -55,7 +79,8 @@ struct Partner {  // another director
     bool is_restarting = false;
     std::set<std::string> working{}, lost{};  // our interfaces on which the link works both ways, and no longer does
     std::set<IpAddress> addresses{};
-    std::map<std::uint64_t, Stance> stances{};  // by group; none unless it is present
+    std::map<std::uint64_t, Stance> stances{};  // by group; none while they do not arrive
+    Way way = Way::direct;
     friend bool operator==(const Partner&, const Partner&) = default;
 };
 

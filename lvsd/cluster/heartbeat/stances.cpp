@@ -33,27 +33,30 @@ void Channel::send_stances(std::span<const Stance> stances, std::uint64_t sessio
     Message message;
     message.kind = Kind::stances;
     message.to = session;
+    message.heard = heard_;
     for (const auto& network : settings_.networks)
         message.addresses.push_back(network.address.address);
 
-    std::size_t used = 0;
-    for (const auto& stance : stances) {
-        const auto size = max_size_of(stance);
-        if (used + size > kRoomForStances) {
-            send(message, path.address, path.interface, out);
-            message.stances.clear();
-            used = 0;
-        }
-        message.stances.push_back(stance);
-        used += size;
+    for (auto& portion : in_portions(stances)) {
+        message.stances = std::move(portion);
+        send(message, path.address, path.interface, out);
     }
-    send(std::move(message), path.address, path.interface, out);
+}
+
+void Channel::on_stances(Time now, const Message& message, Known& from, Effects& out) {
+    out.has_stances = true;
+    if (message.origin) return on_relayed(now, message);
+
+    from.addresses = message.addresses;
+    from.heard = message.heard;
+    from.stances.learn(now, message.counter, message.stances);
+    relay(message, from, out);
 }
 
 bool Channel::misses_adverts_of(const Known& known) const {
     return std::ranges::any_of(stances_, [&known](const Stance& own) {
-        const auto theirs = known.stances.find(own.group);
-        return own.misses_adverts && theirs != known.stances.end() && theirs->second.stance.is_missed;
+        const auto* theirs = known.stances.find(own.group);
+        return own.misses_adverts && theirs != nullptr && theirs->is_missed;
     });
 }
 
@@ -69,19 +72,72 @@ Partners Channel::partners() const {
         partner.state = member.state;
         partner.is_restarting = member.state == PeerState::stopped && !member.is_final;
         partner.addresses.insert(known.addresses.begin(), known.addresses.end());
-        result.last_seen[partner.id] = known.stances_seen;
+        result.last_seen[partner.id] = known.stances.last_seen();
         if (member.state != PeerState::present) continue;
 
         partner.lost = member.lost;
+        partner.stances = known.stances.all();
         for (const auto& path : member.paths) {
             partner.addresses.insert(path.address);
             if (path.answered != Time{} && member.last_seen - path.answered <= kSilence)
                 partner.working.insert(path.interface);
         }
-        for (const auto& [group, remote] : known.stances)
-            partner.stances.emplace(group, remote.stance);
+    }
+
+    for (const auto& [origin, stances] : relayed_) {
+        auto& last_seen = result.last_seen[origin.id];
+        if (stances.last_seen() <= last_seen + kInterval / 2) continue;  // its own message has arrived, too
+        last_seen = stances.last_seen();
+
+        auto partner = std::ranges::find(result.list, origin.id, &Partner::id);
+        if (partner == result.list.end())
+            partner = result.list.insert(partner, {origin.id, origin.name, PeerState::gone});
+        partner->stances = stances.all();
+        partner->way = Way::relayed;
     }
     return result;
+}
+
+// ---- relays -----------------------------------------------------------------------------------------------
+
+// A relayed message is never relayed again.
+void Channel::relay(const Message& message, const Known& from, Effects& out) {
+    const auto& sender = from.member.last_report;
+    for (const auto& to : known_) {
+        const bool is_third = &to != &from && to.member.state == PeerState::present;
+        if (!is_third || message.stances.empty() || std::ranges::count(to.heard, sender.id) != 0) continue;
+
+        Message copy;
+        copy.kind = Kind::stances;
+        copy.to = to.session;
+        copy.stances = message.stances;
+        copy.origin = {sender.id, sender.name, message.from, message.counter};
+        for (const auto& path : to.member.paths)
+            send(copy, path.address, path.interface, out);
+    }
+}
+
+void Channel::on_relayed(Time now, const Message& message) {
+    const auto& origin = *message.origin;
+    if (origin.id == report_.id || settings_.removed.contains(origin.id)) return;
+
+    auto entry = std::ranges::find(relayed_, origin.id, [](const Relayed& each) { return each.origin.id; });
+    if (entry == relayed_.end() && relayed_.size() == kMaxMembers) return;
+    if (entry == relayed_.end()) entry = relayed_.insert(entry, {origin});
+
+    if (entry->origin.session != origin.session) *entry = {origin};
+    entry->stances.learn(now, origin.counter, message.stances);
+}
+
+// A director asks for a relay after one missing report, so that the copies come before the other one counts as gone.
+void Channel::update_relays(Time now) {
+    heard_.clear();
+    for (const auto& known : known_)
+        if (now - known.member.last_seen < kInterval * 3 / 2) heard_.push_back(known.member.last_report.id);
+
+    std::erase_if(relayed_, [now](const Relayed& each) { return now - each.stances.last_seen() > kSilence; });
+    for (auto& each : relayed_)
+        each.stances.forget_old(each.stances.last_seen());
 }
 
 // ---- votes ------------------------------------------------------------------------------------------------

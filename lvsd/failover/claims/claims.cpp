@@ -66,6 +66,13 @@ Deadline Claims::Claim::next_run() const {
     return ended + std::max(refresh, kMinClaimPause);
 }
 
+ClaimResult Claims::Claim::result() const {
+    if (!error.empty()) return ClaimResult::failed;
+
+    const bool is_taking = run && (run->reason == ClaimReason::master || run->reason == ClaimReason::other_master);
+    return needed || is_taking ? ClaimResult::pending : ClaimResult::succeeded;
+}
+
 void Claims::on_event(const vrrp::Event& event) {
     const auto& routers = engine_.config().routers;
     const auto router = std::ranges::find(routers, event.router, &model::VirtualRouter::name);
@@ -123,6 +130,7 @@ void Claims::derive(Time now) {
     if (out_.desired().routers.generation == 0) return;  // the roles may be those of the warden, and out of date
 
     ClaimRuns runs;
+    std::map<std::string, ClaimResult> results;
     std::uint32_t claimed = 0;
     for (const auto& router : engine_.config().routers) {
         if (router.claim.empty() || !engine_.is_master(router.name, claiming_family(router))) continue;
@@ -137,10 +145,17 @@ void Claims::derive(Time now) {
         if (has_come(claim.next_run(), now)) begin(claim);
         if (claim.run) runs.emplace(claim.run->id, claim.run->command);
         if (claim.ended != Time{} && claim.error.empty()) ++claimed;
+        results[router.name] = claim.result();
     }
 
     own_.claims.set(std::move(runs));
+    results_.set(std::move(results));
     own_.claimed.set(claimed);
+}
+
+ClaimResult Claims::result_of(const std::string& router) const {
+    const auto found = results_.value.find(router);
+    return found == results_.value.end() ? ClaimResult::none : found->second;
 }
 
 Deadline Claims::deadline() const {

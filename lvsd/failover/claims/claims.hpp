@@ -47,7 +47,10 @@ public:
     // Adds a problem for each router whose last run has failed.
     void describe(Readings& readings) const override;
 
-    [[nodiscard]] std::uint64_t generation() const override { return own_.claimed.generation; }
+    // Returns the state of the router's claim, as of the last derive().
+    [[nodiscard]] ClaimResult result_of(const std::string& router) const;
+
+    [[nodiscard]] std::uint64_t generation() const override { return own_.claimed.generation + results_.generation; }
 
 private:
     struct Run {
@@ -67,6 +70,7 @@ private:
 
         void on_contest();
         [[nodiscard]] Deadline next_run() const;
+        [[nodiscard]] ClaimResult result() const;
     };
     void begin(Claim& claim);
 
@@ -76,6 +80,7 @@ private:
     std::map<std::string, Claim> claims_;  // by router; only masters have one
     std::set<std::string> absent_;         // directors that the cluster link has lost
     std::uint64_t runs_ = 0;
+    Versioned<std::map<std::string, ClaimResult>> results_;
 };
 
 }  // namespace lvs::director

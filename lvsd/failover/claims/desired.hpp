@@ -10,6 +10,14 @@ namespace lvs::director {
 
 using ClaimRuns = std::map<ClaimId, runner::Command>;  // each runs once, and is killed if it leaves the map
 
+// The state of a router's claim. In a sync group the greatest value counts.
+enum class ClaimResult : std::uint8_t {
+    none,       // it has no program, or is no master
+    succeeded,  // after the last sign of another master
+    pending,
+    failed,
+};
+
 struct DesiredClaims {
     Versioned<ClaimRuns> claims;
     Versioned<std::uint32_t> claimed;  // the value of heartbeat::Report::claimed

@@ -17,8 +17,10 @@ struct RouterSettings {
 
 // Where to find out which neighbors answer. ReachRead has the result.
 struct NeighborProbes {
-    std::map<std::string, std::set<IpAddress>> interfaces;  // with the hints of other directors
-    std::set<IpAddress> directors;                          // their own and their virtual addresses
+    std::set<std::string> watched;                        // on these interfaces only the gateway is asked
+    std::map<std::string, std::set<IpAddress>> searched;  // these may be cut; each has the hints of other directors
+    std::set<IpAddress> directors;                        // their own and their virtual addresses
+    std::set<IpAddress> servers;                          // only while an interface is searched
     friend bool operator==(const NeighborProbes&, const NeighborProbes&) = default;
 };
 
@@ -28,6 +30,7 @@ struct DesiredRouters {
     Versioned<std::map<std::string, vrrp::Veto>> vetoes;  // by router; they count from the step that has set them
     Versioned<NeighborProbes> probes;
     Versioned<std::vector<heartbeat::Stance>> stances;  // for the cluster link
+    Versioned<std::string> not_ready_reason;            // the same: why this backup would serve worse than a master
     Versioned<proxy::Moves> moves;                      // for lvsd-proxy
 };
 

@@ -6,26 +6,37 @@
 namespace lvs::director {
 namespace {
 
+using heartbeat::Reach;
+
 // Before a director calls itself cut off, it asks each preferred neighbor kTries times, and the first kSample once.
 constexpr std::uint64_t kTries = 3;
 constexpr std::ptrdiff_t kSample = 4;
+constexpr std::ptrdiff_t kMaxInsiders = 8;  // more would crowd the clients out
 
 // Returns the matching neighbor that has had no probe for the longest time, or null.
 template <class Neighbor, class Predicate>
-Neighbor* longest_waiting(std::vector<Neighbor>& list, Predicate matches) {
-    Neighbor* found = nullptr;
-    for (auto& each : list)
+const Neighbor* longest_waiting(const std::vector<Neighbor>& list, Predicate matches) {
+    const Neighbor* found = nullptr;
+    for (const auto& each : list)
         if (matches(each) && (!found || each.asked < found->asked)) found = &each;
     return found;
 }
 
 }  // namespace
 
-void Neighbors::add(const IpAddress& address, bool is_gateway) {
-    if (address.is_link_local() && !is_gateway) return;  // the switch itself may have one, and no client needs one
-    if (std::ranges::count(list_, address, &Neighbor::address) != 0) return;
+Reach reach_by(const IpAddress& address, bool is_gateway, const NeighborProbes& probes) {
+    if (probes.directors.contains(address)) return Reach::insiders;
+    if (is_gateway) return Reach::gateway;
+    return probes.servers.contains(address) ? Reach::insiders : Reach::neighbors;
+}
 
-    const Neighbor added{.address = address, .is_gateway = is_gateway, .added = round_};
+void Neighbors::add(const IpAddress& address, Reach proves) {
+    // The switch itself may have a link-local address, and no client needs one.
+    if (address.is_link_local() && proves != Reach::gateway) return;
+    if (std::ranges::count(list_, address, &Neighbor::address) != 0) return;
+    if (proves == Reach::insiders && std::ranges::count(list_, proves, &Neighbor::proves) >= kMaxInsiders) return;
+
+    const Neighbor added{.address = address, .proves = proves};
     if (list_.size() < kMax) {
         list_.push_back(added);
         return;
@@ -57,7 +68,7 @@ bool Neighbors::answers(const Neighbor& neighbor) const {
 }
 
 bool Neighbors::is_preferred(const Neighbor& neighbor) const {
-    return neighbor.is_gateway || peer_hints_.contains(neighbor.address);
+    return neighbor.proves == Reach::gateway || peer_hints_.contains(neighbor.address);
 }
 
 // Whether the neighbor is silent, but has had too few probes to give it up.
@@ -68,60 +79,74 @@ bool Neighbors::is_undecided(const Neighbor& neighbor) const {
     return position < kSample && neighbor.unanswered == 0;
 }
 
-Neighbors::Neighbor& Neighbors::choose() {
-    // One neighbor that answers is enough. After each of its answers there is time for a gateway.
-    const auto living = std::ranges::find_if(list_, [this](const Neighbor& each) { return answers(each); });
-    if (living != list_.end()) {
-        auto* gateway = longest_waiting(list_, [](const Neighbor& each) { return each.is_gateway; });
-        return gateway && living->answered == round_ ? *gateway : *living;
-    }
+const Neighbors::Neighbor* Neighbors::best_answer() const {
+    const Neighbor* best = nullptr;
+    for (const auto& each : list_)
+        if (answers(each) && (best == nullptr || each.proves > best->proves)) best = &each;
+    return best;
+}
 
-    auto* undecided = longest_waiting(list_, [this](const Neighbor& each) { return is_undecided(each); });
-    if (undecided) return *undecided;
+const Neighbors::Neighbor& Neighbors::choose() {
+    // One neighbor that answers is enough. After each of its answers there is time to search for a better one.
+    const auto* living = best_answer();
+    if (living != nullptr && living->answered != round_) return *living;
+    const auto is_better = [living](const Neighbor& each) {
+        const bool is_second_gateway = each.proves == Reach::gateway && &each != living;
+        return living == nullptr || each.proves > living->proves || is_second_gateway;
+    };
+
+    const auto* next =
+        longest_waiting(list_, [&](const Neighbor& each) { return is_better(each) && is_undecided(each); });
+    if (next != nullptr) return *next;
 
     // The search goes on through the whole list. The preferred neighbors get every second probe.
-    auto* preferred = longest_waiting(list_, [this](const Neighbor& each) { return is_preferred(each); });
-    if (preferred && round_ % 2 == 0) return *preferred;
-    next_ = (next_ + 1) % list_.size();
-    return list_[next_];
+    if (++searches_ % 2 == 0)
+        next = longest_waiting(list_, [&](const Neighbor& each) { return is_better(each) && is_preferred(each); });
+    if (next == nullptr) next = longest_waiting(list_, is_better);
+    return next != nullptr ? *next : *living;
 }
 
 std::optional<IpAddress> Neighbors::next_round() {
-    auto* chosen = list_.empty() ? nullptr : &choose();
+    const auto address = list_.empty() ? std::nullopt : std::optional(choose().address);
     ++round_;
-    if (!chosen) return std::nullopt;
+    if (!address) return std::nullopt;
 
-    chosen->asked = round_;
-    ++chosen->unanswered;
-    return chosen->address;
+    auto& chosen = *std::ranges::find(list_, *address, &Neighbor::address);
+    chosen.asked = round_;
+    ++chosen.unanswered;
+    return address;
 }
 
-heartbeat::Reach Neighbors::reach(const std::set<IpAddress>& directors) const {
-    if (round_ < kSilentRounds) return heartbeat::Reach::unknown;
-    bool has_answer = false, has_silence = false;
-    for (const auto& each : list_) {
-        const bool is_director = directors.contains(each.address);
-        if (answers(each) && each.is_gateway && !is_director) return heartbeat::Reach::gateway;
-        has_answer = has_answer || answers(each);
-        has_silence = has_silence || (!is_director && round_ >= each.added + kSilentRounds);
-    }
+Reach Neighbors::reach() const {
+    const auto* living = best_answer();
+    const auto best = living != nullptr ? living->proves : Reach::nobody;
+
+    const auto is_silent_gateway = [this](const Neighbor& each) {
+        return each.proves == Reach::gateway && !answers(each);
+    };
 
     const auto may_improve = [&](const Neighbor& each) {
-        return is_undecided(each) && (each.is_gateway || !has_answer);
+        return (each.proves > best || is_silent_gateway(each)) && is_undecided(each);
     };
-    if (std::ranges::any_of(list_, may_improve)) return heartbeat::Reach::unknown;
-    if (has_answer) return heartbeat::Reach::neighbors;
-    return has_silence ? heartbeat::Reach::isolated : heartbeat::Reach::alone;
+    if (round_ < kSilentRounds || std::ranges::any_of(list_, may_improve)) return Reach::unknown;
+
+    // The clients of each family need their gateway.
+    return std::ranges::any_of(list_, is_silent_gateway) ? std::min(best, Reach::neighbors) : best;
 }
 
-std::vector<IpAddress> Neighbors::hints(const std::set<IpAddress>& directors) const {
+std::vector<IpAddress> Neighbors::hints() const {
+    std::vector<IpAddress> gateways;
     for (const auto& each : list_)
-        if (answers(each) && !directors.contains(each.address)) return {each.address};
+        if (each.proves == Reach::gateway && answers(each)) gateways.push_back(each.address);
+    if (!gateways.empty()) return gateways;
+
+    const auto* living = best_answer();
+    if (living != nullptr && living->proves > Reach::insiders) return {living->address};
 
     std::vector<IpAddress> out;
     for (const bool has_answered : {true, false})
         for (const auto& each : list_)
-            if ((each.answered != 0) == has_answered && !directors.contains(each.address) &&
+            if ((each.answered != 0) == has_answered && each.proves > Reach::insiders &&
                 out.size() < heartbeat::kMaxHints)
                 out.push_back(each.address);
     return out;

@@ -23,15 +23,28 @@ RouterGroup::Election election_in(const model::VirtualRouter& router, Family fam
         for (const auto& each : *list)
             if (each.address.family() == family) lowest = std::min(each.address, lowest.value_or(each.address));
 
-    int best = router.priority.value();
-    for (const auto& track : router.track)
-        if (best != vrrp::kOwner && track.weight > 0) best = std::min<int>(best + track.weight, vrrp::kOwner - 1);
-
     const auto vrid = static_cast<std::uint8_t>(router.vrid.value());
-    return {vrid,          heartbeat::router_id(vrid, lowest.value_or(IpAddress())),
-            router.name,   router.interface,
-            family,        best,
-            router.preempt};
+    return {.vrid = vrid,
+            .id = heartbeat::router_id(vrid, lowest.value_or(IpAddress())),
+            .router = router.name,
+            .interface = router.interface,
+            .family = family,
+            .priority = static_cast<std::uint8_t>(router.priority.value())};
+}
+
+void add_router(RouterGroup& group, const model::VirtualRouter& router) {
+    for (const auto family : {Family::ipv4, Family::ipv6})
+        if (has_election(router, family)) group.elections.push_back(election_in(router, family));
+
+    if (!router.preempt) group.preempts = false;
+    group.preempt_delay = std::max(group.preempt_delay, router.preempt_delay);
+    if (!router.claim.empty()) group.has_claim = true;
+}
+
+void mark_unserved(std::string& unserved, std::size_t pool) {
+    const auto byte = pool / 8 % heartbeat::kMaxUnserved;
+    if (unserved.size() <= byte) unserved.resize(byte + 1);
+    unserved[byte] = static_cast<char>(unserved[byte] | 1 << pool % 8);
 }
 
 std::vector<RouterGroup::Pool> group_pools_of(const model::VirtualService& service) {
@@ -66,7 +79,7 @@ Duration lag_of(const engine::ServerStatus& server, const engine::Engine& engine
     return out;
 }
 
-// The health of its best server. The lag counts only if that is down.
+// The health of its best server. The lag counts only if that is not up.
 std::pair<model::Health, Duration> judge_pool(const RouterGroup::Pool& pool, const engine::Engine& engine) {
     const auto* service = engine.service(pool.service);
     if (service == nullptr) return {model::Health::unknown, {}};
@@ -116,10 +129,18 @@ std::vector<RouterGroup> router_groups_of(const model::Config& config) {
     for (std::size_t i = 0; i < all.size(); ++i)
         for (const auto& name : config.sync_groups[i].routers)
             places[name] = i;
+
+    std::map<std::size_t, int> gains;  // by group: the sum of the positive weights
     for (const auto& router : config.routers) {
-        if (places.try_emplace(router.name, all.size()).second) all.emplace_back();
-        for (const auto family : {Family::ipv4, Family::ipv6})
-            if (has_election(router, family)) all[places[router.name]].elections.push_back(election_in(router, family));
+        const bool is_alone = places.try_emplace(router.name, all.size()).second;
+        if (is_alone) all.emplace_back();
+
+        const auto place = places[router.name];
+        add_router(all[place], router);
+        all[place].may_split =
+            is_alone && all[place].elections.size() == 2 && router.families != model::Families::together;
+        for (const auto& track : router.track)
+            gains[place] += std::max<int>(track.weight, 0);
     }
 
     const ServiceRouters routers(config);
@@ -132,17 +153,21 @@ std::vector<RouterGroup> router_groups_of(const model::Config& config) {
             std::ranges::copy(pools, std::back_inserter(all[group].pools));
     }
 
-    std::erase_if(all, [](const RouterGroup& group) { return group.elections.empty(); });
     std::multiset<std::uint64_t> ids;
-    for (auto& group : all) {
+    for (std::size_t place = 0; place < all.size(); ++place) {
+        auto& group = all[place];
+        if (group.elections.empty()) continue;
+
         std::ranges::sort(group.elections, {}, [](const auto& each) { return std::pair(each.vrid, each.id); });
         std::ranges::sort(group.pools, {}, &RouterGroup::Pool::id);
+        group.best_priority =
+            static_cast<std::uint8_t>(std::min(group.first().priority + gains[place], vrrp::kOwner - 1));
         ids.insert(group.first().id);
     }
 
     std::erase_if(all, [&ids](const RouterGroup& group) {
-        return ids.count(group.first().id) > 1 ||
-               std::ranges::count(group.elections, int{vrrp::kOwner}, &RouterGroup::Election::best_priority) != 0;
+        return group.elections.empty() || ids.count(group.first().id) > 1 ||
+               std::ranges::count(group.elections, vrrp::kOwner, &RouterGroup::Election::priority) != 0;
     });
     return all;
 }
@@ -152,12 +177,10 @@ PoolHealth pool_health_of(const RouterGroup& group, const engine::Engine& engine
     for (std::size_t i = 0; i < group.pools.size(); ++i) {
         result.pools = mixed(result.pools + group.pools[i].id) | 1U;
         const auto [health, lag] = judge_pool(group.pools[i], engine);
-        if (health == model::Health::unknown) return {};
         if (health == model::Health::up) continue;
 
-        const auto byte = i / 8 % heartbeat::kMaxUnserved;
-        if (result.unserved.size() <= byte) result.unserved.resize(byte + 1);
-        result.unserved[byte] = static_cast<char>(result.unserved[byte] | 1 << i % 8);
+        if (health == model::Health::down) mark_unserved(result.down, i);
+        mark_unserved(result.not_up, i);
         result.lags[i] = lag;
     }
     return result;

@@ -34,8 +34,7 @@ struct RouterGroup {
         std::uint64_t id = 0;  // heartbeat::router_id()
         std::string router, interface;
         Family family = Family::ipv4;
-        int best_priority = 0;  // with all trackers up
-        bool preempts = true;
+        std::uint8_t priority = 0;  // as configured
     };
     struct Pool {
         std::uint64_t id = 0;
@@ -44,6 +43,11 @@ struct RouterGroup {
     };
     std::vector<Election> elections;  // never empty
     std::vector<Pool> pools;
+    std::uint8_t best_priority = 0;  // the first election has it with the trackers of all routers up
+    bool preempts = true;            // all routers do
+    Duration preempt_delay{};        // the longest one
+    bool has_claim = false;
+    bool may_split = false;  // it is one router whose two families can have different masters
     [[nodiscard]] const Election& first() const { return elections.front(); }
 };
 
@@ -52,16 +56,18 @@ struct RouterGroup {
 [[nodiscard]] std::vector<RouterGroup> router_groups_of(const model::Config& config);
 
 struct PoolHealth {
-    std::uint64_t pools = 0;  // a hash of the group's list of pools; 0: their health is not known
-    std::string unserved{};   // one bit for each pool that has no server; is_unserved() reads it
-    // By position in RouterGroup::pools, for the unserved ones: how much later another director's checks may notice it.
+    std::uint64_t pools = 0;  // a hash of the group's list of pools
+    // One bit for each pool whose servers are all down; is_unserved() reads it. `not_up` also has the pools that wait
+    // for a verdict.
+    std::string down{}, not_up{};
+    // By position in RouterGroup::pools, for those in `not_up`: how much later another director's checks may notice it.
     std::map<std::size_t, Duration> lags{};
 };
 
-// Returns which pools of the group have no server. The result is empty while the health of one is not known.
+// Returns which pools of the group have no server.
 [[nodiscard]] PoolHealth pool_health_of(const RouterGroup& group, const engine::Engine& engine);
 
-// Returns whether PoolHealth::unserved has the bit of this position in RouterGroup::pools. False beyond the end of the
+// Returns whether PoolHealth::down or `not_up` has the bit of this position in RouterGroup::pools. False beyond the end of the
 // string. Positions that are 8 * heartbeat::kMaxUnserved apart share a bit.
 [[nodiscard]] bool is_unserved(const std::string& unserved, std::size_t pool);
 

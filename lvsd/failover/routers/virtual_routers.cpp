@@ -222,7 +222,6 @@ void VirtualRouters::steer(Time now, const Waiting& request, const Observed& obs
 void VirtualRouters::derive(const Versioned<bool>& is_stale) {
     const auto& config = engine_.config();
     record_holds();
-    mastership_.set_drain_time(desired_.proxy.value.empty() ? Duration{} : proxy::kMoveDrain + Moves::kResetTime);
 
     if (masters_.catch_up(config_.reloads() + last_role_.generation)) {
         std::set<std::string> masters;

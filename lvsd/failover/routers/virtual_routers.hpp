@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "lvsd/director/running_config.hpp"
-#include "lvsd/failover/routers/mastership.hpp"
+#include "lvsd/failover/ranking/mastership.hpp"
 #include "lvsd/failover/routers/moves.hpp"
 
 namespace lvs::director {

@@ -26,6 +26,8 @@ struct Record {  // the key of one director
     std::string name{};
     Addresses addresses{};
     LeaseId lease = 0;
+    std::vector<std::string>
+        stances{};  // sealed messages of the cluster link, while that fails; etcd only passes them on
     friend bool operator==(const Record&, const Record&) = default;
 };
 

@@ -31,10 +31,17 @@ const Record* Lease::holder_of(const IpAddress& address) const {
     return nullptr;
 }
 
+// Whether our key certainly has the lease and the addresses of `record`.
+bool Lease::is_locked_as(const Record& record) const {
+    const auto* present = own_record();
+    return present != nullptr && present->lease == record.lease && present->addresses == record.addresses &&
+           !is_in_doubt_;
+}
+
 std::optional<Record> Lease::next_record(const Addresses& wanted, const Addresses& granted) const {
     if (id_ == 0) return std::nullopt;
 
-    Record next{own_, name_, wanted, id_};
+    Record next{own_, name_, wanted, id_, stances_};
     std::erase_if(next.addresses, [this](const IpAddress& address) { return holder_of(address) != nullptr; });
     const auto* present = own_record();
     if (present == nullptr) return next;
@@ -43,8 +50,10 @@ std::optional<Record> Lease::next_record(const Addresses& wanted, const Addresse
     const auto is_granted = [&granted](const IpAddress& address) { return granted.contains(address); };
     if (present->lease != id_ && !present->addresses.empty() && std::ranges::none_of(present->addresses, is_granted))
         return std::nullopt;
-    const bool is_written = present->lease == id_ && present->addresses == next.addresses;
-    return is_written && !is_in_doubt_ ? std::nullopt : std::optional(next);
+    if (!is_locked_as(next)) return next;
+
+    const bool takes_writes = failure_.empty() && !view_.is_full && !view_.is_read_only;
+    return takes_writes && present->stances != stances_ ? std::optional(next) : std::nullopt;
 }
 
 std::optional<Request> Lease::update(Time stamp, const Addresses& wanted, const Addresses& granted) {
@@ -54,8 +63,8 @@ std::optional<Request> Lease::update(Time stamp, const Addresses& wanted, const 
 
     if (asked_ != stamp) puts_ = 0;
     asked_ = stamp;
-    if (put) {
-        ++puts_;
+    if (put) ++puts_;
+    if (put && !is_locked_as(*put)) {
         is_in_doubt_ = true;
         std::erase_if(ends_, [&put](const auto& entry) { return !put->addresses.contains(entry.first); });
     }

@@ -22,6 +22,9 @@ public:
     // Sets the director's name for its key, and the ttl. Another ttl needs a new lease. No lock lasts beyond now + ttl.
     void configure(Time now, std::string name, Duration ttl);
 
+    // Sets Record::stances for our key. They are written only while etcd works, so they never endanger a lock.
+    void set_stances(std::vector<std::string> stances) { stances_ = std::move(stances); }
+
     // Returns the next request, if one is due: once for each `stamp`, which is not in the future, and at once if the
     // key must change. `granted`: the addresses that this director may hold now.
     // `wanted`: the addresses to lock. It returns nothing while a request has no answer.
@@ -37,6 +40,9 @@ public:
     // The other director whose key had this address when etcd last answered, or null.
     [[nodiscard]] const Record* holder_of(const IpAddress& address) const;
 
+    // Returns the keys of all directors, as of the last good answer.
+    [[nodiscard]] const std::vector<Record>& records() const { return view_.records; }
+
     // Returns the stamp of the last request that has worked. Time{}: none has.
     [[nodiscard]] Time answered() const { return answered_; }
 
@@ -50,10 +56,12 @@ public:
 
 private:
     [[nodiscard]] const Record* own_record() const;
+    [[nodiscard]] bool is_locked_as(const Record& record) const;
     [[nodiscard]] std::optional<Record> next_record(const Addresses& wanted, const Addresses& granted) const;
 
     DirectorId own_;
     std::string name_;
+    std::vector<std::string> stances_;
     Duration ttl_{};
     LeaseId id_ = 0;
     View view_;

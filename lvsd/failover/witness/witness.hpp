@@ -49,6 +49,8 @@ public:
     // The operator knows that the silent directors are off. It does not count against one that is known to serve.
     void set_forced(bool is_forced) { is_forced_ = is_forced; }
 
+    void set_stances(std::vector<std::string> stances) { lease_.set_stances(std::move(stances)); }
+
     // Replaces the addresses that the routers hold or want. A new address makes the next round due at once.
     void on_grant_request(Time now, model::GrantRequest request);
 

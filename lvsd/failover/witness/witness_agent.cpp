@@ -8,12 +8,14 @@
 
 #include "lvsd/api/commands/replies.hpp"
 #include "lvsd/base/messages.hpp"
+#include "lvsd/cluster/heartbeat/message.hpp"
 
 namespace lvs::director {
 namespace {
 
 constexpr Duration kSessionClosing = std::chrono::milliseconds(200);
 constexpr Duration kLongestFailover = std::chrono::seconds(3);  // from the end of the election to the grant
+constexpr std::size_t kMaxPortions = 32;  // about 200 stances, and at most a third of what lvsd-witness can report
 
 HostNames::Wanted host_names_of(const std::optional<model::Witness>& settings) {
     HostNames::Wanted names;
@@ -52,13 +54,20 @@ void WitnessAgent::on_partners(const heartbeat::Partners& partners) {
     const auto is_master = [](const auto& entry) { return entry.second.is_master; };
     const auto before = std::exchange(partners_, {});
     for (const auto& partner : partners.list)
-        partners_[partner.id] = {partner.name, !partner.working.empty(),
-                                 std::ranges::any_of(partner.stances, is_master)};
+        partners_[partner.id] = {.name = partner.name,
+                                 .answers = !partner.working.empty(),
+                                 .is_deaf = partner.working.empty() && !partner.lost.empty(),
+                                 .is_master = std::ranges::any_of(partner.stances, is_master)};
     if (partners_ != before) ++inputs_;
 }
 
 void WitnessAgent::on_ballot(Time now, const heartbeat::Ballot& ballot) {
     if (!arbiter_) return;
+
+    // A promise would never reach a deaf director, and would only keep this one from the lease.
+    const bool is_deaf = partners_.contains(ballot.director) && partners_.at(ballot.director).is_deaf;
+    if (is_deaf && ballot.vote.kind == heartbeat::Vote::Kind::request) return;
+
     ++inputs_;
     last_ballots_[ballot.director] = now;
     arbiter_->on_ballot(now, ballot, effects_);
@@ -100,11 +109,13 @@ void WitnessAgent::run(Time now, const Call& call, const dbus::Takeover& command
 
 // ---- the step ---------------------------------------------------------------------------------------------
 
+std::uint64_t WitnessAgent::sources() const {
+    return inputs_ + config_.reloads() + out_.desired().stances.generation;
+}
+
 Deadline WitnessAgent::deadline() const {
     if (!arbiter_) return names_.deadline();
-    return updated_.is_behind(inputs_ + config_.reloads())
-               ? kAtOnce
-               : earliest({arbiter_->deadline(), next_expiry_, names_.deadline()});
+    return updated_.is_behind(sources()) ? kAtOnce : earliest({arbiter_->deadline(), next_expiry_, names_.deadline()});
 }
 
 // A name often lacks one family, and that is no fault. lvsd-witness reports a name that has no address at all.
@@ -137,9 +148,13 @@ void WitnessAgent::update(Time now) {
     update_names(now);
 
     if (arbiter_ && !has_come(deadline(), now)) return;
-    updated_.catch_up(inputs_ + config_.reloads());
+    updated_.catch_up(sources());
     configure(now);
-    if (arbiter_) arbiter_->update(now, effects_);
+    read_stances(now);
+    if (arbiter_) {
+        write_stances();
+        arbiter_->update(now, effects_);
+    }
 
     auto [ballots, request] = std::exchange(effects_, {});
     for (auto& ballot : ballots)
@@ -151,8 +166,8 @@ void WitnessAgent::update(Time now) {
 
     find_expiring(now);
     own_.grants.set(arbiter_ ? std::optional(arbiter_->grants()) : std::nullopt);
-    own_.can_get_grants.set(!arbiter_ || handoff_->is_forced || why_no_lease(now).empty() ||
-                            why_no_promise(now).empty());
+    is_usable_.set(!arbiter_ || why_no_lease(now).empty());
+    own_.can_get_grants.set(is_usable_.value || handoff_->is_forced || why_no_promise(now).empty());
     show(now);
 }
 
@@ -198,6 +213,59 @@ void WitnessAgent::find_expiring(Time now) {
 
     for (const auto& [address, end] : grants.ends)
         next_expiry_ = earliest({next_expiry_, if_after(now, end - kSessionClosing), end});
+}
+
+// ---- stances ----------------------------------------------------------------------------------------------
+
+std::string WitnessAgent::stances_key() const {
+    return heartbeat::derive_key(out_.desired().cluster.value.key, "stances in the witness");
+}
+
+// A master only answers. So the death of a backup makes it write nothing, just when it depends on its lease.
+void WitnessAgent::write_stances() {
+    const auto& stances = out_.desired().stances.value;
+    const bool is_backup = !std::ranges::all_of(stances, &heartbeat::Stance::is_master);
+    const auto needs_them = [&](const auto& entry) {
+        const bool has_written = std::ranges::count(witnessed_.value, entry.first, &heartbeat::Partner::id) != 0;
+        return !entry.second.answers && (is_backup || has_written);
+    };
+
+    std::vector<std::string> sealed;
+    if (std::ranges::any_of(others(), needs_them)) {
+        auto portions = heartbeat::in_portions(stances);
+        if (portions.size() > kMaxPortions) portions.resize(kMaxPortions);
+        for (auto& portion : portions) {
+            heartbeat::Message message;
+            message.kind = heartbeat::Kind::stances;
+            message.from = replica_.id();
+            message.stances = std::move(portion);
+            const auto bytes = heartbeat::write(message, stances_key());
+            sealed.emplace_back(bytes.begin(), bytes.end());
+        }
+    }
+    arbiter_->set_stances(std::move(sealed));
+}
+
+void WitnessAgent::read_stances(Time now) {
+    std::vector<heartbeat::Partner> partners;
+    const bool is_recent = arbiter_ && now < arbiter_->lease().answered() + witness::kRecent;
+    if (!is_recent) {
+        witnessed_.set({});
+        return;
+    }
+
+    for (const auto& record : arbiter_->lease().records()) {
+        heartbeat::Partner partner{.id = record.director, .name = record.name, .way = heartbeat::Way::witness};
+        for (const auto& sealed : record.stances) {
+            const auto message =
+                heartbeat::read(std::vector<std::uint8_t>(sealed.begin(), sealed.end()), stances_key());
+            if (!message || message->from != record.director) continue;
+            for (const auto& stance : message->stances)
+                partner.stances.emplace(stance.group, stance);
+        }
+        if (partner.id != replica_.id() && !partner.stances.empty()) partners.push_back(std::move(partner));
+    }
+    witnessed_.set(std::move(partners));
 }
 
 // ---- facts ------------------------------------------------------------------------------------------------

@@ -46,19 +46,27 @@ public:
     // The addresses whose grants are about to end, or just have. A reset of their sessions needs the address.
     [[nodiscard]] const witness::Addresses& expiring() const { return expiring_; }
 
+    // Returns the other directors whose stances are in etcd. They write them only while the cluster link fails.
+    [[nodiscard]] const std::vector<heartbeat::Partner>& partners() const { return witnessed_.value; }
+
+    // Returns whether this director could get the lease. True without a witness.
+    [[nodiscard]] bool is_usable() const { return is_usable_.value; }
+
     [[nodiscard]] Deadline deadline() const override;
 
     // Adds the problems of the witness, and sets `readings.cluster.witness`.
     void describe(Readings& readings) const override;
 
     [[nodiscard]] std::uint64_t generation() const override {
-        return problems_.generation + shown_.generation + own_.can_get_grants.generation;
+        return problems_.generation + shown_.generation + own_.can_get_grants.generation + witnessed_.generation +
+               is_usable_.generation;
     }
 
 private:
     struct Other {
         std::string name;
         bool answers = false;  // on the cluster link
+        bool is_deaf = false;  // its messages arrive, but for some time it has got none of ours
         bool is_master = false;
         friend bool operator==(const Other&, const Other&) = default;
     };
@@ -69,7 +77,11 @@ private:
     [[nodiscard]] std::string why_no_promise(Time now) const;  // empty: all directors would give one
     [[nodiscard]] std::string why_no_lease(Time now) const;    // empty: etcd answers
     [[nodiscard]] std::vector<IpAddress> unserved(Time now, Duration at_least) const;
+    [[nodiscard]] std::uint64_t sources() const;
     void configure(Time now);
+    [[nodiscard]] std::string stances_key() const;
+    void write_stances();
+    void read_stances(Time now);
     void update_names(Time now);
     void find_expiring(Time now);
     [[nodiscard]] status::Problems find_problems(Time now) const;
@@ -93,6 +105,8 @@ private:
     witness::Addresses expiring_;
     Time expired_{};  // when the last one was found
     Deadline next_expiry_;
+    Versioned<std::vector<heartbeat::Partner>> witnessed_;
+    Versioned<bool> is_usable_{true};
     Versioned<status::Problems> problems_;
     Versioned<status::Witness> shown_;
 };

@@ -474,6 +474,9 @@ status::Snapshot build_snapshot(const Readings& readings, const engine::Engine& 
     const auto& vrrp = readings.vrrp ? *readings.vrrp : none;
     if (readings.vrrp) snapshot.daemon.vrrp = vrrp_status(vrrp);
     snapshot.routers = routers(engine.config(), vrrp, readings.faults, {readings.wall_offset_ns});
+    for (auto& router : snapshot.routers)
+        if (readings.rankings != nullptr && readings.rankings->contains(router.name))
+            router.ranking = readings.rankings->at(router.name);
     if (const auto fault = interface_fault(vrrp);
         fault && snapshot.daemon.self_check_fault == status::SelfCheckFault::none) {
         snapshot.daemon.self_check_fault = status::SelfCheckFault::interface;

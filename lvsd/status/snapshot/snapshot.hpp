@@ -39,6 +39,7 @@ struct Readings {
     std::string export_failure{};                 // why the routes to announce could not be written
     std::map<std::string, std::string> faults{};  // by tracker: the reason of its last result
     std::optional<vrrp::Snapshot> vrrp{};
+    const std::map<std::string, std::vector<status::RankedDirector>>* rankings = nullptr;  // by router
     const ipvs::Table* table = nullptr;
     const preflight::UnassignedAddresses* unassigned_address = nullptr;
     const preflight::Obstacles* obstacles = nullptr;

@@ -8,11 +8,13 @@
 #include <unistd.h>
 
 #include <future>
+#include <set>
 #include <thread>
 
 #include "lvsd/base/io/runtime.hpp"
 #include "lvsd/tools/ctl/cells.hpp"
 #include "lvsd/tools/ctl/effects.hpp"
+#include "lvsd/tools/ctl/switchover.hpp"
 
 namespace lvs::ctl {
 namespace {
@@ -109,6 +111,99 @@ int wait_until_drained(const Context& context, const std::string& target, bool i
     }
 }
 
+// ---- this director ----------------------------------------------------------------------------------------
+
+// Sends the command, and prints the membership until it is stable. Fails if it is then not `goal`.
+int change_membership(const Context& context, const MethodCall& order, status::Membership goal) {
+    using enum status::Membership;
+    const auto before = state_for_json(context);
+    const auto answer = ask(context.source, order);
+    if (!answer) return report_error(answer.error());
+
+    report_json(*answer);
+    report_changed(!before || (before->cluster.membership != goal &&
+                               before->cluster.membership != (goal == left ? leaving : starting)));
+    warn_unless_stored(json::parse(*answer));
+
+    for (std::string shown;; std::this_thread::sleep_for(std::chrono::milliseconds(100))) {
+        const auto overview = fetch_overview(context.source, {});
+        if (!overview) return report_error(overview.error());
+
+        const auto line = printable(member_text(*overview)) + '\n';
+        if (!context.json && line != shown && print(line) != 0) return kFailed;
+        shown = line;
+
+        const auto& cluster = overview->cluster;
+        if (cluster.membership == leaving || cluster.membership == starting) continue;
+        if (cluster.membership == goal || cluster.membership == none) return kDone;
+        return report_failure("somebody else has given the opposite order meanwhile");
+    }
+}
+
+// Holds or releases all virtual routers.
+int override_routers(const Context& context, const status::Snapshot& before, const std::string& action) {
+    for (const auto& router : before.routers) {
+        const auto answer = ask(context.source, {"OverrideRouter", {router.name, action}, kLong});
+        if (!answer) return report_error(answer.error());
+        warn_unless_stored(json::parse(*answer));
+    }
+    return kDone;
+}
+
+// Records the outcome of a drain or an enable of this director, and prints `text`.
+int report_director(const Context& context, const status::Snapshot& before, bool drains, bool is_dry_run,
+                    const char* text) {
+    using enum status::Membership;
+    const auto membership = before.cluster.membership;
+    const bool has_left = membership == leaving || membership == left;
+    const auto changes = [&](const status::Router& router) {
+        return changes_router(before, router.name, drains ? "hold" : "release");
+    };
+    const bool has_effect = std::ranges::any_of(before.routers, changes) || (membership != none && has_left != drains);
+
+    report_json(json::serialize(json::object{{"action", drains ? "drain" : "enable"}, {"dry_run", is_dry_run}}));
+    report_changed(has_effect && !is_dry_run);
+    return context.json ? kDone : print(std::string(text) + '\n');
+}
+
+// The routers move first, because only that step can refuse without having changed anything.
+int drain_director(const Context& context, const HandoverOptions& options) {
+    const auto before = fetch_snapshot(context);
+    if (!before) return kFailed;
+
+    const bool has_successor = std::ranges::any_of(before->cluster.directors, &status::Peer::ready);
+    if (options.force && !has_successor)
+        fmt::print(stderr, "lvsctl: warning: no other director is ready, so perhaps nobody will serve\n");
+
+    // A forced drain must also work when no other director answers.
+    int status = options.force ? kDone : hand_over(context, *before, options);
+    if (status != kDone) return status;
+    if (options.is_dry_run) return report_director(context, *before, true, true, "This director would be drained.");
+
+    status = override_routers(context, *before, "hold");
+    if (status == kDone && before->cluster.membership != status::Membership::none)
+        status =
+            change_membership(context, {"Leave", {CallOptions{{"force", options.force}}}}, status::Membership::left);
+    if (status != kDone) return status;
+    return report_director(context, *before, true, false,
+                           "This director is drained; lvsctl enable --director ends that.");
+}
+
+int enable_director(const Context& context, bool is_dry_run) {
+    const auto before = fetch_snapshot(context);
+    if (!before) return kFailed;
+    if (is_dry_run) return report_director(context, *before, false, true, "This director would be enabled.");
+
+    int status = override_routers(context, *before, "release");
+    if (status == kDone && before->cluster.membership != status::Membership::none)
+        status = change_membership(context, {"Join"}, status::Membership::joined);
+    if (status != kDone) return status;
+    return report_director(context, *before, false, false,
+                           "This director is enabled, and takes its place in the ranking.");
+}
+
+// ---- the commands to servers ------------------------------------------------------------------------------
+
 // A command to servers with --dry-run, and perhaps with --force.
 class GuardedCommand : public Command {
 protected:
@@ -133,10 +228,23 @@ protected:
 // A command that sets or ends an override.
 class ServerCommand : public GuardedCommand {
 protected:
-    void declare_server(CLI::App& app) {
-        app.add_option("SERVER", target_, "SERVICE/ADDRESS:PORT; ADDRESS[:PORT] means this server in every service")
-            ->required();
+    CLI::Option* declare_server(CLI::App& app) {
+        auto* server = app.add_option("SERVER", target_,
+                                      "SERVICE/ADDRESS:PORT; ADDRESS[:PORT] means this server in every service");
         app.add_flag("--local", is_local_, "only on this director");
+        return server;
+    }
+
+    // Call it after all other options. Only `shared` of them go with --director.
+    void declare_director(CLI::App& app, const std::string& help, const std::set<std::string>& shared) {
+        const auto others = app.get_options();
+        auto* director = app.add_flag("--director", is_for_director_, help);
+        for (auto* option : others)
+            if (!shared.contains(option->get_name())) director->excludes(option);
+
+        app.parse_complete_callback([this] {
+            if (!is_for_director_ && target_.empty()) throw CLI::RequiredError("SERVER");
+        });
     }
 
     void declare_override(CLI::App& app) {
@@ -161,7 +269,7 @@ protected:
     }
 
     std::string target_, reason_, expires_;
-    bool is_local_ = false;
+    bool is_local_ = false, is_for_director_ = false;
     std::uint64_t deadline_us_ = MethodCall{}.deadline_us;  // for the answer of lvsd
 };
 
@@ -176,9 +284,13 @@ public:
             ->check(is_duration())
             ->check(is_not_zero())
             ->excludes(now);
+        declare_director(app, "in place of a server: move all traffic off this director, and keep it off",
+                         {"--help", "--json", "--dry-run", "--force"});
     }
 
     int run(const Context& context) override {
+        if (is_for_director_) return drain_director(context, {force_, is_dry_run_});
+
         const std::uint64_t timeout_us = cuts_at_once_ ? 1 : microseconds(timeout_);  // 0 would mean never
         const int status = send_override(context, "drain", {{"timeout_us", timeout_us}});
         if (status != kDone || is_dry_run_ || !waits_) return status;
@@ -199,9 +311,13 @@ public:
         app.add_option("--timeout", timeout_, "fail if its checks have not passed by then; default: 15s, at most 1h")
             ->check(is_duration());
         app.footer("The server gets clients only after a check that began after this command has passed.");
+        declare_director(app, "in place of a server: end a drain or a switchover of this director",
+                         {"--help", "--json", "--dry-run"});
     }
 
     int run(const Context& context) override {
+        if (is_for_director_) return enable_director(context, is_dry_run_);
+
         const auto timeout_us = microseconds(timeout_);
         deadline_us_ = timeout_us + kLong;
         return send_override(context, reinstates_ ? "reinstate" : "enable", {{"timeout_us", timeout_us}});
@@ -215,7 +331,7 @@ private:
 class SetWeight : public ServerCommand {
 public:
     void declare(CLI::App& app) override {
-        declare_server(app);
+        declare_server(app)->required();
         app.add_option("WEIGHT", weight_, "0 to 65535, or `reset` for the configured weight")->required();
         declare_override(app);
     }
@@ -338,33 +454,6 @@ struct Release : RouterCommand {
 };
 
 // ---- this director among active ones ----------------------------------------------------------------------
-
-// Sends the command, and prints the membership until it is stable. Fails if it is then not `goal`.
-int change_membership(const Context& context, const MethodCall& order, status::Membership goal) {
-    using enum status::Membership;
-    const auto before = state_for_json(context);
-    const auto answer = ask(context.source, order);
-    if (!answer) return report_error(answer.error());
-
-    report_json(*answer);
-    report_changed(!before || (before->cluster.membership != goal &&
-                               before->cluster.membership != (goal == left ? leaving : starting)));
-    warn_unless_stored(json::parse(*answer));
-
-    for (std::string shown;; std::this_thread::sleep_for(std::chrono::milliseconds(100))) {
-        const auto overview = fetch_overview(context.source, {});
-        if (!overview) return report_error(overview.error());
-
-        const auto line = printable(member_text(*overview)) + '\n';
-        if (!context.json && line != shown && print(line) != 0) return kFailed;
-        shown = line;
-
-        const auto& cluster = overview->cluster;
-        if (cluster.membership == leaving || cluster.membership == starting) continue;
-        if (cluster.membership == goal || cluster.membership == none) return kDone;
-        return report_failure("somebody else has given the opposite order meanwhile");
-    }
-}
 
 class Leave : public Command {
 public:

@@ -197,6 +197,29 @@ std::string trackers_table(const Snapshot& snapshot, const Filter& filter, const
     return any ? '\n' + table.render(view.color, view.width) : "";
 }
 
+// The rankings of the routers that were asked for by name. A director that is alone has none worth showing.
+std::string ranking_table(const Snapshot& snapshot, const Filter& filter, const View& view) {
+    if (filter.routers.empty()) return "";
+
+    Table table({{"ROUTER"}, {"RANK", true}, {"DIRECTOR"}, {"STATE"}, {"PRIORITY", true}, {"DECIDED BY"}, {"REASON"}});
+    bool any = false;
+    for (const auto& router : snapshot.routers) {
+        if (router.ranking.size() < 2 || !matches(filter.routers, router.name)) continue;
+        for (std::size_t i = 0; i < router.ranking.size(); ++i) {
+            const auto& row = router.ranking[i];
+            table.add({{router.name, Style::bold},
+                       {fmt::format("{}", i + 1)},
+                       {row.director},
+                       state_cell(row.is_master ? RouterState::master : RouterState::backup),
+                       {fmt::format("{}", row.priority)},
+                       {row.element.empty() ? "-" : row.element},
+                       {row.reason, Style::dim}});
+            any = true;
+        }
+    }
+    return any ? '\n' + table.render(view.color, view.width) : "";
+}
+
 }  // namespace
 
 std::string routers_table(const Snapshot& snapshot, const Filter& filter, const View& view) {
@@ -232,7 +255,8 @@ std::string routers_table(const Snapshot& snapshot, const Filter& filter, const 
                    {addresses_text(instance.addresses)},
                    {instance.explanation, Style::dim}});
     });
-    return table.render(view.color, view.width) + tail + trackers_table(snapshot, filter, view);
+    return table.render(view.color, view.width) + tail + ranking_table(snapshot, filter, view) +
+           trackers_table(snapshot, filter, view);
 }
 
 namespace {

@@ -99,6 +99,7 @@ def _checkers(sources: list[Path]) -> list[Lint]:
         Lint("mutant_table.self_test", [*MODULE, "lint.mutants", "--self-test"]),
         Lint("cluster_mutant_table", [*MODULE, "sim.cluster.mutants", "--check"]),
         Lint("witness_mutant_table", [*MODULE, "sim.cluster.mutants", "--check", "--simulator", "witness"]),
+        Lint("availability_mutant_table", [*MODULE, "sim.cluster.mutants", "--check", "--simulator", "availability"]),
     ]
 
 

@@ -145,7 +145,9 @@ class _Run:
             build.use("release")
             build.build("release", *PROGRAMS)
         if any(job.suite == "netns" and "long" in job.sizes for job in self.jobs):
-            build.build("release", "cluster_sim", "witness_sim")  # a long test plants faults in them
+            build.build(
+                "release", "cluster_sim", "witness_sim", "availability_sim"
+            )  # a long test plants faults in them
 
     def _has_slow_tests(self) -> bool:
         return any(job.sizes & {"full", "long"} for job in self.jobs)

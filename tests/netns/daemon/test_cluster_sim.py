@@ -10,7 +10,7 @@ import pytest
 
 @pytest.mark.long
 @pytest.mark.timeout(3600)
-@pytest.mark.parametrize("simulator", ["cluster", "witness"])
+@pytest.mark.parametrize("simulator", ["cluster", "witness", "availability"])
 def test_it_finds_the_faults_of_the_past(simulator):
     script = Path(__file__).resolve().parents[2] / "sim/cluster/mutants.py"
     done = subprocess.run(

@@ -5,6 +5,7 @@ VRRP and the client are on eth0. The server is on eth1, so its checks do not sho
 With -s, the tests print how long each move took.
 """
 
+import re
 import signal
 import socket
 import time
@@ -119,6 +120,10 @@ def networks(member):
     ]
 
 
+def ranking(member):
+    return [(each["director"], each["element"]) for each in member.status()["routers"][0]["ranking"]]
+
+
 def wait_alert(member, text):
     wait_for(
         lambda: any(text in alert for alert in member.alerts()), 20, f"{member.node.name} says: {text}", interval=0.2
@@ -143,6 +148,56 @@ def test_a_master_that_is_cut_off_yields(site):
     site.wait_master(d2)
     assert (instance(d1)["reason"], instance(d2)["reason"]) == ("yielded", "handed-over")
     wait_for(site.answers, 10, "the client reaches the new master")
+
+
+def test_a_drained_director_takes_no_address(site):
+    d1, d2 = site.start()
+    assert ranking(d1) == ranking(d2) == [("d1", ""), ("d2", "preference")]
+    assert re.search(r"2 +d2 +backup +100 +preference +has a lower priority", d1.lvsctl("status", "web").stdout)
+
+    assert "web would go to d2" in d1.lvsctl("drain", "--director", "--dry-run").stdout
+    assert site.holders() == ["d1"]
+    d1.lvsctl("drain", "--director")
+    assert site.holders() == ["d2"]
+    wait_for(lambda: ranking(d2) == [("d2", ""), ("d1", "may-hold")], 10, "d2 knows of the drain")
+    assert "d1 is drained" in d2.refusal("switchover") and "d1 is drained" in d2.refusal("switchover", "--force")
+
+    d1.lvsctl("enable", "--director")
+    site.wait_master(d1)
+    site.wait_calm()
+
+
+def test_a_forced_drain_needs_no_other_director(site):
+    d1, d2 = site.start()
+    d2.stop()
+    assert "lvsd on d2 was stopped" in d1.refusal("drain", "--director")
+    d1.lvsctl("drain", "--director", "--force")
+    wait_for(lambda: site.holders() == [], 10, "d1 lets go")
+    assert instance(d1)["held"]
+
+
+def test_a_master_that_loses_only_its_gateway_yields(site):
+    for name in ("d1", "d2"):
+        site.cluster[name].run(["ip", "route", "add", "default", "via", site.cluster["d3"].address()])
+    d1, d2 = site.start()
+    site.separate("d1.0", "d3.0")
+    site.wait_master(d2)
+    assert ranking(d2) == [("d2", ""), ("d1", "clients")]
+
+
+@full
+def test_a_third_director_passes_the_stances_on(site):
+    d1, d2, d3 = site.start(count=3)
+    for network in (0, 1):
+        site.separate(f"d1.{network}", f"d2.{network}", network=network)
+    site.stays(d1, seconds=8)
+    assert instance(d2)["transitions"] == 0
+    assert ranking(d2)[0] == ("d1", "")
+
+    d3.lvsctl("drain", "--director")
+    wait_for(lambda: ranking(d1)[-1] == ("d3", "may-hold"), 10, "d1 knows of the drain")
+    d1.lvsctl("switchover", "--force", "--timeout", "10s")
+    assert site.holders() == ["d2"]
 
 
 @full
@@ -323,8 +378,10 @@ def test_no_switchover_to_a_director_without_servers(site):
     site.separate("d2.1", "s1.0", network=1)
     wait_for(lambda: "sees 0 of 1 servers" in d1.screen(), 30, "d1 knows it", interval=0.2)
     site.stays(d1, seconds=1)
-    assert "d2 reaches no server of db" in d1.refusal("switchover")
-    d1.lvsctl("failover")
+    for command in (["switchover"], ["switchover", "--dry-run"], ["drain", "--director"]):
+        assert "d2 reaches no server of db" in d1.refusal(*command)
+    wait_alert(d1, "director d2 is not ready to take over")
+    d1.lvsctl("drain", "--director", "--force")
     site.wait_master(d2)
 
 
@@ -360,11 +417,12 @@ def test_the_director_that_reaches_a_server_serves(site):
     d1, d2 = site.start(web() + SERVICE)
     site.separate("d1.1", "s1.0", network=1)
     site.wait_master(d2)
-    assert "web yields to d2: it reaches servers of db" in d1.log()
+    assert "web yields to d2: this director reaches no server of db" in d1.log()
     for member in (d1, d2):
         member.restart()
         site.stays(d2, seconds=12)
-    assert "web does not preempt, because only the master has servers" in d1.screen()
+    assert "web does not preempt, because this director reaches no server of db" in d1.screen()
+    assert ranking(d2) == [("d2", ""), ("d1", "servers")]
     site.repair()
     site.wait_master(d1)
     site.drop('iifname "s1.0"', network=1)

@@ -341,8 +341,9 @@ def test_a_switchover_waits_for_no_lease(rig, has_etcd):
     first, second = rig.start()
     if not has_etcd:
         rig.etcd.kill()
-        wait_alert(second, "witness")
-    first.lvsctl("switchover")
+        wait_alert(first, "no-standby")
+        assert "d2 cannot use the witness" in first.refusal("switchover")  # the stop that follows would end the service
+    first.lvsctl("switchover", *([] if has_etcd else ["--force"]))
     rig.assert_planned_move("d2")
     rig.since = time.monotonic()
     rig.assert_unmoved()
@@ -461,11 +462,15 @@ def test_without_master_and_witness_only_force_helps(rig):
     rig.since = time.monotonic()
     rig.assert_unmoved()
     wait_alert(second, "no-lease")
-    assert "lvsctl takeover --force" in second.screen()
+    assert "lvsctl switchover --force" in second.screen()
     assert "add --force" in second.lvsctl("takeover", check=False).stderr
-    assert second.json("takeover", "--force") == {"action": "takeover", "changed": True}
+    assert "add --force" in second.refusal("switchover")
+    assert "would take over" in second.lvsctl("switchover", "--force", "--dry-run").stdout
+    rig.assert_unmoved()
+    assert second.json("switchover", "--force")["changed"]
     rig.wait_holder("d2")
     rig.since = time.monotonic()
+    assert not second.json("switchover", "--force")["changed"]
     rig.assert_unmoved()
     rig.etcd.start()
     wait_for(lambda: rig.etcd.claims() == {"d2": [VIP]}, 30, "d2 has the lease", 0.2)
@@ -508,7 +513,7 @@ def test_a_preemption_that_fails_is_not_repeated_at_once(rig):
     rig.wait_holder("d2")
     rig.since = time.monotonic()
     rig.assert_unmoved()
-    assert "d1 asked for web, but has not taken over" in second.screen()
+    assert "web does not preempt, because this director waits out its hold-down time" in first.screen()
     first.lvsctl("apply")
     rig.wait_holder("d1", VIP, OTHER)
 

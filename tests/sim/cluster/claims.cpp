@@ -27,8 +27,8 @@ void Daemon::reconcile_claims(const director::ClaimRuns& runs) {
         if (before.contains(run.first)) continue;
         if (!may_claim(host_)) world_.fail(host_, "a backup claims the address");
         ++world_.provider.requests;
-        const bool fails = world_.provider.fails;
-        const auto time = world_.delay(world_.delay(1s) > 500ms ? 9s : 200ms);
+        const bool fails = world_.provider.fails || world_.provider.refused.contains(host_.number);
+        const auto time = world_.delay(world_.delay(1s) > 500ms ? world_.provider.slowest : 200ms);
         if (!fails) world_.at(world_.now + time, [&world = world_, to = host_.number] { world.provider.target = to; });
         after(time, [this, id = run.first, fails] {
             if (claims_.contains(id)) handle(director::ClaimEnded{id, {.number = fails ? 1 : 0}});

@@ -48,8 +48,13 @@ void World::check_move(Host& host, const Router& router, const vrrp::StateChange
     using vrrp::Reason;
     if (!host.daemon || !host.daemon->has_routers()) return;
     if (change.reason == Reason::held || change.reason == Reason::failover) check_drained(host, router);
-    // Only a master that is cut off, or one of two, may yield at once. Both have probed their neighbors.
-    const bool may_hurry = !host.daemon->desired().probes.value.interfaces.empty();
+    // Only a master that is cut off, is one of two, or cannot serve may yield at once. The first two probe their neighbors.
+    const auto& desired = host.daemon->desired();
+    const auto cannot_serve = [](const heartbeat::Stance& own) {
+        return !own.may_hold || own.claim_fails || own.priority <= vrrp::kMaxPenalizedPriority;
+    };
+    const bool may_hurry =
+        !desired.probes.value.searched.empty() || std::ranges::any_of(desired.stances.value, cannot_serve);
     if (change.reason == Reason::yielded && !may_hurry) check_drained(host, router);
     const bool has_lost = change.reason == Reason::higher_priority || change.reason == Reason::higher_address;
     if (has_lost && are_moves_planned_) check_drained(host, router);

@@ -3,7 +3,7 @@
 """Plants the faults of mutants.txt into the cluster simulator, which must find each within 5,000 histories.
 
 mutants.py BUILD_DIR [--only PATTERN]   BUILD_DIR is a release build that has cluster_sim
-mutants.py ... --simulator witness      the same for witness_sim and ../witness/mutants.txt
+mutants.py ... --simulator witness      the same for witness_sim and ../witness/mutants.txt; likewise `availability`
 mutants.py --check                      builds nothing, and makes sure that every entry fits its source file
 
 One program has all mutants, and the variable MUTANT turns one on. So each library is compiled only once.
@@ -49,13 +49,16 @@ def build_program(build: Path, target: str, mutants) -> Path:
     }.items():
         (out / name).parent.mkdir(parents=True, exist_ok=True)
         (out / name).write_text(text)
-    objects = []
+    objects, uses_world = [], target == "cluster_sim"
     for entry in json.loads((build / "compile_commands.json").read_text()):
         unit = Path(entry["file"]).read_text() if "/Unity/" in entry["file"] else f'#include "{entry["file"]}"\n'
         changed = re.sub(
             rf'"{re.escape(str(ROOT))}/(.*?)"', lambda found: f'"{found[1]}"' if found[1] in sources else found[0], unit
         )
-        if changed == unit and f"/{target}.dir/" not in entry["command"]:  # the simulator includes changed headers
+        is_simulator = f"/{target}.dir/" in entry["command"] or (
+            uses_world and "/lvs_sim_world.dir/" in entry["command"]
+        )
+        if changed == unit and not is_simulator:  # the simulator includes changed headers
             continue
         source = out / f"unit{len(objects)}.cpp"
         source.write_text(changed)
@@ -101,7 +104,7 @@ def main() -> int:
     what.add_argument("build", type=Path, nargs="?")
     what.add_argument("--check", action="store_true")
     parser.add_argument("--only", default="")
-    parser.add_argument("--simulator", choices=["cluster", "witness"], default="cluster")
+    parser.add_argument("--simulator", choices=["cluster", "witness", "availability"], default="cluster")
     options = parser.parse_args()
     table = ROOT / "tests/sim" / options.simulator / "mutants.txt"
     mutants = [each for each in read_table(table) if re.search(options.only, each.name)]

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Two networks with one-way cuts, and the rules for directors that can still talk (routers/mastership.hpp).
+// Two networks with one-way cuts, and the rules for directors that can still talk (lvsd/failover/ranking).
 // run_cuts() gives a healthy cluster one fault at a time, so that it can say who must be master. Other histories mix the
 // cuts with all other faults. The replication link takes whichever network works.
 #include <algorithm>
@@ -10,6 +10,8 @@
 
 namespace lvs::sim {
 namespace {
+
+const IpAddress kGateway = IpAddress::from_v4(0xc00002feU);
 
 bool holds_address(const Host& host) {
     return !host.routers.empty() && host.routers.begin()->second.machine.state() == vrrp::State::master;
@@ -26,6 +28,10 @@ bool has_cluster_alert(const Host& host) {
 
 IpAddress address_on(const Host& host, std::size_t network) {
     return network == 0 ? address_of(host) : IpAddress::from_v4(0x0a090001U + static_cast<std::uint32_t>(host.number));
+}
+
+IpAddress client_address() {
+    return IpAddress::from_v4(0xc0000264U);
 }
 
 bool World::reaches(const Host& from, const Host& to, std::size_t network) const {
@@ -85,19 +91,51 @@ void World::note_situation(Host& host, Router& router) {
     host.daemon->read_grant_request();
 }
 
-void Daemon::reconcile_probes(const director::NeighborProbes& probes) {
-    if (probes.interfaces.empty() == (probe_series_ % 2 == 0)) return;
-    ++probe_series_;
-    handle(director::ReachRead{});
-    if (!probes.interfaces.empty()) after(800ms, [this, series = probe_series_] { probe(series); });
+bool World::answers(const Host& host, const IpAddress& neighbor) const {
+    return neighborhood.answers ? neighborhood.answers(host, neighbor) : has_neighbors(host);
 }
 
-void Daemon::probe(std::uint64_t series) {
-    if (series != probe_series_) return;
-    director::ReachRead read;
-    read.interfaces["eth0"] = world_.has_neighbors(host_) ? heartbeat::Reach::neighbors : heartbeat::Reach::isolated;
-    handle(std::move(read));
-    after(200ms, [this, series] { probe(series); });
+// It follows NeighborProber, for the first network.
+void Daemon::reconcile_probes(const director::NeighborProbes& probes) {
+    if (!std::exchange(is_watching_, true) && world_.neighborhood.has_gateway) watch_gateway();
+    if (probes.searched.empty() == !neighbors_) return;
+
+    ++searches_;
+    neighbors_.reset();
+    reach_.interfaces.clear();
+    handle(reach_);
+    if (probes.searched.empty()) return;
+
+    neighbors_.emplace();
+    if (world_.neighborhood.has_gateway) neighbors_->add(kGateway, heartbeat::Reach::gateway);
+    search_neighbors(searches_);
+}
+
+void Daemon::watch_gateway() {
+    const bool is_silent = !desired().probes.value.watched.empty() && !world_.answers(host_, kGateway);
+    after(director::Neighbors::kWatchRound, [this, is_silent] {
+        reach_.without_gateway.clear();
+        if (is_silent) reach_.without_gateway.insert("eth0");
+        handle(reach_);
+        watch_gateway();
+    });
+}
+
+void Daemon::search_neighbors(std::uint64_t search) {
+    const auto& probes = desired().probes.value;
+    if (search != searches_ || probes.searched.empty()) return;
+
+    neighbors_->set_peer_hints(probes.searched.begin()->second);
+    reach_.interfaces["eth0"].reach = neighbors_->reach();
+    const auto& known_to = world_.neighborhood.known_to;
+    for (const auto& address : known_to ? known_to(host_) : std::vector{client_address()})
+        neighbors_->add(address, reach_by(address, false, probes));
+    reach_.interfaces["eth0"].hints = neighbors_->hints();
+    handle(reach_);
+
+    const auto asked = neighbors_->next_round();
+    if (asked && world_.answers(host_, *asked)) neighbors_->on_answer(*asked);
+    after(director::Neighbors::kRound, [this, search] { search_neighbors(search); });
 }
 
 // The warden knows a veto only from the saved role.

@@ -147,7 +147,7 @@ void World::reconcile_routers(Host& host, const director::RouterSettings& desire
     for (const auto& [election, of] : wanted) {
         vrrp::Config config;
         config.priority = host.number == preferred ? Priority::of(150) : of->priority;
-        config.interval = std::clamp<Duration>(of->advert_interval, 2s, 3s);  // fewer adverts make the simulator faster
+        config.interval = advert_interval.value_or(std::clamp<Duration>(of->advert_interval, 2s, 3s));
         config.preempt = of->preempt;
         config.refresh_interval = {};
         const auto [entry, is_new] = host.routers.try_emplace(election, Router{of->name, vrrp::Machine(config), *of});

@@ -29,6 +29,7 @@
 #include "lvsd/config/model/pools.hpp"
 #include "lvsd/director/director.hpp"
 #include "lvsd/director/loop.hpp"
+#include "lvsd/failover/routers/neighbors.hpp"
 #include "lvsd/proxy/io/mapping.hpp"
 #include "tests/sim/cluster/certificates.hpp"
 #include "tests/sim/cluster/proxy.hpp"
@@ -359,8 +360,12 @@ private:
     // networks.cpp
     void set_vetoes(const std::map<std::string, vrrp::Veto>& vetoes);
     void reconcile_probes(const director::NeighborProbes& probes);
-    void probe(std::uint64_t series);
-    std::uint64_t probe_series_ = 0;  // odd while it probes
+    void watch_gateway();
+    void search_neighbors(std::uint64_t search);
+    director::ReachRead reach_;
+    std::optional<director::Neighbors> neighbors_;  // while it searches
+    std::uint64_t searches_ = 0;
+    bool is_watching_ = false;
 
     // claims.cpp
     void reconcile_claims(const director::ClaimRuns& runs);
@@ -494,6 +499,8 @@ public:
     struct Provider {
         std::optional<std::size_t> target;  // the host that gets the clients
         bool fails = false;
+        std::set<std::size_t> refused;  // it fails for these hosts
+        Duration slowest = 9s;
         std::uint64_t requests = 0;
     } provider;
 
@@ -516,13 +523,20 @@ public:
     void run_cuts();  // in place of run()
     [[nodiscard]] bool reaches(const Host& from, const Host& to, std::size_t network) const;
     [[nodiscard]] bool has_neighbors(const Host& host) const;
+    [[nodiscard]] bool answers(const Host& host, const IpAddress& neighbor) const;
     void cut_network(Host& host, std::size_t network, Random& random);
     void send_datagram(Host& from, const heartbeat::Datagram& datagram);
     void resume_backups(Host& host);
     void note_situation(Host& host, Router& router);
     std::set<Cut> network_cuts;
-    std::optional<std::size_t> preferred;   // this host has a higher priority
-    std::set<std::size_t> without_servers;  // the checks of these hosts fail
+    struct Neighborhood {  // the other hosts on the first network; without the functions, one client
+        bool has_gateway = false;
+        std::function<std::vector<IpAddress>(const Host&)> known_to{};
+        std::function<bool(const Host&, const IpAddress&)> answers{};
+    } neighborhood;
+    std::optional<Duration> advert_interval;  // absent: 2 to 3 s, because fewer adverts make the simulator faster
+    std::optional<std::size_t> preferred;     // this host has a higher priority
+    std::set<std::size_t> without_servers;    // the checks of these hosts fail
 
     // witness.cpp
     void obey_grants(Host& host, const model::Election& election);
@@ -553,6 +567,7 @@ public:
     std::function<void(Host&, const engine::CheckWanted&)> run_check;  // in place of passes(); may be empty
 
 private:
+    friend class Availability;
     friend class Database;
     void play(const std::vector<Action>& actions);
     void act(const Action& action);
@@ -656,6 +671,7 @@ private:
 
 [[nodiscard]] engine::OverrideMap absent_overrides(const Host& host);  // their servers are not configured
 [[nodiscard]] IpAddress address_of(const Host& host);
+[[nodiscard]] IpAddress client_address();
 [[nodiscard]] IpAddress address_on(const Host& host, std::size_t network);
 [[nodiscard]] director::FullNatFacts full_nat_facts(const Host& host, const model::Config& config);
 // With `dns`, host names count with their true addresses.

@@ -36,6 +36,7 @@ public:
     }
 
     void revoke(witness::LeaseId lease) { leases_.erase(lease); }
+    void revoke_all() { leases_.clear(); }
     [[nodiscard]] std::int64_t revision() const { return revision_; }
 
 private:

@@ -183,7 +183,7 @@ TEST_F(TwoClaims, WithoutAKeyTheMastersChoiceCounts) {
 bool lacks_server(const engine::Engine& engine) {
     RouterGroup group;
     group.pools.emplace_back().service = "db";
-    return is_unserved(pool_health_of(group, engine).unserved, 0);
+    return is_unserved(pool_health_of(group, engine).down, 0);
 }
 
 TEST_F(TwoClaims, ADeposedServerIsNoReasonToStayMaster) {

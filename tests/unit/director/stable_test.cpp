@@ -135,8 +135,27 @@ heartbeat::Message some_message(heartbeat::Kind kind) {
     if (kind == sources) out.sources = {{5, kSix, model::Multicast::dropped}};
     if (kind == vote) out.vote = {heartbeat::Vote::Kind::promise, 5s, heartbeat::Standing::serving, {kSix}, {6}};
     if (kind == stances) {
-        out.stances = {
-            {5, 6, true, false, true, 7, 8, false, true, 9, heartbeat::Reach{2}, 10, "x", 11s, true, 12, {kSix}}};
+        out.stances = {{5,
+                        6,
+                        true,
+                        true,
+                        heartbeat::Reach{2},
+                        heartbeat::Reach{3},
+                        true,
+                        7,
+                        "x",
+                        8,
+                        9,
+                        true,
+                        heartbeat::Restraint{3},
+                        10,
+                        11,
+                        true,
+                        true,
+                        true,
+                        12,
+                        {kSix}}};
+        out.heard = {13};
         out.addresses = {kEnd.address};
     }
     out.is_final = kind == bye;

@@ -49,17 +49,36 @@ TEST(Veto, OnlyAStrictOneProtectsAMasterWithAPenalty) {
     }
 }
 
-TEST(Veto, APreemptionWaitsOnlyForItsNotice) {
+TEST(Veto, OneAgainstPreemptionCanLastUntilTheNextVeto) {
     auto bench = backup_of(200);
-    bench.give(Veto{.preempt_notice = 5s});
-    for (int second = 0; second < 7; ++second) {
+    bench.give(Veto{.preemption = Duration::max()});
+    for (int second = 0; second < 100; ++second) {
         bench.receive(50, bench.higher);
-        EXPECT_TRUE(bench.machine.situation().wants_to_preempt);
         EXPECT_TRUE(bench.pass(1s).empty());
     }
-    bench.receive(50, bench.higher);
-    bench.pass(1s);
-    EXPECT_EQ(bench.state(), State::master);
+
+    bench.give(Veto{});
+    for (int second = 0; second < 4; ++second) {
+        bench.receive(50, bench.higher);
+        bench.pass(1s);
+        if (bench.state() == State::master) return;
+    }
+    FAIL() << "it does not preempt";
+}
+
+// The priorities 100 and 70 count as exchanged, so the new master leads by 30.
+TEST(Failover, SuspendsThePreferenceButNotTheReactionToAFault) {
+    for (const auto& [fallen, state] : {std::pair(65, State::backup), std::pair(30, State::master)}) {
+        Bench bench;
+        bench.make_master();
+        bench.give(Failover{});
+        bench.receive(70, bench.higher);
+        EXPECT_TRUE(bench.pass(1s).empty());
+
+        bench.receive(static_cast<std::uint8_t>(fallen), bench.higher);
+        bench.pass(1s);
+        EXPECT_EQ(bench.state(), state);
+    }
 }
 
 TEST(Veto, AHandOverNeedsNoTimerAndCallsNoOtherBackup) {

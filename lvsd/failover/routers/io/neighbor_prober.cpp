@@ -4,6 +4,7 @@
 #include <netinet/icmp6.h>
 
 #include <cstring>
+#include <utility>
 
 #include "lvsd/base/io/neighbors.hpp"
 #include "lvsd/base/io/route.hpp"
@@ -15,6 +16,7 @@ namespace lvs::director {
 namespace {
 
 constexpr int kPacketsPerRound = 1024;
+constexpr std::size_t kNeighborsRead = 1024;  // the servers come first, and may be many
 
 // RFC 4861 7.3.1
 void solicit(const Fd& icmp, unsigned interface, const IpAddress& neighbor) {
@@ -25,13 +27,15 @@ void solicit(const Fd& icmp, unsigned interface, const IpAddress& neighbor) {
     (void)::sendto(icmp.get(), &message, sizeof message, MSG_DONTWAIT, to.get(), to.size);
 }
 
-void receive_advertisements(const Fd& icmp, Neighbors& neighbors) {
+std::vector<IpAddress> receive_advertisements(const Fd& icmp) {
+    std::vector<IpAddress> senders;
     for (int i = 0; i < kPacketsPerRound; ++i) {
         nd_neighbor_advert message{};
-        if (::recv(icmp.get(), &message, sizeof message, MSG_DONTWAIT) < 0) return;
+        if (::recv(icmp.get(), &message, sizeof message, MSG_DONTWAIT) < 0) break;
         if (message.nd_na_type == ND_NEIGHBOR_ADVERT && (message.nd_na_flags_reserved & ND_NA_FLAG_SOLICITED) != 0)
-            neighbors.on_answer(IpAddress::from_bytes(message.nd_na_target.s6_addr));
+            senders.push_back(IpAddress::from_bytes(message.nd_na_target.s6_addr));
     }
+    return senders;
 }
 
 }  // namespace
@@ -49,75 +53,118 @@ Fd open_neighbor_discovery(unsigned interface) {
 }
 
 void NeighborProber::reconcile(const NeighborProbes& probes) {
-    const bool was_idle = probes_.interfaces.empty();
-    probes_ = probes;
-    std::erase_if(interfaces_, [&probes](const auto& entry) { return !probes.interfaces.contains(entry.first); });
-    if (was_idle == probes.interfaces.empty()) return;
+    const auto before = std::exchange(probes_, probes);
+    std::erase_if(interfaces_, [&probes](const auto& entry) { return !probes.watched.contains(entry.first); });
+    for (auto& [name, interface] : interfaces_)
+        if (!probes.searched.contains(name)) interface.search.reset();
 
-    if (was_idle) {
+    if (before.watched.empty() && !probes.watched.empty()) {
         (void)arp_.open();  // without CAP_NET_RAW there is no VRRP either, which is reported
-        run_round();
-    } else {
-        timer_.cancel();
-        arp_ = {};
-        handle_(ReachRead{});
+        watch();
     }
+    if (!before.watched.empty() && probes.watched.empty()) {
+        watch_timer_.cancel();
+        arp_ = {};
+        read_ = {};
+        handle_(read_);
+    }
+
+    if (before.searched.empty() != probes.searched.empty()) search();
 }
 
-// A host that asks for any address is worth asking: a backup may never have talked to a client.
-void NeighborProber::receive_arp() {
+// The interface may have been made again under its name.
+NeighborProber::Interface& NeighborProber::open(const std::string& name) {
+    auto& interface = interfaces_[name];
+    const auto index = interface_index(name);
+    if (index != interface.index) interface = {index, open_neighbor_discovery(index), {}, {}};
+    return interface;
+}
+
+void NeighborProber::receive() {
+    const auto on_answer = [](Interface& interface, const IpAddress& sender) {
+        interface.unanswered.erase(sender);
+        if (interface.search) interface.search->on_answer(sender);
+    };
+
+    for (auto& [name, interface] : interfaces_)
+        for (const auto& sender : receive_advertisements(interface.icmp))
+            on_answer(interface, sender);
+
     for (int i = 0; i < kPacketsPerRound; ++i) {
         const auto received = arp_.next();
         if (!received) return;
+
+        const auto& sender = received->sender;
         for (auto& [name, interface] : interfaces_) {
             if (static_cast<int>(interface.index) != received->interface) continue;
-            if (received->sender.is_reply)
-                interface.neighbors.on_answer(received->sender.address);
-            else
-                interface.neighbors.add(received->sender.address);
+            if (sender.is_reply) on_answer(interface, sender.address);
+
+            // A host that asks for any address is worth asking: a backup may never have talked to a client.
+            if (interface.search && !sender.is_reply)
+                interface.search->add(sender.address, reach_by(sender.address, false, probes_));
         }
     }
 }
 
-void NeighborProber::run_round() {
-    receive_arp();
+void NeighborProber::ask(const std::string& name, const IpAddress& address) {
+    if (address.is_v6()) return solicit(interfaces_.at(name).icmp, interfaces_.at(name).index, address);
 
-    ReachRead read;
-    for (const auto& [name, hints] : probes_.interfaces) {
-        auto& [neighbors, index, icmp] = interfaces_[name];
-        const auto link = preflight::read_link_state(name);
-        if (link.index != index) {
-            index = link.index;
-            icmp = open_neighbor_discovery(index);
-            for (const auto& address : read_gateways(index))
-                neighbors.add(address, true);
-        }
+    // A request from a virtual address would draw its clients.
+    const auto own = IpAddress::from_v4(ntohl(preflight::read_link_state(name).address));
+    arp_.ask(name, address, probes_.directors.contains(own) ? IpAddress() : own);
+}
 
-        receive_advertisements(icmp, neighbors);
-        auto foreign_hints = hints;
-        std::erase_if(foreign_hints, [](const IpAddress& address) { return is_local_address(address); });
-        neighbors.set_peer_hints(foreign_hints);
+void NeighborProber::watch() {
+    receive();
+    read_.without_gateway.clear();
+    for (auto& [name, interface] : interfaces_)
+        if (!std::exchange(interface.unanswered, {}).empty()) read_.without_gateway.insert(name);
 
-        const auto reach = neighbors.reach(probes_.directors);
-        read.interfaces[name] = reach;
-        if (reach < heartbeat::Reach::neighbors)
-            for (const auto& address : read_neighbors(index, Neighbors::kMax / 2))
-                neighbors.add(address);
-        read.hints[name] = neighbors.hints(probes_.directors);
-
-        // A request from a virtual address would draw its clients.
-        auto sender = IpAddress::from_v4(ntohl(link.address));
-        if (probes_.directors.contains(sender)) sender = {};
-        const auto address = neighbors.next_round();
-        if (!address) continue;
-        if (address->is_v4())
-            arp_.ask(name, *address, sender);
-        else
-            solicit(icmp, index, *address);
+    for (const auto& [name, address] : read_default_gateways()) {
+        if (!probes_.watched.contains(name) || probes_.directors.contains(address)) continue;
+        open(name).unanswered.insert(address);
+        ask(name, address);
     }
 
-    handle_(std::move(read));
-    timer_.start(Neighbors::kRound, [this] { run_round(); });
+    handle_(read_);
+    watch_timer_.start(Neighbors::kWatchRound, [this] { watch(); });
+}
+
+void NeighborProber::search() {
+    receive();
+    read_.interfaces.clear();
+    for (const auto& [name, hints] : probes_.searched)
+        read_.interfaces[name] = search(name, hints);
+    handle_(read_);
+
+    if (probes_.searched.empty())
+        search_timer_.cancel();
+    else
+        search_timer_.start(Neighbors::kRound, [this] { search(); });
+}
+
+// Ends one round on this interface, and begins the next.
+ReachRead::Interface NeighborProber::search(const std::string& name, const std::set<IpAddress>& hints) {
+    auto& interface = open(name);
+    if (!interface.search) {
+        interface.search.emplace();
+        for (const auto& address : read_gateways(interface.index))
+            interface.search->add(address, reach_by(address, true, probes_));
+    }
+
+    auto& neighbors = *interface.search;
+    auto foreign_hints = hints;
+    std::erase_if(foreign_hints, [](const IpAddress& address) { return is_local_address(address); });
+    neighbors.set_peer_hints(foreign_hints);
+
+    const auto reach = neighbors.reach();
+    if (reach < heartbeat::Reach::neighbors)
+        for (const auto& address : read_neighbors(interface.index, kNeighborsRead))
+            neighbors.add(address, reach_by(address, false, probes_));
+
+    ReachRead::Interface result{reach, neighbors.hints()};
+    if (const auto address = neighbors.next_round()) ask(name, *address);
+    return result;
 }
 
 }  // namespace lvs::director

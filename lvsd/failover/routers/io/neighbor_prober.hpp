@@ -22,7 +22,7 @@ namespace lvs::director {
 class NeighborProber {
 public:
     NeighborProber(asio::io_context& loop, std::function<void(Input)> handle)
-        : handle_(std::move(handle)), timer_(loop) {}
+        : handle_(std::move(handle)), search_timer_(loop), watch_timer_(loop) {}
 
     // Probes the given interfaces, and passes a ReachRead to `handle` in every round, the first one at once. Without
     // interfaces it ends the probes, and passes one empty ReachRead. It reports no socket errors.
@@ -30,16 +30,22 @@ public:
 
 private:
     struct Interface {
-        Neighbors neighbors;
         unsigned index = 0;
-        Fd icmp;  // for IPv6
+        Fd icmp;                          // for IPv6
+        std::optional<Neighbors> search;  // while it is searched
+        std::set<IpAddress> unanswered;   // the gateways that owe an answer to the watch
     };
-    void run_round();
-    void receive_arp();
+    Interface& open(const std::string& name);
+    void receive();
+    void ask(const std::string& name, const IpAddress& address);
+    void watch();
+    void search();
+    [[nodiscard]] ReachRead::Interface search(const std::string& name, const std::set<IpAddress>& hints);
 
     std::function<void(Input)> handle_;
-    Timer timer_;
+    Timer search_timer_, watch_timer_;
     NeighborProbes probes_;
+    ReachRead read_;
     std::map<std::string, Interface> interfaces_;
     vrrp::ArpProbeSocket arp_;
 };

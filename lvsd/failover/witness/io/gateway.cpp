@@ -41,7 +41,12 @@ json::object put_of(const std::string& prefix, const Record& record, LeaseId lea
     json::array addresses;
     for (const auto& each : record.addresses)
         addresses.emplace_back(lvs::to_string(each));
-    const json::object value{{"name", wire::printable(record.name)}, {"addresses", addresses}};
+    json::array stances;
+    for (const auto& each : record.stances)
+        stances.emplace_back(to_base64(each));
+
+    json::object value{{"name", wire::printable(record.name)}, {"addresses", addresses}};
+    if (!stances.empty()) value["stances"] = stances;
     return {{"key", to_base64(fmt::format("{}{:016x}", folder_of(prefix), record.director))},
             {"value", to_base64(json::serialize(value))},
             {"lease", std::to_string(lease)}};
@@ -49,8 +54,7 @@ json::object put_of(const std::string& prefix, const Record& record, LeaseId lea
 
 // The readers throw for an unexpected value, as Boost.JSON does.
 
-std::string bytes_in(const json::value& object, std::string_view key) {
-    const std::string_view text = object.at(key).as_string();
+std::string from_base64(std::string_view text) {
     std::string out(text.size(), '\0');
     const int size =
         EVP_DecodeBlock(reinterpret_cast<unsigned char*>(out.data()),
@@ -59,6 +63,10 @@ std::string bytes_in(const json::value& object, std::string_view key) {
     if (size < padding) throw std::invalid_argument("no base64");
     out.resize(static_cast<std::size_t>(size - padding));
     return out;
+}
+
+std::string bytes_in(const json::value& object, std::string_view key) {
+    return from_base64(object.at(key).as_string());
 }
 
 template <class T>
@@ -86,6 +94,8 @@ std::optional<Record> read_record(DirectorId director, const json::value& pair) 
     Record out{director, wire::printable(value.at("name").as_string()), {}, number_in<LeaseId>(pair, "lease")};
     for (const auto& each : value.at("addresses").as_array())
         out.addresses.insert(IpAddress::parse(each.as_string()).value());
+    for (const auto& each : list_in(value, "stances"))
+        out.stances.push_back(from_base64(each.as_string()).substr(0, wire::kMaxStances));
     return out;
 } catch (const std::exception&) {
     return std::nullopt;

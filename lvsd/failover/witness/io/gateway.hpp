@@ -4,7 +4,7 @@
 // writes bytes in base64 and numbers of 64 bits as strings, and leaves out a member that is 0, false or empty.
 //
 //   key     /lvsd/directors/00c0ffee00c0ffee
-//   value   {"name":"lb-a","addresses":["192.0.2.10"]}
+//   value   {"name":"lb-a","addresses":["192.0.2.10"]}, and while the cluster link fails "stances":["TFZTcA..."]
 #pragma once
 
 #include <cstdint>

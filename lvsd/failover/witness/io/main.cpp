@@ -23,11 +23,19 @@ namespace {
 
 constexpr Duration kJobTimeout = kTimeout - std::chrono::milliseconds(200);  // so that lvsd learns the reason
 
+bool fits(const wire::Done& done) {
+    return wire::Protocol::encode(wire::Report(done)).size() <= framing::kMaxReport;
+}
+
 wire::Report report_on(const Request& request, const OrReason<View>& view) {
     if (!view) return wire::Failed{request.serial, wire::printable(view.error())};
 
-    const wire::Report done = wire::Done{request.serial, *view};
-    if (wire::Protocol::encode(done).size() <= framing::kMaxReport) return done;
+    // The locks matter more than the stances of the others.
+    wire::Done done{request.serial, *view};
+    for (auto& record : done.view.records)
+        if (record.lease != view->lease && !fits(done)) record.stances.clear();
+
+    if (fits(done)) return done;
     return wire::Failed{request.serial, "the keys in etcd are too large; give each cluster a `prefix` of its own"};
 }
 

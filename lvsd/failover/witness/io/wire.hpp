@@ -13,7 +13,8 @@
 
 namespace lvs::witness::wire {
 
-inline constexpr std::size_t kMaxText = 500;  // bytes of a name or a reason
+inline constexpr std::size_t kMaxText = 500;      // bytes of a name or a reason
+inline constexpr std::size_t kMaxStances = 2048;  // bytes of one entry of Record::stances; a valid one is shorter
 
 // Returns the first kMaxText bytes of `text`, with '?' for each byte that is not printable ASCII.
 [[nodiscard]] inline std::string printable(std::string_view text) {

@@ -87,13 +87,13 @@ TEST(PeerMessage, TheLargestStancesFit) {
     Message message;
     message.kind = Kind::stances;
     message.addresses.assign(kMaxNetworks, *IpAddress::parse("2001:db8::1"));
+    message.heard.assign(kMaxMembers, UINT64_MAX);
     for (std::size_t size = 0; size <= kMaxUnserved; ++size) {
         const Stance stance{.vrid = 255,
+                            .unserved = std::string(size, 'u'),
                             .priority = 255,
                             .handicap = 255,
                             .cuts = UINT64_MAX,
-                            .unserved = std::string(size, 'u'),
-                            .drain_time = std::chrono::minutes(1),
                             .hints = std::vector(size % (kMaxHints + 1), message.addresses.front())};
         message.stances.assign(kRoomForStances / max_size_of(stance), stance);
         ASSERT_EQ(read(write(message, kKey), kKey), message);

@@ -1,0 +1,338 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/failover/ranking/mastership.hpp"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "lvsd/base/messages.hpp"
+#include "lvsd/failover/ranking/explain.hpp"
+
+namespace lvs::director {
+namespace {
+
+constexpr Duration kJudgementGap = std::chrono::milliseconds(200);  // between two passes over all pools
+constexpr Duration kDecisionGap = std::chrono::milliseconds(250);   // while a group is not calm
+
+const Candidate* find_place(const Ranking& ranking, cluster::DirectorId id) {
+    const auto found = std::ranges::find(ranking, id, &Candidate::id);
+    return found == ranking.end() ? nullptr : &*found;
+}
+
+bool is_due(const Succession& succession) {
+    return succession.handover() && succession.handover()->wait == Duration{};
+}
+
+// Only a master that still serves clients, and is the only one, lets their connections drain before it yields. The drain
+// runs during the end of the wait.
+bool drains(const Succession& succession) {
+    const auto& handover = succession.handover();
+    return handover && handover->reason >= Element::servers && succession.stance().master == 0 &&
+           handover->wait <= proxy::kMoveDrain;
+}
+
+// Until then another director's view of the same fault may still differ.
+Duration longest_lag(const PoolHealth& health) {
+    Duration longest = heartbeat::kSilence;
+    for (const auto& [pool, lag] : health.lags)
+        longest = std::max(longest, lag);
+    return longest;
+}
+
+std::string lost_adverts(const Succession& succession, const std::string& router) {
+    const auto& own = succession.stance();
+    for (const auto& other : succession.ranking()) {
+        if (own.is_master && other.stance.misses_adverts)
+            return fmt::format("the adverts of {} do not reach {}", router, other.name);
+        if (own.misses_adverts && other.stance.is_master)
+            return fmt::format("the adverts of {} from {} do not arrive", router, other.name);
+    }
+    return {};
+}
+
+}  // namespace
+
+// ---- the step ---------------------------------------------------------------------------------------------
+
+void Mastership::on_partners(heartbeat::Partners partners) {
+    partners_.set(std::move(partners.list));
+    if (next_decision_ && partners.last_seen != last_seen_) next_decision_ = kAtOnce;
+    last_seen_ = std::move(partners.last_seen);
+}
+
+bool Mastership::is_on() const {
+    return !desired_.cluster.value.key.empty() && engine_.config().cluster.channel;
+}
+
+std::uint64_t Mastership::sources() const {
+    return routers_.generation + reach_.generation + partners_.generation + cluster_.generation() +
+           witness_.generation() + claims_.generation() + own_.routers.generation;
+}
+
+Deadline Mastership::deadline() const {
+    if (decided_.is_behind(sources())) return kAtOnce;
+    const bool is_stale = !groups_.empty() && judged_.is_behind(engine_.generation());
+    return earliest({next_decision_, is_stale ? Deadline(next_judgement_) : std::nullopt});
+}
+
+void Mastership::derive(Time now) {
+    const bool has_news = decided_.catch_up(sources());
+    if (!is_on() && own_.vetoes.generation == 0) return;
+
+    const bool is_new = configured_.catch_up(is_on() ? config_.generation() : 0);
+    if (is_new) configure(now);
+
+    const bool must_judge = is_new || (now >= next_judgement_ && judged_.is_behind(engine_.generation()));
+    if (must_judge) {
+        judged_.catch_up(engine_.generation());
+        next_judgement_ = now + kJudgementGap;
+        for (auto& group : groups_)
+            group.health = pool_health_of(group.config, engine_);
+    }
+    if (!has_news && !must_judge && !has_come(next_decision_, now)) return;
+
+    next_decision_.reset();
+    for (auto& group : groups_)
+        decide(now, group);
+    desire();
+    show(now);
+}
+
+// A group keeps its memory while its first election stays in its place.
+void Mastership::configure(Time now) {
+    const auto before = std::exchange(groups_, {});
+    if (!is_on()) return;
+
+    for (auto& next : router_groups_of(engine_.config())) {
+        const auto& first = next.first();
+        auto former = std::ranges::find(before, first.id, [](const Group& each) { return each.config.first().id; });
+        if (former == before.end())
+            former = std::ranges::find_if(before, [&first](const Group& each) {
+                return each.config.first().vrid == first.vrid && each.config.first().interface == first.interface;
+            });
+
+        const auto succession = former != before.end() ? former->succession : Succession(now, cluster_.replica().id());
+        groups_.push_back({std::move(next), succession});
+    }
+}
+
+// ---- the facts --------------------------------------------------------------------------------------------
+
+// A reload may have changed the lowest address on one director only. Then the VRID identifies the group.
+std::vector<Succession::Other> Mastership::others_in(Time now, const Group& group) const {
+    const auto& first = group.config.first();
+    const auto is_renumbered = [&](const auto& entry) {
+        const auto has_vrid = [&first](const Group& each) { return each.config.first().vrid == first.vrid; };
+        return entry.second.vrid == first.vrid && std::ranges::count_if(groups_, has_vrid) == 1;
+    };
+
+    std::vector<Succession::Other> others;
+    const auto add = [&](const heartbeat::Partner& partner, Time last_seen) {
+        auto found = partner.stances.find(first.id);
+        if (found == partner.stances.end()) found = std::ranges::find_if(partner.stances, is_renumbered);
+
+        const auto is_same = [&partner](const Succession::Other& each) { return each.partner.id == partner.id; };
+        if (found != partner.stances.end() && std::ranges::none_of(others, is_same))
+            others.push_back({partner, found->second, last_seen});
+    };
+
+    for (const auto& partner : partners_.value)
+        add(partner, last_seen_.at(partner.id));
+    for (const auto& partner : witness_.partners())
+        add(partner, now);
+    return others;
+}
+
+Succession::Facts Mastership::facts_of(Time now, const Group& group) const {
+    Succession::Facts facts{.group = group.config,
+                            .health = group.health,
+                            .reach = reach_.value,
+                            .partners = partners_.value,
+                            .others = others_in(now, group),
+                            .gets_grants = desired_.can_get_grants.value,
+                            .reaches_witness = witness_.is_usable(),
+                            .is_stale = cluster_.is_stale().value,
+                            .is_behind = cluster_.is_behind(),
+                            .has_other_backups = cluster_.other_members() >= 2,
+                            .restart_lease = engine_.config().global.restart_lease};
+
+    for (const auto& election : group.config.elections) {
+        const auto found = routers_.value.find({election.router, election.family});
+        if (found != routers_.value.end()) facts.routers.push_back(found->second);
+        if (engine_.is_master(election.router, election.family)) facts.is_master = true;
+        facts.claim = std::max(facts.claim, claims_.result_of(election.router));
+    }
+
+    if (facts.routers.size() != group.config.elections.size()) facts.routers.clear();
+    return facts;
+}
+
+// ---- the effects ------------------------------------------------------------------------------------------
+
+void Mastership::decide(Time now, Group& group) {
+    auto& succession = group.succession;
+    const auto facts = facts_of(now, group);
+    succession.update(now, facts);
+    if (succession.is_newly_named())
+        out_.add(RouterCommand{group.config.first().router, RouterCommand::Action::take_over});
+
+    if (is_due(succession) && !drains(succession)) {
+        yield(now, group);
+        succession.update(now, facts);
+    }
+    if (!succession.is_calm()) next_decision_ = now + kDecisionGap;
+}
+
+void Mastership::let_go(Time now, const std::string& router) {
+    for (auto& group : groups_) {
+        const bool has_router = std::ranges::count(group.config.elections, router, &RouterGroup::Election::router) != 0;
+        if (!has_router || !is_due(group.succession)) continue;
+
+        yield(now, group);
+        next_decision_ = kAtOnce;
+    }
+}
+
+void Mastership::yield(Time now, Group& group) {
+    const auto& router = group.config.first().router;
+    const auto handover = *group.succession.handover();
+    const auto& own = *find_place(group.succession.ranking(), cluster_.replica().id());
+    const auto& successor = *find_place(group.succession.ranking(), handover.successor);
+
+    if (handover.reason != Element::preference || successor.stance.is_master) {
+        const auto text = fmt::format("{} yields to {}{}: this director {}", router, successor.name,
+                                      successor.stance.is_master ? ", which is master, too" : "",
+                                      why_behind(own, successor, group.config));
+        out_.emit(now, events::daemon_event(ev::vrrp_problem, Level::warning, text));
+    }
+
+    out_.add(RouterCommand{router, RouterCommand::Action::yield});
+    group.succession.yield(now);
+}
+
+std::string Mastership::objection_to_switchover() const {
+    for (const auto& group : groups_) {
+        const auto& ranking = group.succession.ranking();
+        if (!group.succession.stance().is_master || ranking.size() < 2) continue;
+
+        const auto& own = *find_place(ranking, cluster_.replica().id());
+        const auto& best = &own == &ranking[0] ? ranking[1] : ranking[0];
+        const auto why = why_not_ready(best, own, group.config);
+        if (!why.empty()) return best.name + " " + why;
+    }
+    return {};
+}
+
+void Mastership::desire() {
+    std::vector<heartbeat::Stance> stances;
+    std::set<std::string> leaving;
+
+    std::map<std::string, vrrp::Veto> vetoes;
+    for (const auto& router : engine_.config().routers)  // its group may be gone
+        if (own_.vetoes.value.contains(router.name)) vetoes[router.name] = {};
+
+    bool has_timed_veto = false;
+    for (const auto& group : groups_) {
+        const auto& succession = group.succession;
+        const auto& veto = succession.veto();
+        for (const auto& election : group.config.elections) {
+            if (veto) vetoes[election.router] = *veto;
+            if (drains(succession)) leaving.insert(election.router);
+        }
+        if (veto && veto->takeover > Duration{}) has_timed_veto = true;
+        stances.push_back(succession.stance());
+    }
+
+    // A veto counts from the step that sets it, and a new router has none.
+    if (applied_.catch_up(own_.routers.generation) || has_timed_veto || vetoes != own_.vetoes.value)
+        own_.vetoes.replace(std::move(vetoes));
+    own_.stances.set(std::move(stances));
+    own_.probes.set(probes());
+    leaving_.set(std::move(leaving));
+}
+
+NeighborProbes Mastership::probes() const {
+    NeighborProbes probes;
+    for (const auto& group : groups_) {
+        const auto& succession = group.succession;
+        if (succession.ranking().size() < 2) continue;
+
+        for (std::size_t i = 0; i < group.config.elections.size(); ++i) {
+            const auto& interface = group.config.elections[i].interface;
+            probes.watched.insert(interface);
+            if ((succession.probed() & election_bit(i)) == 0) continue;
+
+            auto& hints = probes.searched[interface];
+            const bool is_first = (succession.probed() & (election_bit(i) - 1)) == 0;
+            for (const auto& other : succession.ranking())
+                if (is_first && other.id != cluster_.replica().id())
+                    hints.insert(other.stance.hints.begin(), other.stance.hints.end());
+        }
+    }
+    if (probes.watched.empty()) return probes;
+
+    for (const auto& partner : partners_.value)
+        probes.directors.insert(partner.addresses.begin(), partner.addresses.end());
+    for (const auto& router : engine_.config().routers)
+        for (const auto* list : {&router.addresses, &router.excluded})
+            for (const auto& each : *list)
+                probes.directors.insert(each.address);
+    if (probes.searched.empty()) return probes;
+
+    for (const auto& service : engine_.config().services)
+        for (const auto& server : service.servers)
+            probes.servers.insert(server.address.address);
+    return probes;
+}
+
+// ---- the status -------------------------------------------------------------------------------------------
+
+void Mastership::show(Time now) {
+    Shown next;
+    std::string not_ready_reason;
+    for (const auto& partner : partners_.value)
+        for (const auto& interface : partner.lost)
+            next.problems.push_back(
+                {status::Cause::network_lost, partner.name + " runs, but does not answer there", interface});
+
+    for (auto& [config, succession, health, missed_since] : groups_) {
+        const auto& router = config.first().router;
+        const auto rows = shown(succession.ranking(), config, cluster_.replica().name());
+        for (const auto& election : config.elections)
+            next.rankings[election.router] = rows;
+
+        // Unicast copies may mend it sooner.
+        const auto missed = lost_adverts(succession, router);
+        missed_since = missed.empty() ? std::optional<Time>() : missed_since.value_or(now);
+        if (missed_since && now >= *missed_since + succession.patience())
+            next.problems.push_back({status::Cause::adverts_lost, missed});
+
+        const auto& own = *find_place(succession.ranking(), cluster_.replica().id());
+        const auto* master = find_place(succession.ranking(), own.stance.master);
+        if (own.stance.is_master || master == nullptr || own.score > master->score) continue;
+
+        using enum heartbeat::Restraint;
+        const bool is_lasting = succession.worse_since() && now >= *succession.worse_since() + longest_lag(health);
+        const auto why = why_not_ready(own, *master, config);
+        if (!why.empty() && (is_lasting || own.stance.restraint == no_witness)) not_ready_reason = "it " + why;
+
+        // The other restraints have a note or an alert of their own, or are over in a moment.
+        const bool needs_note = is_lasting || own.stance.restraint == hold_down || own.stance.restraint == failed_claim;
+        if (needs_note && config.preempts && own.stance.priority > master->stance.priority)
+            next.notes.push_back(
+                fmt::format("{} does not preempt, because this director {}", router, why_behind(own, *master, config)));
+    }
+
+    own_.not_ready_reason.set(std::move(not_ready_reason));
+    shown_.set(std::move(next));
+}
+
+void Mastership::describe(Readings& readings) const {
+    const auto& [rankings, problems, notes] = shown_.value;
+    readings.rankings = &rankings;
+    readings.problems.insert(readings.problems.end(), problems.begin(), problems.end());
+    readings.daemon.notes.insert(readings.daemon.notes.end(), notes.begin(), notes.end());
+}
+
+}  // namespace lvs::director

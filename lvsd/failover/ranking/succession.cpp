@@ -1,0 +1,369 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/failover/ranking/succession.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "lvsd/cluster/heartbeat/heartbeat.hpp"
+
+namespace lvs::director {
+namespace {
+
+using heartbeat::Reach;
+using heartbeat::Restraint;
+using heartbeat::Way;
+using vrrp::Adverts;
+
+constexpr Duration kInFlight = std::chrono::milliseconds(100);      // a word that arrives sooner may be a last word
+constexpr Duration kConfirmation = std::chrono::milliseconds(300);  // longer than a round of probes
+constexpr Duration kFirstListen = std::chrono::seconds(3);          // until a new lvsd has heard the master
+constexpr Duration kSettling = std::chrono::seconds(3);             // until a backup has noticed every cut
+constexpr Duration kClaimMemory = std::chrono::minutes(1);  // at the latest then a failed claim is worth another try
+constexpr Duration kHoldDownMemory = std::chrono::hours(1);
+constexpr std::uint64_t kAllElections = UINT64_MAX;
+
+std::uint64_t elections_on(const RouterGroup& group, const std::set<std::string>& interfaces) {
+    std::uint64_t bits = 0;
+    for (std::size_t i = 0; i < group.elections.size(); ++i)
+        if (interfaces.contains(group.elections[i].interface)) bits |= election_bit(i);
+    return bits;
+}
+
+const Succession::Other* other_master(const Succession::Facts& facts) {
+    const auto found = std::ranges::find_if(facts.others, [](const auto& each) { return each.stance.is_master; });
+    return found == facts.others.end() ? nullptr : &*found;
+}
+
+}  // namespace
+
+void Succession::update(Time now, const Facts& facts) {
+    const bool was_master = own_.is_master;
+    const bool could_hold = own_.may_hold;
+    read_routers(now, facts);
+    if (own_.may_hold && !could_hold && own_.master != 0) met_master_ = now;
+
+    read_claim(now, facts);
+    find_cuts(facts);
+    read_reach(facts);
+    follow_master(now, facts);
+    accept_handover(now, facts);
+    update_ranking(now, facts);
+
+    if (was_master && !own_.is_master) on_stepped_down(now);
+    plan_handover(now, facts);
+    defer_to_master(now, facts);
+    veto_ = veto_of(now, facts);
+
+    const bool is_settled = own_.is_master ? own_.master == 0 : adverts_ == Adverts::arrive || facts.others.empty();
+    const bool is_handing_over = plan_ || own_.successor != 0;
+    is_calm_ = is_settled && !is_handing_over && !own_.is_missed && !has_running_timer(now, facts);
+}
+
+bool Succession::has_running_timer(Time now, const Facts& facts) const {
+    const Time end = std::max({begun_ + kFirstListen, met_master_ + kSettling, held_down_until_, defers_until_});
+    const bool awaits_preempt_delay = outranks_since_ && facts.group.preempts && !own_.preempts;
+    return now < end || awaits_preempt_delay || own_.claim_fails || worse_since_;
+}
+
+// ---- the stance -------------------------------------------------------------------------------------------
+
+void Succession::read_routers(Time now, const Facts& facts) {
+    const auto& group = facts.group;
+    const std::pair before(own_.is_master, adverts_);
+    const bool is_read = !facts.routers.empty();
+    const auto is_master = [](const RouterSituation& each) { return each.machine.state == vrrp::State::master; };
+
+    own_.group = group.first().id;
+    own_.vrid = group.first().vrid;
+    own_.is_master = is_read ? std::ranges::any_of(facts.routers, is_master) : facts.is_master;
+    own_.may_hold = own_.is_master || (is_read && facts.gets_grants);
+    own_.priority = is_read ? facts.routers.front().machine.priority : group.best_priority;
+    own_.handicap = static_cast<std::uint8_t>(std::max(group.best_priority - own_.priority, 0));
+
+    // In doubt nothing moves: a pool whose checks have no verdict yet counts for a master, and against a backup.
+    own_.pools = facts.health.pools;
+    own_.unserved = own_.is_master ? facts.health.down : facts.health.not_up;
+
+    adverts_ = is_read ? Adverts::arrive : Adverts::awaited;
+    overdue_ = 0;
+    patience_ = heartbeat::kSilence;
+    has_switched_over_ = false;
+    for (std::size_t i = 0; i < facts.routers.size(); ++i) {
+        const auto& machine = facts.routers[i].machine;
+        const bool is_delayed = machine.state == vrrp::State::initialize && !own_.is_master;
+        if (!machine.is_running || is_delayed || machine.held) own_.may_hold = false;
+        if (machine.preempt_suspended) has_switched_over_ = true;
+        if (machine.adverts == Adverts::awaited) adverts_ = Adverts::awaited;
+        if (machine.adverts == Adverts::overdue && !own_.is_master) overdue_ |= election_bit(i);
+        patience_ = std::max(patience_, 3 * machine.interval);
+    }
+
+    if (overdue_ != 0) adverts_ = Adverts::overdue;
+    if (before != std::pair(own_.is_master, adverts_)) adverts_since_ = now;
+    own_.misses_adverts = overdue_ != 0;
+
+    const bool is_master_again = own_.is_master && !before.first;
+    if (is_master_again || now >= left_ + heartbeat::kSilence) own_.successor = 0;
+    if (is_master_again) held_down_until_ = std::min(held_down_until_, now);
+}
+
+// A failed claim does no harm while the cloud still sends the clients here.
+void Succession::read_claim(Time now, const Facts& facts) {
+    const bool has_served_through_restart = now == begun_ && own_.is_master;
+    if (has_served_through_restart) has_address_in_cloud_ = true;
+
+    own_.has_claimed = own_.is_master && facts.claim == ClaimResult::succeeded;
+    const auto has_claimed = [](const Other& each) { return each.stance.has_claimed; };
+    if (own_.has_claimed) has_address_in_cloud_ = true;
+    if (std::ranges::any_of(facts.others, has_claimed)) has_address_in_cloud_ = false;
+
+    if (own_.has_claimed || !facts.group.has_claim) claim_failed_.reset();
+    if (own_.is_master && facts.claim == ClaimResult::failed && !has_address_in_cloud_) claim_failed_ = now;
+
+    const bool is_trying = own_.is_master && own_.successor == 0 && facts.claim != ClaimResult::failed;
+    const auto memory = std::clamp(hold_down_, kFirstHoldDown, kClaimMemory);
+    own_.claim_fails = claim_failed_ && now < *claim_failed_ + memory && !is_trying;
+}
+
+void Succession::find_cuts(const Facts& facts) {
+    std::uint64_t apart = 0;
+    std::uint64_t reported = 0;
+    own_.is_missed = false;
+    for (const auto& [partner, stance, last_seen] : facts.others) {
+        const bool is_second_master = own_.is_master && stance.is_master && last_seen >= adverts_since_ + kInFlight;
+        if (is_second_master || partner.way != Way::direct) apart = kAllElections;
+        if (stance.is_missed) apart |= overdue_;
+        apart |= elections_on(facts.group, partner.lost);
+
+        if (own_.is_master && stance.misses_adverts) own_.is_missed = true;
+        reported |= stance.cuts;
+    }
+
+    is_apart_ = apart != 0;
+    own_.cuts = facts.others.empty() ? 0 : apart | elections_on(facts.group, facts.reach.without_gateway);
+    probed_ = own_.cuts | reported;
+}
+
+void Succession::read_reach(const Facts& facts) {
+    std::optional<Reach> worst;
+    own_.best_reach = Reach::unknown;
+    own_.hints.clear();
+    for (std::size_t i = 0; i < facts.group.elections.size(); ++i) {
+        if ((probed_ & election_bit(i)) == 0) continue;
+
+        const auto found = facts.reach.interfaces.find(facts.group.elections[i].interface);
+        const auto result = found == facts.reach.interfaces.end() ? ReachRead::Interface{} : found->second;
+        if (!worst) own_.hints = result.hints;
+        worst = std::min(worst.value_or(Reach::gateway), result.reach);
+        own_.best_reach = std::max(own_.best_reach, result.reach);
+    }
+    own_.reach = worst.value_or(Reach::unknown);
+}
+
+void Succession::follow_master(Time now, const Facts& facts) {
+    const auto* master = other_master(facts);
+    const auto before = std::exchange(own_.master, master != nullptr ? master->partner.id : 0);
+    if (own_.master != before) met_master_ = now;
+    if (master != nullptr || own_.is_master) knows_master_ = true;
+
+    // `preempt_delay` runs while this director could preempt.
+    const bool is_backup = master != nullptr && own_.may_hold && !own_.is_master;
+    const bool outranks = is_backup && own_.priority > master->stance.priority;
+    outranks_since_ = outranks ? outranks_since_.value_or(now) : std::optional<Time>();
+    own_.preempts = facts.group.preempts && now >= outranks_since_.value_or(now) + facts.group.preempt_delay;
+}
+
+Restraint Succession::restraint(Time now, const Facts& facts) const {
+    if (!facts.reaches_witness) return Restraint::no_witness;
+
+    // A master that has served through a restart trusts its configuration until a member shows a newer one.
+    if (own_.is_master ? facts.is_behind : facts.is_stale) return Restraint::old_configuration;
+
+    if (claim_failed_) return Restraint::failed_claim;
+    if (is_apart_ || own_.misses_adverts) return Restraint::cut;
+    if (now < held_down_until_) return Restraint::hold_down;
+    if (has_switched_over_) return Restraint::switchover;
+    return now < met_master_ + kSettling ? Restraint::settling : Restraint::none;
+}
+
+// ---- the ranking ------------------------------------------------------------------------------------------
+
+void Succession::update_ranking(Time now, const Facts& facts) {
+    own_.restraint = restraint(now, facts);
+
+    std::vector<Candidate> candidates{{.id = id_, .stance = own_}};
+    for (const auto& other : facts.others)
+        candidates.push_back({other.partner.id, other.partner.name, other.stance});
+    ranking_ = rank(std::move(candidates));
+
+    const auto master = std::ranges::find(ranking_, own_.master, &Candidate::id);
+    const auto& score = own_place().score;
+    const bool is_worse = own_.may_hold && !own_.is_master && master != ranking_.end() && score < master->score &&
+                          deciding_element(score, master->score) != Element::preference;
+    worse_since_ = is_worse ? worse_since_.value_or(now) : std::optional<Time>();
+    if (master != ranking_.end() && own_.may_hold) was_worse_ = is_worse;
+
+    // The hold-down time counts only while this director is well.
+    const bool is_well = !is_worse && !is_apart_;
+    if (now < held_down_until_ && !is_well) held_down_until_ = now + hold_down_;
+}
+
+// A ranking moves both families together. That is wrong if they are independent, and a director can hold only one.
+bool Succession::is_left_to_vrrp(const Facts& facts) const {
+    const auto may_hold = [](const Candidate& each) { return each.stance.may_hold; };
+    return facts.group.may_split && !facts.routers.empty() && !std::ranges::all_of(ranking_, may_hold);
+}
+
+const Candidate& Succession::own_place() const {
+    return *std::ranges::find(ranking_, id_, &Candidate::id);
+}
+
+// A backup must get our stances, or it would not learn that it is named.
+const Candidate* Succession::best_successor() const {
+    const auto best = std::ranges::find_if(ranking_, [this](const Candidate& each) {
+        return each.id != id_ && each.stance.may_hold && (each.stance.is_master || each.stance.master == id_);
+    });
+    return best == ranking_.end() ? nullptr : &*best;
+}
+
+// ---- the master -------------------------------------------------------------------------------------------
+
+// Two directors notice one fault of the network or of the servers at different times. That must move nothing.
+Duration Succession::time_to_confirm(const Facts& facts, const Candidate& successor) const {
+    const auto element = deciding_element(own_place().score, successor.score);
+    if (successor.stance.is_master || element == Element::clients) return kConfirmation;
+
+    // A reload changes the configured priority a moment before the routers follow, which looks like a handicap.
+    if (element == Element::preference && successor.stance.restraint != Restraint::none) return kConfirmation;
+    if (element != Element::servers) return {};
+
+    std::optional<Duration> shortest;
+    for (const auto& [pool, lag] : facts.health.lags)
+        if (is_unserved(own_.unserved, pool) && !is_unserved(successor.stance.unserved, pool))
+            shortest = std::min(shortest.value_or(lag), lag);
+    return shortest.value_or(kConfirmation);
+}
+
+void Succession::plan_handover(Time now, const Facts& facts) {
+    const auto* successor = best_successor();
+    const bool is_searching = probed_ != 0 || (successor != nullptr && successor->stance.reach != Reach::unknown);
+    const auto is_unsure = [is_searching](const Candidate& each) {
+        const bool lacks_reach = is_searching && each.stance.reach == Reach::unknown;
+        return each.stance.is_master && (each.stance.successor != 0 || lacks_reach);
+    };
+    const bool is_master = own_.is_master && !facts.routers.empty();
+    const bool may_yield = is_master && std::ranges::none_of(ranking_, is_unsure) && !is_left_to_vrrp(facts);
+
+    if (!may_yield || successor == nullptr || successor->score < own_place().score) {
+        plan_.reset();
+        return;
+    }
+
+    const auto reason = deciding_element(own_place().score, successor->score);
+    if (!plan_ || plan_->successor != successor->id || plan_->reason != reason) plan_ = {successor->id, reason, now};
+
+    // Only a later word of the successor confirms the reason.
+    const auto other =
+        std::ranges::find(facts.others, successor->id, [](const Other& each) { return each.partner.id; });
+    const auto confirmed = std::max(other->last_seen - plan_->planned, Duration{});
+    plan_->wait = std::max(time_to_confirm(facts, *successor) - confirmed, Duration{});
+}
+
+void Succession::yield(Time now) {
+    const auto handover = *std::exchange(plan_, std::nullopt);
+    if (handover.reason != Element::preference) hold_down(now);
+    name_successor(now, handover.successor);
+}
+
+// After a fault or an operator's command the routers step down by themselves. A named backup waits for no timer.
+void Succession::on_stepped_down(Time now) {
+    const bool is_for_good = !own_.may_hold || has_switched_over_;
+    const auto* successor = best_successor();
+    if (is_for_good && own_.successor == 0 && successor != nullptr) name_successor(now, successor->id);
+}
+
+void Succession::name_successor(Time now, cluster::DirectorId successor) {
+    own_.successor = successor;
+    left_ = now;
+    met_master_ = now;
+
+    defers_to_ = successor;
+    last_word_ = now;
+    defers_until_ = now + patience_;
+}
+
+// ---- a backup ---------------------------------------------------------------------------------------------
+
+void Succession::accept_handover(Time now, const Facts& facts) {
+    const auto names_us = [this](const Other& each) { return !each.stance.is_master && each.stance.successor == id_; };
+    const bool is_named = !facts.routers.empty() && std::ranges::any_of(facts.others, names_us);
+    const bool has_failed = is_named_ && !is_named && !own_.is_master && own_.master == 0;
+    is_newly_named_ = is_named && !is_named_;
+    is_named_ = is_named;
+
+    if (is_newly_named_) defers_until_ = {};
+    if (has_failed) hold_down(now);
+}
+
+// The time doubles with each hold-down, so that a fault that comes and goes moves the addresses less and less often.
+void Succession::hold_down(Time now) {
+    if (now >= held_down_until_ + kHoldDownMemory) hold_down_ = {};
+    hold_down_ = std::clamp(2 * hold_down_, kFirstHoldDown, kLongestHoldDown);
+    held_down_until_ = now + hold_down_;
+}
+
+// Finds out until when the lack of adverts must cause no takeover.
+void Succession::defer_to_master(Time now, const Facts& facts) {
+    const bool has_named = own_.successor != 0;
+    if (own_.is_master ? !has_named : adverts_ == Adverts::arrive) {
+        defers_until_ = {};
+        return;
+    }
+
+    // The warden of a master that restarts has no cluster link.
+    const auto former = std::ranges::find(facts.partners, defers_to_, &heartbeat::Partner::id);
+    if (former != facts.partners.end() && former->state == heartbeat::PeerState::stopped && now < defers_until_)
+        defers_until_ = last_word_ + (former->is_restarting ? facts.restart_lease : Duration{});
+
+    for (const auto& [partner, stance, last_seen] : facts.others) {
+        const bool has_resigned = partner.id == defers_to_ && !stance.is_master && stance.successor == 0;
+        if (has_resigned && !has_named) defers_until_ = {};
+    }
+
+    // Only a word from after the last advert shows that the master lives. etcd keeps the words of a dead one.
+    for (const auto& [partner, stance, last_seen] : facts.others) {
+        const bool is_late_word = last_seen >= adverts_since_ + (stance.is_missed ? Duration{} : kInFlight);
+        if (!stance.is_master || partner.way == Way::witness || (adverts_ == Adverts::overdue && !is_late_word))
+            continue;
+
+        defers_to_ = partner.id;
+        last_word_ = last_seen;
+        defers_until_ = last_seen + patience_;
+    }
+}
+
+std::optional<vrrp::Veto> Succession::veto_of(Time now, const Facts& facts) const {
+    if (!knows_master_ && now < begun_ + kFirstListen) return std::nullopt;
+    if (own_.is_master && own_.successor == 0) return vrrp::Veto{};
+
+    vrrp::Veto veto;
+    veto.takeover = std::max(defers_until_ - now, Duration{});
+    if (is_left_to_vrrp(facts)) return veto;
+
+    // A master whose stances arrive yields by itself. Without them it may only be restarting.
+    veto.is_strict = own_.master != 0;
+    veto.preemption = std::max(met_master_ + facts.restart_lease - now, Duration{});
+
+    // After that VRRP decides, unless this director knows that it could not serve.
+    const bool is_unheard = std::ranges::any_of(facts.routers, &RouterSituation::is_one_way);
+    const bool lacks_servers = was_worse_ && !own_.unserved.empty();
+    if (veto.is_strict || is_unheard || lacks_servers || claim_failed_) veto.preemption = Duration::max();
+
+    // A director with a former key gets no stances. So if it is stale, it assumes that another backup is better.
+    const auto is_backup = [](const Candidate& each) { return !each.stance.is_master; };
+    const auto first = std::ranges::find_if(ranking_, is_backup);
+    veto.goes_last = facts.has_other_backups && (facts.is_stale || (first != ranking_.end() && first->id != id_));
+    return veto;
+}
+
+}  // namespace lvs::director

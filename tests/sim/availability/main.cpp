@@ -1,0 +1,486 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// availability_sim: real directors (tests/sim/cluster/world.hpp) in a Site with lasting faults and an operator.
+//
+//   1. If a director reaches clients and servers, and may hold the address, clients are served within 6 s; within
+//      15 s after a loss of servers.
+//   2. If the master can serve, no fault elsewhere interrupts it.
+//
+// Only the Site says who can serve. docs/ranking.md names the exceptions, and the last functions here excuse them.
+// program.hpp has the options.
+#include <algorithm>
+#include <cstdlib>
+#include <utility>
+
+#include "tests/sim/availability/site.hpp"
+#include "tests/sim/cluster/world.hpp"
+#include "tests/sim/program.hpp"
+
+namespace lvs::sim {
+namespace {
+
+using enum Fault::Kind;
+
+constexpr int kSteps = 10;
+constexpr std::size_t kMostFaults = 3;
+constexpr Duration kSample = 100ms;
+constexpr Duration kFailover = 6s, kAfterServers = 15s;
+constexpr Duration kLongestClaimPause = 8s, kClaimMemory = 1min;
+constexpr Duration kLongestGap = 1s;        // in a planned move
+constexpr Duration kLongestPause = 1900ms;  // VRRP outlasts it
+
+constexpr std::array kTrackers{std::pair(light_tracker, -5), std::pair(heavy_tracker, -60),
+                               std::pair(vital_tracker, 0)};
+
+// With a witness, lvsd does not yet outlast a pause of the network or of etcd, or an etcd that revokes leases early.
+const bool kDisturbsWitness = std::getenv("LVSD_SIM_DISTURB_WITNESS") != nullptr;
+
+IpAddress server_at(std::size_t server) {
+    return server_address(static_cast<std::int64_t>(server) + 1);
+}
+
+IpAddress tracked_address(std::size_t tracker) {
+    return server_address(250 + static_cast<std::int64_t>(tracker));
+}
+
+bool holds(const Host& host) {
+    return !host.routers.empty() && host.routers.begin()->second.machine.state() == vrrp::State::master;
+}
+
+// How well a director serves, or would. A greater value is better.
+struct Service {
+    int services = 0;
+    bool has_heavy_tracker_up = false;
+    friend auto operator<=>(const Service&, const Service&) = default;
+};
+
+}  // namespace
+
+class Availability {
+public:
+    Availability(std::uint64_t seed, bool with_transcript)
+        : random_(~seed),
+          world_(48 * seed + (random_.chance(40) ? 5 : 21), with_transcript),  // with a key; the first has a witness
+          site_(random_, random_.chance(30) ? 3 : 2, world_.config_.cluster.witness.has_value()) {}
+
+    std::string run() try {
+        build();
+        choose_kinds();
+        for (int step = 0; step < kSteps; ++step) {
+            act();
+            watch(random_.chance(20) ? world_.delay(5s) : 17s + world_.delay(5s));
+        }
+        return {};
+    } catch (const Failure& failure) {
+        return fmt::format("{} ({}; after: {})", failure.what, site_.describe(), last_action_);
+    }
+
+    [[nodiscard]] const std::vector<std::string>& transcript() const { return world_.transcript; }
+    [[nodiscard]] std::uint64_t steps() const { return kSteps; }
+
+private:
+    // ---- the cluster --------------------------------------------------------------------------------------
+
+    [[nodiscard]] model::VirtualService service_of(const char* name, std::uint16_t port,
+                                                   std::initializer_list<std::size_t> servers) {
+        model::VirtualService service;
+        service.name = name;
+        service.match = Endpoint{world_.config_.routers.front().addresses.front().address, port};
+        service.forward = random_.chance(30) ? model::Forward::proxy : model::Forward::nat;
+        for (const auto number : servers) {
+            auto& server = service.servers.emplace_back();
+            server.address = {server_at(number), 80};
+            server.forward = *service.forward;
+            server.checks = {{.kind = "tcp"}};
+        }
+        return service;
+    }
+
+    void configure() {
+        auto& config = world_.config_;
+        config.services = {service_of("large", 80, {0, 1}), service_of("small", 81, {2})};
+        config.global = {};
+        config.announcing = {};
+        config.trackers.clear();
+
+        auto& router = config.routers.front();
+        router.preempt = site_.preempts;
+        router.track.clear();
+        if (site_.is_cloud) router.claim = {"/claim"};
+
+        for (std::size_t i = 0; i < kTrackers.size(); ++i) {
+            auto& tracker = config.trackers.emplace_back();
+            tracker.name = fmt::format("tracker{}", i);
+            tracker.kind = model::TrackerKind::check;
+            tracker.check = {.kind = "icmp", .address = tracked_address(i)};
+            router.track.push_back({tracker.name, kTrackers[i].second});
+        }
+        world_.valid_ = world_.add_files(parsed(config));
+    }
+
+    void build() {
+        world_.say(nullptr, site_.describe());
+        configure();
+
+        world_.hosts.resize(site_.directors);
+        for (std::size_t i = 0; i < site_.directors; ++i) {
+            world_.hosts[i].number = i;
+            world_.hosts[i].key = "a key that the operator has copied";
+            world_.hosts[i].has_our_module = true;
+        }
+        for (std::size_t server = 0; server < Site::kServers; ++server)
+            world_.disturbed_.insert(server_at(server));
+
+        world_.preferred = 0;
+        world_.advert_interval = 1s;
+        world_.provider.slowest = 200ms;
+        world_.run_check = [this](Host& host, const engine::CheckWanted& check) { report(host, check); };
+        world_.neighborhood = {.has_gateway = site_.has_gateway,
+                               .known_to = [this](const Host& host) { return known_to(host); },
+                               .answers = [this](const Host& host, const IpAddress& to) { return answers(host, to); }};
+        wire();
+
+        world_.play({});
+        world_.wait(10s);
+        able_since_.assign(site_.directors, world_.now);
+        changed_ = world_.now;
+    }
+
+    // Gives the World the state of the Site.
+    void wire() {
+        world_.network_cuts.clear();
+        world_.provider.refused.clear();
+        for (auto& host : world_.hosts) {
+            for (const auto& other : world_.hosts)
+                for (const auto network : {Site::Network::clients, Site::Network::second})
+                    if (is_paused_ || !site_.passes(host.number, other.number, network))
+                        world_.network_cuts.insert({host.number, other.number, static_cast<std::size_t>(network)});
+
+            host.without_etcd_until = site_.reaches_etcd(host.number) && !is_paused_ ? Time{} : Time::max();
+            if (site_.has(expired_token, host.number) ||
+                !site_.reaches_clients(host.number))  // the provider is behind them
+                world_.provider.refused.insert(host.number);
+        }
+    }
+
+    // The neighbor table of a director. A backup has never talked to a client, and behind a gateway nobody has.
+    [[nodiscard]] std::vector<IpAddress> known_to(const Host& host) {
+        std::vector<IpAddress> known;
+        for (const auto& other : world_.hosts)
+            if (&other != &host) known.push_back(address_of(other));
+        for (std::size_t server = 0; server < Site::kServers; ++server)
+            if (!site_.is_on_second_network(server)) known.push_back(server_at(server));
+
+        if (!site_.has_gateway && has_served_.contains(host.number)) known.push_back(client_address());
+        return known;
+    }
+
+    [[nodiscard]] bool answers(const Host& host, const IpAddress& address) const {
+        if (is_paused_) return false;
+        for (const auto& other : world_.hosts)
+            if (address == address_of(other))
+                return !site_.has(power_off, other.number) && world_.reaches(host, other, 0) &&
+                       world_.reaches(other, host, 0);
+        for (std::size_t server = 0; server < Site::kServers; ++server)
+            if (address == server_at(server)) return site_.reaches_server(host.number, server);
+        return site_.reaches_clients(host.number);
+    }
+
+    // ---- checks -------------------------------------------------------------------------------------------
+
+    [[nodiscard]] bool passes(const Host& host, const engine::CheckWanted& check) const {
+        for (std::size_t i = 0; i < kTrackers.size(); ++i)
+            if (check.target.address == tracked_address(i)) return !site_.has(kTrackers[i].first, host.number);
+        for (std::size_t server = 0; server < Site::kServers; ++server)
+            if (check.target.address == server_at(server)) return site_.reaches_server(host.number, server);
+        return true;
+    }
+
+    void report(Host& host, const engine::CheckWanted& check) {
+        const bool is_up = passes(host, check);
+        host.daemon->handle(director::CheckResult{check.id, {is_up, is_up ? "fine" : "timeout"}});
+        host.daemon->handle(director::CheckRun{check.id, {world_.now, is_up}, {}});
+    }
+
+    // A verdict on a server follows after `fall` or `rise` runs of the default check, and that of a tracker at once.
+    void schedule_verdicts() {
+        for (auto& host : world_.hosts) {
+            if (!host.daemon) continue;
+            for (const auto& check : host.daemon->desired().checks.value) {
+                const bool is_up = passes(host, check);
+                auto& [verdict, number] =
+                    verdicts_.try_emplace({&host, host.starts, check.id}, !is_up, 0).first->second;
+                if (std::exchange(verdict, is_up) == is_up) continue;
+
+                const auto runs = (is_up ? 2s : 5s) + world_.delay(2s);
+                const auto delay = check.check.kind == "icmp" ? Duration{} : runs;
+                world_.at(world_.now + delay, [this, &host, check, start = host.starts, &number, mine = ++number] {
+                    if (host.daemon && host.starts == start && number == mine) report(host, check);
+                });
+            }
+        }
+    }
+
+    // ---- the history --------------------------------------------------------------------------------------
+
+    // With only a few kinds in one history, a fault comes again.
+    void choose_kinds() {
+        const auto wanted = static_cast<std::size_t>(random_.between(1, 6));
+        while (kinds_.size() < wanted) {
+            const auto kind = static_cast<Fault::Kind>(random_.between(0, static_cast<int>(count) - 1));
+            if (site_.allows(kind)) kinds_.push_back(kind);
+        }
+    }
+
+    void announce(std::string action) {
+        last_action_ = std::move(action);
+        world_.say(nullptr, last_action_);
+    }
+
+    void act() {
+        auto& host = pick(random_, world_.hosts);
+        const auto choice = random_.between(0, 99);
+        if (choice < 15) return switch_over();
+        if (choice < 22) return restart(host);
+        if (choice < 27) return pause();
+        if (choice < 30 && site_.has_witness && kDisturbsWitness) return disturb_etcd();
+
+        const bool repairs = site_.faults.size() == kMostFaults || (!site_.faults.empty() && random_.chance(40));
+        toggle(repairs ? pick(random_, site_.faults) : Fault{pick(random_, kinds_), host.number});
+    }
+
+    void toggle(Fault fault) {
+        const bool begins = site_.faults.erase(fault) == 0;
+        if (begins) site_.faults.insert(fault);
+        announce((begins ? "fault: " : "repair: ") + name_of(fault));
+        changed_ = world_.now;
+
+        // A switchover under way has chosen its successor before this fault.
+        if (world_.now < switched_ + kFailover) able_since_.assign(site_.directors, world_.now);
+        has_refused_claim_ = site_.is_cloud && serving() == nullptr;
+
+        wire();
+        schedule_verdicts();
+        follow_operator(world_.hosts[fault.director]);
+        if (fault.kind == power_off && begins) has_served_.erase(fault.director);
+    }
+
+    // Switches the director on or off, as the faults say.
+    void follow_operator(Host& host) {
+        host.downtime = 1000h;
+        if (site_.has(power_off, host.number)) {
+            if (host.daemon || host.warden) world_.lose_power(host);
+        } else if (site_.has(stopped, host.number)) {
+            if (host.daemon) host.daemon->handle(director::Signal::stop);
+        } else if (!host.daemon) {
+            world_.start(host);
+        }
+    }
+
+    // The operator repeats a drain or an enable until lvsd has accepted it.
+    void follow_drain(Host& host) {
+        if (!host.daemon || !host.daemon->has_routers() || !host.daemon->is_idle()) return;
+
+        const bool is_wanted = site_.has(drained, host.number);
+        if (host.routers.begin()->second.machine.held() == is_wanted) return;
+        host.daemon->command(
+            dbus::OverrideRouter{"r", is_wanted ? dbus::RouterAction::hold : dbus::RouterAction::release});
+    }
+
+    void switch_over() {
+        const auto master = std::ranges::find_if(world_.hosts, holds);
+        if (master == world_.hosts.end() || !master->daemon || !is_settled()) return;
+
+        // lvsctl refuses by itself if it knows no other director.
+        const auto is_known = [&](const Host& each) {
+            return &each != &*master && site_.can_talk(each.number, master->number);
+        };
+        if (std::ranges::none_of(world_.hosts, is_known)) return;
+
+        announce(fmt::format("switchover on d{}", master->number));
+        switched_ = world_.now;
+        master->daemon->command(dbus::OverrideRouter{"r", dbus::RouterAction::switchover});
+    }
+
+    void restart(Host& host) {
+        if (!host.daemon || !host.daemon->is_idle() || !is_settled()) return;
+
+        const bool reloads = random_.chance(30);
+        announce(fmt::format("{} on d{}", reloads ? "reload" : "restart", host.number));
+        host.downtime = world_.delay(site_.has_witness ? 500ms : 2s);
+        host.daemon->handle(reloads ? director::Signal::reload : director::Signal::restart);
+        watch(8s);
+    }
+
+    void pause() {
+        if (!is_settled() || (site_.has_witness && !kDisturbsWitness)) return;
+
+        const auto length = world_.delay(kLongestPause);
+        announce("all networks pause for " + to_string(length));
+        is_paused_ = true;
+        wire();
+        watch(length);
+        is_paused_ = false;
+        wire();
+    }
+
+    // etcd 3.4.23 revokes leases after a stall of its leader's disk.
+    void disturb_etcd() {
+        if (random_.chance(50)) {
+            announce("etcd revokes all leases");
+            world_.etcd.revoke_all();
+            return;
+        }
+
+        announce("etcd does not answer for 2 s");
+        for (auto& host : world_.hosts)
+            host.without_etcd_until = std::max(host.without_etcd_until, world_.now + 2s);
+    }
+
+    // ---- the property -------------------------------------------------------------------------------------
+
+    [[nodiscard]] bool is_settled() const { return world_.now > std::max(changed_, switched_) + kAfterServers; }
+
+    [[nodiscard]] Service service_of(const Host& host) const {
+        const int services = site_.services_of(host.number);
+        return {services, services != 0 && !site_.has(heavy_tracker, host.number)};
+    }
+
+    // How well the director would serve as the master.
+    [[nodiscard]] Service ability_of(const Host& host) const {
+        const bool gets_clients = !site_.has(expired_token, host.number) || world_.provider.target == host.number;
+        return site_.may_hold(host.number) && gets_clients ? service_of(host) : Service{};
+    }
+
+    // Returns the holder that gets the clients, or null. With several it returns the worst.
+    [[nodiscard]] const Host* serving() const {
+        const Host* worst = nullptr;
+        for (const auto& host : world_.hosts) {
+            const bool is_routed = !site_.is_cloud || world_.provider.target == host.number;
+            if (!holds(host) || !site_.reaches_clients(host.number) || !is_routed) continue;
+            if (worst == nullptr || service_of(host) < service_of(*worst)) worst = &host;
+        }
+        return worst;
+    }
+
+    // Whether nobody can know that this director would serve better.
+    [[nodiscard]] bool is_excused(const Host& better) const {
+        // Only another claim could show that a refused one would work now, and that puts the master's clients at risk.
+        if (serving() != nullptr && world_.now < refused_at_[better.number] + kClaimMemory) return true;
+
+        // A holder that cannot talk with it stands in the way if it gets clients, if its adverts arrive, or if it has the
+        // lease or the address of the cloud.
+        return std::ranges::any_of(world_.hosts, [&](const Host& host) {
+            if (&host == &better || !holds(host) || site_.can_talk(host.number, better.number)) return false;
+            return site_.reaches_clients(host.number) || site_.reaches_etcd(host.number) ||
+                   world_.reaches(host, better, 0) || world_.provider.target == host.number;
+        });
+    }
+
+    void check_served(const Host* master, const Service& best) {
+        const auto present = master != nullptr ? service_of(*master) : Service{};
+        const auto is_needed = [&](const Host& host) { return ability_of(host) == best && !is_excused(host); };
+        const auto needed = std::ranges::find_if(world_.hosts, is_needed);
+        const bool is_short = present < best && needed != world_.hosts.end();
+        if (!is_short) served_well_ = world_.now;
+        if (!is_short || master != nullptr) served_at_all_ = world_.now;
+
+        // A provider limits the rate of requests, so a claim that has failed is not repeated at once.
+        const auto since = changed_ + (has_refused_claim_ ? kLongestClaimPause : 0s);
+        if (world_.now > std::max(served_at_all_, since) + kFailover)
+            world_.fail(*needed, "it can serve, but for 6 s no client has reached a master");
+        if (world_.now > std::max(served_well_, since) + kAfterServers)
+            world_.fail(*needed, "for 15 s it could have served better than the master");
+    }
+
+    // A master that has been the best for long gives way only to the operator, or to a higher priority.
+    void check_undisturbed(const Host* master) {
+        if (steady_ != nullptr && world_.now < able_since_[steady_->number] + kAfterServers) steady_ = nullptr;
+        const auto* former = steady_;
+        if (master != nullptr) steady_ = master;
+        if (former == nullptr) return;
+
+        // Without a witness, a director that cannot talk with the master must take it for dead.
+        const auto is_apart = [&](const Host& host) {
+            return &host != former && host.daemon && !site_.can_talk(host.number, former->number);
+        };
+        if (!site_.has_witness && std::ranges::any_of(world_.hosts, is_apart)) able_since_[former->number] = world_.now;
+        if (former == master) return;
+
+        // Nobody can know that a token has expired before a claim has failed.
+        const auto tries_in_vain = [this](const Host& host) {
+            return holds(host) && site_.has(expired_token, host.number);
+        };
+        if (std::ranges::any_of(world_.hosts, tries_in_vain) || std::ranges::count_if(world_.hosts, holds) > 1) {
+            steady_ = nullptr;
+            return;
+        }
+
+        const auto priority_of = [this](const Host& host) {
+            const int configured = host.number == world_.preferred ? 150 : 100;
+            return configured - (site_.has(light_tracker, host.number) ? 5 : 0) -
+                   (site_.has(heavy_tracker, host.number) ? 60 : 0);
+        };
+        if (master == nullptr) {
+            if (world_.now > served_ + kLongestGap) world_.fail(*former, "it can serve, but is interrupted");
+        } else if (service_of(*master) < service_of(*former) && is_settled()) {
+            world_.fail(*former, "it has left the address to a director that serves worse");
+        } else if (world_.now > switched_ + kFailover && priority_of(*master) <= priority_of(*former) &&
+                   is_unforced()) {
+            world_.fail(*former, "it can serve, but has lost the address");
+        }
+    }
+
+    // Whether the trackers have had their present results for long enough to compare priorities.
+    [[nodiscard]] bool is_unforced() const {
+        return !last_action_.contains("tracker") || world_.now > changed_ + kFailover;
+    }
+
+    void watch(Duration time) {
+        for (const auto end = world_.now + time; world_.now < end;) {
+            world_.wait(std::min(kSample, end - world_.now));
+
+            Service best;
+            for (auto& host : world_.hosts) {
+                follow_drain(host);
+                if (holds(host) && world_.provider.refused.contains(host.number)) refused_at_[host.number] = world_.now;
+                const bool should_run = !site_.has(power_off, host.number) && !site_.has(stopped, host.number);
+                if (should_run && !host.daemon && host.downtime > 1h) world_.start(host);
+                best = std::max(best, ability_of(host));
+            }
+            for (const auto& host : world_.hosts)
+                if (best == Service{} || ability_of(host) != best) able_since_[host.number] = world_.now;
+
+            const auto* master = serving();
+            check_served(master, best);
+            check_undisturbed(master);
+            if (master == nullptr) continue;
+            served_ = world_.now;
+            has_served_.insert(master->number);
+        }
+    }
+
+    Random random_;
+    World world_;
+    Site site_;
+    std::vector<Fault::Kind> kinds_;
+    std::string last_action_;
+    bool is_paused_ = false;
+    bool has_refused_claim_ = false;       // before the last fault or repair
+    std::set<std::size_t> has_served_{0};  // these know a client
+
+    // By director, start of lvsd and check: the coming verdict, and its number.
+    std::map<std::tuple<const Host*, std::uint64_t, model::CheckId>, std::pair<bool, int>> verdicts_;
+
+    Time changed_{}, switched_{};                      // the last fault or repair, and the last switchover
+    Time served_{}, served_at_all_{}, served_well_{};  // the last two also count while nobody could do better
+    std::array<Time, 3> refused_at_{};                 // by director: when the cloud last refused it as a master
+    std::vector<Time> able_since_;                     // since then no director could have served better
+    const Host* steady_ = nullptr;                     // the last master
+};
+
+}  // namespace lvs::sim
+
+int main(int argc, char** argv) {
+    return lvs::sim::run_program<lvs::sim::Availability>(argc, argv);
+}
