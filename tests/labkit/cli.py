@@ -281,7 +281,9 @@ def _add_bench(commands) -> None:
     parser.add_argument("name", nargs="?", metavar="NAME")
     parser.add_argument("--json", action="store_true", help="results as JSON on stdout")
     parser.add_argument(
-        "--record", action="store_true", help="put the results into docs/performance.md; for " "kernel and layer7"
+        "--record",
+        action="store_true",
+        help="put the results into docs/performance.md; for kernel, layer7, availability and soak",
     )
     parser.set_defaults(function=lambda options: bench.run(options.name, options.json, options.record))
 

@@ -50,6 +50,19 @@ def kept():
 
 
 @contextmanager
+def preferred_session():
+    """This session gets the processors before the sessions of the daemons that it starts, where the host allows that."""
+    nice = _nice_of(_group("self"))
+    with suppress(OSError):
+        _group("self").write_text("-15")
+    try:
+        yield
+    finally:
+        with suppress(OSError):
+            _group("self").write_text(nice)
+
+
+@contextmanager
 def real_time():
     """This thread runs before all ordinary processes, where the host allows that."""
     with kept():

@@ -95,7 +95,7 @@ class AddressTrace:
 
 def cut(cluster, *ways: tuple[str, str], link: int = 0) -> None:
     """The bridge of that link drops all frames from the first node of each pair to the second. It replaces the former cuts."""
-    rules = "".join(f'iifname "{source}.{link}" oifname "{target}.{link}" drop\n' for source, target in ways)
+    rules = "".join(f'iifname "{source}.*" oifname "{target}.*" drop\n' for source, target in ways)
     text = (
         f"flush ruleset\ntable bridge cuts {{\nchain forward {{\ntype filter hook forward priority 0\n{rules}}}\n}}\n"
     )

@@ -4,12 +4,13 @@
     HELP = "one line: what is measured"
     def run(ctx) -> list[dict]: ...
 
-A row is one line of the result, the same keys in every row; numbers with their unit in the key ("gap_ms"). ctx is
+A row is one line of the result, and rows with the same keys make a table; numbers with their unit in the key ("gap_ms"). ctx is
 the Context below. Programs of the tree come from ctx.program(NAME). Benchmarks that need IPVS call ctx.vm(), which runs a command in a machine and returns its stdout.
 
     performance.py   the page of the results
 """
 
+import itertools
 import json
 import os
 import subprocess
@@ -84,10 +85,14 @@ def run(name: str | None, as_json: bool, record: bool) -> int:
 
 
 def print_table(title: str, rows: list[dict]) -> None:
-    columns = list(rows[0]) if rows else []
+    print(f"\n{title}")
+    for columns, table in itertools.groupby(rows, key=list):
+        _print_rows(columns, list(table))
+
+
+def _print_rows(columns: list[str], rows: list[dict]) -> None:
     cells = [columns] + [[_cell(row.get(column)) for column in columns] for row in rows]
     widths = [max(len(line[index]) for line in cells) for index in range(len(columns))]
-    print(f"\n{title}")
     for line in cells:
         print("  " + "  ".join(cell.rjust(width) for cell, width in zip(line, widths)))
 

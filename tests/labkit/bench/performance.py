@@ -51,13 +51,13 @@ HEADLINES = {
     VISIT: "µs of processor time for a whole HTTPS visit",
     IDLE: "KB for an idle HTTP/2 connection",
 }
-BENCHMARKS = ("kernel", "layer7", "soak")
+BENCHMARKS = ("kernel", "layer7", "soak", "availability")
 
 
 def record(name: str, rows: list[dict]) -> None:
-    """Rows that this run has left out stay as they are, except those of a soak."""
+    """Rows that this run has left out stay as they are, except those of a soak and of `availability`."""
     known = json.loads(RECORD.read_text())
-    if name == "soak":
+    if name in ("soak", "availability"):
         known.pop(name, None)
     for row in rows:
         title = next(iter(row.values()))
@@ -65,7 +65,8 @@ def record(name: str, rows: list[dict]) -> None:
             known.setdefault(name, {})[title.partition(" at ")[0] if title.startswith("p99") else title] = row | {
                 "day": str(datetime.date.today())
             }
-    known["versions"] = _versions()
+    if name != "availability":  # its rows have its versions
+        known["versions"] = _versions()
     RECORD.write_text(json.dumps(known, indent=1) + "\n")
     README.write_text(readme(known, README.read_text()))
     PAGE.write_text(page(known))
@@ -149,9 +150,43 @@ def _table(titles: list[str], rows) -> str:
     return "\n".join(f"| {' | '.join(map(_cell, line))} |" for line in lines)
 
 
+def _availability(rows: list[dict]) -> str:
+    if not rows:
+        return "No run is recorded yet."
+
+    def of_each_program(row: dict, ending: str) -> list:
+        return [row[f"{program}_{ending}"] for program in ("lvsd", "witness", "peer")]
+
+    def by_kind(title: str, ending: str) -> str:
+        return _table(
+            [title, "faults", "lvsd", "with a witness", "the peer"],
+            ([row["kind"], row["faults"], *of_each_program(row, ending)] for row in rows if "kind" in row),
+        )
+
+    targets = _table(
+        ["", "found", "goal", ""],
+        (
+            [row["target"], row["found"], row["goal"], "met" if row["met"] else "**missed**"]
+            for row in rows
+            if "target" in row
+        ),
+    )
+    versions = ", ".join(f"{row['program']} {row['version']}" for row in rows if "version" in row)
+    paragraphs = [
+        targets,
+        by_kind("seconds without service, in sum", "unserved_s"),
+        "<details><summary>Lost sessions, and two holders</summary>",
+        by_kind("sessions lost, of one in each fault", "sessions"),
+        by_kind("seconds with two holders, in sum", "two_s"),
+        "</details>",
+        f"These figures are from {rows[0]['day']}, with {versions}.",
+    ]
+    return "\n\n".join(paragraphs)
+
+
 def page(known: dict) -> str:
     found, soak = results(known), known["soak"]
-    days = sorted({row["day"] for name in BENCHMARKS for row in known[name].values()})
+    days = sorted({row["day"] for name in ("kernel", "layer7", "soak") for row in known[name].values()})
 
     def module(prefix: str) -> str:
         return _table(
@@ -198,6 +233,7 @@ def page(known: dict) -> str:
             ["", "unit", "lvsd", "the best peer", "ratio"],
             ([each.title, each.unit, *each.cells()] for each in found.values() if each.is_lost()),
         ),
+        availability=_availability(list(known.get("availability", {}).values())),
         minutes=total("seconds") // 60,
         events=total("events"),
         failovers=total("failovers"),

@@ -21,6 +21,7 @@ SHORT = {
     "active": {},
     "active_fullnat": {},
     "active_moves": {},
+    "availability": {"LVSD_BENCH_ROUNDS": "1", "LVSD_BENCH_STALLS": "1"},
     "checks": {"LVSD_BENCH_PARTS": "native", "LVSD_BENCH_SECONDS": "1"},
     "cluster": {},
     "control": {"LVSD_BENCH_SERVICES": "100", "LVSD_BENCH_SKIP": "vm"},

@@ -29,6 +29,15 @@ def test_a_lost_row_is_among_the_losses():
     assert performance.VISIT not in losses(0.9)
 
 
+def test_a_missed_target_of_availability_is_shown():
+    def availability(is_met: bool) -> str:
+        row = {"target": "two holders", "found": "7 of 10", "goal": "0", "met": is_met, "day": "2027-01-04"}
+        return section(performance.page(KNOWN | {"availability": {"two holders": row}}), "Availability")
+
+    assert "| two holders | 7 of 10 | 0 | **missed** |" in availability(False)
+    assert "missed" not in availability(True)
+
+
 def test_the_release_on_which_lvsd_compares_worse_counts():
     assert performance.worst_pair(dict(zip(performance.PROXIES, (10, 20, 12, 9, 8, 30)))) == (9, 8)
     assert performance.worst_pair({"lvsd/12": 1, "HAProxy/12": 2, "nginx/12": "-"}) == (1, 2)
