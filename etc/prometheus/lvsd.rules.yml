@@ -273,7 +273,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "a certificate on {{ $labels.instance }} cannot be used or expires within 14 days"
+          summary: "a certificate on {{ $labels.instance }} cannot be used or expires soon"
           description: "lvsctl status names the file and the reason. lvsd reads a new file within seconds."
 
       - alert: LvsdAcmeFailing

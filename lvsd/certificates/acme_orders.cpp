@@ -9,6 +9,7 @@
 #include "lvsd/base/messages.hpp"
 #include "lvsd/certificates/certificates.hpp"
 #include "lvsd/config/model/acme.hpp"
+#include "lvsd/net/tls/expiry.hpp"
 
 namespace lvs::director {
 namespace {
@@ -376,8 +377,8 @@ void AcmeOrders::inquire(Time now, cluster::ReplicatedSet& set, const TlsFacts& 
 
 // ---- each update ------------------------------------------------------------------------------------------
 
-// A renewal may fail for some minutes without an alert. But it is an alert for any reason when half of its time has
-// passed.
+// A renewal may fail for some minutes without an alert. But it is an alert for any reason when the certificate expires
+// soon.
 void AcmeOrders::describe(Time now) {
     shown_.clear();
     failure_.clear();
@@ -401,7 +402,7 @@ void AcmeOrders::describe(Time now) {
             shown.expires = wall_time_of(info.expires);
             shown.director = host.served->value.director_name;
             if (span_of(info.begins - wall_) > minutes(1)) fault = "its certificate is not valid yet; check the clock";
-            if (info.expires - wall_ < (info.expires - info.begins) / 6)
+            if (tls::expires_soon(info.begins, info.expires, wall_))
                 fault = fmt::format("its certificate {}{}{}", info.expires < wall_ ? "has expired" : "expires soon",
                                     shown.error.empty() ? "" : "; ", shown.error);
         }

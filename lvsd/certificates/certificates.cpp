@@ -7,15 +7,26 @@
 
 #include "lvsd/base/host.hpp"
 #include "lvsd/config/model/route_match.hpp"
+#include "lvsd/net/tls/expiry.hpp"
 
 namespace lvs::director {
 namespace {
 
-std::string expiry_fault(std::int64_t seconds_left) {
-    constexpr std::int64_t kSecondsPerDay = 86400, kWarnDays = 14;
-    if (seconds_left < 0) return "the certificate has expired; clients warn their users or refuse it";
+// The words change only once a day, because each new fault is an event.
+std::string expiry_in_words(std::int64_t seconds_left) {
+    constexpr std::int64_t kSecondsPerDay = 86400;
+    if (seconds_left < 0) return "has expired";
+
     const auto days = seconds_left / kSecondsPerDay;
-    return days < kWarnDays ? fmt::format("the certificate expires in {} days", days) : "";
+    if (days == 0) return "expires within a day";
+    return fmt::format("expires in {} {}", days, days == 1 ? "day" : "days");
+}
+
+std::string expiry_fault(const tls::CertificateInfo& info, std::int64_t wall) {
+    if (!tls::expires_soon(info.begins, info.expires, wall)) return {};
+
+    const auto* consequence = info.expires < wall ? "; clients warn their users or refuse it" : "";
+    return "the certificate " + expiry_in_words(info.expires - wall) + consequence;
 }
 
 std::string folder_of(const std::string& path) {  // with its slash
@@ -119,7 +130,7 @@ void CertificateFiles::update_faults() {
                                               : "there is no such file; one director of a cluster must have it");
 
     for (const auto& [path, file] : files_)
-        add(path, file.fault.empty() ? expiry_fault(file.info.expires - now_) : file.fault);
+        add(path, file.fault.empty() ? expiry_fault(file.info, now_) : file.fault);
     for (const auto& [path, name] : gone_)
         add(path, fmt::format("the file is gone, and {} has no other; lvsd still uses its text", name));
 }

@@ -4,6 +4,7 @@
 #include "lvsd/certificates/tls.hpp"
 #include "lvsd/status/alerts.hpp"
 
+#include <fmt/core.h>
 #include <gmock/gmock.h>
 
 namespace lvs::director {
@@ -340,6 +341,22 @@ TEST_F(Pair, TheFileOfACandidateLetsTheOtherAcceptItAndGoesIfUnused) {
     EXPECT_TRUE(errors().empty());
     settle(2h);
     EXPECT_THAT(b_.set.all<SharedFile>(), IsEmpty());
+}
+
+TEST_F(Pair, TheAlertComesInTheLastSixthOfALifeAndInItsLastTwoWeeks) {
+    const auto alert_with = [this](std::int64_t life, std::int64_t left) {
+        auto& certificate = a_.disk["/tls/a.pem"] = file(fmt::format("{} of {}", left, life));
+        certificate.info.expires = wall() + left;
+        certificate.info.begins = certificate.info.expires - life;
+        settle();
+        return b_.problem(status::Cause::certificate);
+    };
+
+    EXPECT_EQ(alert_with(6 * kOneDay, 6 * kOneDay), "");
+    EXPECT_EQ(alert_with(6 * kOneDay, kOneDay + 60), "");
+    EXPECT_THAT(alert_with(6 * kOneDay, kOneDay - 60), HasSubstr("expires within a day"));
+    EXPECT_EQ(alert_with(3650 * kOneDay, 15 * kOneDay), "");
+    EXPECT_THAT(alert_with(3650 * kOneDay, 14 * kOneDay - 60), HasSubstr("expires in 13 days"));
 }
 
 TEST_F(Pair, ATicketKeyEncryptsOnlyWhenSharedAndIsErasedLater) {
