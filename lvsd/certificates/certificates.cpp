@@ -135,6 +135,14 @@ void CertificateFiles::update_faults() {
         add(path, fmt::format("the file is gone, and {} has no other; lvsd still uses its text", name));
 }
 
+std::vector<std::string> CertificateFiles::witness_faults(std::int64_t wall) const {
+    std::vector<std::string> faults;
+    for (const auto& [key, info] : witness_)
+        if (tls::expires_soon(info.begins, info.expires, wall))
+            faults.push_back(fmt::format("`{}` of [cluster.witness] {}", key, expiry_in_words(info.expires - wall)));
+    return faults;
+}
+
 std::set<std::string> CertificateFiles::names(const model::VirtualService& service, Validity validity) const {
     constexpr std::int64_t kWeek = std::int64_t{7} * 86400;
     std::set<std::string> valid_names;

@@ -104,6 +104,12 @@ public:
     // Returns "certificate PATH: ..." for each fault at the last read.
     [[nodiscard]] const std::set<std::string>& faults() const { return faults_; }
 
+    // Returns true if [cluster.witness] names a certificate or an authority.
+    [[nodiscard]] bool has_witness_files() const { return !witness_.empty(); }
+
+    // Returns a sentence for each file of [cluster.witness] that expires soon. `wall` is in seconds since 1970.
+    [[nodiscard]] std::vector<std::string> witness_faults(std::int64_t wall) const;
+
 private:
     friend class CertificateReader;
     friend class SharedFiles;
@@ -122,6 +128,7 @@ private:
     std::map<std::string, File> files_;
     std::map<std::string, std::vector<std::string>> found_;  // by pattern
     std::map<std::string, std::string> gone_;  // removed files that are still in use, each with a name that needs it
+    std::map<std::string, tls::CertificateInfo> witness_;  // by the key of [cluster.witness] that names the file
 };
 
 // The errors of a reload from `before` to `next`: one for each service that would lose its certificate or come without

@@ -151,6 +151,7 @@ bool Tls::update(Time now, std::int64_t wall, cluster::ReplicatedSet& set, TlsFa
 
     tickets_.update(now, set, facts_, ends_tls);
     describe(events);
+    witness_faults_ = local.witness_faults(wall);
 
     auto served = served_names(config, files());
     for (const auto& service : config.services)
@@ -159,7 +160,7 @@ bool Tls::update(Time now, std::int64_t wall, cluster::ReplicatedSet& set, TlsFa
     served_.set(served);
 
     seen_ = tls_generation(set);
-    const bool was_used = std::exchange(is_used_, ends_tls || seen_ != 0);
+    const bool was_used = std::exchange(is_used_, ends_tls || seen_ != 0 || local.has_witness_files());
     deadline_ = is_used_ ? std::min(orders_.deadline(), now + until_next_date(set, wall)) : Time::max();
     // The facts of the next update say whether the new items have arrived.
     if (set.generation() != before) deadline_ = now;
@@ -210,6 +211,8 @@ std::map<std::string, status::WallTime> Tls::expiries() const {
 void Tls::add_problems(status::Problems& out) const {
     if (!faults_.value.empty()) out.push_back({status::Cause::certificate, *faults_.value.begin()});
     add_error(out, status::Cause::acme, orders_.failure());
+    for (const auto& fault : witness_faults_)
+        out.push_back({status::Cause::witness_certificate, fault});
 }
 
 // A file that is about to expire gives way only to a valid certificate.

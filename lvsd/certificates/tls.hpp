@@ -82,7 +82,8 @@ public:
     // certificate is left out. A file that was never usable has the time 0.
     [[nodiscard]] std::map<std::string, status::WallTime> expiries() const;
 
-    // Appends at most two problems: the first fault of a file, and the first failure of ACME that needs an alert.
+    // Appends the first fault of a file, the first failure of ACME that needs an alert, and each file of the witness
+    // that expires soon.
     void add_problems(status::Problems& out) const;
 
 private:
@@ -102,6 +103,7 @@ private:
     Versioned<proxy::Challenges> challenges_;
     Versioned<std::set<std::string>> faults_;  // events have reported them
     std::vector<status::Certificate> shown_;
+    std::vector<std::string> witness_faults_;
 };
 
 }  // namespace lvs::director

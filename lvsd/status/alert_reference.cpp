@@ -47,7 +47,8 @@ constexpr std::array kAlertMeanings{
                  "lvsd cannot listen on the port of a service, usually because another program has it."},
     AlertMeaning{AlertKind::sync, "Connections are not synchronised, so a failover would break them."},
     AlertMeaning{AlertKind::own_certificate,
-                 "A certificate of this director must be replaced. `lvsctl certificates` lists them."},
+                 "A certificate of a service, or one for the witness, must be replaced. `lvsctl certificates` lists "
+                 "those of the services."},
     AlertMeaning{AlertKind::no_certificate, "The clients of a service get no valid certificate."},
     AlertMeaning{AlertKind::proxy,
                  "lvsd-proxy cannot open a file or a socket that it needs, or has reached its limit of open files."},

@@ -58,6 +58,7 @@ enum class Cause : std::uint8_t {
     sync,
     sync_exposed,
     certificate,
+    witness_certificate,
     no_certificate,  // subject: the service
     acme,
     proxy_resource,

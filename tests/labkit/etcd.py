@@ -47,6 +47,11 @@ class Authority:
         added = [word for each in ("basicConstraints=CA:FALSE", *extensions) for word in ("-addext", each)]
         return self._make(name, subject, "-CA", "ca.pem", "-CAkey", "ca.key", *added), self.folder / f"{name}.key"
 
+    def expire(self, certificate: Path) -> None:
+        """Replaces the certificate with one that has the same key, and has expired."""
+        command = ["openssl", "x509", "-in", certificate, "-signkey", certificate.with_suffix(".key"), "-days", "-1"]
+        certificate.write_bytes(subprocess.run(command, check=True, capture_output=True).stdout)
+
     def client_keys(self, subject: str = "/O=lvsd") -> str:
         """A new client certificate, always in the same files, for [cluster.witness]."""
         certificate, key = self.issue("client", subject)

@@ -114,6 +114,23 @@ bool CertificateReader::reload(CertificateFiles& files, std::int64_t wall_ns) {
     return has_changed;
 }
 
+void CertificateReader::read_witness(CertificateFiles& files, const std::optional<model::Witness>& witness) {
+    files.witness_.clear();
+    if (!witness) return;
+
+    const auto certificates_in = [](const auto& file) {
+        return file.text ? tls::describe_certificates(*file.text) : std::vector<tls::CertificateInfo>();
+    };
+
+    // A chain ends with the first of its certificates that expires.
+    if (const auto chain = certificates_in(witness->certificate); !chain.empty())
+        files.witness_["certificate"] = std::ranges::min(chain, {}, &tls::CertificateInfo::expires);
+
+    // A former authority may stay in the file beside its successor.
+    if (const auto authorities = certificates_in(witness->ca); !authorities.empty())
+        files.witness_["ca"] = std::ranges::max(authorities, {}, &tls::CertificateInfo::expires);
+}
+
 // Only a reload may take the last certificate from a host name, because it has a plan and a guard.
 void CertificateReader::restore_removed(const CertificateFiles& before, CertificatesRead& now) {
     const auto lost = before.names_without(now.files);

@@ -17,6 +17,9 @@ public:
     // of files or a ctime has changed. It never fails: an unusable file gets a fault, and retains its last usable text.
     static bool reload(CertificateFiles& files, std::int64_t wall_ns);
 
+    // Records the dates of the witness's `certificate` and `ca` in `files`. The configuration has their texts.
+    static void read_witness(CertificateFiles& files, const std::optional<model::Witness>& witness);
+
     CertificateReader(asio::io_context& loop, std::function<void(CertificatesRead)> on_read)
         : on_read_(std::move(on_read)), blocking_worker_(loop), timer_(loop) {}
 

@@ -60,6 +60,13 @@ std::int64_t seconds_of(const ASN1_TIME* time) {
     return std::int64_t{days} * 86400 + seconds;
 }
 
+CertificateInfo info_of(X509* certificate) {
+    return {.names = names_of(certificate),
+            .issuer = issuer_of(certificate),
+            .begins = seconds_of(X509_get0_notBefore(certificate)),
+            .expires = seconds_of(X509_get0_notAfter(certificate))};
+}
+
 // OpenSSL 3.0 needs fifteen times as long to set up a decoder as to decode a key, so each thread keeps one.
 TlsKey key_for(const X509* certificate, std::string_view text) {
     thread_local EVP_PKEY* decoded = nullptr;
@@ -103,10 +110,7 @@ Result<Certificate> read_certificate(std::string_view text) {
     Certificate certificate{.first = std::move(chain.front()),
                             .chain = {std::make_move_iterator(chain.begin() + 1), std::make_move_iterator(chain.end())},
                             .key = key_for(first, text),
-                            .info = {.names = names_of(first),
-                                     .issuer = issuer_of(first),
-                                     .begins = seconds_of(X509_get0_notBefore(first)),
-                                     .expires = seconds_of(X509_get0_notAfter(first))}};
+                            .info = info_of(first)};
     if (!certificate.key) return wrong("no private key in PEM format is in the file, or it has a passphrase");
     if (X509_check_private_key(first, certificate.key.get()) != 1)
         return wrong("the private key does not belong to the first certificate");
@@ -118,6 +122,16 @@ Result<Certificate> read_certificate(std::string_view text) {
 
     ERR_clear_error();
     return certificate;
+}
+
+std::vector<CertificateInfo> describe_certificates(std::string_view text) {
+    const auto chain = pem::read_chain(text);
+
+    std::vector<CertificateInfo> infos;
+    infos.reserve(chain.certificates.size());
+    for (const auto& each : chain.certificates)
+        infos.push_back(info_of(each.get()));
+    return infos;
 }
 
 Result<void> use_certificate(SSL* connection, const Certificate& certificate) {

@@ -35,6 +35,9 @@ struct Certificate {
 // too weak.
 [[nodiscard]] Result<Certificate> read_certificate(std::string_view text);
 
+// Returns the facts of each certificate in the text, up to the first damaged one. The text needs no key.
+[[nodiscard]] std::vector<CertificateInfo> describe_certificates(std::string_view text);
+
 // Makes the connection present this certificate. Fails if OpenSSL refuses a part of it.
 [[nodiscard]] Result<void> use_certificate(SSL* connection, const Certificate& certificate);
 

@@ -120,6 +120,22 @@ def test_check_reads_the_credentials(tmp_path):
     assert "lvsd.toml:3:6: `ca`" in check().stderr
 
 
+@pytest.mark.parametrize("key, name", [("certificate", "client.pem"), ("ca", "ca.pem")])
+def test_credentials_that_expire_are_an_alert_until_they_are_renewed(rig, key, name):
+    authority = Authority(rig.cluster.directory / "ca")
+    text = witness_table("https://192.0.2.9:2379", more=authority.client_keys())
+    file = authority.folder / name
+    fresh = file.read_text()
+    authority.expire(file)
+
+    director = Member(rig.cluster["d1"], web() + text).start()
+    assert f"`{key}` of [cluster.witness] has expired" in wait_alert(director, "own-certificate")
+
+    file.write_text(fresh)
+    director.lvsctl("reload")
+    wait_for(lambda: not director.evidence("own-certificate"), 30, "the alert ends")
+
+
 def test_a_lone_master_finds_etcd_after_a_crash_while_names_do_not_resolve(rig):
     rig.etcd.start()
     address = rig.etcd.node.address()

@@ -144,6 +144,7 @@ ConfigLoaded read_named_files(config::Loaded loaded, const Places& places, Files
     before.sources = std::make_shared<const config::Sources>(std::move(loaded.sources));
     before.cluster = loaded.config->cluster;
     before.certificates.configure(*loaded.config);
+    CertificateReader::read_witness(before.certificates, before.cluster.witness);
     return with_fresh_files({std::move(loaded), false, std::move(before)}, places);
 }
 
