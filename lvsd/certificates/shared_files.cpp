@@ -4,6 +4,8 @@
 #include <tuple>
 #include <utility>
 
+#include "lvsd/base/host.hpp"
+
 namespace lvs::director {
 namespace {
 
@@ -312,8 +314,41 @@ void SharedFiles::offer(Time now, cluster::ReplicatedSet& set, const TlsFacts& f
             spared_[path] = now + (in_use_.patterns_of(path).empty() ? kUnusedLife : kUntilFileIsRead);
 }
 
+void SharedFiles::choose_stand_ins(const cluster::ReplicatedSet& set, const std::set<std::string>& awaited) {
+    stand_ins_.clear();
+    if (awaited.empty()) return;
+
+    const auto merit = [this](const Item& item) {
+        const auto file = in_use_.files_.find(item.value.path);
+        const bool is_in_use = file != in_use_.files_.end() && file->second.text == item.blob->text;
+        return std::tuple(is_in_use, grade_of(in_use_, item.value), item.value.info.expires);
+    };
+    auto items = set.all<SharedFile>();
+    std::erase_if(items,
+                  [this](const Item& item) { return !item.blob || !is_valid_at(item.value.info, in_use_.now_); });
+    std::ranges::stable_sort(items, std::greater(), merit);
+
+    std::map<std::string, const Item*> best;  // by a name in the certificate
+    for (const auto& item : items)
+        for (const auto& name : item.value.info.names)
+            best.emplace(name, &item);
+
+    for (const auto& host : awaited)
+        for (const auto& name : {host, wildcard_of(host)})
+            if (const auto found = best.find(name); found != best.end()) stand_ins_.emplace(host, *found->second);
+}
+
+cluster::Blob SharedFiles::stand_in(const std::string& host) const {
+    const auto found = stand_ins_.find(host);
+    return found == stand_ins_.end() ? nullptr : found->second.blob;
+}
+
 void SharedFiles::erase_unused(Time now, cluster::ReplicatedSet& set, const TlsFacts& facts,
-                               const CertificateFiles& local) {
+                               const CertificateFiles& local, bool is_forced) {
+    std::set<cluster::ItemId> needed;
+    for (const auto& [host, item] : stand_ins_)
+        needed.insert(item.id);
+
     const auto paths = by_path(set);
     std::map<std::string, Time> spared;
     set.erase_if<SharedFile>([&](const Item& item) {
@@ -321,6 +356,7 @@ void SharedFiles::erase_unused(Time now, cluster::ReplicatedSet& set, const TlsF
         if (!item.blob) return false;  // a member may still have it
         if (file.owner != facts.id) return is_orphan(file, facts) && is_superseded(item, paths, facts, local);
         if (local.files_.contains(file.path) || in_use_.gone_.contains(file.path)) return false;
+        if (needed.contains(item.id) && !is_forced) return false;
 
         auto until = local.patterns_of(file.path).empty() ? now + kUnusedLife : now;
         if (const auto found = spared_.find(file.path); found != spared_.end()) until = found->second;
@@ -342,11 +378,12 @@ void SharedFiles::erase_overwritten(cluster::ReplicatedSet& set, const TlsFacts&
 }
 
 void SharedFiles::update(Time now, std::int64_t wall, cluster::ReplicatedSet& set, const TlsFacts& facts,
-                         CertificateFiles local) {
+                         CertificateFiles local, const std::set<std::string>& awaited) {
+    const bool is_forced = missing_ == MissingFiles::remove_also_overwritten;
     local.now_ = wall;
     mark_lost_files(set, facts, local);
     if (facts.is_settled) publish(now, set, facts, local, {});  // a rank must exceed those of the other directors
-    if (missing_ == MissingFiles::remove_also_overwritten) erase_overwritten(set, facts, local);
+    if (is_forced) erase_overwritten(set, facts, local);
 
     auto next = merged(by_path(set), facts, local, has_begun_ ? missing_ : MissingFiles::retain);
     // A director with a wrong clock may have replaced a valid item with an invalid one.
@@ -362,6 +399,7 @@ void SharedFiles::update(Time now, std::int64_t wall, cluster::ReplicatedSet& se
     }
 
     in_use_ = std::move(next);
+    choose_stand_ins(set, awaited);
     missing_ = MissingFiles::retain;
     has_begun_ = true;
 
@@ -370,7 +408,7 @@ void SharedFiles::update(Time now, std::int64_t wall, cluster::ReplicatedSet& se
     known_paths_.clear();
     for (const auto& [path, file] : local.files_)
         if (!file.text.empty()) known_paths_.insert(path);
-    erase_unused(now, set, facts, local);
+    erase_unused(now, set, facts, local, is_forced);
 }
 
 }  // namespace lvs::director

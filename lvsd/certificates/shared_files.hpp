@@ -14,6 +14,8 @@
 // An orphan is an item whose file is lost, although nobody has removed it: its director was rebuilt, restored or
 // removed, or a worse certificate has overwritten it. It serves while it is valid. A successor erases it; no clock
 // does. A forced reload erases it only on the director where it was overwritten.
+//
+// An item also stays while it stands in for a certificate that ACME has yet to get, whatever has become of its file.
 #pragma once
 
 #include <tuple>
@@ -50,9 +52,9 @@ public:
     void on_reload(MissingFiles missing) { missing_ = missing; }
 
     // Shares this director's files, and chooses the files to use. `local` has the files of the configuration in force.
-    // `wall` is in seconds since 1970.
-    void update(Time now, std::int64_t wall, cluster::ReplicatedSet& set, const TlsFacts& facts,
-                CertificateFiles local);
+    // `wall` is in seconds since 1970. `awaited` has the hosts for which ACME is on, and has no valid certificate.
+    void update(Time now, std::int64_t wall, cluster::ReplicatedSet& set, const TlsFacts& facts, CertificateFiles local,
+                const std::set<std::string>& awaited);
 
     // Adds the files of a configuration that is not in force yet to `set`. It skips the paths that update() shares
     // already.
@@ -64,6 +66,9 @@ public:
 
     // Returns the files that the last update() has chosen, from all directors.
     [[nodiscard]] const CertificateFiles& in_use() const { return in_use_; }
+
+    // Returns the text of a valid file for an awaited host, even if no pattern names it any more; null if there is none.
+    [[nodiscard]] cluster::Blob stand_in(const std::string& host) const;
 
 private:
     using Item = cluster::Item<SharedFile>;
@@ -88,7 +93,9 @@ private:
     void publish(Time now, cluster::ReplicatedSet& set, const TlsFacts& facts, const CertificateFiles& local,
                  const std::set<std::string>& except);
     void mark_lost_files(cluster::ReplicatedSet& set, const TlsFacts& facts, const CertificateFiles& local);
-    void erase_unused(Time now, cluster::ReplicatedSet& set, const TlsFacts& facts, const CertificateFiles& local);
+    void choose_stand_ins(const cluster::ReplicatedSet& set, const std::set<std::string>& awaited);
+    void erase_unused(Time now, cluster::ReplicatedSet& set, const TlsFacts& facts, const CertificateFiles& local,
+                      bool is_forced);
     [[nodiscard]] CertificateFiles merged(Paths paths, const TlsFacts& facts, const CertificateFiles& local,
                                           MissingFiles missing) const;
     static void use(CertificateFiles& files, const Item& item);
@@ -99,6 +106,7 @@ private:
                                                     const SharedFile& lost);
 
     CertificateFiles in_use_;
+    std::map<std::string, Item> stand_ins_;               // by host
     std::set<std::string> known_patterns_, known_paths_;  // the local ones, when they were last shared
     std::map<std::string, Time> spared_;                  // by path: until when an unused item stays
     std::set<cluster::ItemId> written_;  // the items that this lvsd has added, or has found in its state directory

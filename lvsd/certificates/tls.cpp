@@ -140,7 +140,7 @@ bool Tls::update(Time now, std::int64_t wall, cluster::ReplicatedSet& set, TlsFa
 
     const auto before = set.generation();
     const bool ends_tls = std::ranges::any_of(config.services, &model::VirtualService::ends_tls);
-    files_.update(now, wall, set, facts_, local);
+    files_.update(now, wall, set, facts_, local, awaited_hosts(config));
 
     std::set<std::string> hosts;
     for (const auto& service : config.services)
@@ -156,7 +156,7 @@ bool Tls::update(Time now, std::int64_t wall, cluster::ReplicatedSet& set, TlsFa
     auto served = served_names(config, files());
     for (const auto& service : config.services)
         for (const auto& host : hosts_served_by_acme(config.acme, service))
-            served = mixed(served + hash_of(service.name + ' ' + host));
+            served = mixed(served + hash_of(service.name + ' ' + host) + text_of(host)->hash);
     served_.set(served);
 
     seen_ = tls_generation(set);
@@ -215,6 +215,19 @@ void Tls::add_problems(status::Problems& out) const {
         out.push_back({status::Cause::witness_certificate, fault});
 }
 
+std::set<std::string> Tls::awaited_hosts(const model::Config& config) const {
+    std::set<std::string> hosts;
+    for (const auto& service : config.services)
+        for (auto& host : model::acme_hosts(config.acme, service))
+            if (!orders_.has_valid(host)) hosts.insert(std::move(host));
+    return hosts;
+}
+
+cluster::Blob Tls::text_of(const std::string& host) const {
+    const auto stand_in = files_.stand_in(host);
+    return stand_in && !orders_.has_valid(host) ? stand_in : orders_.text_of(host);
+}
+
 // A file that is about to expire gives way only to a valid certificate.
 std::vector<std::string> Tls::hosts_served_by_acme(const model::Acme& acme,
                                                    const model::VirtualService& service) const {
@@ -222,7 +235,7 @@ std::vector<std::string> Tls::hosts_served_by_acme(const model::Acme& acme,
     const auto without_file = uncovered_hosts(acme, service, files(), CertificateFiles::Validity::present);
     std::erase_if(out, [&](const std::string& host) {
         if (orders_.has_valid(host)) return false;
-        return !orders_.text_of(host) || std::ranges::count(without_file, host) == 0;
+        return !text_of(host) || std::ranges::count(without_file, host) == 0;
     });
     return out;
 }
@@ -242,7 +255,7 @@ std::vector<proxy::Service> Tls::complete(std::vector<proxy::Service> services, 
         for (auto& file : texts)
             std::erase_if(file.names, is_taken);
         for (const auto& host : hosts)
-            texts.push_back({orders_.text_of(host)->text, {host}});
+            texts.push_back({text_of(host)->text, {host}});
     }
 
     if (auto own = challenge_service(config); !own.addresses.empty()) services.push_back(std::move(own));

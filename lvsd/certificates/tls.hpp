@@ -87,6 +87,10 @@ public:
     void add_problems(status::Problems& out) const;
 
 private:
+    // Returns the hosts for which ACME is on, and had no valid certificate at the last update().
+    [[nodiscard]] std::set<std::string> awaited_hosts(const model::Config& config) const;
+    // Returns the host's certificate by ACME, or the file that stands in for it; null if there is neither.
+    [[nodiscard]] cluster::Blob text_of(const std::string& host) const;
     [[nodiscard]] std::vector<std::string> hosts_served_by_acme(const model::Acme& acme,
                                                                 const model::VirtualService& service) const;
     void describe(std::vector<events::Event>& events);

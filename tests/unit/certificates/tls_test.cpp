@@ -64,7 +64,8 @@ struct Side {
         std::vector<proxy::Service> services(1);
         services.front().name = "site";
         services.front().tls.certificates = tls.files().texts(config.services.front());
-        return tls.complete(services, config).front().tls.certificates.at(0).pem;
+        const auto texts = tls.complete(services, config).front().tls.certificates;
+        return texts.empty() ? "nothing" : texts.front().pem;
     }
     [[nodiscard]] std::string problem(status::Cause cause) const {
         status::Problems all;
@@ -482,6 +483,46 @@ TEST_F(Pair, AcmeTakesOverBeforeAFileExpires) {
     EXPECT_EQ(a_.served(), "short");
     settle(2min);
     EXPECT_EQ(a_.served(), "file");
+}
+
+TEST_F(Pair, AFileThatAcmeReplacesServesUntilItsSuccessorIsThere) {
+    a_.disk["/tls/a.pem"] = file("file");
+    settle();
+
+    a_.config = b_.config = site({});
+    a_.tls.on_reload(now_);
+    settle(3s);
+    fail_order({"refused"});
+    settle(3h);
+    EXPECT_EQ(a_.served() + b_.served(), "filefile");
+
+    restart(a_);
+    EXPECT_EQ(a_.served() + b_.served(), "filefile");
+
+    (void)a_.tls.renew(a_.set, "");
+    issue("issued");
+    EXPECT_EQ(a_.served() + b_.served(), "issuedissued");
+}
+
+TEST_F(Pair, ADeletedFileWaitsForAcmeUnlessTheReloadIsForced) {
+    a_.config.services.front().acme = true;
+    a_.disk = {{"/tls/a.pem", file("file")}, {"/tls/z.pem", file("z", "z.example.org")}};
+    const auto beside_files = [this] {
+        std::vector<proxy::Service> services(1);
+        services.front().name = "site";
+        const auto texts = a_.tls.complete(services, a_.config).front().tls.certificates;
+        return texts.empty() ? "nothing" : texts.front().pem;
+    };
+    settle();
+
+    a_.disk.erase("/tls/a.pem");
+    a_.tls.on_reload(now_);
+    settle(3h);
+    EXPECT_EQ(beside_files(), "file");
+
+    a_.tls.on_reload(now_, MissingFiles::remove_also_overwritten);
+    settle();
+    EXPECT_EQ(beside_files(), "nothing");
 }
 
 TEST_F(Pair, SlowHooksLeaveRoomForOtherHosts) {
