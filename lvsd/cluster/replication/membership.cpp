@@ -231,12 +231,27 @@ void Replica::update_key(Time now) {
     if (chosen == nullptr || (!chosen->value.is_active && !is_stored_by_all(Topic::shared, chosen->id))) return;
 
     new_key_ = chosen->value.key;
+    replaced_key_ = settings_.key;
     for (auto& [id, connection] : connections_)  // the connected members get this key, so their connections stay
         if (connection.peer != 0) connection.secret = secret_of(new_key_);
 
     if (chosen->value.is_active) return;
     shared().erase_if<NextKey>([](const auto&) { return true; });
     shared().add(now, NextKey{new_key_, secret_, true});
+}
+
+// While the file has the replaced key, only a NextKey leads a restart to the one in use. The other members cannot know
+// that, so this director adds the item again when they erase it.
+void Replica::retain_unwritten_key(Time now) {
+    if (is_key_written() || replaced_key_ != settings_.key) return;
+
+    const NextKey needed{new_key_, secret_of(settings_.key), true};
+    for (const auto& item : shared().all<NextKey>()) {
+        if (!item.value.is_active || item.value.replaces != needed.replaces) continue;
+        if (item.value.key == needed.key) return;
+        shared().erase(item.id);
+    }
+    shared().add(now, needed);
 }
 
 // Ends the tokens and connections of the former key. One that has not named its director yet may belong to a removed

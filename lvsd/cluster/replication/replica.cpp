@@ -225,6 +225,7 @@ void Replica::update(Time now) {
     std::erase_if(tokens_, [now](const auto& token) { return token.second <= now; });
     read_members();
     update_key(now);
+    retain_unwritten_key(now);
     use_key();
 
     if (!is_on())

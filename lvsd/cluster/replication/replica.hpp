@@ -287,6 +287,7 @@ private:
     void leave_original();
     void on_welcome(const Welcome& welcome);
     void update_key(Time now);
+    void retain_unwritten_key(Time now);
     void use_key();
     [[nodiscard]] std::string random_text(std::size_t bytes);    // in hexadecimal
     [[nodiscard]] bool is_key(const std::string& secret) const;  // the key's, or that of the next key
@@ -316,6 +317,7 @@ private:
     std::set<DirectorId> removed_;
     std::vector<Item<NextKey>> next_keys_;
     std::string new_key_, used_key_, secret_;  // secret_ belongs to used_key_
+    std::optional<std::string> replaced_key_;  // the file had it when a NextKey last came into use
     std::uint64_t key_generation_ = 0;
     std::map<std::string, Time> tokens_;  // their secrets, and when they expire
     std::vector<DirectorId> newcomers_;

@@ -154,6 +154,37 @@ TEST_F(ReplicaTest, TheOperatorCanPutTheFormerKeyBack) {
     }
 }
 
+TEST_F(ReplicaTest, AKeyThatCannotBeWrittenOutlivesARestart) {
+    const auto key_after_restart = [this](const std::string& in_file) {
+        Replica restarted{1, "another seed"};
+        restarted.restore(Topic::shared, now, replica.shared().state(now));
+        restarted.configure(now, {.name = "a", .key = in_file, .port = 8849});
+        restarted.update(now);
+        return restarted.key();
+    };
+    const auto erase_as_another_member = [this] {
+        replica.shared().erase_if<NextKey>([](const auto&) { return true; });
+        step();
+    };
+    now += 1min;
+
+    for (int rekeys = 0; rekeys < 2; ++rekeys) {
+        const auto next = replica.change_key(now);
+        replica.on_stored(Topic::shared, replica.shared().version());
+        step();
+        step();
+        ASSERT_EQ(replica.key(), next);
+        EXPECT_EQ(key_after_restart("the key"), next);
+
+        erase_as_another_member();
+        EXPECT_EQ(key_after_restart("the key"), next);
+    }
+
+    replica.configure(now, {.name = "a", .key = "the operator's key", .port = 8849});
+    erase_as_another_member();
+    EXPECT_EQ(key_after_restart("the operator's key"), "the operator's key");
+}
+
 TEST_F(ReplicaTest, ARemovedMemberDoesNotGetTheNextKey) {
     ASSERT_TRUE(greet("the key"));
     replica.remove(now, 2);
