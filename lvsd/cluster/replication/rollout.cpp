@@ -12,8 +12,8 @@ constexpr Duration kWriteTimeout = std::chrono::seconds(10);
 
 }  // namespace
 
-Rollout::Rollout(Time now, Replica& replica, Prepare prepare, const std::vector<MemberStatus>& members)
-    : prepare_(std::move(prepare)), deadline_(now + (is_dry_run() ? kDryRunTimeout : kPlanTimeout)) {
+Rollout::Rollout(Time now, Replica& replica, Prepare prepare, const std::vector<MemberStatus>& members, Quorum quorum)
+    : prepare_(std::move(prepare)), quorum_(quorum), deadline_(now + (is_dry_run() ? kDryRunTimeout : kPlanTimeout)) {
     for (const auto& member : members) {
         directors_.push_back(
             {member.id, member.name, replica.epoch(member.id), member.is_connected ? Outcome::asked : Outcome::absent});
@@ -25,6 +25,7 @@ Rollout::Rollout(Time now, Replica& replica, Prepare prepare, const std::vector<
 void Rollout::on_vote(DirectorId from, Vote vote) {
     const auto director = std::ranges::find(directors_, from, &Director::id);
     if (vote.revision != revision().id || director == directors_.end() || stage_ > Stage::switching) return;
+    if (director->result == Outcome::absent) return;
 
     if (is_dry_run()) {
         director->result = vote.refusal.empty() ? Outcome::accepted : Outcome::refused;
@@ -40,6 +41,7 @@ void Rollout::on_vote(DirectorId from, Vote vote) {
 }
 
 void Rollout::update(Time now, Replica& replica) {
+    if (stage_ == Stage::planning && quorum_ == Quorum::partial) skip_lost_members(now, replica);
     if (is_dry_run()) {
         collect_votes(now, replica);
         return;
@@ -57,6 +59,14 @@ void Rollout::update(Time now, Replica& replica) {
     }
     if (stage_ == Stage::switching) switch_next(now, replica);
     if (stage_ == Stage::writing) check_written(now, replica);
+}
+
+// The lvsd-link of a frozen lvsd holds its connections, so only the timeout shows that loss.
+void Rollout::skip_lost_members(Time now, const Replica& replica) {
+    for (auto& each : directors_) {
+        if (each.id == replica.id() || each.result != Outcome::asked) continue;
+        if (now >= deadline_ || replica.epoch(each.id) != each.epoch) each.result = Outcome::absent;
+    }
 }
 
 void Rollout::collect_votes(Time now, Replica& replica) {
@@ -124,9 +134,10 @@ void Rollout::check_written(Time now, const Replica& replica) {
     if (!waits || now >= deadline_) stage_ = Stage::ended;
 }
 
+// A skipped member has got the files, too, and would wait for its turn.
 void Rollout::finish(Replica& replica) const {
     for (const auto& each : directors_)
-        if (each.result != Outcome::absent) replica.send(each.id, Finish{revision().id});
+        replica.send(each.id, Finish{revision().id});
 }
 
 }  // namespace lvs::cluster

@@ -8,6 +8,8 @@
 //
 // A refusal, a lost connection or a timeout before the commit ends the rollout. A director that has switched then finds
 // that it does not run the head of its history, and goes back. So does one that loses the coordinator, or restarts.
+// A partial rollout goes on without a member that it loses during `planning`. A later loss may be the fault of the new
+// files, so it ends every rollout.
 //
 // A dry run ends after `planning`, with the votes of all directors.
 #pragma once
@@ -35,11 +37,13 @@ public:
         Vote plan{};
     };
 
+    enum class Quorum : std::uint8_t { all_asked, partial };
+
     // Sends `prepare` to the connected ones of `members`. This director has the files already, and only votes.
-    Rollout(Time now, Replica& replica, Prepare prepare, const std::vector<MemberStatus>& members);
+    Rollout(Time now, Replica& replica, Prepare prepare, const std::vector<MemberStatus>& members, Quorum quorum);
 
     // Records a director's answer to Prepare or Switch. A refusal sets failure(), except in a dry run. It ignores a
-    // vote for another revision, from a stranger, or after the switching.
+    // vote for another revision, from a stranger or an absent member, or after the switching.
     void on_vote(DirectorId from, Vote vote);
 
     // Advances the rollout: it notices timeouts and lost connections, sends Switch and Finish, and commits.
@@ -67,6 +71,7 @@ public:
 
 private:
     enum class Stage : std::uint8_t { planning, switching, writing, ended };
+    void skip_lost_members(Time now, const Replica& replica);
     void collect_votes(Time now, Replica& replica);
     void check_directors(Time now, const Replica& replica);
     void switch_next(Time now, Replica& replica);
@@ -74,6 +79,7 @@ private:
     void finish(Replica& replica) const;
 
     Prepare prepare_;
+    Quorum quorum_;
     std::vector<Director> directors_;
     Stage stage_ = Stage::planning;
     DirectorId switching_ = 0;

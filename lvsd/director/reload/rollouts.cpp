@@ -171,7 +171,10 @@ bool Rollouts::begin(Time now, Reload& reload) {
                              reload.base,
                              !reload.applies(),
                              reload.purpose == Reload::Purpose::rollback};
-    rollouts_.push_back({cluster::Rollout(now, cluster_.replica(), std::move(prepare), members), *reload.id});
+
+    using enum cluster::Rollout::Quorum;
+    const auto quorum = command.rollout.scope == Scope::partial && !witness_needs_all(reload) ? partial : all_asked;
+    rollouts_.push_back({cluster::Rollout(now, cluster_.replica(), std::move(prepare), members, quorum), *reload.id});
     if (!absent.empty())
         rollouts_.back().refusals.push_back({cluster_.replica().name(), absent + "nothing would change. " + remedy});
     reload.id.reset();
@@ -256,9 +259,13 @@ bool Rollouts::has_left(Time now, Reload& reload) const {
 }
 
 // An absent member would go on with the former witness. And without its promise, a mistake in the new one is an outage.
+bool Rollouts::witness_needs_all(const Reload& reload) const {
+    return !reload.command.force &&
+           !is_same_witness(engine_.config().cluster.witness, reload.next(config_).cluster.witness);
+}
+
 std::string Rollouts::objection_to_witness(const Reload& reload) const {
-    if (reload.command.force || is_same_witness(engine_.config().cluster.witness, reload.next(config_).cluster.witness))
-        return {};
+    if (!witness_needs_all(reload)) return {};
     const auto absentees = absentees_text(cluster_.replica().members());
     if (absentees.empty()) return {};
     return absentees +

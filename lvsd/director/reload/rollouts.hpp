@@ -78,6 +78,9 @@ public:
     void end_dry_run(const Reload& reload, const std::string& objection);
 
 private:
+    // Returns true if the reload changes the witness without --force, so that no member may be absent.
+    [[nodiscard]] bool witness_needs_all(const Reload& reload) const;
+
     struct Coordinated {
         cluster::Rollout rollout;
         RequestId id{};

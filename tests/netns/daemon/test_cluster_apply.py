@@ -100,6 +100,22 @@ def test_a_member_that_is_away_stops_an_apply_and_catches_up_after_partial(rig):
     assert_calm(first, second)
 
 
+@pytest.mark.long
+def test_a_frozen_member_does_not_stop_a_partial_apply_and_catches_up(rig):
+    """Its lvsd-link holds the connection, so the apply waits 45 s for its plan."""
+    first, second = rig.members()
+    second.process.send(signal.SIGSTOP)
+    first.config.write_text(config(2))
+
+    applying = first.node.start("apply", ["lvsctl", "--socket", first.socket, "apply", "--partial"])
+    wait_for(lambda: "d2" in applying.output(), 90, "the apply ends")
+    second.process.send(signal.SIGCONT)
+
+    assert "d2: cannot be reached, and catches up" in applying.output()
+    wait_for(lambda: second.config.read_text() == config(2) and weights(first, second) == [2, 2], 20, "it catches up")
+    assert_calm(first, second)
+
+
 @pytest.mark.parametrize("victim", ["coordinator", "master"])
 def test_all_go_back_if_a_director_fails_during_an_apply(rig, victim):
     """d1 is master and comes last. It is stopped once it has accepted, while d3 is stopped."""
