@@ -20,6 +20,12 @@ RevisionId id_of(const History::Entry& entry) {
     return entry.revision.id;
 }
 
+void add_confirmation(Time now, ReplicatedSet& set, RevisionId revision) {
+    if (const auto all = set.all<Confirmation>(); all.size() >= kMaxConfirmations)
+        set.erase(std::ranges::min_element(all, {}, &Item<Confirmation>::added)->id);
+    set.add(now, Confirmation{revision});
+}
+
 }  // namespace
 
 Blob blob_of(const Bundle& bundle) {
@@ -68,6 +74,14 @@ const History::Entry* History::head(Time now) const {
 
 const History::Entry* History::firm_head() const {
     return head(Time::max() - Duration(1));
+}
+
+const History::Entry* History::unconfirmed_shared(Time now) const {
+    for (const auto& entry : std::views::reverse(entries_)) {
+        if (!entry.lapses()) break;
+        if (!entry.revision.is_local && !entry.has_lapsed(now)) return &entry;
+    }
+    return nullptr;
 }
 
 const History::Entry* History::entry_of(RevisionId id) const {
@@ -180,6 +194,7 @@ void History::record(Time now, Revision revision, const Blob& files) {
     if (is_new || !contains_shared(head(now)->revision.lineage, revision.lineage)) {
         revision.number = last_number() + 1;
         revision.lineage = child_of(merged(base(now), revision.lineage), files->hash, false);
+        if (const auto* parent = unconfirmed_shared(now)) revision.confirm_within = *parent->lapses() - now;
         insert({std::move(revision), now, files});
     }
     on_written(*head(now));
@@ -194,6 +209,23 @@ void History::record_start(Time now, Revision revision, const Blob& files) {
     record(now, std::move(revision), files);
 }
 
+// The entries that record() has tied to a revision lapse at the same instant. Each gets a Confirmation of its own,
+// because another member may have taken it.
+void History::take_confirmations(Time now, ReplicatedSet& set) {
+    for (const auto& item : set.all<Confirmation>()) {
+        const auto confirmed = std::ranges::find(entries_, item.value.revision, id_of);
+        if (confirmed == entries_.end() || !confirmed->lapses()) continue;
+
+        const auto lapses = confirmed->lapses();
+        for (auto entry = confirmed; entry != entries_.end(); ++entry) {
+            if (entry->lapses() != lapses) continue;
+            if (entry != confirmed) add_confirmation(now, set, entry->revision.id);
+            entry->revision.confirm_within = {};
+        }
+        ++generation_;
+    }
+}
+
 void History::update(Time now, ReplicatedSet& set, DirectorId self) {
     auto revisions = set.all<Revision>();
     std::ranges::sort(revisions, is_older, &Item<Revision>::value);
@@ -206,12 +238,7 @@ void History::update(Time now, ReplicatedSet& set, DirectorId self) {
             receive(now, {item.value, item.added, item.blob});
     }
 
-    for (const auto& [id, added, confirmation, blob] : set.all<Confirmation>()) {
-        const auto entry = std::ranges::find(entries_, confirmation.revision, id_of);
-        if (entry == entries_.end() || !entry->lapses()) continue;
-        entry->revision.confirm_within = {};
-        ++generation_;
-    }
+    take_confirmations(now, set);
 
     set.erase_if<DueRevision>([&](const auto& due) {
         const auto awaits_blob = [&due](const auto& item) { return item.value.id == due.value.revision && !item.blob; };
@@ -238,9 +265,10 @@ void History::offer(Time now, ReplicatedSet& set, DirectorId member) const {
 
 bool History::confirm(Time now, ReplicatedSet& set) const {
     if (entries_.empty() || !head(now)->lapses() || head(now)->has_lapsed(now)) return false;
-    if (const auto all = set.all<Confirmation>(); all.size() >= kMaxConfirmations)
-        set.erase(std::ranges::min_element(all, {}, &Item<Confirmation>::added)->id);
-    set.add(now, Confirmation{head(now)->revision.id});
+
+    add_confirmation(now, set, head(now)->revision.id);
+    if (const auto* parent = unconfirmed_shared(now); parent != nullptr && parent != head(now))
+        add_confirmation(now, set, parent->revision.id);
     return true;
 }
 

@@ -97,6 +97,7 @@ public:
     // those in its lineage, and base().
     // If the head has these files, it only marks them as written, unless the lineage brings a shared ancestor that the
     // head lacks.
+    // Files that replace an unconfirmed revision of all members lapse with it, and are confirmed with it.
     void record(Time now, Revision revision, const Blob& files);
 
     // Calls record() at a start, unless the files are those of an apply that lvsd has not finished.
@@ -125,7 +126,7 @@ public:
     // Makes the head due at a new member, and the revision to which it would lapse.
     void offer(Time now, ReplicatedSet& set, DirectorId member) const;
 
-    // Adds a Confirmation for the head. False: it awaits none.
+    // Adds a Confirmation for the head, and for the revision of all members that it builds on. False: it awaits none.
     [[nodiscard]] bool confirm(Time now, ReplicatedSet& set) const;
 
     // Returns the newest entry that has not lapsed, or else the oldest one; null if the history is empty.
@@ -164,6 +165,9 @@ public:
     [[nodiscard]] std::uint64_t generation() const { return generation_; }  // rises with every change
 
 private:
+    // Returns the revision of all members that awaits a confirmation, if the head is or builds on one; otherwise null.
+    [[nodiscard]] const Entry* unconfirmed_shared(Time now) const;
+    void take_confirmations(Time now, ReplicatedSet& set);
     void insert(Entry entry);
     void receive(Time now, Entry entry);
     void fill_lineages();

@@ -212,6 +212,18 @@ def test_an_apply_that_is_not_confirmed_ends_also_after_a_restart_and_without_th
     assert "not confirmed" in first.lvsctl("history").stdout
 
 
+def test_a_reload_on_one_director_does_not_confirm_an_apply(rig):
+    first, second = rig.members()
+    first.config.write_text(config(2))
+    first.lvsctl("apply", "--confirm", "8s")
+
+    first.accept(config(2, top="# a comment"))
+
+    wait_for(lambda: first.config.read_text() == second.config.read_text() == config(), 30, "both go back")
+    assert weights(first, second) == [1, 1]
+    assert_calm(first, second)
+
+
 def test_a_single_director_has_confirm_and_rollback_too(rig):
     alone = Member(rig.cluster["d1"], config()).start()
     alone.config.write_text(config(2))

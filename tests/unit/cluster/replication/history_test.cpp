@@ -56,6 +56,31 @@ TEST_F(HistoryTest, UnconfirmedRevisionsNeverPushTheLastFirmOneOut) {
     EXPECT_EQ(head(1h), "29");
 }
 
+TEST_F(HistoryTest, EditsOfAnUnconfirmedRevisionLapseWithIt) {
+    roll_out(2, "second", 1min);
+    history.record(now + 10s, {.id = 5}, make_blob("reloaded"));
+    history.record_start(now + 20s, {.id = 6}, make_blob("restarted"));
+
+    EXPECT_EQ(head(59s), "restarted");
+    EXPECT_EQ(head(60s), "first");
+}
+
+TEST_F(HistoryTest, AnEditIsConfirmedTogetherWithItsRevisionOnAnyMember) {
+    roll_out(2, "second", 1min);
+    History other = history;
+    history.record(now + 10s, {.id = 5}, make_blob("reloaded"));
+
+    for (const auto* confirmer : {&history, &other}) {
+        ReplicatedSet confirmations{2};
+        ASSERT_TRUE(confirmer->confirm(now + 20s, confirmations));
+        for (auto each : {history, other}) {
+            const auto before = each.head(now + 20s)->revision.id;
+            each.update(now + 20s, confirmations, kSelf);
+            EXPECT_EQ(each.head(now + 1h)->revision.id, before);
+        }
+    }
+}
+
 TEST_F(HistoryTest, AStartTakesOnlyAnEditForANewRevision) {
     roll_out(2, "second");
     history.propose(make_blob("proposed")->hash);
