@@ -173,6 +173,7 @@ void ClusterAgent::flush(Time now, bool has_rollout, DesiredCluster& desired, Ef
         out.emplace_back(std::move(command));
 
     members_.set(replica_.members());
+    twins_.set(replica_.twins());
     report_forks(now, out);
     update_staleness(now);
 
@@ -387,6 +388,8 @@ void ClusterAgent::describe(Readings& readings) const {
     }
 
     if (replica_.is_clone()) problems.push_back({status::Cause::clone});
+    for (const auto& twin : twins_.value)
+        problems.push_back({status::Cause::twin, to_string(twin.address), twin.name});
     for (const auto& fork : branches_.forks())
         problems.push_back({status::Cause::config_fork, fork_text(fork), fork.member});
     if (is_stale_.value)

@@ -118,8 +118,8 @@ public:
     [[nodiscard]] Deadline deadline_in_any_phase() const override;
     void describe(Readings& readings) const override;
     [[nodiscard]] std::uint64_t generation() const override {
-        return members_.generation + settings_.generation + history_read_.generation + behind_.generation +
-               store_.failure.generation + key_failure_.generation + is_stale_.generation;
+        return members_.generation + twins_.generation + settings_.generation + history_read_.generation +
+               behind_.generation + store_.failure.generation + key_failure_.generation + is_stale_.generation;
     }
 
 private:
@@ -145,6 +145,7 @@ private:
     const std::uint64_t machine_;  // a hash of the machine's identifiers
     cluster::Replica replica_;
     Versioned<std::vector<cluster::MemberStatus>> members_;  // as the status shows them
+    Versioned<std::vector<cluster::Member>> twins_;
     Versioned<ClusterSettings> settings_;
     std::shared_ptr<const cluster::ClientAddresses> client_addresses_;  // null until set_addresses()
     bool shares_ports_ = false;

@@ -71,6 +71,8 @@ constexpr std::array kCauses{
              "lvsctl cluster  # is that a member, and is it cut off? Another cluster needs its own `prefix`"},
     CauseRow{Cause::clone, AlertKind::replication, "this director is a clone, and is no member until it joins",
              "another machine has written its state directory", "lvsctl history  # then see \"Clones\" in cluster.md"},
+    CauseRow{Cause::twin, AlertKind::replication, "two machines run as {1}, with the same name and machine ID",
+             "one of them has the address {0}", "{rename_host}; {restart}  # on the copy, or switch it off"},
     CauseRow{Cause::replication, AlertKind::replication, kNotReplicated, "{0}",
              "lvsctl cluster  # both firewalls must accept the port of [cluster] for TCP, too"},
     CauseRow{Cause::replication_key, AlertKind::replication, kNotReplicated, "{0}", "{2}"},

@@ -31,6 +31,7 @@ enum class Cause : std::uint8_t {
     witness_without_key,
     leased_elsewhere,  // subject: the address; detail: the director
     clone,
+    twin,  // subject: the name; detail: the address of the second machine
     replication,
     replication_key,   // a member has another key
     replication_name,  // a member has the name of this director

@@ -12,6 +12,7 @@ namespace {
 constexpr Duration kFirstPause = std::chrono::milliseconds(100), kLongestPause = std::chrono::seconds(2);
 constexpr Duration kDiscovery = std::chrono::milliseconds(300);  // for the first answers on the cluster link
 constexpr Duration kLongestCatchUp = std::chrono::seconds(3);
+constexpr Duration kTwinShown = 5 * kLongestPause;  // a twin that runs dials again by then
 
 }  // namespace
 
@@ -136,6 +137,7 @@ void Replica::on_hello(Time now, ConnectionId id, const Hello& hello) {
             return each.second.peer == hello.id && each.second.address == address;
         };
         if (std::ranges::none_of(connections_, is_same)) {
+            former->second.twin = Twin{{hello.id, hello.name, address}, now + kTwinShown};
             close(id);
             return;
         }
@@ -223,6 +225,9 @@ void Replica::dial(Time now) {
 
 void Replica::update(Time now) {
     std::erase_if(tokens_, [now](const auto& token) { return token.second <= now; });
+    for (auto& [id, peer] : peers_)
+        if (peer.twin && peer.twin->expires <= now) peer.twin.reset();
+
     read_members();
     update_key(now);
     retain_unwritten_key(now);
@@ -267,6 +272,8 @@ std::optional<Time> Replica::deadline() const {
     auto due = next_dial_.value_or(Time::max());
     for (const auto& [secret, expires] : tokens_)
         due = std::min(due, expires);
+    for (const auto& [id, peer] : peers_)
+        if (peer.twin) due = std::min(due, peer.twin->expires);
     if (started_ && !is_settled_) due = std::min(due, *started_ + (is_discovering_ ? kDiscovery : kLongestCatchUp));
     return due == Time::max() ? std::nullopt : std::optional(due);
 }
@@ -301,6 +308,17 @@ std::vector<DirectorId> Replica::connected() const {
     for (const auto& [id, peer] : peers_)
         if (peer.has_state) out.push_back(id);
     return out;
+}
+
+std::vector<Member> Replica::twins() const {
+    std::vector<Member> found;
+    for (const auto& [id, peer] : peers_)
+        if (peer.twin) found.push_back(peer.twin->member);
+
+    const auto is_own_twin = [this](const Neighbor& each) { return each.is_present && each.member.id == id_; };
+    if (const auto own = std::ranges::find_if(neighbors_, is_own_twin); own != neighbors_.end())
+        found.push_back(own->member);
+    return found;
 }
 
 std::vector<MemberStatus> Replica::members() const {

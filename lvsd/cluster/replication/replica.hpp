@@ -121,7 +121,7 @@ public:
     // it in every step, after the sets are used.
     [[nodiscard]] std::vector<LinkCommand> flush(Time now);
 
-    // Returns when update() is due for a dial, a token or the end of the wait after a start; absent if it is not.
+    // Returns when update() is due for a dial, a token, a twin or the end of the wait after a start; absent if it is not.
     [[nodiscard]] std::optional<Time> deadline() const;
 
     // Returns the port and the secrets of the key, the next keys and the tokens; `clients` stays null. The port is 0
@@ -152,6 +152,10 @@ public:
     // Returns the other members, sorted by name: also absent ones, and the neighbors with the same key. The result
     // is empty while the link is off.
     [[nodiscard]] std::vector<MemberStatus> members() const;
+
+    // Returns the machines that run beside a member or this director with its name and machine ID, each with its own
+    // address. The cluster link shows a twin of this director, and a refused connection that of a member.
+    [[nodiscard]] std::vector<Member> twins() const;
 
     // Returns the other members that are connected and have sent their state.
     [[nodiscard]] std::vector<DirectorId> connected() const;
@@ -247,6 +251,10 @@ private:
         std::string secret;
         DirectorId peer = 0;  // 0: its Hello has not come
     };
+    struct Twin {
+        Member member;
+        Time expires{};  // unless it connects again
+    };
     // Both directors may dial, so there can be several connections. The first one carries our messages, and the end of
     // any one ends all.
     struct Peer {
@@ -257,6 +265,7 @@ private:
         std::array<std::optional<std::uint64_t>, kTopics.size()> sent{};  // generations of the sets
         std::optional<Versions> sent_stored{};
         bool has_state = false;
+        std::optional<Twin> twin{};
     };
     struct Target {
         Time next{};

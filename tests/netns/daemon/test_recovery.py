@@ -258,6 +258,25 @@ def test_a_clone_is_no_member_until_it_joins(cluster, new):
     assert first.status()["services"][0]["servers"][0]["overrides"] == []
 
 
+@pytest.mark.parametrize("original", [0, 1], ids=["of_the_master", "of_the_backup"])
+def test_a_copy_with_the_same_identity_is_an_alert_while_it_runs(cluster, original):
+    members = pair(cluster, ROUTER + SITE)[:2]
+    source, copy = members[original], Member(cluster["d3"], ROUTER + SITE)
+    disk = shutil.copytree(source.state, copy.state, ignore=shutil.ignore_patterns("*.tmp*"))
+    copy.state = source.state  # the path is a part of the identity
+
+    mount = f'mount --bind {disk} {source.state} && exec "$@"'
+    start_with(copy, "unshare", "--mount", "sh", "-c", mount, "sh", name=source.node.name)
+
+    for member in members:
+        wait_for(lambda: f"two machines run as {source.node.name}" in alerts(member, "summary"), 20, "the alert")
+        assert copy.node.address() in alerts(member)
+
+    assert copy.stop() == 0
+    for member in members:
+        wait_for(lambda: "two machines" not in alerts(member, "summary"), 30, "the alert ends")
+
+
 def test_a_renamed_director_stays_a_member_and_a_clone_can_begin_its_own_cluster(cluster):
     first, second, _ = pair(cluster)
     assert second.stop() == 0
