@@ -20,6 +20,7 @@ void Balancer::apply_moves() {
         if (!all_[i]->is_client || all_[i]->forced != Ending::none) continue;
         auto& client = static_cast<ClientConnection&>(*all_[i]);
         const auto action = moves_.action_for(client.local.address);
+        if (action == Move::Action::drain_tunnels && client.config->mode != Mode::http) drain_for_move(client);
         if (action == Move::Action::drain) drain_for_move(client);
         if (action == Move::Action::reset) cut(client);
     }

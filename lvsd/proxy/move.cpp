@@ -39,7 +39,7 @@ bool MoveReader::read(const SharedMemory& memory) {
 }
 
 std::optional<Move::Action> MoveReader::action_for(const IpAddress& address) const {
-    for (const auto action : {Move::Action::reset, Move::Action::drain})
+    for (const auto action : {Move::Action::reset, Move::Action::drain, Move::Action::drain_tunnels})
         if (entries_.contains(move_entry(address, action))) return action;
     return std::nullopt;
 }

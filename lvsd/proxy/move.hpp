@@ -2,7 +2,7 @@
 //
 // Addresses that move to another director. The connections of lvsd-proxy cannot follow them.
 //
-// While an address moves, its listening sockets ignore SYNs. TCP sends them again, and then they reach the next master.
+// The listening sockets of a Move ignore SYNs. TCP sends them again, and then they reach the next master.
 // The workers read the moves from the SharedMemory, so those from before a restart obey, too.
 #pragma once
 
@@ -23,17 +23,18 @@ inline constexpr Duration kMoveDrain = std::chrono::seconds(2);
 
 struct Move {
     enum class Action : std::uint8_t {
-        drain,  // idle connections close, and the others after their requests
-        reset,  // both sides of every connection end at once
+        drain,          // idle connections close, and the others after their requests
+        reset,          // both sides of every connection end at once
+        drain_tunnels,  // as `drain`, but the clients of HTTP services notice nothing
     };
     Action action = Action::drain;
-    std::set<std::uint16_t> ports{};  // lvsd-proxy listens on them
+    std::set<std::uint16_t> ports{};  // their listeners ignore SYNs, and their connections are counted
     friend bool operator==(const Move&, const Move&) = default;
 };
 using Moves = std::map<IpAddress, Move>;
 
-// For each moving address: the connections on which a client may still wait. An absent address is not counted yet.
-using OpenConnections = std::map<IpAddress, std::size_t>;
+// The connections on which a client may still wait, by moving address and port. An absent one is not counted yet.
+using OpenConnections = std::map<IpAddress, std::map<std::uint16_t, std::size_t>>;
 
 // Publishes the moves for all workers. Moves beyond SharedMemory::kMoves are left out.
 void write_moves(SharedMemory& memory, const Moves& moves);

@@ -2,6 +2,7 @@
 #include "lvsd/failover/routers/moves.hpp"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "lvsd/status/snapshot/event_of.hpp"
@@ -12,16 +13,62 @@ namespace {
 // The kernel loses the address a moment after the router's event, and the workers need a moment to see the move.
 constexpr Duration kAfterMove = std::chrono::seconds(1);
 
-std::set<std::uint16_t> proxied_ports(const std::vector<proxy::Service>& services, const IpAddress& address) {
-    std::set<std::uint16_t> out;
-    for (const auto& service : services)
-        for (const auto& at : service.addresses)
-            if (at.address == address || (at.address.is_unspecified() && at.address.family() == address.family()))
-                out.insert(at.port);
-    return out;
+bool listens_on(const Endpoint& listener, const IpAddress& address) {
+    return listener.address == address ||
+           (listener.address.is_unspecified() && listener.address.family() == address.family());
+}
+
+// Returns the number of connections to these ports. Absent: they are not all counted yet.
+std::optional<std::size_t> count_open(const proxy::OpenConnections& open, const IpAddress& address,
+                                      const std::set<std::uint16_t>& ports) {
+    const auto by_port = open.find(address);
+    if (by_port == open.end()) return std::nullopt;
+
+    std::size_t sum = 0;
+    for (const auto port : ports) {
+        if (!by_port->second.contains(port)) return std::nullopt;
+        sum += by_port->second.at(port);
+    }
+    return sum;
 }
 
 }  // namespace
+
+Moves::Ports Moves::Move::all_ports() const {
+    auto all = tunnel_ports;
+    all.insert(http_ports.begin(), http_ports.end());
+    return all;
+}
+
+Moves::Ports Moves::Move::awaited_ports() const {
+    if (stage == Stage::draining_tunnels) return tunnel_ports;
+    if (stage == Stage::draining_http) return http_ports;
+    return all_ports();
+}
+
+proxy::Move Moves::Move::desired() const {
+    using Action = proxy::Move::Action;
+    if (stage == Stage::draining_tunnels) return {Action::drain_tunnels, tunnel_ports};
+    if (stage == Stage::draining_http) return {Action::drain, all_ports()};
+    return {Action::reset, all_ports()};
+}
+
+Moves::Move Moves::Move::gone(Time now) const {
+    return {router, tunnel_ports, http_ports, Stage::gone, now + kAfterMove};
+}
+
+// Returns the first stage of a move. It has no ports if lvsd-proxy does not listen on the address.
+Moves::Move Moves::new_move(const std::string& router, const IpAddress& address) const {
+    Move move{.router = router};
+    for (const auto& service : out_.desired().proxy.value) {
+        auto& ports = service.mode == proxy::Mode::http ? move.http_ports : move.tunnel_ports;
+        for (const auto& listener : service.addresses)
+            if (listens_on(listener, address)) ports.insert(listener.port);
+    }
+
+    if (move.tunnel_ports.empty()) move.stage = Stage::draining_http;
+    return move;
+}
 
 Moves::ByAddress Moves::proxied_addresses(const Names& routers) const {
     ByAddress out;
@@ -30,8 +77,8 @@ Moves::ByAddress Moves::proxied_addresses(const Names& routers) const {
         if (!routers.contains(router.name)) continue;
         for (const auto* list : {&router.addresses, &router.excluded})
             for (const auto& each : *list) {
-                auto ports = proxied_ports(out_.desired().proxy.value, each.address);
-                if (!ports.empty()) out.emplace(each.address, Move{router.name, std::move(ports)});
+                auto move = new_move(router.name, each.address);
+                if (!move.all_ports().empty()) out.emplace(each.address, std::move(move));
             }
     }
     return out;
@@ -52,15 +99,21 @@ void Moves::on_master(const std::string& router, Family family) {
 
 void Moves::on_loss(Time now, const std::string& router, Family family) {
     for (const auto& [address, move] : proxied_addresses({router}))
-        if (address.family() == family) moves_.edit()[address] = {router, move.ports, Stage::gone, now + kAfterMove};
+        if (address.family() == family) moves_.edit()[address] = move.gone(now);
 }
 
 void Moves::advance(Time now, const IpAddress& address, Move& move, const proxy::OpenConnections& open) {
-    const auto counted = open.find(address);
-    const bool is_empty = counted != open.end() && counted->second == 0;
+    const bool is_empty = count_open(open, address, move.awaited_ports()) == 0U;
     if (move.stage >= Stage::drained || (!is_empty && now < move.until)) return;
 
-    if (is_empty || move.stage == Stage::resetting) {
+    if (move.stage == Stage::draining_tunnels) {
+        move.stage = Stage::draining_http;
+        move.until = now + proxy::kMoveDrain;
+        return;
+    }
+
+    const auto remaining = count_open(open, address, move.all_ports());
+    if (remaining == 0U || move.stage == Stage::resetting) {
         move.stage = Stage::drained;
         move.until = Time::max();
         return;
@@ -68,7 +121,7 @@ void Moves::advance(Time now, const IpAddress& address, Move& move, const proxy:
 
     move.stage = Stage::resetting;
     move.until = now + kResetTime;
-    if (counted != open.end()) out_.emit(now, reset_event(move.router, address, counted->second));
+    if (remaining) out_.emit(now, reset_event(move.router, address, *remaining));
 }
 
 void Moves::update(Time now, const Names& leaving, const proxy::OpenConnections& open) {
@@ -83,15 +136,13 @@ void Moves::update(Time now, const Names& leaving, const proxy::OpenConnections&
             advance(now, address, move, open);
             next[address] = move;
         } else if (move.stage == Stage::drained) {
-            next[address] = {move.router, move.ports, Stage::gone, now + kAfterMove};
+            next[address] = move.gone(now);
         }
     }
 
     proxy::Moves desired;
-    for (const auto& [address, move] : next) {
-        const auto action = move.stage == Stage::draining ? proxy::Move::Action::drain : proxy::Move::Action::reset;
-        desired[address] = {action, move.ports};
-    }
+    for (const auto& [address, move] : next)
+        desired[address] = move.desired();
     own_.moves.set(std::move(desired));
     moves_.set(std::move(next));
 }

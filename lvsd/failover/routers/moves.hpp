@@ -2,9 +2,11 @@
 //
 // Ends the connections of lvsd-proxy when their virtual address goes to another director (lvsd/proxy/move.hpp).
 //
-//   a planned move ─► draining ─► resetting ─► drained ─► gone ◄─ an unplanned loss
+//   a planned move ─► draining_tunnels ─► draining_http ─► resetting ─► drained ─► gone ◄─ an unplanned loss
 //
-// The first two stages end with the last connection, or after a fixed time. So nothing can hold a move up for long.
+// The first three stages end with their last connection, or after a fixed time. So nothing can hold a move up for long.
+// A port accepts nobody once its drain has begun. The ports of the TCP proxy and of TLS passthrough begin, because
+// their sessions often use up the whole time. The HTTP services go on as usual meanwhile.
 // Pure. Owner: VirtualRouters.
 #pragma once
 
@@ -45,16 +47,24 @@ public:
     [[nodiscard]] std::uint64_t generation() const { return moves_.generation; }
 
 private:
-    enum class Stage : std::uint8_t { draining, resetting, drained, gone };
+    enum class Stage : std::uint8_t { draining_tunnels, draining_http, resetting, drained, gone };
+    using Ports = std::set<std::uint16_t>;
     struct Move {
         std::string router;
-        std::set<std::uint16_t> ports{};
-        Stage stage = Stage::draining;
+        Ports tunnel_ports{};
+        Ports http_ports{};
+        Stage stage = Stage::draining_tunnels;
         Time until = Time::max();  // the stage ends then
+
+        [[nodiscard]] Ports all_ports() const;
+        [[nodiscard]] Ports awaited_ports() const;  // the stage ends with their last connection
+        [[nodiscard]] proxy::Move desired() const;
+        [[nodiscard]] Move gone(Time now) const;
         friend bool operator==(const Move&, const Move&) = default;
     };
     using ByAddress = std::map<IpAddress, Move>;
 
+    [[nodiscard]] Move new_move(const std::string& router, const IpAddress& address) const;
     [[nodiscard]] ByAddress proxied_addresses(const Names& routers) const;
     [[nodiscard]] ByAddress held_addresses(const Names& routers) const;
     void advance(Time now, const IpAddress& address, Move& move, const proxy::OpenConnections& open);

@@ -272,7 +272,7 @@ void ProxyManager::set_listener_options() const {
     const Moves none;
     for (const auto& [at, socket] : listeners_) {
         // With late binding the SYN comes from our module, which has answered the client already.
-        ignore_syns(socket.get(), at.address, late_.contains(at) ? none : moves_);
+        ignore_syns(socket.get(), at, late_.contains(at) ? none : moves_);
         // IPv4 needs this option to send a reset from an address that the host has lost. But a firewall that diverts
         // packets to transparent sockets would give a listener on all addresses the forwarded connections, too.
         const bool may_divert = is_transparent_ && at.address.is_unspecified();

@@ -8,7 +8,6 @@
 #include <linux/inet_diag.h>
 #include <linux/sock_diag.h>
 
-#include <algorithm>
 #include <cstring>
 #include <utility>
 #include <vector>
@@ -63,7 +62,8 @@ OpenConnections read_open_connections(const Moves& moves) {
     OpenConnections counts;
     std::set<Family> families;
     for (const auto& [address, move] : moves) {
-        counts[address] = 0;
+        for (const auto port : move.ports)
+            counts[address][port] = 0;
         families.insert(address.family());
     }
 
@@ -72,7 +72,8 @@ OpenConnections read_open_connections(const Moves& moves) {
         const auto& found = *static_cast<const inet_diag_msg*>(NLMSG_DATA(&message));
         const auto* bytes = reinterpret_cast<const std::uint8_t*>(found.id.idiag_src);
         const auto move = moves.find(IpAddress::from_bytes({bytes, found.idiag_family == AF_INET ? 4U : 16U}));
-        if (move != moves.end() && move->second.ports.contains(ntohs(found.id.idiag_sport))) ++counts[move->first];
+        const std::uint16_t port = ntohs(found.id.idiag_sport);
+        if (move != moves.end() && move->second.ports.contains(port)) ++counts[move->first][port];
     };
 
     inet_diag_req_v2 request{};
@@ -89,14 +90,22 @@ OpenConnections read_open_connections(const Moves& moves) {
     return counts;
 }
 
+bool has_any(const OpenConnections& open) {
+    for (const auto& [address, by_port] : open)
+        for (const auto& [port, count] : by_port)
+            if (count != 0) return true;
+    return false;
+}
+
 }  // namespace
 
-void ignore_syns(int listener, const IpAddress& address, const Moves& moves) {
+void ignore_syns(int listener, const Endpoint& at, const Moves& moves) {
     std::vector<IpAddress> moving;
-    if (moves.contains(address)) moving.push_back(address);
-    if (address.is_unspecified())
+    if (const auto own = moves.find(at.address); own != moves.end() && own->second.ports.contains(at.port))
+        moving.push_back(at.address);
+    if (at.address.is_unspecified())
         for (const auto& [each, move] : moves)
-            if (each.family() == address.family()) moving.push_back(each);
+            if (each.family() == at.address.family() && move.ports.contains(at.port)) moving.push_back(each);
 
     auto filter = syn_filter(moving);
     const sock_fprog program{static_cast<unsigned short>(filter.size()), filter.data()};
@@ -124,8 +133,7 @@ void ConnectionCounter::count() {
                 [this, generation = generation_](OpenConnections found) {
                     if (generation != generation_) return;
                     open_ = std::move(found);
-                    const auto is_open = [](const auto& entry) { return entry.second != 0; };
-                    if (std::ranges::any_of(open_, is_open)) count_after(kCountInterval);
+                    if (has_any(open_)) count_after(kCountInterval);
                     if (on_change_) on_change_();
                 });
 }

@@ -12,11 +12,11 @@
 
 namespace lvs::proxy {
 
-// From now on, the socket that listens on `address` ignores the SYNs for these moves, and no others. A handshake that
+// From now on, the socket that listens on `at` ignores the SYNs for these moves, and no others. A handshake that
 // has begun goes on.
 // A socket on all addresses ignores every SYN if more than 32 of its addresses move. If the kernel refuses the filter,
 // the socket ignores none, and no error is reported.
-void ignore_syns(int listener, const IpAddress& address, const Moves& moves);
+void ignore_syns(int listener, const Endpoint& at, const Moves& moves);
 
 // Counts the connections of moving addresses again and again. It asks the kernel, because no worker knows of
 // handshakes, of the accept queue, or of a response that waits in a closed socket. Without sock_diag(7) there is no
@@ -28,7 +28,7 @@ public:
     // Forgets the counts, and counts the connections of these moves until none is left. `on_change` follows each count.
     void set_moves(const Moves& moves);
 
-    // Returns the latest count for each moving address. The map is empty before the first count, and after an error.
+    // Returns the latest counts of the moving addresses. The map is empty before the first count, and after an error.
     [[nodiscard]] const OpenConnections& open() const { return open_; }
 
 private:

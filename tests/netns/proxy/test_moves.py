@@ -99,6 +99,13 @@ class Pair:
     def sessions(self):
         return self.session() + self.session(SESSIONS_ON_ALL) + self.session(SESSIONS_ON_ALL, VIP6)
 
+    def ignores_syns(self, port):
+        try:
+            self.client.in_namespace(lambda: socket.create_connection((VIP, port), 0.2)).close()
+        except TimeoutError:
+            return True
+        return False
+
     def https(self, version, link=None):
         context = ssl.create_default_context(cafile=self.certificate)
         context.set_alpn_protocols(["h2" if version is Http2 else "http/1.1"])
@@ -178,10 +185,14 @@ def test_a_planned_move_leaves_nobody_waiting(pair, how):
 
 
 @pytest.mark.full
-def test_a_busy_session_delays_a_move_but_does_not_prevent_it(pair):
-    ends, idle = pair.session(), pair.idle(Http1)
+def test_a_busy_session_delays_a_move_but_no_http_request(pair):
+    ends = pair.session()
     command = pair.first.node.start("hold", ["lvsctl", "--socket", pair.first.socket, "hold"])
-    assert idle.is_closed()
+    soon(lambda: assert_alive(ends) or pair.ignores_syns(SESSIONS), "the move has begun")
+
+    assert not pair.ignores_syns(443)
+    assert "connection" not in pair.idle(Http1).request().result().fields
+
     with pytest.raises(ConnectionError):
         while True:
             assert_alive(ends)
@@ -219,7 +230,8 @@ def test_a_half_open_connection_is_served_and_a_new_one_reaches_the_next_master(
     "end", [Member.restart, lambda member: member.kill() or member.start()], ids=["restart", "crash"]
 )
 def test_the_next_lvsd_calls_a_drain_off(pair, end):
-    _, idle = pair.session(), pair.idle(Http1)
+    idle = pair.idle(Http1)
+    pair.stack.enter_context(pair.connect(443))  # the drain waits for its first request
     pair.first.node.start("failover", ["lvsctl", "--socket", pair.first.socket, "failover"])
     assert idle.is_closed()
     end(pair.first)

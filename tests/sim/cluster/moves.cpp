@@ -1,28 +1,31 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Addresses that move. Every address of lvsd-proxy has a client, which may or may not finish during a drain.
+// Addresses that move. Every port of lvsd-proxy has a client, which may or may not finish during a drain.
 #include <algorithm>
+#include <utility>
 
 #include "tests/sim/cluster/world.hpp"
 
 namespace lvs::sim {
 
 void Proxy::set_moves(const proxy::Moves& moves) {
-    std::erase_if(last_client_ends_, [&moves](const auto& entry) { return !moves.contains(entry.first); });
-    for (const auto& [address, move] : moves) {
-        const auto end = world_.now + 2ms + world_.delay(move.action == proxy::Move::Action::drain ? 4s : 100ms);
-        auto& known = last_client_ends_.try_emplace(address, end).first->second;
-        known = std::min(known, end);
-        world_.at(known, [&host = host_] {
-            if (host.daemon) host.daemon->turn();
-        });
-    }
+    const auto former = std::exchange(last_client_ends_, {});
+    for (const auto& [address, move] : moves)
+        for (const auto port : move.ports) {
+            const Endpoint at{address, port};
+            auto end = world_.now + 2ms + world_.delay(move.action == proxy::Move::Action::reset ? 100ms : 4s);
+            if (former.contains(at)) end = std::min(end, former.at(at));
+            last_client_ends_[at] = end;
+            world_.at(end, [&host = host_] {
+                if (host.daemon) host.daemon->turn();
+            });
+        }
 }
 
 proxy::OpenConnections Proxy::open_connections() const {
     proxy::OpenConnections out;
-    for (const auto& [address, end] : last_client_ends_)
-        out[address] = world_.now < end ? 1 : 0;
+    for (const auto& [at, end] : last_client_ends_)
+        out[at.address][at.port] = world_.now < end ? 1 : 0;
     return out;
 }
 
@@ -38,8 +41,9 @@ std::vector<IpAddress> Proxy::addresses_with_clients(const model::VirtualRouter&
 // A planned move leaves no client behind.
 void World::check_drained(Host& host, const Router& router) {
     const auto open = host.daemon->worker().open_connections();
+    const auto has_client = [](const auto& port) { return port.second != 0; };
     for (const auto& address : host.daemon->worker().addresses_with_clients(router.config))
-        if (!open.contains(address) || open.at(address) != 0)
+        if (!open.contains(address) || std::ranges::any_of(open.at(address), has_client))
             fail(host, "a planned move strands a client of " + to_string(address));
 }
 

@@ -64,7 +64,7 @@ private:
     bool is_detached_ = false;
     std::uint32_t clients_ = 0;
     Time configured_{};
-    std::map<IpAddress, Time> last_client_ends_;  // for each moving address
+    std::map<Endpoint, Time> last_client_ends_;  // for each port of a move
     // lvsd's end.
     std::optional<proxy::SlotTable> slots_;
     std::set<Endpoint> listening_;

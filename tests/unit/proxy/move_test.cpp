@@ -79,6 +79,14 @@ TEST_F(HttpMove, OtherAddressesAndLaterClientsNoticeNothing) {
     EXPECT_THAT(get(later), testing::EndsWith("2\r\n\r\nok"));
 }
 
+TEST_F(HttpMove, ClientsNoticeNothingWhileTunnelsDrain) {
+    auto& client = connect();
+    get(client);
+    begin(Move::Action::drain_tunnels);
+    wait(1s);
+    EXPECT_THAT(get(client), testing::Not(testing::HasSubstr("close")));
+}
+
 TEST_F(TcpMove, OnlyAnIdleSessionIsResetAtOnce) {
     memory->slots[SharedMemory::kNoSlot].deadline = Time::max();
     auto& idle = connect();
@@ -86,7 +94,7 @@ TEST_F(TcpMove, OnlyAnIdleSessionIsResetAtOnce) {
     ASSERT_EQ(servers.size(), 2U);
     wait(kMoveDrain);
     send(busy, "query");
-    begin(Move::Action::drain);
+    begin(Move::Action::drain_tunnels);
     EXPECT_EQ(idle.ending, Ending::reset);
     EXPECT_EQ(servers.front()->ending, Ending::reset);
     wait(1s);
