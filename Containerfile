@@ -18,4 +18,6 @@ RUN apt-get update \
     && rm -rf /tmp/lvsd_*.deb /var/lib/apt/lists/*
 VOLUME /var/lib/lvsd
 HEALTHCHECK --interval=10s --timeout=5s --start-period=30s CMD ["lvsctl", "health"]
+# Without it Docker takes a reload by `docker kill -s HUP` for a stop, and no longer restarts the container.
+STOPSIGNAL SIGTERM
 ENTRYPOINT ["/usr/sbin/lvsd", "--supervise"]

@@ -2,6 +2,7 @@
 """Shared by the tests of virtual routers: two directors, their configuration, and what they hold."""
 
 import json
+import math
 import re
 from collections import defaultdict
 
@@ -42,6 +43,20 @@ def instance(director, router="web", family="ipv4"):
 
 def holds(node, address=VIP):
     return address in node.addresses()
+
+
+def lifetimes(node) -> list[float]:
+    """The seconds that VIP and VIP6 have left, as far as the node has them."""
+    links = json.loads(node.run(["ip", "-j", "address"]).stdout)
+    seconds = [each["valid_life_time"] for link in links for each in link["addr_info"] if each["local"] in (VIP, VIP6)]
+    return [math.inf if each == 0xFFFFFFFF else each for each in seconds]
+
+
+def wait_renewals(node, count):
+    """Waits until the addresses have aged and got their whole lifetime again, `count` times."""
+    for _ in range(count):
+        wait_for(lambda: max(lifetimes(node)) <= 12, 20, "the addresses age", 0.1)
+        wait_for(lambda: min(lifetimes(node)) >= 14, 20, "the addresses are renewed", 0.1)
 
 
 def took_over(director, times, router="web", family="ipv4") -> bool:

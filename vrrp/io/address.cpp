@@ -199,6 +199,7 @@ AddressResult AddressWriter::carry_out(const AddressJob& job) {
         return result;
     }
 
+    if (job.kind == Kind::set_expiry) expires_ = job.expires;
     if (job.kind == Kind::set_grants) grants_ = job.grants;
     if (job.kind == Kind::confirm_grants && grants_) withdrawals_ = grants_->withdrawals;
     if (!job.set) return result;
@@ -278,8 +279,11 @@ void AddressWriter::inherit(AddressSet& set, AddressSet& old_set) {
         }
 }
 
-// In whole seconds. 0: the address has no grant. Absent: it needs none.
+// In whole seconds. 0: the address lacks its grant. Absent: it is permanent.
 std::optional<std::uint32_t> AddressWriter::lifetime_of(const AddressSet& set, std::size_t i) const {
+    // The kernel removes a duplicate that has a lifetime, and we would add it again without end.
+    if (!grants_ && expires_ && !set.plan_.addresses[i].dad)
+        return static_cast<std::uint32_t>(kAddressLifetime.count());
     if (!grants_) return std::nullopt;
     const auto left = std::max(grants_->end_of(set.plan_.needed[i]) - monotonic_now(), Duration{});
     return static_cast<std::uint32_t>(std::chrono::ceil<std::chrono::seconds>(left).count());
@@ -287,7 +291,8 @@ std::optional<std::uint32_t> AddressWriter::lifetime_of(const AddressSet& set, s
 
 // A lifetime begins when the kernel gets it, so such messages go one by one.
 std::vector<int> AddressWriter::add_to_kernel(AddressSet& set, std::size_t from, std::size_t to) {
-    if (!grants_ && mark_ != Mark::metric) return netlink_.batch(std::span(set.add_).subspan(from, to - from));
+    const bool is_permanent = !grants_ && !expires_;
+    if (is_permanent && mark_ != Mark::metric) return netlink_.batch(std::span(set.add_).subspan(from, to - from));
     std::vector<int> errors;
     for (std::size_t i = from; i < to; ++i) {
         const auto lifetime = lifetime_of(set, i);
@@ -369,6 +374,9 @@ void AddressWriter::add(AddressSet& set, AddressSet* old_set, AddressResult& res
     // The old routes go first: the kernel refuses a second route with the same destination and metric, and a removal
     // without a metric could hit the new route.
     if (old_set != nullptr) remove_routes(*old_set, result);
+
+    // An IPv6 route outlives the address that was its source, but has no source from then on.
+    if (result.restored && result.restored->is_v6()) remove_routes(set, result);
     add_routes(set, result);
     result.complete = set.wanted.load();
 }

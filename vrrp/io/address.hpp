@@ -83,7 +83,8 @@ struct AddressJob {
         destroy,
         remove_stray,
         set_grants,
-        renew,  // gives the addresses the lifetime of their grants, and removes those without one
+        set_expiry,
+        renew,  // gives the addresses a new lifetime, and removes those that lack their grant
         confirm_grants,
         sweep,
         sweep_with_routes,
@@ -98,6 +99,7 @@ struct AddressJob {
     std::optional<IpAddress> probed = std::nullopt;         // probe: the address to try
     bool probes_device = false;                             // probe: try to set the device up
     std::shared_ptr<const model::Grants> grants = nullptr;  // set_grants; null: none are needed
+    bool expires = false;                                   // set_expiry: addresses_expire()
 };
 
 struct AddressResult {
@@ -182,6 +184,7 @@ private:
     MacvlanManager devices_;
     std::optional<std::set<std::pair<int, Prefix>>> leftovers_;  // absent: the sweep is over
     std::shared_ptr<const model::Grants> grants_;
+    bool expires_ = false;
     std::uint64_t withdrawals_ = 0;
     Mark mark_ = Mark::none;  // the one that this kernel stores; none: not known yet
     Wakeup jobs_ready_, results_ready_;

@@ -27,7 +27,7 @@ public:
     // Cancels an unfinished addition, and posts the job that removes what lvsd has added. It needs make_set() first.
     void remove();
 
-    // Has a master's addresses follow new grants: each gets the lifetime of its grant, or is removed if it has none.
+    // Gives a master's addresses a new lifetime. With a witness it is that of the grant, and one without is removed.
     void renew();
 
     // Rebuilds the set after a change of the Placement; a master has the kernel follow. Returns true if the router is

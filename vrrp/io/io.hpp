@@ -45,6 +45,8 @@
 //     restart a master stays master if the module's adverts had no gap.
 //   - With grants, an address is in the kernel only while it has one. Its lifetime there ends with the grant, and so do
 //     the module's adverts. That holds even if every process of lvsd is frozen or killed.
+//   - If addresses_expire(), an address that needs no grant has the lifetime kAddressLifetime. The two threads renew it
+//     without the owner.
 //   - A second VrrpService in the same network namespace is refused.
 //
 // Files: service.cpp (the owner's side), router.cpp (the configuration of a router for its machine), thread.cpp (the
@@ -80,6 +82,15 @@ inline constexpr std::uint32_t kMetricMark = 0x6c767364;  // IFA_RT_PRIORITY of 
 inline constexpr std::uint32_t kDeviceMark = 0x6c767364;  // IFLA_GROUP of devices that hold a virtual MAC: "lvsd"
 
 inline constexpr std::size_t kEventCapacity = 4096;
+
+// All addresses that expire are renewed in one burst, and rarely: DNS and NTP servers scan the interfaces after each
+// change, and NTPsec binds no new address while changes come a second apart.
+inline constexpr std::chrono::seconds kAddressLifetime{15};
+inline constexpr std::chrono::seconds kRenewalInterval{5};
+
+// Returns whether the virtual addresses expire even without a witness. By default they do under lvsd-init, because
+// nobody cleans up after that one.
+[[nodiscard]] bool addresses_expire(const model::Global& global, bool is_supervised);
 
 // Returns a hash of the interface, the VRID and the family. It identifies a router across restarts, whatever its name.
 [[nodiscard]] std::uint64_t place_of(const model::VirtualRouter& router, Family family);
@@ -119,6 +130,7 @@ struct VrrpServiceOptions {
     model::Heartbeat* heartbeat = nullptr;
     // The owner has no trackers and no operator: their results and the holds stay as `roles` has them.
     bool is_interim = false;
+    bool is_supervised = false;  // lvsd-init is the parent of this process
 };
 
 class VrrpService {

@@ -55,6 +55,11 @@ struct VrrpService::Impl {
     void end(Command::Kind how, Snapshot now);
 };
 
+bool addresses_expire(const model::Global& global, bool is_supervised) {
+    if (global.expire_addresses == model::ExpireAddresses::supervised) return is_supervised;
+    return global.expire_addresses == model::ExpireAddresses::always;
+}
+
 void Lateness::add(Duration late) {
     const auto place = std::lower_bound(kBounds.begin(), kBounds.end(), late) - kBounds.begin();
     ++classes[static_cast<std::size_t>(place)];
@@ -159,6 +164,7 @@ Result<void> VrrpService::apply(const model::Config& config, const std::set<std:
     }
     command->trackers = config.trackers;
     command->known = std::move(known);
+    command->expires = addresses_expire(config.global, impl_->options.is_supervised);
 
     impl_->send(std::move(command));
     return {};

@@ -94,6 +94,7 @@ void VrrpThread::run() {
         run_trackers();
         announce();
         repeat_announcement();
+        if (renewal_ && *renewal_ <= read_clock()) renew_addresses();
     }
     addresses_.stop();
     on_results();
@@ -132,7 +133,7 @@ Time VrrpThread::read_clock() {
 // Sleeps until an event arrives or the next timer is due, and handles the events.
 void VrrpThread::wait() {
     auto until = next_announcement();
-    for (const auto due : {timers_.next(), next_tracker(), reread_})
+    for (const auto due : {timers_.next(), next_tracker(), reread_, renewal_})
         if (due) until = until ? std::min(*until, *due) : *due;
 
     timespec timeout{};
@@ -392,6 +393,17 @@ void VrrpThread::on_links() {
     links_.forget();
 }
 
+// With a witness, set_grants() renews the addresses.
+void VrrpThread::renew_addresses() {
+    renewal_ = expires_ ? std::optional(now_ + kRenewalInterval) : std::nullopt;
+    if (grants_) return;
+
+    // A renewal would bring an expired address back unnoticed, and so without its routes.
+    on_links();
+    for (auto& [key, instance] : instances_)
+        instance->addresses().renew();
+}
+
 void VrrpThread::on_routes() {
     const auto gone = routes_.read();
     const Time now = now_;
@@ -546,6 +558,11 @@ model::GrantRequest VrrpThread::grant_request() const {
 }
 
 void VrrpThread::apply(Command& command) {
+    // The addresses of a former process or configuration may have another lifetime, or little of it left.
+    if (!former_.empty() || command.expires != expires_) renewal_ = now_;
+    expires_ = command.expires;
+    post({.kind = AddressJob::Kind::set_expiry, .expires = expires_});
+
     const auto& routers = command.routers;
     groups_.clear();  // no group changes state while its members change
     take_trackers(now_, command.trackers, command.known);

@@ -42,6 +42,7 @@ struct Command {
     std::vector<model::Tracker> trackers;                                // apply
     std::set<std::uint32_t> held;                                        // apply
     std::map<std::string, bool> known;                                   // apply
+    bool expires = false;                                                // apply
     std::uint32_t router = 0;                                            // from hold to take_over, garp
     std::string tracker;                                                 // tracker
     bool good = false;                                                   // tracker
@@ -115,6 +116,7 @@ private:
     void run_timers();
     void announce();
     void repeat_announcement();
+    void renew_addresses();
     [[nodiscard]] Pacer& pacer(int index);
     [[nodiscard]] std::optional<Time> next_announcement();
     void regroup();
@@ -172,6 +174,8 @@ private:
     std::vector<SavedRole> former_;                // until the first apply()
     std::shared_ptr<const model::Grants> grants_;  // null: none are needed
     std::uint64_t withdrawals_ = 0;                // the last Grants::withdrawals that the kernel has followed
+    bool expires_ = false;                         // addresses_expire()
+    std::optional<Time> renewal_;                  // when renew_addresses() is due
     std::vector<Watched> trackers_;
     std::vector<WeightedHealth> weighted_;  // scratch
     bool roles_changed_ = false;            // since the router trackers were last updated

@@ -160,6 +160,14 @@ constexpr std::array kGlobal{
                             "files within this time, another director takes over, which breaks the connections of the "
                             "proxy. Raise it, and `restart_lease`, if lvsd starts slowly.",
                      .example = R"("8s")"})),
+    with_impact(Impact::none,
+                member<&Global::expire_addresses>(
+                    {.key = "expire_addresses",
+                     .doc = "Whether the virtual addresses have a lifetime of 15 s, which lvsd renews every 5 s. The "
+                            "kernel then removes them if all processes of lvsd are killed. `supervised` means only "
+                            "under lvsd-init: in a container, with --supervise, and with `lvsd run`. With a witness "
+                            "the addresses always expire, and sooner. Without one, those with `dad` never do.",
+                     .example = R"("never")"})),
 };
 
 constexpr std::array kNotify{

@@ -232,6 +232,8 @@ struct Global {
     Duration restart_lease = std::chrono::seconds(10);  // how long the kernel's state waits for the next lvsd
     // Longer than a restart by systemd after a crash. A failover after it is within the default master-down interval.
     Duration proxy_restart_lease = std::chrono::milliseconds(2500);
+    // Whether the kernel removes the virtual addresses of a killed lvsd by itself.
+    ExpireAddresses expire_addresses = ExpireAddresses::supervised;
     friend bool operator==(const Global&, const Global&) = default;
 };
 

@@ -150,6 +150,14 @@ constexpr auto& words(OnStop) {
     return kOnStops;
 }
 
+enum class ExpireAddresses : std::uint8_t { supervised, always, never };
+inline constexpr std::array kExpireAddresses{Word{ExpireAddresses::supervised, "supervised"},
+                                             Word{ExpireAddresses::always, "always"},
+                                             Word{ExpireAddresses::never, "never"}};
+constexpr auto& words(ExpireAddresses) {
+    return kExpireAddresses;
+}
+
 enum class Active : std::uint8_t { always, master };
 inline constexpr std::array kActives{Word{Active::always, "always"}, Word{Active::master, "master"}};
 constexpr auto& words(Active) {

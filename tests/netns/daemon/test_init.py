@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """lvsd as process 1, without systemd and with few capabilities. release/test_image.py has the image and a real runtime."""
 
+import math
 import os
 import re
 import signal
@@ -9,12 +10,24 @@ import pytest
 
 from labkit.director import Director
 from labkit.paths import ROOT
-from labkit.routers import DIRECTORS, Changes, config, holds, start_steady, wait_holds, wait_resumed
+from labkit.routers import (
+    DIRECTORS,
+    VIP,
+    VIP6,
+    Changes,
+    config,
+    holds,
+    lifetimes,
+    start_steady,
+    wait_holds,
+    wait_renewals,
+    wait_resumed,
+)
 from labkit.waiting import wait_for
 
 ENTER = 'mount -t tmpfs run /run; mount --bind -o ro /proc/sys /proc/sys; exec prlimit --rtprio=0 setpriv --bounding-set "$0" "$@"'
 CAPABILITIES = {"net_admin", "net_raw", "net_bind_service", "setuid", "setgid", "kill"}
-CONFIG = config(150, interval="50ms", more='[global]\nrestart_lease = "60s"')
+CONFIG = config(150, interval="50ms", addresses=(f"{VIP}/24", f"{VIP6}/64"), more='[global]\nrestart_lease = "60s"')
 
 
 class Contained(Director):
@@ -109,6 +122,31 @@ def test_the_next_container_cleans_up_even_if_it_cannot_start(node, master):
     assert holds(node)
     master.config.write_text("wrong")
     assert master.start().exit_status() == 1 and not holds(node)
+
+
+def test_addresses_expire_by_default_only_in_a_container(node, master):
+    wait_for(lambda: len(lifetimes(node)) == 2, 20, "it has both addresses")
+    assert max(lifetimes(node)) <= 15
+    os.kill(master.init(), signal.SIGTERM)
+    master.exit_status()
+
+    Director(node, CONFIG).start()
+    wait_for(lambda: lifetimes(node) == [math.inf] * 2, 20, "both addresses are permanent")
+
+
+@pytest.mark.full
+def test_the_addresses_of_a_killed_container_expire(node, master):
+    os.kill(master.init(), signal.SIGKILL)
+    wait_for(lambda: lifetimes(node) == [], 17, "both addresses have gone")
+
+
+@pytest.mark.full
+def test_the_warden_renews_the_addresses(node, master):
+    changes = Changes(node)
+    os.kill(master.init(), signal.SIGSTOP)  # so no next lvsd starts
+    os.kill(master.daemon(), signal.SIGKILL)
+    wait_renewals(node, 4)
+    assert changes.removed() == []
 
 
 @pytest.mark.full

@@ -24,6 +24,7 @@ expire_nodest_conn = true
 expire_quiescent_template = true
 restart_lease = "10s"
 proxy_restart_lease = "2.5s"
+expire_addresses = "supervised"
 
 [notify]
 events = ["start", "stop", "reload", "reload-refused", "vrrp-state", "vrrp-problem", "service-state", "server-state", "worker-lost", "worker-ready", "ipvs-failed", "ipvs-drift", "override-changed", "service-quorum", "service-panic", "peer-state", "two-masters", "peer-config", "alert"]

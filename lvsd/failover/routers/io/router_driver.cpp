@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 #include <algorithm>
+#include "lvsd/base/io/init.hpp"
 #include "lvsd/base/io/route.hpp"
 #include "lvsd/base/overloaded.hpp"
 #include "lvsd/failover/trackers/self_check.hpp"
@@ -57,7 +58,8 @@ Result<void> RouterDriver::start(const model::Config& config) {
 }
 
 Result<void> RouterDriver::start_thread() {
-    vrrp_.emplace(vrrp::VrrpServiceOptions{.roles = &store_.roles(), .heartbeat = &heartbeat_});
+    vrrp_.emplace(
+        vrrp::VrrpServiceOptions{.roles = &store_.roles(), .heartbeat = &heartbeat_, .is_supervised = has_init()});
     if (auto started = vrrp_->start(); !started) {
         vrrp_.reset();
         return fail_in("start the virtual routers", started.error());

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "lvsd/base/io/fd_link.hpp"
+#include "lvsd/base/io/init.hpp"
 #include "lvsd/base/io/runtime.hpp"
 #include "lvsd/base/io/warden_link.hpp"
 #include "lvsd/config/config.hpp"
@@ -47,6 +48,8 @@ model::Config routers_of(const model::Config& config) {
     model::Config out;
     out.global.track_self_check = config.global.track_self_check;
     out.global.proxy_restart_lease = config.global.proxy_restart_lease;
+    // lvsd-init is not the parent of the warden, so the default would mean `never` there.
+    if (vrrp::addresses_expire(config.global, has_init())) out.global.expire_addresses = model::ExpireAddresses::always;
     out.routers = config.routers;
     out.sync_groups = config.sync_groups;
     for (auto& router : out.routers)
