@@ -192,7 +192,8 @@ class _Run:
         if self.is_plain:
             layer.ensure("features", "ipvs")
         elif self.jobs:
-            layer.ensure("test", "ipvs", *(("servers", "proftpd", "browser", "site") if self._has_slow_tests() else ()))
+            slow = ("servers", "proftpd", "browser", "site", "host-programs") if self._has_slow_tests() else ()
+            layer.ensure("test", "ipvs", *slow)
         for kernel, *options in {job.machine for job in self.jobs if job.machine}:
             if kernel in kernels.DEBIAN:
                 vm.prepare(kernel, dict(options).get("ipvs", "stock"))
