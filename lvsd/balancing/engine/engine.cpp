@@ -16,6 +16,7 @@ void Engine::Impl::on_verdict(Time now, CheckId id, const Verdict& verdict, Chan
     auto& slot = found->second;
     ++generation;
     if (slot.state == Health::unknown) --unknown_checks;
+    if (slot.state != Health::down) slot.fell_after = now - slot.failing_since.value_or(now);
     take_verdict(now, slot, verdict);
 
     for (const auto& [user, service] : slot.users) {
@@ -179,6 +180,11 @@ std::vector<CheckWanted> Engine::checks() const {
 const CheckWanted* Engine::check(CheckId id) const {
     const auto found = impl_->slots.find(id);
     return found == impl_->slots.end() ? nullptr : &found->second.wanted;
+}
+
+Duration Engine::fell_after(CheckId id) const {
+    const auto found = impl_->slots.find(id);
+    return found != impl_->slots.end() && found->second.state == Health::down ? found->second.fell_after : Duration{};
 }
 
 bool Engine::has_verdict(CheckId id) const {

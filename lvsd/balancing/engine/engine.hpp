@@ -546,6 +546,9 @@ public:
     // Returns the check with this id, or null if there is none.
     [[nodiscard]] const CheckWanted* check(CheckId id) const;
 
+    // Returns the time from the check's first failed run to its verdict "down". It is 0 for a check that is not down.
+    [[nodiscard]] Duration fell_after(CheckId id) const;
+
     // Returns whether the check has had a verdict, even an assumed one. It returns false for an unknown id.
     [[nodiscard]] bool has_verdict(CheckId id) const;
 

@@ -251,6 +251,7 @@ void Engine::Impl::note_run(Time now, CheckId id, const Run& run, Changes& out) 
     const auto before = slot.state;
     if (slot.finding.condition == ServerCondition::donor) slot.state = run.passed ? Health::up : Health::down;
     slot.last_run = run;
+    slot.failing_since = run.passed ? std::nullopt : std::optional(slot.failing_since.value_or(run.began));
     slot.found = std::max(slot.found, run.began);
 
     for (const auto& [user, service] : slot.users) {

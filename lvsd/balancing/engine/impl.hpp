@@ -182,6 +182,8 @@ struct CheckSlot {
     model::Finding finding;
     Time found = Time::min();  // `finding` was true at this time
     std::optional<Run> last_run;
+    std::optional<Time> failing_since;  // the start of the first run in the present series of failures
+    Duration fell_after{};              // see Engine::fell_after()
     bool wants_primary = false;
     bool is_ahead = false;  // `state` is up, while the checker still waits for `rise`
     bool is_donor = false;

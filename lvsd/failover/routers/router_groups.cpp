@@ -67,14 +67,16 @@ model::Health health_in_pool(const engine::ServerStatus& server, std::size_t poo
     return fault == server.failed_pools.end() ? model::Health::up : fault->second.health;
 }
 
-// Failed clients make the master check at once, so a backup can be a whole series of runs behind.
+// Another director needs at most a series of runs from our first failed one. Failed clients make the master check at
+// once, so it may have used little of that time. A repair, too, is seen up to one run apart.
 Duration lag_of(const engine::ServerStatus& server, const engine::Engine& engine) {
     auto out = kShortestLag;
     for (const auto id : server.checks)
         if (const auto* wanted = engine.check(id)) {
             const auto& check = wanted->check;
             const auto run = std::max(check.interval, check.timeout) + check.jitter;
-            out = std::max(out, run * std::max(check.rise, check.fall) + check.timeout);
+            const auto series = run * std::max(check.rise, check.fall) + check.timeout;
+            out = std::max({out, series - engine.fell_after(id), run + check.timeout});
         }
     return out;
 }
