@@ -176,9 +176,20 @@ void Machine::obey_grant(Time now, Effects& out) {
         if (ready_ && !config_.grouped) become_master(now, down_reason_, out);
     } else if (state_ == State::master) {
         send(now, 0, out);
-        become_backup(now, Reason::no_lease, config_.interval + skew(), out);
-        has_lost_grant_ = true;
+        fall_silent(now, out);
     }
+}
+
+// It has won the election already. So it goes on with the next grant, unless it hears another master first. But if its
+// grants end again and again, it lets a backup go first.
+void Machine::fall_silent(Time now, Effects& out) {
+    constexpr Duration kRepeated = std::chrono::seconds(30);
+    const bool is_repeated = fell_silent_ && now < *fell_silent_ + kRepeated;
+    fell_silent_ = now;
+
+    become_backup(now, Reason::no_lease, config_.interval + skew(), out);
+    if (!is_repeated) become_ready(out);
+    has_lost_grant_ = true;
 }
 
 // ---- sync groups ------------------------------------------------------------------------------------------
@@ -189,6 +200,9 @@ void Machine::on(Time now, const Promote&, Effects& out) {
 }
 
 void Machine::on(Time now, const Demote&, Effects& out) {
+    // The grants of a group end together, and each member falls silent by itself.
+    if (!policy_.is_granted(now) && (state_ == State::master || has_lost_grant_)) return;
+
     // A ready backup is ready again after this time, unless a master is heard.
     if (ready_) timers_.master_down = now + master_down() + regroup_delay();
     ready_ = false;
@@ -315,7 +329,7 @@ void Machine::resume(Time now, const IpAddress& source, const Role& role, Effect
     if (!is_owner() && now - role.last_sent > 3 * role.interval) {
         listen_first(now, out);
     } else if (!policy_.is_granted(now)) {
-        become_backup(now, Reason::no_lease, config_.interval + skew(), out);
+        fall_silent(now, out);
     } else {
         become_master(now, Reason::resumed, out);
         counters_.became_master = role.became_master;

@@ -181,6 +181,7 @@ void Machine::follow(Time now, const Received& input) {
     master_ = input.source;
     master_priority_ = input.advert.priority;
     ready_ = false;
+    has_lost_grant_ = false;
     down_reason_ = Reason::master_down;
     timers_.master_down = now + master_down();
 }
@@ -244,6 +245,7 @@ void Machine::become_master(Time now, Reason reason, Effects& out) {
     timers_ = {};
 
     ready_ = false;
+    has_lost_grant_ = false;
     policy_.overrides.preempt_suspended = false;
     master_.reset();
     master_interval_ = config_.interval;

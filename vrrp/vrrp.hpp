@@ -643,10 +643,11 @@ public:
     [[nodiscard]] const std::optional<IpAddress>& master() const { return master_; }
 
     // Returns the facts for decide(). It is `ready` only with a grant. A backup also `follows` while it is held, and
-    // after it has lost its grant.
+    // while it is silent for want of its grant.
     [[nodiscard]] Member member() const {
-        return {running_, state_, ready_ && policy_.is_granted(last_),
-                state_ == State::backup && (master_ || held() || has_lost_grant_)};
+        const bool is_granted = policy_.is_granted(last_);
+        const bool is_silent = has_lost_grant_ && !is_granted;
+        return {running_, state_, ready_ && is_granted, state_ == State::backup && (master_ || held() || is_silent)};
     }
 
     [[nodiscard]] Overrides overrides() const { return policy_.overrides; }
@@ -716,6 +717,7 @@ private:
     [[nodiscard]] bool postpone_takeover(Time now);
     void become_ready(Effects& out);
     void obey_grant(Time now, Effects& out);
+    void fall_silent(Time now, Effects& out);
     void expect_advert(Time now, Adverts adverts, Duration interval);
     void listen_first(Time now, Effects& out);
     void note_contest(Time now);
@@ -747,8 +749,9 @@ private:
     std::uint8_t master_priority_ = 0;          // from the last advert of master_
     Reason down_reason_ = Reason::master_down;  // the reason for a takeover when the master-down timer fires
     bool ready_ = false;
-    bool is_vetoed_ = false;       // the master-down timer has expired, and now waits for the end of the veto
-    bool has_lost_grant_ = false;  // and it has not been ready since; its sync group steps down with it
+    bool is_vetoed_ = false;           // the master-down timer has expired, and now waits for the end of the veto
+    std::optional<Time> fell_silent_;  // when a grant last ended
+    bool has_lost_grant_ = false;      // and nobody has been master since; its sync group steps down with it
     Adverts adverts_ = Adverts::awaited;
     Time overdue_at_{};
 

@@ -43,6 +43,7 @@ set(drivers
     failover/announce/io/export_driver.cpp failover/claims/io/claim_driver.cpp failover/routers/io/conflict_detector.cpp
     failover/routers/io/neighbor_prober.cpp failover/routers/io/router_driver.cpp
     failover/routers/io/stale_neighbors.cpp failover/warden/io/warden_client.cpp
+    failover/witness/io/witness_driver.cpp
     host/io/capabilities.cpp host/io/host.cpp host/io/obstacle_watch.cpp
     proxy/services/io/proxy_driver.cpp proxy/services/io/proxy_processes.cpp)
 list(TRANSFORM parts PREPEND ../)

@@ -18,12 +18,12 @@ bool is_input_of(const Input& input) {
 // It usually repeats known facts. Otherwise the generation or the deadline of its part shows the change.
 bool is_periodic(const Input& input) {
     return is_input_of<CheckRun, CheckSkipped, HostFacts, CertificatesRead, RoutersRead, ReachRead, heartbeat::Partners,
-                       model::GrantRequest, heartbeat::Ballot, witness::Answer>(input);
+                       model::GrantRequest, heartbeat::Ballot, witness::Progress>(input);
 }
 
 // It needs a step, but the status shows only its consequences.
 bool is_internal(const Input& input) {
-    return is_input_of<Request, ConfigLoaded, Resolved, TrialRun, Stored, ClusterStored, SessionsListed,
+    return is_input_of<Request, ConfigLoaded, Resolved, TrialRun, witness::Tried, Stored, ClusterStored, SessionsListed,
                        cluster::LinkEvent, timeline::PeerMessage, ClientsCounted, RequestTraced>(input);
 }
 
@@ -105,9 +105,15 @@ void Director::route(Time now, Input& input) {
             claims_.on_partners(partners);
             mastership_.on_partners(std::move(partners));
         },
-        [&](model::GrantRequest& request) { witness_.on_grant_request(now, std::move(request)); },
+        [&](model::GrantRequest& request) { witness_.on_grant_request(std::move(request)); },
         [&](heartbeat::Ballot& ballot) { witness_.on_ballot(now, ballot); },
-        [&](witness::Answer& answer) { witness_.on_answer(answer); },
+        [&](witness::Progress& progress) { witness_.on_progress(std::move(progress)); },
+        [&](witness::Tried& tried) {
+            if (tried.purpose == witness::Tried::Purpose::plan)
+                reloader_.on_witness_tried(std::move(tried.failure));
+            else
+                witness_.on_tried(now, std::move(tried.failure));
+        },
         [&](ConnectionsSent& sent) { routers_.on_sent(std::move(sent)); },
         [&](cluster::LinkEvent& event) { cluster_.on_event(now, event); },
         [&](timeline::PeerMessage& message) { timeline_.send(std::move(message)); },
@@ -157,10 +163,11 @@ void Director::update(Time now, const Observed& observed) {
     routers_.finish_failovers(now, observed);
     commands_.update(now, observed);
     const bool is_withdrawn = routes_.announcer().membership() != heartbeat::Membership::leaving;
-    routers_.update_moves(now, observed, desired().phase == Phase::leaving && is_withdrawn);
+    routers_.end_sessions(now, witness_.take_lost());
+    routers_.update_moves(now, observed, witness_.silent(), desired().phase == Phase::leaving && is_withdrawn);
 
     reloader_.update(now, observed);
-    witness_.update(now);
+    witness_.update(now, observed);
 
     config_.update_orders(now);
     config_.begin_lookups(now);

@@ -85,7 +85,7 @@ private:
     Mastership mastership_{config_, cluster_, witness_, claims_, out_, desired_};
     VirtualRouters routers_{config_, cluster_.replica(), mastership_, handoff_, out_, desired_};
     AnnouncedRoutes routes_;
-    Reloader reloader_{config_, host_, cluster_, tls_, health_.self_check(), lifecycle_, out_, desired_};
+    Reloader reloader_{config_, host_, cluster_, tls_, health_.self_check(), witness_, lifecycle_, out_, desired_};
     Commands commands_{config_, cluster_, handoff_, reloader_, routers_, routes_, witness_, tls_, blocks_, out_};
     // In the order of their problems in the status.
     const std::vector<Part*> parts_{&tls_,     &lifecycle_, &handoff_,  &health_,     &config_, &routers_,

@@ -24,7 +24,7 @@
 #include "lvsd/director/handoff/handoff.hpp"
 #include "lvsd/director/reload/new_addresses.hpp"
 #include "lvsd/director/reload/new_ports.hpp"
-#include "lvsd/failover/witness/exchange.hpp"
+#include "lvsd/failover/witness/witness.hpp"
 #include "lvsd/host/preflight/configured_paths.hpp"
 #include "lvsd/host/preflight/ipsec_drops.hpp"
 #include "lvsd/host/preflight/obstacles.hpp"
@@ -167,8 +167,8 @@ using Input =
     std::variant<Signal, Request, ConfigLoaded, CertificatesRead, Resolved, HostFacts, TableFound, KernelRead,
                  ConnectionsFailed, CheckResult, CheckRun, CheckSkipped, TrialRun, vrrp::Event, RoleRead, RoutersRead,
                  ReachRead, heartbeat::Partners, Stored, ConnectionsSent, SessionsListed, cluster::LinkEvent,
-                 FilesWritten, ClusterStored, AcmeReported, model::GrantRequest, heartbeat::Ballot, witness::Answer,
-                 ClaimEnded, timeline::PeerMessage, ClientsCounted, RequestTraced>;
+                 FilesWritten, ClusterStored, AcmeReported, model::GrantRequest, heartbeat::Ballot, witness::Progress,
+                 witness::Tried, ClaimEnded, timeline::PeerMessage, ClientsCounted, RequestTraced>;
 
 // The drivers have seen the Desired of the last step, and may still be working on it.
 struct Observed {
@@ -195,7 +195,8 @@ struct Observed {
     RemoteChoices choices{};
     const ipvs::Table* sent = nullptr;  // the table of all patches so far; null: no session can be listed
     std::vector<cluster::Neighbor> neighbors{};
-    std::int64_t wall_seconds = 0;  // since 1970; certificates have dates
+    std::int64_t wall_seconds = 0;                      // since 1970; certificates have dates
+    std::shared_ptr<const witness::Arbiter> arbiter{};  // for Desired::arbiter; null: none runs
 };
 
 }  // namespace lvs::director

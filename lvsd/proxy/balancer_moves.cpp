@@ -27,6 +27,8 @@ void Balancer::apply_moves() {
 }
 
 void Balancer::on_address_lost(const IpAddress& address) {
+    if (moves_.action_for(address) == Move::Action::keep) return;
+
     for (std::size_t i = 0; i < all_.size(); ++i) {
         if (!all_[i]->is_client) continue;
         auto& client = static_cast<ClientConnection&>(*all_[i]);

@@ -39,7 +39,8 @@ bool MoveReader::read(const SharedMemory& memory) {
 }
 
 std::optional<Move::Action> MoveReader::action_for(const IpAddress& address) const {
-    for (const auto action : {Move::Action::reset, Move::Action::drain, Move::Action::drain_tunnels})
+    using enum Move::Action;
+    for (const auto action : {reset, drain, drain_tunnels, keep})
         if (entries_.contains(move_entry(address, action))) return action;
     return std::nullopt;
 }

@@ -26,6 +26,7 @@ struct Move {
         drain,          // idle connections close, and the others after their requests
         reset,          // both sides of every connection end at once
         drain_tunnels,  // as `drain`, but the clients of HTTP services notice nothing
+        keep,           // the address is away, but nobody else has it; its connections wait for it
     };
     Action action = Action::drain;
     std::set<std::uint16_t> ports{};  // their listeners ignore SYNs, and their connections are counted

@@ -9,7 +9,7 @@ Another client has one busy session, from before the fault to the end. Holders a
 Beside that, the disk of etcd's leader stalls 100 times for 7.5 to 12.5 s. That needs loop devices.
 
 LVSD_BENCH_ROUNDS is the number of faults of each kind, and LVSD_BENCH_STALLS that of the stalls. LVSD_BENCH_ONLY=REGEX chooses
-kinds, and LVSD_BENCH_SEED other times. LVSD_BENCH_SITES is the number of sites of each program: with fewer than 13 the run takes
+kinds, and LVSD_BENCH_SEED other times. LVSD_BENCH_SITES is the number of sites of each program: with fewer than 9 the run takes
 longer, and loads the processors less. build/test-logs/availability has the holders and the logs of each fault.
 """
 
@@ -244,7 +244,7 @@ def run(ctx) -> list[dict]:
 
     shutil.rmtree(LOGS, ignore_errors=True)
     LOGS.mkdir(parents=True)
-    sites = int(os.environ.get("LVSD_BENCH_SITES", "13"))
+    sites = int(os.environ.get("LVSD_BENCH_SITES", "9"))
     all_series = [
         Series(PLAIN, members=0, faults=faults, sites=sites),
         Series(WITNESS, members=1, faults=faults, sites=sites),

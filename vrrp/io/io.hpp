@@ -178,7 +178,7 @@ public:
     void set_members(const std::vector<model::AdvertMember>& members);
 
     // Replaces the grants of the witness. Absent: no grants are needed, as before the first call. Call it before the
-    // apply() that needs them.
+    // apply() that needs them. While the VRRP thread runs, any thread may call this function and the next.
     void set_grants(const std::optional<model::Grants>& grants);
 
     // Returns the grants that the routers ask for. It waits for the VRRP thread. event_fd() reports a change.

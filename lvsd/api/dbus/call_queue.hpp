@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Decides when the main loop serves a call, and whose. The same loop renews the witness's grant and feeds the watchdog,
+// Decides when the main loop serves a call, and whose. The same loop speaks to the other directors and feeds the watchdog,
 // so callers must not fill it. The rule is the same for every method:
 //
 // - The loop serves one call at a time, and the users take turns. A long answer takes several turns.

@@ -372,7 +372,7 @@ void Supervisor::receive_within_share() {
 
 // Returns false if there is nothing more to read now, or if the message caused the loss of the worker.
 bool Supervisor::receive_one() {
-    static std::array<std::uint8_t, framing::kMaxReport + 1> buffer;
+    thread_local std::array<std::uint8_t, framing::kMaxReport + 1> buffer;
     const auto size = recv(link_.fd(), buffer.data(), buffer.size(), MSG_DONTWAIT);
     if (size < 0 && (errno == EAGAIN || errno == EINTR)) return false;
     if (size <= 0) {

@@ -349,9 +349,8 @@ constexpr std::array kWitness{
          .shown_to = Audience::everybody,
          .min = 2,
          .max = 128,
-         .doc =
-             "The start of this cluster's keys in etcd, with a slash at its end. Give each cluster that uses the same "
-             "etcd a prefix of its own.",
+         .doc = "The start of this cluster's keys in etcd, with a slash at its end. Clusters with different keys can "
+                "share one.",
          .example = R"("/lvsd/shop/")",
          .chars = "A-Za-z0-9/._-"}),
     with_impact(
@@ -362,7 +361,8 @@ constexpr std::array kWitness{
              .max = 60 * kSecond,
              .doc =
                  "The lifetime of a lease. A backup replaces a dead master after about this time. With a longer one, "
-                 "a master survives longer stalls of lvsd and of the network.",
+                 "a master survives longer stalls of lvsd and of the network. A master without a backup takes twice "
+                 "this time.",
              .example = R"("10s")",
              .step = kSecond})),
 };

@@ -277,7 +277,8 @@ Observed MainLoop::observe() {
             .choices = cluster_.channel().choices(),
             .sent = &reconciler.desired(),
             .neighbors = cluster_.channel().neighbors(),
-            .wall_seconds = wall_clock_ns() / std::nano::den};
+            .wall_seconds = wall_clock_ns() / std::nano::den,
+            .arbiter = witness_.arbiter()};
 }
 
 void MainLoop::on_step(Time begin, const Outbox& out) {

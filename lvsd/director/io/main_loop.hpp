@@ -95,7 +95,11 @@ private:
     ClaimDriver claims_{runner_, callbacks().handle};
     ExportDriver routes_{io_, callbacks().emit};
     ClusterDriver cluster_;
-    WitnessDriver witness_{io_, options_.witness_path, callbacks()};
+    WitnessDriver witness_{io_,
+                           options_.witness_path,
+                           callbacks(),
+                           {.set_grants = std::bind_front(&RouterDriver::set_grants, &routers_),
+                            .grant_request = std::bind_front(&RouterDriver::grant_request, &routers_)}};
     std::optional<TableDriver> table_;  // the optional members exist together with the director
     std::optional<CheckDriver> checks_;
     OperatorDriver operators_;

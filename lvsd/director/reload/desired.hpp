@@ -29,6 +29,7 @@ struct DesiredReload {
     bool is_reloading = false;         // one of them is not done
     Versioned<std::vector<engine::CheckWanted>> trials;
     Versioned<InterfaceTrials> interface_trials;
+    Versioned<std::optional<model::Witness>> witness_trial;  // witness::Tried answers it
 };
 
 // Reads and parses a configuration. ConfigLoaded answers.

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <string>
+#include <tuple>
 #include <variant>
 
 #include "lvsd/failover/trackers/tracker_checks.hpp"
@@ -33,7 +34,7 @@ model::Check without_timing(model::Check check) {
 
 }  // namespace
 
-DryRunPolicy::DryRunPolicy(const engine::Engine& running) {
+DryRunPolicy::DryRunPolicy(const engine::Engine& running) : witness_(running.config().cluster.witness) {
     auto checks = running.checks();
     for (const auto& tracker : running.config().trackers)
         if (tracker.is_check()) checks.push_back(TrackerChecks::check_of(tracker, running.config().global, {}));
@@ -45,6 +46,14 @@ DryRunPolicy::DryRunPolicy(const engine::Engine& running) {
 // A tracker's check names its sandbox, and the trial of any other check uses that of the running configuration.
 bool DryRunPolicy::allows(const engine::CheckWanted& wanted) const {
     return !is_privileged(wanted.check) || privileged_checks_.contains({wanted.target, without_timing(wanted.check)});
+}
+
+bool DryRunPolicy::allows(const model::Witness& witness) const {
+    const auto use_of = [](const model::Witness& each) {
+        return std::tie(each.etcd, each.ca, each.certificate.path, each.key.path, each.password_file.path);
+    };
+    const bool has_credentials = !witness.certificate.path.empty() || !witness.password_file.path.empty();
+    return !has_credentials || (witness_ && use_of(*witness_) == use_of(witness));
 }
 
 }  // namespace lvs::director

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Says which checks and trackers a dry run may try. Nobody may have reviewed its configuration yet. So it starts a
-// program, or logs in with a password or key from a file, only as the running configuration does anyway. Pure.
+// Says which checks, trackers and witness a dry run may try. Nobody may have reviewed its configuration yet. So it
+// starts a program, or logs in with a password or key from a file, only as the running configuration does anyway. Pure.
 #pragma once
 
 #include <set>
@@ -26,7 +26,12 @@ public:
     // the program, and the receiver of the credentials.
     [[nodiscard]] bool allows(const engine::CheckWanted& wanted) const;
 
+    // Returns true if a dry run may try this witness. Credentials may only go from the running files to the running
+    // URLs, under the running authority.
+    [[nodiscard]] bool allows(const model::Witness& witness) const;
+
 private:
+    const std::optional<model::Witness>& witness_;                   // the running one
     std::set<std::pair<Endpoint, model::Check>> privileged_checks_;  // the running ones, without their timing
 };
 

@@ -73,13 +73,14 @@ bool Planner::advance(Time now, Reload& reload, const Observed& observed) {
         const bool may_try = reload.reader == Audience::admins;
         if (may_try && reload.role != Reload::Role::follower) reload.trackers = {engine_, reload.next(config_)};
         if (may_try && !reload.applies()) reload.trackers.restrict_to(DryRunPolicy(engine_));
-        const bool tries_trackers = !reload.trackers.has_all_results();
+        reload.tries_witness = may_try && must_try_witness(reload);
+        const bool must_wait = !reload.trackers.has_all_results() || reload.tries_witness;
 
         make_plan(now, reload, observed, {});
-        if (!may_try || (reload.plan.new_checks.empty() && !tries_trackers)) return true;
+        if (!may_try || (reload.plan.new_checks.empty() && !must_wait)) return true;
 
         // Only the plan without trials can show whether it depends on them.
-        if (reload.applies() && !reload.plan.depends_on_trials && !tries_trackers) {
+        if (reload.applies() && !reload.plan.depends_on_trials && !must_wait) {
             // This reload does not wait for checks, but it repeats what its plan has reported.
             if (!planned_trials_.empty() && now - planned_ < kTrialsLast)
                 make_plan(now, reload, observed, std::exchange(planned_trials_, {}));
@@ -88,7 +89,7 @@ bool Planner::advance(Time now, Reload& reload, const Observed& observed) {
 
         auto& checks = reload.plan.new_checks;
         checks.resize(std::min(checks.size(), kMaxTrials));
-        auto longest = tries_trackers ? kLongestTrial : Duration{};
+        auto longest = must_wait ? kLongestTrial : Duration{};
         for (const auto& wanted : checks) {
             reload.trials[wanted.id];
             longest = std::max(longest, wanted.check.timeout);
@@ -97,7 +98,8 @@ bool Planner::advance(Time now, Reload& reload, const Observed& observed) {
         reload.deadline = now + std::min(longest + kTrialStart, kLongestTrial);
     }
 
-    const bool is_tried = std::ranges::all_of(reload.trials, has_result) && reload.trackers.has_all_results();
+    const bool is_tried =
+        std::ranges::all_of(reload.trials, has_result) && reload.trackers.has_all_results() && !reload.awaits_witness();
     if (reload.stage == trying && (reload.deadline <= now || is_tried)) {
         planned_ = now;
         planned_trials_.clear();
@@ -162,6 +164,30 @@ void Planner::add_address_faults(std::vector<engine::PlanFault>& faults, const m
              .needs_force = false});
 }
 
+bool Planner::changes_witness(const Reload& reload) const {
+    return reload.next(config_).cluster.witness != config_.written().cluster.witness;
+}
+
+// An apply does not wait for a witness that it leaves as it is.
+bool Planner::must_try_witness(const Reload& reload) const {
+    const auto& next = reload.next(config_).cluster.witness;
+    if (!next || reload.role == Reload::Role::follower) return false;
+    return reload.applies() ? changes_witness(reload) : DryRunPolicy(engine_).allows(*next);
+}
+
+// A witness that does not answer has its alert, and must not stop a change.
+void Planner::add_witness_fault(std::vector<engine::PlanFault>& faults, const Reload& reload) const {
+    const bool is_left_out = !reload.tries_witness && !reload.applies() && reload.reader == Audience::admins;
+    if (is_left_out && reload.next(config_).cluster.witness)
+        faults.push_back({fmt::format("the witness was not tried: {}", DryRunPolicy::kReason), false});
+
+    const auto failure = reload.witness_failure.value_or("no result in time");
+    if (!reload.tries_witness || failure.empty()) return;
+    faults.push_back(
+        {.sentence = "the witness would fail, so a director could not serve without the others: " + failure,
+         .needs_force = changes_witness(reload) && !witness_.is_unreachable()});
+}
+
 void Planner::make_plan(Time now, Reload& reload, const Observed& observed, std::vector<engine::Trial> trials) const {
     engine::PlanFacts facts{.kernel = reload.table ? *reload.table : observed.table,
                             .owned = observed.owned,
@@ -185,6 +211,7 @@ void Planner::make_plan(Time now, Reload& reload, const Observed& observed, std:
     const auto resolved = config_.preview(now, reload.next(config_), addresses);
     const auto& next = resolved ? *resolved : reload.next(config_);
 
+    add_witness_fault(facts.faults, reload);
     add_address_faults(facts.faults, next, reload.candidate->address_probe, observed);
     for (auto& sentence : unreachable_services(engine_.config(), next, reload.candidate->local))
         facts.faults.push_back({std::move(sentence)});

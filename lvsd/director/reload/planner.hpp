@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Makes the plan of a reload: it looks up the host names, and tries the new checks and trackers. It changes nothing
-// that runs. Pure. Owner: the Reloader.
+// Makes the plan of a reload: it looks up the host names, and tries the new checks, the new trackers and the witness.
+// It changes nothing that runs. Pure. Owner: the Reloader.
 #pragma once
 
 #include <string>
@@ -10,14 +10,21 @@
 #include "lvsd/certificates/tls_agent.hpp"
 #include "lvsd/director/reload/reload.hpp"
 #include "lvsd/failover/trackers/self_check.hpp"
+#include "lvsd/failover/witness/witness_agent.hpp"
 
 namespace lvs::director {
 
 class Planner {
 public:
     Planner(const RunningConfig& config, const HostMonitor& host, const cluster::Replica& replica, const TlsAgent& tls,
-            const SelfCheck& self_check, Output& out)
-        : config_(config), host_(host), replica_(replica), tls_(tls), self_check_(self_check), out_(out) {}
+            const SelfCheck& self_check, const WitnessAgent& witness, Output& out)
+        : config_(config),
+          host_(host),
+          replica_(replica),
+          tls_(tls),
+          self_check_(self_check),
+          witness_(witness),
+          out_(out) {}
 
     // Returns the errors of the reload's candidate, or else the certificates that it would lose without `force`. Empty:
     // it can be planned.
@@ -37,6 +44,9 @@ private:
                                                      const Observed& observed, bool guesses) const;
     void add_address_faults(std::vector<engine::PlanFault>& faults, const model::Config& next,
                             const AddressProbe& probe, const Observed& observed) const;
+    [[nodiscard]] bool changes_witness(const Reload& reload) const;
+    [[nodiscard]] bool must_try_witness(const Reload& reload) const;
+    void add_witness_fault(std::vector<engine::PlanFault>& faults, const Reload& reload) const;
     void make_plan(Time now, Reload& reload, const Observed& observed, std::vector<engine::Trial> trials) const;
 
     const RunningConfig& config_;
@@ -44,6 +54,7 @@ private:
     const cluster::Replica& replica_;
     const TlsAgent& tls_;
     const SelfCheck& self_check_;
+    const WitnessAgent& witness_;
     Output& out_;
     const engine::Engine& engine_ = config_.engine();
     const Desired& desired_ = out_.desired();

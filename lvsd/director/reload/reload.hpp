@@ -3,7 +3,7 @@
 // One request for a plan, an apply or a rollback. It goes through these stages, and a dry run ends after `trying`. The
 // stages in brackets are those of a rollout.
 //
-//   waiting ─► loading ─► [distributing] ─► resolving (host names) ─► trying (checks, trackers)
+//   waiting ─► loading ─► [distributing] ─► resolving (host names) ─► trying (checks, trackers, witness)
 //   ─► [planned ─► accepted] ─► probing (this machine) ─► commit ─► [switched]
 //
 // Files: reloader.cpp (the queue and the stages), planner.cpp (`resolving` and `trying`), rollouts.cpp (the other
@@ -58,6 +58,8 @@ struct Reload {
     LookupAnswers answers{};
     std::map<model::CheckId, std::optional<engine::Trial>> trials{};
     NewTrackers trackers{};
+    bool tries_witness = false;
+    std::optional<std::string> witness_failure{};  // the result of that trial; empty: it has worked
     bool needs_table = false;  // lvsd does not use IPVS yet, so it does not know the entries of other programs
     std::optional<ipvs::Table> table{};
     Deadline deadline{};  // ends this stage
@@ -66,6 +68,8 @@ struct Reload {
 
     // Returns false for a plan or another dry run.
     [[nodiscard]] bool applies() const { return !command.rollout.is_dry_run; }
+
+    [[nodiscard]] bool awaits_witness() const { return tries_witness && !witness_failure; }
 
     [[nodiscard]] const char* verb() const { return purpose == Purpose::rollback ? "rollback" : "apply"; }
 

@@ -145,6 +145,11 @@ void Reloader::on_trial(const TrialRun& run) {
         trial->second = {*check, run.verdict.up, std::string(run.verdict.reason), run.verdict.weight_percent};
 }
 
+void Reloader::on_witness_tried(std::string failure) {
+    if (!reloads_.empty() && reloads_.front().stage == Reload::Stage::trying)
+        reloads_.front().witness_failure = std::move(failure);
+}
+
 void Reloader::on_written(Time now, const FilesWritten& written) {
     cluster_.on_written(now, written, out_.effects());
     // An operator who has edited such a file waits for its reload, which would read the other text.
@@ -351,6 +356,9 @@ void Reloader::take_trials(Time now, const Reload& reload) {
 void Reloader::derive() {
     own_.is_reloading = std::ranges::any_of(reloads_, &Reload::is_signal);
     const bool tries = !reloads_.empty() && reloads_.front().stage == Reload::Stage::trying;
+    const bool tries_witness = tries && reloads_.front().awaits_witness();
+    own_.witness_trial.set(tries_witness ? reloads_.front().next(config_).cluster.witness : std::nullopt);
+
     if (is_trying_ == tries) return;
     is_trying_ = tries;
 

@@ -18,7 +18,8 @@ namespace lvs::director {
 class Reloader final : public Part {
 public:
     Reloader(RunningConfig& config, HostMonitor& host, ClusterAgent& cluster, TlsAgent& tls,
-             const SelfCheck& self_check, const Lifecycle& lifecycle, Output& out, DesiredReload& own)
+             const SelfCheck& self_check, const WitnessAgent& witness, const Lifecycle& lifecycle, Output& out,
+             DesiredReload& own)
         : config_(config),
           host_(host),
           cluster_(cluster),
@@ -26,7 +27,7 @@ public:
           lifecycle_(lifecycle),
           out_(out),
           own_(own),
-          planner_(config, host, cluster.replica(), tls, self_check, out),
+          planner_(config, host, cluster.replica(), tls, self_check, witness, out),
           rollouts_(config, cluster, tls, out) {}
 
     // Puts the first configuration into force without a plan, and records it in the history. It must be valid.
@@ -41,11 +42,12 @@ public:
     // Queues a reload of this director's own files, for SIGHUP. It does nothing once lvsd is ending.
     void on_signal();
 
-    // Each of these four gives an answer to the request that runs, and drops it if none waits. update() acts on it.
+    // Each of these five gives an answer to the request that runs, and drops it if none waits. update() acts on it.
     void on_loaded(ConfigLoaded loaded);
     void on_resolved(const Resolved& resolved);
     void on_table(ipvs::Table table);
     void on_trial(const TrialRun& run);
+    void on_witness_tried(std::string failure);
 
     // Gives the result of a write to the ClusterAgent. If the write has replaced edited files, it refuses the queued
     // applies of lvsd's own file.

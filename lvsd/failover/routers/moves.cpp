@@ -124,7 +124,7 @@ void Moves::advance(Time now, const IpAddress& address, Move& move, const proxy:
     if (remaining) out_.emit(now, reset_event(move.router, address, *remaining));
 }
 
-void Moves::update(Time now, const Names& leaving, const proxy::OpenConnections& open) {
+void Moves::update(Time now, const Names& leaving, const std::set<IpAddress>& silent, const proxy::OpenConnections& open) {
     auto next = held_addresses(leaving);
     for (auto& [address, move] : next)
         move.until = now + proxy::kMoveDrain;
@@ -143,6 +143,9 @@ void Moves::update(Time now, const Names& leaving, const proxy::OpenConnections&
     proxy::Moves desired;
     for (const auto& [address, move] : next)
         desired[address] = move.desired();
+    for (const auto& address : silent)
+        if (!new_move({}, address).all_ports().empty()) desired.try_emplace(address, proxy::Move{proxy::Move::Action::keep});
+
     own_.moves.set(std::move(desired));
     moves_.set(std::move(next));
 }

@@ -34,8 +34,8 @@ public:
     void on_loss(Time now, const std::string& router, Family family);
 
     // Advances the stages, and sets Desired::moves. `leaving`: the routers that wait to give up their addresses. The
-    // drain of any other one is called off.
-    void update(Time now, const Names& leaving, const proxy::OpenConnections& open);
+    // drain of any other one is called off. The connections of the `silent` addresses stay, although those are away.
+    void update(Time now, const Names& leaving, const std::set<IpAddress>& silent, const proxy::OpenConnections& open);
 
     // Returns whether all addresses of these routers have reached `drained`, so that they may move. Also true for a
     // backup, and for a router on whose addresses lvsd-proxy does not listen.

@@ -48,7 +48,7 @@ Moves::Names moved_by(const model::Config& config, const dbus::OverrideRouter& c
 // After these the address is often back at once, and its connections go on. Otherwise lvsd-proxy notices the loss.
 bool may_be_brief(vrrp::Reason reason) {
     return reason == vrrp::Reason::stalled || reason == vrrp::Reason::interface || reason == vrrp::Reason::group ||
-           reason == vrrp::Reason::stopped;
+           reason == vrrp::Reason::stopped || reason == vrrp::Reason::no_lease;
 }
 
 // The held routers under their new names. A hold of a router that is not configured waits for that name.
@@ -97,6 +97,15 @@ void VirtualRouters::on_loss(Time now, const vrrp::Event& event) {
     if (!follows && may_be_brief(event.reason)) return;
     lost_.merge(group_of(engine_.config(), event.router));
     moves_.on_loss(now, event.router, event.family);
+}
+
+void VirtualRouters::end_sessions(Time now, const std::set<IpAddress>& lost) {
+    if (lost.empty()) return;
+
+    for (const auto& router : engine_.config().routers)
+        for (const auto* list : {&router.addresses, &router.excluded})
+            for (const auto& each : *list)
+                if (lost.contains(each.address)) moves_.on_loss(now, router.name, each.address.family());
 }
 
 void VirtualRouters::on_role(Time now, const RoleRead& role) {
@@ -152,11 +161,12 @@ void VirtualRouters::finish_failovers(Time now, const Observed& observed) {
     steer_drained(now, observed);
 }
 
-void VirtualRouters::update_moves(Time now, const Observed& observed, bool is_stopping) {
+void VirtualRouters::update_moves(Time now, const Observed& observed, const std::set<IpAddress>& silent,
+                                  bool is_stopping) {
     auto leaving = is_stopping ? all_routers(engine_.config()) : mastership_.leaving();
     for (const auto& each : waiting_)
         leaving.merge(moved_by(engine_.config(), each.command));
-    moves_.update(now, leaving, observed.open_connections);
+    moves_.update(now, leaving, silent, observed.open_connections);
     steer_drained(now, observed);
     for (const auto& router : mastership_.leaving())
         if (moves_.are_drained(group_of(engine_.config(), router))) mastership_.let_go(now, router);

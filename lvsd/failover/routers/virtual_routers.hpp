@@ -27,6 +27,9 @@ public:
     // Gives the router's role to the engine, unless lvsd is ending, and emits the transitions that follow from it.
     void on_role(Time now, const RoleRead& role);
 
+    // Lets lvsd-proxy reset the connections of the routers with these addresses. The end of a grant alone does not.
+    void end_sessions(Time now, const std::set<IpAddress>& lost);
+
     // Queues the result of a SendConnections for finish_failovers().
     void on_sent(ConnectionsSent sent) { sent_.push_back(std::move(sent)); }
 
@@ -42,7 +45,8 @@ public:
     void finish_failovers(Time now, const Observed& observed);
 
     // Drains the routers that are about to give up their role, and then carries out their commands and yields.
-    void update_moves(Time now, const Observed& observed, bool is_stopping);
+    // The connections of the `silent` addresses wait for the next grant.
+    void update_moves(Time now, const Observed& observed, const std::set<IpAddress>& silent, bool is_stopping);
 
     // Returns whether lvsd-proxy has drained every virtual address that this director holds. True if it listens on
     // none.

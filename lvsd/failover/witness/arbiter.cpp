@@ -11,42 +11,50 @@ using heartbeat::Standing;
 using heartbeat::Vote;
 using model::kKernelRemoval;
 
+constexpr Duration kHurry = std::chrono::milliseconds(100);  // between two rounds, while a grant is missing or short
+constexpr Duration kShortGrant = std::chrono::milliseconds(1200);  // more than one renewal has failed
+
+// The key of a master that has not asked for promises for this long is challenged. Then the default ttl ends together
+// with the last promise, and a failover waits only once.
+constexpr Duration kOverdue = std::chrono::milliseconds(700);
+
 // In a planned move the former master needs a moment to let go. After a failure its lease ends within seconds.
 Duration pause_after(Duration waited) {
-    using std::chrono::milliseconds;
-    return waited > 3 * kPromise ? kRenewal : std::clamp<Duration>(waited, milliseconds(5), milliseconds(100));
+    return waited > 3 * kPromise ? kRenewal : std::clamp<Duration>(waited, std::chrono::milliseconds(5), kHurry);
 }
 
 }  // namespace
 
-Arbiter::Arbiter(Time now, DirectorId own, const model::GrantRequest& first)
-    : own_(own), promises_(now, own), lease_(own) {
-    for (const auto& [address, end] : first.granted)
+Arbiter::Arbiter(Time now, Settings first)
+    : promises_(now, first.own),
+      lease_(KeyId{first.own, static_cast<std::uint64_t>(now.time_since_epoch().count())}),
+      accompanied_(now) {
+    for (const auto& [address, end] : first.request.granted)
         inherited_.ends[address] = end == Time::max() ? now + kPromise - kKernelRemoval : end;
-    grants_ = {inherited_.ends, first.withdrawals};
-    on_grant_request(now, first);
-}
-
-void Arbiter::configure(Time now, std::string name, Duration ttl) {
-    ttl_ = ttl;
-    lease_.configure(now, std::move(name), ttl);
-    for (auto& [address, end] : inherited_.ends)
-        end = std::min(end, now + ttl - kKernelRemoval);
+    grants_ = {inherited_.ends, first.request.withdrawals};
+    configure(now, std::move(first));
 }
 
 // ---- inputs -----------------------------------------------------------------------------------------------
 
+void Arbiter::configure(Time now, Settings settings) {
+    settings_ = std::move(settings);
+    promises_.set_directors(settings_.others);
+    on_grant_request(now, settings_.request);
+}
+
 void Arbiter::on_grant_request(Time now, model::GrantRequest request) {
-    request_ = std::move(request);
-    const auto before = std::exchange(requested_, request_.of_masters);
-    for (const auto& addresses : request_.of_candidates)
+    const auto before = std::exchange(requested_, request.of_masters);
+    for (const auto& addresses : request.of_candidates)
         requested_.insert(addresses.begin(), addresses.end());
     if (!std::ranges::includes(before, requested_)) next_round_ = now;
-    std::erase_if(withdrawn_, [this](const auto& entry) { return entry.second.number <= request_.withdrawals; });
+
+    std::erase_if(withdrawn_, [&request](const auto& entry) { return entry.second.number <= request.withdrawals; });
+    settings_.request = std::move(request);
 }
 
 void Arbiter::on_ballot(Time now, const heartbeat::Ballot& ballot, Effects& out) {
-    if (ballot.director == own_) return;
+    if (ballot.director == settings_.own) return;
     if (ballot.vote.kind == Vote::Kind::request) on_promise_request(now, ballot.director, ballot.vote, out);
     if (ballot.vote.kind == Vote::Kind::promise) promises_.on_promise(ballot.director, ballot.vote);
     if (ballot.vote.kind == Vote::Kind::release) promises_.on_release(ballot.director);
@@ -58,7 +66,7 @@ void Arbiter::on_promise_request(Time now, DirectorId from, const Vote& vote, Ef
     std::vector<IpAddress> promised;
     for (const auto& address : vote.addresses) {
         if (vote.standing == Standing::serving) served_[address] = now;
-        const bool comes_first = std::pair(standing_of(now, address), own_) > std::pair(vote.standing, from);
+        const bool comes_first = std::pair(standing_of(address), settings_.own) > std::pair(vote.standing, from);
         if (!may_hold(address) && !(requested_.contains(address) && comes_first)) promised.push_back(address);
     }
 
@@ -72,28 +80,26 @@ bool Arbiter::may_hold(const IpAddress& address) const {
 }
 
 bool Arbiter::is_served_elsewhere(Time now, const IpAddress& address) const {
-    return served_.contains(address) || (now < lease_.answered() + kRecent && lease_.holder_of(address) != nullptr);
+    const auto has_it = [&address](const Record* key) { return key->addresses.contains(address); };
+    return served_.contains(address) || std::ranges::any_of(lease_.living_keys(now), has_it);
 }
 
-Standing Arbiter::standing_of(Time now, const IpAddress& address) const {
+// A master whose grant has ended still has its key. So it goes on if nobody has taken over.
+Standing Arbiter::standing_of(const IpAddress& address) const {
     if (grants_.ends.contains(address)) return Standing::serving;
-    if (is_forced_) return Standing::forced;
-    return now + kKernelRemoval < lease_.end_of(address) ? Standing::leased : Standing::candidate;
+    if (settings_.is_forced) return Standing::forced;
+    return lease_.has_in_key(address) ? Standing::leased : Standing::candidate;
 }
 
-// When etcd comes back, it gives every lease a whole ttl and an election timeout, even that of a dead director. So a
-// key ends a forced grant only if it outlasts that time.
 bool Arbiter::may_force(Time now, const IpAddress& address) const {
-    constexpr Duration kElectionAndMargin = std::chrono::seconds(3);
-    if (!is_forced_ || served_.contains(address)) return false;
-    const bool may_be_revived = disputed_ && now < *disputed_ + ttl_ + kElectionAndMargin;
-    return !is_served_elsewhere(now, address) || (may_be_revived && grants_.ends.contains(address));
+    return settings_.is_forced && !is_served_elsewhere(now, address);
 }
 
 // A director that was removed or replaced during a cut may still serve, and nobody asks for its promise.
 bool Arbiter::is_leased_to_stranger(Time now, const IpAddress& address) const {
     const auto* holder = lease_.holder_of(address);
-    return holder != nullptr && !promises_.knows(holder->director) && now < lease_.answered() + kRecent + ttl_;
+    if (holder == nullptr || now >= lease_.answered() + kRecent + holder->ttl) return false;
+    return holder->id.director != settings_.own && !promises_.knows(holder->id.director);
 }
 
 Time Arbiter::end_for(Time now, const IpAddress& address) const {
@@ -121,12 +127,6 @@ void Arbiter::update(Time now, Effects& out) {
     std::erase_if(served_, [now](const auto& entry) { return now >= entry.second + kRecent; });
     std::erase_if(withdrawn_, [now](const auto& entry) { return now >= entry.second.gone; });
 
-    const auto has_other_key = [this](const auto& grant) { return lease_.holder_of(grant.first) != nullptr; };
-    if (now >= lease_.answered() + kRecent || std::ranges::none_of(grants_.ends, has_other_key))
-        disputed_.reset();
-    else if (!disputed_)
-        disputed_ = now;
-
     const bool is_due = now >= next_round_;
     if (is_due) promises_.begin_round(now);
     update_grants(now);
@@ -137,9 +137,9 @@ void Arbiter::update(Time now, Effects& out) {
 void Arbiter::update_grants(Time now) {
     std::map<IpAddress, Time> ends;
     const auto has_reason = [&](const IpAddress& address) { return now < end_for(now, address); };
-    for (const auto& address : request_.of_masters)
+    for (const auto& address : settings_.request.of_masters)
         if (has_reason(address)) ends[address] = end_for(now, address);
-    for (const auto& addresses : request_.of_candidates) {
+    for (const auto& addresses : settings_.request.of_candidates) {
         if (!std::ranges::all_of(addresses, has_reason)) continue;
         for (const auto& address : addresses)
             ends[address] = end_for(now, address);
@@ -160,37 +160,64 @@ void Arbiter::update_grants(Time now) {
 void Arbiter::request_promises(Time now, Effects& out) {
     std::map<Standing, std::vector<IpAddress>> by_standing;
     for (const auto& address : requested_)
-        by_standing[standing_of(now, address)].push_back(address);
+        by_standing[standing_of(address)].push_back(address);
     for (auto& [standing, addresses] : by_standing)
         out.ballots.push_back({0, promises_.request(standing, std::move(addresses))});
     promises_.forget_old(now);
-
-    next_round_ = now + kRenewal;
-    for (const auto& [address, since] : waiting_)
-        next_round_ = std::min(next_round_, now + pause_after(now - since));
-    for (const auto& [address, end] : inherited_.ends)  // the cluster link is just coming up
-        if (grants_.end_of(address) == end) next_round_ = std::min(next_round_, now + pause_after(kRenewal));
+    next_round_ = next_round_after(now);
 }
 
-// A candidate leaves the lease to a director that serves by its promise, so that this one can keep serving after a cut.
-void Arbiter::update_lease(Time now, Effects& out) {
-    Addresses granted;
-    for (const auto& [address, end] : grants_.ends)
-        granted.insert(address);
-    for (const auto& [address, withdrawal] : withdrawn_)
-        granted.insert(address);
+Time Arbiter::next_round_after(Time now) const {
+    auto next = now + kRenewal;
+    for (const auto& [address, since] : waiting_)
+        next = std::min(next, now + pause_after(now - since));
 
+    // An inherited grant means that the cluster link is just coming up.
+    for (const auto& [address, end] : grants_.ends)
+        if (end < now + kShortGrant || end == inherited_.end_of(address)) next = std::min(next, now + kHurry);
+
+    // A challenge begins or ends.
+    for (const auto& [address, said] : served_)
+        if (said + kOverdue > now) next = std::min(next, said + kOverdue);
+    if (lease_.deadline() > now) next = std::min(next, lease_.deadline());
+    return next;
+}
+
+// No failover waits for a master without a backup, so its lease can outlast a restart of etcd.
+Duration Arbiter::choose_ttl(Time now) {
+    const bool has_partner = settings_.unheard.size() < settings_.others.size();
+    if (has_partner || !lease_.living_keys(now).empty()) accompanied_ = now;
+
+    const bool is_alone = now >= accompanied_ + kRecent && !grants_.ends.empty();
+    return is_alone ? 2 * settings_.ttl : settings_.ttl;
+}
+
+void Arbiter::update_lease(Time now, Effects& out) {
+    Lease::Intent intent{.name = settings_.name,
+                         .ttl = choose_ttl(now),
+                         .cluster = settings_.cluster,
+                         .stances = settings_.stances,
+                         .unheard = settings_.unheard};
+    for (const auto& [address, said] : served_)
+        if (now < said + kOverdue) intent.served.insert(address);
+
+    for (const auto& [address, end] : grants_.ends)
+        intent.held.insert(address);
+    for (const auto& [address, withdrawal] : withdrawn_)
+        intent.held.insert(address);
+
+    // A candidate leaves the lease to a director that serves by its promise, so that this one can go on after a cut.
     const auto is_free = [&](const IpAddress& address) {
         const bool is_promised = served_.contains(address) && now < promises_.bound_until(address, true);
         return !is_promised && lease_.holder_of(address) == nullptr;
     };
-    auto wanted = granted;
-    for (const auto& address : request_.of_masters)
-        if (is_free(address)) wanted.insert(address);
-    for (const auto& addresses : request_.of_candidates)
-        if (std::ranges::all_of(addresses, is_free)) wanted.insert(addresses.begin(), addresses.end());
+    intent.wanted = intent.held;
+    for (const auto& address : settings_.request.of_masters)
+        if (is_free(address)) intent.wanted.insert(address);
+    for (const auto& addresses : settings_.request.of_candidates)
+        if (std::ranges::all_of(addresses, is_free)) intent.wanted.insert(addresses.begin(), addresses.end());
 
-    if (auto request = lease_.update(promises_.stamp(), wanted, granted)) out.request = std::move(request);
+    if (auto request = lease_.update(now, promises_.stamp(), std::move(intent))) out.request = std::move(request);
 }
 
 }  // namespace lvs::witness

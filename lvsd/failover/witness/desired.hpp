@@ -1,20 +1,26 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The grants that WitnessAgent derives, and the effect that WitnessDriver performs.
+// The values that WitnessAgent derives, and the effect that WitnessDriver performs.
 #pragma once
 
 #include <variant>
 #include "lvsd/director/input.hpp"
 #include "lvsd/director/versioned.hpp"
+#include "lvsd/failover/witness/witness.hpp"
 
 namespace lvs::director {
 
 struct DesiredWitness {
-    Versioned<std::optional<model::Grants>> grants;   // absent: there is no witness
-    Versioned<witness::HostAddresses> witness_hosts;  // the addresses of the members of etcd that have host names
-    Versioned<bool> can_get_grants{true};             // also true if this director needs none
+    Versioned<std::optional<witness::Settings>> arbiter;  // absent: there is no witness
+    Versioned<std::optional<model::Grants>> grants;       // the Arbiter's, for a former warden
+    Versioned<witness::HostAddresses> witness_hosts;      // the addresses of the members of etcd that have host names
+    Versioned<std::optional<model::Witness>> routine_trial;  // witness::Tried answers each value
+    Versioned<bool> can_get_grants{true};                    // also true if this director needs none
 };
 
-using WitnessEffect = std::variant<witness::Request>;
+struct ReceivedBallot {  // for the Arbiter
+    heartbeat::Ballot ballot;
+};
+using WitnessEffect = std::variant<ReceivedBallot>;
 
 }  // namespace lvs::director

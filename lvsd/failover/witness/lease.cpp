@@ -7,100 +7,213 @@
 namespace lvs::witness {
 namespace {
 
-constexpr unsigned kPutsPerStamp = 3;  // other directors may write all the time
+constexpr unsigned kWritesPerStamp = 3;  // other directors may write all the time
+constexpr int kClockTolerance = 500;     // the clocks of two directors may differ by one part in so many
+
+// Directors that cannot talk answer each other for as long as that lasts, and etcd stores every write.
+constexpr Duration kRepeatInterval = std::chrono::seconds(1);
+
+bool have_common(const auto& one, const auto& other) {
+    return std::ranges::find_first_of(one, other) != one.end();
+}
+
+bool are_of_one_cluster(const std::vector<std::uint64_t>& one, const std::vector<std::uint64_t>& other) {
+    return one.empty() || other.empty() || have_common(one, other);
+}
+
+// A challenge counts until its target is written again.
+bool challenges(const Record& challenger, const Record& target) {
+    return challenger.revision > target.revision && std::ranges::count(challenger.challenges, target.id) != 0;
+}
 
 }  // namespace
 
-// etcd cannot change the ttl of a lease, so the key moves to a new one.
-void Lease::configure(Time now, std::string name, Duration ttl) {
-    name_ = std::move(name);
-    if (ttl_ != ttl) id_ = 0;
-    ttl_ = ttl;
-    for (auto& [address, end] : ends_)
-        end = std::min(end, now + ttl);
-}
-
-const Record* Lease::own_record() const {
-    const auto found = std::ranges::find(view_.records, own_, &Record::director);
-    return found == view_.records.end() ? nullptr : &*found;
-}
-
-const Record* Lease::holder_of(const IpAddress& address) const {
-    for (const auto& record : view_.records)
-        if (record.director != own_ && record.addresses.contains(address)) return &record;
-    return nullptr;
-}
-
-// Whether our key certainly has the lease and the addresses of `record`.
-bool Lease::is_locked_as(const Record& record) const {
-    const auto* present = own_record();
-    return present != nullptr && present->lease == record.lease && present->addresses == record.addresses &&
-           !is_in_doubt_;
-}
-
-std::optional<Record> Lease::next_record(const Addresses& wanted, const Addresses& granted) const {
-    if (id_ == 0) return std::nullopt;
-
-    Record next{own_, name_, wanted, id_, stances_};
-    std::erase_if(next.addresses, [this](const IpAddress& address) { return holder_of(address) != nullptr; });
-    const auto* present = own_record();
-    if (present == nullptr) return next;
-
-    // An exact copy of this machine has the same key. So only the heir of its grants takes a key from another lease.
-    const auto is_granted = [&granted](const IpAddress& address) { return granted.contains(address); };
-    if (present->lease != id_ && !present->addresses.empty() && std::ranges::none_of(present->addresses, is_granted))
-        return std::nullopt;
-    if (!is_locked_as(next)) return next;
-
-    const bool takes_writes = failure_.empty() && !view_.is_full && !view_.is_read_only;
-    return takes_writes && present->stances != stances_ ? std::optional(next) : std::nullopt;
-}
-
-std::optional<Request> Lease::update(Time stamp, const Addresses& wanted, const Addresses& granted) {
-    if (open_) return std::nullopt;
-    auto put = next_record(wanted, granted);
-    if (stamp == asked_ && (!put || !failure_.empty() || puts_ == kPutsPerStamp)) return std::nullopt;
-
-    if (asked_ != stamp) puts_ = 0;
-    asked_ = stamp;
-    if (put) ++puts_;
-    if (put && !is_locked_as(*put)) {
-        is_in_doubt_ = true;
-        std::erase_if(ends_, [&put](const auto& entry) { return !put->addresses.contains(entry.first); });
-    }
-
-    open_ = ttl_;
-    return Request{++serial_, id_, ttl_, std::move(put), view_.revision};
-}
-
-void Lease::on_answer(const Answer& answer) {
-    if (!open_ || answer.serial != serial_) return;
-    const auto ttl = *std::exchange(open_, std::nullopt);
-    failure_ = answer.view ? "" : answer.view.error();
-    if (!answer.view) return;
-
-    view_ = *answer.view;
-    answered_ = asked_;
-    if (ttl == ttl_) id_ = view_.lease;
-    if (view_.has_put) is_in_doubt_ = false;
-
-    const auto* present = own_record();
-    if (present == nullptr) {
-        ends_.clear();
-        return;
-    }
-    if (present->lease != view_.lease) return;
-    for (const auto& address : present->addresses) {
-        if (holder_of(address) != nullptr)  // etcd was restored, so its revisions have gone back
-            ends_.erase(address);
-        else if (!is_in_doubt_ || ends_.contains(address))
-            ends_[address] = asked_ + std::min(view_.ttl, ttl_);
-    }
-}
+// ---- facts ------------------------------------------------------------------------------------------------
 
 Time Lease::end_of(const IpAddress& address) const {
     const auto found = ends_.find(address);
     return found == ends_.end() ? Time{} : found->second;
+}
+
+bool Lease::has_in_key(const IpAddress& address) const {
+    return key_.addresses.contains(address);
+}
+
+const Record* Lease::holder_of(const IpAddress& address) const {
+    for (const auto& [id, other] : others_)
+        if (other.record.addresses.contains(address) && !is_former_key(other.record)) return &other.record;
+    return nullptr;
+}
+
+std::vector<const Record*> Lease::living_keys(Time now) const {
+    std::vector<const Record*> living;
+    for (const auto& [id, other] : others_)
+        if (other.written != Time{} && now < other.written + kRecent) living.push_back(&other.record);
+    return living;
+}
+
+Time Lease::end_of_challenge(const Other& other) {
+    if (!other.challenged) return Time::max();
+    return *other.challenged + other.record.ttl + other.record.ttl / kClockTolerance;
+}
+
+Time Lease::deadline() const {
+    auto due = Time::max();
+    for (const auto& [id, other] : others_)
+        due = std::min(due, end_of_challenge(other));
+    return due;
+}
+
+// The first write of a run replaces the key of the former run. But an exact copy of this machine has the same director,
+// so a key with addresses goes only to the run that has inherited their grants.
+bool Lease::is_former_key(const Record& record) const {
+    if (has_written_ || record.id.director != own_.director) return false;
+    return record.addresses.empty() || have_common(record.addresses, intent_.held);
+}
+
+bool Lease::is_challenged() const {
+    return std::ranges::any_of(others_, [this](const auto& entry) { return challenges(entry.second.record, key_); });
+}
+
+// Whether another key has been written since ours, and needs the same words again: our challenge, or a sign of life
+// that keeps the stances valid.
+bool Lease::must_repeat() const {
+    return std::ranges::any_of(others_, [this](const auto& entry) {
+        const auto& other = entry.second.record;
+        const bool is_target = std::ranges::count(key_.challenges, other.id) != 0;
+        const bool has_stances = !key_.stances.empty() || !other.stances.empty();
+        const bool exchanges_stances = has_stances && intent_.unheard.contains(other.id.director);
+        return other.revision > key_.revision && (is_target || exchanges_stances);
+    });
+}
+
+// ---- requests ---------------------------------------------------------------------------------------------
+
+Request Lease::next_write(Time now) const {
+    Record put{.id = own_,
+               .name = intent_.name,
+               .addresses = intent_.wanted,
+               .cluster = intent_.cluster,
+               .stances = intent_.stances,
+               .revision = key_.revision};
+    std::vector<KeyId> removed;
+    auto latest_end = latest_end_;
+
+    for (const auto& [id, other] : others_) {
+        const auto& addresses = other.record.addresses;
+        if (is_former_key(other.record)) {
+            removed.push_back(id);
+            if (!addresses.empty()) latest_end = std::max(latest_end, now + other.record.ttl);
+        } else if (now >= end_of_challenge(other)) {
+            removed.push_back(id);
+        } else {
+            std::erase_if(put.addresses, [&addresses](const IpAddress& each) { return addresses.contains(each); });
+            if (!std::ranges::includes(intent_.served, addresses)) put.challenges.push_back(id);
+        }
+    }
+
+    // The kernel may have an address until the end of an earlier and longer lease.
+    put.ttl = std::max<Duration>(intent_.ttl, std::chrono::ceil<std::chrono::seconds>(latest_end - now));
+    return {.own = own_, .put = std::move(put), .removed = std::move(removed), .revision = revision_};
+}
+
+bool Lease::is_due(Time now, const Request& write) const {
+    if (answered_ == Time{}) return false;
+
+    const auto& put = write.put.value();
+    const bool is_in_doubt = sure_addresses_ != put.addresses || sure_ttl_ != put.ttl;
+    if (put != key_ || is_in_doubt || !write.removed.empty() || is_challenged()) return true;
+    return must_repeat() && now >= written_ + kRepeatInterval;
+}
+
+void Lease::begin_write(Time now, const Request& write) {
+    const auto& put = write.put.value();
+    ++writes_;
+    written_ = now;
+    if (!has_written_) latest_end_ = now + put.ttl;  // it covers the leases of the former run
+
+    std::erase_if(ends_, [&put](const auto& entry) { return !put.addresses.contains(entry.first); });
+    std::erase_if(sure_addresses_, [&put](const IpAddress& each) { return !put.addresses.contains(each); });
+    sure_ttl_ = std::min(sure_ttl_, put.ttl);
+}
+
+std::optional<Request> Lease::update(Time now, Time stamp, Intent intent) {
+    intent_ = std::move(intent);
+    if (is_open_) return std::nullopt;
+
+    auto write = next_write(now);
+    const bool must_write = is_due(now, write);
+    if (stamp == asked_) {
+        const bool may_hurry = failure_.empty() && obstacle_.empty() && writes_ < kWritesPerStamp;
+        if (!must_write || !may_hurry) return std::nullopt;
+    } else {
+        asked_ = stamp;
+        writes_ = 0;
+    }
+
+    if (must_write) begin_write(now, write);
+    auto request = must_write ? std::move(write) : Request{.own = own_};
+    request.serial = ++serial_;
+    is_open_ = true;
+    return request;
+}
+
+// ---- answers ----------------------------------------------------------------------------------------------
+
+void Lease::on_answer(Time now, const Answer& answer) {
+    if (!is_open_ || answer.serial != serial_) return;
+    is_open_ = false;
+    failure_ = answer.view ? "" : answer.view.error();
+    if (!answer.view) return;
+
+    read_keys(now, answer.view->records);
+    revision_ = answer.view->revision;
+    obstacle_ = answer.view->obstacle;
+    answered_ = asked_;
+
+    if (answer.view->has_put) {
+        has_written_ = true;
+        sure_addresses_ = key_.addresses;
+        sure_ttl_ = key_.ttl;
+    }
+    renew();
+}
+
+void Lease::read_keys(Time now, const std::vector<Record>& records) {
+    const auto own = std::ranges::find(records, own_, &Record::id);
+    key_ = own == records.end() ? Record{} : *own;
+
+    const bool has_watched = answered_ != Time{} && asked_ < answered_ + kRecent;
+    auto before = std::exchange(others_, {});
+    for (const auto& record : records) {
+        if (record.id == own_ || !are_of_one_cluster(record.cluster, intent_.cluster)) continue;
+
+        auto other = std::move(before[record.id]);
+        if (other.record.revision != record.revision) {
+            other.written = has_watched ? now : Time{};
+            other.challenged.reset();
+        }
+        other.record = record;
+
+        if (!challenges(key_, record))
+            other.challenged.reset();
+        else if (!other.challenged)
+            other.challenged = now;
+        others_.emplace(record.id, std::move(other));
+    }
+}
+
+// Two keys have one address only if etcd was restored, or if two clusters have become one.
+void Lease::renew() {
+    std::erase_if(ends_, [this](const auto& entry) { return holder_of(entry.first) != nullptr; });
+    if (is_challenged()) return;
+
+    const auto end = asked_ + std::min(intent_.ttl, sure_ttl_);
+    for (const auto& address : sure_addresses_) {
+        if (!has_in_key(address) || holder_of(address) != nullptr) continue;
+        ends_[address] = std::max(end_of(address), end);
+        latest_end_ = std::max(latest_end_, end);
+    }
 }
 
 }  // namespace lvs::witness

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// This director's lease in etcd, and the addresses that its key locks. Pure.
+// The lease of addresses, built on the keys in etcd (exchange.hpp). Pure. It has three rules:
 //
-// A director adds an address only if no other key has it, and etcd refuses the write if a key has changed since. So no
-// two keys have the same address. The time of a lease counts from before the request, so it ends here before it does in
-// etcd.
+//   1. A key gets an address only if no other key has it.
+//   2. An answer that shows our key without a later challenge renews the lease, for the key's ttl from before the
+//      request. So a holder only reads, and answers a challenge by writing its key again.
+//   3. A director deletes another key once it has challenged that key for its ttl, by its own clock.
+//
+// After a challenge the holder renews nothing until it writes. So its lease has ended when its key is deleted.
 #pragma once
 
 #include <map>
@@ -15,63 +18,96 @@
 
 namespace lvs::witness {
 
+inline constexpr Duration kRecent = std::chrono::seconds(2);  // a word of etcd or of a director counts for this long
+
 class Lease {
 public:
-    explicit Lease(DirectorId own) : own_(own) {}
+    struct Intent {
+        std::string name{};
+        Duration ttl{};  // whole seconds
+        std::vector<std::uint64_t> cluster{};
+        std::vector<std::string> stances{};
+        std::set<DirectorId> unheard{};  // on the cluster link; only these exchange stances through etcd
+        Addresses wanted{};
+        Addresses held{};    // this director may hold these now
+        Addresses served{};  // another director has just said that it serves these, so they need no challenge
+    };
 
-    // Sets the director's name for its key, and the ttl. Another ttl needs a new lease. No lock lasts beyond now + ttl.
-    void configure(Time now, std::string name, Duration ttl);
-
-    // Sets Record::stances for our key. They are written only while etcd works, so they never endanger a lock.
-    void set_stances(std::vector<std::string> stances) { stances_ = std::move(stances); }
+    explicit Lease(KeyId own) : own_(own) {}
 
     // Returns the next request, if one is due: once for each `stamp`, which is not in the future, and at once if the
-    // key must change. `granted`: the addresses that this director may hold now.
-    // `wanted`: the addresses to lock. It returns nothing while a request has no answer.
-    [[nodiscard]] std::optional<Request> update(Time stamp, const Addresses& wanted, const Addresses& granted);
+    // key must change. It returns nothing while a request has no answer.
+    [[nodiscard]] std::optional<Request> update(Time now, Time stamp, Intent intent);
 
-    // Takes the answer to the open request, and ignores any other. A success extends the locks in our key. An error
-    // only sets failure().
-    void on_answer(const Answer& answer);
+    // Takes the answer to the open request, and ignores any other. An error only sets failure().
+    void on_answer(Time now, const Answer& answer);
 
-    // Returns when our lock of the address ends, which may be in the past. Time{}: there is none.
+    // Returns when the next challenge has lasted long enough. It may be in the past. Time::max(): none runs.
+    [[nodiscard]] Time deadline() const;
+
+    // Returns when our lease of the address ends, which may be in the past. Time{}: there is none.
     [[nodiscard]] Time end_of(const IpAddress& address) const;
 
-    // The other director whose key had this address when etcd last answered, or null.
+    // Returns whether our key had the address when etcd last answered.
+    [[nodiscard]] bool has_in_key(const IpAddress& address) const;
+
+    // Returns the other key that had the address when etcd last answered, or null.
     [[nodiscard]] const Record* holder_of(const IpAddress& address) const;
 
-    // Returns the keys of all directors, as of the last good answer.
-    [[nodiscard]] const std::vector<Record>& records() const { return view_.records; }
+    // Returns the other keys of this cluster that we have seen being written within kRecent. A key outlives its
+    // director, so only these are a sign of life.
+    [[nodiscard]] std::vector<const Record*> living_keys(Time now) const;
 
     // Returns the stamp of the last request that has worked. Time{}: none has.
     [[nodiscard]] Time answered() const { return answered_; }
 
     [[nodiscard]] const std::string& failure() const { return failure_; }  // why the last request failed, or empty
 
-    // Returns whether etcd had the alarm NOSPACE in its last good answer. False before the first one.
-    [[nodiscard]] bool is_etcd_full() const { return view_.is_full; }
-
-    // Returns whether our user lacked the permission to write in the last good answer. False before the first one.
-    [[nodiscard]] bool is_read_only() const { return view_.is_read_only; }
+    // Returns View::obstacle of the last good answer.
+    [[nodiscard]] const std::string& obstacle() const { return obstacle_; }
 
 private:
-    [[nodiscard]] const Record* own_record() const;
-    [[nodiscard]] bool is_locked_as(const Record& record) const;
-    [[nodiscard]] std::optional<Record> next_record(const Addresses& wanted, const Addresses& granted) const;
+    struct Other {
+        Record record;
+        Time written{};                  // when we saw that happen; Time{}: we have not
+        std::optional<Time> challenged;  // since then our challenge has had no answer
+    };
+    [[nodiscard]] static Time end_of_challenge(const Other& other);
+    [[nodiscard]] bool is_former_key(const Record& record) const;
+    [[nodiscard]] bool is_challenged() const;
+    [[nodiscard]] bool must_repeat() const;
+    [[nodiscard]] Request next_write(Time now) const;
+    [[nodiscard]] bool is_due(Time now, const Request& write) const;
+    void begin_write(Time now, const Request& write);
+    void read_keys(Time now, const std::vector<Record>& records);
+    void renew();
 
-    DirectorId own_;
-    std::string name_;
-    std::vector<std::string> stances_;
-    Duration ttl_{};
-    LeaseId id_ = 0;
-    View view_;
+    KeyId own_;
+    Intent intent_;
+
+    // The last good answer.
+    Record key_;  // ours; its revision is 0 if etcd has none
+    std::map<KeyId, Other> others_;
+    Revision revision_ = 0;
+    std::string obstacle_;
+    Time answered_{};
+
+    // The last request.
     std::uint64_t serial_ = 0;
-    std::optional<Duration> open_;  // the ttl of the request that has no answer yet
-    Time asked_{}, answered_{};
-    unsigned puts_ = 0;         // since `asked_` has changed
-    bool is_in_doubt_ = false;  // a write may still be on its way, until a later one has worked
-    std::map<IpAddress, Time> ends_;
+    bool is_open_ = false;
+    Time asked_{};
+    unsigned writes_ = 0;  // since `asked_` has changed
+    Time written_{};       // when the last write was sent
     std::string failure_;
+
+    // A write without a good answer may take effect at any time, until a later one has. Our key has these addresses and
+    // at least this ttl in either case.
+    Addresses sure_addresses_;
+    Duration sure_ttl_{};
+    bool has_written_ = false;
+
+    std::map<IpAddress, Time> ends_;
+    Time latest_end_{};  // no lease so far lasts longer, not even one of the former run
 };
 
 }  // namespace lvs::witness

@@ -16,7 +16,9 @@
 
 namespace lvs::witness {
 
-inline constexpr Duration kPromise = std::chrono::seconds(4);  // all versions must agree on it
+// All versions must agree on it. It is the time of a failover. Less the kernel's time for a removal and one interval of
+// the renewals, it must outlast a pause of 2 s.
+inline constexpr Duration kPromise = std::chrono::milliseconds(4800);
 
 class Promises {
 public:

@@ -14,7 +14,8 @@
 // the same lease, or one of them would have broken its promise. A grant ends model::kKernelRemoval before its reason
 // does.
 //
-// The clocks must run at the same rate; their times do not matter. Everything but io/ is pure. Owner: the director.
+// The clocks must run at the same rate; their times do not matter. The Arbiter is pure. Its owner is the driver, whose
+// thread renews the grants while the main loop is busy.
 #pragma once
 
 #include <map>
@@ -30,28 +31,43 @@
 namespace lvs::witness {
 
 inline constexpr Duration kRenewal = std::chrono::milliseconds(400);
-inline constexpr Duration kRecent = std::chrono::seconds(2);  // a word of etcd or of a director counts for this long
+
+// All that the director tells the Arbiter.
+struct Settings {
+    DirectorId own = 0;  // it does not change
+    std::string name{};
+    Duration ttl{};                        // a master without a backup takes twice as long a lease
+    std::set<DirectorId> others{};         // all must promise
+    std::set<DirectorId> unheard{};        // the others that do not answer on the cluster link
+    std::vector<std::uint64_t> cluster{};  // as in Record
+    std::vector<std::string> stances{};    // as in Record
+    model::GrantRequest request{};         // the addresses that the routers hold or want
+
+    // The operator knows that the unheard directors are off. It does not count against one that is known to serve.
+    bool is_forced = false;
+
+    friend bool operator==(const Settings&, const Settings&) = default;
+};
 
 struct Effects {
     std::vector<heartbeat::Ballot> ballots;
     std::optional<Request> request;
 };
 
+// The driver tells the director that the Arbiter has run.
+struct Progress {
+    std::vector<heartbeat::Ballot> ballots;  // to send
+};
+
 class Arbiter {
 public:
-    // Continues the grants in `first`. A master that has needed none so far gets the time to find a reason.
-    Arbiter(Time now, DirectorId own, const model::GrantRequest& first);
+    // Continues the grants in `first.request`. A master that has needed none so far gets the time to find a reason.
+    Arbiter(Time now, Settings first);
 
-    // Sets the director's name and the ttl of the lease. Call it before the first update(), too.
-    void configure(Time now, std::string name, Duration ttl);
+    // Replaces the settings. A newly requested address makes the next round due at once.
+    void configure(Time now, Settings settings);
 
-    void set_directors(std::set<DirectorId> others) { promises_.set_directors(std::move(others)); }
-    // The operator knows that the silent directors are off. It does not count against one that is known to serve.
-    void set_forced(bool is_forced) { is_forced_ = is_forced; }
-
-    void set_stances(std::vector<std::string> stances) { lease_.set_stances(std::move(stances)); }
-
-    // Replaces the addresses that the routers hold or want. A new address makes the next round due at once.
+    // Replaces only Settings::request.
     void on_grant_request(Time now, model::GrantRequest request);
 
     // Takes another director's request, promise or release. For a request it adds a promise to `out`, for the addresses
@@ -59,7 +75,7 @@ public:
     void on_ballot(Time now, const heartbeat::Ballot& ballot, Effects& out);
 
     // Takes etcd's answer to Effects::request. An error only shows in lease().failure().
-    void on_answer(const Answer& answer) { lease_.on_answer(answer); }
+    void on_answer(Time now, const Answer& answer) { lease_.on_answer(now, answer); }
 
     // Computes grants(), and adds the ballots and the request to etcd that are due. Call it after every input, and at
     // deadline().
@@ -77,8 +93,7 @@ public:
     // The requested addresses without a grant, and since when.
     [[nodiscard]] const std::map<IpAddress, Time>& waiting() const { return waiting_; }
 
-    // Returns whether, within kRecent, another director has said that it serves the address, or etcd has shown it in
-    // another director's key.
+    // Returns whether, within kRecent, another director has said that it serves the address, or has written it to etcd.
     [[nodiscard]] bool is_served_elsewhere(Time now, const IpAddress& address) const;
 
     struct Reasons {  // each holds for all grants, and there is at least one
@@ -94,28 +109,27 @@ private:
         Time gone{};  // without a confirmation
     };
     [[nodiscard]] bool may_hold(const IpAddress& address) const;
-    [[nodiscard]] heartbeat::Standing standing_of(Time now, const IpAddress& address) const;
+    [[nodiscard]] heartbeat::Standing standing_of(const IpAddress& address) const;
     [[nodiscard]] bool may_force(Time now, const IpAddress& address) const;
     [[nodiscard]] bool is_leased_to_stranger(Time now, const IpAddress& address) const;
     [[nodiscard]] Time end_for(Time now, const IpAddress& address) const;
     void on_promise_request(Time now, DirectorId from, const heartbeat::Vote& vote, Effects& out);
     void update_grants(Time now);
     void request_promises(Time now, Effects& out);
+    [[nodiscard]] Time next_round_after(Time now) const;
+    [[nodiscard]] Duration choose_ttl(Time now);
     void update_lease(Time now, Effects& out);
 
-    DirectorId own_;
+    Settings settings_;
     Promises promises_;
     Lease lease_;
-    model::GrantRequest request_;
     Addresses requested_;
     model::Grants grants_, inherited_;
     std::map<IpAddress, Withdrawal> withdrawn_;  // the kernel may still have these
     std::map<IpAddress, Time> waiting_;
     std::map<IpAddress, Time> served_;  // by another director, as it has said then
-    std::optional<Time> disputed_;      // since then another key has had a granted address
-    Duration ttl_{};
+    Time accompanied_;                  // when another director last showed that it runs
     Time next_round_{};
-    bool is_forced_ = false;
 };
 
 }  // namespace lvs::witness

@@ -7,14 +7,16 @@
 #include <utility>
 
 #include "lvsd/api/commands/replies.hpp"
+#include "lvsd/base/hash.hpp"
 #include "lvsd/base/messages.hpp"
 #include "lvsd/cluster/heartbeat/message.hpp"
 
 namespace lvs::director {
 namespace {
 
-constexpr Duration kSessionClosing = std::chrono::milliseconds(200);
+constexpr Duration kSessionClosing = std::chrono::milliseconds(100);
 constexpr Duration kLongestFailover = std::chrono::seconds(3);  // from the end of the election to the grant
+constexpr Duration kTrialInterval = std::chrono::seconds(30), kTrialRetry = std::chrono::seconds(5);
 constexpr std::size_t kMaxPortions = 32;  // about 200 stances, and at most a third of what lvsd-witness can report
 
 HostNames::Wanted host_names_of(const std::optional<model::Witness>& settings) {
@@ -39,15 +41,10 @@ std::string first_of(const std::vector<IpAddress>& addresses) {
 
 // ---- inputs -----------------------------------------------------------------------------------------------
 
-void WitnessAgent::on_grant_request(Time now, model::GrantRequest request) {
+void WitnessAgent::on_grant_request(model::GrantRequest request) {
     if (!settings()) return;
     ++inputs_;
-    if (arbiter_) {
-        arbiter_->on_grant_request(now, std::move(request));
-    } else {
-        arbiter_.emplace(now, replica_.id(), request);
-        begun_ = now;
-    }
+    request_ = std::move(request);
 }
 
 void WitnessAgent::on_partners(const heartbeat::Partners& partners) {
@@ -70,13 +67,19 @@ void WitnessAgent::on_ballot(Time now, const heartbeat::Ballot& ballot) {
 
     ++inputs_;
     last_ballots_[ballot.director] = now;
-    arbiter_->on_ballot(now, ballot, effects_);
+    out_.add(ReceivedBallot{ballot});
 }
 
-void WitnessAgent::on_answer(const witness::Answer& answer) {
-    if (!arbiter_) return;
+void WitnessAgent::on_progress(witness::Progress progress) {
     ++inputs_;
-    arbiter_->on_answer(answer);
+    for (auto& ballot : progress.ballots)
+        out_.add(std::move(ballot));
+}
+
+void WitnessAgent::on_tried(Time now, std::string failure) {
+    ++inputs_;
+    trial_failure_ = std::move(failure);
+    next_trial_ = now + (trial_failure_.empty() ? kTrialInterval : kTrialRetry);
 }
 
 void WitnessAgent::run(Time now, const Call& call, const dbus::Takeover& command) {
@@ -114,8 +117,9 @@ std::uint64_t WitnessAgent::sources() const {
 }
 
 Deadline WitnessAgent::deadline() const {
-    if (!arbiter_) return names_.deadline();
-    return updated_.is_behind(sources()) ? kAtOnce : earliest({arbiter_->deadline(), next_expiry_, names_.deadline()});
+    const bool is_behind = request_ && updated_.is_behind(sources());
+    if (is_behind) return kAtOnce;
+    return earliest({next_expiry_, next_trial_, names_.deadline()});
 }
 
 // A name often lacks one family, and that is no fault. lvsd-witness reports a name that has no address at all.
@@ -125,8 +129,10 @@ void WitnessAgent::on_resolved(Time now, const Resolved& resolved) {
 }
 
 void WitnessAgent::update_names(Time now) {
-    if (named_.catch_up(config_.reloads())) {
-        const auto wanted = host_names_of(settings());
+    const auto& trial = out_.desired().witness_trial;
+    if (named_.catch_up(config_.reloads() + trial.generation)) {
+        auto wanted = host_names_of(settings());
+        wanted.merge(host_names_of(trial.value));
         names_.configure(wanted);
         for (const auto& [key, resolve] : wanted)
             out_.add(LookUp{key});
@@ -143,52 +149,84 @@ void WitnessAgent::update_names(Time now) {
     handoff_.set(&Handoff::witness_hosts, names_.known());
 }
 
-void WitnessAgent::update(Time now) {
+void WitnessAgent::update(Time now, const Observed& observed) {
     if (config_.reloads() == 0) return;
     update_names(now);
 
-    if (arbiter_ && !has_come(deadline(), now)) return;
-    updated_.catch_up(sources());
-    configure(now);
-    read_stances(now);
-    if (arbiter_) {
-        write_stances();
-        arbiter_->update(now, effects_);
-    }
+    if (!settings()) request_.reset();
+    if (!arbiter_) begun_ = now;
+    arbiter_ = request_ ? observed.arbiter : nullptr;
+    if (!updated_.catch_up(sources()) && !has_come(deadline(), now)) return;
 
-    auto [ballots, request] = std::exchange(effects_, {});
-    for (auto& ballot : ballots)
-        out_.add(std::move(ballot));
-    if (request && replica_.is_clone())  // it could take the lease from the original's partner
-        on_answer({request->serial, std::unexpected("a clone does not use the witness")});
-    else if (request)
-        out_.add(*std::move(request));
+    end_force(now);
+    read_stances(now);
+    own_.arbiter.set(request_ ? std::optional(settings_of_arbiter()) : std::nullopt);
+    update_routine_trial(now);
 
     find_expiring(now);
+    find_lost(now);
     own_.grants.set(arbiter_ ? std::optional(arbiter_->grants()) : std::nullopt);
+
     is_usable_.set(!arbiter_ || why_no_lease(now).empty());
     own_.can_get_grants.set(is_usable_.value || handoff_->is_forced || why_no_promise(now).empty());
     show(now);
 }
 
-void WitnessAgent::configure(Time now) {
-    if (!settings()) {
-        arbiter_.reset();
-        handoff_.set(&Handoff::is_forced, false);
-    }
+// The operator's word is about one outage.
+void WitnessAgent::end_force(Time now) {
+    if (!settings()) handoff_.set(&Handoff::is_forced, false);
     if (!arbiter_) return;
 
-    std::set<cluster::DirectorId> ids;
-    for (const auto& [id, other] : others())
-        ids.insert(id);
-    arbiter_->set_directors(std::move(ids));
-    arbiter_->configure(now, replica_.name(), settings()->ttl);
-
-    // The operator's word is about one outage.
     const auto reasons = arbiter_->reasons(now);
     const bool has_nothing_to_serve = arbiter_->grants().ends.empty() && unserved(now, {}).empty();
     if (reasons.lease || reasons.promise || has_nothing_to_serve) handoff_.set(&Handoff::is_forced, false);
-    arbiter_->set_forced(handoff_->is_forced);
+}
+
+// The key keeps a cluster together before its members have met, and their replicated entries do while the key changes.
+// Each entry has a random number, whereas a copy of a machine may have the ID of its original.
+//
+// Clones share a number of their own: they exclude each other, and never take the lease from the original's cluster.
+std::vector<std::uint64_t> WitnessAgent::cluster_numbers() const {
+    const auto number_for = [this](std::string_view use) {
+        return hash_of(heartbeat::derive_key(replica_.key(), use));
+    };
+    if (replica_.key().empty()) return {};
+    if (replica_.is_clone()) return {number_for("clones in the witness")};
+
+    std::set numbers{number_for("cluster in the witness")};
+    for (const auto& entry : replica_.shared().all<cluster::Member>())
+        numbers.insert(entry.id.writer);
+    return {numbers.begin(), numbers.end()};
+}
+
+witness::Settings WitnessAgent::settings_of_arbiter() const {
+    witness::Settings out{.own = replica_.id(),
+                          .name = replica_.name(),
+                          .ttl = settings()->ttl,
+                          .cluster = cluster_numbers(),
+                          .stances = sealed_stances(),
+                          .request = *request_,
+                          .is_forced = handoff_->is_forced};
+    for (const auto& [id, other] : others()) {
+        out.others.insert(id);
+        if (!other.answers) out.unheard.insert(id);
+    }
+    return out;
+}
+
+// The connection that renews the lease outlives its certificate and its password, so only a new one shows that.
+void WitnessAgent::update_routine_trial(Time now) {
+    const bool has_other_alert = arbiter_ && !why_no_lease(now).empty();
+    if (tried_ != settings() || has_other_alert) {
+        tried_ = settings();
+        trial_failure_.clear();
+        own_.routine_trial.set(std::nullopt);
+        next_trial_ = tried_ ? Deadline(now + kTrialInterval) : std::nullopt;
+    }
+
+    if (!has_come(next_trial_, now)) return;
+    next_trial_.reset();
+    own_.routine_trial.replace(tried_);
 }
 
 // It compares with the former grants, too, because lvsd may have slept through their end.
@@ -205,6 +243,7 @@ void WitnessAgent::find_expiring(Time now) {
         for (const auto& [address, end] : former->ends)
             if (std::max(end, grants.end_of(address)) <= now + kSessionClosing) ending.insert(address);
     if (!ending.empty()) expired_ = now;
+    silent_.insert(ending.begin(), ending.end());
 
     std::erase_if(expiring_, [&](const IpAddress& address) {
         return grants.ends.contains(address) || now >= expired_ + witness::kRenewal;
@@ -212,7 +251,34 @@ void WitnessAgent::find_expiring(Time now) {
     expiring_.merge(ending);
 
     for (const auto& [address, end] : grants.ends)
-        next_expiry_ = earliest({next_expiry_, if_after(now, end - kSessionClosing), end});
+        next_expiry_ = earliest({next_expiry_, if_after(now, end - kSessionClosing), if_after(now, end)});
+}
+
+bool WitnessAgent::has_select_one(const IpAddress& address) const {
+    const auto is_here = [&address](const Endpoint& at) {
+        return at.address == address || at.address.is_unspecified();
+    };
+    return std::ranges::any_of(config_.engine().config().services, [&](const model::VirtualService& service) {
+        return service.select == model::Select::one && std::ranges::any_of(addresses_of(service), is_here);
+    });
+}
+
+// A master whose grant ends only falls silent, and its sessions wait. But a server with `select = "one"` must not keep
+// a session, with its locks, while another director brings new ones.
+void WitnessAgent::find_lost(Time now) {
+    if (!arbiter_) {
+        silent_.clear();
+        return;
+    }
+
+    for (const auto& address : std::exchange(silent_, {})) {
+        if (now < arbiter_->grants().end_of(address)) continue;
+
+        const bool has_other_holder =
+            arbiter_->is_served_elsewhere(now, address) || !arbiter_->requested().contains(address);
+        auto& state = has_other_holder || has_select_one(address) ? lost_ : silent_;
+        state.insert(address);
+    }
 }
 
 // ---- stances ----------------------------------------------------------------------------------------------
@@ -221,8 +287,8 @@ std::string WitnessAgent::stances_key() const {
     return heartbeat::derive_key(out_.desired().cluster.value.key, "stances in the witness");
 }
 
-// A master only answers. So the death of a backup makes it write nothing, just when it depends on its lease.
-void WitnessAgent::write_stances() {
+// A master only answers, so it writes no stances for a backup that is dead.
+std::vector<std::string> WitnessAgent::sealed_stances() const {
     const auto& stances = out_.desired().stances.value;
     const bool is_backup = !std::ranges::all_of(stances, &heartbeat::Stance::is_master);
     const auto needs_them = [&](const auto& entry) {
@@ -243,23 +309,22 @@ void WitnessAgent::write_stances() {
             sealed.emplace_back(bytes.begin(), bytes.end());
         }
     }
-    arbiter_->set_stances(std::move(sealed));
+    return sealed;
 }
 
 void WitnessAgent::read_stances(Time now) {
-    std::vector<heartbeat::Partner> partners;
-    const bool is_recent = arbiter_ && now < arbiter_->lease().answered() + witness::kRecent;
-    if (!is_recent) {
+    if (!arbiter_) {
         witnessed_.set({});
         return;
     }
 
-    for (const auto& record : arbiter_->lease().records()) {
-        heartbeat::Partner partner{.id = record.director, .name = record.name, .way = heartbeat::Way::witness};
-        for (const auto& sealed : record.stances) {
+    std::vector<heartbeat::Partner> partners;
+    for (const auto* key : arbiter_->lease().living_keys(now)) {
+        heartbeat::Partner partner{.id = key->id.director, .name = key->name, .way = heartbeat::Way::witness};
+        for (const auto& sealed : key->stances) {
             const auto message =
                 heartbeat::read(std::vector<std::uint8_t>(sealed.begin(), sealed.end()), stances_key());
-            if (!message || message->from != record.director) continue;
+            if (!message || message->from != partner.id) continue;
             for (const auto& stance : message->stances)
                 partner.stances.emplace(stance.group, stance);
         }
@@ -294,9 +359,7 @@ std::string WitnessAgent::why_no_lease(Time now) const {
     const auto& lease = arbiter_->lease();
     if (now >= std::max(begun_, lease.answered()) + witness::kRecent)
         return lease.failure().empty() ? "etcd answers too slowly" : lease.failure();
-    if (lease.is_etcd_full()) return "etcd is full (alarm NOSPACE); compact and defragment it, then disarm the alarm";
-    if (lease.is_read_only()) return "lvsd's user in etcd may only read; grant its role `readwrite` for the prefix";
-    return {};
+    return lease.obstacle();
 }
 
 std::vector<IpAddress> WitnessAgent::unserved(Time now, Duration at_least) const {
@@ -321,16 +384,20 @@ status::Problems WitnessAgent::find_problems(Time now) const {
 
     if (handoff_->is_forced) problems.push_back({Cause::takeover_forced});
     add_error(problems, Cause::witness_failed, no_lease);
+    if (!trial_failure_.empty())
+        problems.push_back({Cause::witness_failed, "a new connection fails: " + trial_failure_});
     if (replica_.key().empty()) problems.push_back({Cause::witness_without_key});
     if (!no_lease.empty()) return problems;
 
-    // During a move, and for a ttl after a failure, a member's key may still have the address.
-    const auto members = others();
+    // During a move, and until a challenge has ended, a key may still have the address.
     for (const auto& address : arbiter_->requested()) {
         const auto* holder = arbiter_->lease().holder_of(address);
+        if (holder == nullptr || !arbiter_->is_served_elsewhere(now, address)) continue;
+
         const auto waiting = arbiter_->waiting().find(address);
         const bool is_stuck = waiting != arbiter_->waiting().end() && now > waiting->second + 2 * settings()->ttl;
-        if (holder == nullptr || (members.contains(holder->director) && !is_stuck)) continue;
+        if (others().contains(holder->id.director) && !is_stuck) continue;
+
         problems.push_back({Cause::leased_elsewhere, holder->name, to_string(address)});
         break;
     }

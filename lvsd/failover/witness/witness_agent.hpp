@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Runs the witness::Arbiter while the configuration has [cluster.witness], and explains its state. Pure. Owner: the
-// director.
+// Derives the settings of the witness::Arbiter while the configuration has [cluster.witness], and explains its state.
+// The driver runs the Arbiter. Pure. Owner: the director.
 #pragma once
 
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "lvsd/director/running_config.hpp"
 #include "lvsd/failover/witness/witness.hpp"
@@ -21,16 +23,19 @@ public:
 
     // Passes on which addresses the routers hold or want. The first request starts the Arbiter. Does nothing without a
     // witness.
-    void on_grant_request(Time now, model::GrantRequest request);
+    void on_grant_request(model::GrantRequest request);
 
     // Records which directors answer on the cluster link, and which are master.
     void on_partners(const heartbeat::Partners& partners);
 
-    // Gives another director's vote to the Arbiter; the next update() sends any reply. Drops it if no Arbiter runs.
+    // Passes another director's vote on to the Arbiter. Drops it if no Arbiter runs.
     void on_ballot(Time now, const heartbeat::Ballot& ballot);
 
-    // Gives etcd's answer to the Arbiter. Drops it if no Arbiter runs.
-    void on_answer(const witness::Answer& answer);
+    // Sends the Arbiter's ballots, and makes update() due.
+    void on_progress(witness::Progress progress);
+
+    // Takes the result of the routine trial. A failure is an alert, and changes nothing else.
+    void on_tried(Time now, std::string failure);
 
     // Records the addresses of a host name of etcd. A failed lookup causes no event.
     void on_resolved(Time now, const Resolved& resolved);
@@ -39,18 +44,27 @@ public:
     // without a witness, without such an address, and without `force`.
     void run(Time now, const Call& call, const dbus::Takeover& command);
 
-    // Runs the Arbiter if it is due, adds its ballots, its request and the lookups to the output, and sets
-    // DesiredWitness. Does nothing before the first configuration.
-    void update(Time now);
+    // Reads Observed::arbiter, sets DesiredWitness, and adds the lookups to the output. Does nothing before the first
+    // configuration.
+    void update(Time now, const Observed& observed);
 
     // The addresses whose grants are about to end, or just have. A reset of their sessions needs the address.
     [[nodiscard]] const witness::Addresses& expiring() const { return expiring_; }
+
+    // Returns the addresses whose grants have ended, and that nobody is known to have taken over.
+    [[nodiscard]] const witness::Addresses& silent() const { return silent_; }
+
+    // Returns, once, the addresses whose grants have ended and whose sessions cannot go on.
+    [[nodiscard]] witness::Addresses take_lost() { return std::exchange(lost_, {}); }
 
     // Returns the other directors whose stances are in etcd. They write them only while the cluster link fails.
     [[nodiscard]] const std::vector<heartbeat::Partner>& partners() const { return witnessed_.value; }
 
     // Returns whether this director could get the lease. True without a witness.
     [[nodiscard]] bool is_usable() const { return is_usable_.value; }
+
+    // Returns whether there is a witness, and it does not answer. A full one still renews a master's lease.
+    [[nodiscard]] bool is_unreachable() const { return shown_.value.configured && !shown_.value.reachable; }
 
     [[nodiscard]] Deadline deadline() const override;
 
@@ -78,12 +92,17 @@ private:
     [[nodiscard]] std::string why_no_lease(Time now) const;    // empty: etcd answers
     [[nodiscard]] std::vector<IpAddress> unserved(Time now, Duration at_least) const;
     [[nodiscard]] std::uint64_t sources() const;
-    void configure(Time now);
+    void end_force(Time now);
+    [[nodiscard]] std::vector<std::uint64_t> cluster_numbers() const;
+    [[nodiscard]] witness::Settings settings_of_arbiter() const;
     [[nodiscard]] std::string stances_key() const;
-    void write_stances();
+    [[nodiscard]] std::vector<std::string> sealed_stances() const;
     void read_stances(Time now);
     void update_names(Time now);
+    void update_routine_trial(Time now);
     void find_expiring(Time now);
+    [[nodiscard]] bool has_select_one(const IpAddress& address) const;
+    void find_lost(Time now);
     [[nodiscard]] status::Problems find_problems(Time now) const;
     void show(Time now);
 
@@ -94,10 +113,10 @@ private:
     DesiredWitness& own_;
 
     HostNames names_{handoff_->witness_hosts};
-    LastSeen named_;  // the reloads
-    std::optional<witness::Arbiter> arbiter_;
+    LastSeen named_;  // the reloads and the trials of plans
+    std::optional<model::GrantRequest> request_;
+    std::shared_ptr<const witness::Arbiter> arbiter_;
     Time begun_{};
-    witness::Effects effects_;
     std::map<cluster::DirectorId, Other> partners_;
     std::map<cluster::DirectorId, Time> last_ballots_;
     std::uint64_t inputs_ = 0;
@@ -105,6 +124,10 @@ private:
     witness::Addresses expiring_;
     Time expired_{};  // when the last one was found
     Deadline next_expiry_;
+    witness::Addresses silent_, lost_;
+    std::optional<model::Witness> tried_;  // the settings of the routine trials
+    Deadline next_trial_;
+    std::string trial_failure_;
     Versioned<std::vector<heartbeat::Partner>> witnessed_;
     Versioned<bool> is_usable_{true};
     Versioned<status::Problems> problems_;

@@ -20,7 +20,7 @@ from labkit.waiting import wait_for
 
 LAB = {"size": "full"}  # each request has a deadline
 A, B = "192.0.2.1", "2001:db8::1"
-KEY = "/lvsd/directors/0000000000000001"
+KEY = "/lvsd/directors/0000000000000001-0000000000000000"
 NEXT_MEMBER = 0.6  # seconds until another member has answered for a frozen one
 
 
@@ -42,7 +42,6 @@ class Client:
         self.process = node.in_namespace(
             lambda: subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         )
-        self.lease = 0
 
     def use(self, *urls, more=""):
         self.config.write_text(witness_table(*urls, more=more))
@@ -50,11 +49,8 @@ class Client:
 
     def ask(self, revision=0, *put):
         """The view, or the reason of the failure."""
-        print(self.lease, revision, *put, file=self.process.stdin, flush=True)
-        answer = json.loads(self.process.stdout.readline())
-        if isinstance(answer, dict):
-            self.lease = answer["lease"]
-        return answer
+        print(revision, *put, file=self.process.stdin, flush=True)
+        return json.loads(self.process.stdout.readline())
 
     def view(self, *request):
         answer = self.ask(*request)
@@ -91,13 +87,9 @@ def test_only_one_of_two_claims_is_written(cluster, client, etcd):
     other = Client(cluster["d2"]).use(etcd.url)
     revision = client.view()["revision"]
     won, lost = client.view(revision, 1, A, B), other.view(revision, 2, A)
-    assert (
-        won["has_put"]
-        and not lost["has_put"]
-        and won["records"] == lost["records"] == {"1": [A, B]}
-        and won["ttl"] == "4s"
-    )
-    assert etcd.ctl("get", "--prefix", "/lvsd/").split() == [KEY, f'{{"name":"lb","addresses":["{A}","{B}"]}}']
+    assert won["has_put"] and not lost["has_put"] and won["records"] == lost["records"] == {"1": [A, B]}
+    value = f'{{"name":"lb","addresses":["{A}","{B}"],"ttl":4,"cluster":[]}}'
+    assert etcd.ctl("get", "--prefix", "/lvsd/").split() == [KEY, value]
     assert other.view(lost["revision"], 2)["has_put"]
     assert not client.view(won["revision"], 1)["has_put"]
     client.process.communicate()
@@ -114,17 +106,18 @@ def test_the_steady_state_has_one_connection_and_no_write(client, etcd):
     assert traces() == before
 
 
-def test_an_expired_lease_is_replaced(client, etcd):
-    first = client.view(1, 1, A)
-    wait_for(lambda: etcd.claims() == {}, 20, "the lease has expired", 0.5)
-    assert client.view()["lease"] != first["lease"]
+def test_a_write_fails_if_its_key_was_deleted_meanwhile(client, etcd):
+    revision = client.view(1, 1, A)["revision"]
+    assert etcd.ctl("lease", "list").split() == ["found", "0", "leases"]
+    etcd.ctl("del", KEY)
+    assert not client.view(revision, 1, A)["has_put"]
 
 
 def test_a_damaged_value_is_an_error_and_a_foreign_key_is_not(client, etcd):
-    for key in ("/lvsd/directors/note", "/lvsd/shop/directors/0000000000000001"):
+    for key in ("/lvsd/directors/note", KEY.replace("/lvsd/", "/lvsd/shop/")):
         etcd.ctl("put", key, "x")
     assert client.view()["records"] == {}
-    for value in ("", "x", '{"name":"a"}', '{"name":"a","addresses":["192.0.2"]}'):
+    for value in ("", "x", '{"name":"a"}', '{"name":"a","addresses":["192.0.2"],"ttl":4}'):
         etcd.ctl("put", KEY, value)
         assert f"etcdctl del {KEY}" in client.ask()
 
@@ -163,14 +156,14 @@ def test_three_members(cluster, client):
     nodes = cluster.with_role(topology.SERVER)
     members = [Etcd(node, members=nodes).start() for node in nodes]
     first, second, leader = sorted(map(Etcd.wait, members), key=Etcd.is_leader)
-    lease = client.use(first.url, leader.url, second.url, more='ttl = "20s"').view(1, 1, A)["lease"]
+    client.use(first.url, leader.url, second.url).view(1, 1, A)
     first.process.send(signal.SIGSTOP)
     for _ in range(20):
         begun = time.monotonic()
-        assert client.view()["lease"] == lease and time.monotonic() - begun < NEXT_MEMBER
+        assert client.view()["records"] == {"1": [A]} and time.monotonic() - begun < NEXT_MEMBER
     first.process.send(signal.SIGCONT)
     cluster.isolate(leader.node.name)
-    assert wait_for(client.view, 20, "another leader answers")["lease"] == lease
+    assert wait_for(client.view, 20, "another leader answers")["records"] == {"1": [A]}
     first.kill()
     assert isinstance(client.ask(), str)  # a minority gives no view
 
@@ -248,9 +241,8 @@ def test_wrong_responses(cluster, client):
         with contextlib.suppress(OSError):
             while True:
                 with listener.accept()[0] as connection, contextlib.suppress(OSError):
-                    connection.sendall(
-                        response if b"/txn" in connection.recv(65536) else http('{"header":{},"ID":"1","TTL":"4"}')
-                    )
+                    connection.recv(65536)
+                    connection.sendall(response)
 
     with cluster["s1"].in_namespace(lambda: socket.create_server(("", 80))) as listener:
         threading.Thread(target=serve, daemon=True).start()
@@ -263,7 +255,6 @@ def test_wrong_responses(cluster, client):
             (http("a\x1bb", "502 X"), "status 502: a?b"),
             (http('{"header":{}}'), "has no keys"),
             (http('{"header":{},"responses":[{"response_range":{"count":"1"}}]}'), "lacks some keys"),
-            (http('{"header":{"raft_term":"1"},"responses":[{"response_range":{}}]}'), "another leader"),
         ]:
             assert reason in client.ask()
         listener.shutdown(socket.SHUT_RDWR)

@@ -2,6 +2,7 @@
 """Directors with Debian's etcd as their witness. Every test fails if two of them ever held one address."""
 
 import contextlib
+import ctypes
 import os
 import select
 import signal
@@ -22,8 +23,8 @@ from labkit.split_brain import NETWORK, AddressTrace, both_ways, cut, key_table,
 from labkit.topology import Node, nat
 from labkit.waiting import wait_for
 
-OTHER = "10.77.0.101"
-TTL = 4  # seconds, the default
+OTHER, SHARED = "10.77.0.101", "10.77.0.102"
+TTL = 5  # seconds; the default of a lease, and a promise, are shorter
 PLANNED_GAP = 1.5  # seconds without a holder; the end of a lease would take longer
 full = pytest.mark.full
 
@@ -101,6 +102,42 @@ def rig(make_cluster):
         assert [
             each for address in (VIP, VIP6, OTHER) for each in made.trace.periods(address) if len(each.holders) > 1
         ] == []
+
+
+@contextlib.contextmanager
+def open_session(rig):
+    """A connection through echo_service(), which must still work at the end."""
+    with rig.cluster["s2"].in_namespace(lambda: socket.create_server(("", 7))) as listener:
+        listener.settimeout(20)
+        with rig.cluster["c1"].in_namespace(lambda: socket.create_connection((VIP, 7), 20)) as client:
+            with listener.accept()[0] as server:
+                server.settimeout(20)
+                yield server
+                client.sendall(b"x")
+                assert server.recv(1) == b"x"
+
+
+def echo_service(rig):
+    rig.cluster["s2"].serve("health", "0.0.0.0:9")
+    return f"""
+[virtual_service.echo]
+address = "{VIP}:7"
+forward = "proxy"
+servers = ["{rig.cluster['s2'].address()}:7"]
+check = {{ kind = "tcp", port = 9 }}
+"""
+
+
+@contextlib.contextmanager
+def stopped_thread(thread: int):
+    """The other threads of its process go on."""
+    ptrace, seize, interrupt, detach, of_any_kind = ctypes.CDLL(None).ptrace, 0x4206, 0x4207, 17, 0x40000000
+    assert ptrace(seize, thread, None, None) == ptrace(interrupt, thread, None, None) == 0
+    os.waitpid(thread, of_any_kind)
+    try:
+        yield
+    finally:
+        ptrace(detach, thread, None, None)
 
 
 def wait_alert(director, kind):
@@ -298,9 +335,12 @@ def test_a_restart_moves_nothing(rig, missing):
 @full
 def test_a_witness_that_does_not_answer_can_be_switched_on_and_off(rig):
     first, _ = rig.start()
-    for text in ("", witness_table("http://10.77.0.12:2379"), ""):
+    dead = witness_table("http://10.77.0.12:2379")
+    for text in ("", dead, ""):
         first.config.write_text(web() + rig.cluster_table + text)
-        first.lvsctl("apply")
+        if text == dead:
+            assert "the witness would fail" in first.refusal("apply")
+        first.lvsctl("apply", *(["--force"] if text == dead else []))
         rig.assert_unmoved()
 
 
@@ -319,6 +359,128 @@ def test_a_master_without_a_backup_outlasts_a_frozen_member_of_etcd(rig):
     rig.assert_unmoved()
     leader.process.send(signal.SIGSTOP)
     rig.assert_unmoved()
+
+
+@full
+def test_a_master_keeps_its_lease_while_its_main_loop_stands_still(rig):
+    first, _ = rig.start()
+    with stopped_thread(first.process.pid):
+        rig.assert_unmoved()
+    rig.assert_unmoved()
+
+
+@full
+def test_a_master_whose_main_loop_stands_still_gives_up_a_lease_that_it_cannot_use(rig):
+    node = rig.cluster["d1"]
+    for name in ("d1", "d2"):
+        rig.cluster[name].run(["ip", "link", "add", "spare", "up", "type", "veth", "peer", "name", "end"])
+        rig.cluster[name].run(["ip", "link", "set", "end", "up"])
+    first, _ = rig.start(rig.config(web(extra='track = ["spare"]') + '[tracker.spare]\ninterface = "spare"\n'))
+    with stopped_thread(first.process.pid):
+        node.run(["ip", "link", "set", "end", "down"])
+        rig.wait_holder("d2")
+
+
+@full
+def test_a_master_that_falls_silent_again_and_again_is_replaced(rig):
+    rig.start(rig.config(web(interval="1s")))
+    for _ in range(4):
+        rig.cluster.isolate("d1")
+        wait_for(lambda: "d1" not in rig.trace.holders(VIP), 30, "d1 falls silent")
+        rig.cluster.plug("d1")
+        if wait_for(lambda: rig.trace.holders(VIP), 30, "a director serves") == {"d2"}:
+            return
+    pytest.fail("d1 has always taken the address again")
+
+
+@full
+def test_an_apply_needs_force_for_a_member_of_another_etcd(rig):
+    first, _ = rig.start()
+    other = Etcd(rig.cluster["s2"]).start().wait()
+    first.config.write_text(web() + rig.cluster_table + witness_table(rig.etcd.url, other.url))
+    assert "not members of one etcd cluster" in first.refusal("apply")
+
+
+@full
+def test_a_pause_of_the_network_costs_nothing(rig):
+    rig.start(rig.config(web(interval="1s") + echo_service(rig)))
+    with open_session(rig):
+        rig.cluster.isolate("d1")
+        time.sleep(2)  # the length of the fault
+        rig.cluster.plug("d1")
+        rig.assert_unmoved()
+
+
+@full
+def test_a_master_without_a_backup_outlasts_a_restart_of_etcd(rig):
+    _, second = rig.start(rig.config(web() + echo_service(rig)))
+    second.stop()
+    wait_for(lambda: '"ttl":8' in rig.etcd.ctl("get", "--prefix", "/lvsd/"), 30, "the lease is longer", 0.2)
+    with open_session(rig):
+        rig.etcd.kill()
+        time.sleep(2)  # the length of the fault
+        rig.etcd.start()
+        rig.assert_unmoved()
+
+
+@full
+def test_a_master_whose_time_ends_goes_on_with_its_sessions(rig):
+    _, second = rig.start(rig.config(web(VIP, VIP6) + echo_service(rig)))
+    second.stop()
+    with open_session(rig):
+        rig.etcd.process.send(signal.SIGSTOP)
+        rig.wait_holder(None, VIP, VIP6)
+        rig.since = time.monotonic()
+        rig.assert_unmoved()  # longer than lvsd-proxy waits for an address by itself
+        rig.etcd.process.send(signal.SIGCONT)
+        rig.wait_holder("d1", VIP, VIP6)
+
+
+@full
+def test_sessions_end_when_another_director_has_taken_over(rig):
+    rig.start(rig.config(web() + echo_service(rig)))
+    with pytest.raises(ConnectionError), open_session(rig) as server:
+        cut(rig.cluster, *both_ways("d1", "d2", "s1"))
+        rig.wait_holder("d2")
+        cut(rig.cluster)
+        server.recv(1)
+
+
+@full
+def test_two_clusters_with_one_address_do_not_meet_in_etcd(rig):
+    first, _ = rig.start()
+    cut(rig.cluster, *both_ways("d3", "d1", "d2"))
+    key = rig.cluster["d3"].directory / "other.key"
+    key.touch(0o600)
+    key.write_text("z" * 64)
+    text = web(preferred="d3") + f'[cluster]\nkey_file = "{key}"\n' + witness_table(rig.etcd.url)
+    other = Member(rig.cluster["d3"], text.replace(f"{VIP}/24", f"{OTHER}/24")).start()
+    rig.wait_holder("d3", OTHER)
+
+    other.accept(text.replace(f'"{VIP}/24"', f'"{OTHER}/24", "{SHARED}/24"'))
+    first.config.write_text(rig.config(web(VIP, SHARED)))
+    first.lvsctl("apply")
+    wait_for(lambda: rig.trace.holders(SHARED) == {"d1", "d3"}, 30, "each cluster has its own lease")
+
+
+@full
+def test_a_plan_tries_the_witness_and_so_does_a_routine_test(rig):
+    rig.etcd.start().wait().enable_auth()
+    first, second = rig.start(rig.config(keys=rig.etcd.login_keys()))
+    rig.etcd.login_keys("mistyped")
+    assert "invalid user ID or password" in first.lvsctl("plan", check=False).stdout
+    assert "invalid user ID or password" in first.refusal("apply")
+
+    first.config.write_text(first.config.read_text().replace(rig.etcd.url, "http://10.77.0.12:2379"))
+    assert "the witness was not tried" in first.lvsctl("plan", check=False).stdout  # it would get the password
+
+    new_connections = f"ip daddr {rig.etcd.node.address()} tcp flags syn reject with tcp reset"
+    second.node.run(
+        ["nft", f"table inet f {{ chain c {{ type filter hook output priority 0; {new_connections}; }}; }}"]
+    )
+    wait_for(lambda: "a new connection fails" in second.evidence("witness"), 60, "the routine test fails", 0.5)
+    second.node.run(["nft", "delete table inet f"])
+    wait_for(lambda: not second.evidence("witness"), 30, "the alert ends", 0.5)
 
 
 @full
@@ -510,7 +672,8 @@ def test_a_wrong_witness_on_one_director_moves_the_address_only_once(rig):
     first, _ = rig.start()
     first.config.write_text(web() + rig.cluster_table)
     first.lvsctl("apply")
-    first.accept(web() + rig.cluster_table + witness_table("http://10.77.0.12:2379"))
+    first.config.write_text(web() + rig.cluster_table + witness_table("http://10.77.0.12:2379"))
+    first.lvsctl("apply", "--local", "--force")
     rig.wait_holder("d2")
     rig.since = time.monotonic()
     rig.assert_unmoved()
@@ -554,9 +717,12 @@ def test_a_role_that_may_only_read_is_an_alert_before_a_failover_needs_it(rig):
 
 
 @full
-def test_a_full_etcd_is_an_alert_before_a_failover_needs_it(rig):
+@pytest.mark.parametrize("has_users", [False, True])
+def test_a_full_etcd_is_an_alert_before_a_failover_needs_it(rig, has_users):
     rig.etcd.command += ["--quota-backend-bytes", "200000"]
-    first, second = rig.start()
+    if has_users:
+        rig.etcd.start().wait().enable_auth()
+    first, second = rig.start(rig.config(keys=rig.etcd.login_keys() if has_users else ""))
     fill = [*rig.etcd.client, "put", "other", "x" * 100_000]
     wait_for(lambda: "space exceeded" in rig.etcd.node.run(fill, check=False).stderr, 30, "etcd is full", 0.1)
     assert "NOSPACE" in wait_alert(second, "witness")

@@ -9,7 +9,6 @@
 // Only the Site says who can serve. docs/ranking.md names the exceptions, and the last functions here excuse them.
 // program.hpp has the options.
 #include <algorithm>
-#include <cstdlib>
 #include <utility>
 
 #include "tests/sim/availability/site.hpp"
@@ -26,14 +25,13 @@ constexpr std::size_t kMostFaults = 3;
 constexpr Duration kSample = 100ms;
 constexpr Duration kFailover = 6s, kAfterServers = 15s;
 constexpr Duration kLongestClaimPause = 8s, kClaimMemory = 1min;
+constexpr Duration kLongerLease = 4s;       // than the usual one
+constexpr Duration kLaterRuns = 4s;         // from the first failed run of a check to its verdict
 constexpr Duration kLongestGap = 1s;        // in a planned move
 constexpr Duration kLongestPause = 1900ms;  // VRRP outlasts it
 
 constexpr std::array kTrackers{std::pair(light_tracker, -5), std::pair(heavy_tracker, -60),
                                std::pair(vital_tracker, 0)};
-
-// With a witness, lvsd does not yet outlast a pause of the network or of etcd, or an etcd that revokes leases early.
-const bool kDisturbsWitness = std::getenv("LVSD_SIM_DISTURB_WITNESS") != nullptr;
 
 IpAddress server_at(std::size_t server) {
     return server_address(static_cast<std::int64_t>(server) + 1);
@@ -214,8 +212,16 @@ private:
 
                 const auto runs = (is_up ? 2s : 5s) + world_.delay(2s);
                 const auto delay = check.check.kind == "icmp" ? Duration{} : runs;
-                world_.at(world_.now + delay, [this, &host, check, start = host.starts, &number, mine = ++number] {
-                    if (host.daemon && host.starts == start && number == mine) report(host, check);
+                const auto is_current = [&host, start = host.starts, &number, mine = ++number] {
+                    return host.daemon && host.starts == start && number == mine;
+                };
+                world_.at(world_.now + std::max(delay - kLaterRuns, Duration{}),
+                          [this, &host, check, is_up, is_current] {
+                              if (is_current())
+                                  host.daemon->handle(director::CheckRun{check.id, {world_.now, is_up}, {}});
+                          });
+                world_.at(world_.now + delay, [this, &host, check, is_current] {
+                    if (is_current()) report(host, check);
                 });
             }
         }
@@ -243,7 +249,7 @@ private:
         if (choice < 15) return switch_over();
         if (choice < 22) return restart(host);
         if (choice < 27) return pause();
-        if (choice < 30 && site_.has_witness && kDisturbsWitness) return disturb_etcd();
+        if (choice < 30 && site_.has_witness) return disturb_etcd();
 
         const bool repairs = site_.faults.size() == kMostFaults || (!site_.faults.empty() && random_.chance(40));
         toggle(repairs ? pick(random_, site_.faults) : Fault{pick(random_, kinds_), host.number});
@@ -313,10 +319,11 @@ private:
     }
 
     void pause() {
-        if (!is_settled() || (site_.has_witness && !kDisturbsWitness)) return;
+        if (!is_settled()) return;
 
         const auto length = world_.delay(kLongestPause);
         announce("all networks pause for " + to_string(length));
+        excuse_short_lease();
         is_paused_ = true;
         wire();
         watch(length);
@@ -324,17 +331,27 @@ private:
         wire();
     }
 
-    // etcd 3.4.23 revokes leases after a stall of its leader's disk.
+    // As for an election or a restart. lvsd uses no lease of etcd, so etcd cannot revoke one.
     void disturb_etcd() {
-        if (random_.chance(50)) {
-            announce("etcd revokes all leases");
-            world_.etcd.revoke_all();
-            return;
-        }
+        if (!is_settled()) return;
 
         announce("etcd does not answer for 2 s");
+        excuse_short_lease();
         for (auto& host : world_.hosts)
             host.without_etcd_until = std::max(host.without_etcd_until, world_.now + 2s);
+        watch(2s);
+    }
+
+    // A master with a backup, but without the promise of all, has only the short lease. Without etcd it may not hold the
+    // address for long.
+    void excuse_short_lease() {
+        const auto has_short_lease = [this](const Host& host) {
+            return holds(host) && !site_.is_linked_to_all(host.number) && !site_.is_alone(host.number);
+        };
+        if (!site_.has_witness || std::ranges::none_of(world_.hosts, has_short_lease)) return;
+
+        changed_ = world_.now + 2s;
+        able_since_.assign(site_.directors, changed_);
     }
 
     // ---- the property -------------------------------------------------------------------------------------
@@ -386,7 +403,8 @@ private:
         if (!is_short || master != nullptr) served_at_all_ = world_.now;
 
         // A provider limits the rate of requests, so a claim that has failed is not repeated at once.
-        const auto since = changed_ + (has_refused_claim_ ? kLongestClaimPause : 0s);
+        const auto since =
+            changed_ + (has_refused_claim_ ? kLongestClaimPause : 0s) + (has_long_lease_ ? kLongerLease : 0s);
         if (world_.now > std::max(served_at_all_, since) + kFailover)
             world_.fail(*needed, "it can serve, but for 6 s no client has reached a master");
         if (world_.now > std::max(served_well_, since) + kAfterServers)
@@ -436,6 +454,15 @@ private:
         return !last_action_.contains("tracker") || world_.now > changed_ + kFailover;
     }
 
+    // A master without a backup takes a longer lease. That lasts until it has had a backup for a while, or a successor.
+    void watch_lease() {
+        for (const auto& host : world_.hosts) {
+            if (!site_.has_witness || !holds(host)) continue;
+            if (site_.is_alone(host.number)) alone_at_ = world_.now;
+            if (site_.reaches_etcd(host.number)) has_long_lease_ = world_.now < alone_at_ + kFailover;
+        }
+    }
+
     void watch(Duration time) {
         for (const auto end = world_.now + time; world_.now < end;) {
             world_.wait(std::min(kSample, end - world_.now));
@@ -450,6 +477,8 @@ private:
             }
             for (const auto& host : world_.hosts)
                 if (best == Service{} || ability_of(host) != best) able_since_[host.number] = world_.now;
+
+            watch_lease();
 
             const auto* master = serving();
             check_served(master, best);
@@ -466,6 +495,8 @@ private:
     std::vector<Fault::Kind> kinds_;
     std::string last_action_;
     bool is_paused_ = false;
+    bool has_long_lease_ = false;
+    Time alone_at_{};                      // when a master last had no backup
     bool has_refused_claim_ = false;       // before the last fault or repair
     std::set<std::size_t> has_served_{0};  // these know a client
 

@@ -142,14 +142,22 @@ bool Site::can_talk(std::size_t one, std::size_t other) const {
     return directors == 3 && are_linked(one, third) && are_linked(third, other);
 }
 
-bool Site::may_hold(std::size_t director) const {
-    if (!runs(director) || has(drained, director) || has(vital_tracker, director)) return false;
-    if (!has_witness || reaches_etcd(director)) return true;
+bool Site::is_alone(std::size_t director) const {
+    for (std::size_t other = 0; other < directors; ++other)
+        if (other != director && can_talk(director, other)) return false;
+    return true;
+}
 
-    // Without etcd it needs the promise of every other director.
+bool Site::is_linked_to_all(std::size_t director) const {
     for (std::size_t other = 0; other < directors; ++other)
         if (other != director && !are_linked(director, other)) return false;
     return true;
+}
+
+// Without etcd it needs the promise of every other director.
+bool Site::may_hold(std::size_t director) const {
+    if (!runs(director) || has(drained, director) || has(vital_tracker, director)) return false;
+    return !has_witness || reaches_etcd(director) || is_linked_to_all(director);
 }
 
 int Site::services_of(std::size_t director) const {

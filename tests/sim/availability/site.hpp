@@ -76,6 +76,12 @@ public:
     // Returns whether each of the two gets the other's words: directly, through a third one, or through etcd.
     [[nodiscard]] bool can_talk(std::size_t one, std::size_t other) const;
 
+    // Returns whether it can talk with no other director.
+    [[nodiscard]] bool is_alone(std::size_t director) const;
+
+    // Returns whether a network joins it with each other director, and they all run.
+    [[nodiscard]] bool is_linked_to_all(std::size_t director) const;
+
     // Returns whether lvsd runs there, and neither the operator nor the witness forbids it to hold the address.
     [[nodiscard]] bool may_hold(std::size_t director) const;
 

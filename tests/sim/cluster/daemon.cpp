@@ -134,7 +134,8 @@ Observed Daemon::observe() {
         .choices = choices_of_peers(),
         .sent = &reconcile_->desired(),
         .neighbors = desired().cluster.value.key.empty() ? std::vector<cluster::Neighbor>() : neighbors_of(members()),
-        .wall_seconds = world_.certificates.clock_of(host_)};
+        .wall_seconds = world_.certificates.clock_of(host_),
+        .arbiter = arbiter_};
 }
 
 void Daemon::on_step(Time, const Outbox&) {

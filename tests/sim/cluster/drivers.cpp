@@ -71,7 +71,7 @@ void Daemon::connect_cluster() {
     };
     cluster_driver_.on_stop = [this] { stop_links(desired().ending.is_final()); };
 
-    witness_driver_.on_effect = [this](WitnessEffect& effect) { carry_out(std::get<witness::Request>(effect)); };
+    connect_witness();
 }
 
 void Daemon::connect_balancing() {
@@ -127,7 +127,6 @@ void Daemon::connect_proxy() {
 void Daemon::connect_failover() {
     router_driver_.on_reconcile = [this] {
         auto& applied = router_driver_.applied;
-        if (applied.is_due(desired().grants)) set_grants(desired().grants.value);
         if (applied.is_due(desired().config_generation)) read_grant_request();
         if (!desired().is_serving()) return;
 

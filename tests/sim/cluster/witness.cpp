@@ -45,11 +45,72 @@ void Daemon::carry_out(const heartbeat::Ballot& ballot) {
     update_link(std::move(effects));
 }
 
-void Daemon::carry_out(witness::Request& request) {
+void Daemon::connect_witness() {
+    using enum witness::Tried::Purpose;
+    witness_driver_.on_reconcile = [this] {
+        auto& applied = witness_driver_.applied;
+        if (applied.is_due(desired().arbiter)) configure_arbiter(desired().arbiter.value);
+        if (applied.is_due(desired().witness_trial)) try_witness(desired().witness_trial.value, plan);
+        if (applied.is_due(desired().routine_trial)) try_witness(desired().routine_trial.value, routine);
+    };
+
+    witness_driver_.on_effect = [this](director::WitnessEffect& effect) {
+        if (!arbiter_) return;
+        witness::Effects effects;
+        arbiter_->on_ballot(world_.now, std::get<director::ReceivedBallot>(effect).ballot, effects);
+        step_arbiter(std::move(effects));
+    };
+
+    witness_driver_.on_stop = [this] {
+        arbiter_.reset();
+        if (desired().ending.is_final() && world_.now >= host_.without_etcd_until) world_.etcd.leave(key_);
+    };
+}
+
+void Daemon::configure_arbiter(const std::optional<witness::Settings>& settings) {
+    if (!settings) {
+        arbiter_.reset();
+        set_grants(std::nullopt);
+        return;
+    }
+
+    if (!arbiter_) arbiter_ = std::make_shared<witness::Arbiter>(world_.now, *settings);
+    arbiter_->configure(world_.now, *settings);
+    step_arbiter();
+}
+
+void Daemon::step_arbiter(witness::Effects effects) {
+    if (!arbiter_) return;
+    arbiter_->update(world_.now, effects);
+    if (host_.grants != arbiter_->grants()) set_grants(arbiter_->grants());
+    if (effects.request) ask_etcd(*effects.request);
+    handle(witness::Progress{std::move(effects.ballots)});
+
+    const auto due = arbiter_->deadline();
+    if (std::exchange(arbiter_due_, due) == due) return;
+    after(due - world_.now, [this, due] {
+        if (due == arbiter_due_) step_arbiter();
+    });
+}
+
+void Daemon::ask_etcd(const witness::Request& request) {
+    key_ = request.own;
     const bool is_lost = world_.now < host_.without_etcd_until;
     after(is_lost ? witness::kTimeout : 2ms, [this, request, is_lost] {
-        if (is_lost) return handle(witness::Answer{request.serial, std::unexpected("timeout")});
-        handle(world_.etcd.transact(world_.now, request, world_.etcd.renew(world_.now, request)));
+        if (!arbiter_) return;
+        arbiter_->on_answer(world_.now, is_lost ? witness::Answer{request.serial, std::unexpected("timeout")}
+                                                : world_.etcd.transact(request));
+        step_arbiter();
+    });
+}
+
+void Daemon::try_witness(const std::optional<model::Witness>& settings, witness::Tried::Purpose purpose) {
+    const auto number = ++witness_trials_[purpose];
+    if (!settings) return;
+
+    const bool is_lost = world_.now < host_.without_etcd_until;
+    after(is_lost ? 2s : 20ms, [this, purpose, number, is_lost] {
+        if (number == witness_trials_[purpose]) handle(witness::Tried{purpose, is_lost ? "timeout" : ""});
     });
 }
 

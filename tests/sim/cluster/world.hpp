@@ -374,7 +374,15 @@ private:
     // witness.cpp
     void set_grants(const std::optional<model::Grants>& grants);
     void carry_out(const heartbeat::Ballot& ballot);
-    void carry_out(witness::Request& request);
+    void connect_witness();
+    void configure_arbiter(const std::optional<witness::Settings>& settings);
+    void step_arbiter(witness::Effects effects = {});
+    void ask_etcd(const witness::Request& request);
+    void try_witness(const std::optional<model::Witness>& settings, witness::Tried::Purpose purpose);
+    std::shared_ptr<witness::Arbiter> arbiter_;
+    Time arbiter_due_{};
+    witness::KeyId key_;
+    std::map<witness::Tried::Purpose, std::uint64_t> witness_trials_;  // the number of the last one
 
     // link.cpp
     void set_stances(const std::vector<heartbeat::Stance>& stances);

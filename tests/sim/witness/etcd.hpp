@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// etcd and lvsd-witness, as lvsd/failover/witness/exchange.hpp describes them. A lease ends at the earliest time that etcd allows.
+// etcd and lvsd-witness, as lvsd/failover/witness/exchange.hpp describes them.
 #pragma once
 
 #include <algorithm>
@@ -12,51 +12,38 @@ namespace lvs::sim {
 
 class Etcd {
 public:
-    [[nodiscard]] witness::LeaseId renew(Time now, const witness::Request& request) {
-        expire(now);
-        const auto id = leases_.contains(request.lease) ? request.lease : ++last_lease_;
-        auto& lease = leases_.try_emplace(id, Lease{request.ttl, {}}).first->second;
-        lease.end = now + lease.ttl;
-        return id;
-    }
-
-    [[nodiscard]] witness::Answer transact(Time now, const witness::Request& request, witness::LeaseId lease) {
-        expire(now);
-        if (!leases_.contains(lease)) return {request.serial, std::unexpected("requested lease not found")};
-        const auto is_new = [&request](const auto& key) { return key.second.revision > request.revision; };
-        witness::View view{lease, leases_.at(lease).ttl, request.put && std::ranges::none_of(keys_, is_new)};
+    [[nodiscard]] witness::Answer transact(const witness::Request& request) {
+        witness::View view{.obstacle = is_full ? "etcd is full" : ""};
+        view.has_put = request.put && !is_full && is_unchanged(request);
         if (view.has_put) {
-            keys_[request.put->director] = {*request.put, ++revision_};
-            keys_[request.put->director].record.lease = lease;
+            keys_[request.put->id] = *request.put;
+            keys_[request.put->id].revision = ++revision_;
+            for (const auto& id : request.removed)
+                keys_.erase(id);
         }
+
         view.revision = revision_;
-        for (const auto& [director, key] : keys_)
-            view.records.push_back(key.record);
+        for (const auto& [id, record] : keys_)
+            view.records.push_back(record);
         return {request.serial, std::move(view)};
     }
 
-    void revoke(witness::LeaseId lease) { leases_.erase(lease); }
-    void revoke_all() { leases_.clear(); }
-    [[nodiscard]] std::int64_t revision() const { return revision_; }
+    void leave(const witness::KeyId& id) { revision_ += static_cast<witness::Revision>(keys_.erase(id)); }
+    [[nodiscard]] witness::Revision revision() const { return revision_; }
+    [[nodiscard]] std::size_t size() const { return keys_.size(); }
+
+    bool is_full = false;  // it refuses writes
 
 private:
-    struct Lease {
-        Duration ttl{};
-        Time end{};
-    };
-    struct Key {
-        witness::Record record;
-        std::int64_t revision = 0;
-    };
-    void expire(Time now) {
-        std::erase_if(leases_, [now](const auto& lease) { return now >= lease.second.end; });
-        std::erase_if(keys_, [this](const auto& key) { return !leases_.contains(key.second.record.lease); });
+    [[nodiscard]] bool is_unchanged(const witness::Request& request) const {
+        const auto own = keys_.find(request.put->id);
+        const auto is_new = [&request](const auto& key) { return key.second.revision > request.revision; };
+        return (own == keys_.end() ? 0 : own->second.revision) == request.put->revision &&
+               std::ranges::none_of(keys_, is_new);
     }
 
-    std::map<witness::LeaseId, Lease> leases_;
-    std::map<witness::DirectorId, Key> keys_;
-    witness::LeaseId last_lease_ = 0;
-    std::int64_t revision_ = 1;
+    std::map<witness::KeyId, witness::Record> keys_;
+    witness::Revision revision_ = 1;
 };
 
 }  // namespace lvs::sim

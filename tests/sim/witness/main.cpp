@@ -4,7 +4,7 @@
 //
 // Real: witness::Arbiter, vrrp::Machine and vrrp/grants.hpp. It has no configuration and no bytes, so it can try far more
 // histories than tests/sim/cluster, which has the witness together with everything else.
-// Faults: cuts in one or both directions, late, lost and repeated messages, outages of etcd, writes that arrive after their
+// Faults: cuts in one or both directions, late, lost and repeated messages, outages of etcd, a full etcd, writes that arrive after their
 // timeout, frozen threads and processes, kills, restarts, reboots, snapshots, reinstallations, reloads of one director, and
 // clocks that differ in time and rate. The kernel removes an expired address as late as it can.
 #include <fmt/format.h>
@@ -45,7 +45,8 @@ struct Node {
     Thread main;
     std::optional<witness::Arbiter> arbiter;  // absent: lvsd does not run
     model::Grants sent;
-    witness::LeaseId lease = 0;
+    model::GrantRequest request;
+    witness::KeyId key;
 
     Thread vrrp;
     std::vector<vrrp::Machine> machines;  // empty: neither lvsd nor its warden runs
@@ -134,11 +135,19 @@ private:
         if (node.machines.empty()) make_routers(node);
         node.vrrp.frozen_until = {};  // it takes the handoff only from a warden that answers
         node.sent = {{}, UINT64_MAX};
-        node.arbiter.emplace(clock(node), node.id, grant_request_of(node));
+        node.request = grant_request_of(node);
+        node.arbiter.emplace(clock(node), settings_of(node));
         step(node, {});
         after(up_to(3s), [this, &node, life = node.main.life] {
             if (node.main.life == life) in_vrrp(node, [&node] { node.is_warden = false; });
         });
+    }
+    [[nodiscard]] witness::Settings settings_of(const Node& node) const {
+        witness::Settings out{
+            .own = node.id, .ttl = node.ttl, .others = node.known, .unheard = node.known, .request = node.request};
+        for (const auto& other : nodes_)
+            if (other.arbiter && !cuts_[other.number][node.number]) out.unheard.erase(other.id);
+        return out;
     }
     void in_main(Node& node, std::uint64_t life, std::function<void(witness::Effects&)> input) {
         if (!node.arbiter) return;
@@ -149,8 +158,7 @@ private:
         });
     }
     void step(Node& node, witness::Effects effects) {
-        node.arbiter->configure(clock(node), "", node.ttl);
-        node.arbiter->set_directors(node.known);
+        node.arbiter->configure(clock(node), settings_of(node));
         node.arbiter->update(clock(node), effects);
         if (node.sent != node.arbiter->grants()) {
             node.sent = node.arbiter->grants();
@@ -184,17 +192,16 @@ private:
         const auto answer = [this, &node, life = node.main.life,
                              is_open = std::make_shared<bool>(true)](witness::Answer given) {
             if (!std::exchange(*is_open, false)) return;
-            in_main(node, life, [&node, given = std::move(given)](witness::Effects&) {
-                if (given.view) node.lease = given.view->lease;
-                node.arbiter->on_answer(given);
+            in_main(node, life, [this, &node, given = std::move(given)](witness::Effects&) {
+                node.arbiter->on_answer(clock(node), given);
             });
         };
+        node.key = request.own;
         after(witness::kTimeout, [answer, serial = request.serial] { answer({serial, std::unexpected("timeout")}); });
-        transmit(node.number, kEtcd, [this, &node, request, answer] {
-            transmit(node.number, kEtcd, [this, &node, request, answer, lease = etcd_.renew(now_, request)] {
-                transmit(kEtcd, node.number, [answer, given = etcd_.transact(now_, request, lease)] { answer(given); });
+        for (int member = 0; member < (is_rough_ ? 2 : 1); ++member)
+            transmit(node.number, kEtcd, [this, &node, request, answer] {
+                transmit(kEtcd, node.number, [answer, given = etcd_.transact(request)] { answer(given); });
             });
-        });
     }
 
     // ---- VRRP and the kernel ----
@@ -245,9 +252,7 @@ private:
         auto demand = grant_request_of(node);
         demand.granted.clear();
         if (std::exchange(node.reported, demand) == demand) return;
-        in_main(node, node.main.life, [this, &node](witness::Effects&) {
-            node.arbiter->on_grant_request(clock(node), grant_request_of(node));
-        });
+        in_main(node, node.main.life, [&node](witness::Effects&) { node.request = grant_request_of(node); });
     }
     void obey(Node& node) {
         for (std::size_t router = 0; router < kRouters; ++router)
@@ -322,7 +327,7 @@ private:
             steer(node, router, vrrp::Stop{});
         node.kernel.clear();
         send(node, {0, {heartbeat::Vote::Kind::release}});
-        transmit(node.number, kEtcd, [this, lease = node.lease] { etcd_.revoke(lease); });
+        transmit(node.number, kEtcd, [this, key = node.key] { etcd_.leave(key); });
         end_lvsd(node, false);
     }
     // Only the first director forgets members. Two that both do not know the third would be a cluster of their own.
@@ -354,6 +359,7 @@ private:
             {"cut from the directors", [&] { cut_all(node.number, kEtcd); }},
             {"cut from all", [&] { cut_all(node.number, kEtcd + 1); }},
             {"etcd fails", [&] { cut_all(kEtcd, kEtcd); }},
+            {"etcd is full or has room", [&] { etcd_.is_full = !etcd_.is_full && random_.chance(50); }},
             {"repair", [&] { cut_all(node.number, kEtcd + 1, false); }},
             {"repair of all", [&] { cuts_ = {}; }},
             {"adverts are lost or arrive", [&] { drops_adverts_ = !drops_adverts_; }},
@@ -378,22 +384,26 @@ private:
     void check_recovery() {
         say(nodes_[0], "* everything is repaired");
         cuts_ = {};
-        is_rough_ = drops_adverts_ = false;
+        is_rough_ = drops_adverts_ = etcd_.is_full = false;
         for (auto& node : nodes_) {
             start(node);
             in_vrrp(node, [this, &node] { move_address(node, 0); });
         }
         wait(8s);
         introduce();
-        wait(14s);
-        const auto before = std::pair(changes_, etcd_.revision());
+        wait(20s);
+
+        const auto revision = etcd_.revision();
+        wait(2s);
+        if (failure_.empty() && etcd_.revision() != revision) failure_ = "a healthy cluster writes to etcd";
+
+        const auto changes = changes_;
         say(nodes_[0], "* one more fault");
         const bool etcd_fails = random_.chance(50);
         cut_all(etcd_fails ? kEtcd : 0, kEtcd);
-        wait(6s);
+        wait(10s);
         if (!failure_.empty()) return;
-        if (before != std::pair(changes_, etcd_.revision()))
-            failure_ = "one fault has moved an address, or written to etcd";
+        if (changes != changes_) failure_ = "one fault has moved an address";
         for (const auto& address : kAddresses)
             if (count_holders(address) == 0) failure_ = "nobody holds " + to_string(address);
     }

@@ -19,7 +19,7 @@ LAB = {"kernels": ["6.1"], "ipvs": "bundled", "memory": 2048, "icount": True, "t
 select = load(TESTS / "vm/failures/test_select.py")
 Adverts = load(TESTS / "vm/module/test_vrrp_tx.py").Adverts
 make_site, VIP, VIP6 = select.make_site, select.VIP, select.VIP6
-GRANT, RENEWAL, INTERVAL = 1.9, 0.4, 0.5  # seconds
+GRANT, RENEWAL, INTERVAL = 2.7, 0.4, 0.5  # seconds
 
 
 @pytest.fixture(scope="module", autouse=True)

@@ -6,6 +6,7 @@
 #include "ipvs/io/direct.hpp"
 #include "ipvs/sync_records.hpp"
 #include "lvsd/base/io/clock.hpp"
+#include "lvsd/base/io/runtime.hpp"
 #include "lvsd/base/messages.hpp"
 #include "lvsd/host/preflight/io/host_facts.hpp"
 #include "lvsd/host/preflight/preflight.hpp"

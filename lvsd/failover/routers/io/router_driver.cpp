@@ -64,7 +64,7 @@ Result<void> RouterDriver::start_thread() {
         vrrp_.reset();
         return fail_in("start the virtual routers", started.error());
     }
-    if (grants_) vrrp_->set_grants(grants_);
+    set_grantee(&*vrrp_);
 
     if (auto watched = events_.borrow(vrrp_->event_fd()); !watched) return watched;
     watch_events();
@@ -74,6 +74,7 @@ Result<void> RouterDriver::start_thread() {
 void RouterDriver::stop(const Desired& desired) {
     if (!desired.ending.detaches) store_.end_lease();
 
+    set_grantee(nullptr);
     if (vrrp_) {
         if (desired.ending.detaches)
             vrrp_->detach();  // the addresses stay for the warden
@@ -91,7 +92,7 @@ void RouterDriver::stop(const Desired& desired) {
 // ---- desired values ---------------------------------------------------------------------------------------
 
 void RouterDriver::reconcile(const Desired& desired) {
-    if (applied_.is_due(desired.grants)) set_grants(desired.grants.value);
+    if (applied_.is_due(desired.grants)) set_wardens_grants(desired.grants.value);
     if (applied_.is_due(desired.config_generation)) configure(*desired.config);
     if (applied_.is_due(desired.masters)) conflicts_.set_masters(desired.masters.value);
 
@@ -154,6 +155,7 @@ Result<void> RouterDriver::apply(const RouterSettings& settings, const TrackerRe
     if (auto applied = vrrp_->apply(config, settings.held, {{kBalancing, results.at(kBalancing).good}}); !applied)
         return applied;
 
+    has_applied_ = true;
     members_.clear();  // a new router has none
     set_tracker_results(settings, results);
     return {};
@@ -177,11 +179,25 @@ void RouterDriver::set_tracker_results(const RouterSettings& settings, const Tra
     }
 }
 
-// The grants go to our routers, or to those of the former warden.
 void RouterDriver::set_grants(const std::optional<model::Grants>& grants) {
+    const std::lock_guard lock(grants_mutex_);
     grants_ = grants;
-    if (vrrp_) vrrp_->set_grants(grants);
+    if (grantee_ != nullptr) grantee_->set_grants(grants);
+}
 
+std::optional<model::GrantRequest> RouterDriver::grant_request() {
+    const std::lock_guard lock(grants_mutex_);
+    if (grantee_ == nullptr || !has_applied_) return std::nullopt;
+    return grantee_->grant_request();
+}
+
+void RouterDriver::set_grantee(vrrp::VrrpService* service) {
+    const std::lock_guard lock(grants_mutex_);
+    grantee_ = service;
+    if (grantee_ != nullptr && grants_) grantee_->set_grants(grants_);
+}
+
+void RouterDriver::set_wardens_grants(const std::optional<model::Grants>& grants) {
     store_.set_grants(grants);
     if (store_.is_pending()) read_grant_request();  // the warden reports no change
 }

@@ -6,6 +6,9 @@
 // Owner: the main loop. Thread: the loop.
 #pragma once
 
+#include <atomic>
+#include <mutex>
+
 #include "ipvs/io/heartbeat.hpp"
 #include "lvsd/base/io/timer.hpp"
 #include "lvsd/director/driver.hpp"
@@ -43,6 +46,14 @@ public:
     // the masters send priority 0 and remove them, also those of a former warden.
     void stop(const Desired& desired) override;
 
+    // Gives the grants to the VRRP thread, now or when it starts. Absent: the routers need none. Unlike the other
+    // functions, any thread may call it.
+    void set_grants(const std::optional<model::Grants>& grants);
+
+    // Returns what the routers hold or want; nothing while the VRRP thread does not run them. It waits for that thread.
+    // Any thread may call it.
+    [[nodiscard]] std::optional<model::GrantRequest> grant_request();
+
     // Looks for addresses of services that no interface has. Call it every second.
     void poll();
 
@@ -71,7 +82,8 @@ private:
     void reconcile_routers(const RouterSettings& settings, const TrackerResults& results);
     [[nodiscard]] Result<void> apply(const RouterSettings& settings, const TrackerResults& results);
     void set_tracker_results(const RouterSettings& settings, const TrackerResults& results);
-    void set_grants(const std::optional<model::Grants>& grants);
+    void set_grantee(vrrp::VrrpService* service);
+    void set_wardens_grants(const std::optional<model::Grants>& grants);
     void set_vetoes(const std::map<std::string, vrrp::Veto>& vetoes);
     void set_members(const std::vector<model::AdvertMember>& members);
     void command(const RouterCommand& command);
@@ -94,7 +106,11 @@ private:
     std::uint64_t events_lost_ = 0;
     Result<void> last_apply_;
 
-    std::optional<model::Grants> grants_;       // kept for a thread that starts later
+    std::mutex grants_mutex_;  // for these two
+    std::optional<model::Grants> grants_;
+    vrrp::VrrpService* grantee_ = nullptr;   // `vrrp_`, while its thread runs
+    std::atomic<bool> has_applied_ = false;  // that thread has got routers
+
     std::vector<model::AdvertMember> members_;  // as the thread has got them
     std::map<std::string, bool> was_good_;      // by tracker, as its last event said
     bool has_witness_ = false;

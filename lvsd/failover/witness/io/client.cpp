@@ -7,7 +7,7 @@
 namespace lvs::witness {
 namespace {
 
-constexpr Duration kRevokeTimeout = std::chrono::milliseconds(500);
+constexpr Duration kLeaveTimeout = std::chrono::milliseconds(500);
 constexpr Duration kMaxSilence = std::chrono::seconds(3);
 
 }  // namespace
@@ -32,8 +32,7 @@ void Client::set_hosts(const HostAddresses& hosts) {
 
 void Client::start_process() {
     process_.emplace(
-        loop_,
-        Supervisor::Program{program_, {"--user", "lvsd-witness"}, "witness process", kMaxSilence, kRevokeTimeout},
+        loop_, Supervisor::Program{program_, {"--user", "lvsd-witness"}, "witness process", kMaxSilence, kLeaveTimeout},
         Worker<wire::Protocol>::Callbacks{.on_ready = std::bind_front(&Client::on_ready, this),
                                           .on_report = std::bind_front(&Client::on_report, this),
                                           .on_lost = std::bind_front(&Client::on_lost, this)});
@@ -46,9 +45,9 @@ void Client::kill_process() {
     in_process_.reset();
 }
 
-void Client::stop(bool revoke) {
-    if (revoke && process_) {
-        process_->send(wire::Revoke{last_lease_});
+void Client::stop(bool leaves) {
+    if (leaves && process_ && own_) {
+        process_->send(wire::Leave{*own_});
         process_->stop();
     }
 
@@ -77,7 +76,7 @@ void Client::send_hosts() {
 }
 
 void Client::send(Request request) {
-    if (request.lease != 0) last_lease_ = request.lease;
+    own_ = request.own;
     pending_ = std::move(request);
     fail_after(kTimeout, loss_.empty() ? "lvsd-witness gave no answer in time" : loss_);
     send_pending();
@@ -98,7 +97,6 @@ Result<void> Client::on_report(const wire::Report& report) {
     if (answer.serial != in_process_) return fail(std::errc::bad_message, "an answer without a request");
 
     in_process_.reset();
-    if (answer.view) last_lease_ = answer.view->lease;
     if (pending_ && pending_->serial == answer.serial) answer_after({}, std::move(answer));
     send_pending();
     return {};

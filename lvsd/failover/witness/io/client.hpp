@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // lvsd's end of lvsd-witness. It runs the process while the configuration has a witness, and replaces it when the
-// settings or their files change. Thread: the loop.
+// settings or their files change. Thread: that of its loop.
 #pragma once
 
 #include <functional>
@@ -31,9 +31,9 @@ public:
     // Answer. One at a time: an earlier request that still waits for its answer gets none.
     void send(Request request);
 
-    // Ends the process; no answer follows. With `revoke` it first has the last lease revoked, and blocks for at most
+    // Ends the process; no answer follows. If it `leaves`, it first has our key deleted, and blocks for at most
     // 0.5 s.
-    void stop(bool revoke);
+    void stop(bool leaves);
 
 private:
     void start_process();
@@ -56,7 +56,7 @@ private:
 
     std::optional<Request> pending_;
     std::optional<std::uint64_t> in_process_;  // the serial that the process works on; `pending_` may be a later one
-    LeaseId last_lease_ = 0;
+    std::optional<KeyId> own_;                 // as in the last request
     Timer answer_timer_{loop_};
 };
 

@@ -68,15 +68,13 @@ void Etcd::work(std::size_t index) {
 }
 
 // The first member gets a second attempt: its connection or its token may only have been too old.
-std::size_t Etcd::ask_in_turn(std::unique_lock<std::mutex>& lock) {
+void Etcd::ask_in_turn(std::unique_lock<std::mutex>& lock) {
     const auto left = [this] { return round_.deadline - monotonic_now(); };
     const auto first = preferred_;
-    std::size_t attempts = 0;
     for (std::size_t turn = 0; turn <= lanes_.size() && !round_.view && left() > Duration::zero(); ++turn) {
         auto& lane = lanes_[(first + turn) % lanes_.size()];
         if (lane.is_asked) continue;
         lane.is_asked = true;
-        ++attempts;
         changed_.notify_all();
         changed_.wait_for(lock, std::min(kHeadStart, left()), [this, &lane] { return round_.view || !lane.is_asked; });
     }
@@ -85,7 +83,6 @@ std::size_t Etcd::ask_in_turn(std::unique_lock<std::mutex>& lock) {
     for (auto& lane : lanes_)
         lane.is_asked = false;
     if (!round_.view) preferred_ = (first + 1) % lanes_.size();
-    return attempts;
 }
 
 std::string Etcd::failures() const {
@@ -100,17 +97,13 @@ OrReason<View> Etcd::run(const Job& job, Duration timeout) {
     round_ = {round_.number + 1, job, monotonic_now() + timeout};
     for (auto& lane : lanes_)
         lane.failure = "no answer in time";
-    const auto attempts = ask_in_turn(lock);
+    ask_in_turn(lock);
     if (!round_.view) return std::unexpected(failures());
 
     const auto& used = lanes_[preferred_];
     for (const auto& lane : lanes_)
         if (lane.cluster != 0 && lane.cluster != used.cluster)
             return std::unexpected(fmt::format("{} and {} are not members of one etcd cluster", used.url, lane.url));
-    // A view without `has_put` promises that the write never happens, but another attempt may still be on its way.
-    const auto* request = std::get_if<Request>(&job);
-    if (attempts > 1 && request != nullptr && request->put && !round_.view->has_put)
-        return std::unexpected(used.url + ": the result of a write is not known");
     return *round_.view;
 }
 

@@ -27,7 +27,7 @@ public:
     void set_addresses(const wire::Host& host);
 
     // Returns the view of the first member that carries out the job, within `timeout`. If none does, the reason names
-    // each URL. It also fails if the members belong to different clusters, or if the result of a write is not known.
+    // each URL. It also fails if the members belong to different clusters.
     [[nodiscard]] OrReason<View> run(const Job& job, Duration timeout);
 
 private:
@@ -47,7 +47,7 @@ private:
         std::optional<View> view{};
     };
     [[noreturn]] void work(std::size_t index);
-    [[nodiscard]] std::size_t ask_in_turn(std::unique_lock<std::mutex>& lock);  // returns the number of attempts
+    void ask_in_turn(std::unique_lock<std::mutex>& lock);
     [[nodiscard]] std::string failures() const;
 
     const model::Witness settings_;

@@ -37,19 +37,40 @@ json::object with_one(std::string_view key, json::value value) {
     return out;
 }
 
-json::object put_of(const std::string& prefix, const Record& record, LeaseId lease) {
-    json::array addresses;
-    for (const auto& each : record.addresses)
-        addresses.emplace_back(lvs::to_string(each));
-    json::array stances;
-    for (const auto& each : record.stances)
-        stances.emplace_back(to_base64(each));
+std::string name_of(const KeyId& id) {
+    return fmt::format("{:016x}-{:016x}", id.director, id.run);
+}
 
-    json::object value{{"name", wire::printable(record.name)}, {"addresses", addresses}};
-    if (!stances.empty()) value["stances"] = stances;
-    return {{"key", to_base64(fmt::format("{}{:016x}", folder_of(prefix), record.director))},
-            {"value", to_base64(json::serialize(value))},
-            {"lease", std::to_string(lease)}};
+json::object key_of(const std::string& prefix, const KeyId& id) {
+    return with_one("key", json::string(to_base64(folder_of(prefix) + name_of(id))));
+}
+
+json::array texts_of(const auto& list, auto to_text) {
+    json::array texts;
+    for (const auto& each : list)
+        texts.emplace_back(to_text(each));
+    return texts;
+}
+
+json::object put_of(const std::string& prefix, const Record& record) {
+    json::object value{{"name", wire::printable(record.name)}};
+    value["addresses"] = texts_of(record.addresses, [](const IpAddress& each) { return lvs::to_string(each); });
+    value["ttl"] = record.ttl / std::chrono::seconds(1);
+    value["cluster"] = texts_of(record.cluster, [](std::uint64_t each) { return fmt::format("{:016x}", each); });
+    if (!record.challenges.empty()) value["challenges"] = texts_of(record.challenges, name_of);
+    if (!record.stances.empty()) value["stances"] = texts_of(record.stances, to_base64);
+
+    auto put = key_of(prefix, record.id);
+    put["value"] = to_base64(json::serialize(value));
+    return put;
+}
+
+// The condition must hold for every one of the keys. A missing key has the revision 0.
+json::object compare_revision(json::object keys, std::string_view result, std::uint64_t revision) {
+    keys["target"] = "MOD";
+    keys["result"] = result;
+    keys["mod_revision"] = std::to_string(revision);
+    return keys;
 }
 
 // The readers throw for an unexpected value, as Boost.JSON does.
@@ -89,11 +110,30 @@ const json::array& list_in(const json::value& object, std::string_view key) {
     return found != nullptr ? found->as_array() : kNone;
 }
 
-std::optional<Record> read_record(DirectorId director, const json::value& pair) try {
+std::optional<KeyId> parse_name(std::string_view name) {
+    if (name.size() != 2 * kIdDigits + 1 || name[kIdDigits] != '-') return std::nullopt;
+
+    const auto director = whole_number<DirectorId>(name.substr(0, kIdDigits), 16);
+    const auto run = whole_number<std::uint64_t>(name.substr(kIdDigits + 1), 16);
+    if (!director || !run) return std::nullopt;
+    return KeyId{*director, *run};
+}
+
+std::optional<Record> read_record(const KeyId& id, const json::value& pair) try {
     const auto value = json::parse(bytes_in(pair, "value"));
-    Record out{director, wire::printable(value.at("name").as_string()), {}, number_in<LeaseId>(pair, "lease")};
+    const auto ttl = value.at("ttl").as_int64();
+    if (ttl < 0 || ttl > wire::kLongestTtl.count()) return std::nullopt;
+
+    Record out{.id = id,
+               .name = wire::printable(value.at("name").as_string()),
+               .ttl = std::chrono::seconds(ttl),
+               .revision = number_in<Revision>(pair, "mod_revision")};
     for (const auto& each : value.at("addresses").as_array())
         out.addresses.insert(IpAddress::parse(each.as_string()).value());
+    for (const auto& each : list_in(value, "challenges"))
+        out.challenges.push_back(parse_name(each.as_string()).value());
+    for (const auto& each : list_in(value, "cluster"))
+        out.cluster.push_back(whole_number<std::uint64_t>(each.as_string(), 16).value());
     for (const auto& each : list_in(value, "stances"))
         out.stances.push_back(from_base64(each.as_string()).substr(0, wire::kMaxStances));
     return out;
@@ -108,10 +148,10 @@ OrReason<std::vector<Record>> read_records(const json::value& range, const std::
     std::vector<Record> records;
     for (const auto& pair : pairs) {
         const auto key = bytes_in(pair, "key");
-        if (!key.starts_with(folder) || key.size() != folder.size() + kIdDigits) continue;
-        const auto director = whole_number<DirectorId>(std::string_view(key).substr(folder.size()), 16);
-        if (!director) continue;
-        auto record = read_record(*director, pair);
+        const auto id = key.starts_with(folder) ? parse_name(key.substr(folder.size())) : std::nullopt;
+        if (!id) continue;
+
+        auto record = read_record(*id, pair);
         if (!record) return std::unexpected(fmt::format("a value is damaged; remove it with `etcdctl del {}`", key));
         records.push_back(*std::move(record));
     }
@@ -124,40 +164,28 @@ Call login_call(const std::string& user, const std::string& password) {
     return {"/v3/auth/authenticate", json::serialize(json::object{{"name", user}, {"password", password}})};
 }
 
-Call grant_call(Duration ttl) {
-    return {"/v3/lease/grant", fmt::format(R"({{"TTL":"{}"}})", ttl / std::chrono::seconds(1))};
-}
-
-Call renew_call(LeaseId lease) {
-    return {"/v3/lease/keepalive", fmt::format(R"({{"ID":"{}"}})", lease)};
-}
-
-Call revoke_call(LeaseId lease) {
-    return {"/v3/lease/revoke", fmt::format(R"({{"ID":"{}"}})", lease)};
-}
-
 Call status_call() {
     return {"/v3/maintenance/status", "{}"};
 }
 
-Call empty_write_call(const std::string& prefix) {
-    return {"/v3/kv/deleterange",
-            json::serialize(with_one("key", json::string(to_base64(folder_of(prefix) + "none"))))};
+Call delete_call(const std::string& prefix, const KeyId& id) {
+    return {"/v3/kv/deleterange", json::serialize(key_of(prefix, id))};
 }
 
-Call transaction_call(const std::string& prefix, const Request& request, LeaseId lease) {
+Call transaction_call(const std::string& prefix, const Request& request) {
     auto end = folder_of(prefix);
     ++end.back();
     const json::object range{{"key", to_base64(folder_of(prefix))}, {"range_end", to_base64(end)}};
 
     json::array conditions, success, failure;
-    if (request.put) {
-        auto is_unchanged = range;  // it must hold for every key of the range
-        is_unchanged["target"] = "MOD";
-        is_unchanged["result"] = "LESS";
-        is_unchanged["mod_revision"] = std::to_string(static_cast<std::uint64_t>(request.revision) + 1);
-        conditions.push_back(is_unchanged);
-        success.push_back(with_one("request_put", put_of(prefix, *request.put, lease)));
+    if (const auto& put = request.put) {
+        const auto own_key = key_of(prefix, put->id);
+        conditions.push_back(compare_revision(own_key, "EQUAL", static_cast<std::uint64_t>(put->revision)));
+        conditions.push_back(compare_revision(range, "LESS", static_cast<std::uint64_t>(request.revision) + 1));
+
+        success.push_back(with_one("request_put", put_of(prefix, *put)));
+        for (const auto& id : request.removed)
+            success.push_back(with_one("request_delete_range", key_of(prefix, id)));
         failure.push_back(with_one("request_range", range));
     }
     success.push_back(with_one("request_range", range));
@@ -167,28 +195,23 @@ Call transaction_call(const std::string& prefix, const Request& request, LeaseId
 }
 
 OrReason<Reply> parse_reply(std::string_view body, const std::string& prefix) try {
-    // The response to a renewal is a stream: each line has a "result" or an "error".
-    const auto whole = json::parse(body.substr(0, body.find('\n')));
-    if (whole.as_object().contains("error")) return std::unexpected(parse_refusal(body).message);
-    const auto& result = whole.as_object().contains("result") ? whole.at("result") : whole;
+    const auto result = json::parse(body);
     const auto& header = result.at("header");
 
     Reply reply;
     reply.cluster = number_in<std::uint64_t>(header, "cluster_id");
-    reply.term = number_in<std::uint64_t>(header, "raft_term");
-    reply.view.revision = number_in<std::int64_t>(header, "revision");
-    reply.view.lease = number_in<LeaseId>(result, "ID");
-    reply.view.ttl = std::chrono::seconds(number_in<std::int32_t>(result, "TTL"));
+    reply.view.revision = number_in<Revision>(header, "revision");
     if (const auto* token = result.as_object().if_contains("token")) reply.token = std::string_view(token->as_string());
+
     for (const auto& error : list_in(result, "errors"))
-        reply.view.is_full |= std::string_view(error.as_string()).contains("NOSPACE");
+        reply.is_full |= std::string_view(error.as_string()).contains("NOSPACE");
 
     for (const auto& response : list_in(result, "responses")) {
-        if (response.as_object().contains("response_put")) {
-            reply.view.has_put = true;
-            continue;
-        }
-        auto records = read_records(response.at("response_range"), folder_of(prefix));
+        reply.view.has_put |= response.as_object().contains("response_put");
+        const auto* range = response.as_object().if_contains("response_range");
+        if (range == nullptr) continue;
+
+        auto records = read_records(*range, folder_of(prefix));
         if (!records) return std::unexpected(records.error());
         reply.view.records = *std::move(records);
         reply.has_records = true;

@@ -3,8 +3,10 @@
 // The requests and responses of etcd's JSON gateway (etcd 3.4 and later, api/etcdserverpb/rpc.proto). The gateway
 // writes bytes in base64 and numbers of 64 bits as strings, and leaves out a member that is 0, false or empty.
 //
-//   key     /lvsd/directors/00c0ffee00c0ffee
-//   value   {"name":"lb-a","addresses":["192.0.2.10"]}, and while the cluster link fails "stances":["TFZTcA..."]
+//   key     /lvsd/directors/00c0ffee00c0ffee-000000174876e800
+//   value   {"name":"lb-a","addresses":["192.0.2.10"],"ttl":4,"cluster":["5eed5eed5eed5eed"]}
+//
+// While the directors cannot talk, a value also has "challenges", the names of other keys, and "stances" in base64.
 #pragma once
 
 #include <cstdint>
@@ -27,42 +29,32 @@ struct Call {
 // Builds the request for a token, which comes in Reply::token. None of these functions sends anything.
 [[nodiscard]] Call login_call(const std::string& user, const std::string& password);
 
-// Builds the request for a new lease. `ttl` is rounded down to whole seconds.
-[[nodiscard]] Call grant_call(Duration ttl);
-
-// Builds the request that keeps a lease alive for another ttl.
-[[nodiscard]] Call renew_call(LeaseId lease);
-
-// Builds the request that ends a lease, and so deletes its keys.
-[[nodiscard]] Call revoke_call(LeaseId lease);
-
-// Builds the request for a member's status, whose reply sets View::is_full.
+// Builds the request for a member's status, whose reply sets Reply::is_full.
 [[nodiscard]] Call status_call();
 
-// Builds a request that deletes a key that no director has. That needs the permission to write, and makes no new
-// revision.
-[[nodiscard]] Call empty_write_call(const std::string& prefix);
+// Builds the request that deletes one key.
+[[nodiscard]] Call delete_call(const std::string& prefix, const KeyId& id);
 
-// Builds step 2 of the Request, with `lease` for the key. Without `put` it only reads, and etcd writes nothing to its
-// log.
-[[nodiscard]] Call transaction_call(const std::string& prefix, const Request& request, LeaseId lease);
+// Builds the transaction of the Request. Without `put` it only reads, and etcd writes nothing to its log.
+[[nodiscard]] Call transaction_call(const std::string& prefix, const Request& request);
 
 // The response to any of these calls. It has the members that belong to its call.
 struct Reply {
     std::uint64_t cluster = 0;  // the ID of the etcd cluster
-    std::uint64_t term = 0;     // the Raft term
     std::string token{};
+    bool is_full = false;  // etcd has the alarm NOSPACE
     bool has_records = false;
-    View view{};  // `ttl` is 0 if the lease has expired
+    View view{};
 };
 
-// Parses a response with status 200, and skips keys that are not those of directors. Fails for an error from etcd, a
-// damaged response, and a damaged value of a director's key.
+// Parses a response with status 200, and skips keys that are not those of directors. Fails for a damaged
+// response, and for a damaged value of a director's key.
 [[nodiscard]] OrReason<Reply> parse_reply(std::string_view body, const std::string& prefix);
 
 // A response with another status than 200.
 struct Refusal {
     static constexpr std::int64_t kPermissionDenied = 7;
+    static constexpr std::int64_t kResourceExhausted = 8;
     static constexpr std::int64_t kFailedPrecondition = 9;  // to a login: authentication is not enabled
     std::int64_t code = 0;                                  // the gRPC status
     std::string message{};

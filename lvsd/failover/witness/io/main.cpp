@@ -30,27 +30,24 @@ bool fits(const wire::Done& done) {
 wire::Report report_on(const Request& request, const OrReason<View>& view) {
     if (!view) return wire::Failed{request.serial, wire::printable(view.error())};
 
-    // The locks matter more than the stances of the others.
+    // The addresses matter more than the stances of the others.
     wire::Done done{request.serial, *view};
     for (auto& record : done.view.records)
-        if (record.lease != view->lease && !fits(done)) record.stances.clear();
+        if (record.id != request.own && !fits(done)) record.stances.clear();
 
     if (fits(done)) return done;
     return wire::Failed{request.serial, "the keys in etcd are too large; give each cluster a `prefix` of its own"};
 }
 
 void serve(DaemonLink<wire::Protocol>& link, Etcd& etcd) {
-    std::optional<LeaseId> last_lease;
     while (const auto received = link.receive_waiting()) {
         const auto* command = &received->command;
         if (const auto* host = std::get_if<wire::Host>(command)) {
             etcd.set_addresses(*host);
-        } else if (const auto* revoke = std::get_if<wire::Revoke>(command)) {
-            static_cast<void>(etcd.run(wire::Revoke{last_lease.value_or(revoke->lease)}, kJobTimeout));
+        } else if (const auto* leave = std::get_if<wire::Leave>(command)) {
+            static_cast<void>(etcd.run(*leave, kJobTimeout));
         } else if (const auto* request = std::get_if<Request>(command)) {
-            const auto view = etcd.run(*request, kJobTimeout);
-            if (view) last_lease = view->lease;
-            link.send_waiting(report_on(*request, view));
+            link.send_waiting(report_on(*request, etcd.run(*request, kJobTimeout)));
         }
     }
 }

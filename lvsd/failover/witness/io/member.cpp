@@ -16,10 +16,22 @@ constexpr Duration kLoginPause = std::chrono::seconds(1);
 constexpr Duration kStatusInterval = std::chrono::seconds(5);
 constexpr unsigned kOk = 200;
 
+constexpr const char* kFull = "etcd is full (alarm NOSPACE); compact and defragment it, then disarm the alarm";
+constexpr const char* kReadOnly = "lvsd's user in etcd may only read; grant its role `readwrite` for the prefix";
+
 OrReason<Reply> reply_in(const OrReason<Connection::Response>& response, const std::string& prefix) {
     if (!response) return std::unexpected(response.error());
     if (response->status == kOk) return parse_reply(response->body, prefix);
     return std::unexpected(fmt::format("status {}: {}", response->status, parse_refusal(response->body).message));
+}
+
+// Returns View::obstacle for the response to a write.
+std::string obstacle_in(const OrReason<Connection::Response>& response) {
+    if (!response || response->status == kOk) return {};
+
+    const auto [code, message] = parse_refusal(response->body);
+    if (code == Refusal::kResourceExhausted && message.contains("space exceeded")) return kFull;  // or it is only busy
+    return code == Refusal::kPermissionDenied ? kReadOnly : "";
 }
 
 }  // namespace
@@ -42,65 +54,49 @@ OrReason<void> Member::log_in() {
 }
 
 OrReason<Reply> Member::ask(const Call& call) {
-    return reply_in(connection_.post(address_, call, token_.value_or(""), deadline_), settings_.prefix);
+    return reply_in(post(call), settings_.prefix);
 }
 
-// A healthy cluster writes nothing, so otherwise only a failover would find that etcd is full. A refusal is no failure:
-// the user may lack the right to ask.
-void Member::read_status() {
-    if (monotonic_now() < next_status_) return;
-    next_status_ = monotonic_now() + kStatusInterval;
+OrReason<Connection::Response> Member::post(const Call& call) {
+    return connection_.post(address_, call, token_.value_or(""), deadline_);
+}
 
-    const auto response = connection_.post(address_, status_call(), token_.value_or(""), deadline_);
-    if (!response) {
-        connection_.close();
-        return;
-    }
+// A healthy cluster writes nothing, so otherwise only a failover would find an obstacle. A question that fails finds
+// none.
+//
+// A user may lack the right to read the status. But etcd also refuses a write whose condition can never hold. That costs
+// it an entry in its log, so it is only for an etcd with users.
+std::string Member::find_obstacle() {
+    const bool has_users = !token_.value_or("").empty();
+    const Request impossible{.put = Record{.revision = 1}};  // no key has the first revision
+    const auto response = post(has_users ? transaction_call(settings_.prefix, impossible) : status_call());
+    if (!response) connection_.close();
+
     const auto status = reply_in(response, settings_.prefix);
-    is_full_ = status && status->view.is_full;
-    test_permission();
-}
-
-// The test costs etcd an entry in its log, so it is left out where etcd has no users.
-void Member::test_permission() {
-    if (token_.value_or("").empty()) {
-        is_read_only_ = false;
-        return;
-    }
-
-    const auto response = connection_.post(address_, empty_write_call(settings_.prefix), *token_, deadline_);
-    if (!response) {
-        connection_.close();
-        return;
-    }
-    is_read_only_ = response->status != kOk && parse_refusal(response->body).code == Refusal::kPermissionDenied;
+    return status && status->is_full ? kFull : obstacle_in(response);
 }
 
 OrReason<Reply> Member::exchange(const Request& request) {
-    OrReason<Reply> lease;
-    if (request.lease != 0) lease = ask(renew_call(request.lease));
-    if (lease && lease->view.ttl <= Duration::zero()) lease = ask(grant_call(request.ttl));
-    if (!lease) return lease;
-    if (lease->view.lease == 0 || lease->view.ttl <= Duration::zero()) return std::unexpected("etcd granted no lease");
+    const auto response = post(transaction_call(settings_.prefix, request));
 
-    auto reply = ask(transaction_call(settings_.prefix, request, lease->view.lease));
+    // A read renews the lease, too.
+    const auto refusal = request.put ? obstacle_in(response) : "";
+    auto reply = refusal.empty() ? reply_in(response, settings_.prefix) : ask(transaction_call(settings_.prefix, {}));
     if (!reply) return reply;
     if (!reply->has_records) return std::unexpected("the response has no keys");
-    // A leader renews a lease without asking the others. Only the transaction proves that it still was the leader.
-    if (reply->term != lease->term) return std::unexpected("etcd has elected another leader");
 
-    reply->view.lease = lease->view.lease;
-    reply->view.ttl = lease->view.ttl;
-    read_status();
-    reply->view.is_full = is_full_;
-    reply->view.is_read_only = is_read_only_;
+    if (monotonic_now() >= next_status_) {
+        next_status_ = monotonic_now() + kStatusInterval;
+        obstacle_ = find_obstacle();
+    }
+    reply->view.obstacle = refusal.empty() ? obstacle_ : refusal;
     return reply;
 }
 
 OrReason<Reply> Member::carry_out(const Job& job) {
     if (const auto* request = std::get_if<Request>(&job)) return exchange(*request);
-    if (const auto* revoke = std::get_if<wire::Revoke>(&job)) return ask(revoke_call(revoke->lease));
-    return ask(transaction_call(settings_.prefix, {}, 0));
+    if (const auto* leave = std::get_if<wire::Leave>(&job)) return ask(delete_call(settings_.prefix, leave->own));
+    return ask(transaction_call(settings_.prefix, {}));
 }
 
 OrReason<Reply> Member::run(const Job& job, const Addresses& addresses, Time deadline) {

@@ -15,7 +15,7 @@
 namespace lvs::witness {
 
 struct Probe {};  // only reads, so that the connection and the login are ready when they are needed
-using Job = std::variant<Probe, Request, wire::Revoke>;
+using Job = std::variant<Probe, Request, wire::Leave>;
 
 class Member {
 public:
@@ -30,8 +30,8 @@ public:
 private:
     [[nodiscard]] OrReason<void> log_in();
     [[nodiscard]] OrReason<Reply> ask(const Call& call);
-    void read_status();
-    void test_permission();
+    [[nodiscard]] OrReason<Connection::Response> post(const Call& call);
+    [[nodiscard]] std::string find_obstacle();
     [[nodiscard]] OrReason<Reply> exchange(const Request& request);
     [[nodiscard]] OrReason<Reply> carry_out(const Job& job);
 
@@ -43,7 +43,7 @@ private:
     std::optional<std::string> token_;  // empty: etcd wants none
     std::string last_failure_;          // it stands until `next_login_`
     Time next_login_{}, next_status_{};
-    bool is_full_ = false, is_read_only_ = false;
+    std::string obstacle_;  // it stands until `next_status_`
 };
 
 }  // namespace lvs::witness

@@ -15,6 +15,7 @@ namespace lvs::witness::wire {
 
 inline constexpr std::size_t kMaxText = 500;      // bytes of a name or a reason
 inline constexpr std::size_t kMaxStances = 2048;  // bytes of one entry of Record::stances; a valid one is shorter
+inline constexpr std::chrono::seconds kLongestTtl{3600};  // in a record; a director writes at most two minutes
 
 // Returns the first kMaxText bytes of `text`, with '?' for each byte that is not printable ASCII.
 [[nodiscard]] inline std::string printable(std::string_view text) {
@@ -28,10 +29,10 @@ struct Host {  // the result of a lookup
     std::string name;
     Addresses addresses;
 };
-struct Revoke {
-    LeaseId lease = 0;  // unless lvsd-witness has answered with a later one
+struct Leave {  // deletes the key; nothing answers
+    KeyId own;
 };
-using Command = std::variant<model::Witness, Host, Request, Revoke>;  // the settings come first, and only once
+using Command = std::variant<model::Witness, Host, Request, Leave>;  // the settings come first, and only once
 
 struct Done {
     std::uint64_t serial = 0;
@@ -49,10 +50,15 @@ struct Rules {
     // Returns whether the reason is printable ASCII of at most kMaxText bytes.
     static bool validate(const Failed& failed) { return failed.reason == printable(failed.reason); }
 
-    // Returns whether the name in every record is printable ASCII of at most kMaxText bytes.
+    // Returns whether the obstacle and each record's name are printable ASCII of at most kMaxText bytes, and each ttl
+    // is at most kLongestTtl.
     static bool validate(const View& view) {
-        return std::ranges::all_of(view.records, [](const Record& each) { return each.name == printable(each.name); });
+        const auto is_valid = [](const Record& each) {
+            return each.name == printable(each.name) && each.ttl >= Duration::zero() && each.ttl <= kLongestTtl;
+        };
+        return view.obstacle == printable(view.obstacle) && std::ranges::all_of(view.records, is_valid);
     }
+
     static void write(WireWriter& out, const Addresses& addresses) {
         out.number(static_cast<Count>(addresses.size()));
         for (const auto& each : addresses)

@@ -16,40 +16,101 @@ using namespace std::chrono_literals;
 const IpAddress kVip = *IpAddress::parse("192.0.2.10");
 
 struct LeaseTest : testing::Test {
-    Lease make(DirectorId id) const {
-        Lease out(id);
-        out.configure(now, "", 4s);
-        return out;
+    // One round of a director.
+    void settle(Lease& lease, const Lease::Intent& intent) {
+        now += 100ms;
+        while (const auto request = lease.update(now, now, intent))
+            lease.on_answer(now, etcd.transact(*request));
     }
-    Answer carry_out(const Request& request) { return etcd.transact(now, request, etcd.renew(now, request)); }
-    void settle(Lease& lease, const Addresses& wanted, const Addresses& granted = {}) {
-        now += kRenewal;
-        while (const auto request = lease.update(now, wanted, granted))
-            lease.on_answer(carry_out(*request));
+
+    // Returns how long the director needs to get the lease, up to a minute.
+    Duration time_to_take(Lease& lease, const Lease::Intent& intent) {
+        const auto begin = now;
+        while (lease.end_of(kVip) <= now && now < begin + 1min)
+            settle(lease, intent);
+        return now - begin;
     }
+
     Time now{1h};
     sim::Etcd etcd;
+    Lease first{{1, 1}}, second{{2, 1}};
+    const Lease::Intent wants{.ttl = 4s, .wanted = {kVip}};
 };
 
+TEST_F(LeaseTest, TheTakerWaitsTheHoldersTtlOnItsOwnClock) {
+    settle(first, {.ttl = 9s, .wanted = {kVip}});
+    now += 1h;
+    settle(first, {.ttl = 9s, .wanted = {kVip}});
+
+    EXPECT_EQ(time_to_take(second, wants), 9200ms);
+    EXPECT_LT(first.end_of(kVip), now);
+    EXPECT_EQ(etcd.size(), 1U);
+}
+
+TEST_F(LeaseTest, AHolderThatAnswersKeepsItsLeaseForTwoWritesASecond) {
+    settle(first, wants);
+    const auto revision = etcd.revision();
+    for (const auto end = now + 20s; now < end;) {
+        settle(second, wants);
+        settle(first, wants);
+        ASSERT_EQ(first.end_of(kVip), now + 4s);
+    }
+
+    EXPECT_EQ(second.end_of(kVip), Time{});
+    EXPECT_LE(etcd.revision() - revision, 40);
+}
+
+TEST_F(LeaseTest, AFullEtcdLeavesTheLeaseWithItsHolder) {
+    settle(first, wants);
+    etcd.is_full = true;
+
+    EXPECT_EQ(time_to_take(second, wants), 1min);
+    settle(first, {.ttl = 8s, .wanted = {kVip}});
+    EXPECT_EQ(first.end_of(kVip), now + 4s);
+}
+
 TEST_F(LeaseTest, AReleaseThatArrivesAfterItsTimeoutChangesNothing) {
-    auto first = make(1), second = make(2);
-    settle(first, {kVip});
-    const auto late = first.update(now, {}, {}).value();
-    first.on_answer({late.serial, std::unexpected("timeout")});
-    settle(first, {kVip});
-    EXPECT_FALSE(carry_out(late).view->has_put);
-    settle(second, {kVip});
+    settle(first, wants);
+    const auto late = first.update(now, now, {.ttl = 4s}).value();
+    first.on_answer(now, {late.serial, std::unexpected("timeout")});
+    settle(first, wants);
+
+    EXPECT_FALSE(etcd.transact(late).view->has_put);
+    settle(second, wants);
     EXPECT_GT(first.end_of(kVip), now);
     EXPECT_EQ(second.end_of(kVip), Time{});
 }
 
+TEST_F(LeaseTest, AShorterTtlWaitsForTheEndOfTheLongerLease) {
+    settle(first, {.ttl = 20s, .wanted = {kVip}});
+    const auto end = first.end_of(kVip);
+    settle(first, wants);
+
+    time_to_take(second, wants);
+    EXPECT_GT(now, end);
+}
+
 TEST_F(LeaseTest, TheNextLvsdTakesTheKeyButACopyOfTheMachineDoesNot) {
-    auto original = make(1), copy = make(1), next = make(1);
-    settle(original, {kVip});
-    settle(copy, {kVip});
+    Lease copy({1, 2}), next({1, 3});
+    settle(first, wants);
+    settle(copy, wants);
     EXPECT_EQ(copy.end_of(kVip), Time{});
-    settle(next, {kVip}, {kVip});
+
+    settle(next, {.ttl = 4s, .wanted = {kVip}, .held = {kVip}});
     EXPECT_EQ(next.end_of(kVip), now + 4s);
+}
+
+TEST_F(LeaseTest, OnlyDirectorsOfOneClusterMeet) {
+    Lease with_new_key({3, 1}), without_key({4, 1});
+    settle(first, {.ttl = 4s, .cluster = {100, 1, 3}, .wanted = {kVip}});
+    settle(second, {.ttl = 4s, .cluster = {200, 2}, .wanted = {kVip}});
+    settle(with_new_key, {.ttl = 4s, .cluster = {101, 1, 3}, .wanted = {kVip}});
+    settle(without_key, wants);
+
+    EXPECT_GT(first.end_of(kVip), now);
+    EXPECT_GT(second.end_of(kVip), now);
+    EXPECT_EQ(with_new_key.end_of(kVip), Time{});
+    EXPECT_EQ(without_key.end_of(kVip), Time{});
 }
 
 TEST(Promises, ThoseOfTheFormerProcessBindUntilEveryDirectorHasForgottenThem) {
@@ -71,33 +132,32 @@ TEST(Promises, ThoseOfTheFormerProcessBindUntilEveryDirectorHasForgottenThem) {
 TEST(Arbiter, ForceWaitsForItsOwnPromiseAndYieldsToADirectorThatServes) {
     const Time start(1h);
     Effects out;
-    Arbiter arbiter(start, 1, {.of_candidates = {{kVip}}});
-    arbiter.configure(start, "", 4s);
-    arbiter.set_forced(true);
+    Arbiter arbiter(start, {.own = 1, .ttl = 4s, .request = {.of_candidates = {{kVip}}}, .is_forced = true});
     const heartbeat::Ballot serves{2, {.standing = heartbeat::Standing::serving, .addresses = {kVip}}};
     arbiter.on_ballot(start + 10s, serves, out);
-    arbiter.update(start + 13s, out);
+    arbiter.update(start + 14s, out);
     EXPECT_TRUE(arbiter.grants().ends.empty());
-    arbiter.update(start + 14s, out);
-    EXPECT_GT(arbiter.grants().end_of(kVip), start + 15s);
-    arbiter.on_ballot(start + 14s, serves, out);
-    arbiter.update(start + 14s, out);
+    arbiter.update(start + 15s, out);
+    EXPECT_GT(arbiter.grants().end_of(kVip), start + 16s);
+    arbiter.on_ballot(start + 15s, serves, out);
+    arbiter.update(start + 15s, out);
     EXPECT_TRUE(arbiter.grants().ends.empty());
 }
 
-TEST(Arbiter, ForceOutlastsARevivedLeaseButNotARenewedOne) {
+TEST(Arbiter, ForceOutlastsAKeyUntilItsDirectorWritesAgain) {
     const Time start(1h);
     Effects out;
-    Arbiter arbiter(start, 1, {.of_candidates = {{kVip}}});
-    arbiter.configure(start, "", 4s);
-    arbiter.set_forced(true);
+    Arbiter arbiter(start, {.own = 1, .ttl = 4s, .request = {.of_candidates = {{kVip}}}, .is_forced = true});
     arbiter.update(start, out);
     for (auto after = 1s; after < 30s; ++after) {
-        Answer answer{out.request.value().serial, View{1, 4s, true, 1, {{1, "", {}, 1}, {2, "", {kVip}, 2}}}};
+        const Revision revision = after < 25s ? 2 : after.count();
+        const Record other{.id = {2, 1}, .addresses = {kVip}, .ttl = 4s, .revision = revision};
+        Answer answer{out.request.value().serial, View{.revision = revision, .records = {other}}};
         if (after > 4s && after < 20s) answer.view = std::unexpected("etcd is down");
-        arbiter.on_answer(answer);
+
+        arbiter.on_answer(start + after, answer);
         arbiter.update(start + after, out);
-        EXPECT_EQ(arbiter.grants().ends.contains(kVip), after > 4s && after < 27s) << after.count();
+        EXPECT_EQ(arbiter.grants().ends.contains(kVip), after > 4s && after < 25s) << after.count();
     }
 }
 
