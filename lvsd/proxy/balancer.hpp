@@ -318,6 +318,7 @@ private:
 template <class T>
 T& Balancer::add(std::unique_ptr<T> connection) {
     connection->index = all_.size();
+    connection->opened = now_;
     connection->since = now_;
     return static_cast<T&>(*all_.emplace_back(std::move(connection)));
 }

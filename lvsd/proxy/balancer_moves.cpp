@@ -20,9 +20,13 @@ void Balancer::apply_moves() {
         if (!all_[i]->is_client || all_[i]->forced != Ending::none) continue;
         auto& client = static_cast<ClientConnection&>(*all_[i]);
         const auto action = moves_.action_for(client.local.address);
-        if (action == Move::Action::drain_tunnels && client.config->mode != Mode::http) drain_for_move(client);
-        if (action == Move::Action::drain) drain_for_move(client);
-        if (action == Move::Action::reset) cut(client);
+        const bool is_tunnel = client.config->mode != Mode::http;
+        const bool is_session = is_tunnel && now_ - client.opened >= kMoveDrain;  // no short request lasts so long
+
+        if (action == Move::Action::reset || (action == Move::Action::drain && is_session))
+            cut(client);
+        else if (action == Move::Action::drain || (action == Move::Action::drain_tunnels && is_tunnel))
+            drain_for_move(client);
     }
 }
 

@@ -79,7 +79,8 @@ struct Connection {
     std::unique_ptr<http::Codec> codec;
     std::string unread;              // received, but the codec has not taken it yet
     std::vector<Exchange*> blocked;  // they wait until the codec has room or has sent everything; the oldest first
-    Time since;                      // the latest event that counts for its timeout
+    Time opened;
+    Time since;  // the latest event that counts for its timeout
     std::uint64_t seen_progress = 0;
     std::size_t index = 0;  // in the list of all
     int socket = -1;        // for the driver

@@ -23,13 +23,17 @@ inline constexpr Duration kMoveDrain = std::chrono::seconds(2);
 
 struct Move {
     enum class Action : std::uint8_t {
-        drain,          // idle connections close, and the others after their requests
+        drain,          // idle connections and sessions close, and the others after their requests
         reset,          // both sides of every connection end at once
-        drain_tunnels,  // as `drain`, but the clients of HTTP services notice nothing
+        drain_tunnels,  // only idle sessions of the TCP proxy close, and all listeners still accept
         keep,           // the address is away, but nobody else has it; its connections wait for it
     };
     Action action = Action::drain;
-    std::set<std::uint16_t> ports{};  // their listeners ignore SYNs, and their connections are counted
+    std::set<std::uint16_t> ports{};  // their connections are counted
+
+    [[nodiscard]] bool ignores_syns_for(std::uint16_t port) const {
+        return action != Action::drain_tunnels && ports.contains(port);
+    }
     friend bool operator==(const Move&, const Move&) = default;
 };
 using Moves = std::map<IpAddress, Move>;

@@ -40,16 +40,10 @@ Moves::Ports Moves::Move::all_ports() const {
     return all;
 }
 
-Moves::Ports Moves::Move::awaited_ports() const {
-    if (stage == Stage::draining_tunnels) return tunnel_ports;
-    if (stage == Stage::draining_http) return http_ports;
-    return all_ports();
-}
-
 proxy::Move Moves::Move::desired() const {
     using Action = proxy::Move::Action;
     if (stage == Stage::draining_tunnels) return {Action::drain_tunnels, tunnel_ports};
-    if (stage == Stage::draining_http) return {Action::drain, all_ports()};
+    if (stage == Stage::draining) return {Action::drain, all_ports()};
     return {Action::reset, all_ports()};
 }
 
@@ -66,7 +60,7 @@ Moves::Move Moves::new_move(const std::string& router, const IpAddress& address)
             if (listens_on(listener, address)) ports.insert(listener.port);
     }
 
-    if (move.tunnel_ports.empty()) move.stage = Stage::draining_http;
+    if (move.tunnel_ports.empty()) move.stage = Stage::draining;
     return move;
 }
 
@@ -103,17 +97,18 @@ void Moves::on_loss(Time now, const std::string& router, Family family) {
 }
 
 void Moves::advance(Time now, const IpAddress& address, Move& move, const proxy::OpenConnections& open) {
-    const bool is_empty = count_open(open, address, move.awaited_ports()) == 0U;
+    const auto remaining = count_open(open, address, move.desired().ports);
+    const bool is_empty = remaining == 0U;
     if (move.stage >= Stage::drained || (!is_empty && now < move.until)) return;
 
     if (move.stage == Stage::draining_tunnels) {
-        move.stage = Stage::draining_http;
+        if (remaining > 0U) out_.emit(now, sessions_reset_event(move.router, address, *remaining));
+        move.stage = Stage::draining;
         move.until = now + proxy::kMoveDrain;
         return;
     }
 
-    const auto remaining = count_open(open, address, move.all_ports());
-    if (remaining == 0U || move.stage == Stage::resetting) {
+    if (is_empty || move.stage == Stage::resetting) {
         move.stage = Stage::drained;
         move.until = Time::max();
         return;
@@ -124,7 +119,8 @@ void Moves::advance(Time now, const IpAddress& address, Move& move, const proxy:
     if (remaining) out_.emit(now, reset_event(move.router, address, *remaining));
 }
 
-void Moves::update(Time now, const Names& leaving, const std::set<IpAddress>& silent, const proxy::OpenConnections& open) {
+void Moves::update(Time now, const Names& leaving, const std::set<IpAddress>& silent,
+                   const proxy::OpenConnections& open) {
     auto next = held_addresses(leaving);
     for (auto& [address, move] : next)
         move.until = now + proxy::kMoveDrain;
@@ -144,7 +140,8 @@ void Moves::update(Time now, const Names& leaving, const std::set<IpAddress>& si
     for (const auto& [address, move] : next)
         desired[address] = move.desired();
     for (const auto& address : silent)
-        if (!new_move({}, address).all_ports().empty()) desired.try_emplace(address, proxy::Move{proxy::Move::Action::keep});
+        if (!new_move({}, address).all_ports().empty())
+            desired.try_emplace(address, proxy::Move{proxy::Move::Action::keep});
 
     own_.moves.set(std::move(desired));
     moves_.set(std::move(next));

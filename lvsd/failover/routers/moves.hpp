@@ -2,11 +2,11 @@
 //
 // Ends the connections of lvsd-proxy when their virtual address goes to another director (lvsd/proxy/move.hpp).
 //
-//   a planned move ─► draining_tunnels ─► draining_http ─► resetting ─► drained ─► gone ◄─ an unplanned loss
+//   a planned move ─► draining_tunnels ─► draining ─► resetting ─► drained ─► gone ◄─ an unplanned loss
 //
 // The first three stages end with their last connection, or after a fixed time. So nothing can hold a move up for long.
-// A port accepts nobody once its drain has begun. The ports of the TCP proxy and of TLS passthrough begin, because
-// their sessions often use up the whole time. The HTTP services go on as usual meanwhile.
+// A session of the TCP proxy often uses up the whole time, so all ports still accept clients in the first stage. In the
+// second they accept nobody, and it waits only for requests and for young connections.
 // Pure. Owner: VirtualRouters.
 #pragma once
 
@@ -47,7 +47,7 @@ public:
     [[nodiscard]] std::uint64_t generation() const { return moves_.generation; }
 
 private:
-    enum class Stage : std::uint8_t { draining_tunnels, draining_http, resetting, drained, gone };
+    enum class Stage : std::uint8_t { draining_tunnels, draining, resetting, drained, gone };
     using Ports = std::set<std::uint16_t>;
     struct Move {
         std::string router;
@@ -57,7 +57,6 @@ private:
         Time until = Time::max();  // the stage ends then
 
         [[nodiscard]] Ports all_ports() const;
-        [[nodiscard]] Ports awaited_ports() const;  // the stage ends with their last connection
         [[nodiscard]] proxy::Move desired() const;
         [[nodiscard]] Move gone(Time now) const;
         friend bool operator==(const Move&, const Move&) = default;

@@ -101,11 +101,11 @@ bool has_any(const OpenConnections& open) {
 
 void ignore_syns(int listener, const Endpoint& at, const Moves& moves) {
     std::vector<IpAddress> moving;
-    if (const auto own = moves.find(at.address); own != moves.end() && own->second.ports.contains(at.port))
+    if (const auto own = moves.find(at.address); own != moves.end() && own->second.ignores_syns_for(at.port))
         moving.push_back(at.address);
     if (at.address.is_unspecified())
         for (const auto& [each, move] : moves)
-            if (each.family() == at.address.family() && move.ports.contains(at.port)) moving.push_back(each);
+            if (each.family() == at.address.family() && move.ignores_syns_for(at.port)) moving.push_back(each);
 
     auto filter = syn_filter(moving);
     const sock_fprog program{static_cast<unsigned short>(filter.size()), filter.data()};

@@ -192,6 +192,13 @@ Event reset_event(const std::string& router, const IpAddress& address, std::size
     return out;
 }
 
+Event sessions_reset_event(const std::string& router, const IpAddress& address, std::size_t connections) {
+    auto out = reset_event(router, address, connections);
+    out.message = fmt::format("{}: {} moves, so lvsd-proxy resets the sessions among its TCP connections ({})", router,
+                              to_string(address), connections);
+    return out;
+}
+
 Event conflict_event(const std::string& router, const std::string& interface, const IpAddress& address,
                      const vrrp::Mac& mac) {
     const auto rival = fmt::format("{:02x}", fmt::join(mac, ":"));

@@ -38,6 +38,10 @@ namespace lvs::director {
 // Reports that lvsd-proxy resets its remaining connections to an address that moves to another director.
 [[nodiscard]] events::Event reset_event(const std::string& router, const IpAddress& address, std::size_t connections);
 
+// Reports the same for those connections of the TCP proxy that are not young. `connections` counts the young ones, too.
+[[nodiscard]] events::Event sessions_reset_event(const std::string& router, const IpAddress& address,
+                                                 std::size_t connections);
+
 // Reports an operator's command for a router, such as "hold".
 [[nodiscard]] events::Event router_command_event(const std::string& router, const std::string& action);
 

@@ -10,6 +10,7 @@ import select
 import socket
 import ssl
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -185,12 +186,14 @@ def test_a_planned_move_leaves_nobody_waiting(pair, how):
 
 
 @pytest.mark.full
-def test_a_busy_session_delays_a_move_but_no_http_request(pair):
-    ends = pair.session()
+def test_a_busy_session_delays_a_move_but_no_new_client(pair):
+    ends, idle = pair.session(), pair.session()
+    silent_since = time.monotonic()
+    soon(lambda: assert_alive(ends) or time.monotonic() > silent_since + 2, "the other session is idle")
     command = pair.first.node.start("hold", ["lvsctl", "--socket", pair.first.socket, "hold"])
-    soon(lambda: assert_alive(ends) or pair.ignores_syns(SESSIONS), "the move has begun")
+    soon(lambda: assert_alive(ends) or select.select(idle, [], [], 0)[0], "the move has begun")
 
-    assert not pair.ignores_syns(443)
+    assert not pair.ignores_syns(443) and not pair.ignores_syns(SESSIONS)
     assert "connection" not in pair.idle(Http1).request().result().fields
 
     with pytest.raises(ConnectionError):
@@ -198,7 +201,7 @@ def test_a_busy_session_delays_a_move_but_no_http_request(pair):
             assert_alive(ends)
             select.select(ends, [], [], 0.05)
     soon(lambda: not command.alive() and not holds(pair.first.node), "the address has gone")
-    assert f"{VIP} moves, so lvsd-proxy resets its remaining connections (1)" in pair.first.log()
+    assert f"{VIP} moves, so lvsd-proxy resets the sessions among its TCP connections" in pair.first.log()
 
 
 @pytest.mark.full

@@ -105,5 +105,18 @@ TEST_F(TcpMove, OnlyAnIdleSessionIsResetAtOnce) {
     EXPECT_EQ(servers.back()->ending, Ending::reset);
 }
 
+TEST_F(TcpMove, TheDrainWaitsOnlyForYoungConnections) {
+    memory->slots[SharedMemory::kNoSlot].deadline = Time::max();
+    auto& session = connect();
+    wait(kMoveDrain);
+    auto& young = connect();
+    send(session, "query");
+    send(young, "query");
+
+    begin(Move::Action::drain);
+    EXPECT_EQ(session.ending, Ending::reset);
+    EXPECT_EQ(young.ending, Ending::none);
+}
+
 }  // namespace
 }  // namespace lvs::proxy
