@@ -7,6 +7,7 @@ import random
 import re
 import signal
 import socket
+import subprocess
 import time
 from pathlib import Path
 
@@ -67,6 +68,23 @@ def metrics(director):
 def certificate(cluster, **options):
     (cluster.folder / "a.pem").write_text(make_certificate(cluster.folder, "www.example.org", **options))
     return f'certificates = ["{cluster.folder}/a.pem"]\n'
+
+
+def old_certificate(cluster, days_left):
+    """Like certificate(), but it was issued a year ago. Only `openssl ca` takes a start in the past."""
+    line = certificate(cluster)
+    (cluster.folder / "index").touch()
+    (cluster.folder / "ca.conf").write_text(
+        "[ca]\ndatabase = index\nnew_certs_dir = .\nrand_serial = yes\npolicy = any\n[any]\ncommonName = optional\n"
+    )
+
+    begins = time.strftime("%Y%m%d%H%M%SZ", time.gmtime(time.time() - 365 * 86400))
+    sign = (
+        f"openssl ca -batch -notext -config ca.conf -name ca -md sha256 -cert a.pem -keyfile a.pem -startdate {begins}"
+    )
+    script = f"{sign} -ss_cert a.pem -days {days_left} > old; openssl pkey -in a.pem >> old; mv old a.pem"
+    subprocess.run(["sh", "-ec", script], cwd=cluster.folder, check=True, capture_output=True)
+    return line
 
 
 def connect(cluster):
@@ -347,7 +365,7 @@ def test_metrics_status_trace_and_log(cluster):
         cluster,
         METRICS
         + service(routes, more=f'access_log = "text"\naccess_log_file = "{log}"')
-        + service(routes, "tls", 443, certificate(cluster, days=10)),
+        + service(routes, "tls", 443, old_certificate(cluster, days_left=10)),
     )
     curl(cluster, "-H", "Host: a.org", f"http://{VIP}/api/[1-7]")
     lines = {
