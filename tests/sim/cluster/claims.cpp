@@ -76,6 +76,11 @@ void World::run_claims() {
     provider.fails = true;
     play({});
     wait(25s);
+
+    // The address moves while all claims fail, and a new master has its alert only when its claim has ended.
+    const auto is_claiming = [&](const Host& host) { return may_claim(host) && !has_claim_alert(host); };
+    for (const auto end = now + provider.slowest + 1s; now < end && std::ranges::any_of(hosts, is_claiming);)
+        wait(100ms);
     for (const auto& host : hosts)
         if (has_claim_alert(host) != may_claim(host)) fail(host, "the alerts do not fit the failed claims");
     if (provider.requests > 15) fail(only_master(), "a failed claim is repeated too fast");
