@@ -36,7 +36,7 @@ bool drains(const Succession& succession) {
 Duration longest_lag(const PoolHealth& health) {
     Duration longest = heartbeat::kSilence;
     for (const auto& [pool, lag] : health.lags)
-        longest = std::max(longest, lag);
+        longest = std::max(longest, lag.usual);
     return longest;
 }
 

@@ -82,7 +82,9 @@ void Succession::read_routers(Time now, const Facts& facts) {
 
     // In doubt nothing moves: a pool whose checks have no verdict yet counts for a master, and against a backup.
     own_.pools = facts.health.pools;
-    own_.unserved = own_.is_master ? facts.health.down : facts.health.not_up;
+    const auto& unserved = own_.is_master ? facts.health.down : facts.health.not_up;
+    if (own_.unserved != unserved) pools_changed_ = now;
+    own_.unserved = unserved;
 
     adverts_ = is_read ? Adverts::arrive : Adverts::awaited;
     overdue_ = 0;
@@ -237,10 +239,15 @@ Duration Succession::time_to_confirm(const Facts& facts, const Candidate& succes
     if (element == Element::preference && successor.stance.restraint != Restraint::none) return kConfirmation;
     if (element != Element::servers) return {};
 
+    // A later plan comes from a change at the successor, such as a repair that our checks have yet to see.
+    const bool follows_fall = plan_->planned == pools_changed_;
+
     std::optional<Duration> shortest;
-    for (const auto& [pool, lag] : facts.health.lags)
-        if (is_unserved(own_.unserved, pool) && !is_unserved(successor.stance.unserved, pool))
-            shortest = std::min(shortest.value_or(lag), lag);
+    for (const auto& [pool, lag] : facts.health.lags) {
+        if (!is_unserved(own_.unserved, pool) || is_unserved(successor.stance.unserved, pool)) continue;
+        const auto wait = follows_fall ? lag.after_fall : lag.usual;
+        shortest = std::min(shortest.value_or(wait), wait);
+    }
     return shortest.value_or(kConfirmation);
 }
 

@@ -135,6 +135,7 @@ private:
     Time last_word_{}, defers_until_{};
     Time met_master_{};  // the last change of Stance::master, or the end of a fault since
     std::optional<Time> outranks_since_, worse_since_;
+    Time pools_changed_{};    // when `own_.unserved` last did
     bool was_worse_ = false;  // than the last master that was heard
     bool is_named_ = false, is_newly_named_ = false;
     Duration hold_down_{};

@@ -68,34 +68,37 @@ model::Health health_in_pool(const engine::ServerStatus& server, std::size_t poo
 }
 
 // Another director needs at most a series of runs from our first failed one. Failed clients make the master check at
-// once, so it may have used little of that time. A repair, too, is seen up to one run apart.
-Duration lag_of(const engine::ServerStatus& server, const engine::Engine& engine) {
-    auto out = kShortestLag;
+// once, so it may have used little of that time.
+Lag lag_of(const engine::ServerStatus& server, const engine::Engine& engine) {
+    Lag out{kShortestLag, kShortestLag};
     for (const auto id : server.checks)
         if (const auto* wanted = engine.check(id)) {
             const auto& check = wanted->check;
             const auto run = std::max(check.interval, check.timeout) + check.jitter;
             const auto series = run * std::max(check.rise, check.fall) + check.timeout;
-            out = std::max({out, series - engine.fell_after(id), run + check.timeout});
+            out.usual = std::max(out.usual, series);
+            out.after_fall = std::max({out.after_fall, series - engine.fell_after(id), run + check.timeout});
         }
     return out;
 }
 
 // The health of its best server. The lag counts only if that is not up.
-std::pair<model::Health, Duration> judge_pool(const RouterGroup::Pool& pool, const engine::Engine& engine) {
+std::pair<model::Health, Lag> judge_pool(const RouterGroup::Pool& pool, const engine::Engine& engine) {
     const auto* service = engine.service(pool.service);
     if (service == nullptr) return {model::Health::unknown, {}};
     const auto* members =
         pool.position < service->pool_servers.size() ? &service->pool_servers[pool.position] : nullptr;
 
     auto best = model::Health::down;
-    auto lag = kShortestLag;
+    Lag lag{kShortestLag, kShortestLag};
     for (std::size_t i = 0; i < (members != nullptr ? members->size() : service->servers.size()); ++i) {
         const auto& server = service->servers[members != nullptr ? (*members)[i] : i];
         const auto health = health_in_pool(server, pool.position);
         if (health == model::Health::up) return {health, {}};
         if (health == model::Health::unknown) best = health;
-        lag = std::max(lag, lag_of(server, engine));
+
+        const auto own = lag_of(server, engine);
+        lag = {std::max(lag.usual, own.usual), std::max(lag.after_fall, own.after_fall)};
     }
     return {best, lag};
 }

@@ -55,13 +55,19 @@ struct RouterGroup {
 // that other directors could not tell apart.
 [[nodiscard]] std::vector<RouterGroup> router_groups_of(const model::Config& config);
 
+// How far apart the checks of two directors may notice one change of a pool.
+struct Lag {
+    Duration usual{};
+    Duration after_fall{};  // from the verdict with which this director has lost the pool
+};
+
 struct PoolHealth {
     std::uint64_t pools = 0;  // a hash of the group's list of pools
     // One bit for each pool whose servers are all down; is_unserved() reads it. `not_up` also has the pools that wait
     // for a verdict.
     std::string down{}, not_up{};
-    // By position in RouterGroup::pools, for those in `not_up`: how much later another director's checks may notice it.
-    std::map<std::size_t, Duration> lags{};
+    // By position in RouterGroup::pools, for those in `not_up`.
+    std::map<std::size_t, Lag> lags{};
 };
 
 // Returns which pools of the group have no server.
