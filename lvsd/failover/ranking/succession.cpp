@@ -239,12 +239,12 @@ Duration Succession::time_to_confirm(const Facts& facts, const Candidate& succes
     if (element == Element::preference && successor.stance.restraint != Restraint::none) return kConfirmation;
     if (element != Element::servers) return {};
 
-    // A later plan comes from a change at the successor, such as a repair that our checks have yet to see.
-    const bool follows_fall = plan_->planned == pools_changed_;
-
     std::optional<Duration> shortest;
     for (const auto& [pool, lag] : facts.health.lags) {
         if (!is_unserved(own_.unserved, pool) || is_unserved(successor.stance.unserved, pool)) continue;
+
+        // A later plan comes from a change at the successor, such as a repair that our checks have yet to see.
+        const bool follows_fall = plan_->planned < pools_changed_ + lag.usual;
         const auto wait = follows_fall ? lag.after_fall : lag.usual;
         shortest = std::min(shortest.value_or(wait), wait);
     }
