@@ -185,7 +185,7 @@ void WitnessAgent::end_force(Time now) {
 // The key keeps a cluster together before its members have met, and their replicated entries do while the key changes.
 // Each entry has a random number, whereas a copy of a machine may have the ID of its original.
 //
-// Clones share a number of their own: they exclude each other, and never take the lease from the original's cluster.
+// Clones have a number of their own, so that they never take the lease from the original's cluster.
 std::vector<std::uint64_t> WitnessAgent::cluster_numbers() const {
     const auto number_for = [this](std::string_view use) {
         return hash_of(heartbeat::derive_key(replica_.key(), use));
@@ -207,6 +207,10 @@ witness::Settings WitnessAgent::settings_of_arbiter() const {
                           .stances = sealed_stances(),
                           .request = *request_,
                           .is_forced = handoff_->is_forced};
+
+    // The original's cluster ignores the key of a clone, so its lease would be a second one.
+    if (replica_.is_clone()) out.ttl = {};
+
     for (const auto& [id, other] : others()) {
         out.others.insert(id);
         if (!other.answers) out.unheard.insert(id);
@@ -356,6 +360,8 @@ std::string WitnessAgent::why_no_promise(Time now) const {
 }
 
 std::string WitnessAgent::why_no_lease(Time now) const {
+    if (replica_.is_clone()) return "a clone gets no lease";
+
     const auto& lease = arbiter_->lease();
     if (now >= std::max(begun_, lease.answered()) + witness::kRecent)
         return lease.failure().empty() ? "etcd answers too slowly" : lease.failure();
