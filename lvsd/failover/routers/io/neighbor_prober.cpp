@@ -6,6 +6,7 @@
 #include <cstring>
 #include <utility>
 
+#include "lvsd/base/io/interface.hpp"
 #include "lvsd/base/io/neighbors.hpp"
 #include "lvsd/base/io/route.hpp"
 #include "lvsd/base/io/socket_address.hpp"
