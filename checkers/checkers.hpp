@@ -103,6 +103,7 @@ struct Verdict {
     std::string reason;
     std::optional<std::uint16_t> weight_percent = std::nullopt;   // percent of the configured weight; 0 = drain
     std::optional<std::int32_t> certificate_days = std::nullopt;  // until the server's certificate expires
+    bool certificate_expires_soon = false;                        // as tls::expires_soon() says
     Advice advice = Advice::none;
     // A run that fails with an obstacle got no answer. A run that passes with one got its answer in another way.
     Finding finding{};

@@ -50,6 +50,7 @@ struct Status {
     std::optional<std::uint16_t> weight_percent;
     Advice advice = Advice::none;
     std::optional<std::int32_t> certificate_days;
+    bool certificate_expires_soon = false;
     Duration latency{};
     Duration lag{};  // actual start - scheduled start
     Time at{};

@@ -533,6 +533,7 @@ std::optional<Status> Driver::take_status(CheckId id) {
                   .weight_percent = check->result.last().weight_percent,
                   .advice = check->result.last().advice,
                   .certificate_days = check->result.last().certificate_days,
+                  .certificate_expires_soon = check->result.last().certificate_expires_soon,
                   .latency = check->latency,
                   .lag = check->lag,
                   .at = check->ended,

@@ -89,6 +89,7 @@ Verdict with_majority(const Verdict& own, const Endpoint& target, const Endpoint
     auto out = role_verdict(named == target, Role::primary);
     out.finding.source = RoleSource::manager;
     out.certificate_days = own.certificate_days;
+    out.certificate_expires_soon = own.certificate_expires_soon;
     if (named == target) return own.outcome == Outcome::ok ? out : passed_despite(out, own);
     out.reason = fmt::format("the Sentinels name {}", to_string(named));
     out.finding.role = ReportedRole::not_primary;

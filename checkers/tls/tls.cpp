@@ -13,6 +13,7 @@
 #include "checkers/tls/tls_sessions.hpp"
 #include "lvsd/config/model/proxied_check.hpp"
 #include "lvsd/net/tls/client.hpp"
+#include "lvsd/net/tls/expiry.hpp"
 
 namespace lvs::checkers {
 
@@ -92,9 +93,9 @@ std::time_t wall_clock() {
     return std::time(nullptr);
 }
 
-std::optional<std::time_t> end_of(const X509* certificate) {
+std::optional<std::time_t> time_of(const ASN1_TIME* time) {
     std::tm parts{};
-    if (!certificate || ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &parts) != 1) return std::nullopt;
+    if (ASN1_TIME_to_tm(time, &parts) != 1) return std::nullopt;
     return timegm(&parts);
 }
 
@@ -217,7 +218,10 @@ private:
         }
 
         shaken_ = true;
-        not_after_ = end_of(SSL_get0_peer_certificate(connection_.get()));
+        if (const auto* certificate = SSL_get0_peer_certificate(connection_.get())) {
+            not_before_ = time_of(X509_get0_notBefore(certificate)).value_or(0);
+            not_after_ = time_of(X509_get0_notAfter(certificate));
+        }
         if (auto failure = evaluate_certificate()) return with_days(*std::move(failure));
         if (auto failure = evaluate_protocol()) return with_days(*std::move(failure));
         trusted_ = true;
@@ -325,7 +329,10 @@ private:
     }
 
     [[nodiscard]] Verdict with_days(Verdict verdict) const {
-        if (not_after_) verdict.certificate_days = days_until(*not_after_);
+        if (!not_after_) return verdict;
+
+        verdict.certificate_days = days_until(*not_after_);
+        verdict.certificate_expires_soon = lvs::tls::expires_soon(not_before_, *not_after_, wall_clock());
         return verdict;
     }
     [[nodiscard]] Progress inside(const Progress& outside) const { return {true, received_, outside.timeout}; }
@@ -339,6 +346,7 @@ private:
     std::unique_ptr<Probe> inner_;
     std::string output_;
     TlsSession ticket_;
+    std::time_t not_before_ = 0;
     std::optional<std::time_t> not_after_;  // when the server's certificate expires
     std::uint64_t received_ = 0;            // decrypted bytes
     bool offered_ = false;

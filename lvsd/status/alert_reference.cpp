@@ -111,7 +111,8 @@ constexpr std::array kAlertMeanings{
                  "A server blocks the address from which all its clients come with full NAT, as MySQL does after "
                  "`max_connect_errors`."},
     AlertMeaning{AlertKind::certificate,
-                 "A check has found that the certificate of a server expires within 14 days, or has expired."},
+                 "A check has found that the certificate of a server has expired, or has less than 14 days and less "
+                 "than a sixth of its life left."},
     AlertMeaning{AlertKind::router_failed,
                  "The kernel refuses an address, a route or the adverts of a virtual router."},
     AlertMeaning{AlertKind::address_conflict,

@@ -442,7 +442,6 @@ private:
     }
 
     void check_server(const Service& service, const Server& server) {
-        constexpr std::int32_t kSoon = 14;  // days
         const auto name = [&] { return fmt::format("{} of {}", server.title(), service.name); };
         if (server.state == ServerState::down && count(AlertKind::server_down))
             add(AlertKind::server_down, server.since, fmt::format("server {} is down", name()), server.reason,
@@ -459,10 +458,11 @@ private:
                     each.outlier, "lvsctl status " + service.name);
         }
 
-        auto days = kSoon;
+        std::set<std::int32_t> days_left;
         for (const auto& check : server.checks)
-            days = std::min(days, check.certificate_days.value_or(kSoon));
-        if (days < kSoon && count(AlertKind::certificate))
+            if (check.certificate_expires_soon) days_left.insert(check.certificate_days.value_or(0));
+        if (!days_left.empty() && count(AlertKind::certificate)) {
+            const auto days = *days_left.begin();
             add(AlertKind::certificate, {},
                 fmt::format("the certificate of {} {}", name(), days < 0 ? "has expired" : "expires soon"),
                 days < 0 ? fmt::format("{} days ago", -days) : fmt::format("{} days are left", days),
@@ -479,6 +479,7 @@ private:
     }
 
     // The first clients of a new service go to different servers, so their connections count together.
+        }
     void check_answers(const Service& service) {
         constexpr std::uint64_t kEnough = 3;
         std::uint64_t connections = 0;

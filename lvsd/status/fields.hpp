@@ -341,6 +341,7 @@ void fields(V& visit, S& s) {
     visit("runs", s.runs, counter("runs", "Runs of the check.", kSilent));
     visit("failures", s.failures, counter("failures", "Failed runs of the check.", kSilent));
     visit("certificate_days", s.certificate_days);
+    visit("certificate_expires_soon", s.certificate_expires_soon);
     visit("weight_percent", s.weight_percent);
     visit("output", s.output, kSilent);
     visit("history", s.history, kSilent);

@@ -408,6 +408,7 @@ struct Check {
     std::uint64_t failures = 0;
     // Days until the server's certificate expires; negative: it has expired. Absent without TLS.
     std::optional<std::int32_t> certificate_days = std::nullopt;
+    bool certificate_expires_soon = false;  // it has less than 14 days and less than a sixth of its life left
     std::optional<std::uint32_t> weight_percent = std::nullopt;  // the share of its weight that the server requests
     std::string output;                // the tails of stdout and stderr of a script's last run
     std::vector<CheckChange> history;  // the last changes, oldest first

@@ -266,6 +266,7 @@ status::Check check(const engine::CheckWanted& wanted, const checkers::CheckInfo
     shown.runs = info->status.runs;
     shown.failures = info->status.failures;
     shown.certificate_days = info->status.certificate_days;
+    shown.certificate_expires_soon = info->status.certificate_expires_soon;
     if (info->last.weight_percent) shown.weight_percent = *info->last.weight_percent;
     shown.output = info->output;
     for (const auto& change : info->history)

@@ -50,6 +50,16 @@ protected:
     }
 };
 
+TEST_F(Tls, ACertificateExpiresSoonByTheShareOfItsLife) {
+    for (const auto& [age, is_soon] : {std::pair(1, false), std::pair(85, true)}) {
+        const auto pem = make_certificate(-age, 5);
+        ProbeRun run("https", trusting(pem));
+        TlsServer server(pem, kOk);
+        talk(run, server, 1);
+        EXPECT_EQ(run.verdict()->certificate_expires_soon, is_soon) << age;
+    }
+}
+
 TEST_F(Tls, HttpsChecksCertificateAndAnswer) {
     ProbeRun run("https", trusting(good()));
     TlsServer server(good(), kOk);

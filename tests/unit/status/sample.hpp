@@ -41,6 +41,7 @@ inline Server sample_server(std::string_view address) {
                       50,
                       2,
                       -3,
+                      true,
                       75,
                       "75% \xc3\xbc",
                       {{at(4), CheckState::down, std::chrono::microseconds(99), "connection refused"},

@@ -115,7 +115,11 @@ TEST_F(Doctors, NoticeThatThereAreTooManyConnections) {
 }
 
 TEST_F(Doctors, NoticeCertificatesAndLostCheckers) {
-    server().checks.emplace_back().certificate_days = 3;
+    auto& check = server().checks.emplace_back();
+    check.certificate_days = 3;
+    EXPECT_THAT(found(), IsEmpty()) << "it was made for six days";
+
+    check.certificate_expires_soon = true;
     facts_.now->daemon.checker.state = status::CheckerState::lost;
     EXPECT_THAT(found(),
                 ElementsAre(HasSubstr("the health checks do not run"), HasSubstr("certificate of 10.0.0.1:80 of web "
