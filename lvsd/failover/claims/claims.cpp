@@ -12,7 +12,7 @@
 namespace lvs::director {
 namespace {
 
-constexpr Duration kMinClaimPause = std::chrono::seconds(1), kMaxClaimPause = std::chrono::seconds(8);
+constexpr Duration kMinClaimPause = std::chrono::seconds(1), kMaxClaimPause = std::chrono::seconds(4);
 constexpr Duration kLatestConfirmation = std::chrono::minutes(1);
 
 std::string claim_word(ClaimReason reason) {
@@ -55,13 +55,14 @@ events::Event claim_event(const std::string& router, ClaimReason reason, const r
 
 void Claims::Claim::on_contest() {
     needed = ClaimReason::other_master;
-    needs_confirmation = true;
+    confirmations = kConfirmations;
 }
 
 Deadline Claims::Claim::next_run() const {
     if (run) return std::nullopt;
     if (needed) return ended + pause;
-    if (needs_confirmation) return ended + std::min(command.timeout, kLatestConfirmation);
+    if (confirmations == kConfirmations) return ended + kMinClaimPause;
+    if (confirmations != 0) return ended + std::min(command.timeout, kLatestConfirmation);
     if (refresh == Duration{}) return std::nullopt;
     return ended + std::max(refresh, kMinClaimPause);
 }
@@ -84,7 +85,7 @@ void Claims::on_event(const vrrp::Event& event) {
 
     auto& claim = claims_[event.router];
     claim = Claim();
-    claim.needs_confirmation = event.reason != vrrp::Reason::master_down;  // the former master has just been active
+    if (event.reason == vrrp::Reason::master_down) claim.confirmations = 0;  // the former master has long been silent
 }
 
 // A director that comes back may have been master meanwhile, even if it is none now.
@@ -113,13 +114,14 @@ void Claims::on_end(Time now, const ClaimEnded& ended) {
     claim.ended = now;
     claim.error = has_failed ? "the program " + to_string(ended.end) : "";
     if (has_failed && !claim.needed) claim.needed = reason;
-    const bool has_settled = !claim.needed && !claim.needs_confirmation;
+    const bool has_settled = !claim.needed && claim.confirmations == 0;
     claim.pause = has_settled ? Duration{} : std::clamp(2 * claim.pause, kMinClaimPause, kMaxClaimPause);
 }
 
 void Claims::begin(Claim& claim) {
-    const auto reason = claim.needed.value_or(claim.needs_confirmation ? ClaimReason::confirm : ClaimReason::refresh);
-    if (!claim.needed) claim.needs_confirmation = false;
+    const bool confirms = !claim.needed && claim.confirmations != 0;
+    const auto reason = claim.needed.value_or(confirms ? ClaimReason::confirm : ClaimReason::refresh);
+    if (confirms) --claim.confirmations;
     claim.needed.reset();
     claim.run = Run{ClaimId{++runs_}, reason, claim.command};
     claim.run->command.environment.push_back("LVSD_REASON=" + claim_word(reason));

@@ -53,6 +53,10 @@ public:
     [[nodiscard]] std::uint64_t generation() const override { return own_.claimed.generation + results_.generation; }
 
 private:
+    // The provider may carry out another director's request after ours. That is most likely at once, and possible until
+    // the timeout of its program. So a claim is repeated at both times.
+    static constexpr int kConfirmations = 2;
+
     struct Run {
         ClaimId id{};
         ClaimReason reason{};
@@ -62,7 +66,7 @@ private:
         runner::Command command{};  // without LVSD_REASON
         Duration refresh{};
         std::optional<ClaimReason> needed = ClaimReason::master;  // by facts that no run has covered
-        bool needs_confirmation = true;
+        int confirmations = kConfirmations;                       // that are still to run
         std::optional<Run> run{};
         Time ended{};         // the last run
         Duration pause{};     // after it; it doubles until the claim has settled, because providers limit the rate
