@@ -17,10 +17,15 @@ namespace lvs::model {
     return std::ranges::any_of(addresses_of(service), &IpAddress::is_unspecified, &Endpoint::address);
 }
 
+// Whether a listener gets connections to this address, at its own port.
+[[nodiscard]] inline bool listens_on(const Endpoint& listener, const IpAddress& address) {
+    return listener.address == address ||
+           (listener.address.is_unspecified() && listener.address.family() == address.family());
+}
+
 // Whether one connection can match both addresses.
 [[nodiscard]] inline bool overlap(const Endpoint& a, const Endpoint& b) {
-    return a.port == b.port && a.address.family() == b.address.family() &&
-           (a.address == b.address || a.address.is_unspecified() || b.address.is_unspecified());
+    return a.port == b.port && (listens_on(a, b.address) || listens_on(b, a.address));
 }
 
 }  // namespace lvs::model

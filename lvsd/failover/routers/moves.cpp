@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "lvsd/config/model/tcp_proxy.hpp"
 #include "lvsd/status/snapshot/event_of.hpp"
 
 namespace lvs::director {
@@ -12,11 +13,6 @@ namespace {
 
 // The kernel loses the address a moment after the router's event, and the workers need a moment to see the move.
 constexpr Duration kAfterMove = std::chrono::seconds(1);
-
-bool listens_on(const Endpoint& listener, const IpAddress& address) {
-    return listener.address == address ||
-           (listener.address.is_unspecified() && listener.address.family() == address.family());
-}
 
 // Returns the number of connections to these ports. Absent: they are not all counted yet.
 std::optional<std::size_t> count_open(const proxy::OpenConnections& open, const IpAddress& address,
@@ -34,31 +30,26 @@ std::optional<std::size_t> count_open(const proxy::OpenConnections& open, const 
 
 }  // namespace
 
-Moves::Ports Moves::Move::all_ports() const {
-    auto all = tunnel_ports;
-    all.insert(http_ports.begin(), http_ports.end());
-    return all;
-}
-
 proxy::Move Moves::Move::desired() const {
     using Action = proxy::Move::Action;
     if (stage == Stage::draining_tunnels) return {Action::drain_tunnels, tunnel_ports};
-    if (stage == Stage::draining) return {Action::drain, all_ports()};
-    return {Action::reset, all_ports()};
+    if (stage == Stage::draining) return {Action::drain, ports};
+    return {Action::reset, ports};
 }
 
 Moves::Move Moves::Move::gone(Time now) const {
-    return {router, tunnel_ports, http_ports, Stage::gone, now + kAfterMove};
+    return {router, ports, tunnel_ports, Stage::gone, now + kAfterMove};
 }
 
 // Returns the first stage of a move. It has no ports if lvsd-proxy does not listen on the address.
 Moves::Move Moves::new_move(const std::string& router, const IpAddress& address) const {
     Move move{.router = router};
-    for (const auto& service : out_.desired().proxy.value) {
-        auto& ports = service.mode == proxy::Mode::http ? move.http_ports : move.tunnel_ports;
-        for (const auto& listener : service.addresses)
-            if (listens_on(listener, address)) ports.insert(listener.port);
-    }
+    for (const auto& service : out_.desired().proxy.value)
+        for (const auto& listener : service.addresses) {
+            if (!model::listens_on(listener, address)) continue;
+            move.ports.insert(listener.port);
+            if (service.mode != proxy::Mode::http) move.tunnel_ports.insert(listener.port);
+        }
 
     if (move.tunnel_ports.empty()) move.stage = Stage::draining;
     return move;
@@ -72,7 +63,7 @@ Moves::ByAddress Moves::proxied_addresses(const Names& routers) const {
         for (const auto* list : {&router.addresses, &router.excluded})
             for (const auto& each : *list) {
                 auto move = new_move(router.name, each.address);
-                if (!move.all_ports().empty()) out.emplace(each.address, std::move(move));
+                if (!move.ports.empty()) out.emplace(each.address, std::move(move));
             }
     }
     return out;
@@ -93,7 +84,12 @@ void Moves::on_master(const std::string& router, Family family) {
 
 void Moves::on_loss(Time now, const std::string& router, Family family) {
     for (const auto& [address, move] : proxied_addresses({router}))
-        if (address.family() == family) moves_.edit()[address] = move.gone(now);
+        if (address.family() == family) on_loss(now, address);
+}
+
+void Moves::on_loss(Time now, const IpAddress& address) {
+    const auto move = new_move({}, address);
+    if (!move.ports.empty()) moves_.edit()[address] = move.gone(now);
 }
 
 void Moves::advance(Time now, const IpAddress& address, Move& move, const proxy::OpenConnections& open) {
@@ -140,8 +136,7 @@ void Moves::update(Time now, const Names& leaving, const std::set<IpAddress>& si
     for (const auto& [address, move] : next)
         desired[address] = move.desired();
     for (const auto& address : silent)
-        if (!new_move({}, address).all_ports().empty())
-            desired.try_emplace(address, proxy::Move{proxy::Move::Action::keep});
+        if (!new_move({}, address).ports.empty()) desired.try_emplace(address, proxy::Move{proxy::Move::Action::keep});
 
     own_.moves.set(std::move(desired));
     moves_.set(std::move(next));

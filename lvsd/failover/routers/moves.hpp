@@ -33,6 +33,9 @@ public:
     // connections, until 1 s after `now`.
     void on_loss(Time now, const std::string& router, Family family);
 
+    // Does the same for one address.
+    void on_loss(Time now, const IpAddress& address);
+
     // Advances the stages, and sets Desired::moves. `leaving`: the routers that wait to give up their addresses. The
     // drain of any other one is called off. The connections of the `silent` addresses stay, although those are away.
     void update(Time now, const Names& leaving, const std::set<IpAddress>& silent, const proxy::OpenConnections& open);
@@ -51,12 +54,11 @@ private:
     using Ports = std::set<std::uint16_t>;
     struct Move {
         std::string router;
-        Ports tunnel_ports{};
-        Ports http_ports{};
+        Ports ports{};
+        Ports tunnel_ports{};  // the ports that do not speak HTTP
         Stage stage = Stage::draining_tunnels;
         Time until = Time::max();  // the stage ends then
 
-        [[nodiscard]] Ports all_ports() const;
         [[nodiscard]] proxy::Move desired() const;
         [[nodiscard]] Move gone(Time now) const;
         friend bool operator==(const Move&, const Move&) = default;

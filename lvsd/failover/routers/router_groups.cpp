@@ -178,10 +178,11 @@ std::vector<RouterGroup> router_groups_of(const model::Config& config) {
 }
 
 PoolHealth pool_health_of(const RouterGroup& group, const engine::Engine& engine) {
-    PoolHealth result{.pools = 1};
+    PoolHealth result{.pools = 1, .are_all_down = !group.pools.empty()};
     for (std::size_t i = 0; i < group.pools.size(); ++i) {
         result.pools = mixed(result.pools + group.pools[i].id) | 1U;
         const auto [health, lag] = judge_pool(group.pools[i], engine);
+        if (health != model::Health::down) result.are_all_down = false;
         if (health == model::Health::up) continue;
 
         if (health == model::Health::down) mark_unserved(result.down, i);

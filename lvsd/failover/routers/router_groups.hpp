@@ -66,6 +66,7 @@ struct PoolHealth {
     // One bit for each pool whose servers are all down; is_unserved() reads it. `not_up` also has the pools that wait
     // for a verdict.
     std::string down{}, not_up{};
+    bool are_all_down = false;  // and there is at least one
     // By position in RouterGroup::pools, for those in `not_up`.
     std::map<std::size_t, Lag> lags{};
 };

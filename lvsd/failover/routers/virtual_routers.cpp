@@ -100,12 +100,8 @@ void VirtualRouters::on_loss(Time now, const vrrp::Event& event) {
 }
 
 void VirtualRouters::end_sessions(Time now, const std::set<IpAddress>& lost) {
-    if (lost.empty()) return;
-
-    for (const auto& router : engine_.config().routers)
-        for (const auto* list : {&router.addresses, &router.excluded})
-            for (const auto& each : *list)
-                if (lost.contains(each.address)) moves_.on_loss(now, router.name, each.address.family());
+    for (const auto& address : lost)
+        moves_.on_loss(now, address);
 }
 
 void VirtualRouters::on_role(Time now, const RoleRead& role) {

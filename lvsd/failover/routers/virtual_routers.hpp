@@ -27,7 +27,7 @@ public:
     // Gives the router's role to the engine, unless lvsd is ending, and emits the transitions that follow from it.
     void on_role(Time now, const RoleRead& role);
 
-    // Lets lvsd-proxy reset the connections of the routers with these addresses. The end of a grant alone does not.
+    // Lets lvsd-proxy reset the connections to these addresses. The end of a grant alone does not.
     void end_sessions(Time now, const std::set<IpAddress>& lost);
 
     // Queues the result of a SendConnections for finish_failovers().
