@@ -29,11 +29,14 @@ class Director:
         self.resolv_conf = node.directory / "resolv.conf"
         self.process = None
 
-    def start(self, *options, hosts: str | None = None, resolv_conf: str | None = None) -> "Director":
+    def start(
+        self, *options, hosts: str | None = None, resolv_conf: str | None = None, machine_id: str | None = None
+    ) -> "Director":
         """With `hosts`, lvsd gets its own /etc/hosts with that text. The test can change it in the file self.hosts.
-        `resolv_conf` does the same for /etc/resolv.conf."""
+        `resolv_conf` and `machine_id` do the same for /etc/resolv.conf and /etc/machine-id."""
         command = ["lvsd", "--config", self.config, "--socket", self.socket, "--state-dir", self.state, *options]
-        for file, text in ((self.hosts, hosts), (self.resolv_conf, resolv_conf)):
+        files = {self.hosts: hosts, self.resolv_conf: resolv_conf, self.hosts.with_name("machine-id"): machine_id}
+        for file, text in files.items():
             if text is not None:
                 file.write_text(text)
                 command = [

@@ -50,7 +50,7 @@ LVS_PROTO_FIELDS(heartbeat::Stance, group, vrid, is_master, may_hold, reach, bes
                  priority, handicap, preempts, restraint, master, successor, has_claimed, misses_adverts, is_missed,
                  cuts, hints);
 LVS_PROTO_FIELDS(heartbeat::Origin, id, name, session, counter);
-LVS_PROTO_FIELDS(heartbeat::Vote, kind, stamp, standing, addresses, directors);
+LVS_PROTO_FIELDS(heartbeat::Vote, kind, stamp, standing, addresses, directors, reaches_witness);
 LVS_PROTO_FIELDS(heartbeat::Body, ids, is_mutual, report, branch, sums, choices, sources, is_final, stances, addresses,
                  vote, heard, origin);
 

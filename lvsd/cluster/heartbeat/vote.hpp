@@ -19,12 +19,14 @@ struct Vote {
         request,  // asks for a promise
         promise,  // answers it
         release,  // the sender has stopped and holds no address; this is its final bye
+        waiver,   // the sender does not hold the addresses, and forgets the promises for its requests up to `stamp`
     };
     Kind kind = Kind::request;
     Duration stamp{};  // when the request for the promise was sent, by the clock of its sender
     Standing standing = Standing::candidate;
     std::vector<IpAddress> addresses{};
     std::vector<std::uint64_t> directors{};  // the others that its sender knows
+    bool reaches_witness = false;            // in a request: etcd answers its sender
     friend bool operator==(const Vote&, const Vote&) = default;
 };
 

@@ -14,8 +14,8 @@ using model::kKernelRemoval;
 constexpr Duration kHurry = std::chrono::milliseconds(100);  // between two rounds, while a grant is missing or short
 constexpr Duration kShortGrant = std::chrono::milliseconds(1200);  // more than one renewal has failed
 
-// The key of a master that has not asked for promises for this long is challenged. Then the default ttl ends together
-// with the last promise, and a failover waits only once.
+// The key of a master is challenged if for this long it has not said that it renews its lease. Then the default ttl ends
+// together with the last promise, and a failover waits only once.
 constexpr Duration kOverdue = std::chrono::milliseconds(700);
 
 // In a planned move the former master needs a moment to let go. After a failure its lease ends within seconds.
@@ -57,6 +57,7 @@ void Arbiter::on_ballot(Time now, const heartbeat::Ballot& ballot, Effects& out)
     if (ballot.director == settings_.own) return;
     if (ballot.vote.kind == Vote::Kind::request) on_promise_request(now, ballot.director, ballot.vote, out);
     if (ballot.vote.kind == Vote::Kind::promise) promises_.on_promise(ballot.director, ballot.vote);
+    if (ballot.vote.kind == Vote::Kind::waiver) promises_.on_waiver(ballot.director, ballot.vote);
     if (ballot.vote.kind == Vote::Kind::release) promises_.on_release(ballot.director);
 }
 
@@ -66,8 +67,12 @@ void Arbiter::on_promise_request(Time now, DirectorId from, const Vote& vote, Ef
     std::vector<IpAddress> promised;
     for (const auto& address : vote.addresses) {
         if (vote.standing == Standing::serving) served_[address] = now;
+        if (vote.standing == Standing::serving && vote.reaches_witness) leased_[address] = now;
+        if (vote.standing == Standing::serving && !vote.reaches_witness) leased_.erase(address);
+
+        const bool competes = requested_.contains(address) && can_get_grant(now);
         const bool comes_first = std::pair(standing_of(address), settings_.own) > std::pair(vote.standing, from);
-        if (!may_hold(address) && !(requested_.contains(address) && comes_first)) promised.push_back(address);
+        if (!may_hold(address) && !(competes && comes_first)) promised.push_back(address);
     }
 
     if (!promised.empty()) out.ballots.push_back({from, promises_.give(now, from, vote.stamp, std::move(promised))});
@@ -77,6 +82,10 @@ void Arbiter::on_promise_request(Time now, DirectorId from, const Vote& vote, Ef
 
 bool Arbiter::may_hold(const IpAddress& address) const {
     return grants_.ends.contains(address) || withdrawn_.contains(address);
+}
+
+bool Arbiter::can_get_grant(Time now) const {
+    return settings_.unheard.empty() || now < lease_.answered() + kRecent || settings_.is_forced;
 }
 
 bool Arbiter::is_served_elsewhere(Time now, const IpAddress& address) const {
@@ -95,11 +104,13 @@ bool Arbiter::may_force(Time now, const IpAddress& address) const {
     return settings_.is_forced && !is_served_elsewhere(now, address);
 }
 
-// A director that was removed or replaced during a cut may still serve, and nobody asks for its promise.
+// A clone may serve, and so may a director that was removed or replaced during a cut. Nobody asks for their promise.
 bool Arbiter::is_leased_to_stranger(Time now, const IpAddress& address) const {
     const auto* holder = lease_.holder_of(address);
     if (holder == nullptr || now >= lease_.answered() + kRecent + holder->ttl) return false;
-    return holder->id.director != settings_.own && !promises_.knows(holder->id.director);
+
+    const bool is_known = holder->id.director == settings_.own || promises_.knows(holder->id.director);
+    return holder->is_clone || !is_known;
 }
 
 Time Arbiter::end_for(Time now, const IpAddress& address) const {
@@ -125,12 +136,15 @@ Arbiter::Reasons Arbiter::reasons(Time now) const {
 
 void Arbiter::update(Time now, Effects& out) {
     std::erase_if(served_, [now](const auto& entry) { return now >= entry.second + kRecent; });
+    std::erase_if(leased_, [now](const auto& entry) { return now >= entry.second + kOverdue; });
     std::erase_if(withdrawn_, [now](const auto& entry) { return now >= entry.second.gone; });
+    std::erase_if(given_up_, [now](const auto& entry) { return now >= entry.second + kPromise; });
 
     const bool is_due = now >= next_round_;
     if (is_due) promises_.begin_round(now);
     update_grants(now);
     if (is_due) request_promises(now, out);
+    if (is_due) waive_promises(out);
     update_lease(now, out);
 }
 
@@ -149,6 +163,7 @@ void Arbiter::update_grants(Time now) {
         if (ends.contains(address)) continue;
         withdrawn_[address] = {++grants_.withdrawals, end + kKernelRemoval};
         inherited_.ends.erase(address);
+        given_up_[address] = now;
     }
 
     for (const auto& address : requested_)
@@ -161,10 +176,24 @@ void Arbiter::request_promises(Time now, Effects& out) {
     std::map<Standing, std::vector<IpAddress>> by_standing;
     for (const auto& address : requested_)
         by_standing[standing_of(address)].push_back(address);
-    for (auto& [standing, addresses] : by_standing)
-        out.ballots.push_back({0, promises_.request(standing, std::move(addresses))});
+    for (auto& [standing, addresses] : by_standing) {
+        auto request = promises_.request(standing, std::move(addresses));
+        request.reaches_witness = lease_.is_answered(now);
+        out.ballots.push_back({0, std::move(request)});
+    }
+
     promises_.forget_old(now);
     next_round_ = next_round_after(now);
+}
+
+// The others may still hear this director. Their promises are of no use to it, and would delay its successor.
+void Arbiter::waive_promises(Effects& out) {
+    if (settings_.unheard.empty()) return;
+
+    std::vector<IpAddress> addresses;
+    for (const auto& [address, since] : given_up_)
+        if (!may_hold(address)) addresses.push_back(address);
+    if (!addresses.empty()) out.ballots.push_back({0, promises_.waive(std::move(addresses))});
 }
 
 Time Arbiter::next_round_after(Time now) const {
@@ -177,8 +206,8 @@ Time Arbiter::next_round_after(Time now) const {
         if (end < now + kShortGrant || end == inherited_.end_of(address)) next = std::min(next, now + kHurry);
 
     // A challenge begins or ends.
-    for (const auto& [address, said] : served_)
-        if (said + kOverdue > now) next = std::min(next, said + kOverdue);
+    for (const auto& [address, said] : leased_)
+        next = std::min(next, said + kOverdue);
     if (lease_.deadline() > now) next = std::min(next, lease_.deadline());
     return next;
 }
@@ -186,7 +215,8 @@ Time Arbiter::next_round_after(Time now) const {
 // No failover waits for a master without a backup, so its lease can outlast a restart of etcd.
 Duration Arbiter::choose_ttl(Time now) {
     const bool has_partner = settings_.unheard.size() < settings_.others.size();
-    if (has_partner || !lease_.living_keys(now).empty()) accompanied_ = now;
+    const auto is_of_our_kind = [this](const Record* key) { return key->is_clone == settings_.is_clone; };
+    if (has_partner || std::ranges::any_of(lease_.living_keys(now), is_of_our_kind)) accompanied_ = now;
 
     const bool is_alone = now >= accompanied_ + kRecent && !grants_.ends.empty();
     return is_alone ? 2 * settings_.ttl : settings_.ttl;
@@ -196,10 +226,11 @@ void Arbiter::update_lease(Time now, Effects& out) {
     Lease::Intent intent{.name = settings_.name,
                          .ttl = choose_ttl(now),
                          .cluster = settings_.cluster,
+                         .is_clone = settings_.is_clone,
                          .stances = settings_.stances,
                          .unheard = settings_.unheard};
-    for (const auto& [address, said] : served_)
-        if (now < said + kOverdue) intent.served.insert(address);
+    for (const auto& [address, said] : leased_)
+        intent.served.insert(address);
 
     for (const auto& [address, end] : grants_.ends)
         intent.held.insert(address);
@@ -209,7 +240,7 @@ void Arbiter::update_lease(Time now, Effects& out) {
     // A candidate leaves the lease to a director that serves by its promise, so that this one can go on after a cut.
     const auto is_free = [&](const IpAddress& address) {
         const bool is_promised = served_.contains(address) && now < promises_.bound_until(address, true);
-        return !is_promised && lease_.holder_of(address) == nullptr;
+        return !is_promised && lease_.holder_of(address) == nullptr && !lease_.is_beside_original();
     };
     intent.wanted = intent.held;
     for (const auto& address : settings_.request.of_masters)

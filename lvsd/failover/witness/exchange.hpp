@@ -37,6 +37,7 @@ struct Record {
 
     // Two keys are of one cluster if they have one of these numbers in common, or if either has none.
     std::vector<std::uint64_t> cluster{};
+    bool is_clone = false;  // a copy of a member's machine, which has not joined
 
     // Sealed messages of the cluster link, while that fails.
     std::vector<std::string> stances{};

@@ -12,6 +12,8 @@ constexpr int kClockTolerance = 500;     // the clocks of two directors may diff
 
 // Directors that cannot talk answer each other for as long as that lasts, and etcd stores every write.
 constexpr Duration kRepeatInterval = std::chrono::seconds(1);
+constexpr Duration kRepeatIntervalOfClone = std::chrono::seconds(10);  // it may be forgotten for months
+constexpr Duration kSlowestAnswer = std::chrono::seconds(1);
 
 bool have_common(const auto& one, const auto& other) {
     return std::ranges::find_first_of(one, other) != one.end();
@@ -52,6 +54,14 @@ std::vector<const Record*> Lease::living_keys(Time now) const {
     return living;
 }
 
+bool Lease::is_beside_original() const {
+    return std::ranges::any_of(others_, [this](const auto& entry) { return is_of_original(entry.second.record); });
+}
+
+bool Lease::is_answered(Time now) const {
+    return failure_.empty() && (!is_open_ || now < asked_ + kSlowestAnswer);
+}
+
 Time Lease::end_of_challenge(const Other& other) {
     if (!other.challenged) return Time::max();
     return *other.challenged + other.record.ttl + other.record.ttl / kClockTolerance;
@@ -67,7 +77,7 @@ Time Lease::deadline() const {
 // The first write of a run replaces the key of the former run. But an exact copy of this machine has the same director,
 // so a key with addresses goes only to the run that has inherited their grants.
 bool Lease::is_former_key(const Record& record) const {
-    if (has_written_ || record.id.director != own_.director) return false;
+    if (written_ || record.id.director != own_.director || is_of_original(record)) return false;
     return record.addresses.empty() || have_common(record.addresses, intent_.held);
 }
 
@@ -94,6 +104,7 @@ Request Lease::next_write(Time now) const {
                .name = intent_.name,
                .addresses = intent_.wanted,
                .cluster = intent_.cluster,
+               .is_clone = intent_.is_clone,
                .stances = intent_.stances,
                .revision = key_.revision};
     std::vector<KeyId> removed;
@@ -108,7 +119,9 @@ Request Lease::next_write(Time now) const {
             removed.push_back(id);
         } else {
             std::erase_if(put.addresses, [&addresses](const IpAddress& each) { return addresses.contains(each); });
-            if (!std::ranges::includes(intent_.served, addresses)) put.challenges.push_back(id);
+            const bool is_in_the_way =
+                is_of_original(other.record) || !std::ranges::includes(intent_.served, addresses);
+            if (is_in_the_way) put.challenges.push_back(id);
         }
     }
 
@@ -123,14 +136,15 @@ bool Lease::is_due(Time now, const Request& write) const {
     const auto& put = write.put.value();
     const bool is_in_doubt = sure_addresses_ != put.addresses || sure_ttl_ != put.ttl;
     if (put != key_ || is_in_doubt || !write.removed.empty() || is_challenged()) return true;
-    return must_repeat() && now >= written_ + kRepeatInterval;
+
+    const auto interval = is_beside_original() ? kRepeatIntervalOfClone : kRepeatInterval;
+    return must_repeat() && now >= written_.value_or(Time{}) + interval;
 }
 
 void Lease::begin_write(Time now, const Request& write) {
     const auto& put = write.put.value();
     ++writes_;
-    written_ = now;
-    if (!has_written_) latest_end_ = now + put.ttl;  // it covers the leases of the former run
+    if (!written_) latest_end_ = now + put.ttl;  // it covers the leases of the former run
 
     std::erase_if(ends_, [&put](const auto& entry) { return !put.addresses.contains(entry.first); });
     std::erase_if(sure_addresses_, [&put](const IpAddress& each) { return !put.addresses.contains(each); });
@@ -172,7 +186,7 @@ void Lease::on_answer(Time now, const Answer& answer) {
     answered_ = asked_;
 
     if (answer.view->has_put) {
-        has_written_ = true;
+        written_ = asked_;
         sure_addresses_ = key_.addresses;
         sure_ttl_ = key_.ttl;
     }
@@ -203,8 +217,13 @@ void Lease::read_keys(Time now, const std::vector<Record>& records) {
     }
 }
 
-// Two keys have one address only if etcd was restored, or if two clusters have become one.
 void Lease::renew() {
+    if (is_beside_original()) {
+        ends_.clear();
+        return;
+    }
+
+    // Two keys have one address only if etcd was restored, or if two clusters have become one.
     std::erase_if(ends_, [this](const auto& entry) { return holder_of(entry.first) != nullptr; });
     if (is_challenged()) return;
 

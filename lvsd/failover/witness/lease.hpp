@@ -8,6 +8,9 @@
 //   3. A director deletes another key once it has challenged that key for its ttl, by its own clock.
 //
 // After a challenge the holder renews nothing until it writes. So its lease has ended when its key is deleted.
+//
+// A clone may be a test, or all that is left of its cluster. So it challenges the key of every member, and has a lease
+// only while none is left.
 #pragma once
 
 #include <map>
@@ -26,6 +29,7 @@ public:
         std::string name{};
         Duration ttl{};  // whole seconds
         std::vector<std::uint64_t> cluster{};
+        bool is_clone = false;
         std::vector<std::string> stances{};
         std::set<DirectorId> unheard{};  // on the cluster link; only these exchange stances through etcd
         Addresses wanted{};
@@ -58,6 +62,12 @@ public:
     // director, so only these are a sign of life.
     [[nodiscard]] std::vector<const Record*> living_keys(Time now) const;
 
+    // Returns whether this is a clone, and a member had a key when etcd last answered.
+    [[nodiscard]] bool is_beside_original() const;
+
+    // Returns whether the last request has worked, and the open one is not overdue.
+    [[nodiscard]] bool is_answered(Time now) const;
+
     // Returns the stamp of the last request that has worked. Time{}: none has.
     [[nodiscard]] Time answered() const { return answered_; }
 
@@ -73,6 +83,7 @@ private:
         std::optional<Time> challenged;  // since then our challenge has had no answer
     };
     [[nodiscard]] static Time end_of_challenge(const Other& other);
+    [[nodiscard]] bool is_of_original(const Record& record) const { return intent_.is_clone && !record.is_clone; }
     [[nodiscard]] bool is_former_key(const Record& record) const;
     [[nodiscard]] bool is_challenged() const;
     [[nodiscard]] bool must_repeat() const;
@@ -97,14 +108,13 @@ private:
     bool is_open_ = false;
     Time asked_{};
     unsigned writes_ = 0;  // since `asked_` has changed
-    Time written_{};       // when the last write was sent
     std::string failure_;
 
     // A write without a good answer may take effect at any time, until a later one has. Our key has these addresses and
     // at least this ttl in either case.
     Addresses sure_addresses_;
     Duration sure_ttl_{};
-    bool has_written_ = false;
+    std::optional<Time> written_;  // the stamp of the last write with a good answer
 
     std::map<IpAddress, Time> ends_;
     Time latest_end_{};  // no lease so far lasts longer, not even one of the former run

@@ -2,6 +2,7 @@
 #include "lvsd/failover/witness/promises.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace lvs::witness {
 
@@ -19,13 +20,18 @@ heartbeat::Vote Promises::request(heartbeat::Standing standing, std::vector<IpAd
             .directors = {others_.begin(), others_.end()}};
 }
 
+void Promises::forget_received(const IpAddress& address) {
+    auto& entry = entries_[address];
+    entry.received.clear();
+    entry.end = {};
+    entry.void_stamp = stamp_;
+}
+
 heartbeat::Vote Promises::give(Time now, DirectorId to, Duration stamp, std::vector<IpAddress> addresses) {
     for (const auto& address : addresses) {
-        auto& entry = entries_[address];
-        entry.given[to] = now + kPromise;
-        entry.received.clear();
-        entry.end = {};
-        entry.void_stamp = stamp_;
+        forget_received(address);
+        auto& given = entries_[address].given[to];
+        given = {.end = now + kPromise, .stamp = std::max(given.stamp, stamp)};
     }
     return {.kind = heartbeat::Vote::Kind::promise,
             .stamp = stamp,
@@ -61,6 +67,19 @@ void Promises::on_promise(DirectorId from, const heartbeat::Vote& promise) {
     }
 }
 
+heartbeat::Vote Promises::waive(std::vector<IpAddress> addresses) {
+    for (const auto& address : addresses)
+        forget_received(address);
+    return {
+        .kind = heartbeat::Vote::Kind::waiver, .stamp = stamp_.time_since_epoch(), .addresses = std::move(addresses)};
+}
+
+void Promises::on_waiver(DirectorId from, const heartbeat::Vote& waiver) {
+    const auto is_waived = [&](const auto& given) { return given.first == from && given.second.stamp <= waiver.stamp; };
+    for (const auto& address : waiver.addresses)
+        if (entries_.contains(address)) std::erase_if(entries_[address].given, is_waived);
+}
+
 void Promises::on_release(DirectorId from) {
     stopped_.insert(from);
     for (auto& [address, entry] : entries_)
@@ -68,11 +87,12 @@ void Promises::on_release(DirectorId from) {
 }
 
 void Promises::forget_old(Time now) {
-    const auto is_over = [now](const auto& promise) { return promise.second <= now; };
+    const auto is_over = [now](Time end) { return end <= now; };
     std::erase_if(entries_, [&](const auto& each) {
         const auto& entry = each.second;
-        return entry.void_stamp + kPromise < stamp_ && std::ranges::all_of(entry.given, is_over) &&
-               std::ranges::all_of(entry.received, is_over);
+        return entry.void_stamp + kPromise < stamp_ &&
+               std::ranges::all_of(entry.given | std::views::values, is_over, &Given::end) &&
+               std::ranges::all_of(entry.received | std::views::values, is_over);
     });
 }
 
@@ -96,8 +116,8 @@ bool Promises::are_former_promises_void(const IpAddress& address) const {
 Time Promises::bound_until(const IpAddress& address, bool is_held) const {
     auto out = is_held || are_former_promises_void(address) ? Time{} : started_ + kPromise;
     if (const auto found = entries_.find(address); found != entries_.end())
-        for (const auto& [director, end] : found->second.given)
-            out = std::max(out, end);
+        for (const auto& [director, given] : found->second.given)
+            out = std::max(out, given.end);
     return out;
 }
 

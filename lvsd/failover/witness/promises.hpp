@@ -6,6 +6,7 @@
 // take it by the lease." Its receiver counts that time from its request, and its sender from the answer, so the
 // sender's ends later.
 // If the receiver promises the address in turn, the first promise is void. So a planned move waits for no timeout.
+// A receiver that gets no requests cannot do that, and waives the promise unasked.
 #pragma once
 
 #include <map>
@@ -48,6 +49,12 @@ public:
     // recent round. It skips an address that we have promised since that round.
     void on_promise(DirectorId from, const heartbeat::Vote& promise);
 
+    // Forgets the promises that we got for the addresses, and those still on their way. Returns the vote that says so.
+    [[nodiscard]] heartbeat::Vote waive(std::vector<IpAddress> addresses);
+
+    // Frees us from the promises that the waiver names, unless we have answered a later request since.
+    void on_waiver(DirectorId from, const heartbeat::Vote& waiver);
+
     // Notes that the director has stopped, which frees us from our promises to it.
     void on_release(DirectorId from);
 
@@ -64,11 +71,17 @@ public:
     [[nodiscard]] Time bound_until(const IpAddress& address, bool is_held) const;
 
 private:
+    struct Given {
+        Time end{};
+        Duration stamp{};  // the latest request that it answers
+    };
     struct Entry {
-        std::map<DirectorId, Time> given{}, received{};  // their ends
-        Time void_stamp{};                               // promises for requests up to this one do not count
+        std::map<DirectorId, Given> given{};
+        std::map<DirectorId, Time> received{};  // their ends
+        Time void_stamp{};                      // promises for requests up to this one do not count
         Time end{};
     };
+    void forget_received(const IpAddress& address);
     [[nodiscard]] std::set<DirectorId> voters() const;
     [[nodiscard]] bool are_former_promises_void(const IpAddress& address) const;
 

@@ -40,6 +40,7 @@ struct Settings {
     std::set<DirectorId> others{};         // all must promise
     std::set<DirectorId> unheard{};        // the others that do not answer on the cluster link
     std::vector<std::uint64_t> cluster{};  // as in Record
+    bool is_clone = false;                 // as in Record
     std::vector<std::string> stances{};    // as in Record
     model::GrantRequest request{};         // the addresses that the routers hold or want
 
@@ -70,8 +71,8 @@ public:
     // Replaces only Settings::request.
     void on_grant_request(Time now, model::GrantRequest request);
 
-    // Takes another director's request, promise or release. For a request it adds a promise to `out`, for the addresses
-    // that we neither may hold nor want with a better standing.
+    // Takes another director's vote. For a request it adds a promise to `out`, for the addresses that
+    // we neither may hold nor want with a better standing.
     void on_ballot(Time now, const heartbeat::Ballot& ballot, Effects& out);
 
     // Takes etcd's answer to Effects::request. An error only shows in lease().failure().
@@ -109,6 +110,7 @@ private:
         Time gone{};  // without a confirmation
     };
     [[nodiscard]] bool may_hold(const IpAddress& address) const;
+    [[nodiscard]] bool can_get_grant(Time now) const;
     [[nodiscard]] heartbeat::Standing standing_of(const IpAddress& address) const;
     [[nodiscard]] bool may_force(Time now, const IpAddress& address) const;
     [[nodiscard]] bool is_leased_to_stranger(Time now, const IpAddress& address) const;
@@ -116,6 +118,7 @@ private:
     void on_promise_request(Time now, DirectorId from, const heartbeat::Vote& vote, Effects& out);
     void update_grants(Time now);
     void request_promises(Time now, Effects& out);
+    void waive_promises(Effects& out);
     [[nodiscard]] Time next_round_after(Time now) const;
     [[nodiscard]] Duration choose_ttl(Time now);
     void update_lease(Time now, Effects& out);
@@ -126,8 +129,10 @@ private:
     Addresses requested_;
     model::Grants grants_, inherited_;
     std::map<IpAddress, Withdrawal> withdrawn_;  // the kernel may still have these
+    std::map<IpAddress, Time> given_up_;         // when their grants ended; a promise may outlast that
     std::map<IpAddress, Time> waiting_;
     std::map<IpAddress, Time> served_;  // by another director, as it has said then
+    std::map<IpAddress, Time> leased_;  // the same, while it also reached etcd
     Time accompanied_;                  // when another director last showed that it runs
     Time next_round_{};
 };

@@ -10,6 +10,7 @@
 #include "lvsd/base/hash.hpp"
 #include "lvsd/base/messages.hpp"
 #include "lvsd/cluster/heartbeat/message.hpp"
+#include "lvsd/config/model/tcp_proxy.hpp"
 
 namespace lvs::director {
 namespace {
@@ -158,6 +159,7 @@ void WitnessAgent::update(Time now, const Observed& observed) {
     arbiter_ = request_ ? observed.arbiter : nullptr;
     if (!updated_.catch_up(sources()) && !has_come(deadline(), now)) return;
 
+    update_identity();
     end_force(now);
     read_stances(now);
     own_.arbiter.set(request_ ? std::optional(settings_of_arbiter()) : std::nullopt);
@@ -184,32 +186,32 @@ void WitnessAgent::end_force(Time now) {
 
 // The key keeps a cluster together before its members have met, and their replicated entries do while the key changes.
 // Each entry has a random number, whereas a copy of a machine may have the ID of its original.
-//
-// Clones have a number of their own, so that they never take the lease from the original's cluster.
 std::vector<std::uint64_t> WitnessAgent::cluster_numbers() const {
-    const auto number_for = [this](std::string_view use) {
-        return hash_of(heartbeat::derive_key(replica_.key(), use));
-    };
     if (replica_.key().empty()) return {};
-    if (replica_.is_clone()) return {number_for("clones in the witness")};
 
-    std::set numbers{number_for("cluster in the witness")};
+    std::set numbers{hash_of(heartbeat::derive_key(replica_.key(), "cluster in the witness"))};
     for (const auto& entry : replica_.shared().all<cluster::Member>())
         numbers.insert(entry.id.writer);
     return {numbers.begin(), numbers.end()};
+}
+
+void WitnessAgent::update_identity() {
+    const auto& link = out_.desired().cluster;
+    if (!identified_.catch_up(config_.reloads() + link.generation + replica_.shared().generation())) return;
+
+    cluster_numbers_ = cluster_numbers();
+    stances_key_ = heartbeat::derive_key(link.value.key, "stances in the witness");
 }
 
 witness::Settings WitnessAgent::settings_of_arbiter() const {
     witness::Settings out{.own = replica_.id(),
                           .name = replica_.name(),
                           .ttl = settings()->ttl,
-                          .cluster = cluster_numbers(),
+                          .cluster = cluster_numbers_,
+                          .is_clone = replica_.is_clone(),
                           .stances = sealed_stances(),
                           .request = *request_,
                           .is_forced = handoff_->is_forced};
-
-    // The original's cluster ignores the key of a clone, so its lease would be a second one.
-    if (replica_.is_clone()) out.ttl = {};
 
     for (const auto& [id, other] : others()) {
         out.others.insert(id);
@@ -259,9 +261,7 @@ void WitnessAgent::find_expiring(Time now) {
 }
 
 bool WitnessAgent::has_select_one(const IpAddress& address) const {
-    const auto is_here = [&address](const Endpoint& at) {
-        return at.address == address || at.address.is_unspecified();
-    };
+    const auto is_here = [&address](const Endpoint& listener) { return model::listens_on(listener, address); };
     return std::ranges::any_of(config_.engine().config().services, [&](const model::VirtualService& service) {
         return service.select == model::Select::one && std::ranges::any_of(addresses_of(service), is_here);
     });
@@ -287,10 +287,6 @@ void WitnessAgent::find_lost(Time now) {
 
 // ---- stances ----------------------------------------------------------------------------------------------
 
-std::string WitnessAgent::stances_key() const {
-    return heartbeat::derive_key(out_.desired().cluster.value.key, "stances in the witness");
-}
-
 // A master only answers, so it writes no stances for a backup that is dead.
 std::vector<std::string> WitnessAgent::sealed_stances() const {
     const auto& stances = out_.desired().stances.value;
@@ -309,7 +305,7 @@ std::vector<std::string> WitnessAgent::sealed_stances() const {
             message.kind = heartbeat::Kind::stances;
             message.from = replica_.id();
             message.stances = std::move(portion);
-            const auto bytes = heartbeat::write(message, stances_key());
+            const auto bytes = heartbeat::write(message, stances_key_);
             sealed.emplace_back(bytes.begin(), bytes.end());
         }
     }
@@ -326,13 +322,12 @@ void WitnessAgent::read_stances(Time now) {
     for (const auto* key : arbiter_->lease().living_keys(now)) {
         heartbeat::Partner partner{.id = key->id.director, .name = key->name, .way = heartbeat::Way::witness};
         for (const auto& sealed : key->stances) {
-            const auto message =
-                heartbeat::read(std::vector<std::uint8_t>(sealed.begin(), sealed.end()), stances_key());
+            const auto message = heartbeat::read(std::vector<std::uint8_t>(sealed.begin(), sealed.end()), stances_key_);
             if (!message || message->from != partner.id) continue;
             for (const auto& stance : message->stances)
                 partner.stances.emplace(stance.group, stance);
         }
-        if (partner.id != replica_.id() && !partner.stances.empty()) partners.push_back(std::move(partner));
+        if (!partner.stances.empty() && others().contains(partner.id)) partners.push_back(std::move(partner));
     }
     witnessed_.set(std::move(partners));
 }
@@ -360,11 +355,10 @@ std::string WitnessAgent::why_no_promise(Time now) const {
 }
 
 std::string WitnessAgent::why_no_lease(Time now) const {
-    if (replica_.is_clone()) return "a clone gets no lease";
-
     const auto& lease = arbiter_->lease();
     if (now >= std::max(begun_, lease.answered()) + witness::kRecent)
         return lease.failure().empty() ? "etcd answers too slowly" : lease.failure();
+    if (lease.is_beside_original()) return "this director is a clone, and a member of its cluster may still run";
     return lease.obstacle();
 }
 

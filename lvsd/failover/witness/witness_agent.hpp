@@ -60,6 +60,9 @@ public:
     // Returns the other directors whose stances are in etcd. They write them only while the cluster link fails.
     [[nodiscard]] const std::vector<heartbeat::Partner>& partners() const { return witnessed_.value; }
 
+    // Returns when etcd has last confirmed partners(). Time{}: it never has.
+    [[nodiscard]] Time last_answer() const { return arbiter_ ? arbiter_->lease().answered() : Time{}; }
+
     // Returns whether this director could get the lease. True without a witness.
     [[nodiscard]] bool is_usable() const { return is_usable_.value; }
 
@@ -94,8 +97,8 @@ private:
     [[nodiscard]] std::uint64_t sources() const;
     void end_force(Time now);
     [[nodiscard]] std::vector<std::uint64_t> cluster_numbers() const;
+    void update_identity();
     [[nodiscard]] witness::Settings settings_of_arbiter() const;
-    [[nodiscard]] std::string stances_key() const;
     [[nodiscard]] std::vector<std::string> sealed_stances() const;
     void read_stances(Time now);
     void update_names(Time now);
@@ -113,7 +116,10 @@ private:
     DesiredWitness& own_;
 
     HostNames names_{handoff_->witness_hosts};
-    LastSeen named_;  // the reloads and the trials of plans
+    LastSeen named_;       // the reloads and the trials of plans
+    LastSeen identified_;  // the cluster's key and members
+    std::vector<std::uint64_t> cluster_numbers_;
+    std::string stances_key_;
     std::optional<model::GrantRequest> request_;
     std::shared_ptr<const witness::Arbiter> arbiter_;
     Time begun_{};

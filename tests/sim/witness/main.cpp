@@ -5,7 +5,7 @@
 // Real: witness::Arbiter, vrrp::Machine and vrrp/grants.hpp. It has no configuration and no bytes, so it can try far more
 // histories than tests/sim/cluster, which has the witness together with everything else.
 // Faults: cuts in one or both directions, late, lost and repeated messages, outages of etcd, a full etcd, writes that arrive after their
-// timeout, frozen threads and processes, kills, restarts, reboots, snapshots, reinstallations, reloads of one director, and
+// timeout, frozen threads and processes, kills, restarts, reboots, snapshots, reinstallations, clones, reloads of one director, and
 // clocks that differ in time and rate. The kernel removes an expired address as late as it can.
 #include <fmt/format.h>
 #include <array>
@@ -38,6 +38,7 @@ struct Node {
     std::size_t number = 0;
     witness::DirectorId id = 0;
     std::set<witness::DirectorId> known;
+    bool is_clone = false;  // it talks to no other director
     Duration clock_offset{}, ttl = 4s;
     std::int64_t drift = 0;  // parts per million
     std::array<std::vector<IpAddress>, kRouters> addresses{{{kAddresses[0], kAddresses[2]}, {kAddresses[1]}}};
@@ -143,12 +144,18 @@ private:
         });
     }
     [[nodiscard]] witness::Settings settings_of(const Node& node) const {
-        witness::Settings out{
-            .own = node.id, .ttl = node.ttl, .others = node.known, .unheard = node.known, .request = node.request};
+        witness::Settings out{.own = node.id,
+                              .ttl = node.ttl,
+                              .others = node.known,
+                              .unheard = node.known,
+                              .is_clone = node.is_clone,
+                              .request = node.request};
         for (const auto& other : nodes_)
-            if (other.arbiter && !cuts_[other.number][node.number]) out.unheard.erase(other.id);
+            if (other.arbiter && are_linked(other, node) && !cuts_[other.number][node.number])
+                out.unheard.erase(other.id);
         return out;
     }
+    static bool are_linked(const Node& one, const Node& other) { return !one.is_clone && !other.is_clone; }
     void in_main(Node& node, std::uint64_t life, std::function<void(witness::Effects&)> input) {
         if (!node.arbiter) return;
         post(node.main, life, [this, &node, input = std::move(input)] {
@@ -175,7 +182,9 @@ private:
     // The cluster link drops the messages of a session once it knows the next one.
     void send(Node& from, const heartbeat::Ballot& ballot) {
         for (auto& to : nodes_) {
-            if (&to == &from || (ballot.director != 0 && ballot.director != to.id)) continue;
+            const bool is_receiver = &to != &from && (ballot.director == 0 || ballot.director == to.id);
+            if (!is_receiver || !are_linked(from, to)) continue;
+
             const auto receive = [this, &from, &to, session = from.main.life,
                                   arrived = heartbeat::Ballot{from.id, ballot.vote}](witness::Effects& out) {
                 if (session < sessions_[from.number][to.number]) return;
@@ -340,6 +349,11 @@ private:
         node.known.erase(node.known.begin());
         if (random_.chance(30)) node.id = ++last_id_;
     }
+    void return_as_clone(Node& node) {
+        end_lvsd(node, false);
+        node.kernel.clear();
+        node.is_clone = true;
+    }
     void move_address(Node& node, std::size_t router) {
         node.addresses = {{{kAddresses[0]}, {kAddresses[1]}}};
         if (router < kRouters) node.addresses[router].push_back(kAddresses[2]);
@@ -371,6 +385,8 @@ private:
             {"all processes are killed", [&] { end_lvsd(node, false); }},
             {"stop", [&] { stop(node); }},
             {"reboot", [&] { reboot(node); }},
+            {"returns as a clone, or joins",
+             [&] { router == 0 ? return_as_clone(node) : void(node.is_clone = false); }},
             {"failover", [&] { in_vrrp(node, [this, &node, router] { steer(node, router, vrrp::Failover{}); }); }},
             {"takes over", [&] { in_vrrp(node, [this, &node, router] { steer(node, router, vrrp::TakeOver{}); }); }},
             {"a reload moves an address", [&] { in_vrrp(node, [this, &node, other] { move_address(node, other); }); }},
@@ -380,7 +396,29 @@ private:
         act();
     }
 
-    // After the repair every address has a holder. Then neither the loss of etcd nor a cut between the directors moves one.
+    void check_held(std::string_view when) {
+        for (const auto& address : kAddresses)
+            if (failure_.empty() && count_holders(address) == 0)
+                failure_ = fmt::format("nobody holds {} {}", to_string(address), when);
+    }
+
+    // A cluster that has moved to another hypervisor serves before anybody has joined it again.
+    void check_clones() {
+        say(nodes_[0], "* all return as clones");
+        for (auto& node : nodes_)
+            return_as_clone(node);
+        wait(30s);
+        check_held("among clones");
+    }
+
+    void restart_quickly(Node& node) {
+        end_lvsd(node, true);
+        wait(up_to(500ms));
+        start(node);
+    }
+
+    // After the repair every address has a holder. Then none moves for the loss of etcd, a cut between the directors, or
+    // a quick restart.
     void check_recovery() {
         say(nodes_[0], "* everything is repaired");
         cuts_ = {};
@@ -390,6 +428,9 @@ private:
             in_vrrp(node, [this, &node] { move_address(node, 0); });
         }
         wait(8s);
+        if (random_.chance(5)) check_clones();
+        for (auto& node : nodes_)
+            node.is_clone = false;
         introduce();
         wait(20s);
 
@@ -399,13 +440,13 @@ private:
 
         const auto changes = changes_;
         say(nodes_[0], "* one more fault");
-        const bool etcd_fails = random_.chance(50);
-        cut_all(etcd_fails ? kEtcd : 0, kEtcd);
+        const auto fault = index(3);
+        if (fault == 0) cut_all(kEtcd, kEtcd);
+        if (fault == 1) cut_all(0, kEtcd);
+        if (fault == 2) restart_quickly(nodes_[0]);
         wait(10s);
-        if (!failure_.empty()) return;
-        if (changes != changes_) failure_ = "one fault has moved an address";
-        for (const auto& address : kAddresses)
-            if (count_holders(address) == 0) failure_ = "nobody holds " + to_string(address);
+        if (failure_.empty() && changes != changes_) failure_ = "one fault has moved an address";
+        check_held("after one fault");
     }
 
     Random random_;

@@ -57,6 +57,7 @@ json::object put_of(const std::string& prefix, const Record& record) {
     value["addresses"] = texts_of(record.addresses, [](const IpAddress& each) { return lvs::to_string(each); });
     value["ttl"] = record.ttl / std::chrono::seconds(1);
     value["cluster"] = texts_of(record.cluster, [](std::uint64_t each) { return fmt::format("{:016x}", each); });
+    if (record.is_clone) value["clone"] = true;
     if (!record.challenges.empty()) value["challenges"] = texts_of(record.challenges, name_of);
     if (!record.stances.empty()) value["stances"] = texts_of(record.stances, to_base64);
 
@@ -127,6 +128,7 @@ std::optional<Record> read_record(const KeyId& id, const json::value& pair) try 
     Record out{.id = id,
                .name = wire::printable(value.at("name").as_string()),
                .ttl = std::chrono::seconds(ttl),
+               .is_clone = value.as_object().contains("clone"),
                .revision = number_in<Revision>(pair, "mod_revision")};
     for (const auto& each : value.at("addresses").as_array())
         out.addresses.insert(IpAddress::parse(each.as_string()).value());

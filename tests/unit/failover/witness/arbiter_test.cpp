@@ -129,6 +129,26 @@ TEST(Promises, ThoseOfTheFormerProcessBindUntilEveryDirectorHasForgottenThem) {
     EXPECT_EQ(promises.bound_until(kVip, false), Time{});
 }
 
+TEST(Promises, AWaiverFreesOnlyFromThePromisesForEarlierRequests) {
+    const Time start(1h), now = start + kPromise;
+    Promises holder(start, 1), giver(start, 2);
+    holder.set_directors({2});
+    holder.begin_round(now);
+    const auto late_promise = giver.give(now, 1, holder.stamp().time_since_epoch(), {kVip});
+    const auto waiver = holder.waive({kVip});
+    holder.on_promise(2, late_promise);
+    EXPECT_EQ(holder.end_of(kVip), Time{});
+
+    auto overtaken = giver;
+    giver.on_waiver(1, waiver);
+    EXPECT_LE(giver.bound_until(kVip, false), now);
+
+    holder.begin_round(now + 1s);
+    (void)overtaken.give(now + 1s, 1, holder.stamp().time_since_epoch(), {kVip});
+    overtaken.on_waiver(1, waiver);
+    EXPECT_EQ(overtaken.bound_until(kVip, false), now + 1s + kPromise);
+}
+
 TEST(Arbiter, ForceWaitsForItsOwnPromiseAndYieldsToADirectorThatServes) {
     const Time start(1h);
     Effects out;
