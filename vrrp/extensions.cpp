@@ -53,12 +53,19 @@ void Machine::on(Time now, const SetPriority& input, Effects& out) {
 // Trackers cannot change the priority of an owner, and cannot raise another priority to that of an owner.
 Priority Machine::effective_priority() const {
     if (config_.priority.value() == kOwner) return config_.priority;
-    const std::int64_t sum = std::int64_t{config_.priority.value()} + adjust_;
+
+    const auto adjust =
+        policy_.veto.takes_penalty ? with_penalty({.adjust = adjust_}, config_.priority).adjust : adjust_;
+    const std::int64_t sum = std::int64_t{config_.priority.value()} + adjust;
     return *Priority::make(std::clamp<std::int64_t>(sum, 1, kOwner - 1));
 }
 
 void Machine::on(Time now, const Adjust& input, Effects& out) {
     adjust_ = input.by;
+    update_priority(now, out);
+}
+
+void Machine::update_priority(Time now, Effects& out) {
     const auto before = std::exchange(priority_, effective_priority());
     if (state_ == State::master && priority_ != before)
         send(now, priority_.value(), out);  // so that the others need not wait for the next advert
@@ -116,10 +123,13 @@ void Machine::inherit(Overrides former) {
 
 // ---- vetoes and yields: the other directors ---------------------------------------------------------------
 
-void Machine::on(Time now, const Veto& input, Effects&) {
+void Machine::on(Time now, const Veto& input, Effects& out) {
     gets_vetoes_ = true;
-    policy_.veto = input;
+    const auto former = std::exchange(policy_.veto, input);
     policy_.veto_since = now;
+
+    update_priority(now, out);
+    if (former.takes_penalty && !input.takes_penalty) announce_again(now);
 
     // A backup whose master-down timer has expired waits for the end of the new veto.
     const bool forbids = input.takeover > Duration(0);
@@ -230,8 +240,9 @@ void Machine::note_contest(Time now) {
     announce_again(now);
 }
 
+// A master that has taken a penalty leaves the neighbours to the other one, until the penalty ends.
 void Machine::announce_again(Time now) {
-    if (state_ != State::master) return;
+    if (state_ != State::master || policy_.veto.takes_penalty) return;
     contested_ = true;
     has_new_contest_ = true;
     if (announce_step_ > config_.garp_repeat.count) start_announcing(now, 0);

@@ -40,7 +40,7 @@ bool PreemptionPolicy::must_preempt(const Config& config, const Priorities& prio
 
     if (priorities.master > kMaxPenalizedPriority || priorities.own <= kMaxPenalizedPriority) return false;
     const bool has_fallen = priorities.previous > kMaxPenalizedPriority;
-    return has_fallen || (config.expects_penalties && !overrides.preempt_suspended);
+    return has_fallen || veto.expects_penalty || (config.expects_penalties && !overrides.preempt_suspended);
 }
 
 // The witness lets only one backup take over. So a much shorter time is enough to let the best one ask first.

@@ -41,7 +41,7 @@
 //     With a virtual MAC there is no last advert: it would draw that address to the loser's port of the switch.
 //   - A master with a penalty cannot serve, so a backup without one replaces it even without preemption, and without
 //     a preempt delay. The backup knows a penalty by a priority that falls to kMaxPenalizedPriority or below. With
-//     Config::expects_penalties every such priority counts, except after Failover.
+//     Config::expects_penalties every such priority counts, except after Failover. A Veto can say that it does.
 //   - Late: if a machine did not run for so long that another router has probably taken over, it listens first. A
 //     master steps down and listens for one interval plus skew. A backup listens for the same time. A driver must
 //     pass on all received packets before it calls advance().
@@ -422,6 +422,8 @@ struct Veto {
     Duration preemption{};   // a master of lower priority stays, unless it has a penalty; max(): until the next veto
     bool is_strict = false;  // it stays with a penalty, too
     bool goes_last = false;  // a takeover waits one more interval, so that any other backup comes first
+    bool expects_penalty = false;  // a master's priority of kMaxPenalizedPriority or less is a penalty
+    bool takes_penalty = false;    // this router has one, because its director can neither serve nor yield
     friend bool operator==(const Veto&, const Veto&) = default;
 };
 struct Yield {};     // step down without an advert of priority 0, which would call every backup
@@ -725,6 +727,7 @@ private:
     void start_announcing(Time now, std::size_t step);
     [[nodiscard]] Duration announced_at(std::size_t step) const;
     [[nodiscard]] Priority effective_priority() const;
+    void update_priority(Time now, Effects& out);
     [[nodiscard]] Duration wait_for_others() const;
     [[nodiscard]] Duration regroup_delay() const;
 
@@ -741,8 +744,8 @@ private:
     Counters counters_;
     Time last_{};              // `now` of the last handle(), advance() or resume()
     std::int32_t adjust_ = 0;  // by trackers
-    bool running_ = false;
     bool gets_vetoes_ = false;
+    bool running_ = false;
 
     // The additions for a backup.
     std::optional<IpAddress> master_;

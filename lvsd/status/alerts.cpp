@@ -197,6 +197,12 @@ private:
         return false;
     }
 
+    [[nodiscard]] bool is_ranked(const Peer& peer) const {
+        return std::ranges::any_of(snapshot_.routers, [&peer](const Router& router) {
+            return std::ranges::count(router.ranking, peer.name, &RankedDirector::director) != 0;
+        });
+    }
+
     void check_peer(const Peer& peer) {
         constexpr auto kWrongClock = std::chrono::seconds(30);
         if (peer.state != PeerState::present && is_stood_in_for(peer)) {
@@ -210,6 +216,12 @@ private:
         if (peer.state != PeerState::present && peer.routers == 0 && peer.membership != Membership::none) {
             add(AlertKind::member, peer.since, fmt::format("director {} takes no traffic", peer.name), peer.summary,
                 fmt::format("{}  # on {}", host_.status, peer.name));
+            return;
+        }
+        if (peer.state == PeerState::gone && is_ranked(peer)) {
+            add(AlertKind::no_standby, peer.last_seen,
+                fmt::format("director {} runs, but does not answer on the cluster link", peer.name),
+                "only the witness or a third director hears it", fmt::format("{}  # on {}", host_.status, peer.name));
             return;
         }
         if (peer.state == PeerState::gone) {
@@ -467,6 +479,7 @@ private:
                 fmt::format("the certificate of {} {}", name(), days < 0 ? "has expired" : "expires soon"),
                 days < 0 ? fmt::format("{} days ago", -days) : fmt::format("{} days are left", days),
                 "renew it on that server");
+        }
 
         const bool has_lacked_ports = server.last_source_port_exhausted != WallTime{} &&
                                       snapshot_.taken - server.last_source_port_exhausted <= std::chrono::hours(1);
@@ -479,7 +492,6 @@ private:
     }
 
     // The first clients of a new service go to different servers, so their connections count together.
-        }
     void check_answers(const Service& service) {
         constexpr std::uint64_t kEnough = 3;
         std::uint64_t connections = 0;

@@ -56,7 +56,7 @@ constexpr std::array kCauses{
              "this is harmless if that director belongs to another cluster", "{2}"},
     CauseRow{Cause::network_lost, AlertKind::cluster, "the cluster link has lost the network on {1}", "{0}",
              "ip -s link show {1}  # on both; check the cables, the switch ports and the firewalls"},
-    CauseRow{Cause::adverts_lost, AlertKind::cluster, "{0}", "only the cluster link prevents a second master",
+    CauseRow{Cause::adverts_lost, AlertKind::cluster, "{0}", "VRRP alone would elect a second master",
              "lvsctl doctor; timeout 5 tcpdump -ni any vrrp  # on both", HostFault::adverts_dropped},
     CauseRow{Cause::cluster_link, AlertKind::cluster, "{0}", "",
              "lvsd --print-effective  # compare [cluster] on both; both firewalls must accept its UDP port"},

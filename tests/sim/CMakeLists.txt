@@ -48,5 +48,4 @@ lvs_simulator(witness_sim 30 5000 LIBS lvs_witness lvs_vrrp SOURCES witness/main
 add_subdirectory(cluster)
 
 # Clients are served under lasting faults.
-# The seeds 696 and 868 still fail; docs/ranking.md has the two cases.
-lvs_simulator(availability_sim 10 695 LIBS lvs_sim_world SOURCES availability/main.cpp availability/site.cpp)
+lvs_simulator(availability_sim 10 1000 LIBS lvs_sim_world SOURCES availability/main.cpp availability/site.cpp)

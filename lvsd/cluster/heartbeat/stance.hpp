@@ -61,6 +61,9 @@ struct Stance {
     std::uint64_t successor = 0;  // it has just left the addresses to this director
     bool has_claimed = false;     // as the master, it has made the cloud send it the clients
 
+    // It can neither serve nor talk with another director. The others leave it to VRRP, and do not rank it.
+    bool is_stranded = false;
+
     // The search for a cut.
     bool misses_adverts = false;
     bool is_missed = false;          // a master's answer to `misses_adverts`

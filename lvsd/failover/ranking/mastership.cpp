@@ -120,7 +120,7 @@ void Mastership::configure(Time now) {
 // ---- the facts --------------------------------------------------------------------------------------------
 
 // A reload may have changed the lowest address on one director only. Then the VRID identifies the group.
-std::vector<Succession::Other> Mastership::others_in(Time now, const Group& group) const {
+std::vector<Succession::Other> Mastership::others_in(const Group& group) const {
     const auto& first = group.config.first();
     const auto is_renumbered = [&](const auto& entry) {
         const auto has_vrid = [&first](const Group& each) { return each.config.first().vrid == first.vrid; };
@@ -131,16 +131,18 @@ std::vector<Succession::Other> Mastership::others_in(Time now, const Group& grou
     const auto add = [&](const heartbeat::Partner& partner, Time last_seen) {
         auto found = partner.stances.find(first.id);
         if (found == partner.stances.end()) found = std::ranges::find_if(partner.stances, is_renumbered);
+        if (found == partner.stances.end()) return;
 
+        const bool is_left_to_vrrp = found->second.is_stranded && partner.way != heartbeat::Way::witness;
         const auto is_same = [&partner](const Succession::Other& each) { return each.partner.id == partner.id; };
-        if (found != partner.stances.end() && std::ranges::none_of(others, is_same))
+        if (!is_left_to_vrrp && std::ranges::none_of(others, is_same))
             others.push_back({partner, found->second, last_seen});
     };
 
     for (const auto& partner : partners_.value)
         add(partner, last_seen_.at(partner.id));
     for (const auto& partner : witness_.partners())
-        add(partner, now);
+        add(partner, witness_.last_answer());
     return others;
 }
 
@@ -149,13 +151,18 @@ Succession::Facts Mastership::facts_of(Time now, const Group& group) const {
                             .health = group.health,
                             .reach = reach_.value,
                             .partners = partners_.value,
-                            .others = others_in(now, group),
+                            .others = others_in(group),
                             .gets_grants = desired_.can_get_grants.value,
                             .reaches_witness = witness_.is_usable(),
                             .is_stale = cluster_.is_stale().value,
                             .is_behind = cluster_.is_behind(),
-                            .has_other_backups = cluster_.other_members() >= 2,
-                            .restart_lease = engine_.config().global.restart_lease};
+                            .other_members = cluster_.other_members(),
+                            .restart_lease = engine_.config().global.restart_lease,
+                            .has_witness = engine_.config().cluster.witness.has_value()};
+
+    facts.awaits_restart = std::ranges::any_of(partners_.value, [&](const heartbeat::Partner& each) {
+        return each.is_restarting && now < last_seen_.at(each.id) + facts.restart_lease;
+    });
 
     for (const auto& election : group.config.elections) {
         const auto found = routers_.value.find({election.router, election.family});
@@ -173,7 +180,14 @@ Succession::Facts Mastership::facts_of(Time now, const Group& group) const {
 void Mastership::decide(Time now, Group& group) {
     auto& succession = group.succession;
     const auto facts = facts_of(now, group);
+    const bool had_rival = succession.stance().is_master && succession.stance().master != 0;
     succession.update(now, facts);
+
+    // The neighbors may have learned the other master's MAC address.
+    if (had_rival && succession.stance().is_master && succession.stance().master == 0)
+        for (const auto& election : group.config.elections)
+            out_.add(SendGarp{election.router});
+
     if (succession.is_newly_named())
         out_.add(RouterCommand{group.config.first().router, RouterCommand::Action::take_over});
 
@@ -256,7 +270,7 @@ NeighborProbes Mastership::probes() const {
     NeighborProbes probes;
     for (const auto& group : groups_) {
         const auto& succession = group.succession;
-        if (succession.ranking().size() < 2) continue;
+        if (succession.ranking().size() < 2 && cluster_.other_members() == 0) continue;
 
         for (std::size_t i = 0; i < group.config.elections.size(); ++i) {
             const auto& interface = group.config.elections[i].interface;
@@ -272,6 +286,7 @@ NeighborProbes Mastership::probes() const {
     }
     if (probes.watched.empty()) return probes;
 
+    probes.directors.insert(desired_.cluster.value.members.begin(), desired_.cluster.value.members.end());
     for (const auto& partner : partners_.value)
         probes.directors.insert(partner.addresses.begin(), partner.addresses.end());
     for (const auto& router : engine_.config().routers)
@@ -307,6 +322,11 @@ void Mastership::show(Time now) {
         missed_since = missed.empty() ? std::optional<Time>() : missed_since.value_or(now);
         if (missed_since && now >= *missed_since + succession.patience())
             next.problems.push_back({status::Cause::adverts_lost, missed});
+
+        if (succession.veto() && succession.veto()->takes_penalty)
+            next.notes.push_back(fmt::format(
+                "{} has a priority penalty, because this director is alone, and lacks its gateway or all servers",
+                router));
 
         const auto& own = *find_place(succession.ranking(), cluster_.replica().id());
         const auto* master = find_place(succession.ranking(), own.stance.master);

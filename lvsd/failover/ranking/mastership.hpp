@@ -67,7 +67,7 @@ private:
     [[nodiscard]] bool is_on() const;
     [[nodiscard]] std::uint64_t sources() const;
     void configure(Time now);
-    [[nodiscard]] std::vector<Succession::Other> others_in(Time now, const Group& group) const;
+    [[nodiscard]] std::vector<Succession::Other> others_in(const Group& group) const;
     [[nodiscard]] Succession::Facts facts_of(Time now, const Group& group) const;
     void decide(Time now, Group& group);
     void yield(Time now, Group& group);

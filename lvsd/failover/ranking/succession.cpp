@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "lvsd/cluster/heartbeat/heartbeat.hpp"
+#include "lvsd/failover/witness/promises.hpp"
 
 namespace lvs::director {
 namespace {
@@ -16,6 +17,8 @@ using vrrp::Adverts;
 
 constexpr Duration kInFlight = std::chrono::milliseconds(100);      // a word that arrives sooner may be a last word
 constexpr Duration kConfirmation = std::chrono::milliseconds(300);  // longer than a round of probes
+constexpr Duration kLostWord = heartbeat::kInterval * 7 / 4;        // a longer gap between two words shows a loss
+constexpr Duration kStranding = std::chrono::milliseconds(1500);    // VRRP outlasts a shorter loss of the network
 constexpr Duration kFirstListen = std::chrono::seconds(3);          // until a new lvsd has heard the master
 constexpr Duration kSettling = std::chrono::seconds(3);             // until a backup has noticed every cut
 constexpr Duration kClaimMemory = std::chrono::minutes(1);  // at the latest then a failed claim is worth another try
@@ -32,6 +35,11 @@ std::uint64_t elections_on(const RouterGroup& group, const std::set<std::string>
 const Succession::Other* other_master(const Succession::Facts& facts) {
     const auto found = std::ranges::find_if(facts.others, [](const auto& each) { return each.stance.is_master; });
     return found == facts.others.end() ? nullptr : &*found;
+}
+
+// With a witness, a new lvsd is bound by whatever the former one may have promised.
+Duration settling_time(const Succession::Facts& facts) {
+    return facts.has_witness ? witness::kPromise : kSettling;
 }
 
 }  // namespace
@@ -52,6 +60,7 @@ void Succession::update(Time now, const Facts& facts) {
     if (was_master && !own_.is_master) on_stepped_down(now);
     plan_handover(now, facts);
     defer_to_master(now, facts);
+    update_stranding(now, facts);
     veto_ = veto_of(now, facts);
 
     const bool is_settled = own_.is_master ? own_.master == 0 : adverts_ == Adverts::arrive || facts.others.empty();
@@ -60,9 +69,10 @@ void Succession::update(Time now, const Facts& facts) {
 }
 
 bool Succession::has_running_timer(Time now, const Facts& facts) const {
-    const Time end = std::max({begun_ + kFirstListen, met_master_ + kSettling, held_down_until_, defers_until_});
+    const Time end =
+        std::max({begun_ + kFirstListen, met_master_ + settling_time(facts), held_down_until_, defers_until_});
     const bool awaits_preempt_delay = outranks_since_ && facts.group.preempts && !own_.preempts;
-    return now < end || awaits_preempt_delay || own_.claim_fails || worse_since_;
+    return now < end || awaits_preempt_delay || own_.claim_fails || worse_since_ || helpless_since_;
 }
 
 // ---- the stance -------------------------------------------------------------------------------------------
@@ -167,6 +177,8 @@ void Succession::follow_master(Time now, const Facts& facts) {
     const auto before = std::exchange(own_.master, master != nullptr ? master->partner.id : 0);
     if (own_.master != before) met_master_ = now;
     if (master != nullptr || own_.is_master) knows_master_ = true;
+    if (master != nullptr)
+        master_shows_penalty_ = master->stance.priority + master->stance.handicap > vrrp::kMaxPenalizedPriority;
 
     // `preempt_delay` runs while this director could preempt.
     const bool is_backup = master != nullptr && own_.may_hold && !own_.is_master;
@@ -185,7 +197,7 @@ Restraint Succession::restraint(Time now, const Facts& facts) const {
     if (is_apart_ || own_.misses_adverts) return Restraint::cut;
     if (now < held_down_until_) return Restraint::hold_down;
     if (has_switched_over_) return Restraint::switchover;
-    return now < met_master_ + kSettling ? Restraint::settling : Restraint::none;
+    return now < met_master_ + settling_time(facts) ? Restraint::settling : Restraint::none;
 }
 
 // ---- the ranking ------------------------------------------------------------------------------------------
@@ -233,7 +245,8 @@ const Candidate* Succession::best_successor() const {
 // Two directors notice one fault of the network or of the servers at different times. That must move nothing.
 Duration Succession::time_to_confirm(const Facts& facts, const Candidate& successor) const {
     const auto element = deciding_element(own_place().score, successor.score);
-    if (successor.stance.is_master || element == Element::clients) return kConfirmation;
+    if (successor.stance.is_master || element == Element::clients || element == Element::self_check)
+        return kConfirmation;
 
     // A reload changes the configured priority a moment before the routers follow, which looks like a handicap.
     if (element == Element::preference && successor.stance.restraint != Restraint::none) return kConfirmation;
@@ -267,13 +280,41 @@ void Succession::plan_handover(Time now, const Facts& facts) {
     }
 
     const auto reason = deciding_element(own_place().score, successor->score);
+    const auto is_successor = [successor](const Other& each) { return each.partner.id == successor->id; };
+    const auto& [partner, stance, last_word] = *std::ranges::find_if(facts.others, is_successor);
     if (!plan_ || plan_->successor != successor->id || plan_->reason != reason) plan_ = {successor->id, reason, now};
 
+    // The successor may have failed. Or the network has paused, and the two find their neighbors again at different
+    // times. The words through a slow etcd are always late.
+    if (now > last_word + kLostWord && partner.way != Way::witness) plan_->missed = now;
+
     // Only a later word of the successor confirms the reason.
-    const auto other =
-        std::ranges::find(facts.others, successor->id, [](const Other& each) { return each.partner.id; });
-    const auto confirmed = std::max(other->last_seen - plan_->planned, Duration{});
-    plan_->wait = std::max(time_to_confirm(facts, *successor) - confirmed, Duration{});
+    const auto confirmation = time_to_confirm(facts, *successor);
+    const auto certain = std::max(plan_->planned + confirmation, plan_->missed + kConfirmation);
+    plan_->wait = std::max(certain - std::max(last_word, plan_->planned), Duration{});
+}
+
+// A director that can talk with no other one cannot name a successor. Its adverts may still go out, so it says by its
+// priority that it cannot serve. That costs nothing if the others are dead.
+void Succession::update_stranding(Time now, const Facts& facts) {
+    const auto answers = [](const heartbeat::Partner& each) { return !each.working.empty(); };
+    const auto is_in_witness = [](const Other& each) { return each.partner.way == Way::witness; };
+    const bool can_talk =
+        std::ranges::any_of(facts.partners, answers) || std::ranges::any_of(facts.others, is_in_witness);
+    const bool is_alone = facts.other_members > 0 && !can_talk;
+
+    const bool lacks_gateway = elections_on(facts.group, facts.reach.without_gateway) != 0;
+    const bool cannot_serve = lacks_gateway || facts.health.are_all_down;
+
+    if (!is_alone || !cannot_serve)
+        helpless_since_.reset();
+    else if (!helpless_since_ || facts.awaits_restart)
+        helpless_since_ = now;
+    own_.is_stranded = helpless_since_ && now >= *helpless_since_ + kStranding;
+
+    // After the repair it must not displace the master that has served meanwhile.
+    const bool is_second_master = own_.is_master && own_.master != 0;
+    takes_penalty_ = own_.is_stranded || (takes_penalty_ && is_second_master);
 }
 
 void Succession::yield(Time now) {
@@ -337,28 +378,32 @@ void Succession::defer_to_master(Time now, const Facts& facts) {
         if (has_resigned && !has_named) defers_until_ = {};
     }
 
-    // Only a word from after the last advert shows that the master lives. etcd keeps the words of a dead one.
+    // Only a word from after the last advert shows that the master lives. etcd repeats the words of a dead one, so
+    // these count for a shorter time.
     for (const auto& [partner, stance, last_seen] : facts.others) {
         const bool is_late_word = last_seen >= adverts_since_ + (stance.is_missed ? Duration{} : kInFlight);
-        if (!stance.is_master || partner.way == Way::witness || (adverts_ == Adverts::overdue && !is_late_word))
-            continue;
+        if (!stance.is_master || (adverts_ == Adverts::overdue && !is_late_word)) continue;
 
         defers_to_ = partner.id;
         last_word_ = last_seen;
-        defers_until_ = last_seen + patience_;
+        defers_until_ = last_seen + (partner.way == Way::witness ? heartbeat::kSilence : patience_);
     }
 }
 
 std::optional<vrrp::Veto> Succession::veto_of(Time now, const Facts& facts) const {
     if (!knows_master_ && now < begun_ + kFirstListen) return std::nullopt;
-    if (own_.is_master && own_.successor == 0) return vrrp::Veto{};
 
     vrrp::Veto veto;
+    veto.expects_penalty = facts.other_members != 0 && master_shows_penalty_;
+    veto.takes_penalty = takes_penalty_;
+    if (own_.is_master && own_.successor == 0) return veto;
+
     veto.takeover = std::max(defers_until_ - now, Duration{});
     if (is_left_to_vrrp(facts)) return veto;
 
-    // A master whose stances arrive yields by itself. Without them it may only be restarting.
-    veto.is_strict = own_.master != 0;
+    // A master whose stances arrive yields by itself. Without them it may only be restarting. A helpless backup would
+    // not serve better than any master.
+    veto.is_strict = own_.master != 0 || helpless_since_;
     veto.preemption = std::max(met_master_ + facts.restart_lease - now, Duration{});
 
     // After that VRRP decides, unless this director knows that it could not serve.
@@ -369,7 +414,7 @@ std::optional<vrrp::Veto> Succession::veto_of(Time now, const Facts& facts) cons
     // A director with a former key gets no stances. So if it is stale, it assumes that another backup is better.
     const auto is_backup = [](const Candidate& each) { return !each.stance.is_master; };
     const auto first = std::ranges::find_if(ranking_, is_backup);
-    veto.goes_last = facts.has_other_backups && (facts.is_stale || (first != ranking_.end() && first->id != id_));
+    veto.goes_last = facts.other_members >= 2 && (facts.is_stale || (first != ranking_.end() && first->id != id_));
     return veto;
 }
 

@@ -40,14 +40,17 @@ public:
         ClaimResult claim = ClaimResult::none;
         bool gets_grants = true, reaches_witness = true;
         bool is_stale = false, is_behind = false;  // as ClusterAgent has them
-        bool has_other_backups = false;            // by the list of members
+        std::size_t other_members = 0;
         Duration restart_lease{};
+        bool awaits_restart = false;  // another lvsd restarts, and its warden has no cluster link
+        bool has_witness = false;
     };
 
     struct Handover {
         cluster::DirectorId successor = 0;
         Element reason = Element::preference;
         Time planned{};
+        Time missed{};    // when the successor's words were last overdue
         Duration wait{};  // from now until the reason is certain; 0: the master may yield
     };
 
@@ -98,6 +101,7 @@ private:
     [[nodiscard]] const Candidate* best_successor() const;
     [[nodiscard]] Duration time_to_confirm(const Facts& facts, const Candidate& successor) const;
     void plan_handover(Time now, const Facts& facts);
+    void update_stranding(Time now, const Facts& facts);
     void on_stepped_down(Time now);
     void name_successor(Time now, cluster::DirectorId successor);
     void accept_handover(Time now, const Facts& facts);
@@ -119,7 +123,9 @@ private:
     std::uint64_t probed_ = 0;
     Duration patience_{};
     bool has_switched_over_ = false;
-    bool is_apart_ = false;  // a network does not connect all directors
+    bool is_apart_ = false;               // a network does not connect all directors
+    std::optional<Time> helpless_since_;  // it is alone and cannot serve; after a while it is stranded
+    bool takes_penalty_ = false;
 
     // The cloud.
     bool has_address_in_cloud_ = false;  // the last claim that is known to have succeeded was ours
@@ -135,8 +141,9 @@ private:
     Time last_word_{}, defers_until_{};
     Time met_master_{};  // the last change of Stance::master, or the end of a fault since
     std::optional<Time> outranks_since_, worse_since_;
-    Time pools_changed_{};    // when `own_.unserved` last did
-    bool was_worse_ = false;  // than the last master that was heard
+    Time pools_changed_{};              // when `own_.unserved` last did
+    bool was_worse_ = false;            // than the last master that was heard
+    bool master_shows_penalty_ = true;  // the last one was configured with a higher priority than a penalty gives
     bool is_named_ = false, is_newly_named_ = false;
     Duration hold_down_{};
     Time held_down_until_{};

@@ -150,6 +150,20 @@ def test_a_master_that_is_cut_off_yields(site):
     wait_for(site.answers, 10, "the client reaches the new master")
 
 
+def test_a_master_that_hears_nobody_is_replaced_and_does_not_win_at_the_repair(site):
+    for name in ("d1", "d2"):
+        site.cluster[name].run(["ip", "route", "replace", "default", "via", site.cluster["c1"].address()])
+    d1, d2 = site.start()
+    site.break_port("d1", "dead", network=1)
+    site.break_port("d1", "deaf")
+    wait_for(lambda: "d2" in site.holders() and site.answers(), 20, "d2 serves the client")
+    assert "has a priority penalty" in d1.screen()
+
+    site.repair()
+    site.wait_master(d2)
+    assert instance(d2)["transitions"] == 1
+
+
 def test_a_drained_director_takes_no_address(site):
     d1, d2 = site.start()
     assert ranking(d1) == ranking(d2) == [("d1", ""), ("d2", "preference")]

@@ -464,6 +464,24 @@ def test_two_clusters_with_one_address_do_not_meet_in_etcd(rig):
 
 
 @full
+def test_clones_serve_only_while_no_member_runs(rig):
+    first, second = rig.start()
+    assert first.stop() == 0
+    rig.wait_holder("d2")
+    cut(rig.cluster, *both_ways("d1", "d2"))
+    rig.since = time.monotonic()
+    first.start(machine_id=os.urandom(16).hex())
+    assert "is a clone" in str(first.alerts())
+    rig.assert_unmoved()
+
+    signal_all(second.node, signal.SIGKILL)
+    rig.wait_holder("d1")
+
+    second.start()
+    rig.wait_holder("d2")
+
+
+@full
 def test_a_plan_tries_the_witness_and_so_does_a_routine_test(rig):
     rig.etcd.start().wait().enable_auth()
     first, second = rig.start(rig.config(keys=rig.etcd.login_keys()))
@@ -588,8 +606,9 @@ def test_a_master_that_was_removed_during_a_cut_keeps_its_lease(rig):
     )
     rig.settle()
     cut(rig.cluster, *both_ways("d1", "d2", "d3"))
-    wait_alert(second, "witness")
+    wait_for(lambda: "d1 runs, but does not answer" in str(second.alerts()), 30, "d2 hears d1 through etcd")
     second.lvsctl("cluster", "remove", "d1")
+    wait_alert(second, "witness")
     rig.assert_unmoved()
     first.stop()
     wait_for(lambda: rig.trace.holders(VIP) in ({"d2"}, {"d3"}), 30, "a member takes over")

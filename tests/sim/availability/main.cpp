@@ -24,10 +24,13 @@ constexpr int kSteps = 10;
 constexpr std::size_t kMostFaults = 3;
 constexpr Duration kSample = 100ms;
 constexpr Duration kFailover = 6s, kAfterServers = 15s;
-constexpr Duration kLongestClaimPause = 8s, kClaimMemory = 1min;
+constexpr Duration kClaimMemory = 1min, kClaimRefresh = 1min;
 constexpr Duration kLongerLease = 4s;       // than the usual one
+constexpr Duration kCatchUp = 3s;           // a new lvsd waits for the answer of a member
 constexpr Duration kLaterRuns = 4s;         // from the first failed run of a check to its verdict
+constexpr Duration kDetection = 2s;         // from a cut until the directors know of it
 constexpr Duration kLongestGap = 1s;        // in a planned move
+constexpr Duration kConfirmation = 1s;      // until a claim that another one has overtaken is repeated
 constexpr Duration kLongestPause = 1900ms;  // VRRP outlasts it
 
 constexpr std::array kTrackers{std::pair(light_tracker, -5), std::pair(heavy_tracker, -60),
@@ -263,7 +266,6 @@ private:
 
         // A switchover under way has chosen its successor before this fault.
         if (world_.now < switched_ + kFailover) able_since_.assign(site_.directors, world_.now);
-        has_refused_claim_ = site_.is_cloud && serving() == nullptr;
 
         wire();
         schedule_verdicts();
@@ -363,6 +365,12 @@ private:
         return {services, services != 0 && !site_.has(heavy_tracker, host.number)};
     }
 
+    [[nodiscard]] int priority_of(const Host& host) const {
+        const int configured = host.number == world_.preferred ? 150 : 100;
+        return configured - (site_.has(light_tracker, host.number) ? 5 : 0) -
+               (site_.has(heavy_tracker, host.number) ? 60 : 0);
+    }
+
     // How well the director would serve as the master.
     [[nodiscard]] Service ability_of(const Host& host) const {
         const bool gets_clients = !site_.has(expired_token, host.number) || world_.provider.target == host.number;
@@ -385,12 +393,25 @@ private:
         // Only another claim could show that a refused one would work now, and that puts the master's clients at risk.
         if (serving() != nullptr && world_.now < refused_at_[better.number] + kClaimMemory) return true;
 
-        // A holder that cannot talk with it stands in the way if it gets clients, if its adverts arrive, or if it has the
-        // lease or the address of the cloud.
+        // Without a gateway, only a director that has served knows a client.
+        if (!site_.has_gateway && has_served_.empty() && std::ranges::any_of(world_.hosts, holds)) return true;
+
+        // If two masters cannot talk, neither knows which one has the address of the cloud.
+        const bool may_have_lost_cloud = site_.is_cloud && world_.now < split_ + kClaimRefresh;
+        const auto is_unaware = [this](const Host& host) {
+            const auto target = world_.provider.target.value_or(host.number);
+            return holds(host) && target != host.number && !site_.can_talk(host.number, target);
+        };
+        if (may_have_lost_cloud && std::ranges::any_of(world_.hosts, is_unaware)) return true;
+
+        // A holder that cannot talk with it stands in the way if it gets clients, if it has the lease or the address of
+        // the cloud, or if its adverts arrive and it sees no reason for a penalty.
         return std::ranges::any_of(world_.hosts, [&](const Host& host) {
             if (&host == &better || !holds(host) || site_.can_talk(host.number, better.number)) return false;
+
+            const bool is_stranded = site_.has_gateway && site_.is_deaf_to_all(host.number);
             return site_.reaches_clients(host.number) || site_.reaches_etcd(host.number) ||
-                   world_.reaches(host, better, 0) || world_.provider.target == host.number;
+                   world_.provider.target == host.number || (world_.reaches(host, better, 0) && !is_stranded);
         });
     }
 
@@ -402,9 +423,14 @@ private:
         if (!is_short) served_well_ = world_.now;
         if (!is_short || master != nullptr) served_at_all_ = world_.now;
 
-        // A provider limits the rate of requests, so a claim that has failed is not repeated at once.
-        const auto since =
-            changed_ + (has_refused_claim_ ? kLongestClaimPause : 0s) + (has_long_lease_ ? kLongerLease : 0s);
+        if (!is_short) return;
+
+        const auto is_deaf_to_it = [&](const Host& host) {
+            return &host != &*needed && host.daemon && !site_.can_talk(host.number, needed->number);
+        };
+        const bool waits_at_start =
+            needed->daemon && needed->daemon->started() >= changed_ && std::ranges::any_of(world_.hosts, is_deaf_to_it);
+        const auto since = changed_ + (has_long_lease_ ? kLongerLease : 0s) + (waits_at_start ? kCatchUp : 0s);
         if (world_.now > std::max(served_at_all_, since) + kFailover)
             world_.fail(*needed, "it can serve, but for 6 s no client has reached a master");
         if (world_.now > std::max(served_well_, since) + kAfterServers)
@@ -425,22 +451,23 @@ private:
         if (!site_.has_witness && std::ranges::any_of(world_.hosts, is_apart)) able_since_[former->number] = world_.now;
         if (former == master) return;
 
-        // Nobody can know that a token has expired before a claim has failed.
+        // Nobody can know that a token has expired before a claim has failed, or that a successor has just failed.
         const auto tries_in_vain = [this](const Host& host) {
             return holds(host) && site_.has(expired_token, host.number);
         };
-        if (std::ranges::any_of(world_.hosts, tries_in_vain) || std::ranges::count_if(world_.hosts, holds) > 1) {
+        const auto is_failed_successor = [&](const Host& host) {
+            return priority_of(host) > priority_of(*former) && world_.now < failed_at_[host.number] + kDetection;
+        };
+        const bool has_yielded_in_vain = !holds(*former) && std::ranges::any_of(world_.hosts, is_failed_successor);
+        if (std::ranges::any_of(world_.hosts, tries_in_vain) || has_yielded_in_vain ||
+            std::ranges::count_if(world_.hosts, holds) > 1) {
             steady_ = nullptr;
             return;
         }
 
-        const auto priority_of = [this](const Host& host) {
-            const int configured = host.number == world_.preferred ? 150 : 100;
-            return configured - (site_.has(light_tracker, host.number) ? 5 : 0) -
-                   (site_.has(heavy_tracker, host.number) ? 60 : 0);
-        };
         if (master == nullptr) {
-            if (world_.now > served_ + kLongestGap) world_.fail(*former, "it can serve, but is interrupted");
+            const auto longest_gap = kLongestGap + (site_.is_cloud ? kConfirmation : 0s);
+            if (world_.now > served_ + longest_gap) world_.fail(*former, "it can serve, but is interrupted");
         } else if (service_of(*master) < service_of(*former) && is_settled()) {
             world_.fail(*former, "it has left the address to a director that serves worse");
         } else if (world_.now > switched_ + kFailover && priority_of(*master) <= priority_of(*former) &&
@@ -452,6 +479,11 @@ private:
     // Whether the trackers have had their present results for long enough to compare priorities.
     [[nodiscard]] bool is_unforced() const {
         return !last_action_.contains("tracker") || world_.now > changed_ + kFailover;
+    }
+
+    void watch_failure(const Host& host) {
+        const std::pair fitness(ability_of(host), steady_ != nullptr && site_.are_linked(host.number, steady_->number));
+        if (fitness < std::exchange(fitness_[host.number], fitness)) failed_at_[host.number] = world_.now;
     }
 
     // A master without a backup takes a longer lease. That lasts until it has had a backup for a while, or a successor.
@@ -474,11 +506,13 @@ private:
                 const bool should_run = !site_.has(power_off, host.number) && !site_.has(stopped, host.number);
                 if (should_run && !host.daemon && host.downtime > 1h) world_.start(host);
                 best = std::max(best, ability_of(host));
+                watch_failure(host);
             }
             for (const auto& host : world_.hosts)
                 if (best == Service{} || ability_of(host) != best) able_since_[host.number] = world_.now;
 
             watch_lease();
+            if (std::ranges::count_if(world_.hosts, holds) > 1) split_ = world_.now;
 
             const auto* master = serving();
             check_served(master, best);
@@ -497,17 +531,19 @@ private:
     bool is_paused_ = false;
     bool has_long_lease_ = false;
     Time alone_at_{};                      // when a master last had no backup
-    bool has_refused_claim_ = false;       // before the last fault or repair
     std::set<std::size_t> has_served_{0};  // these know a client
 
     // By director, start of lvsd and check: the coming verdict, and its number.
     std::map<std::tuple<const Host*, std::uint64_t, model::CheckId>, std::pair<bool, int>> verdicts_;
 
-    Time changed_{}, switched_{};                      // the last fault or repair, and the last switchover
-    Time served_{}, served_at_all_{}, served_well_{};  // the last two also count while nobody could do better
-    std::array<Time, 3> refused_at_{};                 // by director: when the cloud last refused it as a master
-    std::vector<Time> able_since_;                     // since then no director could have served better
-    const Host* steady_ = nullptr;                     // the last master
+    Time changed_{}, switched_{};                        // the last fault or repair, and the last switchover
+    Time split_{};                                       // when there last were two masters
+    std::array<std::pair<Service, bool>, 3> fitness_{};  // by director: its ability, and whether it hears the master
+    std::array<Time, 3> failed_at_{};                    // when that last fell
+    Time served_{}, served_at_all_{}, served_well_{};    // the last two also count while nobody could do better
+    std::array<Time, 3> refused_at_{};                   // by director: when the cloud last refused it as a master
+    std::vector<Time> able_since_;                       // since then no director could have served better
+    const Host* steady_ = nullptr;                       // the last master
 };
 
 }  // namespace lvs::sim

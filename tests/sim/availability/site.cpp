@@ -43,7 +43,7 @@ Site::Site(Random& random, std::size_t number_of_directors, bool with_witness)
       has_second_network(random.chance(70)),
       has_gateway(random.chance(65)),
       is_etcd_routed(random.chance(60)),
-      is_cloud(random.chance(15)),
+      is_cloud(random.chance(20) && has_gateway),
       preempts(random.chance(80)),
       racks_{1, 2, random.chance(50) ? 1U : 2U} {
     for (auto& rack : server_racks_)
@@ -145,6 +145,13 @@ bool Site::can_talk(std::size_t one, std::size_t other) const {
 bool Site::is_alone(std::size_t director) const {
     for (std::size_t other = 0; other < directors; ++other)
         if (other != director && can_talk(director, other)) return false;
+    return true;
+}
+
+bool Site::is_deaf_to_all(std::size_t director) const {
+    for (std::size_t other = 0; other < directors; ++other)
+        for (const auto network : {Network::clients, Network::second})
+            if (other != director && runs(other) && passes(other, director, network)) return false;
     return true;
 }
 

@@ -73,11 +73,17 @@ public:
     [[nodiscard]] bool reaches_server(std::size_t director, std::size_t server) const;
     [[nodiscard]] bool reaches_etcd(std::size_t director) const;
 
+    // Returns whether both run, and a network joins them in both directions.
+    [[nodiscard]] bool are_linked(std::size_t one, std::size_t other) const;
+
     // Returns whether each of the two gets the other's words: directly, through a third one, or through etcd.
     [[nodiscard]] bool can_talk(std::size_t one, std::size_t other) const;
 
     // Returns whether it can talk with no other director.
     [[nodiscard]] bool is_alone(std::size_t director) const;
+
+    // Returns whether no packet of another director arrives.
+    [[nodiscard]] bool is_deaf_to_all(std::size_t director) const;
 
     // Returns whether a network joins it with each other director, and they all run.
     [[nodiscard]] bool is_linked_to_all(std::size_t director) const;
@@ -104,7 +110,6 @@ private:
     [[nodiscard]] bool are_joined(std::size_t rack, std::size_t other) const;
     [[nodiscard]] bool reaches_rack(std::size_t director, std::size_t rack) const;
     [[nodiscard]] bool has_between(Fault::Kind kind, std::size_t one, std::size_t other) const;
-    [[nodiscard]] bool are_linked(std::size_t one, std::size_t other) const;
 
     std::vector<std::size_t> racks_;  // by director
     std::array<std::size_t, kServers> server_racks_{};

@@ -5,6 +5,31 @@
 #include "tests/sim/cluster/world.hpp"
 
 namespace lvs::sim {
+namespace {
+
+// Enumerations appear as their numbers.
+std::string describe(const heartbeat::Stance& stance) {
+    auto text = fmt::format("stance: priority {}", stance.priority);
+    const auto add = [&text](std::string_view name, auto value) {
+        if (value != decltype(value){}) text += fmt::format(", {} {}", name, static_cast<std::uint64_t>(value));
+    };
+
+    add("is_master", stance.is_master);
+    add("may not hold", !stance.may_hold);
+    add("reach", stance.reach);
+    add("claim_fails", stance.claim_fails);
+    add("unserved", stance.unserved.empty() ? '\0' : stance.unserved.front());
+    add("restraint", stance.restraint);
+    add("master's ID", stance.master);
+    add("successor's ID", stance.successor);
+    add("is_stranded", stance.is_stranded);
+    add("misses_adverts", stance.misses_adverts);
+    add("is_missed", stance.is_missed);
+    add("cuts", stance.cuts);
+    return text;
+}
+
+}  // namespace
 
 void Daemon::configure_link() {
     const auto& config = *desired().written;
@@ -38,6 +63,8 @@ void Daemon::set_choices(const std::vector<heartbeat::Choice>& choices) {
 
 void Daemon::set_stances(const std::vector<heartbeat::Stance>& stances) {
     if (!channel_) return;
+    if (world_.with_transcript && !stances.empty()) world_.say(&host_, describe(stances.front()));
+
     heartbeat::Effects effects;
     channel_->set_stances(stances, effects);
     update_link(std::move(effects));
