@@ -151,6 +151,7 @@ heartbeat::Message some_message(heartbeat::Kind kind) {
                         10,
                         11,
                         true,
+                        false,
                         true,
                         true,
                         12,
