@@ -300,7 +300,9 @@ private:
                 failure_ = "a master has no grant";
             for (const auto& address : node.addresses[router]) {
                 const auto left = node.grants.end_of(address) - clock(node);
+                if (is_master && left <= Duration{}) ++changes_;
                 if (!is_master || left <= Duration{}) continue;
+
                 node.kernel[address] = now_ + std::chrono::ceil<std::chrono::seconds>(left) + 1080ms;
                 if (count_holders(address) > 1) failure_ = "two directors hold " + to_string(address);
             }
