@@ -93,12 +93,6 @@ std::time_t wall_clock() {
     return std::time(nullptr);
 }
 
-std::optional<std::time_t> time_of(const ASN1_TIME* time) {
-    std::tm parts{};
-    if (ASN1_TIME_to_tm(time, &parts) != 1) return std::nullopt;
-    return timegm(&parts);
-}
-
 // Whole days, rounded down: 0 if the certificate expires within a day, -1 if it expired less than a day ago.
 int days_until(std::time_t end) {
     constexpr std::time_t kDay = 86400;
@@ -219,8 +213,8 @@ private:
 
         shaken_ = true;
         if (const auto* certificate = SSL_get0_peer_certificate(connection_.get())) {
-            not_before_ = time_of(X509_get0_notBefore(certificate)).value_or(0);
-            not_after_ = time_of(X509_get0_notAfter(certificate));
+            not_before_ = lvs::tls::time_of(X509_get0_notBefore(certificate)).value_or(0);
+            not_after_ = lvs::tls::time_of(X509_get0_notAfter(certificate));
         }
         if (auto failure = evaluate_certificate()) return with_days(*std::move(failure));
         if (auto failure = evaluate_protocol()) return with_days(*std::move(failure));

@@ -53,18 +53,11 @@ std::string issuer_of(X509* certificate) {
     return out;
 }
 
-std::int64_t seconds_of(const ASN1_TIME* time) {
-    int days = 0, seconds = 0;
-    const std::unique_ptr<ASN1_TIME, Freer<ASN1_TIME_free>> start(ASN1_TIME_set(nullptr, 0));
-    if (ASN1_TIME_diff(&days, &seconds, start.get(), time) != 1) return 0;
-    return std::int64_t{days} * 86400 + seconds;
-}
-
 CertificateInfo info_of(X509* certificate) {
     return {.names = names_of(certificate),
             .issuer = issuer_of(certificate),
-            .begins = seconds_of(X509_get0_notBefore(certificate)),
-            .expires = seconds_of(X509_get0_notAfter(certificate))};
+            .begins = time_of(X509_get0_notBefore(certificate)).value_or(0),
+            .expires = time_of(X509_get0_notAfter(certificate)).value_or(0)};
 }
 
 // OpenSSL 3.0 needs fifteen times as long to set up a decoder as to decode a key, so each thread keeps one.
@@ -89,6 +82,12 @@ TlsKey key_for(const X509* certificate, std::string_view text) {
 }
 
 }  // namespace
+
+std::optional<std::time_t> time_of(const ASN1_TIME* time) {
+    std::tm parts{};
+    if (ASN1_TIME_to_tm(time, &parts) != 1) return std::nullopt;
+    return timegm(&parts);
+}
 
 TlsContext new_context(const SSL_METHOD* method) {
     LVS_ASSERT(OPENSSL_init_ssl(OPENSSL_INIT_NO_LOAD_CONFIG, nullptr) == 1);

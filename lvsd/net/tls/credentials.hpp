@@ -6,7 +6,9 @@
 // It opens no file. An error's context says what is wrong with the text, in words that can follow "but".
 #pragma once
 
+#include <ctime>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -25,6 +27,9 @@ struct Certificate {
     // Returns OpenSSL's number for the type of the key, such as EVP_PKEY_RSA or EVP_PKEY_EC.
     [[nodiscard]] int key_type() const { return EVP_PKEY_get_base_id(key.get()); }
 };
+
+// Returns a time of a certificate in seconds since 1970. Absent: it is malformed.
+[[nodiscard]] std::optional<std::time_t> time_of(const ASN1_TIME* time);
 
 // Returns a context for TLS 1.2 and later. It ignores OpenSSL's configuration file, which no sandbox could open.
 // The result is never null: it asserts that OpenSSL succeeds.
