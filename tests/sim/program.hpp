@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The main() of a simulator: NAME [--count N] [--first SEED] [--step N] [--jobs N] [--seed SEED]
+// The main() of a simulator: NAME [--count N] [--first SEED] [--step N] [--jobs N] [--max-failures N] [--seed SEED]
 //
-// Runs N schedules, with seeds that are --step apart, on that many threads (0: one per CPU). The first that fails is run again with
-// its transcript, and the program ends with 1. --seed runs one schedule and always prints the transcript.
+// Runs N schedules, with seeds that are --step apart, on that many threads (0: one per CPU). It prints a line for each
+// that fails, and stops after --max-failures of them, by default one. The lowest is then run again with its transcript,
+// and the program ends with 1. --seed runs one schedule and always prints the transcript.
 //
 // A Simulation has the constructor (seed, with_transcript), run(), which returns what failed or "", transcript() and
 // steps().
@@ -11,9 +12,14 @@
 
 #include <fmt/core.h>
 
-#include <atomic>
+#include <algorithm>
+#include <cstdio>
 #include <cstdlib>
-#include <cstring>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
 #include <thread>
 #include <vector>
 
@@ -29,66 +35,81 @@ int replay(std::uint64_t seed) {
     return failure.empty() ? 0 : 1;
 }
 
-template <class Simulation>
-class Batch {
-public:
-    Batch(std::uint64_t first, std::uint64_t count, std::uint64_t step)
-        : next_(first), step_(step), end_(first + count * step), failed_(end_) {}
-    // Until all are done or one fails; then the seeds below it are still done, so that the lowest is found.
-    void work() {
-        for (std::uint64_t seed; (seed = next_.fetch_add(step_)) < failed_;) {
-            Simulation simulation(seed, false);
-            if (!simulation.run().empty()) note_failure(seed);
-            steps_ += simulation.steps();
-        }
-    }
-    [[nodiscard]] bool fine() const { return failed_ == end_; }
-    [[nodiscard]] std::uint64_t failed() const { return failed_; }
-    [[nodiscard]] std::uint64_t steps() const { return steps_; }
-
-private:
-    void note_failure(std::uint64_t seed) {
-        std::uint64_t lowest = failed_;
-        while (seed < lowest && !failed_.compare_exchange_weak(lowest, seed)) {
-        }
-    }
-    std::atomic<std::uint64_t> next_;
-    const std::uint64_t step_, end_;
-    std::atomic<std::uint64_t> failed_;
-    std::atomic<std::uint64_t> steps_{0};
+struct Options {
+    std::uint64_t count = 10'000, first = 1, step = 1, jobs = 1, max_failures = 1;
 };
 
 template <class Simulation>
-int run_many(const char* program, std::uint64_t first, std::uint64_t count, std::uint64_t step, unsigned jobs) {
-    if (jobs == 0) jobs = std::max(1U, std::thread::hardware_concurrency());
-    Batch<Simulation> batch(first, count, step);
+class Batch {
+public:
+    explicit Batch(const Options& options) : options_(options) {}
+
+    // Seeds begin in ascending order, and each that has begun is completed. So the lowest failure is found.
+    void work() {
+        while (const auto seed = next_seed()) {
+            Simulation simulation(*seed, false);
+            const auto failure = simulation.run();
+
+            const std::lock_guard lock(mutex_);
+            steps_ += simulation.steps();
+            if (failure.empty()) continue;
+            failed_.insert(*seed);
+            fmt::print("seed {}: {}\n", *seed, failure);
+            std::fflush(stdout);
+        }
+    }
+
+    // Call these after work() has returned on all threads.
+    [[nodiscard]] const std::set<std::uint64_t>& failed() const { return failed_; }
+    [[nodiscard]] std::string summary() const { return fmt::format("{} schedules, {} steps", begun_, steps_); }
+
+private:
+    std::optional<std::uint64_t> next_seed() {
+        const std::lock_guard lock(mutex_);
+        if (begun_ == options_.count || failed_.size() >= options_.max_failures) return std::nullopt;
+        return options_.first + begun_++ * options_.step;
+    }
+
+    const Options options_;
+    std::mutex mutex_;
+    std::uint64_t begun_ = 0, steps_ = 0;
+    std::set<std::uint64_t> failed_;
+};
+
+template <class Simulation>
+int run_many(const char* program, const Options& options) {
+    const auto jobs = options.jobs != 0 ? options.jobs : std::max(1U, std::thread::hardware_concurrency());
+    Batch<Simulation> batch(options);
     std::vector<std::thread> threads;
-    for (unsigned i = 1; i < jobs; ++i)
+    for (std::uint64_t i = 1; i < jobs; ++i)
         threads.emplace_back([&batch] { batch.work(); });
     batch.work();
     for (auto& thread : threads)
         thread.join();
-    if (batch.fine()) {
-        fmt::print("{} schedules, {} steps\n", count, batch.steps());
-        return 0;
-    }
-    (void)replay<Simulation>(batch.failed());
-    fmt::print("seed {0} fails; again with: {1} --seed {0}\n", batch.failed(), program);
+
+    fmt::print("{}\n", batch.summary());
+    if (batch.failed().empty()) return 0;
+
+    const auto lowest = *batch.failed().begin();
+    (void)replay<Simulation>(lowest);
+    fmt::print("seed {0} fails; again with: {1} --seed {0}\n", lowest, program);
     return 1;
 }
 
 template <class Simulation>
 int run_program(int argc, char** argv) {
-    std::uint64_t count = 10'000, first = 1, step = 1, jobs = 1;
+    Options options;
     for (int i = 1; i + 1 < argc; i += 2) {
+        const std::string_view name = argv[i];
         const auto value = std::strtoull(argv[i + 1], nullptr, 10);
-        if (std::strcmp(argv[i], "--seed") == 0) return replay<Simulation>(value);
-        if (std::strcmp(argv[i], "--count") == 0) count = value;
-        if (std::strcmp(argv[i], "--first") == 0) first = value;
-        if (std::strcmp(argv[i], "--step") == 0) step = std::max<std::uint64_t>(value, 1);
-        if (std::strcmp(argv[i], "--jobs") == 0) jobs = value;
+        if (name == "--seed") return replay<Simulation>(value);
+        if (name == "--count") options.count = value;
+        if (name == "--first") options.first = value;
+        if (name == "--step") options.step = std::max<std::uint64_t>(value, 1);
+        if (name == "--jobs") options.jobs = value;
+        if (name == "--max-failures") options.max_failures = std::max<std::uint64_t>(value, 1);
     }
-    return run_many<Simulation>(argv[0], first, count, step, static_cast<unsigned>(jobs));
+    return run_many<Simulation>(argv[0], options);
 }
 
 }  // namespace lvs::sim
