@@ -2,11 +2,12 @@
 #include "lvsd/cluster/heartbeat/message.hpp"
 
 #include <lvsd/cluster/heartbeat/heartbeat.pb.h>
+#include <openssl/core_names.h>
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
-#include <openssl/hmac.h>
 
 #include <algorithm>
+#include <memory>
 
 #include "lvsd/base/protobuf.hpp"
 #include "lvsd/base/wire_bytes.hpp"
@@ -66,17 +67,33 @@ constexpr std::size_t kMaxName = 72, kMaxVersion = 32, kMaxReason = 186, kMaxAle
 
 using Tag = std::array<std::uint8_t, kTagSize>;
 
+using MacContext = std::unique_ptr<EVP_MAC_CTX, Freer<EVP_MAC_CTX_free>>;
+
+MacContext new_hmac_sha256() {
+    const std::unique_ptr<EVP_MAC, Freer<EVP_MAC_free>> hmac(EVP_MAC_fetch(nullptr, "HMAC", nullptr));
+    LVS_ASSERT(hmac != nullptr);
+    MacContext context(EVP_MAC_CTX_new(hmac.get()));
+
+    std::string digest = "SHA256";
+    const std::array parameters{OSSL_PARAM_construct_utf8_string(OSSL_MAC_PARAM_DIGEST, digest.data(), 0),
+                                OSSL_PARAM_construct_end()};
+    LVS_ASSERT(context != nullptr && EVP_MAC_CTX_set_params(context.get(), parameters.data()) == 1);
+    return context;
+}
+
 // The HMAC of the message, computed with the tag field set to zero.
 Tag tag_of(std::span<const std::uint8_t> bytes, std::string_view key) {
     LVS_ASSERT(bytes.size() >= kTag + kTagSize);
-    std::vector<std::uint8_t> copy(bytes.begin(), bytes.end());
-    std::fill_n(copy.begin() + kTag, kTagSize, std::uint8_t{0});
+
+    // OpenSSL 3.0 needs longer to set up a context than to sign a message, so each thread has one.
+    thread_local const auto context = new_hmac_sha256();
+    const auto* secret = key.empty() ? "" : key.data();  // a null pointer would select the former key
+    LVS_ASSERT(EVP_MAC_init(context.get(), reinterpret_cast<const unsigned char*>(secret), key.size(), nullptr) == 1);
 
     Tag tag{};
-    unsigned size = 0;
-    const auto* done =
-        HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()), copy.data(), copy.size(), tag.data(), &size);
-    LVS_ASSERT(done != nullptr && size == kTagSize);
+    for (const auto part : {bytes.first(kTag), std::span<const std::uint8_t>(tag), bytes.subspan(kTag + kTagSize)})
+        LVS_ASSERT(EVP_MAC_update(context.get(), part.data(), part.size()) == 1);
+    LVS_ASSERT(EVP_MAC_final(context.get(), tag.data(), nullptr, tag.size()) == 1);
     return tag;
 }
 
