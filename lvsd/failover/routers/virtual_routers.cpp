@@ -51,14 +51,24 @@ bool may_be_brief(vrrp::Reason reason) {
            reason == vrrp::Reason::stopped || reason == vrrp::Reason::no_lease;
 }
 
-// The held routers under their new names. A hold of a router that is not configured waits for that name.
+// The held routers under their new names. A hold of a router that is not configured waits for that name. A director
+// that holds all its routers is drained, and so it holds the new ones, too.
 std::set<std::string> follow_routers(const std::set<std::string>& held,
                                      const std::vector<model::RouterIdentity>& before,
                                      const std::vector<model::RouterIdentity>& after) {
+    const auto is_held = [&held](const model::RouterIdentity& each) { return held.contains(each.name); };
+    const bool is_drained = !before.empty() && std::ranges::all_of(before, is_held);
+
+    // The remaining routers carry a drain on, so a removed one needs no hold of its own.
     auto waiting = held;
+    if (is_drained && !after.empty())
+        for (const auto& router : before)
+            waiting.erase(router.name);
+
     std::set<std::string> followed;
     const auto predecessors = model::predecessors(before, after);
     for (std::size_t i = 0; i < after.size(); ++i) {
+        if (is_drained) followed.insert(after[i].name);
         if (!predecessors[i]) continue;
         const auto& former = before[*predecessors[i]].name;
         if (held.contains(former)) followed.insert(after[i].name);
