@@ -139,6 +139,15 @@ void Machine::on(Time now, const Veto& input, Effects& out) {
     timers_.master_down = now + input.takeover + skew();
 }
 
+// The director may have restarted without a ranking, and then sends no veto that would end the former one.
+void Machine::expire_penalty(Time now, Effects& out) {
+    if (!policy_.veto.takes_penalty || gets_vetoes_ || now < policy_.veto_since + kRestartVeto) return;
+
+    policy_.veto.takes_penalty = false;
+    update_priority(now, out);
+    announce_again(now);
+}
+
 void Machine::on(Time now, const Yield&, Effects& out) {
     if (state_ == State::master && !is_owner()) become_backup(now, Reason::yielded, master_down(), out);
 }
@@ -171,7 +180,8 @@ Situation Machine::situation() const {
             .held = held(),
             .preempt_suspended = preempt_suspended(),
             .is_running = running_,
-            .is_ready = ready_};
+            .is_ready = ready_,
+            .takes_penalty = policy_.veto.takes_penalty};
 }
 
 // ---- grants: the witness ----------------------------------------------------------------------------------
@@ -255,8 +265,20 @@ bool Machine::take_contest(Time now) {
     return state_ == State::master;
 }
 
+// With a penalty it announces only a real takeover. A better master answers that, and so has the last word.
+void Machine::announce_takeover(Time now, Reason reason, Effects& out) {
+    if (reason == Reason::resumed && policy_.veto.takes_penalty) {
+        start_announcing(now, config_.garp_repeat.count + 1);
+        return;
+    }
+
+    out.add(Announce{});
+    start_announcing(now, 1);
+}
+
 void Machine::on_announce_due(Time now, Effects& out) {
-    out.add(Announce{.is_repeat = announce_step_ > 0 && !contested_});
+    const bool is_refresh = announce_step_ > config_.garp_repeat.count;
+    if (!is_refresh || !policy_.veto.takes_penalty) out.add(Announce{.is_repeat = announce_step_ > 0 && !contested_});
     start_announcing(now, announce_step_ + 1);
 }
 
@@ -303,6 +325,7 @@ Role Machine::role() const {
             .preempt_suspended = preempt_suspended(),
             .takeover_veto = mark(last_ < policy_.takeover_veto_end()),
             .preemption_veto = mark(policy_.vetoes_preemption(last_)),
+            .penalty = mark(policy_.veto.takes_penalty),
             .last_sent = last_sent_,
             .interval = state_ == State::master ? sent_interval_ : master_interval_,
             .master = master_,
@@ -322,6 +345,9 @@ void Machine::resume(Time now, const IpAddress& source, const Role& role, Effect
     running_ = true;
     source_ = source;
     policy_.overrides.preempt_suspended = role.preempt_suspended;
+    policy_.veto_since = now;
+    policy_.veto.takes_penalty = role.penalty == Role::kVetoed;
+    priority_ = effective_priority();
     counters_.became_master = role.became_master;
 
     if (role.state == State::backup || held()) {
@@ -331,7 +357,6 @@ void Machine::resume(Time now, const IpAddress& source, const Role& role, Effect
         master_priority_ = role.master_priority;
 
         policy_.lower_since = role.lower_since;
-        policy_.veto_since = now;
         if (role.takeover_veto == Role::kVetoed) policy_.veto.takeover = kRestartVeto;
         if (role.preemption_veto == Role::kVetoed) policy_.veto.preemption = kRestartVeto;
         return;

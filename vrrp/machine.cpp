@@ -51,9 +51,10 @@ void Machine::advance(Time now, Effects& out) {
     LVS_ASSERT(now >= last_);
     last_ = now;
 
-    // lvsd: the two other deadlines.
+    // lvsd: the two other deadlines, and a penalty that nobody has confirmed.
     if (state_ == State::backup && now >= overdue_at_) adverts_ = Adverts::overdue;
     obey_grant(now, out);
+    expire_penalty(now, out);
 
     if (now >= timers_.startup)
         enter_election(now, out);
@@ -73,6 +74,7 @@ void Machine::handle(Time now, const Input& input, Effects& out) {
     if (has_stalled(now) && !std::holds_alternative<Stop>(input)) listen_first(now, out);
     std::visit([&](const auto& one) { on(now, one, out); }, input);
     obey_grant(now, out);
+    expire_penalty(now, out);
 }
 
 // ---- (6.4.1) Initialize -----------------------------------------------------------------------------------
@@ -253,8 +255,7 @@ void Machine::become_master(Time now, Reason reason, Effects& out) {
 
     send(now, priority_.value(), out);
     out.add(AddAddresses{});
-    out.add(Announce{});
-    start_announcing(now, 1);
+    announce_takeover(now, reason, out);
     out.add(StateChanged{from, state_, reason});
 }
 

@@ -450,8 +450,9 @@ struct Situation {
     std::uint8_t priority = 0;
     Duration interval{};  // the master's
     bool held = false, preempt_suspended = false;
-    bool is_running = false;  // also during its startup delay
-    bool is_ready = false;    // it waits for Promote or for a Grant
+    bool is_running = false;     // also during its startup delay
+    bool is_ready = false;       // it waits for Promote or for a Grant
+    bool takes_penalty = false;  // as in its Veto, which may be that of the former process
     friend bool operator==(const Situation&, const Situation&) = default;
 };
 
@@ -521,7 +522,7 @@ struct Role {
     bool preempt_suspended = false;
     // Older versions have padding here, so only this unlikely value means that a veto is in force.
     static constexpr std::uint16_t kVetoed = 0x9e37;
-    std::uint16_t takeover_veto = 0, preemption_veto = 0;
+    std::uint16_t takeover_veto = 0, preemption_veto = 0, penalty = 0;
     Time last_sent{};     // only for a master
     Duration interval{};  // the interval in the master's last advert
     std::optional<IpAddress> master{};
@@ -719,11 +720,13 @@ private:
     [[nodiscard]] bool postpone_takeover(Time now);
     void become_ready(Effects& out);
     void obey_grant(Time now, Effects& out);
+    void expire_penalty(Time now, Effects& out);
     void fall_silent(Time now, Effects& out);
     void expect_advert(Time now, Adverts adverts, Duration interval);
     void listen_first(Time now, Effects& out);
     void note_contest(Time now);
     void on_announce_due(Time now, Effects& out);
+    void announce_takeover(Time now, Reason reason, Effects& out);
     void start_announcing(Time now, std::size_t step);
     [[nodiscard]] Duration announced_at(std::size_t step) const;
     [[nodiscard]] Priority effective_priority() const;

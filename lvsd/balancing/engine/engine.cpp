@@ -152,6 +152,11 @@ std::optional<Time> Engine::deadline() const {
 std::uint64_t Engine::generation() const {
     return impl_->generation;
 }
+
+std::uint64_t Engine::run_generation() const {
+    return impl_->generation + impl_->transitions;
+}
+
 bool Engine::has_drains() const {
     return !impl_->draining.empty();
 }

@@ -520,6 +520,9 @@ public:
     // Rises whenever the state or the weight of a server may have changed.
     [[nodiscard]] std::uint64_t generation() const;
 
+    // Rises with generation(), and whenever is_in_transition() changes for a check.
+    [[nodiscard]] std::uint64_t run_generation() const;
+
     // Returns the IPVS table that the kernel should have now, including via entries and removed services that drain.
     [[nodiscard]] const ipvs::Table& desired() const;
 
@@ -548,6 +551,10 @@ public:
 
     // Returns the time from the check's first failed run to its verdict "down". It is 0 for a check that is not down.
     [[nodiscard]] Duration fell_after(CheckId id) const;
+
+    // Returns whether the check's last run contradicts its verdict, so that `fall` or `rise` is being counted. It
+    // returns false for an unknown id.
+    [[nodiscard]] bool is_in_transition(CheckId id) const;
 
     // Returns whether the check has had a verdict, even an assumed one. It returns false for an unknown id.
     [[nodiscard]] bool has_verdict(CheckId id) const;

@@ -72,6 +72,11 @@ bool has_just_failed(const CheckSlot& slot) {
            !is_obstacle(slot.finding.condition);
 }
 
+bool contradicts_verdict(const CheckSlot& slot) {
+    if (slot.state == Health::up) return has_just_failed(slot);
+    return slot.state == Health::down && slot.last_run && slot.last_run->passed;
+}
+
 }  // namespace
 
 // ---- one check, one server --------------------------------------------------------------------------------
@@ -248,11 +253,13 @@ void Engine::Impl::note_run(Time now, CheckId id, const Run& run, Changes& out) 
 
     auto& slot = known->second;
     const bool had_failed = has_just_failed(slot);
+    const bool was_in_transition = contradicts_verdict(slot);
     const auto before = slot.state;
     if (slot.finding.condition == ServerCondition::donor) slot.state = run.passed ? Health::up : Health::down;
     slot.last_run = run;
     slot.failing_since = run.passed ? std::nullopt : std::optional(slot.failing_since.value_or(run.began));
     slot.found = std::max(slot.found, run.began);
+    if (contradicts_verdict(slot) != was_in_transition) ++transitions;
 
     for (const auto& [user, service] : slot.users) {
         const auto& status = service->status.servers[user.second];
@@ -265,6 +272,11 @@ void Engine::Impl::note_run(Time now, CheckId id, const Run& run, Changes& out) 
         }
         close_spared(now, *service, user.second, out);
     }
+}
+
+bool Engine::is_in_transition(CheckId id) const {
+    const auto found = impl_->slots.find(id);
+    return found != impl_->slots.end() && contradicts_verdict(found->second);
 }
 
 std::vector<CheckId> Engine::take_urgent_checks() {

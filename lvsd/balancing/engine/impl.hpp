@@ -385,6 +385,7 @@ struct EngineState {
     ipvs::Table desired;
     Keys dirty;
     std::uint64_t generation = 0;
+    std::uint64_t transitions = 0;  // how often a run has changed Engine::is_in_transition()
     // From the former lvsd, until the first configuration.
     ipvs::Table seen;
     std::vector<KnownService> former_services;

@@ -53,7 +53,7 @@ struct Stance {
     std::string unserved{};             // bit i: pool i (modulo 8 * kMaxUnserved) has no server; no zeros at the end
     std::uint8_t priority = 0;
     std::uint8_t handicap = 0;  // the priority that it has lost by trackers and penalties
-    bool preempts = false;      // it has `preempt`, and its `preempt_delay` is over
+    bool preempts = false;      // it has `preempt`, has settled, and its `preempt_delay` is over
     Restraint restraint = Restraint::none;
 
     // The hand-over. Directors are named by their Report::id, and 0 is none.
@@ -62,13 +62,17 @@ struct Stance {
     bool has_claimed = false;     // as the master, it has made the cloud send it the clients
 
     // It can neither serve nor talk with another director. The others leave it to VRRP, and do not rank it.
-    bool is_stranded = false;
+    bool is_isolated = false;
 
     // The search for a cut.
     bool misses_adverts = false;
     bool is_missed = false;          // a master's answer to `misses_adverts`
     std::uint64_t cuts = 0;          // bit i: the network of election i (modulo 64) may be cut
     std::vector<IpAddress> hints{};  // neighbors on the first of those networks; a backup may know no client
+
+    // Returns its priority with all trackers up, and without a penalty.
+    [[nodiscard]] int best_priority() const { return priority + handicap; }
+
     friend bool operator==(const Stance&, const Stance&) = default;
 };
 
@@ -84,6 +88,10 @@ struct Partner {  // another director
     std::set<IpAddress> addresses{};
     std::map<std::uint64_t, Stance> stances{};  // by group; none while they do not arrive
     Way way = Way::direct;
+
+    // Returns whether its messages arrive, although for some time it has got none of ours.
+    [[nodiscard]] bool is_deaf() const { return working.empty() && !lost.empty(); }
+
     friend bool operator==(const Partner&, const Partner&) = default;
 };
 

@@ -149,12 +149,16 @@ void Channel::send_ballot(const Ballot& ballot, Effects& out) {
     message.kind = Kind::vote;
     message.vote = ballot.vote;
 
+    // A director that we do not hear would bind itself by a promise that never arrives.
+    const bool only_asks = ballot.vote.kind == Vote::Kind::request && ballot.vote.standing != Standing::serving;
+
     for (std::span rest(ballot.vote.addresses); !rest.empty(); rest = rest.subspan(message.vote.addresses.size())) {
         const auto part = rest.first(std::min(rest.size(), kAddressesPerVote));
         message.vote.addresses.assign(part.begin(), part.end());
         for (const auto& known : known_) {
             const bool is_receiver = ballot.director == 0 || ballot.director == known.member.last_report.id;
             if (known.session == 0 || !is_receiver) continue;
+            if (only_asks && known.member.state == PeerState::gone) continue;
 
             message.to = known.session;
             for (const auto& path : known.member.paths)

@@ -68,7 +68,7 @@ Deadline Claims::Claim::next_run() const {
 }
 
 ClaimResult Claims::Claim::result() const {
-    if (!error.empty()) return ClaimResult::failed;
+    if (!error.empty()) return has_had_rival ? ClaimResult::lost : ClaimResult::failed;
 
     const bool is_taking = run && (run->reason == ClaimReason::master || run->reason == ClaimReason::other_master);
     return needed || is_taking ? ClaimResult::pending : ClaimResult::succeeded;
@@ -80,7 +80,10 @@ void Claims::on_event(const vrrp::Event& event) {
     if (router == routers.end() || router->claim.empty() || event.is_of_removed) return;
     if (event.family != claiming_family(*router)) return;
 
-    if (event.kind == vrrp::Event::Kind::contest) claims_[event.router].on_contest();
+    if (event.kind == vrrp::Event::Kind::contest) {
+        claims_[event.router].on_contest();
+        claims_[event.router].has_had_rival = true;
+    }
     if (event.kind != vrrp::Event::Kind::state || event.reason == vrrp::Reason::resumed) return;
 
     auto& claim = claims_[event.router];
@@ -92,10 +95,17 @@ void Claims::on_event(const vrrp::Event& event) {
 void Claims::on_partners(const heartbeat::Partners& partners) {
     const auto before = std::exchange(absent_, {});
     for (const auto& partner : partners.list)
-        if (partner.state == model::PeerState::gone) absent_.insert(partner.name);
-    if (std::ranges::includes(absent_, before)) return;
-    for (auto& [router, claim] : claims_)
-        claim.on_contest();
+        if (partner.state == model::PeerState::gone || partner.is_deaf()) absent_.insert(partner.name);
+
+    const bool has_returned = !std::ranges::includes(absent_, before);
+    const bool has_newcomer = partners.list.size() > partners_;
+    partners_ = partners.list.size();
+
+    // A contest ends when the two can talk, so its last claim must not wait.
+    for (auto& [router, claim] : claims_) {
+        if (has_returned) claim.on_contest();
+        if (has_returned || has_newcomer) claim.pause = {};
+    }
 }
 
 void Claims::on_end(Time now, const ClaimEnded& ended) {
@@ -114,6 +124,7 @@ void Claims::on_end(Time now, const ClaimEnded& ended) {
     claim.ended = now;
     claim.error = has_failed ? "the program " + to_string(ended.end) : "";
     if (has_failed && !claim.needed) claim.needed = reason;
+    if (!claim.needed) claim.has_had_rival = false;
     const bool has_settled = !claim.needed && claim.confirmations == 0;
     claim.pause = has_settled ? Duration{} : std::clamp(2 * claim.pause, kMinClaimPause, kMaxClaimPause);
 }

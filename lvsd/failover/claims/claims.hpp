@@ -30,10 +30,10 @@ public:
     // without `claim`, and the IPv6 events of a router that has IPv4, too.
     void on_event(const vrrp::Event& event);
 
-    // Asks for another run of every claim if a director that was gone is no longer so.
+    // Asks for another run of every claim if a director that was gone or deaf is no longer so.
     void on_partners(const heartbeat::Partners& partners);
 
-    // Records the result of a run; a failed one is repeated after 1 to 8 s. Emits an event, except for a repeated
+    // Records the result of a run; a failed one is repeated after 1 to 4 s. Emits an event, except for a repeated
     // failure or a routine refresh. Ignores a run that is no longer desired.
     void on_end(Time now, const ClaimEnded& ended);
 
@@ -71,6 +71,7 @@ private:
         Time ended{};         // the last run
         Duration pause{};     // after it; it doubles until the claim has settled, because providers limit the rate
         std::string error{};  // why the last run failed; empty: it did not
+        bool has_had_rival = false;  // a second master, since the last run that succeeded
 
         void on_contest();
         [[nodiscard]] Deadline next_run() const;
@@ -82,7 +83,8 @@ private:
     Output& out_;
     DesiredClaims& own_;
     std::map<std::string, Claim> claims_;  // by router; only masters have one
-    std::set<std::string> absent_;         // directors that the cluster link has lost
+    std::set<std::string> absent_;         // directors with which this one cannot talk
+    std::size_t partners_ = 0;             // how many directors the cluster link knows
     std::uint64_t runs_ = 0;
     Versioned<std::map<std::string, ClaimResult>> results_;
 };

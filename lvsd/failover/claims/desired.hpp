@@ -16,6 +16,7 @@ enum class ClaimResult : std::uint8_t {
     succeeded,  // after the last sign of another master
     pending,
     failed,
+    lost,  // it has failed, and the adverts of a second master have arrived since its last success
 };
 
 struct DesiredClaims {

@@ -4,6 +4,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "lvsd/base/messages.hpp"
@@ -20,6 +21,10 @@ const Candidate* find_place(const Ranking& ranking, cluster::DirectorId id) {
     return found == ranking.end() ? nullptr : &*found;
 }
 
+bool is_isolated(const heartbeat::Partner& partner) {
+    return std::ranges::any_of(partner.stances | std::views::values, &heartbeat::Stance::is_isolated);
+}
+
 bool is_due(const Succession& succession) {
     return succession.handover() && succession.handover()->wait == Duration{};
 }
@@ -33,8 +38,10 @@ bool drains(const Succession& succession) {
 }
 
 // Until then another director's view of the same fault may still differ.
-Duration longest_lag(const PoolHealth& health) {
+Duration time_to_agree(Element element, const PoolHealth& health) {
     Duration longest = heartbeat::kSilence;
+    if (element != Element::servers) return longest;
+
     for (const auto& [pool, lag] : health.lags)
         longest = std::max(longest, lag.usual);
     return longest;
@@ -72,7 +79,7 @@ std::uint64_t Mastership::sources() const {
 
 Deadline Mastership::deadline() const {
     if (decided_.is_behind(sources())) return kAtOnce;
-    const bool is_stale = !groups_.empty() && judged_.is_behind(engine_.generation());
+    const bool is_stale = !groups_.empty() && judged_.is_behind(engine_.run_generation());
     return earliest({next_decision_, is_stale ? Deadline(next_judgement_) : std::nullopt});
 }
 
@@ -83,9 +90,9 @@ void Mastership::derive(Time now) {
     const bool is_new = configured_.catch_up(is_on() ? config_.generation() : 0);
     if (is_new) configure(now);
 
-    const bool must_judge = is_new || (now >= next_judgement_ && judged_.is_behind(engine_.generation()));
+    const bool must_judge = is_new || (now >= next_judgement_ && judged_.is_behind(engine_.run_generation()));
     if (must_judge) {
-        judged_.catch_up(engine_.generation());
+        judged_.catch_up(engine_.run_generation());
         next_judgement_ = now + kJudgementGap;
         for (auto& group : groups_)
             group.health = pool_health_of(group.config, engine_);
@@ -133,10 +140,11 @@ std::vector<Succession::Other> Mastership::others_in(const Group& group) const {
         if (found == partner.stances.end()) found = std::ranges::find_if(partner.stances, is_renumbered);
         if (found == partner.stances.end()) return;
 
-        const bool is_left_to_vrrp = found->second.is_stranded && partner.way != heartbeat::Way::witness;
+        // A director that writes to etcd can talk again, although its stance may not say so yet.
+        const bool is_in_witness = std::ranges::count(witness_.partners(), partner.id, &heartbeat::Partner::id) != 0;
+        const bool is_ranked = !found->second.is_isolated || is_in_witness;
         const auto is_same = [&partner](const Succession::Other& each) { return each.partner.id == partner.id; };
-        if (!is_left_to_vrrp && std::ranges::none_of(others, is_same))
-            others.push_back({partner, found->second, last_seen});
+        if (is_ranked && std::ranges::none_of(others, is_same)) others.push_back({partner, found->second, last_seen});
     };
 
     for (const auto& partner : partners_.value)
@@ -228,7 +236,13 @@ void Mastership::yield(Time now, Group& group) {
 std::string Mastership::objection_to_switchover() const {
     for (const auto& group : groups_) {
         const auto& ranking = group.succession.ranking();
-        if (!group.succession.stance().is_master || ranking.size() < 2) continue;
+        if (!group.succession.stance().is_master) continue;
+
+        if (ranking.size() < 2) {
+            const auto isolated = std::ranges::find_if(partners_.value, is_isolated);
+            if (isolated != partners_.value.end()) return isolated->name + " hears no director, and cannot serve";
+            continue;
+        }
 
         const auto& own = *find_place(ranking, cluster_.replica().id());
         const auto& best = &own == &ranking[0] ? ranking[1] : ranking[0];
@@ -333,7 +347,8 @@ void Mastership::show(Time now) {
         if (own.stance.is_master || master == nullptr || own.score > master->score) continue;
 
         using enum heartbeat::Restraint;
-        const bool is_lasting = succession.worse_since() && now >= *succession.worse_since() + longest_lag(health);
+        const auto wait = time_to_agree(deciding_element(own.score, master->score), health);
+        const bool is_lasting = succession.worse_since() && now >= *succession.worse_since() + wait;
         const auto why = why_not_ready(own, *master, config);
         if (!why.empty() && (is_lasting || own.stance.restraint == no_witness)) not_ready_reason = "it " + why;
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <ranges>
 #include <set>
 
 #include "lvsd/failover/routers/router_groups.hpp"
@@ -14,13 +15,8 @@ namespace {
 using heartbeat::Restraint;
 using heartbeat::Stance;
 
-// The priority with all trackers up.
-int best_priority(const Stance& stance) {
-    return stance.priority + stance.handicap;
-}
-
 bool has_penalty(const Stance& stance) {
-    return stance.priority <= vrrp::kMaxPenalizedPriority && best_priority(stance) > vrrp::kMaxPenalizedPriority;
+    return stance.priority <= vrrp::kMaxPenalizedPriority && stance.best_priority() > vrrp::kMaxPenalizedPriority;
 }
 
 // A restraint gives the master the lead of the higher priority. So it delays a return, but not an escape from a fault.
@@ -32,7 +28,7 @@ bool displaces(const Stance& backup, const Stance& master) {
 
     if (backup.restraint == Restraint::none) return backup.priority > master.priority;
 
-    const int lead = std::abs(best_priority(backup) - best_priority(master));
+    const int lead = std::abs(backup.best_priority() - master.best_priority());
     return master.handicap - backup.handicap > lead;
 }
 
@@ -46,12 +42,13 @@ Score score_of(const Candidate& candidate, const std::vector<Candidate>& all) {
     const auto& stance = candidate.stance;
 
     std::set<std::size_t> lacking;
-    bool may_displace = false;
-    for (const auto& other : all) {
+    for (const auto& other : all)
         for (const auto pool : lacking_pools(stance, other.stance))
             lacking.insert(pool);
-        if (other.stance.is_master && displaces(stance, other.stance)) may_displace = true;
-    }
+
+    auto masters = all | std::views::transform(&Candidate::stance) | std::views::filter(&Stance::is_master);
+    const auto is_displaced = [&stance](const Stance& master) { return displaces(stance, master); };
+    const bool may_displace = !masters.empty() && std::ranges::all_of(masters, is_displaced);
 
     const bool is_fit = stance.restraint < Restraint::failed_claim;
     return {.may_hold = stance.may_hold,

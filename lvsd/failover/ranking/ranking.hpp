@@ -19,7 +19,7 @@ enum class Element : std::uint8_t { may_hold, clients, self_check, claim, server
 
 // A greater score is better, and the first element that differs decides.
 struct Score {
-    // In this order: it may displace the master; it is the master; it is fit to follow one; its priority; its id.
+    // In this order: it may displace every master; it is the master; it is fit to follow one; its priority; its id.
     using Preference = std::tuple<bool, bool, bool, std::uint8_t, std::uint64_t>;
 
     bool may_hold = false;

@@ -15,12 +15,12 @@ using heartbeat::Restraint;
 using heartbeat::Way;
 using vrrp::Adverts;
 
-constexpr Duration kInFlight = std::chrono::milliseconds(100);      // a word that arrives sooner may be a last word
+constexpr Duration kInFlight = std::chrono::milliseconds(100);      // a stance that arrives sooner may be the last one
 constexpr Duration kConfirmation = std::chrono::milliseconds(300);  // longer than a round of probes
-constexpr Duration kLostWord = heartbeat::kInterval * 7 / 4;        // a longer gap between two words shows a loss
-constexpr Duration kStranding = std::chrono::milliseconds(1500);    // VRRP outlasts a shorter loss of the network
-constexpr Duration kFirstListen = std::chrono::seconds(3);          // until a new lvsd has heard the master
-constexpr Duration kSettling = std::chrono::seconds(3);             // until a backup has noticed every cut
+constexpr Duration kLostStance = heartbeat::kInterval * 7 / 4;      // a longer gap between two stances shows a loss
+constexpr Duration kShortIsolation = std::chrono::milliseconds(2250);  // two probes of the gateway; VRRP outlasts it
+constexpr Duration kFirstListen = std::chrono::seconds(3);             // until a new lvsd has heard the master
+constexpr Duration kSettling = std::chrono::seconds(3);                // until a backup has noticed every cut
 constexpr Duration kClaimMemory = std::chrono::minutes(1);  // at the latest then a failed claim is worth another try
 constexpr Duration kHoldDownMemory = std::chrono::hours(1);
 constexpr std::uint64_t kAllElections = UINT64_MAX;
@@ -32,9 +32,16 @@ std::uint64_t elections_on(const RouterGroup& group, const std::set<std::string>
     return bits;
 }
 
-const Succession::Other* other_master(const Succession::Facts& facts) {
-    const auto found = std::ranges::find_if(facts.others, [](const auto& each) { return each.stance.is_master; });
-    return found == facts.others.end() ? nullptr : &*found;
+// With two other masters, a director stays with the one that it follows.
+const Succession::Other* other_master(const Succession::Facts& facts, cluster::DirectorId followed) {
+    const Succession::Other* master = nullptr;
+    for (const auto& other : facts.others)
+        if (other.stance.is_master && (master == nullptr || other.partner.id == followed)) master = &other;
+    return master;
+}
+
+bool is_penalized(const Succession::Facts& facts) {
+    return std::ranges::any_of(facts.routers, [](const RouterSituation& each) { return each.machine.takes_penalty; });
 }
 
 // With a witness, a new lvsd is bound by whatever the former one may have promised.
@@ -47,12 +54,16 @@ Duration settling_time(const Succession::Facts& facts) {
 void Succession::update(Time now, const Facts& facts) {
     const bool was_master = own_.is_master;
     const bool could_hold = own_.may_hold;
+    const bool was_cut = is_cut();
     read_routers(now, facts);
-    if (own_.may_hold && !could_hold && own_.master != 0) met_master_ = now;
-
     read_claim(now, facts);
     find_cuts(facts);
     read_reach(facts);
+
+    // One fault may have hidden another one.
+    const bool has_recovered = (own_.may_hold && !could_hold) || (was_cut && !is_cut());
+    if (has_recovered && own_.master != 0) met_master_ = now;
+
     follow_master(now, facts);
     accept_handover(now, facts);
     update_ranking(now, facts);
@@ -60,7 +71,7 @@ void Succession::update(Time now, const Facts& facts) {
     if (was_master && !own_.is_master) on_stepped_down(now);
     plan_handover(now, facts);
     defer_to_master(now, facts);
-    update_stranding(now, facts);
+    update_isolation(now, facts);
     veto_ = veto_of(now, facts);
 
     const bool is_settled = own_.is_master ? own_.master == 0 : adverts_ == Adverts::arrive || facts.others.empty();
@@ -69,10 +80,11 @@ void Succession::update(Time now, const Facts& facts) {
 }
 
 bool Succession::has_running_timer(Time now, const Facts& facts) const {
-    const Time end =
-        std::max({begun_ + kFirstListen, met_master_ + settling_time(facts), held_down_until_, defers_until_});
+    const Time end = std::max(
+        {begun_ + kFirstListen, penalty_until_, met_master_ + settling_time(facts), held_down_until_, defers_until_});
     const bool awaits_preempt_delay = outranks_since_ && facts.group.preempts && !own_.preempts;
-    return now < end || awaits_preempt_delay || own_.claim_fails || worse_since_ || helpless_since_;
+    const bool awaits_isolation = isolated_since_ && !own_.is_isolated;
+    return now < end || awaits_preempt_delay || awaits_isolation || own_.claim_fails || worse_since_;
 }
 
 // ---- the stance -------------------------------------------------------------------------------------------
@@ -127,12 +139,16 @@ void Succession::read_claim(Time now, const Facts& facts) {
     own_.has_claimed = own_.is_master && facts.claim == ClaimResult::succeeded;
     const auto has_claimed = [](const Other& each) { return each.stance.has_claimed; };
     if (own_.has_claimed) has_address_in_cloud_ = true;
-    if (std::ranges::any_of(facts.others, has_claimed)) has_address_in_cloud_ = false;
+    if (std::ranges::any_of(facts.others, has_claimed) || facts.claim == ClaimResult::lost)
+        has_address_in_cloud_ = false;
 
-    if (own_.has_claimed || !facts.group.has_claim) claim_failed_.reset();
-    if (own_.is_master && facts.claim == ClaimResult::failed && !has_address_in_cloud_) claim_failed_ = now;
+    const bool has_failed = facts.claim >= ClaimResult::failed;
+    if (own_.is_master && has_failed && !has_address_in_cloud_) claim_failed_ = now;
 
-    const bool is_trying = own_.is_master && own_.successor == 0 && facts.claim != ClaimResult::failed;
+    // A failure during an isolation says nothing about the next claim.
+    if (own_.has_claimed || !facts.group.has_claim || is_penalized(facts)) claim_failed_.reset();
+
+    const bool is_trying = own_.is_master && own_.successor == 0 && !has_failed;
     const auto memory = std::clamp(hold_down_, kFirstHoldDown, kClaimMemory);
     own_.claim_fails = claim_failed_ && now < *claim_failed_ + memory && !is_trying;
 }
@@ -173,18 +189,22 @@ void Succession::read_reach(const Facts& facts) {
 }
 
 void Succession::follow_master(Time now, const Facts& facts) {
-    const auto* master = other_master(facts);
+    const auto* master = other_master(facts, own_.master);
     const auto before = std::exchange(own_.master, master != nullptr ? master->partner.id : 0);
     if (own_.master != before) met_master_ = now;
     if (master != nullptr || own_.is_master) knows_master_ = true;
-    if (master != nullptr)
-        master_shows_penalty_ = master->stance.priority + master->stance.handicap > vrrp::kMaxPenalizedPriority;
+    if (master != nullptr) master_shows_penalty_ = master->stance.best_priority() > vrrp::kMaxPenalizedPriority;
 
     // `preempt_delay` runs while this director could preempt.
     const bool is_backup = master != nullptr && own_.may_hold && !own_.is_master;
     const bool outranks = is_backup && own_.priority > master->stance.priority;
     outranks_since_ = outranks ? outranks_since_.value_or(now) : std::optional<Time>();
-    own_.preempts = facts.group.preempts && now >= outranks_since_.value_or(now) + facts.group.preempt_delay;
+    const bool has_waited = now >= outranks_since_.value_or(now) + facts.group.preempt_delay;
+    own_.preempts = facts.group.preempts && has_waited && (own_.is_master || !is_settling(now, facts));
+}
+
+bool Succession::is_settling(Time now, const Facts& facts) const {
+    return now < met_master_ + settling_time(facts);
 }
 
 Restraint Succession::restraint(Time now, const Facts& facts) const {
@@ -194,10 +214,10 @@ Restraint Succession::restraint(Time now, const Facts& facts) const {
     if (own_.is_master ? facts.is_behind : facts.is_stale) return Restraint::old_configuration;
 
     if (claim_failed_) return Restraint::failed_claim;
-    if (is_apart_ || own_.misses_adverts) return Restraint::cut;
+    if (is_cut()) return Restraint::cut;
     if (now < held_down_until_) return Restraint::hold_down;
     if (has_switched_over_) return Restraint::switchover;
-    return now < met_master_ + settling_time(facts) ? Restraint::settling : Restraint::none;
+    return is_settling(now, facts) ? Restraint::settling : Restraint::none;
 }
 
 // ---- the ranking ------------------------------------------------------------------------------------------
@@ -257,7 +277,7 @@ Duration Succession::time_to_confirm(const Facts& facts, const Candidate& succes
         if (!is_unserved(own_.unserved, pool) || is_unserved(successor.stance.unserved, pool)) continue;
 
         // A later plan comes from a change at the successor, such as a repair that our checks have yet to see.
-        const bool follows_fall = plan_->planned < pools_changed_ + lag.usual;
+        const bool follows_fall = plan_->planned <= pools_changed_;
         const auto wait = follows_fall ? lag.after_fall : lag.usual;
         shortest = std::min(shortest.value_or(wait), wait);
     }
@@ -281,22 +301,22 @@ void Succession::plan_handover(Time now, const Facts& facts) {
 
     const auto reason = deciding_element(own_place().score, successor->score);
     const auto is_successor = [successor](const Other& each) { return each.partner.id == successor->id; };
-    const auto& [partner, stance, last_word] = *std::ranges::find_if(facts.others, is_successor);
+    const auto& [partner, stance, last_seen] = *std::ranges::find_if(facts.others, is_successor);
     if (!plan_ || plan_->successor != successor->id || plan_->reason != reason) plan_ = {successor->id, reason, now};
 
     // The successor may have failed. Or the network has paused, and the two find their neighbors again at different
-    // times. The words through a slow etcd are always late.
-    if (now > last_word + kLostWord && partner.way != Way::witness) plan_->missed = now;
+    // times. The stances through a slow etcd are always late.
+    if (now > last_seen + kLostStance && partner.way != Way::witness) plan_->missed = now;
 
-    // Only a later word of the successor confirms the reason.
+    // Only a later stance of the successor confirms the reason.
     const auto confirmation = time_to_confirm(facts, *successor);
     const auto certain = std::max(plan_->planned + confirmation, plan_->missed + kConfirmation);
-    plan_->wait = std::max(certain - std::max(last_word, plan_->planned), Duration{});
+    plan_->wait = std::max(certain - std::max(last_seen, plan_->planned), Duration{});
 }
 
 // A director that can talk with no other one cannot name a successor. Its adverts may still go out, so it says by its
 // priority that it cannot serve. That costs nothing if the others are dead.
-void Succession::update_stranding(Time now, const Facts& facts) {
+void Succession::update_isolation(Time now, const Facts& facts) {
     const auto answers = [](const heartbeat::Partner& each) { return !each.working.empty(); };
     const auto is_in_witness = [](const Other& each) { return each.partner.way == Way::witness; };
     const bool can_talk =
@@ -307,14 +327,24 @@ void Succession::update_stranding(Time now, const Facts& facts) {
     const bool cannot_serve = lacks_gateway || facts.health.are_all_down;
 
     if (!is_alone || !cannot_serve)
-        helpless_since_.reset();
-    else if (!helpless_since_ || facts.awaits_restart)
-        helpless_since_ = now;
-    own_.is_stranded = helpless_since_ && now >= *helpless_since_ + kStranding;
+        isolated_since_.reset();
+    else if (!isolated_since_ || facts.awaits_restart)
+        isolated_since_ = now;
 
-    // After the repair it must not displace the master that has served meanwhile.
+    // Only a master that could lose its address by it waits.
+    const bool is_patient = own_.is_master && !is_penalized(facts);
+    const bool was_isolated = own_.is_isolated;
+    own_.is_isolated = isolated_since_ && (!is_patient || now >= *isolated_since_ + kShortIsolation);
+    if (was_isolated && !own_.is_isolated) penalty_until_ = now + heartbeat::kSilence;
+}
+
+// After a repair or a restart it must not displace the master that has served meanwhile, and must first hear that one.
+bool Succession::takes_penalty(Time now, const Facts& facts) const {
     const bool is_second_master = own_.is_master && own_.master != 0;
-    takes_penalty_ = own_.is_stranded || (takes_penalty_ && is_second_master);
+    const auto follows_us = [this](const Other& each) { return each.stance.master == id_; };
+    const bool is_followed = !facts.others.empty() && std::ranges::all_of(facts.others, follows_us);
+    const bool is_listening = !is_followed && now < std::max(penalty_until_, begun_ + kFirstListen);
+    return own_.is_isolated || (is_penalized(facts) && (is_second_master || is_listening));
 }
 
 void Succession::yield(Time now) {
@@ -328,6 +358,9 @@ void Succession::on_stepped_down(Time now) {
     const bool is_for_good = !own_.may_hold || has_switched_over_;
     const auto* successor = best_successor();
     if (is_for_good && own_.successor == 0 && successor != nullptr) name_successor(now, successor->id);
+
+    // A master that has displaced this one may have claimed the addresses long ago.
+    if (own_.successor == 0) has_address_in_cloud_ = false;
 }
 
 void Succession::name_successor(Time now, cluster::DirectorId successor) {
@@ -336,7 +369,7 @@ void Succession::name_successor(Time now, cluster::DirectorId successor) {
     met_master_ = now;
 
     defers_to_ = successor;
-    last_word_ = now;
+    master_seen_ = now;
     defers_until_ = now + patience_;
 }
 
@@ -371,39 +404,40 @@ void Succession::defer_to_master(Time now, const Facts& facts) {
     // The warden of a master that restarts has no cluster link.
     const auto former = std::ranges::find(facts.partners, defers_to_, &heartbeat::Partner::id);
     if (former != facts.partners.end() && former->state == heartbeat::PeerState::stopped && now < defers_until_)
-        defers_until_ = last_word_ + (former->is_restarting ? facts.restart_lease : Duration{});
+        defers_until_ = master_seen_ + (former->is_restarting ? facts.restart_lease : Duration{});
 
     for (const auto& [partner, stance, last_seen] : facts.others) {
         const bool has_resigned = partner.id == defers_to_ && !stance.is_master && stance.successor == 0;
         if (has_resigned && !has_named) defers_until_ = {};
     }
 
-    // Only a word from after the last advert shows that the master lives. etcd repeats the words of a dead one, so
-    // these count for a shorter time.
+    // Only a stance from after the last advert shows that the master lives. etcd repeats the stance of a dead one,
+    // so these count for a shorter time.
     for (const auto& [partner, stance, last_seen] : facts.others) {
-        const bool is_late_word = last_seen >= adverts_since_ + (stance.is_missed ? Duration{} : kInFlight);
-        if (!stance.is_master || (adverts_ == Adverts::overdue && !is_late_word)) continue;
+        const bool is_after_adverts = last_seen >= adverts_since_ + (stance.is_missed ? Duration{} : kInFlight);
+        if (!stance.is_master || (adverts_ == Adverts::overdue && !is_after_adverts)) continue;
 
         defers_to_ = partner.id;
-        last_word_ = last_seen;
+        master_seen_ = last_seen;
         defers_until_ = last_seen + (partner.way == Way::witness ? heartbeat::kSilence : patience_);
     }
 }
 
 std::optional<vrrp::Veto> Succession::veto_of(Time now, const Facts& facts) const {
-    if (!knows_master_ && now < begun_ + kFirstListen) return std::nullopt;
+    const bool is_informed = knows_master_ && !facts.routers.empty();
+    if (!is_informed && now < begun_ + kFirstListen) return veto_;
 
     vrrp::Veto veto;
     veto.expects_penalty = facts.other_members != 0 && master_shows_penalty_;
-    veto.takes_penalty = takes_penalty_;
+    veto.takes_penalty = takes_penalty(now, facts);
     if (own_.is_master && own_.successor == 0) return veto;
 
     veto.takeover = std::max(defers_until_ - now, Duration{});
     if (is_left_to_vrrp(facts)) return veto;
 
-    // A master whose stances arrive yields by itself. Without them it may only be restarting. A helpless backup would
+    // A master whose stances arrive yields by itself. Without them it may only be restarting. An isolated backup would
     // not serve better than any master.
-    veto.is_strict = own_.master != 0 || helpless_since_;
+    veto.is_strict = own_.master != 0 || own_.is_isolated;
     veto.preemption = std::max(met_master_ + facts.restart_lease - now, Duration{});
 
     // After that VRRP decides, unless this director knows that it could not serve.

@@ -50,7 +50,7 @@ public:
         cluster::DirectorId successor = 0;
         Element reason = Element::preference;
         Time planned{};
-        Time missed{};    // when the successor's words were last overdue
+        Time missed{};    // when the successor's stances were last overdue
         Duration wait{};  // from now until the reason is certain; 0: the master may yield
     };
 
@@ -81,7 +81,7 @@ public:
     // Returns since when this backup would serve worse than the master. Absent: it would not.
     [[nodiscard]] std::optional<Time> worse_since() const { return worse_since_; }
 
-    // Returns how long a backup waits after the master's last word.
+    // Returns how long a backup waits after the master's last stance.
     [[nodiscard]] Duration patience() const { return patience_; }
 
     // Returns whether nothing changes by the passing of time, or by a repeated stance.
@@ -92,8 +92,10 @@ private:
     void read_routers(Time now, const Facts& facts);
     void read_claim(Time now, const Facts& facts);
     void find_cuts(const Facts& facts);
+    [[nodiscard]] bool is_cut() const { return is_apart_ || own_.misses_adverts; }
     void read_reach(const Facts& facts);
     void follow_master(Time now, const Facts& facts);
+    [[nodiscard]] bool is_settling(Time now, const Facts& facts) const;
     [[nodiscard]] heartbeat::Restraint restraint(Time now, const Facts& facts) const;
     void update_ranking(Time now, const Facts& facts);
     [[nodiscard]] bool is_left_to_vrrp(const Facts& facts) const;
@@ -101,7 +103,8 @@ private:
     [[nodiscard]] const Candidate* best_successor() const;
     [[nodiscard]] Duration time_to_confirm(const Facts& facts, const Candidate& successor) const;
     void plan_handover(Time now, const Facts& facts);
-    void update_stranding(Time now, const Facts& facts);
+    void update_isolation(Time now, const Facts& facts);
+    [[nodiscard]] bool takes_penalty(Time now, const Facts& facts) const;
     void on_stepped_down(Time now);
     void name_successor(Time now, cluster::DirectorId successor);
     void accept_handover(Time now, const Facts& facts);
@@ -124,8 +127,8 @@ private:
     Duration patience_{};
     bool has_switched_over_ = false;
     bool is_apart_ = false;               // a network does not connect all directors
-    std::optional<Time> helpless_since_;  // it is alone and cannot serve; after a while it is stranded
-    bool takes_penalty_ = false;
+    std::optional<Time> isolated_since_;  // it is alone, and cannot serve
+    Time penalty_until_{};                // after the last isolation
 
     // The cloud.
     bool has_address_in_cloud_ = false;  // the last claim that is known to have succeeded was ours
@@ -138,7 +141,7 @@ private:
     // As a backup.
     bool knows_master_ = false;  // at some time since `begun_`, be it this director
     cluster::DirectorId defers_to_ = 0;
-    Time last_word_{}, defers_until_{};
+    Time master_seen_{}, defers_until_{};
     Time met_master_{};  // the last change of Stance::master, or the end of a fault since
     std::optional<Time> outranks_since_, worse_since_;
     Time pools_changed_{};              // when `own_.unserved` last did

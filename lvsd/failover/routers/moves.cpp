@@ -84,7 +84,7 @@ void Moves::on_master(const std::string& router, Family family) {
 
 void Moves::on_loss(Time now, const std::string& router, Family family) {
     for (const auto& [address, move] : proxied_addresses({router}))
-        if (address.family() == family) on_loss(now, address);
+        if (address.family() == family) moves_.edit()[address] = move.gone(now);
 }
 
 void Moves::on_loss(Time now, const IpAddress& address) {

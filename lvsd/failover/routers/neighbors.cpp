@@ -59,6 +59,12 @@ void Neighbors::set_peer_hints(const std::set<IpAddress>& addresses) {
 void Neighbors::on_answer(const IpAddress& address) {
     const auto found = std::ranges::find(list_, address, &Neighbor::address);
     if (found == list_.end()) return;
+
+    // The network may only have paused, so the better neighbors get their probes again.
+    if (reach() == Reach::nobody)
+        for (auto& each : list_)
+            if (each.answered != 0) each.unanswered = 0;
+
     found->answered = round_;
     found->unanswered = 0;
 }

@@ -15,7 +15,7 @@
 namespace lvs::director {
 namespace {
 
-constexpr Duration kShortestLag = std::chrono::seconds(2);
+constexpr Lag kShortestLag{.usual = std::chrono::seconds(2), .after_fall = std::chrono::seconds(1)};
 
 RouterGroup::Election election_in(const model::VirtualRouter& router, Family family) {
     std::optional<IpAddress> lowest;
@@ -57,27 +57,31 @@ std::vector<RouterGroup::Pool> group_pools_of(const model::VirtualService& servi
     return pools;
 }
 
-model::Health health_in_pool(const engine::ServerStatus& server, std::size_t pool) {
+// It is unknown, too, while a check is on its way to another verdict.
+model::Health health_in_pool(const engine::ServerStatus& server, std::size_t pool, const engine::Engine& engine) {
     using engine::ServerState;
     if (server.is_sorry || server.deposed_by || server.role == engine::Role::other) return model::Health::down;
     if (server.is_last_resort && !server.overrides.admin) return model::Health::up;
-    if (server.state == ServerState::starting) return model::Health::unknown;
+
+    const auto is_in_transition = [&engine](model::CheckId id) { return engine.is_in_transition(id); };
+    if (server.state == ServerState::starting || std::ranges::any_of(server.checks, is_in_transition))
+        return model::Health::unknown;
+
     if (server.state != ServerState::up && server.state != ServerState::standby) return model::Health::down;
     const auto fault = server.failed_pools.find(pool);
     return fault == server.failed_pools.end() ? model::Health::up : fault->second.health;
 }
 
-// Another director needs at most a series of runs from our first failed one. Failed clients make the master check at
-// once, so it may have used little of that time.
+// A server may fail at the very end of our run. Another director's next run then shows that, at the latest by its
+// timeout.
 Lag lag_of(const engine::ServerStatus& server, const engine::Engine& engine) {
-    Lag out{kShortestLag, kShortestLag};
+    auto out = kShortestLag;
     for (const auto id : server.checks)
         if (const auto* wanted = engine.check(id)) {
             const auto& check = wanted->check;
-            const auto run = std::max(check.interval, check.timeout) + check.jitter;
-            const auto series = run * std::max(check.rise, check.fall) + check.timeout;
-            out.usual = std::max(out.usual, series);
-            out.after_fall = std::max({out.after_fall, series - engine.fell_after(id), run + check.timeout});
+            const auto lag = std::max(check.interval, check.timeout) + check.jitter + 2 * check.timeout;
+            out.usual = std::max(out.usual, lag);
+            out.after_fall = std::max(out.after_fall, lag - engine.fell_after(id));
         }
     return out;
 }
@@ -90,10 +94,10 @@ std::pair<model::Health, Lag> judge_pool(const RouterGroup::Pool& pool, const en
         pool.position < service->pool_servers.size() ? &service->pool_servers[pool.position] : nullptr;
 
     auto best = model::Health::down;
-    Lag lag{kShortestLag, kShortestLag};
+    auto lag = kShortestLag;
     for (std::size_t i = 0; i < (members != nullptr ? members->size() : service->servers.size()); ++i) {
         const auto& server = service->servers[members != nullptr ? (*members)[i] : i];
-        const auto health = health_in_pool(server, pool.position);
+        const auto health = health_in_pool(server, pool.position, engine);
         if (health == model::Health::up) return {health, {}};
         if (health == model::Health::unknown) best = health;
 

@@ -64,7 +64,7 @@ struct Lag {
 struct PoolHealth {
     std::uint64_t pools = 0;  // a hash of the group's list of pools
     // One bit for each pool whose servers are all down; is_unserved() reads it. `not_up` also has the pools that wait
-    // for a verdict.
+    // for a first verdict, or for another one.
     std::string down{}, not_up{};
     bool are_all_down = false;  // and there is at least one
     // By position in RouterGroup::pools, for those in `not_up`.

@@ -216,9 +216,12 @@ Time Arbiter::next_round_after(Time now) const {
 Duration Arbiter::choose_ttl(Time now) {
     const bool has_partner = settings_.unheard.size() < settings_.others.size();
     const auto is_of_our_kind = [this](const Record* key) { return key->is_clone == settings_.is_clone; };
-    if (has_partner || std::ranges::any_of(lease_.living_keys(now), is_of_our_kind)) accompanied_ = now;
+    const bool has_company = has_partner || std::ranges::any_of(lease_.living_keys(now), is_of_our_kind);
 
-    const bool is_alone = now >= accompanied_ + kRecent && !grants_.ends.empty();
+    // After an outage of etcd, the others need a moment to show themselves there.
+    if (has_company || grants_.ends.empty()) accompanied_ = now;
+
+    const bool is_alone = now >= accompanied_ + kRecent;
     return is_alone ? 2 * settings_.ttl : settings_.ttl;
 }
 

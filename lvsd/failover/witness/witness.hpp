@@ -133,7 +133,7 @@ private:
     std::map<IpAddress, Time> waiting_;
     std::map<IpAddress, Time> served_;  // by another director, as it has said then
     std::map<IpAddress, Time> leased_;  // the same, while it also reached etcd
-    Time accompanied_;                  // when another director last showed that it runs
+    Time accompanied_;                  // when another director last showed that it runs, or this one had no grant
     Time next_round_{};
 };
 

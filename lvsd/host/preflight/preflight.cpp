@@ -8,6 +8,7 @@
 #include "ipvs/sync.hpp"
 #include "lvsd/base/suggest.hpp"
 #include "lvsd/config/model/late_binding.hpp"
+#include "lvsd/config/model/tcp_proxy.hpp"
 #include "lvsd/host/firewall/firewall.hpp"
 #include "lvsd/host/preflight/hidden_clients.hpp"
 #include "vrrp/vrrp.hpp"
@@ -139,7 +140,7 @@ private:
             for (const auto& at : addresses_of(service))
                 for (const auto& server : service.servers) {
                     const auto& [address, port] = server.address;
-                    const bool listens_there = at.address.is_unspecified() && at.address.family() == address.family() &&
+                    const bool listens_there = at.address.is_unspecified() && model::listens_on(at, address) &&
                                                (server.follows_port || port == at.port);
                     if (listens_there && (facts_.local.contains(address) || holders_.contains(address)))
                         add(fmt::format(

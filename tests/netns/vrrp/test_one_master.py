@@ -150,13 +150,42 @@ def test_a_master_that_is_cut_off_yields(site):
     wait_for(site.answers, 10, "the client reaches the new master")
 
 
-def test_a_master_that_hears_nobody_is_replaced_and_does_not_win_at_the_repair(site):
+def isolate_the_master(site):
+    """d1 still sends on eth0, but receives nothing on any network."""
     for name in ("d1", "d2"):
         site.cluster[name].run(["ip", "route", "replace", "default", "via", site.cluster["c1"].address()])
     d1, d2 = site.start()
     site.break_port("d1", "dead", network=1)
     site.break_port("d1", "deaf")
     wait_for(lambda: "d2" in site.holders() and site.answers(), 20, "d2 serves the client")
+    return d1, d2
+
+
+@full
+def test_a_restart_of_a_director_that_hears_nobody_interrupts_no_client(site):
+    d1, d2 = isolate_the_master(site)
+    d1.restart()
+    end = time.monotonic() + 8
+    wait_for(lambda: not site.answers() or time.monotonic() > end, 30, "time passes")
+    assert time.monotonic() > end and instance(d2)["transitions"] == 1
+
+
+@full
+def test_a_backup_that_starts_beside_an_isolated_master_without_servers_moves_nothing(site):
+    d1, d2 = site.start(web() + SERVICE)
+    d2.stop()
+    site.cluster["s1"].run(
+        ["nft", "table ip s { chain c { type filter hook input priority 0; reject with tcp reset; }; }"]
+    )
+    wait_for(lambda: "has a priority penalty" in d1.screen(), 30, "d1 is isolated", interval=0.2)
+
+    d2.start()
+    site.stays(d1)
+    assert instance(d1)["transitions"] == 1
+
+
+def test_a_master_that_hears_nobody_is_replaced_and_does_not_win_at_the_repair(site):
+    d1, d2 = isolate_the_master(site)
     assert "has a priority penalty" in d1.screen()
 
     site.repair()
@@ -176,6 +205,22 @@ def test_a_drained_director_takes_no_address(site):
     wait_for(lambda: ranking(d2) == [("d2", ""), ("d1", "may-hold")], 10, "d2 knows of the drain")
     assert "d1 is drained" in d2.refusal("switchover") and "d1 is drained" in d2.refusal("switchover", "--force")
 
+    d1.lvsctl("enable", "--director")
+    site.wait_master(d1)
+    site.wait_calm()
+
+
+def test_a_drained_director_takes_no_router_that_is_added_later(site):
+    d1, d2 = site.start()
+    d1.lvsctl("drain", "--director")
+    added = router("mail", 52, [f"{OTHER_VIP}/24"], interval="1s", extra='preferred = "d1"')
+    for member in (d1, d2):
+        member.accept(added + member.config.read_text())
+    site.wait_master(d2, OTHER_VIP)
+    site.stays(d2, OTHER_VIP)
+
+    for member in (d1, d2):
+        member.accept(member.config.read_text().replace(added, ""))
     d1.lvsctl("enable", "--director")
     site.wait_master(d1)
     site.wait_calm()

@@ -27,10 +27,12 @@ constexpr Duration kFailover = 6s, kAfterServers = 15s;
 constexpr Duration kClaimMemory = 1min, kClaimRefresh = 1min;
 constexpr Duration kLongerLease = 4s;       // than the usual one
 constexpr Duration kCatchUp = 3s;           // a new lvsd waits for the answer of a member
-constexpr Duration kLaterRuns = 4s;         // from the first failed run of a check to its verdict
+constexpr Duration kTimeout = 1s;           // until a run of a check fails
+constexpr Duration kFall = 4s, kRise = 2s;  // from the first run with a new result to the verdict
 constexpr Duration kDetection = 2s;         // from a cut until the directors know of it
 constexpr Duration kLongestGap = 1s;        // in a planned move
 constexpr Duration kConfirmation = 1s;      // until a claim that another one has overtaken is repeated
+constexpr Duration kLastYield = 700ms;      // after the last stance of its successor, a master may still yield
 constexpr Duration kLongestPause = 1900ms;  // VRRP outlasts it
 
 constexpr std::array kTrackers{std::pair(light_tracker, -5), std::pair(heavy_tracker, -60),
@@ -213,16 +215,16 @@ private:
                     verdicts_.try_emplace({&host, host.starts, check.id}, !is_up, 0).first->second;
                 if (std::exchange(verdict, is_up) == is_up) continue;
 
-                const auto runs = (is_up ? 2s : 5s) + world_.delay(2s);
-                const auto delay = check.check.kind == "icmp" ? Duration{} : runs;
+                const bool is_tracker = check.check.kind == "icmp";
+                const auto first_run = is_tracker ? 0s : world_.delay(2s) + (is_up ? 0s : kTimeout);
+                const auto delay = is_tracker ? 0s : first_run + (is_up ? kRise : kFall);
                 const auto is_current = [&host, start = host.starts, &number, mine = ++number] {
                     return host.daemon && host.starts == start && number == mine;
                 };
-                world_.at(world_.now + std::max(delay - kLaterRuns, Duration{}),
-                          [this, &host, check, is_up, is_current] {
-                              if (is_current())
-                                  host.daemon->handle(director::CheckRun{check.id, {world_.now, is_up}, {}});
-                          });
+                world_.at(world_.now + first_run, [this, &host, check, is_up, is_current] {
+                    const auto began = world_.now - (is_up ? 0s : kTimeout);
+                    if (is_current()) host.daemon->handle(director::CheckRun{check.id, {began, is_up}, {}});
+                });
                 world_.at(world_.now + delay, [this, &host, check, is_current] {
                     if (is_current()) report(host, check);
                 });
@@ -307,6 +309,9 @@ private:
 
         announce(fmt::format("switchover on d{}", master->number));
         switched_ = world_.now;
+
+        // After a pause the directors must find their faults again.
+        if (world_.now < pause_ended_ + kDetection) able_since_.assign(site_.directors, world_.now);
         master->daemon->command(dbus::OverrideRouter{"r", dbus::RouterAction::switchover});
     }
 
@@ -328,9 +333,23 @@ private:
         excuse_short_lease();
         is_paused_ = true;
         wire();
-        watch(length);
+
+        // A planned move that has just begun ends only by the timers of VRRP.
+        watch(std::min(length, kLastYield));
+        if (std::ranges::none_of(world_.hosts, holds) && may_have_planned_move()) steady_ = nullptr;
+        watch(length - kLastYield);
+
         is_paused_ = false;
+        pause_ended_ = world_.now;
         wire();
+    }
+
+    [[nodiscard]] bool may_have_planned_move() const {
+        const auto is_preferred = [this](const Host& host) {
+            return site_.preempts && ability_of(host) >= ability_of(*steady_) &&
+                   priority_of(host) > priority_of(*steady_);
+        };
+        return steady_ != nullptr && std::ranges::any_of(world_.hosts, is_preferred);
     }
 
     // As for an election or a restart. lvsd uses no lease of etcd, so etcd cannot revoke one.
@@ -388,10 +407,24 @@ private:
         return worst;
     }
 
+    [[nodiscard]] bool has_master_without_token() const {
+        const auto lacks_token = [this](const Host& host) {
+            return holds(host) && site_.has(expired_token, host.number);
+        };
+        return std::ranges::any_of(world_.hosts, lacks_token);
+    }
+
     // Whether nobody can know that this director would serve better.
     [[nodiscard]] bool is_excused(const Host& better) const {
-        // Only another claim could show that a refused one would work now, and that puts the master's clients at risk.
-        if (serving() != nullptr && world_.now < refused_at_[better.number] + kClaimMemory) return true;
+        // Only another claim could show that a refused one would work now. That puts the master's clients at risk, or
+        // else the master has its own turn.
+        const auto refused = std::max(refused_at_[better.number], world_.provider.failed_at[better.number]);
+        const bool is_masters_turn = serving() != nullptr || has_master_without_token();
+        if (is_masters_turn && world_.now < refused + kClaimMemory) return true;
+
+        // After a start or a second master, only a claim can show that the cloud still points to this director.
+        const auto doubted = std::max(split_, forgot_at_[better.number]);
+        if (doubted > claimed_at_[better.number] && site_.has(expired_token, better.number)) return true;
 
         // Without a gateway, only a director that has served knows a client.
         if (!site_.has_gateway && has_served_.empty() && std::ranges::any_of(world_.hosts, holds)) return true;
@@ -405,13 +438,25 @@ private:
         if (may_have_lost_cloud && std::ranges::any_of(world_.hosts, is_unaware)) return true;
 
         // A holder that cannot talk with it stands in the way if it gets clients, if it has the lease or the address of
-        // the cloud, or if its adverts arrive and it sees no reason for a penalty.
+        // the cloud, or if it is heard and sees no reason for a penalty.
         return std::ranges::any_of(world_.hosts, [&](const Host& host) {
             if (&host == &better || !holds(host) || site_.can_talk(host.number, better.number)) return false;
 
-            const bool is_stranded = site_.has_gateway && site_.is_deaf_to_all(host.number);
+            const bool is_heard = site_.is_known_to(host.number, better.number);
             return site_.reaches_clients(host.number) || site_.reaches_etcd(host.number) ||
-                   world_.provider.target == host.number || (world_.reaches(host, better, 0) && !is_stranded);
+                   world_.provider.target == host.number || (is_heard && !site_.is_isolated(host.number));
+        });
+    }
+
+    // Whether the director has started with the last change, and has heard a member that does not answer.
+    [[nodiscard]] bool waits_at_start(const Host& joiner) const {
+        if (!joiner.daemon) return false;
+        const auto started = joiner.daemon->started();
+        if (changed_ > started + 1s) return false;
+
+        return std::ranges::any_of(world_.hosts, [&](const Host& host) {
+            const bool has_run = host.daemon || started < changed_;  // it may have ended in the handshake
+            return &host != &joiner && has_run && !site_.can_talk(host.number, joiner.number);
         });
     }
 
@@ -425,12 +470,8 @@ private:
 
         if (!is_short) return;
 
-        const auto is_deaf_to_it = [&](const Host& host) {
-            return &host != &*needed && host.daemon && !site_.can_talk(host.number, needed->number);
-        };
-        const bool waits_at_start =
-            needed->daemon && needed->daemon->started() >= changed_ && std::ranges::any_of(world_.hosts, is_deaf_to_it);
-        const auto since = changed_ + (has_long_lease_ ? kLongerLease : 0s) + (waits_at_start ? kCatchUp : 0s);
+        auto since = changed_ + (has_long_lease_ ? kLongerLease : 0s);
+        if (waits_at_start(*needed)) since += kCatchUp;
         if (world_.now > std::max(served_at_all_, since) + kFailover)
             world_.fail(*needed, "it can serve, but for 6 s no client has reached a master");
         if (world_.now > std::max(served_well_, since) + kAfterServers)
@@ -442,25 +483,15 @@ private:
         if (steady_ != nullptr && world_.now < able_since_[steady_->number] + kAfterServers) steady_ = nullptr;
         const auto* former = steady_;
         if (master != nullptr) steady_ = master;
-        if (former == nullptr) return;
-
-        // Without a witness, a director that cannot talk with the master must take it for dead.
-        const auto is_apart = [&](const Host& host) {
-            return &host != former && host.daemon && !site_.can_talk(host.number, former->number);
-        };
-        if (!site_.has_witness && std::ranges::any_of(world_.hosts, is_apart)) able_since_[former->number] = world_.now;
-        if (former == master) return;
+        if (former == nullptr || former == master) return;
 
         // Nobody can know that a token has expired before a claim has failed, or that a successor has just failed.
-        const auto tries_in_vain = [this](const Host& host) {
-            return holds(host) && site_.has(expired_token, host.number);
-        };
         const auto is_failed_successor = [&](const Host& host) {
-            return priority_of(host) > priority_of(*former) && world_.now < failed_at_[host.number] + kDetection;
+            const auto failed = std::max(failed_at_[host.number], world_.provider.failed_at[host.number]);
+            return priority_of(host) > priority_of(*former) && world_.now < failed + kDetection;
         };
         const bool has_yielded_in_vain = !holds(*former) && std::ranges::any_of(world_.hosts, is_failed_successor);
-        if (std::ranges::any_of(world_.hosts, tries_in_vain) || has_yielded_in_vain ||
-            std::ranges::count_if(world_.hosts, holds) > 1) {
+        if (has_master_without_token() || has_yielded_in_vain || std::ranges::count_if(world_.hosts, holds) > 1) {
             steady_ = nullptr;
             return;
         }
@@ -481,6 +512,29 @@ private:
         return !last_action_.contains("tracker") || world_.now > changed_ + kFailover;
     }
 
+    // Without a witness, a director that cannot talk with the master must take it for dead, unless it is isolated.
+    [[nodiscard]] bool is_taken_for_dead(const Host& master) const {
+        const auto is_unaware = [&](const Host& host) {
+            const bool is_apart = &host != &master && !site_.can_talk(host.number, master.number);
+            return host.daemon && is_apart && !site_.is_isolated(host.number);
+        };
+        return !site_.has_witness && std::ranges::any_of(world_.hosts, is_unaware);
+    }
+
+    // The warden keeps only a master's knowledge through a restart.
+    void watch_claim(const Host& host) {
+        if (!host.daemon && !holds(host)) forgot_at_[host.number] = world_.now;
+        if (!holds(host)) return;
+        auto& times = world_.provider.refused.contains(host.number) ? refused_at_ : claimed_at_;
+        times[host.number] = world_.now;
+    }
+
+    // After its return to etcd, a master may have to wait out the lease of a former one.
+    [[nodiscard]] bool may_lack_lease(const Host& host) const {
+        const bool needs_lease = site_.has_witness && !site_.is_linked_to_all(host.number);
+        return needs_lease && world_.now < without_etcd_[host.number] + kFailover;
+    }
+
     void watch_failure(const Host& host) {
         const std::pair fitness(ability_of(host), steady_ != nullptr && site_.are_linked(host.number, steady_->number));
         if (fitness < std::exchange(fitness_[host.number], fitness)) failed_at_[host.number] = world_.now;
@@ -489,6 +543,7 @@ private:
     // A master without a backup takes a longer lease. That lasts until it has had a backup for a while, or a successor.
     void watch_lease() {
         for (const auto& host : world_.hosts) {
+            if (!site_.reaches_etcd(host.number)) without_etcd_[host.number] = world_.now;
             if (!site_.has_witness || !holds(host)) continue;
             if (site_.is_alone(host.number)) alone_at_ = world_.now;
             if (site_.reaches_etcd(host.number)) has_long_lease_ = world_.now < alone_at_ + kFailover;
@@ -502,14 +557,16 @@ private:
             Service best;
             for (auto& host : world_.hosts) {
                 follow_drain(host);
-                if (holds(host) && world_.provider.refused.contains(host.number)) refused_at_[host.number] = world_.now;
+                watch_claim(host);
                 const bool should_run = !site_.has(power_off, host.number) && !site_.has(stopped, host.number);
                 if (should_run && !host.daemon && host.downtime > 1h) world_.start(host);
                 best = std::max(best, ability_of(host));
                 watch_failure(host);
             }
-            for (const auto& host : world_.hosts)
-                if (best == Service{} || ability_of(host) != best) able_since_[host.number] = world_.now;
+            for (const auto& host : world_.hosts) {
+                const bool is_best = best != Service{} && ability_of(host) == best;
+                if (!is_best || is_taken_for_dead(host) || may_lack_lease(host)) able_since_[host.number] = world_.now;
+            }
 
             watch_lease();
             if (std::ranges::count_if(world_.hosts, holds) > 1) split_ = world_.now;
@@ -529,6 +586,7 @@ private:
     std::vector<Fault::Kind> kinds_;
     std::string last_action_;
     bool is_paused_ = false;
+    Time pause_ended_{};
     bool has_long_lease_ = false;
     Time alone_at_{};                      // when a master last had no backup
     std::set<std::size_t> has_served_{0};  // these know a client
@@ -542,6 +600,9 @@ private:
     std::array<Time, 3> failed_at_{};                    // when that last fell
     Time served_{}, served_at_all_{}, served_well_{};    // the last two also count while nobody could do better
     std::array<Time, 3> refused_at_{};                   // by director: when the cloud last refused it as a master
+    std::array<Time, 3> claimed_at_{};                   // when it last was a master that the cloud would not refuse
+    std::array<Time, 3> forgot_at_{};                    // when it last had neither lvsd nor the address
+    std::array<Time, 3> without_etcd_{};                 // when it last did not reach etcd
     std::vector<Time> able_since_;                       // since then no director could have served better
     const Host* steady_ = nullptr;                       // the last master
 };

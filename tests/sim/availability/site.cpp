@@ -148,7 +148,16 @@ bool Site::is_alone(std::size_t director) const {
     return true;
 }
 
-bool Site::is_deaf_to_all(std::size_t director) const {
+bool Site::is_known_to(std::size_t director, std::size_t other) const {
+    if (passes(director, other, Network::clients)) return true;
+
+    const auto third = 3 - director - other;
+    return directors == 3 && passes(director, third, Network::clients) && are_linked(third, other);
+}
+
+bool Site::is_isolated(std::size_t director) const {
+    if (!has_gateway || reaches_clients(director)) return false;
+
     for (std::size_t other = 0; other < directors; ++other)
         for (const auto network : {Network::clients, Network::second})
             if (other != director && runs(other) && passes(other, director, network)) return false;

@@ -82,8 +82,11 @@ public:
     // Returns whether it can talk with no other director.
     [[nodiscard]] bool is_alone(std::size_t director) const;
 
-    // Returns whether no packet of another director arrives.
-    [[nodiscard]] bool is_deaf_to_all(std::size_t director) const;
+    // Returns whether it can know that it serves nobody: no packet of another director arrives, and the gateway is silent.
+    [[nodiscard]] bool is_isolated(std::size_t director) const;
+
+    // Returns whether its adverts arrive at the other one, or its stances do through the third one.
+    [[nodiscard]] bool is_known_to(std::size_t director, std::size_t other) const;
 
     // Returns whether a network joins it with each other director, and they all run.
     [[nodiscard]] bool is_linked_to_all(std::size_t director) const;

@@ -22,7 +22,7 @@ std::string describe(const heartbeat::Stance& stance) {
     add("restraint", stance.restraint);
     add("master's ID", stance.master);
     add("successor's ID", stance.successor);
-    add("is_stranded", stance.is_stranded);
+    add("is_isolated", stance.is_isolated);
     add("misses_adverts", stance.misses_adverts);
     add("is_missed", stance.is_missed);
     add("cuts", stance.cuts);

@@ -139,15 +139,18 @@ void Daemon::search_neighbors(std::uint64_t search) {
 }
 
 // The warden knows a veto only from the saved role.
-void World::resume_backups(Host& host) {
+void World::resume_in_warden(Host& host) {
     for (auto& [election, router] : host.routers) {
         const auto former = router.machine;
-        if (!former.gets_vetoes() || former.state() != vrrp::State::backup) continue;
+        const bool has_penalty = former.priority().value() <= vrrp::kMaxPenalizedPriority;
+        if (!former.gets_vetoes() || !former.running() || !(former.state() == vrrp::State::backup || has_penalty))
+            continue;
+
         const vrrp::Time time(now.time_since_epoch());
         vrrp::Effects effects;
         router.machine = vrrp::Machine(former.config());
         router.machine.inherit(former.overrides());
-        router.machine.handle(time, vrrp::SetPriority{former.priority()}, effects);
+        router.machine.handle(time, vrrp::Adjust{verdict_of(host, router).adjust}, effects);
         router.machine.handle(time, vrrp::Grant{former.grant_end()}, effects);
         router.machine.resume(time, former.source(), former.role(), effects);
         perform(host, election, effects);

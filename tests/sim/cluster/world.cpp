@@ -101,7 +101,7 @@ void World::end(Host& host) {
     at(now + host.downtime, [this, &host] { start(host); });
     if (!host.warden) return;
     host.warden->lease.on_successor_lost();
-    resume_backups(host);
+    resume_in_warden(host);
     watch_lease(host);
 }
 
@@ -175,12 +175,16 @@ void World::replace_machine(Host& host, const model::Election& election, const v
     machine.inherit(former);
 }
 
+vrrp::Verdict World::verdict_of(Host& host, const Router& router) {
+    std::vector<vrrp::WeightedHealth> trackers;
+    for (const auto& [name, weight] : router.config.track)
+        trackers.push_back({host.trackers[name] ? model::Health::up : model::Health::down, weight});
+    return vrrp::evaluate(trackers);
+}
+
 void World::update_priorities(Host& host) {
     for (const auto& [election, router] : host.routers) {
-        std::vector<vrrp::WeightedHealth> trackers;
-        for (const auto& [name, weight] : router.config.track)
-            trackers.push_back({host.trackers[name] ? model::Health::up : model::Health::down, weight});
-        const auto verdict = vrrp::evaluate(trackers);
+        const auto verdict = verdict_of(host, router);
         steer(host, election, vrrp::Adjust{verdict.adjust});
         if (verdict.fault == router.machine.running())
             steer(host, election, verdict.fault ? vrrp::Input(vrrp::Stop{}) : vrrp::Start{address_of(host)});

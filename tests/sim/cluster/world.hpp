@@ -507,7 +507,8 @@ public:
     struct Provider {
         std::optional<std::size_t> target;  // the host that gets the clients
         bool fails = false;
-        std::set<std::size_t> refused;  // it fails for these hosts
+        std::set<std::size_t> refused;    // it fails for these hosts
+        std::array<Time, 3> failed_at{};  // by host: when its last request that failed began
         Duration slowest = 9s;
         std::uint64_t requests = 0;
     } provider;
@@ -534,7 +535,8 @@ public:
     [[nodiscard]] bool answers(const Host& host, const IpAddress& neighbor) const;
     void cut_network(Host& host, std::size_t network, Random& random);
     void send_datagram(Host& from, const heartbeat::Datagram& datagram);
-    void resume_backups(Host& host);
+    void resume_in_warden(Host& host);
+    [[nodiscard]] static vrrp::Verdict verdict_of(Host& host, const Router& router);
     void note_situation(Host& host, Router& router);
     std::set<Cut> network_cuts;
     struct Neighborhood {  // the other hosts on the first network; without the functions, one client

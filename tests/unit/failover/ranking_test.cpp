@@ -70,6 +70,16 @@ TEST(Ranking, ARestraintDelaysAReturnButNoEscape) {
     }
 }
 
+TEST(Ranking, ASecondMasterLetsNoBackupPassTheBetterOne) {
+    auto good = healthy(150);
+    auto bad = with_fault(healthy(100), Element::self_check);
+    good.is_master = true;
+    bad.is_master = true;
+
+    const auto ranking = rank({{.id = 1, .stance = good}, {.id = 2, .stance = bad}, {.id = 3, .stance = healthy(100)}});
+    EXPECT_EQ(ranking.front().id, 1U);
+}
+
 TEST(Ranking, WithoutPreemptionNoPriorityMovesTheAddresses) {
     auto backup = healthy(150);
     backup.preempts = false;

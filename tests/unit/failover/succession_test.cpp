@@ -91,6 +91,29 @@ TEST(Succession, AFailedClaimAfterARestartMovesNothing) {
     }
 }
 
+TEST(Succession, AFailedClaimAfterTwoMastersMovesTheAddresses) {
+    Pair pair;
+    pair.group.has_claim = true;
+    pair.exchange_roles();
+    pair.claim = ClaimResult::succeeded;
+    pair.pass(1s);
+
+    pair.claim = ClaimResult::lost;
+    pair.pass(1s);
+    EXPECT_TRUE(pair.succession.handover());
+}
+
+// It may be cut off, and not know that yet.
+TEST(Succession, ANewBackupWaitsEvenIfTheMasterHasAFailedTracker) {
+    Pair pair;
+    pair.other.priority = 40;
+    pair.other.handicap = 60;
+    pair.pass(2s);
+    EXPECT_FALSE(pair.is_first());
+    pair.pass(2s);
+    EXPECT_TRUE(pair.is_first());
+}
+
 TEST(Succession, OneFailedClaimDelaysAnEscapeOnlyBriefly) {
     Pair pair;
     pair.group.has_claim = true;

@@ -20,6 +20,20 @@ EffectList restart(Bench& bench, Duration gap, bool held = false) {
     return {effects.begin(), effects.end()};
 }
 
+TEST(Restart, APenaltyGoesOnInSilenceAndEndsIfNoVetoConfirmsIt) {
+    const auto is_announcement = [](const Effect& each) { return std::holds_alternative<Announce>(each); };
+    Bench bench;
+    bench.make_master();
+    bench.give(Veto{.takes_penalty = true});
+
+    EXPECT_TRUE(std::ranges::none_of(restart(bench, 100ms), is_announcement));
+    EXPECT_TRUE(std::ranges::none_of(bench.pass(kRestartVeto - 1s), is_announcement));
+    EXPECT_LE(bench.machine.priority().value(), kMaxPenalizedPriority);
+
+    EXPECT_TRUE(std::ranges::any_of(bench.pass(3s), is_announcement));
+    EXPECT_EQ(bench.machine.priority(), bench.machine.config().priority);
+}
+
 TEST(Restart, AMasterStaysMasterAndSpeaksAtOnce) {
     Config config;
     config.startup_delay = 30s;
