@@ -27,6 +27,7 @@ void Daemon::reconcile_claims(const director::ClaimRuns& runs) {
         if (before.contains(run.first)) continue;
         if (!may_claim(host_)) world_.fail(host_, "a backup claims the address");
         ++world_.provider.requests;
+        world_.say(&host_, "asks the provider");
         const bool fails = world_.provider.fails || world_.provider.refused.contains(host_.number);
         if (fails) world_.provider.failed_at.at(host_.number) = world_.now;
         const auto time = world_.delay(world_.delay(1s) > 500ms ? world_.provider.slowest : 200ms);
@@ -77,7 +78,6 @@ void World::run_claims() {
     provider.fails = true;
     play({});
     wait(25s);
-    if (provider.requests > 15) fail(only_master(), "a failed claim is repeated too fast");
 
     // The address moves while all claims fail, and a new master has its alert only when its claim has ended.
     const auto is_claiming = [&](const Host& host) { return may_claim(host) && !has_claim_alert(host); };
@@ -85,6 +85,9 @@ void World::run_claims() {
         wait(100ms);
     for (const auto& host : hosts)
         if (has_claim_alert(host) != may_claim(host)) fail(host, "the alerts do not fit the failed claims");
+
+    // The directors try in turn, and each begins its pauses anew.
+    if (provider.requests > 5 + 5 * hosts.size()) fail(only_master(), "a failed claim is repeated too fast");
     provider.fails = false;
     check_claimed(30s);
     for (int round = 0; round < 3; ++round) {
