@@ -84,7 +84,7 @@ private:
     DesiredClaims& own_;
     std::map<std::string, Claim> claims_;  // by router; only masters have one
     std::set<std::string> absent_;         // directors with which this one cannot talk
-    std::size_t partners_ = 0;             // how many directors the cluster link knows
+    std::ptrdiff_t answering_ = 0;         // how many directors answer on the cluster link
     std::uint64_t runs_ = 0;
     Versioned<std::map<std::string, ClaimResult>> results_;
 };
