@@ -83,7 +83,7 @@ TlsKey key_for(const X509* certificate, std::string_view text) {
 
 }  // namespace
 
-std::optional<std::time_t> time_of(const ASN1_TIME* time) {
+std::optional<std::int64_t> time_of(const ASN1_TIME* time) {
     std::tm parts{};
     if (ASN1_TIME_to_tm(time, &parts) != 1) return std::nullopt;
     return timegm(&parts);

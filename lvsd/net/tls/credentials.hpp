@@ -6,7 +6,7 @@
 // It opens no file. An error's context says what is wrong with the text, in words that can follow "but".
 #pragma once
 
-#include <ctime>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string_view>
@@ -29,7 +29,7 @@ struct Certificate {
 };
 
 // Returns a time of a certificate in seconds since 1970. Absent: it is malformed.
-[[nodiscard]] std::optional<std::time_t> time_of(const ASN1_TIME* time);
+[[nodiscard]] std::optional<std::int64_t> time_of(const ASN1_TIME* time);
 
 // Returns a context for TLS 1.2 and later. It ignores OpenSSL's configuration file, which no sandbox could open.
 // The result is never null: it asserts that OpenSSL succeeds.
