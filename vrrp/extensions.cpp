@@ -130,10 +130,15 @@ void Machine::on(Time now, const Veto& input, Effects& out) {
 
     update_priority(now, out);
     if (former.takes_penalty && !input.takes_penalty) announce_again(now);
+    if (state_ != State::backup) return;
+
+    // An advert with a penalty is faster than the veto that allows the takeover. So the last advert counts again.
+    if (master_ && policy_.must_preempt(now, config_, {priority_.value(), master_priority_, master_priority_}))
+        start_skew_timer(now, skew(), Reason::lower_priority);
 
     // A backup whose master-down timer has expired waits for the end of the new veto.
     const bool forbids = input.takeover > Duration(0);
-    if (state_ != State::backup || !(is_vetoed_ || (ready_ && forbids))) return;
+    if (!is_vetoed_ && !(ready_ && forbids)) return;
     ready_ = false;
     is_vetoed_ = forbids;
     timers_.master_down = now + input.takeover + skew();

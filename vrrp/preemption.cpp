@@ -7,10 +7,7 @@
 namespace lvs::vrrp {
 
 Preemption PreemptionPolicy::on_lower_advert(Time now, const Config& config, const Priorities& priorities) {
-    const bool is_vetoed = vetoes_preemption(now);
-
-    // A master that has failed is replaced whatever the operator prefers, unless a strict veto protects it.
-    if (must_preempt(config, priorities) && !(is_vetoed && veto.is_strict))
+    if (must_preempt(now, config, priorities))
         return priorities.previous ? Preemption::after_skew : Preemption::after_master_down;
 
     // Preempt_Mode is false, or the operator has overridden it.
@@ -18,7 +15,7 @@ Preemption PreemptionPolicy::on_lower_advert(Time now, const Config& config, con
 
     // The preempt delay runs from the first such advert, also during a veto.
     if (!lower_since) lower_since = now;
-    if (now < *lower_since + config.preempt_delay || is_vetoed) return Preemption::no;
+    if (now < *lower_since + config.preempt_delay || vetoes_preemption(now)) return Preemption::no;
 
     // With a witness the master must yield.
     if (needs_grant()) return Preemption::no;
@@ -28,9 +25,9 @@ Preemption PreemptionPolicy::on_lower_advert(Time now, const Config& config, con
     return fell ? Preemption::after_skew : Preemption::after_master_down;
 }
 
-// True if only the master has a priority penalty, or if it has lost more than the lead that a failover gave it.
-bool PreemptionPolicy::must_preempt(const Config& config, const Priorities& priorities) const {
-    if (overrides.held) return false;
+bool PreemptionPolicy::must_preempt(Time now, const Config& config, const Priorities& priorities) const {
+    const bool is_protected = veto.is_strict && vetoes_preemption(now);
+    if (overrides.held || is_protected || priorities.master >= priorities.own) return false;
 
     if (overrides.preempt_suspended && config.preempt && priorities.previous) {
         const int loss = *priorities.previous - priorities.master;

@@ -557,6 +557,10 @@ struct PreemptionPolicy {
     // due. An owner does not call it, because it discards every advert (RFC 9568 7.1).
     [[nodiscard]] Preemption on_lower_advert(Time now, const Config& config, const Priorities& priorities);
 
+    // Returns whether the master has failed, and is replaced even without Preempt_Mode: only it has a priority penalty,
+    // or it has lost more than the lead that a failover gave it. False under a hold or a strict veto.
+    [[nodiscard]] bool must_preempt(Time now, const Config& config, const Priorities& priorities) const;
+
     // Returns how long a backup with this skew time waits after an advert of priority 0.
     [[nodiscard]] Duration wait_after_priority_zero(Duration skew) const;
 
@@ -576,9 +580,6 @@ struct PreemptionPolicy {
     Time veto_since{};
     Time grant_end = Time::max();     // Time::max(): no grant is needed
     std::optional<Time> lower_since;  // the start of Config::preempt_delay
-
-private:
-    [[nodiscard]] bool must_preempt(const Config& config, const Priorities& priorities) const;
 };
 
 // One virtual router of one address family. Each call appends its effects to `out`.

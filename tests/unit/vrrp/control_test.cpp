@@ -49,6 +49,15 @@ TEST(Veto, OnlyAStrictOneProtectsAMasterWithAPenalty) {
     }
 }
 
+TEST(Veto, TheEndOfAStrictOneNeedsNoFurtherAdvert) {
+    auto bench = backup_of(200);
+    bench.give(Veto{.preemption = 1h, .is_strict = true});
+    bench.receive(2, bench.higher);
+    bench.give(Veto{.preemption = 1h, .expects_penalty = true});
+    bench.pass(1s);
+    EXPECT_EQ(bench.state(), State::master);
+}
+
 TEST(Veto, OneAgainstPreemptionCanLastUntilTheNextVeto) {
     auto bench = backup_of(200);
     bench.give(Veto{.preemption = Duration::max()});
