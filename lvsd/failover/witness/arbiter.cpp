@@ -84,6 +84,10 @@ bool Arbiter::may_hold(const IpAddress& address) const {
     return grants_.ends.contains(address) || withdrawn_.contains(address);
 }
 
+bool Arbiter::has_partner() const {
+    return settings_.unheard.size() < settings_.others.size();
+}
+
 bool Arbiter::can_get_grant(Time now) const {
     return settings_.unheard.empty() || now < lease_.answered() + kRecent || settings_.is_forced;
 }
@@ -190,10 +194,13 @@ void Arbiter::request_promises(Time now, Effects& out) {
 void Arbiter::waive_promises(Effects& out) {
     if (settings_.unheard.empty()) return;
 
-    std::vector<IpAddress> addresses;
+    // A candidate that has a partner needs the promise of the former master, which voids its own.
+    auto addresses = has_partner() ? Addresses{} : requested_;
     for (const auto& [address, since] : given_up_)
-        if (!may_hold(address)) addresses.push_back(address);
-    if (!addresses.empty()) out.ballots.push_back({0, promises_.waive(std::move(addresses))});
+        addresses.insert(address);
+
+    std::erase_if(addresses, [this](const IpAddress& each) { return may_hold(each); });
+    if (!addresses.empty()) out.ballots.push_back({0, promises_.waive({addresses.begin(), addresses.end()})});
 }
 
 Time Arbiter::next_round_after(Time now) const {
@@ -214,9 +221,8 @@ Time Arbiter::next_round_after(Time now) const {
 
 // No failover waits for a master without a backup, so its lease can outlast a restart of etcd.
 Duration Arbiter::choose_ttl(Time now) {
-    const bool has_partner = settings_.unheard.size() < settings_.others.size();
     const auto is_of_our_kind = [this](const Record* key) { return key->is_clone == settings_.is_clone; };
-    const bool has_company = has_partner || std::ranges::any_of(lease_.living_keys(now), is_of_our_kind);
+    const bool has_company = has_partner() || std::ranges::any_of(lease_.living_keys(now), is_of_our_kind);
 
     // After an outage of etcd, the others need a moment to show themselves there.
     if (has_company || grants_.ends.empty()) accompanied_ = now;

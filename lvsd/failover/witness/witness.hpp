@@ -110,6 +110,7 @@ private:
         Time gone{};  // without a confirmation
     };
     [[nodiscard]] bool may_hold(const IpAddress& address) const;
+    [[nodiscard]] bool has_partner() const;  // on the cluster link
     [[nodiscard]] bool can_get_grant(Time now) const;
     [[nodiscard]] heartbeat::Standing standing_of(const IpAddress& address) const;
     [[nodiscard]] bool may_force(Time now, const IpAddress& address) const;

@@ -149,6 +149,21 @@ TEST(Promises, AWaiverFreesOnlyFromThePromisesForEarlierRequests) {
     EXPECT_EQ(overtaken.bound_until(kVip, false), now + 1s + kPromise);
 }
 
+TEST(Arbiter, ACandidateThatHearsNobodyWaivesThePromisesThatItRequests) {
+    const Time start(1h);
+    for (const bool has_partner : {false, true}) {
+        Settings settings{.own = 1, .ttl = 4s, .request = {.of_candidates = {{kVip}}}};
+        settings.others = {2, 3};
+        settings.unheard = {2};
+        if (!has_partner) settings.unheard.insert(3);
+
+        Effects out;
+        Arbiter(start, settings).update(start, out);
+        using enum heartbeat::Vote::Kind;
+        EXPECT_EQ(out.ballots.back().vote.kind, has_partner ? request : waiver);
+    }
+}
+
 TEST(Arbiter, ForceWaitsForItsOwnPromiseAndYieldsToADirectorThatServes) {
     const Time start(1h);
     Effects out;
