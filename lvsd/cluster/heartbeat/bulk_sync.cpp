@@ -1,7 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/cluster/heartbeat/bulk_sync.hpp"
 
+#include <algorithm>
+
 namespace lvs::heartbeat {
+namespace {
+
+// Its reports may arrive although it gets none of ours.
+bool is_reachable(const Member& member) {
+    const auto is_lost = [&member](const Path& path) { return member.lost.contains(path.interface); };
+    const bool is_deaf = !member.lost.empty() && std::ranges::all_of(member.paths, is_lost);
+    return member.state == PeerState::present && !is_deaf;
+}
+
+}  // namespace
 
 bool BulkSync::begin(Time now) {
     if (begun_) return false;
@@ -28,7 +40,7 @@ BulkSync::Job BulkSync::update(Time now, bool is_on, bool is_master, const std::
 BulkSync::Job BulkSync::join(Time now, const std::vector<Member>& others) {
     for (const auto& other : others) {
         const auto& theirs = other.last_report.conn_sync;
-        if (other.state != PeerState::present || !other.last_report.has_connections() || !theirs.is_on) continue;
+        if (!is_reachable(other) || !other.last_report.has_connections() || !theirs.is_on) continue;
 
         if (!outcome_) outcome_ = {other.last_report.name, {}};
         sync_state_.wants = sync_state_.is_on ? number_ + tries_ : 0;

@@ -546,7 +546,10 @@ private:
             if (!site_.reaches_etcd(host.number)) without_etcd_[host.number] = world_.now;
             if (!site_.has_witness || !holds(host)) continue;
             if (site_.is_alone(host.number)) alone_at_ = world_.now;
-            if (site_.reaches_etcd(host.number)) has_long_lease_ = world_.now < alone_at_ + kFailover;
+            if (!site_.reaches_etcd(host.number)) continue;
+
+            const bool is_claiming = site_.is_cloud && world_.provider.target != host.number;
+            has_long_lease_ = world_.now < alone_at_ + kFailover || (has_long_lease_ && is_claiming);
         }
     }
 

@@ -89,6 +89,24 @@ TEST(BulkSync, APendingHandshakeDelaysTheStartForALimitedTime) {
     EXPECT_TRUE(joiner.has_ended());
 }
 
+TEST(BulkSync, TheJoinerDoesNotWaitForAMasterThatNoLongerHearsIt) {
+    std::vector<Member> others(1);
+    auto& master = others[0];
+    master.last_report.masters = 1;
+    master.last_report.conn_sync.is_on = true;
+    master.paths = {{{}, "eth0"}, {{}, "eth1"}};
+    BulkSync joiner(1);
+    joiner.begin(Time{});
+
+    master.lost = {"eth0"};
+    (void)joiner.update(Time(BulkSync::kListen), true, false, others);
+    EXPECT_FALSE(joiner.has_ended());
+
+    master.lost = {"eth0", "eth1"};
+    (void)joiner.update(Time(BulkSync::kListen), true, false, others);
+    EXPECT_TRUE(joiner.has_ended());
+}
+
 TEST(SpotCheck, EveryDirectorThatCouldTakeOverMustHaveTheSamples) {
     using enum SpotCheckResult::Kind;
     const SpotCheck own{.asks = 5, .samples = {11, 22, 33}};
