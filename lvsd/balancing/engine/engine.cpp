@@ -189,7 +189,8 @@ const CheckWanted* Engine::check(CheckId id) const {
 
 Duration Engine::fell_after(CheckId id) const {
     const auto found = impl_->slots.find(id);
-    return found != impl_->slots.end() && found->second.state == Health::down ? found->second.fell_after : Duration{};
+    const bool is_failing = found != impl_->slots.end() && found->second.state == Health::down && !is_in_transition(id);
+    return is_failing ? found->second.fell_after : Duration{};
 }
 
 bool Engine::has_verdict(CheckId id) const {

@@ -57,17 +57,18 @@ std::vector<RouterGroup::Pool> group_pools_of(const model::VirtualService& servi
     return pools;
 }
 
-// It is unknown, too, while a check is on its way to another verdict.
+// The health is unknown before the first verdict, and from the first failed run until the verdict "down".
 model::Health health_in_pool(const engine::ServerStatus& server, std::size_t pool, const engine::Engine& engine) {
     using engine::ServerState;
     if (server.is_sorry || server.deposed_by || server.role == engine::Role::other) return model::Health::down;
     if (server.is_last_resort && !server.overrides.admin) return model::Health::up;
 
-    const auto is_in_transition = [&engine](model::CheckId id) { return engine.is_in_transition(id); };
-    if (server.state == ServerState::starting || std::ranges::any_of(server.checks, is_in_transition))
-        return model::Health::unknown;
-
+    if (server.state == ServerState::starting) return model::Health::unknown;
     if (server.state != ServerState::up && server.state != ServerState::standby) return model::Health::down;
+
+    const auto is_in_transition = [&engine](model::CheckId id) { return engine.is_in_transition(id); };
+    if (std::ranges::any_of(server.checks, is_in_transition)) return model::Health::unknown;
+
     const auto fault = server.failed_pools.find(pool);
     return fault == server.failed_pools.end() ? model::Health::up : fault->second.health;
 }

@@ -180,10 +180,27 @@ TEST_F(TwoClaims, WithoutAKeyTheMastersChoiceCounts) {
     EXPECT_TRUE(is_deposed(1));
 }
 
-bool lacks_server(const engine::Engine& engine) {
+PoolHealth health_of_db(const engine::Engine& engine) {
     RouterGroup group;
     group.pools.emplace_back().service = "db";
-    return is_unserved(pool_health_of(group, engine).down, 0);
+    return pool_health_of(group, engine);
+}
+
+bool lacks_server(const engine::Engine& engine) {
+    return is_unserved(health_of_db(engine).down, 0);
+}
+
+// With a large `rise` it would get no client for minutes, while the backup could serve.
+TEST_F(TwoDirectors, AServerThatPassesAgainDelaysAHandoverButDoesNotPreventIt) {
+    configure(d1, {kFirst});
+    const auto check = status(d1).servers[0].checks.front();
+    d1.engine.on_run(now, check, {now - 5s, false}, changes);
+    says(d1, 0, false);
+    EXPECT_EQ(health_of_db(d1.engine).lags.at(0).after_fall, 1s);
+
+    d1.engine.on_run(now, check, {now, true}, changes);
+    EXPECT_TRUE(lacks_server(d1.engine));
+    EXPECT_GE(health_of_db(d1.engine).lags.at(0).after_fall, 4s);
 }
 
 TEST_F(TwoClaims, ADeposedServerIsNoReasonToStayMaster) {
