@@ -9,6 +9,14 @@ namespace {
 // The next request of a busy client may be on its way for so long. It would fail if the connection closed before.
 constexpr Duration kRequestInFlight = std::chrono::milliseconds(250);
 
+// A tunnel does not show its requests: the TCP proxy, TLS passthrough, and a WebSocket.
+bool is_tunnel(const ClientConnection& client) {
+    if (client.config->mode != Mode::http) return true;
+
+    const bool has_one_stream = !client.codec->is_multiplexed() && !client.streams.empty();
+    return has_one_stream && client.streams.begin()->second.stream.is_tunnel();
+}
+
 }  // namespace
 
 void Balancer::apply_moves() {
@@ -20,12 +28,12 @@ void Balancer::apply_moves() {
         if (!all_[i]->is_client || all_[i]->forced != Ending::none) continue;
         auto& client = static_cast<ClientConnection&>(*all_[i]);
         const auto action = moves_.action_for(client.local.address);
-        const bool is_tunnel = client.config->mode != Mode::http;
-        const bool is_session = is_tunnel && now_ - client.opened >= kMoveDrain;  // no short request lasts so long
+        const bool is_session =
+            is_tunnel(client) && now_ - client.opened >= kMoveDrain;  // no short request lasts so long
 
         if (action == Move::Action::reset || (action == Move::Action::drain && is_session))
             cut(client);
-        else if (action == Move::Action::drain || (action == Move::Action::drain_tunnels && is_tunnel))
+        else if (action == Move::Action::drain || (action == Move::Action::drain_tunnels && is_tunnel(client)))
             drain_for_move(client);
     }
 }
@@ -68,7 +76,7 @@ void Balancer::drain_for_move(ClientConnection& client) {
     codec.drain();
     if (!client.output().is_empty()) return;
     if (!client.streams.empty()) {
-        // A tunnel does not show its requests. It is idle if it was silent for longer than a request may take.
+        // A tunnel is idle if it was silent for longer than a request may take.
         const auto& stream = client.streams.begin()->second.stream;
         if (stream.is_tunnel() && now_ - stream.last_active() >= kMoveDrain) cut(client);
         return;

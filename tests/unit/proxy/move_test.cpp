@@ -87,6 +87,20 @@ TEST_F(HttpMove, ClientsNoticeNothingWhileTunnelsDrain) {
     EXPECT_THAT(get(client), testing::Not(testing::HasSubstr("close")));
 }
 
+TEST_F(HttpMove, TheDrainDoesNotWaitForABusyWebSocket) {
+    const std::string upgrade = "Connection: upgrade\r\nUpgrade: websocket\r\n\r\n";
+    auto& client = connect();
+    send(client, "GET / HTTP/1.1\r\nHost: a\r\n" + upgrade);
+    send(*servers.back(), "HTTP/1.1 101 Switching Protocols\r\n" + upgrade);
+    wait(kMoveDrain);
+    send(client, "a frame");
+    ASSERT_THAT(servers.back()->take(), testing::EndsWith("a frame"));
+
+    begin(Move::Action::drain);
+    EXPECT_EQ(client.ending, Ending::reset);
+    EXPECT_EQ(servers.back()->ending, Ending::reset);
+}
+
 TEST_F(TcpMove, OnlyAnIdleSessionIsResetAtOnce) {
     memory->slots[SharedMemory::kNoSlot].deadline = Time::max();
     auto& idle = connect();
