@@ -83,7 +83,7 @@ constexpr std::array kAlertMeanings{
     AlertMeaning{AlertKind::starting, "lvsd is starting, and cannot show its services and routers yet."},
     AlertMeaning{AlertKind::router_held,
                  "This director leaves a virtual router to the others, because an operator has held it or handed it "
-                 "over. `lvsctl release` ends that."},
+                 "over. `lvsctl enable --director` ends that."},
     AlertMeaning{AlertKind::router_fault,
                  "A virtual router cannot be master, for example because its interface or a tracker is down."},
     AlertMeaning{AlertKind::address_unassigned,

@@ -185,16 +185,21 @@ private:
                     "lvsctl confirm");
     }
 
-    // Whether the peer's adverts still arrive, although its lvsd is silent.
-    [[nodiscard]] bool is_stood_in_for(const Peer& peer) const {
+    // Returns an election in which the peer's adverts still arrive, although its lvsd is silent. Null: there is none.
+    [[nodiscard]] const RouterInstance* advertised_by(const Peer& peer) const {
         for (const auto& router : snapshot_.routers)
-            for (const auto& instance : router.instances)
-                for (const auto& other : instance.peers)
-                    if (other.priority != 0 && other.last_seen > peer.since &&
-                        snapshot_.taken - other.last_seen < 3 * instance.master_interval &&
-                        std::ranges::count(peer.paths, other.address, &PeerPath::address) != 0)
-                        return true;
-        return false;
+            for (const auto& instance : router.instances) {
+                const auto grace = 3 * instance.master_interval;  // a former master needs a moment to step down
+                const bool is_master = instance.state == RouterState::master;
+                const auto since = std::max(peer.since, is_master ? instance.since + grace : WallTime{});
+
+                for (const auto& other : instance.peers) {
+                    const bool is_recent = other.last_seen > since && snapshot_.taken - other.last_seen < grace;
+                    const bool is_of_peer = std::ranges::count(peer.paths, other.address, &PeerPath::address) != 0;
+                    if (is_recent && is_of_peer && other.priority != 0) return &instance;
+                }
+            }
+        return nullptr;
     }
 
     [[nodiscard]] bool is_ranked(const Peer& peer) const {
@@ -205,7 +210,13 @@ private:
 
     void check_peer(const Peer& peer) {
         constexpr auto kWrongClock = std::chrono::seconds(30);
-        if (peer.state != PeerState::present && is_stood_in_for(peer)) {
+        const auto* election = peer.state != PeerState::present ? advertised_by(peer) : nullptr;
+        if (election != nullptr && election->state == RouterState::master) {
+            add(AlertKind::two_masters, peer.since, fmt::format("TWO MASTERS: the adverts of {} go on", peer.name),
+                "it does not answer on the cluster link, and does not step down", "lvsctl doctor  # on " + peer.name);
+            return;
+        }
+        if (election != nullptr) {
             add(AlertKind::takeover_pending, peer.since,
                 fmt::format("a takeover is pending: this director becomes master unless lvsd on {} comes back "
                             "within its restart_lease",
@@ -306,12 +317,13 @@ private:
             return fmt::format("virtual router {} ({}) {}", router.name, to_string(instance.family), summary);
         };
 
+        const auto remedy = fmt::format("lvsctl enable --director  # or only: lvsctl release {}", router.name);
         if (instance.held && count(AlertKind::router_held))
             add(AlertKind::router_held, {}, about("is held, so this director does not take over"),
-                "an operator ran lvsctl hold or drain --director", "lvsctl release " + router.name);
+                "an operator ran lvsctl hold or drain --director", remedy);
         if (!instance.held && instance.preempt_suspended && count(AlertKind::router_held))
             add(AlertKind::router_held, instance.since, about("leaves its addresses to the other director"),
-                "an operator ran lvsctl switchover or failover", "lvsctl release " + router.name);
+                "an operator ran lvsctl switchover or failover", remedy);
 
         if (instance.state == RouterState::fault && !awaits_trackers(instance) && count(AlertKind::router_fault))
             add(AlertKind::router_fault, instance.since, about("cannot be master"), instance.explanation,

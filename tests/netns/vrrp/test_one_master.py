@@ -168,6 +168,7 @@ def test_a_restart_of_a_director_that_hears_nobody_interrupts_no_client(site):
     end = time.monotonic() + 8
     wait_for(lambda: not site.answers() or time.monotonic() > end, 30, "time passes")
     assert time.monotonic() > end and instance(d2)["transitions"] == 1
+    wait_alert(d2, "TWO MASTERS")
 
 
 @full
