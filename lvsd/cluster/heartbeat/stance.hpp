@@ -89,8 +89,11 @@ struct Partner {  // another director
     std::map<std::uint64_t, Stance> stances{};  // by group; none while they do not arrive
     Way way = Way::direct;
 
+    // Returns whether the link works both ways on any interface.
+    [[nodiscard]] bool answers() const { return !working.empty(); }
+
     // Returns whether its messages arrive, although for some time it has got none of ours.
-    [[nodiscard]] bool is_deaf() const { return working.empty() && !lost.empty(); }
+    [[nodiscard]] bool is_deaf() const { return !answers() && !lost.empty(); }
 
     friend bool operator==(const Partner&, const Partner&) = default;
 };

@@ -98,15 +98,12 @@ void Claims::on_partners(const heartbeat::Partners& partners) {
         if (partner.state == model::PeerState::gone || partner.is_deaf()) absent_.insert(partner.name);
 
     const bool has_returned = !std::ranges::includes(absent_, before);
-    const auto answers = [](const heartbeat::Partner& each) { return !each.working.empty(); };
-    const auto answering = std::ranges::count_if(partners.list, answers);
-    const bool has_newcomer = answering > answering_;
-    answering_ = answering;
+    const auto answered = std::exchange(answering_, std::ranges::count_if(partners.list, &heartbeat::Partner::answers));
 
     // A contest ends when the two can talk, so its last claim must not wait.
     for (auto& [router, claim] : claims_) {
         if (has_returned) claim.on_contest();
-        if (has_newcomer) claim.pause = {};
+        if (answering_ > answered) claim.pause = {};
     }
 }
 

@@ -40,7 +40,7 @@ const Succession::Other* other_master(const Succession::Facts& facts, cluster::D
     return master;
 }
 
-bool is_penalized(const Succession::Facts& facts) {
+bool has_isolation_penalty(const Succession::Facts& facts) {
     return std::ranges::any_of(facts.routers, [](const RouterSituation& each) { return each.machine.takes_penalty; });
 }
 
@@ -50,6 +50,8 @@ Duration settling_time(const Succession::Facts& facts) {
 }
 
 }  // namespace
+
+Succession::Succession(Time now, cluster::DirectorId id) : id_(id), begun_(now), listens_until_(now + kFirstListen) {}
 
 void Succession::update(Time now, const Facts& facts) {
     const bool was_master = own_.is_master;
@@ -80,8 +82,7 @@ void Succession::update(Time now, const Facts& facts) {
 }
 
 bool Succession::has_running_timer(Time now, const Facts& facts) const {
-    const Time end = std::max(
-        {begun_ + kFirstListen, penalty_until_, met_master_ + settling_time(facts), held_down_until_, defers_until_});
+    const Time end = std::max({listens_until_, met_master_ + settling_time(facts), held_down_until_, defers_until_});
     const bool awaits_preempt_delay = outranks_since_ && facts.group.preempts && !own_.preempts;
     const bool awaits_isolation = isolated_since_ && !own_.is_isolated;
     return now < end || awaits_preempt_delay || awaits_isolation || own_.claim_fails || worse_since_;
@@ -102,7 +103,7 @@ void Succession::read_routers(Time now, const Facts& facts) {
     own_.priority = is_read ? facts.routers.front().machine.priority : group.best_priority;
     own_.handicap = static_cast<std::uint8_t>(std::max(group.best_priority - own_.priority, 0));
 
-    // In doubt nothing moves: a pool whose checks have no verdict yet counts for a master, and against a backup.
+    // In doubt nothing moves: a master publishes a pool of unknown health as served, and a backup as unserved.
     own_.pools = facts.health.pools;
     const auto& unserved = own_.is_master ? facts.health.down : facts.health.not_up;
     if (own_.unserved != unserved) pools_changed_ = now;
@@ -146,7 +147,7 @@ void Succession::read_claim(Time now, const Facts& facts) {
     if (own_.is_master && has_failed && !has_address_in_cloud_) claim_failed_ = now;
 
     // A failure during an isolation says nothing about the next claim.
-    if (own_.has_claimed || !facts.group.has_claim || is_penalized(facts)) claim_failed_.reset();
+    if (own_.has_claimed || !facts.group.has_claim || has_isolation_penalty(facts)) claim_failed_.reset();
 
     const bool is_trying = own_.is_master && own_.successor == 0 && !has_failed;
     const auto memory = std::clamp(hold_down_, kFirstHoldDown, kClaimMemory);
@@ -317,10 +318,9 @@ void Succession::plan_handover(Time now, const Facts& facts) {
 // A director that can talk with no other one cannot name a successor. Its adverts may still go out, so it says by its
 // priority that it cannot serve. That costs nothing if the others are dead.
 void Succession::update_isolation(Time now, const Facts& facts) {
-    const auto answers = [](const heartbeat::Partner& each) { return !each.working.empty(); };
     const auto is_in_witness = [](const Other& each) { return each.partner.way == Way::witness; };
-    const bool can_talk =
-        std::ranges::any_of(facts.partners, answers) || std::ranges::any_of(facts.others, is_in_witness);
+    const bool can_talk = std::ranges::any_of(facts.partners, &heartbeat::Partner::answers) ||
+                          std::ranges::any_of(facts.others, is_in_witness);
     const bool is_alone = facts.other_members > 0 && !can_talk;
 
     const bool lacks_gateway = elections_on(facts.group, facts.reach.without_gateway) != 0;
@@ -331,20 +331,20 @@ void Succession::update_isolation(Time now, const Facts& facts) {
     else if (!isolated_since_ || facts.awaits_restart)
         isolated_since_ = now;
 
-    // Only a master that could lose its address by it waits.
-    const bool is_patient = own_.is_master && !is_penalized(facts);
+    // The penalty would cost a master its addresses, so it first outwaits a pause of the network.
+    const bool must_wait = own_.is_master && !has_isolation_penalty(facts);
     const bool was_isolated = own_.is_isolated;
-    own_.is_isolated = isolated_since_ && (!is_patient || now >= *isolated_since_ + kShortIsolation);
-    if (was_isolated && !own_.is_isolated) penalty_until_ = now + heartbeat::kSilence;
+    own_.is_isolated = isolated_since_ && (!must_wait || now >= *isolated_since_ + kShortIsolation);
+    if (was_isolated && !own_.is_isolated) listens_until_ = std::max(listens_until_, now + heartbeat::kSilence);
 }
 
 // After a repair or a restart it must not displace the master that has served meanwhile, and must first hear that one.
-bool Succession::takes_penalty(Time now, const Facts& facts) const {
+bool Succession::needs_isolation_penalty(Time now, const Facts& facts) const {
     const bool is_second_master = own_.is_master && own_.master != 0;
     const auto follows_us = [this](const Other& each) { return each.stance.master == id_; };
     const bool is_followed = !facts.others.empty() && std::ranges::all_of(facts.others, follows_us);
-    const bool is_listening = !is_followed && now < std::max(penalty_until_, begun_ + kFirstListen);
-    return own_.is_isolated || (is_penalized(facts) && (is_second_master || is_listening));
+    const bool is_listening = !is_followed && now < listens_until_;
+    return own_.is_isolated || (has_isolation_penalty(facts) && (is_second_master || is_listening));
 }
 
 void Succession::yield(Time now) {
@@ -429,7 +429,7 @@ std::optional<vrrp::Veto> Succession::veto_of(Time now, const Facts& facts) cons
 
     vrrp::Veto veto;
     veto.expects_penalty = facts.other_members != 0 && master_shows_penalty_;
-    veto.takes_penalty = takes_penalty(now, facts);
+    veto.takes_penalty = needs_isolation_penalty(now, facts);
     if (own_.is_master && own_.successor == 0) return veto;
 
     veto.takeover = std::max(defers_until_ - now, Duration{});

@@ -54,7 +54,7 @@ public:
         Duration wait{};  // from now until the reason is certain; 0: the master may yield
     };
 
-    Succession(Time now, cluster::DirectorId id) : id_(id), begun_(now) {}
+    Succession(Time now, cluster::DirectorId id);
 
     // Computes the stance, the ranking and all that follows from them. Call it after every change of the facts, and
     // several times a second unless is_calm().
@@ -104,7 +104,7 @@ private:
     [[nodiscard]] Duration time_to_confirm(const Facts& facts, const Candidate& successor) const;
     void plan_handover(Time now, const Facts& facts);
     void update_isolation(Time now, const Facts& facts);
-    [[nodiscard]] bool takes_penalty(Time now, const Facts& facts) const;
+    [[nodiscard]] bool needs_isolation_penalty(Time now, const Facts& facts) const;
     void on_stepped_down(Time now);
     void name_successor(Time now, cluster::DirectorId successor);
     void accept_handover(Time now, const Facts& facts);
@@ -114,6 +114,7 @@ private:
 
     cluster::DirectorId id_;
     Time begun_;
+    Time listens_until_;  // for the other directors, after a start or an isolation
     heartbeat::Stance own_;
     Ranking ranking_;
     std::optional<vrrp::Veto> veto_;
@@ -128,7 +129,6 @@ private:
     bool has_switched_over_ = false;
     bool is_apart_ = false;               // a network does not connect all directors
     std::optional<Time> isolated_since_;  // it is alone, and cannot serve
-    Time penalty_until_{};                // after the last isolation
 
     // The cloud.
     bool has_address_in_cloud_ = false;  // the last claim that is known to have succeeded was ours

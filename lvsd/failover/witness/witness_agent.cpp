@@ -53,7 +53,7 @@ void WitnessAgent::on_partners(const heartbeat::Partners& partners) {
     const auto before = std::exchange(partners_, {});
     for (const auto& partner : partners.list)
         partners_[partner.id] = {.name = partner.name,
-                                 .answers = !partner.working.empty(),
+                                 .answers = partner.answers(),
                                  .is_deaf = partner.is_deaf(),
                                  .is_master = std::ranges::any_of(partner.stances, is_master)};
     if (partners_ != before) ++inputs_;
@@ -318,7 +318,6 @@ void WitnessAgent::read_stances(Time now) {
         return;
     }
 
-    const auto members = others();
     std::vector<heartbeat::Partner> partners;
     for (const auto* key : arbiter_->lease().living_keys(now)) {
         heartbeat::Partner partner{.id = key->id.director, .name = key->name, .way = heartbeat::Way::witness};
@@ -328,7 +327,7 @@ void WitnessAgent::read_stances(Time now) {
             for (const auto& stance : message->stances)
                 partner.stances.emplace(stance.group, stance);
         }
-        if (!partner.stances.empty() && members.contains(partner.id)) partners.push_back(std::move(partner));
+        if (!partner.stances.empty() && others().contains(partner.id)) partners.push_back(std::move(partner));
     }
     witnessed_.set(std::move(partners));
 }
