@@ -16,6 +16,7 @@
 #include <cstring>
 #include <map>
 #include <ranges>
+#include <utility>
 
 #include "lvsd/base/hash.hpp"
 #include "lvsd/base/io/clock.hpp"
@@ -200,7 +201,7 @@ AddressResult AddressWriter::carry_out(const AddressJob& job) {
     }
 
     if (job.kind == Kind::set_expiry) expires_ = job.expires;
-    if (job.kind == Kind::set_grants) grants_ = job.grants;
+    if (job.kind == Kind::set_grants) former_grants_ = std::exchange(grants_, job.grants);
     if (job.kind == Kind::confirm_grants && grants_) withdrawals_ = grants_->withdrawals;
     if (!job.set) return result;
 
@@ -337,15 +338,22 @@ std::vector<int> AddressWriter::add_with_mark(AddressSet& set, std::size_t from,
     return add_to_kernel(set, from, to);
 }
 
+// The promises for many addresses arrive in portions, and each one changes only some of the grants.
+bool AddressWriter::has_same_grant(const IpAddress& address) const {
+    return grants_ && former_grants_ && grants_->end_of(address) == former_grants_->end_of(address);
+}
+
 // If a renewal fails, the address expires. Its owner then adds it again, and reports the error.
 void AddressWriter::renew(AddressSet& set) {
     for (std::size_t i = 0; i < set.ours_.size(); ++i) {
         if (!set.ours_[i]) continue;
-        if (const auto lifetime = lifetime_of(set, i); lifetime != 0U) {
+
+        const auto lifetime = lifetime_of(set, i);
+        if (lifetime == 0U) {
+            set.ours_[i] = remove_from_kernel({set.placed(i)}).front() != 0;
+        } else if (!has_same_grant(set.plan_.needed[i])) {
             auto message = set.message(i, lifetime, NLM_F_REPLACE, mark_);
             (void)netlink_.request(message);
-        } else {
-            set.ours_[i] = remove_from_kernel({set.placed(i)}).front() != 0;
         }
     }
 }

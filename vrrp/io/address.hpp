@@ -169,6 +169,7 @@ private:
     [[nodiscard]] std::vector<int> add_with_mark(AddressSet& set, std::size_t from, std::size_t to);
 
     [[nodiscard]] std::optional<Mark> read_mark(const PlacedAddress& address);  // absent: the address was not found
+    [[nodiscard]] bool has_same_grant(const IpAddress& address) const;
     [[nodiscard]] std::optional<std::uint32_t> lifetime_of(const AddressSet& set, std::size_t i) const;
     void renew(AddressSet& set);
     void probe(const AddressJob& job, AddressResult& result);
@@ -183,7 +184,7 @@ private:
     netlink::Socket netlink_;
     MacvlanManager devices_;
     std::optional<std::set<std::pair<int, Prefix>>> leftovers_;  // absent: the sweep is over
-    std::shared_ptr<const model::Grants> grants_;
+    std::shared_ptr<const model::Grants> grants_, former_grants_;
     bool expires_ = false;
     std::uint64_t withdrawals_ = 0;
     Mark mark_ = Mark::none;  // the one that this kernel stores; none: not known yet
