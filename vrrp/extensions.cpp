@@ -132,8 +132,10 @@ void Machine::on(Time now, const Veto& input, Effects& out) {
     if (former.takes_penalty && !input.takes_penalty) announce_again(now);
     if (state_ != State::backup) return;
 
-    // An advert with a penalty is faster than the veto that allows the takeover. So the last advert counts again.
-    if (master_ && policy_.must_preempt(now, config_, {priority_.value(), master_priority_, master_priority_}))
+    // The advert with a master's penalty arrives before the end of a strict veto. So the last advert is judged again.
+    const PreemptionPolicy::Priorities priorities{
+        .own = priority_.value(), .master = master_priority_, .previous = master_priority_};
+    if (master_ && policy_.must_preempt(now, config_, priorities))
         start_skew_timer(now, skew(), Reason::lower_priority);
 
     // A backup whose master-down timer has expired waits for the end of the new veto.
@@ -270,20 +272,14 @@ bool Machine::take_contest(Time now) {
     return state_ == State::master;
 }
 
-// With a penalty it announces only a real takeover. A better master answers that, and so has the last word.
+// With a penalty it announces only a real takeover, and only once. So a better master has the last word.
 void Machine::announce_takeover(Time now, Reason reason, Effects& out) {
-    if (reason == Reason::resumed && policy_.veto.takes_penalty) {
-        start_announcing(now, config_.garp_repeat.count + 1);
-        return;
-    }
-
-    out.add(Announce{});
+    if (reason != Reason::resumed || !policy_.veto.takes_penalty) out.add(Announce{});
     start_announcing(now, 1);
 }
 
 void Machine::on_announce_due(Time now, Effects& out) {
-    const bool is_refresh = announce_step_ > config_.garp_repeat.count;
-    if (!is_refresh || !policy_.veto.takes_penalty) out.add(Announce{.is_repeat = announce_step_ > 0 && !contested_});
+    if (!policy_.veto.takes_penalty) out.add(Announce{.is_repeat = announce_step_ > 0 && !contested_});
     start_announcing(now, announce_step_ + 1);
 }
 

@@ -58,6 +58,14 @@ TEST(Veto, TheEndOfAStrictOneNeedsNoFurtherAdvert) {
     EXPECT_EQ(bench.state(), State::master);
 }
 
+TEST(Veto, ATakeoverWithAPenaltyIsAnnouncedOnlyOnce) {
+    auto bench = backup_of(200);
+    bench.give(Veto{.takes_penalty = true});
+    const auto is_announcement = [](const Effect& each) { return std::holds_alternative<Announce>(each); };
+    EXPECT_EQ(std::ranges::count_if(bench.pass(1min), is_announcement), 1);
+    EXPECT_EQ(bench.state(), State::master);
+}
+
 TEST(Veto, OneAgainstPreemptionCanLastUntilTheNextVeto) {
     auto bench = backup_of(200);
     bench.give(Veto{.preemption = Duration::max()});
