@@ -9,12 +9,12 @@ namespace {
 // The next request of a busy client may be on its way for so long. It would fail if the connection closed before.
 constexpr Duration kRequestInFlight = std::chrono::milliseconds(250);
 
-// A tunnel does not show its requests: the TCP proxy, TLS passthrough, and a WebSocket.
-bool is_tunnel(const ClientConnection& client) {
-    if (client.config->mode != Mode::http) return true;
+// A tunnel does not show its requests: the TCP proxy, TLS passthrough, and a WebSocket. Null: it has none.
+const Stream* tunnel_of(const ClientConnection& client) {
+    if (client.codec->is_multiplexed() || client.streams.empty()) return nullptr;
 
-    const bool has_one_stream = !client.codec->is_multiplexed() && !client.streams.empty();
-    return has_one_stream && client.streams.begin()->second.stream.is_tunnel();
+    const auto& stream = client.streams.begin()->second.stream;
+    return stream.is_tunnel() ? &stream : nullptr;
 }
 
 }  // namespace
@@ -28,12 +28,13 @@ void Balancer::apply_moves() {
         if (!all_[i]->is_client || all_[i]->forced != Ending::none) continue;
         auto& client = static_cast<ClientConnection&>(*all_[i]);
         const auto action = moves_.action_for(client.local.address);
-        const bool is_session =
-            is_tunnel(client) && now_ - client.opened >= kMoveDrain;  // no short request lasts so long
+        const bool is_http = client.config->mode == Mode::http;
+        const bool is_old = now_ - client.opened >= kMoveDrain;  // no short request lasts so long
+        const bool is_session = is_old && (!is_http || tunnel_of(client) != nullptr);
 
         if (action == Move::Action::reset || (action == Move::Action::drain && is_session))
             cut(client);
-        else if (action == Move::Action::drain || (action == Move::Action::drain_tunnels && is_tunnel(client)))
+        else if (action == Move::Action::drain || (action == Move::Action::drain_tunnels && !is_http))
             drain_for_move(client);
     }
 }
@@ -77,8 +78,8 @@ void Balancer::drain_for_move(ClientConnection& client) {
     if (!client.output().is_empty()) return;
     if (!client.streams.empty()) {
         // A tunnel is idle if it was silent for longer than a request may take.
-        const auto& stream = client.streams.begin()->second.stream;
-        if (stream.is_tunnel() && now_ - stream.last_active() >= kMoveDrain) cut(client);
+        const auto* tunnel = tunnel_of(client);
+        if (tunnel != nullptr && now_ - tunnel->last_active() >= kMoveDrain) cut(client);
         return;
     }
 

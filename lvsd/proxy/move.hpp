@@ -25,7 +25,7 @@ struct Move {
     enum class Action : std::uint8_t {
         drain,          // idle connections and sessions close, and the others after their requests
         reset,          // both sides of every connection end at once
-        drain_tunnels,  // only idle tunnels close, and all listeners still accept
+        drain_tunnels,  // only idle sessions of the TCP proxy close, and all listeners still accept
         keep,           // the address is away, but nobody else has it; its connections wait for it
     };
     Action action = Action::drain;
