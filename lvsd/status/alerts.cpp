@@ -185,20 +185,24 @@ private:
                     "lvsctl confirm");
     }
 
-    // Returns an election in which the peer's adverts still arrive, although its lvsd is silent. Null: there is none.
-    [[nodiscard]] const RouterInstance* advertised_by(const Peer& peer) const {
-        for (const auto& router : snapshot_.routers)
-            for (const auto& instance : router.instances) {
-                const auto grace = 3 * instance.master_interval;  // a former master needs a moment to step down
-                const bool is_master = instance.state == RouterState::master;
-                const auto since = std::max(peer.since, is_master ? instance.since + grace : WallTime{});
+    // Returns a router in this state that still gets the peer's adverts, although its lvsd is silent. Null: none does.
+    [[nodiscard]] const Router* advertised_by(const Peer& peer, RouterState state) const {
+        const auto gets_adverts = [&](const RouterInstance& instance) {
+            const auto master_down = 3 * instance.master_interval;
 
-                for (const auto& other : instance.peers) {
-                    const bool is_recent = other.last_seen > since && snapshot_.taken - other.last_seen < grace;
-                    const bool is_of_peer = std::ranges::count(peer.paths, other.address, &PeerPath::address) != 0;
-                    if (is_recent && is_of_peer && other.priority != 0) return &instance;
-                }
-            }
+            // After our takeover the former master may need a moment to step down.
+            const auto settled = state == RouterState::master ? instance.since + master_down : WallTime{};
+            const auto earliest = std::max({peer.since, settled, snapshot_.taken - master_down});
+            const auto is_of_peer = [&](const RouterPeer& other) {
+                const bool has_address = std::ranges::count(peer.paths, other.address, &PeerPath::address) != 0;
+                return has_address && other.priority != 0 && other.last_seen > earliest;
+            };
+            return instance.state == state && std::ranges::any_of(instance.peers, is_of_peer);
+        };
+
+        if (peer.state == PeerState::present) return nullptr;
+        for (const auto& router : snapshot_.routers)
+            if (std::ranges::any_of(router.instances, gets_adverts)) return &router;
         return nullptr;
     }
 
@@ -210,13 +214,13 @@ private:
 
     void check_peer(const Peer& peer) {
         constexpr auto kWrongClock = std::chrono::seconds(30);
-        const auto* election = peer.state != PeerState::present ? advertised_by(peer) : nullptr;
-        if (election != nullptr && election->state == RouterState::master) {
-            add(AlertKind::two_masters, peer.since, fmt::format("TWO MASTERS: the adverts of {} go on", peer.name),
+        if (const auto* router = advertised_by(peer, RouterState::master)) {
+            add(AlertKind::two_masters, peer.since,
+                fmt::format("TWO MASTERS: {} still sends adverts of {}", peer.name, router->name),
                 "it does not answer on the cluster link, and does not step down", "lvsctl doctor  # on " + peer.name);
             return;
         }
-        if (election != nullptr) {
+        if (advertised_by(peer, RouterState::backup) != nullptr) {
             add(AlertKind::takeover_pending, peer.since,
                 fmt::format("a takeover is pending: this director becomes master unless lvsd on {} comes back "
                             "within its restart_lease",
@@ -317,7 +321,8 @@ private:
             return fmt::format("virtual router {} ({}) {}", router.name, to_string(instance.family), summary);
         };
 
-        const auto remedy = fmt::format("lvsctl enable --director  # or only: lvsctl release {}", router.name);
+        const auto remedy =
+            fmt::format("lvsctl enable --director  # for this router alone: lvsctl release {}", router.name);
         if (instance.held && count(AlertKind::router_held))
             add(AlertKind::router_held, {}, about("is held, so this director does not take over"),
                 "an operator ran lvsctl hold or drain --director", remedy);
