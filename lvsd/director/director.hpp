@@ -82,7 +82,7 @@ private:
     Blocks blocks_{config_, cluster_.replica(), out_, desired_};
     Claims claims_{config_, out_, desired_};
     WitnessAgent witness_{config_, cluster_.replica(), handoff_, out_, desired_};
-    Mastership mastership_{config_, cluster_, witness_, claims_, out_, desired_};
+    Mastership mastership_{config_, cluster_, witness_, claims_, handoff_, out_, desired_};
     VirtualRouters routers_{config_, cluster_.replica(), mastership_, handoff_, out_, desired_};
     AnnouncedRoutes routes_;
     Reloader reloader_{config_, host_, cluster_, tls_, health_.self_check(), witness_, lifecycle_, out_, desired_};

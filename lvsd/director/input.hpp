@@ -143,6 +143,8 @@ struct ReachRead {  // answers Desired::probes, and comes again after every chan
     };
     std::map<std::string, Interface> interfaces;  // the searched ones
     std::set<std::string> without_gateway;        // the watched ones whose gateway has not answered its last probe
+    // The interface of each family's default gateway; empty: there is none. A gateway that is a director has no entry.
+    std::map<Family, std::string> default_routes;
     friend bool operator==(const ReachRead&, const ReachRead&) = default;
 };
 struct Stored {  // the state directory has the handoff with this serial number, or refused it

@@ -189,8 +189,7 @@ const CheckWanted* Engine::check(CheckId id) const {
 
 Duration Engine::fell_after(CheckId id) const {
     const auto found = impl_->slots.find(id);
-    const bool is_failing = found != impl_->slots.end() && found->second.state == Health::down && !is_in_transition(id);
-    return is_failing ? found->second.fell_after : Duration{};
+    return found != impl_->slots.end() && found->second.state == Health::down ? found->second.fell_after : Duration{};
 }
 
 bool Engine::has_verdict(CheckId id) const {

@@ -549,8 +549,7 @@ public:
     // Returns the check with this id, or null if there is none.
     [[nodiscard]] const CheckWanted* check(CheckId id) const;
 
-    // Returns the time from the check's first failed run to its verdict "down". It is 0 for a check that is not down,
-    // or whose last run has passed.
+    // Returns the time from the check's first failed run to its verdict "down". It is 0 for a check that is not down.
     [[nodiscard]] Duration fell_after(CheckId id) const;
 
     // Returns whether the check's last run contradicts its verdict, so that `fall` or `rise` is being counted. It

@@ -6,7 +6,7 @@
 namespace lvs::heartbeat {
 namespace {
 
-// Its reports may arrive although it gets none of ours.
+// A deaf member is present, but gets no request.
 bool is_reachable(const Member& member) {
     const auto is_lost = [&member](const Path& path) { return member.lost.contains(path.interface); };
     const bool is_deaf = !member.lost.empty() && std::ranges::all_of(member.paths, is_lost);

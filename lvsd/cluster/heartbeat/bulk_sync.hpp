@@ -9,8 +9,8 @@
 //   too few: wants = N + 1, at most kTries times
 //
 // Reports repeat, so a lost one does no harm. Only a master sends its connections, because a backup can hold stale
-// ones. The joiner waits only for a master that it reaches and that has synchronisation on. The daemon limits the
-// total time.
+// ones. The joiner waits only for a master that is present and has synchronisation on. With a key it also notices a
+// master that no longer hears it. The daemon limits the total time.
 //
 // In an active-active cluster (Membership), every director acts as a master. The joiner waits for the first of them.
 #pragma once

@@ -69,6 +69,7 @@ struct Stance {
     bool is_missed = false;          // a master's answer to `misses_adverts`
     std::uint64_t cuts = 0;          // bit i: the network of election i (modulo 64) may be cut
     std::vector<IpAddress> hints{};  // neighbors on the first of those networks; a backup may know no client
+    std::uint64_t gateways = 0;      // bit i: as a backup it has had a default route over the network of election i
 
     // Returns its priority with all trackers up, and without a penalty.
     [[nodiscard]] int best_priority() const { return priority + handicap; }

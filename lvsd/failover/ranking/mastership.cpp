@@ -29,12 +29,10 @@ bool is_due(const Succession& succession) {
     return succession.handover() && succession.handover()->wait == Duration{};
 }
 
-// Only a master that still serves clients, and is the only one, lets their connections drain before it yields. The drain
-// runs during the end of the wait.
+// Only a master that still serves clients, and is the only one, lets their connections drain before it yields. A drain
+// ends sessions, so it does not begin before the reason is certain.
 bool drains(const Succession& succession) {
-    const auto& handover = succession.handover();
-    return handover && handover->reason >= Element::servers && succession.stance().master == 0 &&
-           handover->wait <= proxy::kMoveDrain;
+    return is_due(succession) && succession.handover()->reason >= Element::servers && succession.stance().master == 0;
 }
 
 // Until then another director's view of the same fault may still differ.
@@ -103,6 +101,7 @@ void Mastership::derive(Time now) {
     for (auto& group : groups_)
         decide(now, group);
     desire();
+    remember();
     show(now);
 }
 
@@ -119,7 +118,10 @@ void Mastership::configure(Time now) {
                 return each.config.first().vrid == first.vrid && each.config.first().interface == first.interface;
             });
 
-        const auto succession = former != before.end() ? former->succession : Succession(now, cluster_.replica().id());
+        const auto stored = std::ranges::find(handoff_->groups, first.id, &GroupMemory::group);
+        const auto memory = stored != handoff_->groups.end() ? *stored : GroupMemory{};
+        const auto succession =
+            former != before.end() ? former->succession : Succession(now, cluster_.replica().id(), memory);
         groups_.push_back({std::move(next), succession});
     }
 }
@@ -278,6 +280,14 @@ void Mastership::desire() {
     own_.stances.set(std::move(stances));
     own_.probes.set(probes());
     leaving_.set(std::move(leaving));
+}
+
+void Mastership::remember() {
+    std::vector<GroupMemory> memories;
+    for (const auto& stance : own_.stances.value)
+        if (stance.is_master && (stance.gateways != 0 || stance.claim_fails))
+            memories.push_back({stance.group, stance.gateways, stance.claim_fails});
+    handoff_.set(&Handoff::groups, std::move(memories));
 }
 
 NeighborProbes Mastership::probes() const {

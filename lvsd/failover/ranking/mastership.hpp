@@ -21,8 +21,14 @@ namespace lvs::director {
 class Mastership final : public Part {
 public:
     Mastership(RunningConfig& config, ClusterAgent& cluster, const WitnessAgent& witness, const Claims& claims,
-               Output& out, DesiredRouters& own)
-        : config_(config), cluster_(cluster), witness_(witness), claims_(claims), out_(out), own_(own) {}
+               HandoffWriter& handoff, Output& out, DesiredRouters& own)
+        : config_(config),
+          cluster_(cluster),
+          witness_(witness),
+          claims_(claims),
+          handoff_(handoff),
+          out_(out),
+          own_(own) {}
 
     // These functions only record facts. The next derive() acts on them.
     void on_routers(RoutersRead read) { routers_.set(std::move(read.routers)); }
@@ -48,7 +54,9 @@ public:
     // Adds the rankings, problems for lost networks and lost adverts, and notes on routers that do not preempt.
     void describe(Readings& readings) const override;
 
-    [[nodiscard]] std::uint64_t generation() const override { return shown_.generation + leaving_.generation; }
+    [[nodiscard]] std::uint64_t generation() const override {
+        return shown_.generation + leaving_.generation + own_.not_ready_reason.generation;
+    }
 
 private:
     struct Group {
@@ -72,6 +80,7 @@ private:
     void decide(Time now, Group& group);
     void yield(Time now, Group& group);
     void desire();
+    void remember();
     [[nodiscard]] NeighborProbes probes() const;
     void show(Time now);
 
@@ -79,6 +88,7 @@ private:
     ClusterAgent& cluster_;
     const WitnessAgent& witness_;
     const Claims& claims_;
+    HandoffWriter& handoff_;
     Output& out_;
     DesiredRouters& own_;
     engine::Engine& engine_ = config_.engine();

@@ -32,6 +32,21 @@ std::uint64_t elections_on(const RouterGroup& group, const std::set<std::string>
     return bits;
 }
 
+// Returns the elections whose family has its default route over their network, and those whose family has none.
+std::pair<std::uint64_t, std::uint64_t> routed_and_unrouted(const Succession::Facts& facts) {
+    std::uint64_t routed = 0;
+    std::uint64_t unrouted = 0;
+    for (std::size_t i = 0; i < facts.group.elections.size(); ++i) {
+        const auto& election = facts.group.elections[i];
+        const auto route = facts.reach.default_routes.find(election.family);
+        if (route == facts.reach.default_routes.end()) continue;
+
+        if (route->second == election.interface) routed |= election_bit(i);
+        if (route->second.empty()) unrouted |= election_bit(i);
+    }
+    return {routed, unrouted};
+}
+
 // With two other masters, a director stays with the one that it follows.
 const Succession::Other* other_master(const Succession::Facts& facts, cluster::DirectorId followed) {
     const Succession::Other* master = nullptr;
@@ -51,14 +66,22 @@ Duration settling_time(const Succession::Facts& facts) {
 
 }  // namespace
 
-Succession::Succession(Time now, cluster::DirectorId id) : id_(id), begun_(now), listens_until_(now + kFirstListen) {}
+Succession::Succession(Time now, cluster::DirectorId id, const GroupMemory& former)
+    : id_(id),
+      begun_(now),
+      listens_until_(now + kFirstListen),
+      own_{.gateways = former.gateways},
+      routes_gone_(now + kSettling),
+      has_address_in_cloud_(!former.claim_fails) {}
 
 void Succession::update(Time now, const Facts& facts) {
     const bool was_master = own_.is_master;
     const bool could_hold = own_.may_hold;
     const bool was_cut = is_cut();
     read_routers(now, facts);
+    if (was_master && !own_.is_master) routes_gone_ = now + kSettling;
     read_claim(now, facts);
+    compare_routes(now, facts);
     find_cuts(facts);
     read_reach(facts);
 
@@ -70,7 +93,7 @@ void Succession::update(Time now, const Facts& facts) {
     accept_handover(now, facts);
     update_ranking(now, facts);
 
-    if (was_master && !own_.is_master) on_stepped_down(now);
+    if (was_master && !own_.is_master) on_stepped_down(now, facts);
     plan_handover(now, facts);
     defer_to_master(now, facts);
     update_isolation(now, facts);
@@ -82,7 +105,8 @@ void Succession::update(Time now, const Facts& facts) {
 }
 
 bool Succession::has_running_timer(Time now, const Facts& facts) const {
-    const Time end = std::max({listens_until_, met_master_ + settling_time(facts), held_down_until_, defers_until_});
+    const Time end =
+        std::max({listens_until_, routes_gone_, met_master_ + settling_time(facts), held_down_until_, defers_until_});
     const bool awaits_preempt_delay = outranks_since_ && facts.group.preempts && !own_.preempts;
     const bool awaits_isolation = isolated_since_ && !own_.is_isolated;
     return now < end || awaits_preempt_delay || awaits_isolation || own_.claim_fails || worse_since_;
@@ -134,8 +158,8 @@ void Succession::read_routers(Time now, const Facts& facts) {
 
 // A failed claim does no harm while the cloud still sends the clients here.
 void Succession::read_claim(Time now, const Facts& facts) {
-    const bool has_served_through_restart = now == begun_ && own_.is_master;
-    if (has_served_through_restart) has_address_in_cloud_ = true;
+    const bool starts_as_backup = now == begun_ && !own_.is_master;
+    if (starts_as_backup) has_address_in_cloud_ = false;
 
     own_.has_claimed = own_.is_master && facts.claim == ClaimResult::succeeded;
     const auto has_claimed = [](const Other& each) { return each.stance.has_claimed; };
@@ -154,6 +178,16 @@ void Succession::read_claim(Time now, const Facts& facts) {
     own_.claim_fails = claim_failed_ && now < *claim_failed_ + memory && !is_trying;
 }
 
+// A default route is expected only where a backup has had one, because a master's may come with its addresses.
+void Succession::compare_routes(Time now, const Facts& facts) {
+    const auto [routed, unrouted] = routed_and_unrouted(facts);
+    if (!own_.is_master && now >= routes_gone_) own_.gateways = routed;
+
+    lacking_routes_ = own_.gateways & unrouted;
+    for (const auto& other : facts.others)
+        lacking_routes_ |= other.stance.gateways & unrouted;
+}
+
 void Succession::find_cuts(const Facts& facts) {
     std::uint64_t apart = 0;
     std::uint64_t reported = 0;
@@ -169,7 +203,8 @@ void Succession::find_cuts(const Facts& facts) {
     }
 
     is_apart_ = apart != 0;
-    own_.cuts = facts.others.empty() ? 0 : apart | elections_on(facts.group, facts.reach.without_gateway);
+    const auto without_gateway = lacking_routes_ | elections_on(facts.group, facts.reach.without_gateway);
+    own_.cuts = facts.others.empty() ? 0 : apart | without_gateway;
     probed_ = own_.cuts | reported;
 }
 
@@ -181,7 +216,9 @@ void Succession::read_reach(const Facts& facts) {
         if ((probed_ & election_bit(i)) == 0) continue;
 
         const auto found = facts.reach.interfaces.find(facts.group.elections[i].interface);
-        const auto result = found == facts.reach.interfaces.end() ? ReachRead::Interface{} : found->second;
+        auto result = found == facts.reach.interfaces.end() ? ReachRead::Interface{} : found->second;
+        if ((lacking_routes_ & election_bit(i)) != 0) result.reach = std::min(result.reach, Reach::neighbors);
+
         if (!worst) own_.hints = result.hints;
         worst = std::min(worst.value_or(Reach::gateway), result.reach);
         own_.best_reach = std::max(own_.best_reach, result.reach);
@@ -306,8 +343,9 @@ void Succession::plan_handover(Time now, const Facts& facts) {
     if (!plan_ || plan_->successor != successor->id || plan_->reason != reason) plan_ = {successor->id, reason, now};
 
     // The successor may have failed. Or the network has paused, and the two find their neighbors again at different
-    // times. The stances through a slow etcd are always late.
-    if (now > last_seen + kLostStance && partner.way != Way::witness) plan_->missed = now;
+    // times.
+    const auto longest_gap = partner.way == Way::witness ? witness::kTimeout : kLostStance;
+    if (now > last_seen + longest_gap) plan_->missed = now;
 
     // Only a later stance of the successor confirms the reason.
     const auto confirmation = time_to_confirm(facts, *successor);
@@ -354,7 +392,10 @@ void Succession::yield(Time now) {
 }
 
 // After a fault or an operator's command the routers step down by themselves. A named backup waits for no timer.
-void Succession::on_stepped_down(Time now) {
+void Succession::on_stepped_down(Time now, const Facts& facts) {
+    const bool is_displaced = own_.successor == 0 && has_isolation_penalty(facts);
+    if (is_displaced) hold_down(now);
+
     const bool is_for_good = !own_.may_hold || has_switched_over_;
     const auto* successor = best_successor();
     if (is_for_good && own_.successor == 0 && successor != nullptr) name_successor(now, successor->id);

@@ -12,6 +12,7 @@
 #include <optional>
 #include <span>
 
+#include "lvsd/director/handoff/handoff.hpp"
 #include "lvsd/director/input.hpp"
 #include "lvsd/failover/claims/desired.hpp"
 #include "lvsd/failover/ranking/ranking.hpp"
@@ -54,7 +55,8 @@ public:
         Duration wait{};  // from now until the reason is certain; 0: the master may yield
     };
 
-    Succession(Time now, cluster::DirectorId id);
+    // `former` is what the former lvsd knew of this group.
+    Succession(Time now, cluster::DirectorId id, const GroupMemory& former = {});
 
     // Computes the stance, the ranking and all that follows from them. Call it after every change of the facts, and
     // several times a second unless is_calm().
@@ -91,6 +93,7 @@ private:
     [[nodiscard]] bool has_running_timer(Time now, const Facts& facts) const;
     void read_routers(Time now, const Facts& facts);
     void read_claim(Time now, const Facts& facts);
+    void compare_routes(Time now, const Facts& facts);
     void find_cuts(const Facts& facts);
     [[nodiscard]] bool is_cut() const { return is_apart_ || own_.misses_adverts; }
     void read_reach(const Facts& facts);
@@ -105,7 +108,7 @@ private:
     void plan_handover(Time now, const Facts& facts);
     void update_isolation(Time now, const Facts& facts);
     [[nodiscard]] bool needs_isolation_penalty(Time now, const Facts& facts) const;
-    void on_stepped_down(Time now);
+    void on_stepped_down(Time now, const Facts& facts);
     void name_successor(Time now, cluster::DirectorId successor);
     void accept_handover(Time now, const Facts& facts);
     void hold_down(Time now);
@@ -130,8 +133,12 @@ private:
     bool is_apart_ = false;               // a network does not connect all directors
     std::optional<Time> isolated_since_;  // it is alone, and cannot serve
 
+    // The default routes.
+    std::uint64_t lacking_routes_ = 0;  // bits as in heartbeat::Stance::cuts
+    Time routes_gone_;  // by then those that came with the addresses of a master or a former lvsd are gone
+
     // The cloud.
-    bool has_address_in_cloud_ = false;  // the last claim that is known to have succeeded was ours
+    bool has_address_in_cloud_;  // the last claim that is known to have succeeded was ours
     std::optional<Time> claim_failed_;
 
     // As the master.

@@ -15,7 +15,7 @@
 namespace lvs::director {
 namespace {
 
-constexpr Lag kShortestLag{.usual = std::chrono::seconds(2), .after_fall = std::chrono::seconds(1)};
+constexpr Lag kShortestLag{.usual = std::chrono::seconds(2), .after_fall = std::chrono::milliseconds(300)};
 
 RouterGroup::Election election_in(const model::VirtualRouter& router, Family family) {
     std::optional<IpAddress> lowest;
@@ -74,15 +74,16 @@ model::Health health_in_pool(const engine::ServerStatus& server, std::size_t poo
 }
 
 // A server may fail at the very end of our run. Another director's next run then shows that, at the latest by its
-// timeout.
+// timeout. The time of our failed runs counts towards that, unless the server passes again.
 Lag lag_of(const engine::ServerStatus& server, const engine::Engine& engine) {
     auto out = kShortestLag;
     for (const auto id : server.checks)
         if (const auto* wanted = engine.check(id)) {
             const auto& check = wanted->check;
             const auto lag = std::max(check.interval, check.timeout) + check.jitter + 2 * check.timeout;
+            const auto failed_for = engine.is_in_transition(id) ? Duration{} : engine.fell_after(id);
             out.usual = std::max(out.usual, lag);
-            out.after_fall = std::max(out.after_fall, lag - engine.fell_after(id));
+            out.after_fall = std::max(out.after_fall, lag - failed_for);
         }
     return out;
 }

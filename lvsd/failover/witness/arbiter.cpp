@@ -194,7 +194,7 @@ void Arbiter::request_promises(Time now, Effects& out) {
 void Arbiter::waive_promises(Effects& out) {
     if (settings_.unheard.empty()) return;
 
-    // A candidate that has a partner needs the promise of the former master, which voids its own.
+    // A candidate that hears nobody waives what it has just requested.
     auto addresses = has_partner() ? Addresses{} : requested_;
     for (const auto& [address, since] : given_up_)
         addresses.insert(address);

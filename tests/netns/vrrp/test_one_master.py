@@ -6,6 +6,7 @@ With -s, the tests print how long each move took.
 """
 
 import re
+import select
 import signal
 import socket
 import time
@@ -191,6 +192,7 @@ def test_a_master_that_hears_nobody_is_replaced_and_does_not_win_at_the_repair(s
 
     site.repair()
     site.wait_master(d2)
+    wait_for(lambda: "waits out its hold-down time" in d1.screen(), 8, "d1 does not preempt")
     assert instance(d2)["transitions"] == 1
 
 
@@ -243,6 +245,35 @@ def test_a_master_that_loses_only_its_gateway_yields(site):
     site.separate("d1.0", "d3.0")
     site.wait_master(d2)
     assert ranking(d2) == [("d2", ""), ("d1", "clients")]
+
+
+def test_a_director_that_has_lost_its_default_route_yields_and_does_not_preempt(site):
+    route = ["default", "via", site.cluster["d3"].address()]
+    for name in ("d1", "d2"):
+        site.cluster[name].run(["ip", "route", "add", *route])
+    d1, d2 = site.start()
+    d1.node.run(["ip", "route", "del", *route])
+    site.wait_master(d2)
+    wait_alert(d2, "director d1 is not ready to take over")
+
+    d1.stop()
+    d1.start()
+    wait_for(lambda: ranking(d2) == [("d2", ""), ("d1", "clients")], 20, "d1 is ranked again")
+    site.stays(d2)
+
+    d1.node.run(["ip", "route", "add", *route])
+    site.wait_master(d1)
+    site.wait_calm()
+
+
+@full
+def test_a_default_route_that_only_the_master_has_is_no_fault(site):
+    d1, d2 = site.start()
+    d1.node.run(["ip", "route", "add", "default", "via", site.cluster["d3"].address()])
+    site.stays(d1)
+    d1.restart()
+    site.stays(d1)
+    site.wait_calm()
 
 
 @full
@@ -487,6 +518,38 @@ def test_the_director_that_reaches_a_server_serves(site):
     site.wait_master(d1)
     site.drop('iifname "s1.0"', network=1)
     site.stays(d1, seconds=20)
+
+
+@full
+def test_a_server_that_returns_for_the_backup_first_ends_no_session(site):
+    small = f"""[virtual_service.small]
+address = "{VIP}:81"
+forward = "proxy"
+servers = ["{SERVER}:81"]
+check = {{ kind = "tcp", interval = "1s", timeout = "900ms" }}
+"""
+    server = site.cluster["s1"]
+
+    def is_up(member):
+        return [each["state"] for each in member.status()["services"] if each["name"] == "small"] == ["up"]
+
+    def refuse(match):
+        rule = f"{match} tcp dport 81 reject with tcp reset"
+        server.run(
+            ["nft", f"flush ruleset; table ip s {{ chain c {{ type filter hook input priority 0; {rule}; }}; }}"]
+        )
+
+    with server.in_namespace(lambda: socket.create_server(("", 81), backlog=4096)):
+        d1, d2 = site.start(web() + SERVICE + small)
+        session = site.cluster["c1"].in_namespace(lambda: socket.create_connection((VIP, 80), 5))
+        refuse("")
+        wait_for(lambda: not is_up(d1) and not is_up(d2), 20, "both have lost the server")
+
+        refuse(f"ip saddr {d1.node.address(link=1)}")
+        wait_for(lambda: is_up(d2), 20, "d2 has the server again")
+        server.run(["nft", "flush ruleset"])
+        site.stays(d1)
+        assert is_up(d1) and not select.select([session], [], [], 0)[0]
 
 
 @full

@@ -138,7 +138,7 @@ private:
         world_.advert_interval = 1s;
         world_.provider.slowest = 200ms;
         world_.run_check = [this](Host& host, const engine::CheckWanted& check) { report(host, check); };
-        world_.neighborhood = {.has_gateway = site_.has_gateway,
+        world_.neighborhood = {.has_default_route = [this](const Host& host) { return has_default_route(host); },
                                .known_to = [this](const Host& host) { return known_to(host); },
                                .answers = [this](const Host& host, const IpAddress& to) { return answers(host, to); }};
         wire();
@@ -164,6 +164,10 @@ private:
                 !site_.reaches_clients(host.number))  // the provider is behind them
                 world_.provider.refused.insert(host.number);
         }
+    }
+
+    [[nodiscard]] bool has_default_route(const Host& host) const {
+        return site_.has_gateway && !site_.has(default_route, host.number);
     }
 
     // The neighbor table of a director. A backup has never talked to a client, and behind a gateway nobody has.
@@ -309,6 +313,7 @@ private:
 
         announce(fmt::format("switchover on d{}", master->number));
         switched_ = world_.now;
+        switched_from_ = &*master;
 
         // After a pause the directors must find their faults again.
         if (world_.now < pause_ended_ + kDetection) able_since_.assign(site_.directors, world_.now);
@@ -325,8 +330,9 @@ private:
         watch(8s);
     }
 
+    // Two pauses in quick succession would be a longer one.
     void pause() {
-        if (!is_settled()) return;
+        if (!is_settled() || world_.now < pause_ended_ + kDetection) return;
 
         const auto length = world_.delay(kLongestPause);
         announce("all networks pause for " + to_string(length));
@@ -414,6 +420,12 @@ private:
         return std::ranges::any_of(world_.hosts, lacks_token);
     }
 
+    // After a start or a second master, only a claim can show that the cloud still points to this director.
+    [[nodiscard]] bool doubts_cloud(const Host& host) const {
+        const auto doubted = std::max(split_, forgot_at_[host.number]);
+        return doubted > claimed_at_[host.number] && site_.has(expired_token, host.number);
+    }
+
     // Whether nobody can know that this director would serve better.
     [[nodiscard]] bool is_excused(const Host& better) const {
         // Only another claim could show that a refused one would work now. That puts the master's clients at risk, or
@@ -422,9 +434,7 @@ private:
         const bool is_masters_turn = serving() != nullptr || has_master_without_token();
         if (is_masters_turn && world_.now < refused + kClaimMemory) return true;
 
-        // After a start or a second master, only a claim can show that the cloud still points to this director.
-        const auto doubted = std::max(split_, forgot_at_[better.number]);
-        if (doubted > claimed_at_[better.number] && site_.has(expired_token, better.number)) return true;
+        if (doubts_cloud(better)) return true;
 
         // Without a gateway, only a director that has served knows a client.
         if (!site_.has_gateway && has_served_.empty() && std::ranges::any_of(world_.hosts, holds)) return true;
@@ -491,7 +501,8 @@ private:
             return priority_of(host) > priority_of(*former) && world_.now < failed + kDetection;
         };
         const bool has_yielded_in_vain = !holds(*former) && std::ranges::any_of(world_.hosts, is_failed_successor);
-        if (has_master_without_token() || has_yielded_in_vain || std::ranges::count_if(world_.hosts, holds) > 1) {
+        const bool has_failed_claim = has_master_without_token() || doubts_cloud(*former);
+        if (has_failed_claim || has_yielded_in_vain || std::ranges::count_if(world_.hosts, holds) > 1) {
             steady_ = nullptr;
             return;
         }
@@ -505,6 +516,15 @@ private:
                    is_unforced()) {
             world_.fail(*former, "it can serve, but has lost the address");
         }
+    }
+
+    // In a site without faults, a higher priority does not undo a switchover.
+    void check_switchover(const Host* master) {
+        if (master == nullptr || switched_from_ == nullptr) return;
+        if (!site_.faults.empty() || is_settled()) switched_from_ = nullptr;
+
+        if (master != switched_from_) left_ = world_.now;
+        if (master == switched_from_ && left_ > switched_) world_.fail(*master, "it has undone its switchover");
     }
 
     // Whether the trackers have had their present results for long enough to compare priorities.
@@ -533,6 +553,25 @@ private:
     [[nodiscard]] bool may_lack_lease(const Host& host) const {
         const bool needs_lease = site_.has_witness && !site_.is_linked_to_all(host.number);
         return needs_lease && world_.now < without_etcd_[host.number] + kFailover;
+    }
+
+    // A default route that no backup has had may be one that comes with the address. Nobody then misses it.
+    void watch_routes() {
+        bool is_lacking = false;
+        bool is_known = false;
+        for (const auto& host : world_.hosts) {
+            auto& since = routed_since_[host.number];
+            const bool is_routed_backup = host.daemon && !holds(host) && has_default_route(host);
+            if (!is_routed_backup) since = world_.now;
+            if (!holds(host)) knows_route_[host.number] = world_.now > since + kFailover;
+
+            if (host.daemon && site_.has(default_route, host.number)) is_lacking = true;
+            if (knows_route_[host.number]) is_known = true;
+        }
+        if (!is_lacking || is_known) return;
+
+        changed_ = world_.now;
+        able_since_.assign(site_.directors, world_.now);
     }
 
     void watch_failure(const Host& host) {
@@ -572,11 +611,13 @@ private:
             }
 
             watch_lease();
+            watch_routes();
             if (std::ranges::count_if(world_.hosts, holds) > 1) split_ = world_.now;
 
             const auto* master = serving();
             check_served(master, best);
             check_undisturbed(master);
+            check_switchover(master);
             if (master == nullptr) continue;
             served_ = world_.now;
             has_served_.insert(master->number);
@@ -598,6 +639,8 @@ private:
     std::map<std::tuple<const Host*, std::uint64_t, model::CheckId>, std::pair<bool, int>> verdicts_;
 
     Time changed_{}, switched_{};                        // the last fault or repair, and the last switchover
+    const Host* switched_from_ = nullptr;                // the master before that switchover, while it is checked
+    Time left_{};                                        // when another director last served in its place
     Time split_{};                                       // when there last were two masters
     std::array<std::pair<Service, bool>, 3> fitness_{};  // by director: its ability, and whether it hears the master
     std::array<Time, 3> failed_at_{};                    // when that last fell
@@ -606,6 +649,8 @@ private:
     std::array<Time, 3> claimed_at_{};                   // when it last was a master that the cloud would not refuse
     std::array<Time, 3> forgot_at_{};                    // when it last had neither lvsd nor the address
     std::array<Time, 3> without_etcd_{};                 // when it last did not reach etcd
+    std::array<Time, 3> routed_since_{};                 // since then it has been a backup with a default route
+    std::array<bool, 3> knows_route_{};                  // it has been that for a while, and since then only master
     std::vector<Time> able_since_;                       // since then no director could have served better
     const Host* steady_ = nullptr;                       // the last master
 };

@@ -18,6 +18,7 @@ std::string name_of(const Fault& fault) {
                                 "link to the next director",
                                 "both links to the next director",
                                 "link to the clients",
+                                "default route",
                                 "link to the servers",
                                 "link to the small pool",
                                 "server",
@@ -68,6 +69,7 @@ bool Site::allows(Fault::Kind kind) const {
     if (kind == to_etcd || kind == dead_etcd) return has_witness;
     if (kind == expired_token) return is_cloud;
     if (kind == to_clients) return has_gateway;  // otherwise lost clients look like idle ones
+    if (kind == default_route) return has_gateway;
     if (kind == heavy_tracker) return preempts;
     return true;
 }
@@ -108,7 +110,7 @@ bool Site::passes(std::size_t from, std::size_t to, Network network) const {
 }
 
 bool Site::reaches_clients(std::size_t director) const {
-    return reaches_rack(director, kCore) && !has(to_clients, director);
+    return reaches_rack(director, kCore) && !has(to_clients, director) && !has(default_route, director);
 }
 
 bool Site::reaches_server(std::size_t director, std::size_t server) const {
@@ -156,7 +158,7 @@ bool Site::is_known_to(std::size_t director, std::size_t other) const {
 }
 
 bool Site::is_isolated(std::size_t director) const {
-    if (!has_gateway || reaches_clients(director)) return false;
+    if (!has_gateway || has(default_route, director) || reaches_clients(director)) return false;
 
     for (std::size_t other = 0; other < directors; ++other)
         for (const auto network : {Network::clients, Network::second})

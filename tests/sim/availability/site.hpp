@@ -30,6 +30,7 @@ struct Fault {
         to_director,    // on the clients' network, between it and the next director
         to_director_2,  // the same on both networks
         to_clients,     // between it and the gateway or the clients
+        default_route,  // it has lost that, although the gateway would answer
         to_servers,     // between it and all servers
         to_small_pool,  // between it and the only server of the small service
         dead_server,    // the one that has the director's number

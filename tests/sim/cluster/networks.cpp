@@ -97,7 +97,7 @@ bool World::answers(const Host& host, const IpAddress& neighbor) const {
 
 // It follows NeighborProber, for the first network.
 void Daemon::reconcile_probes(const director::NeighborProbes& probes) {
-    if (!std::exchange(is_watching_, true) && world_.neighborhood.has_gateway) watch_gateway();
+    if (!std::exchange(is_watching_, true)) watch_gateway();
     if (probes.searched.empty() == !neighbors_) return;
 
     ++searches_;
@@ -106,17 +106,27 @@ void Daemon::reconcile_probes(const director::NeighborProbes& probes) {
     handle(reach_);
     if (probes.searched.empty()) return;
 
-    neighbors_.emplace();
-    if (world_.neighborhood.has_gateway) neighbors_->add(kGateway, heartbeat::Reach::gateway);
+    begin_search();
     search_neighbors(searches_);
 }
 
+void Daemon::begin_search() {
+    neighbors_.emplace();
+    if (world_.neighborhood.has_default_route(host_)) neighbors_->add(kGateway, heartbeat::Reach::gateway);
+}
+
 void Daemon::watch_gateway() {
-    const bool is_silent = !desired().probes.value.watched.empty() && !world_.answers(host_, kGateway);
+    const bool is_watched = !desired().probes.value.watched.empty();
+    const bool has_route = world_.neighborhood.has_default_route(host_);
+    const auto former_routes = reach_.default_routes;
+    if (is_watched) reach_.default_routes = {{Family::ipv4, has_route ? "eth0" : ""}};
+    if (neighbors_ && reach_.default_routes != former_routes) begin_search();
+    handle(reach_);
+
+    const bool is_silent = is_watched && has_route && !world_.answers(host_, kGateway);
     after(director::Neighbors::kWatchRound, [this, is_silent] {
         reach_.without_gateway.clear();
         if (is_silent) reach_.without_gateway.insert("eth0");
-        handle(reach_);
         watch_gateway();
     });
 }

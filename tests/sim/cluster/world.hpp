@@ -360,6 +360,7 @@ private:
     // networks.cpp
     void set_vetoes(const std::map<std::string, vrrp::Veto>& vetoes);
     void reconcile_probes(const director::NeighborProbes& probes);
+    void begin_search();
     void watch_gateway();
     void search_neighbors(std::uint64_t search);
     director::ReachRead reach_;
@@ -540,7 +541,7 @@ public:
     void note_situation(Host& host, Router& router);
     std::set<Cut> network_cuts;
     struct Neighborhood {  // the other hosts on the first network; without the functions, one client
-        bool has_gateway = false;
+        std::function<bool(const Host&)> has_default_route = [](const Host&) { return false; };
         std::function<std::vector<IpAddress>(const Host&)> known_to{};
         std::function<bool(const Host&, const IpAddress&)> answers{};
     } neighborhood;

@@ -196,7 +196,7 @@ TEST_F(TwoDirectors, AServerThatPassesAgainDelaysAHandoverButDoesNotPreventIt) {
     const auto check = status(d1).servers[0].checks.front();
     d1.engine.on_run(now, check, {now - 5s, false}, changes);
     says(d1, 0, false);
-    EXPECT_EQ(health_of_db(d1.engine).lags.at(0).after_fall, 1s);
+    EXPECT_EQ(health_of_db(d1.engine).lags.at(0).after_fall, 300ms);
 
     d1.engine.on_run(now, check, {now, true}, changes);
     EXPECT_TRUE(lacks_server(d1.engine));

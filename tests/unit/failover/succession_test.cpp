@@ -91,6 +91,16 @@ TEST(Succession, AFailedClaimAfterARestartMovesNothing) {
     }
 }
 
+TEST(Succession, ARestartDoesNotHideAClaimThatHasNeverSucceeded) {
+    Pair pair;
+    pair.group.has_claim = true;
+    pair.succession = Succession(pair.now, 1, {.claim_fails = true});
+    pair.exchange_roles();
+    pair.claim = ClaimResult::failed;
+    pair.pass(1s);
+    EXPECT_TRUE(pair.succession.handover());
+}
+
 TEST(Succession, AFailedClaimAfterTwoMastersMovesTheAddresses) {
     Pair pair;
     pair.group.has_claim = true;

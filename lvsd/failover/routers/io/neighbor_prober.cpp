@@ -121,11 +121,23 @@ void NeighborProber::watch() {
     for (auto& [name, interface] : interfaces_)
         if (!std::exchange(interface.unanswered, {}).empty()) read_.without_gateway.insert(name);
 
+    const auto former_routes = std::exchange(read_.default_routes, {{Family::ipv4, ""}, {Family::ipv6, ""}});
     for (const auto& [name, address] : read_default_gateways()) {
-        if (!probes_.watched.contains(name) || probes_.directors.contains(address)) continue;
+        if (probes_.directors.contains(address)) {
+            read_.default_routes.erase(address.family());
+            continue;
+        }
+
+        read_.default_routes[address.family()] = name;
+        if (!probes_.watched.contains(name)) continue;
         open(name).unanswered.insert(address);
         ask(name, address);
     }
+
+    // A search knows only the gateways of its beginning.
+    if (read_.default_routes != former_routes)
+        for (auto& [name, interface] : interfaces_)
+            interface.search.reset();
 
     handle_(read_);
     watch_timer_.start(Neighbors::kWatchRound, [this] { watch(); });

@@ -94,7 +94,8 @@ TEST(PeerMessage, TheLargestStancesFit) {
                             .priority = 255,
                             .handicap = 255,
                             .cuts = UINT64_MAX,
-                            .hints = std::vector(size % (kMaxHints + 1), message.addresses.front())};
+                            .hints = std::vector(size % (kMaxHints + 1), message.addresses.front()),
+                            .gateways = UINT64_MAX};
         message.stances.assign(kRoomForStances / max_size_of(stance), stance);
         ASSERT_EQ(read(write(message, kKey), kKey), message);
     }
