@@ -78,6 +78,7 @@ void Succession::update(Time now, const Facts& facts) {
     const bool was_master = own_.is_master;
     const bool could_hold = own_.may_hold;
     const bool was_cut = is_cut();
+    const bool lacked_route = lacking_routes_ != 0;
     read_routers(now, facts);
     if (was_master && !own_.is_master) routes_gone_ = now + kSettling;
     read_claim(now, facts);
@@ -86,7 +87,8 @@ void Succession::update(Time now, const Facts& facts) {
     read_reach(facts);
 
     // One fault may have hidden another one.
-    const bool has_recovered = (own_.may_hold && !could_hold) || (was_cut && !is_cut());
+    const bool has_recovered =
+        (own_.may_hold && !could_hold) || (was_cut && !is_cut()) || (lacked_route && lacking_routes_ == 0);
     if (has_recovered && own_.master != 0) met_master_ = now;
 
     follow_master(now, facts);

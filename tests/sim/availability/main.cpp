@@ -480,7 +480,7 @@ private:
 
         if (!is_short) return;
 
-        auto since = changed_ + (has_long_lease_ ? kLongerLease : 0s);
+        auto since = changed_ + (long_lease_at_ > changed_ ? kLongerLease : 0s);
         if (waits_at_start(*needed)) since += kCatchUp;
         if (world_.now > std::max(served_at_all_, since) + kFailover)
             world_.fail(*needed, "it can serve, but for 6 s no client has reached a master");
@@ -585,11 +585,9 @@ private:
             if (!site_.reaches_etcd(host.number)) without_etcd_[host.number] = world_.now;
             if (!site_.has_witness || !holds(host)) continue;
             if (site_.is_alone(host.number)) alone_at_ = world_.now;
-            if (!site_.reaches_etcd(host.number)) continue;
-
-            const bool is_claiming = site_.is_cloud && world_.provider.target != host.number;
-            has_long_lease_ = world_.now < alone_at_ + kFailover || (has_long_lease_ && is_claiming);
+            if (site_.reaches_etcd(host.number)) has_long_lease_ = world_.now < alone_at_ + kFailover;
         }
+        if (has_long_lease_) long_lease_at_ = world_.now;
     }
 
     void watch(Duration time) {
@@ -632,6 +630,7 @@ private:
     bool is_paused_ = false;
     Time pause_ended_{};
     bool has_long_lease_ = false;
+    Time long_lease_at_{};                 // when that last was so
     Time alone_at_{};                      // when a master last had no backup
     std::set<std::size_t> has_served_{0};  // these know a client
 
