@@ -287,7 +287,7 @@ void Mastership::remember() {
     for (const auto& stance : own_.stances.value)
         if (stance.is_master && (stance.gateways != 0 || stance.claim_fails))
             memories.push_back({stance.group, stance.gateways, stance.claim_fails});
-    handoff_.set(&Handoff::groups, std::move(memories));
+    handoff_.set(&Handoff::groups, memories);
 }
 
 NeighborProbes Mastership::probes() const {

@@ -466,7 +466,7 @@ private:
 
         return std::ranges::any_of(world_.hosts, [&](const Host& host) {
             const bool has_run = host.daemon || started < changed_;  // it may have ended in the handshake
-            return &host != &joiner && has_run && !site_.can_talk(host.number, joiner.number);
+            return &host != &joiner && has_run && !site_.are_linked(host.number, joiner.number);
         });
     }
 
