@@ -49,7 +49,7 @@ LVS_PROTO_FIELDS(heartbeat::Choice, service, server, rank);
 LVS_PROTO_FIELDS(heartbeat::AdvertSource, router, address, multicast);
 LVS_PROTO_FIELDS(heartbeat::Stance, group, vrid, is_master, may_hold, reach, best_reach, claim_fails, pools, unserved,
                  priority, handicap, preempts, restraint, master, successor, has_claimed, misses_adverts, is_missed,
-                 cuts, hints, is_isolated, gateways);
+                 cuts, hints, is_isolated, default_routes, has_no_server);
 LVS_PROTO_FIELDS(heartbeat::Origin, id, name, session, counter);
 LVS_PROTO_FIELDS(heartbeat::Vote, kind, stamp, standing, addresses, directors, reaches_witness);
 LVS_PROTO_FIELDS(heartbeat::Body, ids, is_mutual, report, branch, sums, choices, sources, is_final, stances, addresses,

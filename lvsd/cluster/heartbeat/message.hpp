@@ -40,7 +40,7 @@ inline constexpr std::size_t kRoomForStances = kMaxMessage - kHeader - 18 * kMax
 
 // Returns an upper bound for the bytes that this stance takes in a message.
 [[nodiscard]] inline std::size_t max_size_of(const Stance& stance) {
-    return 104 + stance.unserved.size() + 19 * stance.hints.size();
+    return 107 + stance.unserved.size() + 19 * stance.hints.size();
 }
 
 enum class Kind : std::uint8_t {

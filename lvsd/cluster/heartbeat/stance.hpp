@@ -51,6 +51,7 @@ struct Stance {
     bool claim_fails = false;           // the cloud sends the clients elsewhere
     std::uint64_t pools = 0;            // a hash of the list of pools behind the addresses
     std::string unserved{};             // bit i: pool i (modulo 8 * kMaxUnserved) has no server; no zeros at the end
+    bool has_no_server = false;         // the checks have found every pool down
     std::uint8_t priority = 0;
     std::uint8_t handicap = 0;  // the priority that it has lost by trackers and penalties
     bool preempts = false;      // it has `preempt`, has settled, and its `preempt_delay` is over
@@ -66,10 +67,10 @@ struct Stance {
 
     // The search for a cut.
     bool misses_adverts = false;
-    bool is_missed = false;          // a master's answer to `misses_adverts`
-    std::uint64_t cuts = 0;          // bit i: the network of election i (modulo 64) may be cut
-    std::vector<IpAddress> hints{};  // neighbors on the first of those networks; a backup may know no client
-    std::uint64_t gateways = 0;      // bit i: as a backup it has had a default route over the network of election i
+    bool is_missed = false;            // a master's answer to `misses_adverts`
+    std::uint64_t cuts = 0;            // bit i: the network of election i (modulo 64) may be cut
+    std::vector<IpAddress> hints{};    // neighbors on the first of those networks; a backup may know no client
+    std::uint64_t default_routes = 0;  // bit i: as a backup it has had one over the network of election i
 
     // Returns its priority with all trackers up, and without a penalty.
     [[nodiscard]] int best_priority() const { return priority + handicap; }

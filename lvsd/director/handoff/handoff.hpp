@@ -32,11 +32,11 @@ struct Process {
     friend bool operator==(const Process&, const Process&) = default;
 };
 
-struct GroupMemory {  // the members of a master's heartbeat::Stance that the next lvsd cannot find out
+struct SavedStance {  // the members of a master's heartbeat::Stance that the next lvsd cannot find out
     std::uint64_t group = 0;
-    std::uint64_t gateways = 0;
+    std::uint64_t default_routes = 0;
     bool claim_fails = false;
-    friend bool operator==(const GroupMemory&, const GroupMemory&) = default;
+    friend bool operator==(const SavedStance&, const SavedStance&) = default;
 };
 
 struct Handoff {
@@ -68,7 +68,7 @@ struct Handoff {
     model::HostAddresses hosts;          // the addresses of host names; they count only in the warden's copy
     std::set<Endpoint> proxied;          // FullNat::proxied; it counts only in the warden's copy, so a stop ends it
     model::HostAddresses witness_hosts;  // the addresses of the host names of etcd; they count in every copy
-    std::vector<GroupMemory> groups;     // without those that have only defaults
+    std::vector<SavedStance> groups;     // without those that have only defaults
 
     // Undoes all of the operator's commands. The record of the changes to this machine stays.
     void forget_commands();

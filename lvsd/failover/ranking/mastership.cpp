@@ -101,7 +101,7 @@ void Mastership::derive(Time now) {
     for (auto& group : groups_)
         decide(now, group);
     desire();
-    remember();
+    save_stances();
     show(now);
 }
 
@@ -118,10 +118,10 @@ void Mastership::configure(Time now) {
                 return each.config.first().vrid == first.vrid && each.config.first().interface == first.interface;
             });
 
-        const auto stored = std::ranges::find(handoff_->groups, first.id, &GroupMemory::group);
-        const auto memory = stored != handoff_->groups.end() ? *stored : GroupMemory{};
+        const auto stored = std::ranges::find(handoff_->groups, first.id, &SavedStance::group);
+        const auto saved = stored != handoff_->groups.end() ? *stored : SavedStance{};
         const auto succession =
-            former != before.end() ? former->succession : Succession(now, cluster_.replica().id(), memory);
+            former != before.end() ? former->succession : Succession(now, cluster_.replica().id(), saved);
         groups_.push_back({std::move(next), succession});
     }
 }
@@ -282,12 +282,12 @@ void Mastership::desire() {
     leaving_.set(std::move(leaving));
 }
 
-void Mastership::remember() {
-    std::vector<GroupMemory> memories;
+void Mastership::save_stances() {
+    std::vector<SavedStance> saved;
     for (const auto& stance : own_.stances.value)
-        if (stance.is_master && (stance.gateways != 0 || stance.claim_fails))
-            memories.push_back({stance.group, stance.gateways, stance.claim_fails});
-    handoff_.set(&Handoff::groups, memories);
+        if (stance.is_master && (stance.default_routes != 0 || stance.claim_fails))
+            saved.push_back({stance.group, stance.default_routes, stance.claim_fails});
+    handoff_.set(&Handoff::groups, saved);
 }
 
 NeighborProbes Mastership::probes() const {

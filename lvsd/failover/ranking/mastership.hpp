@@ -80,7 +80,7 @@ private:
     void decide(Time now, Group& group);
     void yield(Time now, Group& group);
     void desire();
-    void remember();
+    void save_stances();
     [[nodiscard]] NeighborProbes probes() const;
     void show(Time now);
 

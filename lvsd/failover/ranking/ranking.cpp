@@ -41,10 +41,16 @@ std::pair<heartbeat::Reach, heartbeat::Reach> clients_of(const Stance& stance) {
 Score score_of(const Candidate& candidate, const std::vector<Candidate>& all) {
     const auto& stance = candidate.stance;
 
+    auto clients = clients_of(stance);
     std::set<std::size_t> lacking;
-    for (const auto& other : all)
-        for (const auto pool : lacking_pools(stance, other.stance))
-            lacking.insert(pool);
+    for (const auto& other : all) {
+        const auto pools = lacking_pools(stance, other.stance);
+        lacking.insert(pools.begin(), pools.end());
+
+        // Without any server the gateway gives no lead, because the other one can serve the clients on the link.
+        const bool other_serves = !pools.empty() && other.stance.reach >= heartbeat::Reach::neighbors;
+        if (stance.has_no_server && other_serves) clients = std::min(clients, clients_of(other.stance));
+    }
 
     auto masters = all | std::views::transform(&Candidate::stance) | std::views::filter(&Stance::is_master);
     const auto is_displaced = [&stance](const Stance& master) { return displaces(stance, master); };
@@ -52,7 +58,7 @@ Score score_of(const Candidate& candidate, const std::vector<Candidate>& all) {
 
     const bool is_fit = stance.restraint < Restraint::failed_claim;
     return {.may_hold = stance.may_hold,
-            .clients = clients_of(stance),
+            .clients = clients,
             .self_check = !has_penalty(stance),
             .claim = !stance.claim_fails,
             .servers = -static_cast<int>(lacking.size()),

@@ -2,6 +2,7 @@
 #include "lvsd/failover/ranking/succession.hpp"
 
 #include <algorithm>
+#include <concepts>
 #include <utility>
 
 #include "lvsd/cluster/heartbeat/heartbeat.hpp"
@@ -25,26 +26,16 @@ constexpr Duration kClaimMemory = std::chrono::minutes(1);  // at the latest the
 constexpr Duration kHoldDownMemory = std::chrono::hours(1);
 constexpr std::uint64_t kAllElections = UINT64_MAX;
 
-std::uint64_t elections_on(const RouterGroup& group, const std::set<std::string>& interfaces) {
+// Returns the election_bit() of each election that passes the test.
+std::uint64_t elections_where(const RouterGroup& group, std::predicate<const RouterGroup::Election&> auto passes) {
     std::uint64_t bits = 0;
     for (std::size_t i = 0; i < group.elections.size(); ++i)
-        if (interfaces.contains(group.elections[i].interface)) bits |= election_bit(i);
+        if (passes(group.elections[i])) bits |= election_bit(i);
     return bits;
 }
 
-// Returns the elections whose family has its default route over their network, and those whose family has none.
-std::pair<std::uint64_t, std::uint64_t> routed_and_unrouted(const Succession::Facts& facts) {
-    std::uint64_t routed = 0;
-    std::uint64_t unrouted = 0;
-    for (std::size_t i = 0; i < facts.group.elections.size(); ++i) {
-        const auto& election = facts.group.elections[i];
-        const auto route = facts.reach.default_routes.find(election.family);
-        if (route == facts.reach.default_routes.end()) continue;
-
-        if (route->second == election.interface) routed |= election_bit(i);
-        if (route->second.empty()) unrouted |= election_bit(i);
-    }
-    return {routed, unrouted};
+std::uint64_t elections_on(const RouterGroup& group, const std::set<std::string>& interfaces) {
+    return elections_where(group, [&interfaces](const auto& each) { return interfaces.contains(each.interface); });
 }
 
 // With two other masters, a director stays with the one that it follows.
@@ -66,12 +57,12 @@ Duration settling_time(const Succession::Facts& facts) {
 
 }  // namespace
 
-Succession::Succession(Time now, cluster::DirectorId id, const GroupMemory& former)
+Succession::Succession(Time now, cluster::DirectorId id, const SavedStance& former)
     : id_(id),
       begun_(now),
       listens_until_(now + kFirstListen),
-      own_{.gateways = former.gateways},
-      routes_gone_(now + kSettling),
+      own_{.default_routes = former.default_routes},
+      routes_settled_(now + kSettling),
       has_address_in_cloud_(!former.claim_fails) {}
 
 void Succession::update(Time now, const Facts& facts) {
@@ -80,7 +71,7 @@ void Succession::update(Time now, const Facts& facts) {
     const bool was_cut = is_cut();
     const bool lacked_route = lacking_routes_ != 0;
     read_routers(now, facts);
-    if (was_master && !own_.is_master) routes_gone_ = now + kSettling;
+    if (was_master && !own_.is_master) routes_settled_ = now + kSettling;
     read_claim(now, facts);
     compare_routes(now, facts);
     find_cuts(facts);
@@ -107,8 +98,8 @@ void Succession::update(Time now, const Facts& facts) {
 }
 
 bool Succession::has_running_timer(Time now, const Facts& facts) const {
-    const Time end =
-        std::max({listens_until_, routes_gone_, met_master_ + settling_time(facts), held_down_until_, defers_until_});
+    const Time end = std::max(
+        {listens_until_, routes_settled_, met_master_ + settling_time(facts), held_down_until_, defers_until_});
     const bool awaits_preempt_delay = outranks_since_ && facts.group.preempts && !own_.preempts;
     const bool awaits_isolation = isolated_since_ && !own_.is_isolated;
     return now < end || awaits_preempt_delay || awaits_isolation || own_.claim_fails || worse_since_;
@@ -134,6 +125,7 @@ void Succession::read_routers(Time now, const Facts& facts) {
     const auto& unserved = own_.is_master ? facts.health.down : facts.health.not_up;
     if (own_.unserved != unserved) pools_changed_ = now;
     own_.unserved = unserved;
+    own_.has_no_server = facts.health.are_all_down;
 
     adverts_ = is_read ? Adverts::arrive : Adverts::awaited;
     overdue_ = 0;
@@ -182,12 +174,19 @@ void Succession::read_claim(Time now, const Facts& facts) {
 
 // A default route is expected only where a backup has had one, because a master's may come with its addresses.
 void Succession::compare_routes(Time now, const Facts& facts) {
-    const auto [routed, unrouted] = routed_and_unrouted(facts);
-    if (!own_.is_master && now >= routes_gone_) own_.gateways = routed;
+    const auto is_routed_over = [&routes = facts.reach.default_routes](Family family, const std::string& interface) {
+        return routes.contains(family) && routes.at(family) == interface;
+    };
+    const auto is_routed = [&](const auto& each) { return is_routed_over(each.family, each.interface); };
+    const auto is_unrouted = [&](const auto& each) { return is_routed_over(each.family, {}); };
+    const auto routed = elections_where(facts.group, is_routed);
+    const auto unrouted = elections_where(facts.group, is_unrouted);
 
-    lacking_routes_ = own_.gateways & unrouted;
+    if (!own_.is_master && now >= routes_settled_) own_.default_routes = routed;
+
+    lacking_routes_ = own_.default_routes & unrouted;
     for (const auto& other : facts.others)
-        lacking_routes_ |= other.stance.gateways & unrouted;
+        lacking_routes_ |= other.stance.default_routes & unrouted;
 }
 
 void Succession::find_cuts(const Facts& facts) {
@@ -364,7 +363,7 @@ void Succession::update_isolation(Time now, const Facts& facts) {
     const bool is_alone = facts.other_members > 0 && !can_talk;
 
     const bool lacks_gateway = elections_on(facts.group, facts.reach.without_gateway) != 0;
-    const bool cannot_serve = lacks_gateway || facts.health.are_all_down;
+    const bool cannot_serve = lacks_gateway || own_.has_no_server;
 
     if (!is_alone || !cannot_serve)
         isolated_since_.reset();

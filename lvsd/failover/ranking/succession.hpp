@@ -56,7 +56,7 @@ public:
     };
 
     // `former` is what the former lvsd knew of this group.
-    Succession(Time now, cluster::DirectorId id, const GroupMemory& former = {});
+    Succession(Time now, cluster::DirectorId id, const SavedStance& former = {});
 
     // Computes the stance, the ranking and all that follows from them. Call it after every change of the facts, and
     // several times a second unless is_calm().
@@ -135,7 +135,7 @@ private:
 
     // The default routes.
     std::uint64_t lacking_routes_ = 0;  // bits as in heartbeat::Stance::cuts
-    Time routes_gone_;  // by then those that came with the addresses of a master or a former lvsd are gone
+    Time routes_settled_;               // until then a backup may still have a route that came with the addresses
 
     // The cloud.
     bool has_address_in_cloud_;  // the last claim that is known to have succeeded was ours

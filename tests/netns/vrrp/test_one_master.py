@@ -267,6 +267,24 @@ def test_a_director_that_has_lost_its_default_route_yields_and_does_not_preempt(
 
 
 @full
+def test_a_director_without_its_default_route_replaces_a_master_without_any_server(site):
+    route = ["default", "via", site.cluster["d3"].address()]
+    for name in ("d1", "d2"):
+        site.cluster[name].run(["ip", "route", "add", *route])
+    d1, d2 = site.start(web() + SERVICE)
+    d1.node.run(["ip", "route", "del", *route])
+    site.wait_master(d2)
+
+    site.separate("d2.1", "s1.0", network=1)
+    site.wait_master(d1)
+    site.stays(d1)
+    assert ranking(d1) == [("d1", ""), ("d2", "servers")]
+
+    site.repair()
+    site.wait_master(d2)
+
+
+@full
 def test_a_default_route_that_only_the_master_has_is_no_fault(site):
     d1, d2 = site.start()
     d1.node.run(["ip", "route", "add", "default", "via", site.cluster["d3"].address()])

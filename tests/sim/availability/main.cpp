@@ -52,6 +52,7 @@ bool holds(const Host& host) {
 
 // How well a director serves, or would. A greater value is better.
 struct Service {
+    bool serves_all_clients = false;  // also those behind a gateway
     int services = 0;
     bool has_heavy_tracker_up = false;
     friend auto operator<=>(const Service&, const Service&) = default;
@@ -178,7 +179,7 @@ private:
         for (std::size_t server = 0; server < Site::kServers; ++server)
             if (!site_.is_on_second_network(server)) known.push_back(server_at(server));
 
-        if (!site_.has_gateway && has_served_.contains(host.number)) known.push_back(client_address());
+        if (site_.has_clients_on_link && has_served_.contains(host.number)) known.push_back(client_address());
         return known;
     }
 
@@ -387,7 +388,8 @@ private:
 
     [[nodiscard]] Service service_of(const Host& host) const {
         const int services = site_.services_of(host.number);
-        return {services, services != 0 && !site_.has(heavy_tracker, host.number)};
+        if (services == 0) return {};
+        return {!site_.has(default_route, host.number), services, !site_.has(heavy_tracker, host.number)};
     }
 
     [[nodiscard]] int priority_of(const Host& host) const {

@@ -46,6 +46,7 @@ Site::Site(Random& random, std::size_t number_of_directors, bool with_witness)
       is_etcd_routed(random.chance(60)),
       is_cloud(random.chance(20) && has_gateway),
       preempts(random.chance(80)),
+      has_clients_on_link(!has_gateway || (random.chance(40) && !is_cloud)),
       racks_{1, 2, random.chance(50) ? 1U : 2U} {
     for (auto& rack : server_racks_)
         rack = has_second_network && random.chance(50) ? kSecond : static_cast<std::size_t>(random.between(0, 2));
@@ -55,6 +56,7 @@ std::string Site::describe() const {
     auto text = fmt::format("{} directors", directors);
     text += has_second_network ? ", two networks" : ", one network";
     text += has_gateway ? ", a gateway" : ", no gateway";
+    if (has_gateway && has_clients_on_link) text += ", clients also on the link";
     if (has_witness) text += is_etcd_routed ? ", routed etcd" : ", etcd at the core";
     if (is_cloud) text += ", a cloud";
     if (!preempts) text += ", no preemption";
@@ -110,7 +112,8 @@ bool Site::passes(std::size_t from, std::size_t to, Network network) const {
 }
 
 bool Site::reaches_clients(std::size_t director) const {
-    return reaches_rack(director, kCore) && !has(to_clients, director) && !has(default_route, director);
+    const bool has_route = has_clients_on_link || !has(default_route, director);
+    return has_route && reaches_rack(director, kCore) && !has(to_clients, director);
 }
 
 bool Site::reaches_server(std::size_t director, std::size_t server) const {

@@ -70,7 +70,7 @@ public:
     [[nodiscard]] bool passes(std::size_t from, std::size_t to, Network network) const;
 
     // These need both directions.
-    [[nodiscard]] bool reaches_clients(std::size_t director) const;
+    [[nodiscard]] bool reaches_clients(std::size_t director) const;  // at least those on the link
     [[nodiscard]] bool reaches_server(std::size_t director, std::size_t server) const;
     [[nodiscard]] bool reaches_etcd(std::size_t director) const;
 
@@ -102,6 +102,7 @@ public:
 
     const std::size_t directors;
     const bool has_witness, has_second_network, has_gateway, is_etcd_routed, is_cloud, preempts;
+    const bool has_clients_on_link;  // always without a gateway; otherwise most clients are still behind that
     std::set<Fault> faults;
 
 private:

@@ -135,27 +135,26 @@ heartbeat::Message some_message(heartbeat::Kind kind) {
     if (kind == sources) out.sources = {{5, kSix, model::Multicast::dropped}};
     if (kind == vote) out.vote = {heartbeat::Vote::Kind::promise, 5s, heartbeat::Standing::serving, {kSix}, {6}};
     if (kind == stances) {
-        out.stances = {{5,
-                        6,
-                        true,
-                        true,
-                        heartbeat::Reach{2},
-                        heartbeat::Reach{3},
-                        true,
-                        7,
-                        "x",
-                        8,
-                        9,
-                        true,
-                        heartbeat::Restraint{3},
-                        10,
-                        11,
-                        true,
-                        false,
-                        true,
-                        true,
-                        12,
-                        {kSix}}};
+        out.stances = {{.group = 5,
+                        .vrid = 6,
+                        .is_master = true,
+                        .may_hold = true,
+                        .reach = heartbeat::Reach{2},
+                        .best_reach = heartbeat::Reach{3},
+                        .claim_fails = true,
+                        .pools = 7,
+                        .unserved = "x",
+                        .priority = 8,
+                        .handicap = 9,
+                        .preempts = true,
+                        .restraint = heartbeat::Restraint{3},
+                        .master = 10,
+                        .successor = 11,
+                        .has_claimed = true,
+                        .misses_adverts = true,
+                        .is_missed = true,
+                        .cuts = 12,
+                        .hints = {kSix}}};
         out.heard = {13};
         out.addresses = {kEnd.address};
     }

@@ -56,6 +56,19 @@ TEST(Ranking, AFaultOutweighsAllFaultsOfLaterElements) {
     }
 }
 
+TEST(Ranking, TheGatewayGivesNoLeadWithoutAnyServer) {
+    auto without_servers = with_fault(healthy(150), Element::servers);
+    auto without_gateway = healthy(100);
+    without_gateway.reach = Reach::neighbors;
+    EXPECT_FALSE(master_yields(without_servers, without_gateway)) << "it still serves its other pools";
+
+    without_servers.has_no_server = true;
+    EXPECT_TRUE(master_yields(without_servers, without_gateway));
+    EXPECT_FALSE(master_yields(without_gateway, without_servers));
+    EXPECT_FALSE(master_yields(without_servers, with_fault(without_gateway, Element::servers)));
+    EXPECT_FALSE(master_yields(without_servers, with_fault(without_gateway, Element::clients)));
+}
+
 TEST(Ranking, ARestraintDelaysAReturnButNoEscape) {
     EXPECT_TRUE(master_yields(healthy(100), healthy(150)));
 

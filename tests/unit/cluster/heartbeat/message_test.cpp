@@ -91,11 +91,12 @@ TEST(PeerMessage, TheLargestStancesFit) {
     for (std::size_t size = 0; size <= kMaxUnserved; ++size) {
         const Stance stance{.vrid = 255,
                             .unserved = std::string(size, 'u'),
+                            .has_no_server = true,
                             .priority = 255,
                             .handicap = 255,
                             .cuts = UINT64_MAX,
                             .hints = std::vector(size % (kMaxHints + 1), message.addresses.front()),
-                            .gateways = UINT64_MAX};
+                            .default_routes = UINT64_MAX};
         message.stances.assign(kRoomForStances / max_size_of(stance), stance);
         ASSERT_EQ(read(write(message, kKey), kKey), message);
     }
