@@ -274,6 +274,9 @@ private:
         // A switchover under way has chosen its successor before this fault.
         if (world_.now < switched_ + kFailover) able_since_.assign(site_.directors, world_.now);
 
+        // A master that loses its route yields, also to a backup whose servers are about to fail.
+        if (fault.kind == default_route && begins) able_since_[fault.director] = world_.now;
+
         wire();
         schedule_verdicts();
         follow_operator(world_.hosts[fault.director]);
