@@ -190,11 +190,9 @@ Succession::Facts Mastership::facts_of(Time now, const Group& group) const {
 void Mastership::decide(Time now, Group& group) {
     auto& succession = group.succession;
     const auto facts = facts_of(now, group);
-    const bool had_rival = succession.stance().is_master && succession.stance().master != 0;
     succession.update(now, facts);
 
-    // The neighbors may have learned the other master's MAC address.
-    if (had_rival && succession.stance().is_master && succession.stance().master == 0)
+    if (succession.must_announce())
         for (const auto& election : group.config.elections)
             out_.add(SendGarp{election.router});
 

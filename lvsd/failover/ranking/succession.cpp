@@ -70,6 +70,8 @@ void Succession::update(Time now, const Facts& facts) {
     const bool could_hold = own_.may_hold;
     const bool was_cut = is_cut();
     const bool lacked_route = lacking_routes_ != 0;
+    const bool had_rival = own_.is_master && own_.master != 0;
+    const auto were_silent = std::exchange(silent_gateways_, elections_on(facts.group, facts.reach.without_gateway));
     read_routers(now, facts);
     if (was_master && !own_.is_master) routes_settled_ = now + kSettling;
     read_claim(now, facts);
@@ -91,6 +93,10 @@ void Succession::update(Time now, const Facts& facts) {
     defer_to_master(now, facts);
     update_isolation(now, facts);
     veto_ = veto_of(now, facts);
+
+    // The neighbors may have learned a rival's MAC address, and a silent gateway may have missed the takeover.
+    const bool has_regained_gateway = (were_silent & ~silent_gateways_) != 0 && !has_isolation_penalty(facts);
+    must_announce_ = own_.is_master && own_.master == 0 && (had_rival || has_regained_gateway);
 
     const bool is_settled = own_.is_master ? own_.master == 0 : adverts_ == Adverts::arrive || facts.others.empty();
     const bool is_handing_over = plan_ || own_.successor != 0;
@@ -204,7 +210,7 @@ void Succession::find_cuts(const Facts& facts) {
     }
 
     is_apart_ = apart != 0;
-    const auto without_gateway = lacking_routes_ | elections_on(facts.group, facts.reach.without_gateway);
+    const auto without_gateway = lacking_routes_ | silent_gateways_;
     own_.cuts = facts.others.empty() ? 0 : apart | without_gateway;
     probed_ = own_.cuts | reported;
 }
@@ -362,8 +368,7 @@ void Succession::update_isolation(Time now, const Facts& facts) {
                           std::ranges::any_of(facts.others, is_in_witness);
     const bool is_alone = facts.other_members > 0 && !can_talk;
 
-    const bool lacks_gateway = elections_on(facts.group, facts.reach.without_gateway) != 0;
-    const bool cannot_serve = lacks_gateway || own_.has_no_server;
+    const bool cannot_serve = silent_gateways_ != 0 || own_.has_no_server;
 
     if (!is_alone || !cannot_serve)
         isolated_since_.reset();

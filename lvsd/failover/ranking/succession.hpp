@@ -74,6 +74,9 @@ public:
     // Returns whether another director has named this one as its successor in the last update(), and not before.
     [[nodiscard]] bool is_newly_named() const { return is_newly_named_; }
 
+    // Returns whether, since the last update(), this master has reason to send gratuitous ARP again.
+    [[nodiscard]] bool must_announce() const { return must_announce_; }
+
     // Returns the veto for the group's routers. Absent: they keep the one that they have from the former lvsd.
     [[nodiscard]] const std::optional<vrrp::Veto>& veto() const { return veto_; }
 
@@ -134,8 +137,9 @@ private:
     std::optional<Time> isolated_since_;  // it is alone, and cannot serve
 
     // The default routes.
-    std::uint64_t lacking_routes_ = 0;  // bits as in heartbeat::Stance::cuts
-    Time routes_settled_;               // until then a backup may still have a route that came with the addresses
+    std::uint64_t silent_gateways_ = 0;  // bits as in heartbeat::Stance::cuts
+    std::uint64_t lacking_routes_ = 0;   // the same bits
+    Time routes_settled_;                // until then a backup may still have a route that came with the addresses
 
     // The cloud.
     bool has_address_in_cloud_;  // the last claim that is known to have succeeded was ours
@@ -144,6 +148,7 @@ private:
     // As the master.
     std::optional<Handover> plan_;
     Time left_{};
+    bool must_announce_ = false;
 
     // As a backup.
     bool knows_master_ = false;  // at some time since `begun_`, be it this director

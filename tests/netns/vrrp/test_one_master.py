@@ -5,6 +5,7 @@ VRRP and the client are on eth0. The server is on eth1, so its checks do not sho
 With -s, the tests print how long each move took.
 """
 
+import json
 import re
 import select
 import signal
@@ -282,6 +283,46 @@ def test_a_director_without_its_default_route_replaces_a_master_without_any_serv
 
     site.repair()
     site.wait_master(d2)
+
+
+@full
+def test_a_master_announces_its_address_to_a_gateway_that_has_missed_the_takeover(site):
+    gateway = site.cluster["d3"]
+
+    def learned_mac():
+        return json.loads(gateway.run(["ip", "-j", "neighbor", "show", VIP]).stdout)[0].get("lladdr")
+
+    def mac_of(member):
+        return json.loads(member.node.run(["ip", "-j", "link", "show", "eth0"]).stdout)[0]["address"]
+
+    for name in ("d1", "d2"):
+        site.cluster[name].run(["ip", "route", "add", "default", "via", gateway.address()])
+    d1, d2 = site.start(web() + SERVICE)
+    gateway.run(["ip", "neighbor", "replace", VIP, "dev", "eth0", "lladdr", mac_of(d1), "nud", "stale"])
+    site.separate("d2.0", "d3.0")
+    site.separate("d1.1", "s1.0", network=1)
+    site.wait_master(d2)
+    site.stays(d2, seconds=10)
+    assert learned_mac() == mac_of(d1)
+
+    site.switch(0, "flush ruleset")
+    wait_for(lambda: learned_mac() == mac_of(d2), 6, "the gateway learns the new master")
+
+
+@full
+def test_a_director_asks_its_new_gateway_in_place_of_the_former_one(site):
+    route = ["default", "via", site.cluster["d3"].address()]
+    for name in ("d1", "d2"):
+        site.cluster[name].run(["ip", "route", "add", *route])
+    d1, d2 = site.start()
+    d1.node.run(["ip", "route", "replace", "default", "via", OTHER_VIP])
+    site.wait_master(d2)
+
+    d2.node.run(["ip", "route", "del", *route])
+    site.stays(d2)
+    d1.node.run(["ip", "route", "replace", *route])
+    wait_for(lambda: ranking(d1) == [("d1", ""), ("d2", "clients")], 20, "d1 reaches its gateway")
+    site.wait_master(d1)
 
 
 @full

@@ -121,8 +121,9 @@ void NeighborProber::watch() {
     for (auto& [name, interface] : interfaces_)
         if (!std::exchange(interface.unanswered, {}).empty()) read_.without_gateway.insert(name);
 
-    const auto former_routes = std::exchange(read_.default_routes, {{Family::ipv4, ""}, {Family::ipv6, ""}});
-    for (const auto& [name, address] : read_default_gateways()) {
+    const auto former_gateways = std::exchange(default_gateways_, read_default_gateways());
+    read_.default_routes = {{Family::ipv4, ""}, {Family::ipv6, ""}};
+    for (const auto& [name, address] : default_gateways_) {
         if (probes_.directors.contains(address)) {
             read_.default_routes.erase(address.family());
             continue;
@@ -135,7 +136,7 @@ void NeighborProber::watch() {
     }
 
     // A search knows only the gateways of its beginning.
-    if (read_.default_routes != former_routes)
+    if (default_gateways_ != former_gateways)
         for (auto& [name, interface] : interfaces_)
             interface.search.reset();
 
