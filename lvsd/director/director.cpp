@@ -17,7 +17,7 @@ bool is_input_of(const Input& input) {
 
 // It usually repeats known facts. Otherwise the generation or the deadline of its part shows the change.
 bool is_periodic(const Input& input) {
-    return is_input_of<CheckRun, CheckSkipped, HostFacts, CertificatesRead, RoutersRead, ReachRead, heartbeat::Partners,
+    return is_input_of<CheckRun, CheckSkipped, HostFacts, CertificatesRead, RoutersRead, ReachRead, heartbeat::Peers,
                        model::GrantRequest, heartbeat::Ballot, witness::Progress>(input);
 }
 
@@ -100,10 +100,10 @@ void Director::route(Time now, Input& input) {
         [&](RoleRead& role) { routers_.on_role(now, role); },
         [&](RoutersRead& read) { mastership_.on_routers(std::move(read)); },
         [&](ReachRead& read) { mastership_.on_reach(std::move(read)); },
-        [&](heartbeat::Partners& partners) {
-            witness_.on_partners(partners);
-            claims_.on_partners(partners);
-            mastership_.on_partners(std::move(partners));
+        [&](heartbeat::Peers& peers) {
+            witness_.on_peers(peers);
+            claims_.on_peers(peers);
+            mastership_.on_peers(std::move(peers));
         },
         [&](model::GrantRequest& request) { witness_.on_grant_request(std::move(request)); },
         [&](heartbeat::Ballot& ballot) { witness_.on_ballot(now, ballot); },

@@ -16,7 +16,7 @@
 #include "lvsd/base/runner/command.hpp"
 #include "lvsd/certificates/certificates.hpp"
 #include "lvsd/certificates/tls.hpp"
-#include "lvsd/cluster/heartbeat/stance.hpp"
+#include "lvsd/cluster/heartbeat/election_state.hpp"
 #include "lvsd/cluster/heartbeat/vote.hpp"
 #include "lvsd/cluster/replication/replica.hpp"
 #include "lvsd/cluster/timeline/timeline.hpp"
@@ -137,7 +137,7 @@ struct RoutersRead {  // after every change, once Desired::vetoes has a generati
 };
 struct ReachRead {  // answers Desired::probes, and comes again after every change
     struct Interface {
-        heartbeat::Reach reach = heartbeat::Reach::unknown;
+        heartbeat::Reachability reach = heartbeat::Reachability::unknown;
         std::vector<IpAddress> hints{};  // neighbors that another director could probe
         friend bool operator==(const Interface&, const Interface&) = default;
     };
@@ -168,9 +168,9 @@ struct RequestTraced {     // answers TraceProxy
 using Input =
     std::variant<Signal, Request, ConfigLoaded, CertificatesRead, Resolved, HostFacts, TableFound, KernelRead,
                  ConnectionsFailed, CheckResult, CheckRun, CheckSkipped, TrialRun, vrrp::Event, RoleRead, RoutersRead,
-                 ReachRead, heartbeat::Partners, Stored, ConnectionsSent, SessionsListed, cluster::LinkEvent,
-                 FilesWritten, ClusterStored, AcmeReported, model::GrantRequest, heartbeat::Ballot, witness::Progress,
-                 witness::Tried, ClaimEnded, timeline::PeerMessage, ClientsCounted, RequestTraced>;
+                 ReachRead, heartbeat::Peers, Stored, ConnectionsSent, SessionsListed, cluster::LinkEvent, FilesWritten,
+                 ClusterStored, AcmeReported, model::GrantRequest, heartbeat::Ballot, witness::Progress, witness::Tried,
+                 ClaimEnded, timeline::PeerMessage, ClientsCounted, RequestTraced>;
 
 // The drivers have seen the Desired of the last step, and may still be working on it.
 struct Observed {

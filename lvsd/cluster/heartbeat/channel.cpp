@@ -379,7 +379,7 @@ void Channel::on_member(Time now, const Arrival& arrival, const Message& message
         out.notices.push_back({Notice::Kind::changed, member});
     if (message.kind == Kind::choices && is_newest && from.learn(now, message.choices))
         out.notices.push_back({Notice::Kind::changed, member});
-    if (message.kind == Kind::stances && !settings_.key.empty()) on_stances(now, message, from, out);
+    if (message.kind == Kind::election_states && !settings_.key.empty()) on_election_states(now, message, from, out);
     if (message.kind == Kind::vote && !settings_.key.empty())
         out.ballots.push_back({member.last_report.id, message.vote});
 
@@ -537,7 +537,7 @@ void Channel::send_report(Time now, std::uint64_t session, std::uint64_t nonce, 
 
     send_choices(session, path, parts, out);
     send_sources(session, path, parts, out);
-    if (nonce == 0) send_stances(stances_, session, path, out);
+    if (nonce == 0) send_election_states(election_states_, session, path, out);
 }
 
 void Channel::send_choices(std::uint64_t session, const Path& path, std::size_t parts, Effects& out) {

@@ -15,8 +15,8 @@
 // else is unicast, on every network on which two directors hear each other.
 //
 // With a key, directors also tell each other their addresses, and so find every network that they share. They send
-// their stances (stance.hpp), by which they rank each other. A director passes the stances of a second one on to a third
-// one that does not hear it.
+// their election states (election_state.hpp), by which they rank each other. A director passes the states of a second
+// one on to a third one that does not hear it.
 //
 // Adverts by unicast. For each virtual router a director reports the source address of its adverts, and whether
 // multicast reaches it. From that, adverts.cpp decides which directors need a copy of the adverts.
@@ -35,7 +35,7 @@
 //
 // Files: channel.cpp (the machine), member.cpp (what is known of one director), message.cpp (its bytes),
 // config_digest.cpp (finds the setting in which two configurations differ), bulk_sync.cpp (a director that joins gets
-// the connections), adverts.cpp (who needs adverts by unicast), stances.cpp (stances and shared networks).
+// the connections), adverts.cpp (who needs adverts by unicast), election_states.cpp (all that needs a key).
 // The Channel is pure: no clock, no socket, no thread.
 // io/driver.hpp has the socket and the timer.
 #pragma once
@@ -53,7 +53,7 @@
 
 #include "lvsd/base/base.hpp"
 #include "lvsd/cluster/heartbeat/config_digest.hpp"
-#include "lvsd/cluster/heartbeat/stance.hpp"
+#include "lvsd/cluster/heartbeat/election_state.hpp"
 #include "lvsd/cluster/heartbeat/vote.hpp"
 #include "lvsd/config/model/states.hpp"
 #include "lvsd/config/model/unicast_adverts.hpp"
@@ -258,8 +258,8 @@ struct Notice {  // an event that concerns another director
 struct Effects {
     std::vector<Datagram> send;
     std::vector<Notice> notices;
-    std::vector<Ballot> ballots;  // they have arrived
-    bool has_stances = false;     // some have arrived
+    std::vector<Ballot> ballots;       // they have arrived
+    bool has_election_states = false;  // some have arrived
 };
 
 struct Arrival {
@@ -298,9 +298,9 @@ public:
     // Sets this director's routers, and decides anew who needs their adverts by unicast.
     void set_routers(Time now, std::vector<OwnRouter> routers, Effects& out);
 
-    // Sets this director's stances, and sends the changed ones at once.
+    // Sets this director's election states, and sends the changed ones at once.
     // Without a key it sends nothing.
-    void set_stances(std::vector<Stance> stances, Effects& out);
+    void set_election_states(std::vector<ElectionState> states, Effects& out);
 
     // Sends the ballot on all paths to its receivers. It does nothing without a key, or for a vote without addresses.
     void send_ballot(const Ballot& ballot, Effects& out);
@@ -322,8 +322,8 @@ public:
     // Returns the other directors that have answered a challenge, also those that are gone or stopped.
     [[nodiscard]] std::vector<Member> members() const;
 
-    // Returns the directors of members() and those that are only relayed, with their stances; none without a key.
-    [[nodiscard]] Partners partners() const;
+    // Returns the directors of members() and those that are only relayed, with their election states; none without a key.
+    [[nodiscard]] Peers peers() const;
 
     // For each service the choice with the highest rank among the present directors, sorted by service. A change causes
     // the notice `changed`.
@@ -369,8 +369,9 @@ private:
                      Effects& out);
     void send_choices(std::uint64_t session, const Path& path, std::size_t parts, Effects& out);
     void send_sources(std::uint64_t session, const Path& path, std::size_t parts, Effects& out);
-    void send_stances(std::span<const Stance> stances, std::uint64_t session, const Path& path, Effects& out);
-    void on_stances(Time now, const Message& message, Known& from, Effects& out);
+    void send_election_states(std::span<const ElectionState> states, std::uint64_t session, const Path& path,
+                              Effects& out);
+    void on_election_states(Time now, const Message& message, Known& from, Effects& out);
     void relay(const Message& message, const Known& from, Effects& out);
     void on_relayed(Time now, const Message& message);
     void update_relays(Time now);
@@ -390,7 +391,7 @@ private:
     std::shared_ptr<const ConfigDigest> digest_;
     Report report_;
     std::vector<Choice> choices_;
-    std::vector<Stance> stances_;  // sorted by group
+    std::vector<ElectionState> election_states_;  // sorted by group
     std::vector<OwnRouter> routers_;
     std::vector<AdvertSource> sources_;
     std::vector<model::AdvertMember> advert_members_;

@@ -28,29 +28,29 @@ bool Window::accept(std::uint64_t counter) {
     return true;
 }
 
-void RemoteStances::learn(Time now, std::uint64_t counter, std::span<const Stance> stances) {
+void RemoteStates::learn(Time now, std::uint64_t counter, std::span<const ElectionState> states) {
     last_seen_ = now;
-    for (const auto& stance : stances) {
-        if (entries_.size() == kMaxRoles && !entries_.contains(stance.group)) continue;
-        auto& entry = entries_[stance.group];
-        if (counter > entry.counter) entry = {stance, now, counter};
+    for (const auto& state : states) {
+        if (entries_.size() == kMaxRoles && !entries_.contains(state.group)) continue;
+        auto& entry = entries_[state.group];
+        if (counter > entry.counter) entry = {state, now, counter};
     }
 }
 
-void RemoteStances::forget_old(Time last_word) {
+void RemoteStates::forget_old(Time last_word) {
     std::erase_if(entries_, [last_word](const auto& each) { return last_word - each.second.last_seen > kSilence; });
 }
 
-const Stance* RemoteStances::find(std::uint64_t group) const {
+const ElectionState* RemoteStates::find(std::uint64_t group) const {
     const auto found = entries_.find(group);
-    return found == entries_.end() ? nullptr : &found->second.stance;
+    return found == entries_.end() ? nullptr : &found->second.state;
 }
 
-std::map<std::uint64_t, Stance> RemoteStances::all() const {
-    std::map<std::uint64_t, Stance> stances;
+std::map<std::uint64_t, ElectionState> RemoteStates::all() const {
+    std::map<std::uint64_t, ElectionState> states;
     for (const auto& [group, entry] : entries_)
-        stances.emplace(group, entry.stance);
-    return stances;
+        states.emplace(group, entry.state);
+    return states;
 }
 
 void Known::begin(std::uint64_t with_session, std::uint64_t with_nonce) {
@@ -60,7 +60,7 @@ void Known::begin(std::uint64_t with_session, std::uint64_t with_nonce) {
     roles.clear();
     choices.clear();
     sources.clear();
-    stances = {};
+    election_states = {};
     ours = 0;
     theirs = 0;
 }
@@ -141,7 +141,7 @@ bool Known::forget_choices(Time now) {
 }
 
 void Known::forget_old(Time now, std::span<const Network> networks) {
-    stances.forget_old(member.last_seen);
+    election_states.forget_old(member.last_seen);
     std::erase_if(roles, [now](const RemoteRole& role) { return now - role.last_seen > kForget; });
     std::erase_if(sources, [now](const auto& entry) { return now - entry.second.second > kSilence; });
 

@@ -29,27 +29,27 @@ private:
     std::uint64_t seen_ = 0;  // bit i: highest_ - i
 };
 
-// The stances of one session of a director.
-class RemoteStances {
+// The election states of one session of a director.
+class RemoteStates {
 public:
-    // Records the stances of the message with this counter. A stance from a later message stays.
-    void learn(Time now, std::uint64_t counter, std::span<const Stance> stances);
+    // Records the election states of the message with this counter. A state from a later message stays.
+    void learn(Time now, std::uint64_t counter, std::span<const ElectionState> states);
 
-    // Removes the stances that the director has not repeated for kSilence before `last_word`.
+    // Removes the election states that the director has not repeated for kSilence before `last_word`.
     void forget_old(Time last_word);
 
-    // Returns the stance of this group, or null.
-    [[nodiscard]] const Stance* find(std::uint64_t group) const;
+    // Returns the election state of this group, or null.
+    [[nodiscard]] const ElectionState* find(std::uint64_t group) const;
 
-    // Returns the stances by group.
-    [[nodiscard]] std::map<std::uint64_t, Stance> all() const;
+    // Returns the election states by group.
+    [[nodiscard]] std::map<std::uint64_t, ElectionState> all() const;
 
     // Returns the time of the last learn(). Time{}: there was none.
     [[nodiscard]] Time last_seen() const { return last_seen_; }
 
 private:
     struct Entry {
-        Stance stance;
+        ElectionState state;
         Time last_seen{};
         std::uint64_t counter = 0;  // messages on two networks overtake each other
     };
@@ -57,9 +57,9 @@ private:
     Time last_seen_{};
 };
 
-struct Relayed {  // a director whose stances another one passes on
+struct Relayed {  // a director whose election states another one passes on
     Origin origin;
-    RemoteStances stances{};
+    RemoteStates election_states{};
 };
 
 struct Known {
@@ -82,7 +82,7 @@ struct Known {
     std::map<std::uint64_t, std::pair<Choice, Time>> choices;        // by service, with the time of the last message
     std::map<std::uint64_t, std::pair<AdvertSource, Time>> sources;  // by router, with the time of the last message
     std::map<std::string, Time> hellos;  // by our interface: when the last one arrived by multicast
-    RemoteStances stances;
+    RemoteStates election_states;
     std::vector<IpAddress> addresses;  // as it last reported them
     std::vector<std::uint64_t> heard;  // the same
     std::vector<Contest> contests;
@@ -95,7 +95,7 @@ struct Known {
     Time asked{}, searched{};
     bool is_searching = false;
 
-    // Starts a new session. It forgets the window, roles, choices, sources and stances, but not `member`.
+    // Starts a new session. It forgets the window, roles, choices, sources and election states, but not `member`.
     void begin(std::uint64_t with_session, std::uint64_t with_nonce);
 
     // Records that a message has arrived on this path. With kMaxPaths paths, a new one replaces the longest silent one.
@@ -114,7 +114,7 @@ struct Known {
     // Removes the choices that were not repeated for kSilence. Returns true if there was one.
     bool forget_choices(Time now);
 
-    // Removes the stances, roles, sources and paths that have been silent for too long. best_path() stays, and so does
+    // Removes the election states, roles, sources and paths that have been silent for too long. best_path() stays, and so does
     // a path while both ends have their addresses. `networks`: ours.
     void forget_old(Time now, std::span<const Network> networks);
 

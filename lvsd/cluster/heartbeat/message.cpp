@@ -23,7 +23,7 @@ struct Body {  // the members of a Message that follow its header, as far as its
     std::vector<Choice> choices;
     std::vector<AdvertSource> sources;
     std::optional<bool> is_final;
-    std::vector<Stance> stances;
+    std::vector<ElectionState> election_states;
     std::vector<IpAddress> addresses;
     std::optional<Vote> vote;
     std::vector<std::uint64_t> heard;
@@ -47,13 +47,13 @@ LVS_PROTO_FIELDS(heartbeat::Sums::Sum, count, hash);
 LVS_PROTO_FIELDS(heartbeat::Sums, below, first);
 LVS_PROTO_FIELDS(heartbeat::Choice, service, server, rank);
 LVS_PROTO_FIELDS(heartbeat::AdvertSource, router, address, multicast);
-LVS_PROTO_FIELDS(heartbeat::Stance, group, vrid, is_master, may_hold, reach, best_reach, claim_fails, pools, unserved,
-                 priority, handicap, preempts, restraint, master, successor, has_claimed, misses_adverts, is_missed,
-                 cuts, hints, is_isolated, default_routes, has_no_server);
+LVS_PROTO_FIELDS(heartbeat::ElectionState, group, vrid, is_master, may_hold, reach, best_reach, claim_fails, pools,
+                 unserved, priority, priority_loss, preempts, restraint, master, successor, has_claimed, misses_adverts,
+                 is_missed, cuts, hints, is_isolated, default_routes, has_no_server);
 LVS_PROTO_FIELDS(heartbeat::Origin, id, name, session, counter);
 LVS_PROTO_FIELDS(heartbeat::Vote, kind, stamp, standing, addresses, directors, reaches_witness);
-LVS_PROTO_FIELDS(heartbeat::Body, ids, is_mutual, report, branch, sums, choices, sources, is_final, stances, addresses,
-                 vote, heard, origin);
+LVS_PROTO_FIELDS(heartbeat::Body, ids, is_mutual, report, branch, sums, choices, sources, is_final, election_states,
+                 addresses, vote, heard, origin);
 
 }  // namespace lvs::protobuf
 
@@ -132,22 +132,22 @@ void limit(Report& report) {
     limit_text(report.announcing.addresses, has_room ? kMaxAnnounced : 0);
 }
 
-void limit(std::vector<Stance>& stances) {
+void limit(std::vector<ElectionState>& states) {
     std::size_t size = 0, count = 0;
-    for (auto& stance : stances) {
-        limit_size(stance.unserved, kMaxUnserved);
-        stance.reach = std::min(stance.reach, Reach::gateway);
-        stance.best_reach = std::min(stance.best_reach, Reach::gateway);
-        stance.restraint = std::min(stance.restraint, Restraint::no_witness);
-        limit_size(stance.hints, kMaxHints);
-        size += max_size_of(stance);
-        if (size <= kRoomForStances) ++count;
+    for (auto& state : states) {
+        limit_size(state.unserved, kMaxUnserved);
+        state.reach = std::min(state.reach, Reachability::gateway);
+        state.best_reach = std::min(state.best_reach, Reachability::gateway);
+        state.restraint = std::min(state.restraint, Restraint::no_witness);
+        limit_size(state.hints, kMaxHints);
+        size += max_size_of(state);
+        if (size <= kRoomForStates) ++count;
     }
-    limit_size(stances, count);
+    limit_size(states, count);
 }
 
 void limit(Body& body) {
-    limit(body.stances);
+    limit(body.election_states);
     limit_size(body.addresses, kMaxNetworks);
     limit_size(body.heard, kMaxMembers);
     limit_size(body.ids, kIdsPerMessage);
@@ -210,8 +210,8 @@ std::string write_body(const Message& message) {
         case Kind::vote:
             body.vote = message.vote;
             break;
-        case Kind::stances:
-            body.stances = message.stances;
+        case Kind::election_states:
+            body.election_states = message.election_states;
             body.addresses = message.addresses;
             body.heard = message.heard;
             body.origin = message.origin;
@@ -234,7 +234,7 @@ bool read_body(std::span<const std::uint8_t> bytes, Message& message) {
     if (body->sums) message.sums = std::move(*body->sums);
     message.choices = std::move(body->choices);
     message.sources = std::move(body->sources);
-    message.stances = std::move(body->stances);
+    message.election_states = std::move(body->election_states);
     message.addresses = std::move(body->addresses);
     message.heard = std::move(body->heard);
     message.origin = std::move(body->origin);
@@ -250,16 +250,16 @@ bool read_body(std::span<const std::uint8_t> bytes, Message& message) {
 
 }  // namespace
 
-std::vector<std::vector<Stance>> in_portions(std::span<const Stance> stances) {
-    std::vector<std::vector<Stance>> portions(1);
+std::vector<std::vector<ElectionState>> in_portions(std::span<const ElectionState> states) {
+    std::vector<std::vector<ElectionState>> portions(1);
     std::size_t used = 0;
-    for (const auto& stance : stances) {
-        used += max_size_of(stance);
-        if (used > kRoomForStances) {
+    for (const auto& state : states) {
+        used += max_size_of(state);
+        if (used > kRoomForStates) {
             portions.emplace_back();
-            used = max_size_of(stance);
+            used = max_size_of(state);
         }
-        portions.back().push_back(stance);
+        portions.back().push_back(state);
     }
     return portions;
 }

@@ -36,27 +36,27 @@ inline constexpr std::size_t kIdsPerMessage = 8;
 inline constexpr std::size_t kChoicesPerMessage = 52;
 inline constexpr std::size_t kAddressesPerVote = 48;
 inline constexpr std::size_t kSourcesPerMessage = 37;
-inline constexpr std::size_t kRoomForStances = kMaxMessage - kHeader - 18 * kMaxNetworks - 9 * kMaxMembers;
+inline constexpr std::size_t kRoomForStates = kMaxMessage - kHeader - 18 * kMaxNetworks - 9 * kMaxMembers;
 
-// Returns an upper bound for the bytes that this stance takes in a message.
-[[nodiscard]] inline std::size_t max_size_of(const Stance& stance) {
-    return 107 + stance.unserved.size() + 19 * stance.hints.size();
+// Returns an upper bound for the bytes that this election state takes in a message.
+[[nodiscard]] inline std::size_t max_size_of(const ElectionState& state) {
+    return 107 + state.unserved.size() + 19 * state.hints.size();
 }
 
 enum class Kind : std::uint8_t {
-    hello = 1,      // announces the sender
-    challenge = 2,  // asks an unknown session to return a nonce, to rule out a replay
-    report = 3,     // the sender's state
-    ask = 4,        // requests the sums of `branch`
-    answer = 5,     // the sums of `branch`
-    bye = 6,        // the sender's lvsd stops
-    choices = 7,    // follows a report, which has no room for them
-    sources = 8,    // follows a report, too
-    stances = 9,    // follows a report, and comes at once after a change; only with a key
-    vote = 10,      // only with a key
+    hello = 1,            // announces the sender
+    challenge = 2,        // asks an unknown session to return a nonce, to rule out a replay
+    report = 3,           // the sender's state
+    ask = 4,              // requests the sums of `branch`
+    answer = 5,           // the sums of `branch`
+    bye = 6,              // the sender's lvsd stops
+    choices = 7,          // follows a report, which has no room for them
+    sources = 8,          // follows a report, too
+    election_states = 9,  // follows a report, and comes at once after a change; only with a key
+    vote = 10,            // only with a key
 };
 
-struct Origin {            // the message whose stances another director passes on
+struct Origin {            // the message whose election states another director passes on
     std::uint64_t id = 0;  // Report::id of its sender
     std::string name{};
     std::uint64_t session = 0, counter = 0;
@@ -75,14 +75,16 @@ struct Message {
     std::vector<std::uint64_t> ids;
     Branch branch;
     Sums sums;
-    std::vector<Choice> choices{};        // at most kChoicesPerMessage
-    std::vector<AdvertSource> sources{};  // at most kSourcesPerMessage
-    bool is_final = false;                // in a bye: this is no restart, so the sender's connections end
-    std::vector<Stance> stances{};        // they fit into kRoomForStances
-    std::vector<IpAddress> addresses{};   // with stances: the sender's Settings::networks
-    Vote vote{};                          // with at most kAddressesPerVote
-    std::vector<std::uint64_t> heard{};   // with stances: Report::id of the directors that the sender hears itself
-    std::optional<Origin> origin{};       // with the stances of another director, in place of `addresses` and `heard`
+    std::vector<Choice> choices{};                 // at most kChoicesPerMessage
+    std::vector<AdvertSource> sources{};           // at most kSourcesPerMessage
+    bool is_final = false;                         // in a bye: this is no restart, so the sender's connections end
+    std::vector<ElectionState> election_states{};  // they fit into kRoomForStates
+    std::vector<IpAddress> addresses{};            // with election states: the sender's Settings::networks
+    Vote vote{};                                   // with at most kAddressesPerVote
+    std::vector<std::uint64_t>
+        heard{};  // with election states: Report::id of the directors that the sender hears itself
+    std::optional<Origin>
+        origin{};  // with the election states of another director, in place of `addresses` and `heard`
     friend bool operator==(const Message&, const Message&) = default;
 };
 
@@ -93,8 +95,8 @@ struct Message {
 // Returns the message in a datagram, or why it must be ignored. With an empty `key`, the HMAC must be all zeros.
 [[nodiscard]] std::expected<Message, Ignored> read(std::span<const std::uint8_t> bytes, std::string_view key);
 
-// Divides the stances into lists that fit into one message each. Without stances there is one empty list.
-[[nodiscard]] std::vector<std::vector<Stance>> in_portions(std::span<const Stance> stances);
+// Divides the election states into lists that fit into one message each. Without any there is one empty list.
+[[nodiscard]] std::vector<std::vector<ElectionState>> in_portions(std::span<const ElectionState> states);
 
 // Writes the HMAC into the header. It does nothing without a key. With one, it asserts that `bytes` has a whole header.
 void seal(std::span<std::uint8_t> bytes, std::string_view key);

@@ -30,7 +30,7 @@ void ClusterDriver::reconcile(const Desired& desired) {
 
     if (applied_.is_due(desired.config_generation)) channel_.configure(*desired.written, *desired.files, cluster);
     if (applied_.is_due(desired.choices)) channel_.set_choices(desired.choices.value);
-    if (applied_.is_due(desired.stances)) channel_.set_stances(desired.stances.value);
+    if (applied_.is_due(desired.election_states)) channel_.set_election_states(desired.election_states.value);
 }
 
 void ClusterDriver::perform(ClusterEffect effect, const Desired&) {

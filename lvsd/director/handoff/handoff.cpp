@@ -41,7 +41,7 @@ LVS_PROTO_FIELDS(ipvs::SyncDaemon, interface, id, group);
 LVS_PROTO_FIELDS(director::Process, pid, started);
 LVS_PROTO_FIELDS(model::HostKey, name, family, is_srv, name_servers);
 LVS_PROTO_FIELDS(model::HostRecord, address, port, priority, weight, target);
-LVS_PROTO_FIELDS(director::SavedStance, group, default_routes, claim_fails);
+LVS_PROTO_FIELDS(director::SavedElectionState, group, default_routes, claim_fails);
 LVS_PROTO_FIELDS(director::Handoff, serial, overrides, orders, orders_taken, passed_over, held, has_left, services,
                  routers, choices, owned, timers, former_addresses, sync_daemons, sysctls, proxies, notified, is_forced,
                  filters_clients, hosts, proxied, witness_hosts, groups);

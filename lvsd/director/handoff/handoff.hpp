@@ -32,11 +32,11 @@ struct Process {
     friend bool operator==(const Process&, const Process&) = default;
 };
 
-struct SavedStance {  // the members of a master's heartbeat::Stance that the next lvsd cannot find out
+struct SavedElectionState {  // the members of a master's heartbeat::ElectionState that the next lvsd cannot find out
     std::uint64_t group = 0;
     std::uint64_t default_routes = 0;
     bool claim_fails = false;
-    friend bool operator==(const SavedStance&, const SavedStance&) = default;
+    friend bool operator==(const SavedElectionState&, const SavedElectionState&) = default;
 };
 
 struct Handoff {
@@ -63,12 +63,12 @@ struct Handoff {
     std::vector<Process> proxies;  // lvsd-proxy processes; those of a former lvsd finish their connections
     std::map<std::string, std::string> notified;  // Transitions::notified()
 
-    bool is_forced = false;              // by lvsctl takeover --force
-    bool filters_clients = false;        // nftables may have the table for `allow` and `deny`
-    model::HostAddresses hosts;          // the addresses of host names; they count only in the warden's copy
-    std::set<Endpoint> proxied;          // FullNat::proxied; it counts only in the warden's copy, so a stop ends it
-    model::HostAddresses witness_hosts;  // the addresses of the host names of etcd; they count in every copy
-    std::vector<SavedStance> groups;     // without those that have only defaults
+    bool is_forced = false;                  // by lvsctl takeover --force
+    bool filters_clients = false;            // nftables may have the table for `allow` and `deny`
+    model::HostAddresses hosts;              // the addresses of host names; they count only in the warden's copy
+    std::set<Endpoint> proxied;              // FullNat::proxied; it counts only in the warden's copy, so a stop ends it
+    model::HostAddresses witness_hosts;      // the addresses of the host names of etcd; they count in every copy
+    std::vector<SavedElectionState> groups;  // without those that have only defaults
 
     // Undoes all of the operator's commands. The record of the changes to this machine stays.
     void forget_commands();

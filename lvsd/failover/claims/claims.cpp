@@ -92,13 +92,13 @@ void Claims::on_event(const vrrp::Event& event) {
 }
 
 // A director that comes back may have been master meanwhile, even if it is none now.
-void Claims::on_partners(const heartbeat::Partners& partners) {
+void Claims::on_peers(const heartbeat::Peers& peers) {
     const auto before = std::exchange(absent_, {});
-    for (const auto& partner : partners.list)
-        if (partner.state == model::PeerState::gone || partner.is_deaf()) absent_.insert(partner.name);
+    for (const auto& peer : peers.list)
+        if (peer.state == model::PeerState::gone || peer.is_deaf()) absent_.insert(peer.name);
 
     const bool has_returned = !std::ranges::includes(absent_, before);
-    const auto answered = std::exchange(answering_, std::ranges::count_if(partners.list, &heartbeat::Partner::answers));
+    const auto answered = std::exchange(answering_, std::ranges::count_if(peers.list, &heartbeat::Peer::answers));
 
     // A contest ends when the two can talk, so its last claim must not wait.
     for (auto& [router, claim] : claims_) {

@@ -31,7 +31,7 @@ public:
     void on_event(const vrrp::Event& event);
 
     // Asks for another run of every claim if a director that was gone or deaf is no longer so.
-    void on_partners(const heartbeat::Partners& partners);
+    void on_peers(const heartbeat::Peers& peers);
 
     // Records the result of a run; a failed one is repeated after 1 to 4 s. Emits an event, except for a repeated
     // failure or a routine refresh. Ignores a run that is no longer desired.

@@ -9,7 +9,7 @@
 namespace lvs::director {
 namespace {
 
-using heartbeat::Reach;
+using heartbeat::Reachability;
 using heartbeat::Restraint;
 
 constexpr std::array kElements{"may-hold", "clients", "self-check", "claim", "servers", "preference"};
@@ -33,12 +33,12 @@ std::string word_for(const Words& words, Enum value) {
 }
 
 std::string why_fewer_servers(const Candidate& worse, const Candidate& better, const RouterGroup& group) {
-    const auto pools = lacking_pools(worse.stance, better.stance);
+    const auto pools = lacking_pools(worse.state, better.state);
     if (pools.empty() || pools.front() >= group.pools.size()) return "reaches no server of a service";
     return "reaches no server of " + group.pools[pools.front()].service;
 }
 
-std::string why_not_preferred(const heartbeat::Stance& worse, const heartbeat::Stance& better) {
+std::string why_not_preferred(const heartbeat::ElectionState& worse, const heartbeat::ElectionState& better) {
     if (worse.priority < better.priority) return "has a lower priority";
     if (worse.priority > better.priority && worse.restraint != Restraint::none)
         return word_for(kRestraints, worse.restraint);
@@ -52,11 +52,11 @@ std::string why_not_preferred(const heartbeat::Stance& worse, const heartbeat::S
 std::string why_behind(const Candidate& worse, const Candidate& better, const RouterGroup& group) {
     switch (deciding_element(worse.score, better.score)) {
         case Element::may_hold:
-            return worse.stance.restraint == Restraint::no_witness ? word_for(kRestraints, Restraint::no_witness)
-                                                                   : "is drained, starting, or has a fault";
+            return worse.state.restraint == Restraint::no_witness ? word_for(kRestraints, Restraint::no_witness)
+                                                                  : "is drained, starting, or has a fault";
         case Element::clients:
             return word_for(kReaches,
-                            worse.stance.reach < better.stance.reach ? worse.stance.reach : worse.stance.best_reach);
+                            worse.state.reach < better.state.reach ? worse.state.reach : worse.state.best_reach);
         case Element::self_check:
             return "has a priority penalty";
         case Element::claim:
@@ -66,35 +66,35 @@ std::string why_behind(const Candidate& worse, const Candidate& better, const Ro
         case Element::preference:
             break;
     }
-    return why_not_preferred(worse.stance, better.stance);
+    return why_not_preferred(worse.state, better.state);
 }
 
 std::string why_not_ready(const Candidate& backup, const Candidate& master, const RouterGroup& group) {
     // The addresses would come straight back.
     std::vector pair{backup, master};
-    pair[0].stance.is_master = true;
-    pair[1].stance.is_master = false;
-    pair[1].stance.restraint = Restraint::switchover;
+    pair[0].state.is_master = true;
+    pair[1].state.is_master = false;
+    pair[1].state.restraint = Restraint::switchover;
     const auto after = rank(std::move(pair));
     if (after[0].id == master.id) return why_behind(after[1], after[0], group);
 
-    const bool is_probing = (backup.stance.cuts | master.stance.cuts) != 0;
-    if (is_probing && backup.stance.reach == Reach::unknown) return word_for(kReaches, Reach::unknown);
-    if (backup.stance.restraint == Restraint::no_witness) return word_for(kRestraints, Restraint::no_witness);
+    const bool is_probing = (backup.state.cuts | master.state.cuts) != 0;
+    if (is_probing && backup.state.reach == Reachability::unknown) return word_for(kReaches, Reachability::unknown);
+    if (backup.state.restraint == Restraint::no_witness) return word_for(kRestraints, Restraint::no_witness);
     return {};
 }
 
 std::vector<status::RankedDirector> shown(const Ranking& ranking, const RouterGroup& group,
                                           const std::string& own_name) {
-    const auto master = std::ranges::find_if(ranking, [](const Candidate& each) { return each.stance.is_master; });
+    const auto master = std::ranges::find_if(ranking, [](const Candidate& each) { return each.state.is_master; });
 
     std::vector<status::RankedDirector> rows;
     for (const auto& candidate : ranking) {
         auto& row = rows.emplace_back();
         row.director = candidate.name.empty() ? own_name : candidate.name;
-        row.is_master = candidate.stance.is_master;
-        row.may_hold = candidate.stance.may_hold;
-        row.priority = candidate.stance.priority;
+        row.is_master = candidate.state.is_master;
+        row.may_hold = candidate.state.may_hold;
+        row.priority = candidate.state.priority;
         if (master != ranking.end() && !row.is_master) row.not_ready_reason = why_not_ready(candidate, *master, group);
 
         if (&candidate == &ranking.front()) continue;

@@ -21,8 +21,8 @@ const Candidate* find_place(const Ranking& ranking, cluster::DirectorId id) {
     return found == ranking.end() ? nullptr : &*found;
 }
 
-bool is_isolated(const heartbeat::Partner& partner) {
-    return std::ranges::any_of(partner.stances | std::views::values, &heartbeat::Stance::is_isolated);
+bool is_isolated(const heartbeat::Peer& peer) {
+    return std::ranges::any_of(peer.election_states | std::views::values, &heartbeat::ElectionState::is_isolated);
 }
 
 bool is_due(const Succession& succession) {
@@ -32,7 +32,7 @@ bool is_due(const Succession& succession) {
 // Only a master that still serves clients, and is the only one, lets their connections drain before it yields. A drain
 // ends sessions, so it does not begin before the reason is certain.
 bool drains(const Succession& succession) {
-    return is_due(succession) && succession.handover()->reason >= Element::servers && succession.stance().master == 0;
+    return is_due(succession) && succession.handover()->reason >= Element::servers && succession.state().master == 0;
 }
 
 // Until then another director's view of the same fault may still differ.
@@ -46,11 +46,11 @@ Duration time_to_agree(Element element, const PoolHealth& health) {
 }
 
 std::string lost_adverts(const Succession& succession, const std::string& router) {
-    const auto& own = succession.stance();
+    const auto& own = succession.state();
     for (const auto& other : succession.ranking()) {
-        if (own.is_master && other.stance.misses_adverts)
+        if (own.is_master && other.state.misses_adverts)
             return fmt::format("the adverts of {} do not reach {}", router, other.name);
-        if (own.misses_adverts && other.stance.is_master)
+        if (own.misses_adverts && other.state.is_master)
             return fmt::format("the adverts of {} from {} do not arrive", router, other.name);
     }
     return {};
@@ -60,10 +60,10 @@ std::string lost_adverts(const Succession& succession, const std::string& router
 
 // ---- the step ---------------------------------------------------------------------------------------------
 
-void Mastership::on_partners(heartbeat::Partners partners) {
-    partners_.set(std::move(partners.list));
-    if (next_decision_ && partners.last_seen != last_seen_) next_decision_ = kAtOnce;
-    last_seen_ = std::move(partners.last_seen);
+void Mastership::on_peers(heartbeat::Peers peers) {
+    peers_.set(std::move(peers.list));
+    if (next_decision_ && peers.last_seen != last_seen_) next_decision_ = kAtOnce;
+    last_seen_ = std::move(peers.last_seen);
 }
 
 bool Mastership::is_on() const {
@@ -71,8 +71,8 @@ bool Mastership::is_on() const {
 }
 
 std::uint64_t Mastership::sources() const {
-    return routers_.generation + reach_.generation + partners_.generation + cluster_.generation() +
-           witness_.generation() + claims_.generation() + own_.routers.generation;
+    return routers_.generation + reach_.generation + peers_.generation + cluster_.generation() + witness_.generation() +
+           claims_.generation() + own_.routers.generation;
 }
 
 Deadline Mastership::deadline() const {
@@ -101,7 +101,7 @@ void Mastership::derive(Time now) {
     for (auto& group : groups_)
         decide(now, group);
     desire();
-    save_stances();
+    save_election_states();
     show(now);
 }
 
@@ -118,8 +118,8 @@ void Mastership::configure(Time now) {
                 return each.config.first().vrid == first.vrid && each.config.first().interface == first.interface;
             });
 
-        const auto stored = std::ranges::find(handoff_->groups, first.id, &SavedStance::group);
-        const auto saved = stored != handoff_->groups.end() ? *stored : SavedStance{};
+        const auto stored = std::ranges::find(handoff_->groups, first.id, &SavedElectionState::group);
+        const auto saved = stored != handoff_->groups.end() ? *stored : SavedElectionState{};
         const auto succession =
             former != before.end() ? former->succession : Succession(now, cluster_.replica().id(), saved);
         groups_.push_back({std::move(next), succession});
@@ -137,22 +137,22 @@ std::vector<Succession::Other> Mastership::others_in(const Group& group) const {
     };
 
     std::vector<Succession::Other> others;
-    const auto add = [&](const heartbeat::Partner& partner, Time last_seen) {
-        auto found = partner.stances.find(first.id);
-        if (found == partner.stances.end()) found = std::ranges::find_if(partner.stances, is_renumbered);
-        if (found == partner.stances.end()) return;
+    const auto add = [&](const heartbeat::Peer& peer, Time last_seen) {
+        auto found = peer.election_states.find(first.id);
+        if (found == peer.election_states.end()) found = std::ranges::find_if(peer.election_states, is_renumbered);
+        if (found == peer.election_states.end()) return;
 
-        // A director that writes to etcd can talk again, although its stance may not say so yet.
-        const bool is_in_witness = std::ranges::count(witness_.partners(), partner.id, &heartbeat::Partner::id) != 0;
+        // A director that writes to etcd can talk again, although its state may not say so yet.
+        const bool is_in_witness = std::ranges::count(witness_.peers(), peer.id, &heartbeat::Peer::id) != 0;
         const bool is_ranked = !found->second.is_isolated || is_in_witness;
-        const auto is_same = [&partner](const Succession::Other& each) { return each.partner.id == partner.id; };
-        if (is_ranked && std::ranges::none_of(others, is_same)) others.push_back({partner, found->second, last_seen});
+        const auto is_same = [&peer](const Succession::Other& each) { return each.peer.id == peer.id; };
+        if (is_ranked && std::ranges::none_of(others, is_same)) others.push_back({peer, found->second, last_seen});
     };
 
-    for (const auto& partner : partners_.value)
-        add(partner, last_seen_.at(partner.id));
-    for (const auto& partner : witness_.partners())
-        add(partner, witness_.last_answer());
+    for (const auto& peer : peers_.value)
+        add(peer, last_seen_.at(peer.id));
+    for (const auto& peer : witness_.peers())
+        add(peer, witness_.last_answer());
     return others;
 }
 
@@ -160,7 +160,7 @@ Succession::Facts Mastership::facts_of(Time now, const Group& group) const {
     Succession::Facts facts{.group = group.config,
                             .health = group.health,
                             .reach = reach_.value,
-                            .partners = partners_.value,
+                            .peers = peers_.value,
                             .others = others_in(group),
                             .gets_grants = desired_.can_get_grants.value,
                             .reaches_witness = witness_.is_usable(),
@@ -170,7 +170,7 @@ Succession::Facts Mastership::facts_of(Time now, const Group& group) const {
                             .restart_lease = engine_.config().global.restart_lease,
                             .has_witness = engine_.config().cluster.witness.has_value()};
 
-    facts.awaits_restart = std::ranges::any_of(partners_.value, [&](const heartbeat::Partner& each) {
+    facts.awaits_restart = std::ranges::any_of(peers_.value, [&](const heartbeat::Peer& each) {
         return each.is_restarting && now < last_seen_.at(each.id) + facts.restart_lease;
     });
 
@@ -222,9 +222,9 @@ void Mastership::yield(Time now, Group& group) {
     const auto& own = *find_place(group.succession.ranking(), cluster_.replica().id());
     const auto& successor = *find_place(group.succession.ranking(), handover.successor);
 
-    if (handover.reason != Element::preference || successor.stance.is_master) {
+    if (handover.reason != Element::preference || successor.state.is_master) {
         const auto text = fmt::format("{} yields to {}{}: this director {}", router, successor.name,
-                                      successor.stance.is_master ? ", which is master, too" : "",
+                                      successor.state.is_master ? ", which is master, too" : "",
                                       why_behind(own, successor, group.config));
         out_.emit(now, events::daemon_event(ev::vrrp_problem, Level::warning, text));
     }
@@ -236,11 +236,11 @@ void Mastership::yield(Time now, Group& group) {
 std::string Mastership::objection_to_switchover() const {
     for (const auto& group : groups_) {
         const auto& ranking = group.succession.ranking();
-        if (!group.succession.stance().is_master) continue;
+        if (!group.succession.state().is_master) continue;
 
         if (ranking.size() < 2) {
-            const auto isolated = std::ranges::find_if(partners_.value, is_isolated);
-            if (isolated != partners_.value.end()) return isolated->name + " hears no director, and cannot serve";
+            const auto isolated = std::ranges::find_if(peers_.value, is_isolated);
+            if (isolated != peers_.value.end()) return isolated->name + " hears no director, and cannot serve";
             continue;
         }
 
@@ -253,7 +253,7 @@ std::string Mastership::objection_to_switchover() const {
 }
 
 void Mastership::desire() {
-    std::vector<heartbeat::Stance> stances;
+    std::vector<heartbeat::ElectionState> states;
     std::set<std::string> leaving;
 
     std::map<std::string, vrrp::Veto> vetoes;
@@ -269,22 +269,22 @@ void Mastership::desire() {
             if (drains(succession)) leaving.insert(election.router);
         }
         if (veto && veto->takeover > Duration{}) has_timed_veto = true;
-        stances.push_back(succession.stance());
+        states.push_back(succession.state());
     }
 
     // A veto counts from the step that sets it, and a new router has none.
     if (applied_.catch_up(own_.routers.generation) || has_timed_veto || vetoes != own_.vetoes.value)
         own_.vetoes.replace(std::move(vetoes));
-    own_.stances.set(std::move(stances));
+    own_.election_states.set(std::move(states));
     own_.probes.set(probes());
     leaving_.set(std::move(leaving));
 }
 
-void Mastership::save_stances() {
-    std::vector<SavedStance> saved;
-    for (const auto& stance : own_.stances.value)
-        if (stance.is_master && (stance.default_routes != 0 || stance.claim_fails))
-            saved.push_back({stance.group, stance.default_routes, stance.claim_fails});
+void Mastership::save_election_states() {
+    std::vector<SavedElectionState> saved;
+    for (const auto& state : own_.election_states.value)
+        if (state.is_master && (state.default_routes != 0 || state.claim_fails))
+            saved.push_back({state.group, state.default_routes, state.claim_fails});
     handoff_.set(&Handoff::groups, saved);
 }
 
@@ -303,14 +303,14 @@ NeighborProbes Mastership::probes() const {
             const bool is_first = (succession.probed() & (election_bit(i) - 1)) == 0;
             for (const auto& other : succession.ranking())
                 if (is_first && other.id != cluster_.replica().id())
-                    hints.insert(other.stance.hints.begin(), other.stance.hints.end());
+                    hints.insert(other.state.hints.begin(), other.state.hints.end());
         }
     }
     if (probes.watched.empty()) return probes;
 
     probes.directors.insert(desired_.cluster.value.members.begin(), desired_.cluster.value.members.end());
-    for (const auto& partner : partners_.value)
-        probes.directors.insert(partner.addresses.begin(), partner.addresses.end());
+    for (const auto& peer : peers_.value)
+        probes.directors.insert(peer.addresses.begin(), peer.addresses.end());
     for (const auto& router : engine_.config().routers)
         for (const auto* list : {&router.addresses, &router.excluded})
             for (const auto& each : *list)
@@ -328,10 +328,10 @@ NeighborProbes Mastership::probes() const {
 void Mastership::show(Time now) {
     Shown next;
     std::string not_ready_reason;
-    for (const auto& partner : partners_.value)
-        for (const auto& interface : partner.lost)
+    for (const auto& peer : peers_.value)
+        for (const auto& interface : peer.lost)
             next.problems.push_back(
-                {status::Cause::network_lost, partner.name + " runs, but does not answer there", interface});
+                {status::Cause::network_lost, peer.name + " runs, but does not answer there", interface});
 
     for (auto& [config, succession, health, missed_since] : groups_) {
         const auto& router = config.first().router;
@@ -342,7 +342,7 @@ void Mastership::show(Time now) {
         // Unicast copies may mend it sooner.
         const auto missed = lost_adverts(succession, router);
         missed_since = missed.empty() ? std::optional<Time>() : missed_since.value_or(now);
-        if (missed_since && now >= *missed_since + succession.patience())
+        if (missed_since && now >= *missed_since + succession.veto_duration())
             next.problems.push_back({status::Cause::adverts_lost, missed});
 
         if (succession.veto() && succession.veto()->takes_penalty)
@@ -351,18 +351,18 @@ void Mastership::show(Time now) {
                 router));
 
         const auto& own = *find_place(succession.ranking(), cluster_.replica().id());
-        const auto* master = find_place(succession.ranking(), own.stance.master);
-        if (own.stance.is_master || master == nullptr || own.score > master->score) continue;
+        const auto* master = find_place(succession.ranking(), own.state.master);
+        if (own.state.is_master || master == nullptr || own.score > master->score) continue;
 
         using enum heartbeat::Restraint;
         const auto wait = time_to_agree(deciding_element(own.score, master->score), health);
         const bool is_lasting = succession.worse_since() && now >= *succession.worse_since() + wait;
         const auto why = why_not_ready(own, *master, config);
-        if (!why.empty() && (is_lasting || own.stance.restraint == no_witness)) not_ready_reason = "it " + why;
+        if (!why.empty() && (is_lasting || own.state.restraint == no_witness)) not_ready_reason = "it " + why;
 
         // The other restraints have a note or an alert of their own, or are over in a moment.
-        const bool needs_note = is_lasting || own.stance.restraint == hold_down || own.stance.restraint == failed_claim;
-        if (needs_note && config.preempts && own.stance.priority > master->stance.priority)
+        const bool needs_note = is_lasting || own.state.restraint == hold_down || own.state.restraint == failed_claim;
+        if (needs_note && config.preempts && own.state.priority > master->state.priority)
             next.notes.push_back(
                 fmt::format("{} does not preempt, because this director {}", router, why_behind(own, *master, config)));
     }

@@ -33,9 +33,9 @@ public:
     // These functions only record facts. The next derive() acts on them.
     void on_routers(RoutersRead read) { routers_.set(std::move(read.routers)); }
     void on_reach(ReachRead read) { reach_.set(std::move(read)); }
-    void on_partners(heartbeat::Partners partners);
+    void on_peers(heartbeat::Peers peers);
 
-    // Returns why a switchover would harm clients. Empty: it would not, or no other director sends stances.
+    // Returns why a switchover would harm clients. Empty: it would not, or no other director sends states.
     [[nodiscard]] std::string objection_to_switchover() const;
 
     // Returns the routers of a planned move. Each stays master until let_go().
@@ -45,7 +45,7 @@ public:
     // derive() after it.
     void let_go(Time now, const std::string& router);
 
-    // Updates the desired stances, vetoes and probes, and adds the commands to yield or to take over.
+    // Updates the desired states, vetoes and probes, and adds the commands to yield or to take over.
     void derive(Time now);
 
     // Returns when derive() is due: at once after new facts. Absent: all is calm.
@@ -80,7 +80,7 @@ private:
     void decide(Time now, Group& group);
     void yield(Time now, Group& group);
     void desire();
-    void save_stances();
+    void save_election_states();
     [[nodiscard]] NeighborProbes probes() const;
     void show(Time now);
 
@@ -96,13 +96,13 @@ private:
 
     Versioned<std::map<std::pair<std::string, Family>, RouterSituation>> routers_;
     Versioned<ReachRead> reach_;
-    Versioned<std::vector<heartbeat::Partner>> partners_;
+    Versioned<std::vector<heartbeat::Peer>> peers_;
     std::map<cluster::DirectorId, Time> last_seen_;
 
     std::vector<Group> groups_;
     LastSeen configured_, judged_, decided_, applied_;
     Time next_judgement_{};
-    Deadline next_decision_;  // absent: all is calm, and repeated stances need no step
+    Deadline next_decision_;  // absent: all is calm, and repeated states need no step
     Versioned<std::set<std::string>> leaving_;
     Versioned<Shown> shown_;
 };

@@ -12,15 +12,15 @@
 namespace lvs::director {
 namespace {
 
+using heartbeat::ElectionState;
 using heartbeat::Restraint;
-using heartbeat::Stance;
 
-bool has_penalty(const Stance& stance) {
-    return stance.priority <= vrrp::kMaxPenalizedPriority && stance.best_priority() > vrrp::kMaxPenalizedPriority;
+bool has_penalty(const ElectionState& state) {
+    return state.priority <= vrrp::kMaxPenalizedPriority && state.best_priority() > vrrp::kMaxPenalizedPriority;
 }
 
 // A restraint gives the master the lead of the higher priority. So it delays a return, but not an escape from a fault.
-bool displaces(const Stance& backup, const Stance& master) {
+bool displaces(const ElectionState& backup, const ElectionState& master) {
     if (backup.is_master || !backup.preempts) return false;
 
     // During a reload the lists of pools differ, and only the backup's own lack of servers is certain.
@@ -29,40 +29,40 @@ bool displaces(const Stance& backup, const Stance& master) {
     if (backup.restraint == Restraint::none) return backup.priority > master.priority;
 
     const int lead = std::abs(backup.best_priority() - master.best_priority());
-    return master.handicap - backup.handicap > lead;
+    return master.priority_loss - backup.priority_loss > lead;
 }
 
 // The inner network of a sync group has no gateway, and must not hide the loss of the outer one.
-std::pair<heartbeat::Reach, heartbeat::Reach> clients_of(const Stance& stance) {
-    const bool is_known = stance.reach != heartbeat::Reach::unknown;
-    return {stance.reach, is_known ? stance.best_reach : stance.reach};
+std::pair<heartbeat::Reachability, heartbeat::Reachability> clients_of(const ElectionState& state) {
+    const bool is_known = state.reach != heartbeat::Reachability::unknown;
+    return {state.reach, is_known ? state.best_reach : state.reach};
 }
 
 Score score_of(const Candidate& candidate, const std::vector<Candidate>& all) {
-    const auto& stance = candidate.stance;
+    const auto& state = candidate.state;
 
-    auto clients = clients_of(stance);
+    auto clients = clients_of(state);
     std::set<std::size_t> lacking;
     for (const auto& other : all) {
-        const auto pools = lacking_pools(stance, other.stance);
+        const auto pools = lacking_pools(state, other.state);
         lacking.insert(pools.begin(), pools.end());
 
         // Without any server the gateway gives no lead, because the other one can serve the clients on the link.
-        const bool other_serves = !pools.empty() && other.stance.reach >= heartbeat::Reach::neighbors;
-        if (stance.has_no_server && other_serves) clients = std::min(clients, clients_of(other.stance));
+        const bool other_serves = !pools.empty() && other.state.reach >= heartbeat::Reachability::neighbors;
+        if (state.has_no_server && other_serves) clients = std::min(clients, clients_of(other.state));
     }
 
-    auto masters = all | std::views::transform(&Candidate::stance) | std::views::filter(&Stance::is_master);
-    const auto is_displaced = [&stance](const Stance& master) { return displaces(stance, master); };
+    auto masters = all | std::views::transform(&Candidate::state) | std::views::filter(&ElectionState::is_master);
+    const auto is_displaced = [&state](const ElectionState& master) { return displaces(state, master); };
     const bool may_displace = !masters.empty() && std::ranges::all_of(masters, is_displaced);
 
-    const bool is_fit = stance.restraint < Restraint::failed_claim;
-    return {.may_hold = stance.may_hold,
+    const bool is_fit = state.restraint < Restraint::failed_claim;
+    return {.may_hold = state.may_hold,
             .clients = clients,
-            .self_check = !has_penalty(stance),
-            .claim = !stance.claim_fails,
+            .self_check = !has_penalty(state),
+            .claim = !state.claim_fails,
             .servers = -static_cast<int>(lacking.size()),
-            .preference = {may_displace, stance.is_master, is_fit, stance.priority, candidate.id}};
+            .preference = {may_displace, state.is_master, is_fit, state.priority, candidate.id}};
 }
 
 }  // namespace
@@ -84,7 +84,7 @@ Element deciding_element(const Score& one, const Score& other) {
     return Element::preference;
 }
 
-std::vector<std::size_t> lacking_pools(const Stance& one, const Stance& other) {
+std::vector<std::size_t> lacking_pools(const ElectionState& one, const ElectionState& other) {
     std::vector<std::size_t> pools;
     if (one.pools != other.pools) return pools;
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The order of the directors for one sync group or router. The first one should be master. Every director computes it
-// from the same stances, so all get the same order. Pure.
+// from the same election states, so all get the same order. Pure.
 #pragma once
 
 #include <compare>
@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "lvsd/cluster/heartbeat/stance.hpp"
+#include "lvsd/cluster/heartbeat/election_state.hpp"
 
 namespace lvs::director {
 
@@ -23,9 +23,9 @@ struct Score {
     using Preference = std::tuple<bool, bool, bool, std::uint8_t, std::uint64_t>;
 
     bool may_hold = false;
-    std::pair<heartbeat::Reach, heartbeat::Reach> clients{};  // on its worst network, and on its best
-    bool self_check = false;                                  // it has no priority penalty
-    bool claim = false;                                       // its claim does not fail
+    std::pair<heartbeat::Reachability, heartbeat::Reachability> clients{};  // on its worst network, and on its best
+    bool self_check = false;                                                // it has no priority penalty
+    bool claim = false;                                                     // its claim does not fail
     int servers = 0;  // less one for each pool for which it has no server, and another director has one
     Preference preference{};
     friend auto operator<=>(const Score&, const Score&) = default;
@@ -34,7 +34,7 @@ struct Score {
 struct Candidate {
     std::uint64_t id = 0;
     std::string name{};
-    heartbeat::Stance stance{};
+    heartbeat::ElectionState state{};
     Score score{};  // rank() sets it
 };
 using Ranking = std::vector<Candidate>;
@@ -46,6 +46,7 @@ using Ranking = std::vector<Candidate>;
 [[nodiscard]] Element deciding_element(const Score& one, const Score& other);
 
 // Returns the positions of the pools for which only `other` has a server. Empty if the two have different pools.
-[[nodiscard]] std::vector<std::size_t> lacking_pools(const heartbeat::Stance& one, const heartbeat::Stance& other);
+[[nodiscard]] std::vector<std::size_t> lacking_pools(const heartbeat::ElectionState& one,
+                                                     const heartbeat::ElectionState& other);
 
 }  // namespace lvs::director

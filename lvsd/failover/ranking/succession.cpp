@@ -11,14 +11,14 @@
 namespace lvs::director {
 namespace {
 
-using heartbeat::Reach;
+using heartbeat::Reachability;
 using heartbeat::Restraint;
 using heartbeat::Way;
 using vrrp::Adverts;
 
-constexpr Duration kInFlight = std::chrono::milliseconds(100);      // a stance that arrives sooner may be the last one
+constexpr Duration kInFlight = std::chrono::milliseconds(100);      // a state that arrives sooner may be the last one
 constexpr Duration kConfirmation = std::chrono::milliseconds(300);  // longer than a round of probes
-constexpr Duration kLostStance = heartbeat::kInterval * 7 / 4;      // a longer gap between two stances shows a loss
+constexpr Duration kLostState = heartbeat::kInterval * 7 / 4;       // a longer gap between two states shows a loss
 constexpr Duration kShortIsolation = std::chrono::milliseconds(2250);  // two probes of the gateway; VRRP outlasts it
 constexpr Duration kFirstListen = std::chrono::seconds(3);             // until a new lvsd has heard the master
 constexpr Duration kSettling = std::chrono::seconds(3);                // until a backup has noticed every cut
@@ -42,7 +42,7 @@ std::uint64_t elections_on(const RouterGroup& group, const std::set<std::string>
 const Succession::Other* other_master(const Succession::Facts& facts, cluster::DirectorId followed) {
     const Succession::Other* master = nullptr;
     for (const auto& other : facts.others)
-        if (other.stance.is_master && (master == nullptr || other.partner.id == followed)) master = &other;
+        if (other.state.is_master && (master == nullptr || other.peer.id == followed)) master = &other;
     return master;
 }
 
@@ -57,7 +57,7 @@ Duration settling_time(const Succession::Facts& facts) {
 
 }  // namespace
 
-Succession::Succession(Time now, cluster::DirectorId id, const SavedStance& former)
+Succession::Succession(Time now, cluster::DirectorId id, const SavedElectionState& former)
     : id_(id),
       begun_(now),
       listens_until_(now + kFirstListen),
@@ -111,7 +111,7 @@ bool Succession::has_running_timer(Time now, const Facts& facts) const {
     return now < end || awaits_preempt_delay || awaits_isolation || own_.claim_fails || worse_since_;
 }
 
-// ---- the stance -------------------------------------------------------------------------------------------
+// ---- the election state -----------------------------------------------------------------------------------
 
 void Succession::read_routers(Time now, const Facts& facts) {
     const auto& group = facts.group;
@@ -124,7 +124,7 @@ void Succession::read_routers(Time now, const Facts& facts) {
     own_.is_master = is_read ? std::ranges::any_of(facts.routers, is_master) : facts.is_master;
     own_.may_hold = own_.is_master || (is_read && facts.gets_grants);
     own_.priority = is_read ? facts.routers.front().machine.priority : group.best_priority;
-    own_.handicap = static_cast<std::uint8_t>(std::max(group.best_priority - own_.priority, 0));
+    own_.priority_loss = static_cast<std::uint8_t>(std::max(group.best_priority - own_.priority, 0));
 
     // In doubt nothing moves: a master publishes a pool of unknown health as served, and a backup as unserved.
     own_.pools = facts.health.pools;
@@ -135,7 +135,7 @@ void Succession::read_routers(Time now, const Facts& facts) {
 
     adverts_ = is_read ? Adverts::arrive : Adverts::awaited;
     overdue_ = 0;
-    patience_ = heartbeat::kSilence;
+    veto_duration_ = heartbeat::kSilence;
     has_switched_over_ = false;
     for (std::size_t i = 0; i < facts.routers.size(); ++i) {
         const auto& machine = facts.routers[i].machine;
@@ -144,7 +144,7 @@ void Succession::read_routers(Time now, const Facts& facts) {
         if (machine.preempt_suspended) has_switched_over_ = true;
         if (machine.adverts == Adverts::awaited) adverts_ = Adverts::awaited;
         if (machine.adverts == Adverts::overdue && !own_.is_master) overdue_ |= election_bit(i);
-        patience_ = std::max(patience_, 3 * machine.interval);
+        veto_duration_ = std::max(veto_duration_, 3 * machine.interval);
     }
 
     if (overdue_ != 0) adverts_ = Adverts::overdue;
@@ -162,7 +162,7 @@ void Succession::read_claim(Time now, const Facts& facts) {
     if (starts_as_backup) has_address_in_cloud_ = false;
 
     own_.has_claimed = own_.is_master && facts.claim == ClaimResult::succeeded;
-    const auto has_claimed = [](const Other& each) { return each.stance.has_claimed; };
+    const auto has_claimed = [](const Other& each) { return each.state.has_claimed; };
     if (own_.has_claimed) has_address_in_cloud_ = true;
     if (std::ranges::any_of(facts.others, has_claimed) || facts.claim == ClaimResult::lost)
         has_address_in_cloud_ = false;
@@ -192,21 +192,21 @@ void Succession::compare_routes(Time now, const Facts& facts) {
 
     lacking_routes_ = own_.default_routes & unrouted;
     for (const auto& other : facts.others)
-        lacking_routes_ |= other.stance.default_routes & unrouted;
+        lacking_routes_ |= other.state.default_routes & unrouted;
 }
 
 void Succession::find_cuts(const Facts& facts) {
     std::uint64_t apart = 0;
     std::uint64_t reported = 0;
     own_.is_missed = false;
-    for (const auto& [partner, stance, last_seen] : facts.others) {
-        const bool is_second_master = own_.is_master && stance.is_master && last_seen >= adverts_since_ + kInFlight;
-        if (is_second_master || partner.way != Way::direct) apart = kAllElections;
-        if (stance.is_missed) apart |= overdue_;
-        apart |= elections_on(facts.group, partner.lost);
+    for (const auto& [peer, state, last_seen] : facts.others) {
+        const bool is_second_master = own_.is_master && state.is_master && last_seen >= adverts_since_ + kInFlight;
+        if (is_second_master || peer.way != Way::direct) apart = kAllElections;
+        if (state.is_missed) apart |= overdue_;
+        apart |= elections_on(facts.group, peer.lost);
 
-        if (own_.is_master && stance.misses_adverts) own_.is_missed = true;
-        reported |= stance.cuts;
+        if (own_.is_master && state.misses_adverts) own_.is_missed = true;
+        reported |= state.cuts;
     }
 
     is_apart_ = apart != 0;
@@ -216,33 +216,33 @@ void Succession::find_cuts(const Facts& facts) {
 }
 
 void Succession::read_reach(const Facts& facts) {
-    std::optional<Reach> worst;
-    own_.best_reach = Reach::unknown;
+    std::optional<Reachability> worst;
+    own_.best_reach = Reachability::unknown;
     own_.hints.clear();
     for (std::size_t i = 0; i < facts.group.elections.size(); ++i) {
         if ((probed_ & election_bit(i)) == 0) continue;
 
         const auto found = facts.reach.interfaces.find(facts.group.elections[i].interface);
         auto result = found == facts.reach.interfaces.end() ? ReachRead::Interface{} : found->second;
-        if ((lacking_routes_ & election_bit(i)) != 0) result.reach = std::min(result.reach, Reach::neighbors);
+        if ((lacking_routes_ & election_bit(i)) != 0) result.reach = std::min(result.reach, Reachability::neighbors);
 
         if (!worst) own_.hints = result.hints;
-        worst = std::min(worst.value_or(Reach::gateway), result.reach);
+        worst = std::min(worst.value_or(Reachability::gateway), result.reach);
         own_.best_reach = std::max(own_.best_reach, result.reach);
     }
-    own_.reach = worst.value_or(Reach::unknown);
+    own_.reach = worst.value_or(Reachability::unknown);
 }
 
 void Succession::follow_master(Time now, const Facts& facts) {
     const auto* master = other_master(facts, own_.master);
-    const auto before = std::exchange(own_.master, master != nullptr ? master->partner.id : 0);
+    const auto before = std::exchange(own_.master, master != nullptr ? master->peer.id : 0);
     if (own_.master != before) met_master_ = now;
     if (master != nullptr || own_.is_master) knows_master_ = true;
-    if (master != nullptr) master_shows_penalty_ = master->stance.best_priority() > vrrp::kMaxPenalizedPriority;
+    if (master != nullptr) master_shows_penalty_ = master->state.best_priority() > vrrp::kMaxPenalizedPriority;
 
     // `preempt_delay` runs while this director could preempt.
     const bool is_backup = master != nullptr && own_.may_hold && !own_.is_master;
-    const bool outranks = is_backup && own_.priority > master->stance.priority;
+    const bool outranks = is_backup && own_.priority > master->state.priority;
     outranks_since_ = outranks ? outranks_since_.value_or(now) : std::optional<Time>();
     const bool has_waited = now >= outranks_since_.value_or(now) + facts.group.preempt_delay;
     own_.preempts = facts.group.preempts && has_waited && (own_.is_master || !is_settling(now, facts));
@@ -270,9 +270,9 @@ Restraint Succession::restraint(Time now, const Facts& facts) const {
 void Succession::update_ranking(Time now, const Facts& facts) {
     own_.restraint = restraint(now, facts);
 
-    std::vector<Candidate> candidates{{.id = id_, .stance = own_}};
+    std::vector<Candidate> candidates{{.id = id_, .state = own_}};
     for (const auto& other : facts.others)
-        candidates.push_back({other.partner.id, other.partner.name, other.stance});
+        candidates.push_back({other.peer.id, other.peer.name, other.state});
     ranking_ = rank(std::move(candidates));
 
     const auto master = std::ranges::find(ranking_, own_.master, &Candidate::id);
@@ -289,7 +289,7 @@ void Succession::update_ranking(Time now, const Facts& facts) {
 
 // A ranking moves both families together. That is wrong if they are independent, and a director can hold only one.
 bool Succession::is_left_to_vrrp(const Facts& facts) const {
-    const auto may_hold = [](const Candidate& each) { return each.stance.may_hold; };
+    const auto may_hold = [](const Candidate& each) { return each.state.may_hold; };
     return facts.group.may_split && !facts.routers.empty() && !std::ranges::all_of(ranking_, may_hold);
 }
 
@@ -297,10 +297,10 @@ const Candidate& Succession::own_place() const {
     return *std::ranges::find(ranking_, id_, &Candidate::id);
 }
 
-// A backup must get our stances, or it would not learn that it is named.
+// A backup must get our states, or it would not learn that it is named.
 const Candidate* Succession::best_successor() const {
     const auto best = std::ranges::find_if(ranking_, [this](const Candidate& each) {
-        return each.id != id_ && each.stance.may_hold && (each.stance.is_master || each.stance.master == id_);
+        return each.id != id_ && each.state.may_hold && (each.state.is_master || each.state.master == id_);
     });
     return best == ranking_.end() ? nullptr : &*best;
 }
@@ -310,16 +310,16 @@ const Candidate* Succession::best_successor() const {
 // Two directors notice one fault of the network or of the servers at different times. That must move nothing.
 Duration Succession::time_to_confirm(const Facts& facts, const Candidate& successor) const {
     const auto element = deciding_element(own_place().score, successor.score);
-    if (successor.stance.is_master || element == Element::clients || element == Element::self_check)
+    if (successor.state.is_master || element == Element::clients || element == Element::self_check)
         return kConfirmation;
 
-    // A reload changes the configured priority a moment before the routers follow, which looks like a handicap.
-    if (element == Element::preference && successor.stance.restraint != Restraint::none) return kConfirmation;
+    // A reload changes the configured priority a moment before the routers follow, which looks like a tracker's weight.
+    if (element == Element::preference && successor.state.restraint != Restraint::none) return kConfirmation;
     if (element != Element::servers) return {};
 
     std::optional<Duration> shortest;
     for (const auto& [pool, lag] : facts.health.lags) {
-        if (!is_unserved(own_.unserved, pool) || is_unserved(successor.stance.unserved, pool)) continue;
+        if (!is_unserved(own_.unserved, pool) || is_unserved(successor.state.unserved, pool)) continue;
 
         // A later plan comes from a change at the successor, such as a repair that our checks have yet to see.
         const bool follows_fall = plan_->planned <= pools_changed_;
@@ -331,10 +331,10 @@ Duration Succession::time_to_confirm(const Facts& facts, const Candidate& succes
 
 void Succession::plan_handover(Time now, const Facts& facts) {
     const auto* successor = best_successor();
-    const bool is_searching = probed_ != 0 || (successor != nullptr && successor->stance.reach != Reach::unknown);
+    const bool is_searching = probed_ != 0 || (successor != nullptr && successor->state.reach != Reachability::unknown);
     const auto is_unsure = [is_searching](const Candidate& each) {
-        const bool lacks_reach = is_searching && each.stance.reach == Reach::unknown;
-        return each.stance.is_master && (each.stance.successor != 0 || lacks_reach);
+        const bool lacks_reach = is_searching && each.state.reach == Reachability::unknown;
+        return each.state.is_master && (each.state.successor != 0 || lacks_reach);
     };
     const bool is_master = own_.is_master && !facts.routers.empty();
     const bool may_yield = is_master && std::ranges::none_of(ranking_, is_unsure) && !is_left_to_vrrp(facts);
@@ -345,16 +345,16 @@ void Succession::plan_handover(Time now, const Facts& facts) {
     }
 
     const auto reason = deciding_element(own_place().score, successor->score);
-    const auto is_successor = [successor](const Other& each) { return each.partner.id == successor->id; };
-    const auto& [partner, stance, last_seen] = *std::ranges::find_if(facts.others, is_successor);
+    const auto is_successor = [successor](const Other& each) { return each.peer.id == successor->id; };
+    const auto& [peer, state, last_seen] = *std::ranges::find_if(facts.others, is_successor);
     if (!plan_ || plan_->successor != successor->id || plan_->reason != reason) plan_ = {successor->id, reason, now};
 
     // The successor may have failed. Or the network has paused, and the two find their neighbors again at different
     // times.
-    const auto longest_gap = partner.way == Way::witness ? witness::kTimeout : kLostStance;
+    const auto longest_gap = peer.way == Way::witness ? witness::kTimeout : kLostState;
     if (now > last_seen + longest_gap) plan_->missed = now;
 
-    // Only a later stance of the successor confirms the reason.
+    // Only a later state of the successor confirms the reason.
     const auto confirmation = time_to_confirm(facts, *successor);
     const auto certain = std::max(plan_->planned + confirmation, plan_->missed + kConfirmation);
     plan_->wait = std::max(certain - std::max(last_seen, plan_->planned), Duration{});
@@ -363,9 +363,9 @@ void Succession::plan_handover(Time now, const Facts& facts) {
 // A director that can talk with no other one cannot name a successor. Its adverts may still go out, so it says by its
 // priority that it cannot serve. That costs nothing if the others are dead.
 void Succession::update_isolation(Time now, const Facts& facts) {
-    const auto is_in_witness = [](const Other& each) { return each.partner.way == Way::witness; };
-    const bool can_talk = std::ranges::any_of(facts.partners, &heartbeat::Partner::answers) ||
-                          std::ranges::any_of(facts.others, is_in_witness);
+    const auto is_in_witness = [](const Other& each) { return each.peer.way == Way::witness; };
+    const bool can_talk =
+        std::ranges::any_of(facts.peers, &heartbeat::Peer::answers) || std::ranges::any_of(facts.others, is_in_witness);
     const bool is_alone = facts.other_members > 0 && !can_talk;
 
     const bool cannot_serve = silent_gateways_ != 0 || own_.has_no_server;
@@ -385,7 +385,7 @@ void Succession::update_isolation(Time now, const Facts& facts) {
 // After a repair or a restart it must not displace the master that has served meanwhile, and must first hear that one.
 bool Succession::needs_isolation_penalty(Time now, const Facts& facts) const {
     const bool is_second_master = own_.is_master && own_.master != 0;
-    const auto follows_us = [this](const Other& each) { return each.stance.master == id_; };
+    const auto follows_us = [this](const Other& each) { return each.state.master == id_; };
     const bool is_followed = !facts.others.empty() && std::ranges::all_of(facts.others, follows_us);
     const bool is_listening = !is_followed && now < listens_until_;
     return own_.is_isolated || (has_isolation_penalty(facts) && (is_second_master || is_listening));
@@ -417,13 +417,13 @@ void Succession::name_successor(Time now, cluster::DirectorId successor) {
 
     defers_to_ = successor;
     master_seen_ = now;
-    defers_until_ = now + patience_;
+    defers_until_ = now + veto_duration_;
 }
 
 // ---- a backup ---------------------------------------------------------------------------------------------
 
 void Succession::accept_handover(Time now, const Facts& facts) {
-    const auto names_us = [this](const Other& each) { return !each.stance.is_master && each.stance.successor == id_; };
+    const auto names_us = [this](const Other& each) { return !each.state.is_master && each.state.successor == id_; };
     const bool is_named = !facts.routers.empty() && std::ranges::any_of(facts.others, names_us);
     const bool has_failed = is_named_ && !is_named && !own_.is_master && own_.master == 0;
     is_newly_named_ = is_named && !is_named_;
@@ -449,24 +449,24 @@ void Succession::defer_to_master(Time now, const Facts& facts) {
     }
 
     // The warden of a master that restarts has no cluster link.
-    const auto former = std::ranges::find(facts.partners, defers_to_, &heartbeat::Partner::id);
-    if (former != facts.partners.end() && former->state == heartbeat::PeerState::stopped && now < defers_until_)
+    const auto former = std::ranges::find(facts.peers, defers_to_, &heartbeat::Peer::id);
+    if (former != facts.peers.end() && former->state == heartbeat::PeerState::stopped && now < defers_until_)
         defers_until_ = master_seen_ + (former->is_restarting ? facts.restart_lease : Duration{});
 
-    for (const auto& [partner, stance, last_seen] : facts.others) {
-        const bool has_resigned = partner.id == defers_to_ && !stance.is_master && stance.successor == 0;
+    for (const auto& [peer, state, last_seen] : facts.others) {
+        const bool has_resigned = peer.id == defers_to_ && !state.is_master && state.successor == 0;
         if (has_resigned && !has_named) defers_until_ = {};
     }
 
-    // Only a stance from after the last advert shows that the master lives. etcd repeats the stance of a dead one,
+    // Only a state from after the last advert shows that the master lives. etcd repeats the state of a dead one,
     // so these count for a shorter time.
-    for (const auto& [partner, stance, last_seen] : facts.others) {
-        const bool is_after_adverts = last_seen >= adverts_since_ + (stance.is_missed ? Duration{} : kInFlight);
-        if (!stance.is_master || (adverts_ == Adverts::overdue && !is_after_adverts)) continue;
+    for (const auto& [peer, state, last_seen] : facts.others) {
+        const bool is_after_adverts = last_seen >= adverts_since_ + (state.is_missed ? Duration{} : kInFlight);
+        if (!state.is_master || (adverts_ == Adverts::overdue && !is_after_adverts)) continue;
 
-        defers_to_ = partner.id;
+        defers_to_ = peer.id;
         master_seen_ = last_seen;
-        defers_until_ = last_seen + (partner.way == Way::witness ? heartbeat::kSilence : patience_);
+        defers_until_ = last_seen + (peer.way == Way::witness ? heartbeat::kSilence : veto_duration_);
     }
 }
 
@@ -482,7 +482,7 @@ std::optional<vrrp::Veto> Succession::veto_of(Time now, const Facts& facts) cons
     veto.takeover = std::max(defers_until_ - now, Duration{});
     if (is_left_to_vrrp(facts)) return veto;
 
-    // A master whose stances arrive yields by itself. Without them it may only be restarting. An isolated backup would
+    // A master whose states arrive yields by itself. Without them it may only be restarting. An isolated backup would
     // not serve better than any master.
     veto.is_strict = own_.master != 0 || own_.is_isolated;
     veto.preemption = std::max(met_master_ + facts.restart_lease - now, Duration{});
@@ -492,8 +492,8 @@ std::optional<vrrp::Veto> Succession::veto_of(Time now, const Facts& facts) cons
     const bool lacks_servers = was_worse_ && !own_.unserved.empty();
     if (veto.is_strict || is_unheard || lacks_servers || claim_failed_) veto.preemption = Duration::max();
 
-    // A director with a former key gets no stances. So if it is stale, it assumes that another backup is better.
-    const auto is_backup = [](const Candidate& each) { return !each.stance.is_master; };
+    // A director with a former key gets no states. So if it is stale, it assumes that another backup is better.
+    const auto is_backup = [](const Candidate& each) { return !each.state.is_master; };
     const auto first = std::ranges::find_if(ranking_, is_backup);
     veto.goes_last = facts.other_members >= 2 && (facts.is_stale || (first != ranking_.end() && first->id != id_));
     return veto;

@@ -2,9 +2,9 @@
 //
 // This director's part in following the ranking (ranking.hpp) of one RouterGroup. Pure. Owner: Mastership.
 //
-//   - Every director publishes its stance.
+//   - Every director publishes its election state.
 //   - A master that is not first yields, and names the first one as its successor. That one takes over at once.
-//   - A backup leaves the addresses alone while the master's stances arrive.
+//   - A backup leaves the addresses alone while the master's states arrive.
 //
 // So VRRP only has to notice the end of a master, and does that as fast as it would alone.
 #pragma once
@@ -25,8 +25,8 @@ inline constexpr Duration kFirstHoldDown = std::chrono::seconds(10), kLongestHol
 class Succession {
 public:
     struct Other {  // another director that has this group
-        const heartbeat::Partner& partner;
-        const heartbeat::Stance& stance;
+        const heartbeat::Peer& peer;
+        const heartbeat::ElectionState& state;
         Time last_seen{};
     };
 
@@ -34,7 +34,7 @@ public:
         const RouterGroup& group;
         const PoolHealth& health;
         const ReachRead& reach;
-        std::span<const heartbeat::Partner> partners;  // also those without a stance
+        std::span<const heartbeat::Peer> peers;  // also those without a state
         std::vector<Other> others{};
         std::vector<RouterSituation> routers{};  // by election; empty until this lvsd has read them all
         bool is_master = false;                  // until then, the role that the warden has
@@ -51,21 +51,21 @@ public:
         cluster::DirectorId successor = 0;
         Element reason = Element::preference;
         Time planned{};
-        Time missed{};    // when the successor's stances were last overdue
+        Time missed{};    // when the successor's states were last overdue
         Duration wait{};  // from now until the reason is certain; 0: the master may yield
     };
 
     // `former` is what the former lvsd knew of this group.
-    Succession(Time now, cluster::DirectorId id, const SavedStance& former = {});
+    Succession(Time now, cluster::DirectorId id, const SavedElectionState& former = {});
 
-    // Computes the stance, the ranking and all that follows from them. Call it after every change of the facts, and
+    // Computes the state, the ranking and all that follows from them. Call it after every change of the facts, and
     // several times a second unless is_calm().
     void update(Time now, const Facts& facts);
 
     // Notes that this master has stepped down for handover(), which must be present. Call update() after it.
     void yield(Time now);
 
-    [[nodiscard]] const heartbeat::Stance& stance() const { return own_; }
+    [[nodiscard]] const heartbeat::ElectionState& state() const { return own_; }
     [[nodiscard]] const Ranking& ranking() const { return ranking_; }
 
     // Returns the director to which this master is going to yield. Absent: it stays.
@@ -80,16 +80,16 @@ public:
     // Returns the veto for the group's routers. Absent: they keep the one that they have from the former lvsd.
     [[nodiscard]] const std::optional<vrrp::Veto>& veto() const { return veto_; }
 
-    // Returns the elections whose networks the directors probe, with bits as in heartbeat::Stance::cuts.
+    // Returns the elections whose networks the directors probe, with bits as in heartbeat::ElectionState::cuts.
     [[nodiscard]] std::uint64_t probed() const { return probed_; }
 
     // Returns since when this backup would serve worse than the master. Absent: it would not.
     [[nodiscard]] std::optional<Time> worse_since() const { return worse_since_; }
 
-    // Returns how long a backup waits after the master's last stance.
-    [[nodiscard]] Duration patience() const { return patience_; }
+    // Returns how long a backup waits after the master's last state.
+    [[nodiscard]] Duration veto_duration() const { return veto_duration_; }
 
-    // Returns whether nothing changes by the passing of time, or by a repeated stance.
+    // Returns whether nothing changes by the passing of time, or by a repeated state.
     [[nodiscard]] bool is_calm() const { return is_calm_; }
 
 private:
@@ -121,7 +121,7 @@ private:
     cluster::DirectorId id_;
     Time begun_;
     Time listens_until_;  // for the other directors, after a start or an isolation
-    heartbeat::Stance own_;
+    heartbeat::ElectionState own_;
     Ranking ranking_;
     std::optional<vrrp::Veto> veto_;
     bool is_calm_ = false;
@@ -129,15 +129,15 @@ private:
     // The routers.
     vrrp::Adverts adverts_ = vrrp::Adverts::awaited;
     Time adverts_since_{};       // the last change of `adverts_` or of the role
-    std::uint64_t overdue_ = 0;  // bits as in heartbeat::Stance::cuts
+    std::uint64_t overdue_ = 0;  // bits as in heartbeat::ElectionState::cuts
     std::uint64_t probed_ = 0;
-    Duration patience_{};
+    Duration veto_duration_{};
     bool has_switched_over_ = false;
     bool is_apart_ = false;               // a network does not connect all directors
     std::optional<Time> isolated_since_;  // it is alone, and cannot serve
 
     // The default routes.
-    std::uint64_t silent_gateways_ = 0;  // bits as in heartbeat::Stance::cuts
+    std::uint64_t silent_gateways_ = 0;  // bits as in heartbeat::ElectionState::cuts
     std::uint64_t lacking_routes_ = 0;   // the same bits
     Time routes_settled_;                // until then a backup may still have a route that came with the addresses
 
@@ -154,7 +154,7 @@ private:
     bool knows_master_ = false;  // at some time since `begun_`, be it this director
     cluster::DirectorId defers_to_ = 0;
     Time master_seen_{}, defers_until_{};
-    Time met_master_{};  // the last change of Stance::master, or the end of a fault since
+    Time met_master_{};  // the last change of ElectionState::master, or the end of a fault since
     std::optional<Time> outranks_since_, worse_since_;
     Time pools_changed_{};              // when `own_.unserved` last did
     bool was_worse_ = false;            // than the last master that was heard
@@ -164,7 +164,7 @@ private:
     Time held_down_until_{};
 };
 
-// Returns the bit of the election at this position in RouterGroup::elections, for heartbeat::Stance::cuts.
+// Returns the bit of the election at this position in RouterGroup::elections, for heartbeat::ElectionState::cuts.
 [[nodiscard]] constexpr std::uint64_t election_bit(std::size_t position) {
     return std::uint64_t{1} << position % 64;
 }

@@ -29,9 +29,9 @@ struct DesiredRouters {
     Versioned<std::set<std::string>> masters;             // routers that are master of IPv4 here
     Versioned<std::map<std::string, vrrp::Veto>> vetoes;  // by router; they count from the step that has set them
     Versioned<NeighborProbes> probes;
-    Versioned<std::vector<heartbeat::Stance>> stances;  // for the cluster link
-    Versioned<std::string> not_ready_reason;            // the same: why this backup would serve worse than a master
-    Versioned<proxy::Moves> moves;                      // for lvsd-proxy
+    Versioned<std::vector<heartbeat::ElectionState>> election_states;  // for the cluster link
+    Versioned<std::string> not_ready_reason;  // the same: why this backup would serve worse than a master
+    Versioned<proxy::Moves> moves;            // for lvsd-proxy
 };
 
 // Gives one input to the state machines of a router.

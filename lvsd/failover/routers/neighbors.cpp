@@ -6,7 +6,7 @@
 namespace lvs::director {
 namespace {
 
-using heartbeat::Reach;
+using heartbeat::Reachability;
 
 // Before a director calls itself cut off, it asks each preferred neighbor kTries times, and the first kSample once.
 constexpr std::uint64_t kTries = 3;
@@ -24,17 +24,18 @@ const Neighbor* longest_waiting(const std::vector<Neighbor>& list, Predicate mat
 
 }  // namespace
 
-Reach reach_by(const IpAddress& address, bool is_gateway, const NeighborProbes& probes) {
-    if (probes.directors.contains(address)) return Reach::insiders;
-    if (is_gateway) return Reach::gateway;
-    return probes.servers.contains(address) ? Reach::insiders : Reach::neighbors;
+Reachability reach_by(const IpAddress& address, bool is_gateway, const NeighborProbes& probes) {
+    if (probes.directors.contains(address)) return Reachability::insiders;
+    if (is_gateway) return Reachability::gateway;
+    return probes.servers.contains(address) ? Reachability::insiders : Reachability::neighbors;
 }
 
-void Neighbors::add(const IpAddress& address, Reach proves) {
+void Neighbors::add(const IpAddress& address, Reachability proves) {
     // The switch itself may have a link-local address, and no client needs one.
-    if (address.is_link_local() && proves != Reach::gateway) return;
+    if (address.is_link_local() && proves != Reachability::gateway) return;
     if (std::ranges::count(list_, address, &Neighbor::address) != 0) return;
-    if (proves == Reach::insiders && std::ranges::count(list_, proves, &Neighbor::proves) >= kMaxInsiders) return;
+    if (proves == Reachability::insiders && std::ranges::count(list_, proves, &Neighbor::proves) >= kMaxInsiders)
+        return;
 
     const Neighbor added{.address = address, .proves = proves};
     if (list_.size() < kMax) {
@@ -61,7 +62,7 @@ void Neighbors::on_answer(const IpAddress& address) {
     if (found == list_.end()) return;
 
     // The network may only have paused, so the better neighbors get their probes again.
-    if (reach() == Reach::nobody)
+    if (reach() == Reachability::nobody)
         for (auto& each : list_)
             if (each.answered != 0) each.unanswered = 0;
 
@@ -74,7 +75,7 @@ bool Neighbors::answers(const Neighbor& neighbor) const {
 }
 
 bool Neighbors::is_preferred(const Neighbor& neighbor) const {
-    return neighbor.proves == Reach::gateway || peer_hints_.contains(neighbor.address);
+    return neighbor.proves == Reachability::gateway || peer_hints_.contains(neighbor.address);
 }
 
 // Whether the neighbor is silent, but has had too few probes to give it up.
@@ -97,7 +98,7 @@ const Neighbors::Neighbor& Neighbors::choose() {
     const auto* living = best_answer();
     if (living != nullptr && living->answered != round_) return *living;
     const auto is_better = [living](const Neighbor& each) {
-        const bool is_second_gateway = each.proves == Reach::gateway && &each != living;
+        const bool is_second_gateway = each.proves == Reachability::gateway && &each != living;
         return living == nullptr || each.proves > living->proves || is_second_gateway;
     };
 
@@ -123,36 +124,36 @@ std::optional<IpAddress> Neighbors::next_round() {
     return address;
 }
 
-Reach Neighbors::reach() const {
+Reachability Neighbors::reach() const {
     const auto* living = best_answer();
-    const auto best = living != nullptr ? living->proves : Reach::nobody;
+    const auto best = living != nullptr ? living->proves : Reachability::nobody;
 
     const auto is_silent_gateway = [this](const Neighbor& each) {
-        return each.proves == Reach::gateway && !answers(each);
+        return each.proves == Reachability::gateway && !answers(each);
     };
 
     const auto may_improve = [&](const Neighbor& each) {
         return (each.proves > best || is_silent_gateway(each)) && is_undecided(each);
     };
-    if (round_ < kSilentRounds || std::ranges::any_of(list_, may_improve)) return Reach::unknown;
+    if (round_ < kSilentRounds || std::ranges::any_of(list_, may_improve)) return Reachability::unknown;
 
     // The clients of each family need their gateway.
-    return std::ranges::any_of(list_, is_silent_gateway) ? std::min(best, Reach::neighbors) : best;
+    return std::ranges::any_of(list_, is_silent_gateway) ? std::min(best, Reachability::neighbors) : best;
 }
 
 std::vector<IpAddress> Neighbors::hints() const {
     std::vector<IpAddress> gateways;
     for (const auto& each : list_)
-        if (each.proves == Reach::gateway && answers(each)) gateways.push_back(each.address);
+        if (each.proves == Reachability::gateway && answers(each)) gateways.push_back(each.address);
     if (!gateways.empty()) return gateways;
 
     const auto* living = best_answer();
-    if (living != nullptr && living->proves > Reach::insiders) return {living->address};
+    if (living != nullptr && living->proves > Reachability::insiders) return {living->address};
 
     std::vector<IpAddress> out;
     for (const bool has_answered : {true, false})
         for (const auto& each : list_)
-            if ((each.answered != 0) == has_answered && each.proves > Reach::insiders &&
+            if ((each.answered != 0) == has_answered && each.proves > Reachability::insiders &&
                 out.size() < heartbeat::kMaxHints)
                 out.push_back(each.address);
     return out;

@@ -9,7 +9,7 @@
 #include <set>
 #include <vector>
 
-#include "lvsd/cluster/heartbeat/stance.hpp"
+#include "lvsd/cluster/heartbeat/election_state.hpp"
 #include "lvsd/failover/routers/desired.hpp"
 
 namespace lvs::director {
@@ -25,7 +25,7 @@ public:
     // Adds a neighbor to ask; earlier ones are asked first. `proves` is the reach that its answer shows. Ignores a known
     // one, a link-local one that is no gateway, and more than a few insiders. In a full list it replaces the last silent
     // one that is no gateway or hint, or else is dropped.
-    void add(const IpAddress& address, heartbeat::Reach proves = heartbeat::Reach::neighbors);
+    void add(const IpAddress& address, heartbeat::Reachability proves = heartbeat::Reachability::neighbors);
 
     // Takes the hints() of the other directors. They are asked before the other neighbors, and anew after a change.
     void set_peer_hints(const std::set<IpAddress>& addresses);
@@ -38,7 +38,7 @@ public:
 
     // Returns what the best neighbor that answers proves, but `gateway` only if all gateways answer. It is `unknown` for the first kSilentRounds, and until the
     // neighbors that are likely to improve it have had their probes. Call it at the end of a round.
-    [[nodiscard]] heartbeat::Reach reach() const;
+    [[nodiscard]] heartbeat::Reachability reach() const;
 
     // Returns the gateways that answer, or else one neighbor that does, or else at most heartbeat::kMaxHints others, first the ones that have ever
     // answered. None is an insider.
@@ -47,7 +47,7 @@ public:
 private:
     struct Neighbor {
         IpAddress address;
-        heartbeat::Reach proves{};
+        heartbeat::Reachability proves{};
         std::uint64_t answered = 0, asked = 0;  // the rounds of its last answer and probe; 0: never
         std::uint64_t unanswered = 0;           // probes since its last answer
     };
@@ -64,6 +64,6 @@ private:
 };
 
 // Returns what the answer of this host on the link proves.
-[[nodiscard]] heartbeat::Reach reach_by(const IpAddress& address, bool is_gateway, const NeighborProbes& probes);
+[[nodiscard]] heartbeat::Reachability reach_by(const IpAddress& address, bool is_gateway, const NeighborProbes& probes);
 
 }  // namespace lvs::director

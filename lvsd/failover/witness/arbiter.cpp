@@ -84,7 +84,7 @@ bool Arbiter::may_hold(const IpAddress& address) const {
     return grants_.ends.contains(address) || withdrawn_.contains(address);
 }
 
-bool Arbiter::has_partner() const {
+bool Arbiter::has_peer() const {
     return settings_.unheard.size() < settings_.others.size();
 }
 
@@ -195,7 +195,7 @@ void Arbiter::waive_promises(Effects& out) {
     if (settings_.unheard.empty()) return;
 
     // A candidate that hears nobody waives what it has just requested.
-    auto addresses = has_partner() ? Addresses{} : requested_;
+    auto addresses = has_peer() ? Addresses{} : requested_;
     for (const auto& [address, since] : given_up_)
         addresses.insert(address);
 
@@ -222,7 +222,7 @@ Time Arbiter::next_round_after(Time now) const {
 // No failover waits for a master without a backup, so its lease can outlast a restart of etcd.
 Duration Arbiter::choose_ttl(Time now) {
     const auto is_of_our_kind = [this](const Record* key) { return key->is_clone == settings_.is_clone; };
-    const bool has_company = has_partner() || std::ranges::any_of(lease_.living_keys(now), is_of_our_kind);
+    const bool has_company = has_peer() || std::ranges::any_of(lease_.living_keys(now), is_of_our_kind);
 
     // After an outage of etcd, the others need a moment to show themselves there.
     if (has_company || grants_.ends.empty()) accompanied_ = now;
@@ -236,7 +236,7 @@ void Arbiter::update_lease(Time now, Effects& out) {
                          .ttl = choose_ttl(now),
                          .cluster = settings_.cluster,
                          .is_clone = settings_.is_clone,
-                         .stances = settings_.stances,
+                         .election_states = settings_.election_states,
                          .unheard = settings_.unheard};
     for (const auto& [address, said] : leased_)
         intent.served.insert(address);

@@ -40,7 +40,7 @@ struct Record {
     bool is_clone = false;  // a copy of a member's machine, which has not joined
 
     // Sealed messages of the cluster link, while that fails.
-    std::vector<std::string> stances{};
+    std::vector<std::string> election_states{};
 
     Revision revision = 0;  // its last write; in a request, the write that it replaces
     friend bool operator==(const Record&, const Record&) = default;

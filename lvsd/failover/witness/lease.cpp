@@ -86,14 +86,14 @@ bool Lease::is_challenged() const {
 }
 
 // Whether another key has been written since ours, and needs the same words again: our challenge, or a sign of life
-// that keeps the stances valid.
+// that keeps the election states valid.
 bool Lease::must_repeat() const {
     return std::ranges::any_of(others_, [this](const auto& entry) {
         const auto& other = entry.second.record;
         const bool is_target = std::ranges::count(key_.challenges, other.id) != 0;
-        const bool has_stances = !key_.stances.empty() || !other.stances.empty();
-        const bool exchanges_stances = has_stances && intent_.unheard.contains(other.id.director);
-        return other.revision > key_.revision && (is_target || exchanges_stances);
+        const bool has_states = !key_.election_states.empty() || !other.election_states.empty();
+        const bool exchanges_states = has_states && intent_.unheard.contains(other.id.director);
+        return other.revision > key_.revision && (is_target || exchanges_states);
     });
 }
 
@@ -105,7 +105,7 @@ Request Lease::next_write(Time now) const {
                .addresses = intent_.wanted,
                .cluster = intent_.cluster,
                .is_clone = intent_.is_clone,
-               .stances = intent_.stances,
+               .election_states = intent_.election_states,
                .revision = key_.revision};
     std::vector<KeyId> removed;
     auto latest_end = latest_end_;

@@ -30,8 +30,8 @@ public:
         Duration ttl{};  // whole seconds
         std::vector<std::uint64_t> cluster{};
         bool is_clone = false;
-        std::vector<std::string> stances{};
-        std::set<DirectorId> unheard{};  // on the cluster link; only these exchange stances through etcd
+        std::vector<std::string> election_states{};
+        std::set<DirectorId> unheard{};  // on the cluster link; only these exchange election states through etcd
         Addresses wanted{};
         Addresses held{};    // this director may hold these now
         Addresses served{};  // another director has just said that it serves these, so they need no challenge

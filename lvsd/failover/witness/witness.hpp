@@ -36,13 +36,13 @@ inline constexpr Duration kRenewal = std::chrono::milliseconds(400);
 struct Settings {
     DirectorId own = 0;  // it does not change
     std::string name{};
-    Duration ttl{};                        // a master without a backup takes twice as long a lease
-    std::set<DirectorId> others{};         // all must promise
-    std::set<DirectorId> unheard{};        // the others that do not answer on the cluster link
-    std::vector<std::uint64_t> cluster{};  // as in Record
-    bool is_clone = false;                 // as in Record
-    std::vector<std::string> stances{};    // as in Record
-    model::GrantRequest request{};         // the addresses that the routers hold or want
+    Duration ttl{};                              // a master without a backup takes twice as long a lease
+    std::set<DirectorId> others{};               // all must promise
+    std::set<DirectorId> unheard{};              // the others that do not answer on the cluster link
+    std::vector<std::uint64_t> cluster{};        // as in Record
+    bool is_clone = false;                       // as in Record
+    std::vector<std::string> election_states{};  // as in Record
+    model::GrantRequest request{};               // the addresses that the routers hold or want
 
     // The operator knows that the unheard directors are off. It does not count against one that is known to serve.
     bool is_forced = false;
@@ -110,7 +110,7 @@ private:
         Time gone{};  // without a confirmation
     };
     [[nodiscard]] bool may_hold(const IpAddress& address) const;
-    [[nodiscard]] bool has_partner() const;  // on the cluster link
+    [[nodiscard]] bool has_peer() const;  // on the cluster link
     [[nodiscard]] bool can_get_grant(Time now) const;
     [[nodiscard]] heartbeat::Standing standing_of(const IpAddress& address) const;
     [[nodiscard]] bool may_force(Time now, const IpAddress& address) const;

@@ -18,7 +18,8 @@ namespace {
 constexpr Duration kSessionClosing = std::chrono::milliseconds(100);
 constexpr Duration kLongestFailover = std::chrono::seconds(3);  // from the end of the election to the grant
 constexpr Duration kTrialInterval = std::chrono::seconds(30), kTrialRetry = std::chrono::seconds(5);
-constexpr std::size_t kMaxPortions = 32;  // about 200 stances, and at most a third of what lvsd-witness can report
+constexpr std::size_t kMaxPortions =
+    32;  // about 200 election states, and at most a third of what lvsd-witness can report
 
 HostNames::Wanted host_names_of(const std::optional<model::Witness>& settings) {
     HostNames::Wanted names;
@@ -48,22 +49,22 @@ void WitnessAgent::on_grant_request(model::GrantRequest request) {
     request_ = std::move(request);
 }
 
-void WitnessAgent::on_partners(const heartbeat::Partners& partners) {
+void WitnessAgent::on_peers(const heartbeat::Peers& peers) {
     const auto is_master = [](const auto& entry) { return entry.second.is_master; };
-    const auto before = std::exchange(partners_, {});
-    for (const auto& partner : partners.list)
-        partners_[partner.id] = {.name = partner.name,
-                                 .answers = partner.answers(),
-                                 .is_deaf = partner.is_deaf(),
-                                 .is_master = std::ranges::any_of(partner.stances, is_master)};
-    if (partners_ != before) ++inputs_;
+    const auto before = std::exchange(peers_, {});
+    for (const auto& peer : peers.list)
+        peers_[peer.id] = {.name = peer.name,
+                           .answers = peer.answers(),
+                           .is_deaf = peer.is_deaf(),
+                           .is_master = std::ranges::any_of(peer.election_states, is_master)};
+    if (peers_ != before) ++inputs_;
 }
 
 void WitnessAgent::on_ballot(Time now, const heartbeat::Ballot& ballot) {
     if (!arbiter_) return;
 
     // A promise would never reach a deaf director, and would only keep this one from the lease.
-    const bool is_deaf = partners_.contains(ballot.director) && partners_.at(ballot.director).is_deaf;
+    const bool is_deaf = peers_.contains(ballot.director) && peers_.at(ballot.director).is_deaf;
     if (is_deaf && ballot.vote.kind == heartbeat::Vote::Kind::request) return;
 
     ++inputs_;
@@ -114,7 +115,7 @@ void WitnessAgent::run(Time now, const Call& call, const dbus::Takeover& command
 // ---- the step ---------------------------------------------------------------------------------------------
 
 std::uint64_t WitnessAgent::sources() const {
-    return inputs_ + config_.reloads() + out_.desired().stances.generation;
+    return inputs_ + config_.reloads() + out_.desired().election_states.generation;
 }
 
 Deadline WitnessAgent::deadline() const {
@@ -161,7 +162,7 @@ void WitnessAgent::update(Time now, const Observed& observed) {
 
     update_identity();
     end_force(now);
-    read_stances(now);
+    read_election_states(now);
     own_.arbiter.set(request_ ? std::optional(settings_of_arbiter()) : std::nullopt);
     update_routine_trial(now);
 
@@ -200,7 +201,7 @@ void WitnessAgent::update_identity() {
     if (!identified_.catch_up(config_.reloads() + link.generation + replica_.shared().generation())) return;
 
     cluster_numbers_ = cluster_numbers();
-    stances_key_ = heartbeat::derive_key(link.value.key, "stances in the witness");
+    states_key_ = heartbeat::derive_key(link.value.key, "election states in the witness");
 }
 
 witness::Settings WitnessAgent::settings_of_arbiter() const {
@@ -209,7 +210,7 @@ witness::Settings WitnessAgent::settings_of_arbiter() const {
                           .ttl = settings()->ttl,
                           .cluster = cluster_numbers_,
                           .is_clone = replica_.is_clone(),
-                          .stances = sealed_stances(),
+                          .election_states = sealed_election_states(),
                           .request = *request_,
                           .is_forced = handoff_->is_forced};
 
@@ -285,57 +286,57 @@ void WitnessAgent::find_lost(Time now) {
     }
 }
 
-// ---- stances ----------------------------------------------------------------------------------------------
+// ---- election states --------------------------------------------------------------------------------------
 
-// A master only answers, so it writes no stances for a backup that is dead.
-std::vector<std::string> WitnessAgent::sealed_stances() const {
-    const auto& stances = out_.desired().stances.value;
-    const bool is_backup = !std::ranges::all_of(stances, &heartbeat::Stance::is_master);
+// A master only answers, so it writes no election states for a backup that is dead.
+std::vector<std::string> WitnessAgent::sealed_election_states() const {
+    const auto& states = out_.desired().election_states.value;
+    const bool is_backup = !std::ranges::all_of(states, &heartbeat::ElectionState::is_master);
     const auto needs_them = [&](const auto& entry) {
-        const bool has_written = std::ranges::count(witnessed_.value, entry.first, &heartbeat::Partner::id) != 0;
+        const bool has_written = std::ranges::count(witnessed_.value, entry.first, &heartbeat::Peer::id) != 0;
         return !entry.second.answers && (is_backup || has_written);
     };
 
     std::vector<std::string> sealed;
     if (std::ranges::any_of(others(), needs_them)) {
-        auto portions = heartbeat::in_portions(stances);
+        auto portions = heartbeat::in_portions(states);
         if (portions.size() > kMaxPortions) portions.resize(kMaxPortions);
         for (auto& portion : portions) {
             heartbeat::Message message;
-            message.kind = heartbeat::Kind::stances;
+            message.kind = heartbeat::Kind::election_states;
             message.from = replica_.id();
-            message.stances = std::move(portion);
-            const auto bytes = heartbeat::write(message, stances_key_);
+            message.election_states = std::move(portion);
+            const auto bytes = heartbeat::write(message, states_key_);
             sealed.emplace_back(bytes.begin(), bytes.end());
         }
     }
     return sealed;
 }
 
-void WitnessAgent::read_stances(Time now) {
+void WitnessAgent::read_election_states(Time now) {
     if (!arbiter_) {
         witnessed_.set({});
         return;
     }
 
-    std::vector<heartbeat::Partner> partners;
+    std::vector<heartbeat::Peer> peers;
     for (const auto* key : arbiter_->lease().living_keys(now)) {
-        heartbeat::Partner partner{.id = key->id.director, .name = key->name, .way = heartbeat::Way::witness};
-        for (const auto& sealed : key->stances) {
-            const auto message = heartbeat::read(std::vector<std::uint8_t>(sealed.begin(), sealed.end()), stances_key_);
-            if (!message || message->from != partner.id) continue;
-            for (const auto& stance : message->stances)
-                partner.stances.emplace(stance.group, stance);
+        heartbeat::Peer peer{.id = key->id.director, .name = key->name, .way = heartbeat::Way::witness};
+        for (const auto& sealed : key->election_states) {
+            const auto message = heartbeat::read(std::vector<std::uint8_t>(sealed.begin(), sealed.end()), states_key_);
+            if (!message || message->from != peer.id) continue;
+            for (const auto& state : message->election_states)
+                peer.election_states.emplace(state.group, state);
         }
-        if (!partner.stances.empty() && others().contains(partner.id)) partners.push_back(std::move(partner));
+        if (!peer.election_states.empty() && others().contains(peer.id)) peers.push_back(std::move(peer));
     }
-    witnessed_.set(std::move(partners));
+    witnessed_.set(std::move(peers));
 }
 
 // ---- facts ------------------------------------------------------------------------------------------------
 
 std::map<cluster::DirectorId, WitnessAgent::Other> WitnessAgent::others() const {
-    auto out = partners_;
+    auto out = peers_;
     for (const auto& member : replica_.members())
         out.try_emplace(member.id, Other{member.name});
     out.erase(replica_.id());

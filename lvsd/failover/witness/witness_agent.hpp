@@ -26,7 +26,7 @@ public:
     void on_grant_request(model::GrantRequest request);
 
     // Records which directors answer on the cluster link, and which are master.
-    void on_partners(const heartbeat::Partners& partners);
+    void on_peers(const heartbeat::Peers& peers);
 
     // Passes another director's vote on to the Arbiter. Drops it if no Arbiter runs.
     void on_ballot(Time now, const heartbeat::Ballot& ballot);
@@ -57,10 +57,10 @@ public:
     // Returns, once, the addresses whose grants have ended and whose sessions cannot go on.
     [[nodiscard]] witness::Addresses take_lost() { return std::exchange(lost_, {}); }
 
-    // Returns the other directors whose stances are in etcd. They write them only while the cluster link fails.
-    [[nodiscard]] const std::vector<heartbeat::Partner>& partners() const { return witnessed_.value; }
+    // Returns the other directors whose election states are in etcd. They write them only while the cluster link fails.
+    [[nodiscard]] const std::vector<heartbeat::Peer>& peers() const { return witnessed_.value; }
 
-    // Returns when etcd has last confirmed partners(). Time{}: it never has.
+    // Returns when etcd has last confirmed peers(). Time{}: it never has.
     [[nodiscard]] Time last_answer() const { return arbiter_ ? arbiter_->lease().answered() : Time{}; }
 
     // Returns whether this director could get the lease. True without a witness.
@@ -99,8 +99,8 @@ private:
     [[nodiscard]] std::vector<std::uint64_t> cluster_numbers() const;
     void update_identity();
     [[nodiscard]] witness::Settings settings_of_arbiter() const;
-    [[nodiscard]] std::vector<std::string> sealed_stances() const;
-    void read_stances(Time now);
+    [[nodiscard]] std::vector<std::string> sealed_election_states() const;
+    void read_election_states(Time now);
     void update_names(Time now);
     void update_routine_trial(Time now);
     void find_expiring(Time now);
@@ -119,11 +119,11 @@ private:
     LastSeen named_;       // the reloads and the trials of plans
     LastSeen identified_;  // the cluster's key and members
     std::vector<std::uint64_t> cluster_numbers_;
-    std::string stances_key_;
+    std::string states_key_;
     std::optional<model::GrantRequest> request_;
     std::shared_ptr<const witness::Arbiter> arbiter_;
     Time begun_{};
-    std::map<cluster::DirectorId, Other> partners_;
+    std::map<cluster::DirectorId, Other> peers_;
     std::map<cluster::DirectorId, Time> last_ballots_;
     std::uint64_t inputs_ = 0;
     LastSeen updated_;
@@ -134,7 +134,7 @@ private:
     std::optional<model::Witness> tried_;  // the settings of the routine trials
     Deadline next_trial_;
     std::string trial_failure_;
-    Versioned<std::vector<heartbeat::Partner>> witnessed_;
+    Versioned<std::vector<heartbeat::Peer>> witnessed_;
     Versioned<bool> is_usable_{true};
     Versioned<status::Problems> problems_;
     Versioned<status::Witness> shown_;

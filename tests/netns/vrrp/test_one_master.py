@@ -336,7 +336,7 @@ def test_a_default_route_that_only_the_master_has_is_no_fault(site):
 
 
 @full
-def test_a_third_director_passes_the_stances_on(site):
+def test_a_third_director_passes_the_election_states_on(site):
     d1, d2, d3 = site.start(count=3)
     for network in (0, 1):
         site.separate(f"d1.{network}", f"d2.{network}", network=network)

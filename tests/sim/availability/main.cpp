@@ -32,7 +32,7 @@ constexpr Duration kFall = 4s, kRise = 2s;  // from the first run with a new res
 constexpr Duration kDetection = 2s;         // from a cut until the directors know of it
 constexpr Duration kLongestGap = 1s;        // in a planned move
 constexpr Duration kConfirmation = 1s;      // until a claim that another one has overtaken is repeated
-constexpr Duration kLastYield = 700ms;      // after the last stance of its successor, a master may still yield
+constexpr Duration kLastYield = 700ms;      // after the last election state of its successor, a master may still yield
 constexpr Duration kLongestPause = 1900ms;  // VRRP outlasts it
 
 constexpr std::array kTrackers{std::pair(light_tracker, -5), std::pair(heavy_tracker, -60),
@@ -525,8 +525,8 @@ private:
 
     // In a site without faults, a higher priority does not undo a switchover.
     void check_switchover(const Host* master) {
-        if (master == nullptr || switched_from_ == nullptr) return;
         if (!site_.faults.empty() || is_settled()) switched_from_ = nullptr;
+        if (master == nullptr || switched_from_ == nullptr) return;
 
         if (master != switched_from_) left_ = world_.now;
         if (master == switched_from_ && left_ > switched_) world_.fail(*master, "it has undone its switchover");

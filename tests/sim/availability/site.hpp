@@ -86,7 +86,7 @@ public:
     // Returns whether it can know that it serves nobody: no packet of another director arrives, and the gateway is silent.
     [[nodiscard]] bool is_isolated(std::size_t director) const;
 
-    // Returns whether its adverts arrive at the other one, or its stances do through the third one.
+    // Returns whether its adverts arrive at the other one, or its election states do through the third one.
     [[nodiscard]] bool is_known_to(std::size_t director, std::size_t other) const;
 
     // Returns whether a network joins it with each other director, and they all run.

@@ -64,7 +64,7 @@ void Daemon::connect_cluster() {
         if (applied.is_due(desired().cluster)) configure_link();
         if (applied.is_due(desired().config_generation)) configure_link();
         if (applied.is_due(desired().choices)) set_choices(desired().choices.value);
-        if (applied.is_due(desired().stances)) set_stances(desired().stances.value);
+        if (applied.is_due(desired().election_states)) set_election_states(desired().election_states.value);
     };
     cluster_driver_.on_effect = [this](ClusterEffect& effect) {
         std::visit([this](auto& each) { this->carry_out(each); }, effect);

@@ -8,24 +8,24 @@ namespace lvs::sim {
 namespace {
 
 // Enumerations appear as their numbers.
-std::string describe(const heartbeat::Stance& stance) {
-    auto text = fmt::format("stance: priority {}", stance.priority);
+std::string describe(const heartbeat::ElectionState& state) {
+    auto text = fmt::format("state: priority {}", state.priority);
     const auto add = [&text](std::string_view name, auto value) {
         if (value != decltype(value){}) text += fmt::format(", {} {}", name, static_cast<std::uint64_t>(value));
     };
 
-    add("is_master", stance.is_master);
-    add("may not hold", !stance.may_hold);
-    add("reach", stance.reach);
-    add("claim_fails", stance.claim_fails);
-    add("unserved", stance.unserved.empty() ? '\0' : stance.unserved.front());
-    add("restraint", stance.restraint);
-    add("master's ID", stance.master);
-    add("successor's ID", stance.successor);
-    add("is_isolated", stance.is_isolated);
-    add("misses_adverts", stance.misses_adverts);
-    add("is_missed", stance.is_missed);
-    add("cuts", stance.cuts);
+    add("is_master", state.is_master);
+    add("may not hold", !state.may_hold);
+    add("reach", state.reach);
+    add("claim_fails", state.claim_fails);
+    add("unserved", state.unserved.empty() ? '\0' : state.unserved.front());
+    add("restraint", state.restraint);
+    add("master's ID", state.master);
+    add("successor's ID", state.successor);
+    add("is_isolated", state.is_isolated);
+    add("misses_adverts", state.misses_adverts);
+    add("is_missed", state.is_missed);
+    add("cuts", state.cuts);
     return text;
 }
 
@@ -61,12 +61,12 @@ void Daemon::set_choices(const std::vector<heartbeat::Choice>& choices) {
     update_link(std::move(effects));
 }
 
-void Daemon::set_stances(const std::vector<heartbeat::Stance>& stances) {
+void Daemon::set_election_states(const std::vector<heartbeat::ElectionState>& states) {
     if (!channel_) return;
-    if (world_.with_transcript && !stances.empty()) world_.say(&host_, describe(stances.front()));
+    if (world_.with_transcript && !states.empty()) world_.say(&host_, describe(states.front()));
 
     heartbeat::Effects effects;
-    channel_->set_stances(stances, effects);
+    channel_->set_election_states(states, effects);
     update_link(std::move(effects));
 }
 
@@ -92,7 +92,7 @@ void Daemon::tick() {
     if (!channel_) return;
     heartbeat::Effects effects;
     channel_->tick(world_.now, effects);
-    handle(channel_->partners());
+    handle(channel_->peers());
     update_link(std::move(effects));
     after(channel_->next() - world_.now, [this] { tick(); });
 }
@@ -104,7 +104,7 @@ void Daemon::receive(const Host& from, std::size_t network, const heartbeat::Dat
                       effects);
     for (const auto& ballot : effects.ballots)
         handle(ballot);
-    if (effects.has_stances || !effects.notices.empty()) handle(channel_->partners());
+    if (effects.has_election_states || !effects.notices.empty()) handle(channel_->peers());
     if (!effects.send.empty() || !effects.notices.empty()) update_link(std::move(effects));
 }
 

@@ -54,11 +54,11 @@ void World::check_move(Host& host, const Router& router, const vrrp::StateChange
     if (change.reason == Reason::held || change.reason == Reason::failover) check_drained(host, router);
     // Only a master that is cut off, is one of two, or cannot serve may yield at once. The first two probe their neighbors.
     const auto& desired = host.daemon->desired();
-    const auto cannot_serve = [](const heartbeat::Stance& own) {
+    const auto cannot_serve = [](const heartbeat::ElectionState& own) {
         return !own.may_hold || own.claim_fails || own.priority <= vrrp::kMaxPenalizedPriority;
     };
     const bool may_hurry =
-        !desired.probes.value.searched.empty() || std::ranges::any_of(desired.stances.value, cannot_serve);
+        !desired.probes.value.searched.empty() || std::ranges::any_of(desired.election_states.value, cannot_serve);
     if (change.reason == Reason::yielded && !may_hurry) check_drained(host, router);
     const bool has_lost = change.reason == Reason::higher_priority || change.reason == Reason::higher_address;
     if (has_lost && are_moves_planned_) check_drained(host, router);

@@ -112,7 +112,7 @@ void Daemon::reconcile_probes(const director::NeighborProbes& probes) {
 
 void Daemon::begin_search() {
     neighbors_.emplace();
-    if (world_.neighborhood.has_default_route(host_)) neighbors_->add(kGateway, heartbeat::Reach::gateway);
+    if (world_.neighborhood.has_default_route(host_)) neighbors_->add(kGateway, heartbeat::Reachability::gateway);
 }
 
 void Daemon::watch_gateway() {

@@ -386,7 +386,7 @@ private:
     std::map<witness::Tried::Purpose, std::uint64_t> witness_trials_;  // the number of the last one
 
     // link.cpp
-    void set_stances(const std::vector<heartbeat::Stance>& stances);
+    void set_election_states(const std::vector<heartbeat::ElectionState>& states);
     void set_choices(const std::vector<heartbeat::Choice>& choices);
     void carry_out(cluster::LinkCommand& link_command);
     void stop_links(bool is_final);

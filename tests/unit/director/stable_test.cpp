@@ -134,27 +134,27 @@ heartbeat::Message some_message(heartbeat::Kind kind) {
     if (kind == choices) out.choices = {{5, 6, heartbeat::Rank::former_master}};
     if (kind == sources) out.sources = {{5, kSix, model::Multicast::dropped}};
     if (kind == vote) out.vote = {heartbeat::Vote::Kind::promise, 5s, heartbeat::Standing::serving, {kSix}, {6}};
-    if (kind == stances) {
-        out.stances = {{.group = 5,
-                        .vrid = 6,
-                        .is_master = true,
-                        .may_hold = true,
-                        .reach = heartbeat::Reach{2},
-                        .best_reach = heartbeat::Reach{3},
-                        .claim_fails = true,
-                        .pools = 7,
-                        .unserved = "x",
-                        .priority = 8,
-                        .handicap = 9,
-                        .preempts = true,
-                        .restraint = heartbeat::Restraint{3},
-                        .master = 10,
-                        .successor = 11,
-                        .has_claimed = true,
-                        .misses_adverts = true,
-                        .is_missed = true,
-                        .cuts = 12,
-                        .hints = {kSix}}};
+    if (kind == election_states) {
+        out.election_states = {{.group = 5,
+                                .vrid = 6,
+                                .is_master = true,
+                                .may_hold = true,
+                                .reach = heartbeat::Reachability{2},
+                                .best_reach = heartbeat::Reachability{3},
+                                .claim_fails = true,
+                                .pools = 7,
+                                .unserved = "x",
+                                .priority = 8,
+                                .priority_loss = 9,
+                                .preempts = true,
+                                .restraint = heartbeat::Restraint{3},
+                                .master = 10,
+                                .successor = 11,
+                                .has_claimed = true,
+                                .misses_adverts = true,
+                                .is_missed = true,
+                                .cuts = 12,
+                                .hints = {kSix}}};
         out.heard = {13};
         out.addresses = {kEnd.address};
     }

@@ -11,34 +11,34 @@
 namespace lvs::director {
 namespace {
 
-using heartbeat::Reach;
+using heartbeat::ElectionState;
+using heartbeat::Reachability;
 using heartbeat::Restraint;
-using heartbeat::Stance;
 
-Stance healthy(std::uint8_t priority) {
-    return {.may_hold = true, .reach = Reach::gateway, .pools = 1, .priority = priority, .preempts = true};
+ElectionState healthy(std::uint8_t priority) {
+    return {.may_hold = true, .reach = Reachability::gateway, .pools = 1, .priority = priority, .preempts = true};
 }
 
-Stance with_handicap(Stance stance, std::uint8_t handicap) {
-    stance.priority = static_cast<std::uint8_t>(stance.priority - handicap);
-    stance.handicap = handicap;
-    return stance;
+ElectionState with_priority_loss(ElectionState state, std::uint8_t priority_loss) {
+    state.priority = static_cast<std::uint8_t>(state.priority - priority_loss);
+    state.priority_loss = priority_loss;
+    return state;
 }
 
-bool master_yields(Stance master, const Stance& backup) {
+bool master_yields(ElectionState master, const ElectionState& backup) {
     master.is_master = true;
-    return rank({{.id = 1, .stance = master}, {.id = 2, .stance = backup}}).front().id == 2;
+    return rank({{.id = 1, .state = master}, {.id = 2, .state = backup}}).front().id == 2;
 }
 
-// Gives the stance the fault that this element measures.
-Stance with_fault(Stance stance, Element element) {
-    if (element == Element::may_hold) stance.may_hold = false;
-    if (element == Element::clients) stance.reach = Reach::insiders;
-    if (element == Element::self_check) return with_handicap(stance, static_cast<std::uint8_t>(stance.priority - 4));
-    if (element == Element::claim) stance.claim_fails = true;
-    if (element == Element::servers) stance.unserved = "\1";
-    if (element == Element::preference) return with_handicap(stance, 60);
-    return stance;
+// Gives the election state the fault that this element measures.
+ElectionState with_fault(ElectionState state, Element element) {
+    if (element == Element::may_hold) state.may_hold = false;
+    if (element == Element::clients) state.reach = Reachability::insiders;
+    if (element == Element::self_check) return with_priority_loss(state, static_cast<std::uint8_t>(state.priority - 4));
+    if (element == Element::claim) state.claim_fails = true;
+    if (element == Element::servers) state.unserved = "\1";
+    if (element == Element::preference) return with_priority_loss(state, 60);
+    return state;
 }
 
 TEST(Ranking, AFaultOutweighsAllFaultsOfLaterElements) {
@@ -47,7 +47,7 @@ TEST(Ranking, AFaultOutweighsAllFaultsOfLaterElements) {
     for (const auto element : kElements) {
         auto backup = healthy(100);
         for (const auto later : kElements)
-            if (later > element && (later != Element::preference || backup.handicap == 0))
+            if (later > element && (later != Element::preference || backup.priority_loss == 0))
                 backup = with_fault(backup, later);
 
         const auto master = with_fault(healthy(150), element);
@@ -59,7 +59,7 @@ TEST(Ranking, AFaultOutweighsAllFaultsOfLaterElements) {
 TEST(Ranking, TheGatewayGivesNoLeadWithoutAnyServer) {
     auto without_servers = with_fault(healthy(150), Element::servers);
     auto without_gateway = healthy(100);
-    without_gateway.reach = Reach::neighbors;
+    without_gateway.reach = Reachability::neighbors;
     EXPECT_FALSE(master_yields(without_servers, without_gateway)) << "it still serves its other pools";
 
     without_servers.has_no_server = true;
@@ -77,8 +77,8 @@ TEST(Ranking, ARestraintDelaysAReturnButNoEscape) {
         auto backup = healthy(150);
         backup.restraint = static_cast<Restraint>(value);
         EXPECT_FALSE(master_yields(healthy(100), backup));
-        EXPECT_FALSE(master_yields(with_handicap(healthy(100), 5), backup));
-        EXPECT_TRUE(master_yields(with_handicap(healthy(100), 60), backup));
+        EXPECT_FALSE(master_yields(with_priority_loss(healthy(100), 5), backup));
+        EXPECT_TRUE(master_yields(with_priority_loss(healthy(100), 60), backup));
         EXPECT_TRUE(master_yields(with_fault(healthy(100), Element::servers), backup));
     }
 }
@@ -89,14 +89,14 @@ TEST(Ranking, ASecondMasterLetsNoBackupPassTheBetterOne) {
     good.is_master = true;
     bad.is_master = true;
 
-    const auto ranking = rank({{.id = 1, .stance = good}, {.id = 2, .stance = bad}, {.id = 3, .stance = healthy(100)}});
+    const auto ranking = rank({{.id = 1, .state = good}, {.id = 2, .state = bad}, {.id = 3, .state = healthy(100)}});
     EXPECT_EQ(ranking.front().id, 1U);
 }
 
 TEST(Ranking, WithoutPreemptionNoPriorityMovesTheAddresses) {
     auto backup = healthy(150);
     backup.preempts = false;
-    EXPECT_FALSE(master_yields(with_handicap(healthy(100), 60), backup));
+    EXPECT_FALSE(master_yields(with_priority_loss(healthy(100), 60), backup));
     EXPECT_TRUE(master_yields(with_fault(healthy(100), Element::self_check), backup));
 }
 
@@ -113,9 +113,9 @@ TEST(Ranking, OnlyTheSamePoolsAreCompared) {
 TEST(Ranking, AnInnerNetworkDoesNotHideTheLossOfTheGateway) {
     auto master = healthy(150);
     auto backup = healthy(100);
-    master.reach = backup.reach = Reach::insiders;
-    master.best_reach = Reach::neighbors;
-    backup.best_reach = Reach::gateway;
+    master.reach = backup.reach = Reachability::insiders;
+    master.best_reach = Reachability::neighbors;
+    backup.best_reach = Reachability::gateway;
     EXPECT_TRUE(master_yields(master, backup));
 }
 
@@ -124,23 +124,23 @@ TEST(Ranking, AllDirectorsAgreeAndNoChainOfYieldsLeadsBack) {
         std::minstd_rand random(seed);
         std::vector<Candidate> all;
         for (std::uint64_t id = 1; id <= 4; ++id) {
-            auto stance = healthy(static_cast<std::uint8_t>(100 + 25 * (random() % 3)));
-            stance = with_handicap(stance, static_cast<std::uint8_t>(random() % 3 * random() % 2 * (random() % 99)));
-            stance.is_master = id == 1;
-            stance.unserved = std::string(random() % 3 / 2, static_cast<char>(1 + random() % 3));
-            stance.preempts = random() % 4 != 0;
-            stance.restraint = random() % 2 == 0 ? Restraint::none : static_cast<Restraint>(random() % 8);
-            all.push_back({.id = id, .stance = stance});
+            auto state = healthy(static_cast<std::uint8_t>(100 + 25 * (random() % 3)));
+            state = with_priority_loss(state, static_cast<std::uint8_t>(random() % 3 * random() % 2 * (random() % 99)));
+            state.is_master = id == 1;
+            state.unserved = std::string(random() % 3 / 2, static_cast<char>(1 + random() % 3));
+            state.preempts = random() % 4 != 0;
+            state.restraint = random() % 2 == 0 ? Restraint::none : static_cast<Restraint>(random() % 8);
+            all.push_back({.id = id, .state = state});
         }
 
         std::set<std::uint64_t> former_masters;
-        for (auto first = rank(all).front(); !first.stance.is_master; first = rank(all).front()) {
+        for (auto first = rank(all).front(); !first.state.is_master; first = rank(all).front()) {
             std::ranges::shuffle(all, random);
             ASSERT_EQ(rank(all).front().id, first.id) << "seed " << seed;
 
             for (auto& each : all) {
-                if (each.stance.is_master) former_masters.insert(each.id);
-                each.stance.is_master = each.id == first.id;
+                if (each.state.is_master) former_masters.insert(each.id);
+                each.state.is_master = each.id == first.id;
             }
             ASSERT_FALSE(former_masters.contains(first.id)) << "seed " << seed;
         }
@@ -153,36 +153,36 @@ void run_round(Neighbors& neighbors, const std::set<IpAddress>& alive) {
 }
 
 TEST(Neighbors, TheBestOneThatAnswersCounts) {
-    const auto partner = IpAddress::from_v4(1), gateway = IpAddress::from_v4(2), client = IpAddress::from_v4(3);
+    const auto peer = IpAddress::from_v4(1), gateway = IpAddress::from_v4(2), client = IpAddress::from_v4(3);
     Neighbors neighbors;
     const auto reach_with = [&](const std::set<IpAddress>& alive, int rounds) {
         for (int round = 0; round < rounds; ++round)
             run_round(neighbors, alive);
         return neighbors.reach();
     };
-    neighbors.add(partner, Reach::insiders);
-    EXPECT_EQ(neighbors.reach(), Reach::unknown);
-    EXPECT_EQ(reach_with({}, 4), Reach::nobody);
-    EXPECT_EQ(reach_with({partner}, 4), Reach::insiders);
-    neighbors.add(gateway, Reach::gateway);
+    neighbors.add(peer, Reachability::insiders);
+    EXPECT_EQ(neighbors.reach(), Reachability::unknown);
+    EXPECT_EQ(reach_with({}, 4), Reachability::nobody);
+    EXPECT_EQ(reach_with({peer}, 4), Reachability::insiders);
+    neighbors.add(gateway, Reachability::gateway);
     for (std::uint32_t gone = 10; gone < 30; ++gone)
         neighbors.add(IpAddress::from_v4(gone));
     neighbors.add(client);
-    EXPECT_EQ(reach_with({partner, gateway, client}, 4), Reach::gateway);
-    EXPECT_EQ(reach_with({partner, client}, 200), Reach::neighbors);
+    EXPECT_EQ(reach_with({peer, gateway, client}, 4), Reachability::gateway);
+    EXPECT_EQ(reach_with({peer, client}, 200), Reachability::neighbors);
     EXPECT_EQ(neighbors.hints(), std::vector{client});
-    EXPECT_EQ(reach_with({}, 5), Reach::nobody);  // the last round asks the partner again
+    EXPECT_EQ(reach_with({}, 5), Reachability::nobody);  // the last round asks the peer again
 }
 
 TEST(Neighbors, EachFamilyNeedsItsGateway) {
     const auto gateway4 = IpAddress::from_v4(1), gateway6 = *IpAddress::parse("fe80::1");
     for (const auto& alive : {std::set{gateway4}, std::set{gateway6}, std::set{gateway4, gateway6}}) {
         Neighbors neighbors;
-        neighbors.add(gateway4, Reach::gateway);
-        neighbors.add(gateway6, Reach::gateway);
+        neighbors.add(gateway4, Reachability::gateway);
+        neighbors.add(gateway6, Reachability::gateway);
         for (int round = 0; round < 8; ++round)
             run_round(neighbors, alive);
-        EXPECT_EQ(neighbors.reach(), alive.size() == 2 ? Reach::gateway : Reach::neighbors);
+        EXPECT_EQ(neighbors.reach(), alive.size() == 2 ? Reachability::gateway : Reachability::neighbors);
     }
 }
 
@@ -195,7 +195,7 @@ TEST(Neighbors, OnlyADirectorThatIsCutOffReachesLessThanItsPeer) {
         Neighbors backup;
         for (auto* director : {&master, &backup}) {
             for (std::uint32_t gateway = 1; gateway <= seed % 3; ++gateway)
-                director->add(IpAddress::from_v4(gateway), Reach::gateway);
+                director->add(IpAddress::from_v4(gateway), Reachability::gateway);
             for (auto count = 1 + random() % 150; count > 0; --count)
                 director->add(any_host());
         }
@@ -208,7 +208,7 @@ TEST(Neighbors, OnlyADirectorThatIsCutOffReachesLessThanItsPeer) {
                 const auto hints = from->hints();
                 to->set_peer_hints({hints.begin(), hints.end()});
             }
-            return master.reach() != Reach::unknown && master.reach() < backup.reach();
+            return master.reach() != Reachability::unknown && master.reach() < backup.reach();
         };
 
         std::set<IpAddress> alive;
@@ -219,7 +219,7 @@ TEST(Neighbors, OnlyADirectorThatIsCutOffReachesLessThanItsPeer) {
             ASSERT_LT(rounds_behind, 2) << "the master would yield; seed " << seed << ", round " << round;
         }
 
-        if (backup.reach() < Reach::neighbors) continue;
+        if (backup.reach() < Reachability::neighbors) continue;
         // Two dead gateways take longest: the backup asks each three times, in every second round.
         for (int round = 0; round < 16; ++round)
             master_reaches_less({}, alive);

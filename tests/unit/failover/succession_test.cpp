@@ -20,8 +20,8 @@ struct Pair {
     void pass(Duration time) {
         for (const auto end = now + time; now <= end; now += 100ms) {
             Succession::Facts facts{
-                .group = group, .health = health, .reach = reach, .partners = {}, .claim = claim, .restart_lease = 10s};
-            if (is_heard) facts.others.push_back({partner, other, now});
+                .group = group, .health = health, .reach = reach, .peers = {}, .claim = claim, .restart_lease = 10s};
+            if (is_heard) facts.others.push_back({peer, other, now});
             facts.routers.assign(group.elections.size(), {machine});
             succession.update(now, facts);
         }
@@ -45,8 +45,8 @@ struct Pair {
                             .priority = 150,
                             .interval = 1s,
                             .is_running = true};
-    heartbeat::Partner partner{.id = 2, .name = "other"};
-    heartbeat::Stance other{.is_master = true, .may_hold = true, .pools = 1, .priority = 100, .preempts = true};
+    heartbeat::Peer peer{.id = 2, .name = "other"};
+    heartbeat::ElectionState other{.is_master = true, .may_hold = true, .pools = 1, .priority = 100, .preempts = true};
     bool is_heard = true;
     Succession succession{now, 1};
 };
@@ -64,7 +64,7 @@ TEST(Succession, ThePreemptDelayBeginsAtTheEndOfAFault) {
     EXPECT_TRUE(pair.is_first());
 }
 
-TEST(Succession, ABackupWithoutServersDoesNotPreemptWhenTheStancesCease) {
+TEST(Succession, ABackupWithoutServersDoesNotPreemptWhenTheMastersStatesCease) {
     Pair pair;
     pair.health.not_up = "\1";
     pair.pass(5s);
@@ -117,7 +117,7 @@ TEST(Succession, AFailedClaimAfterTwoMastersMovesTheAddresses) {
 TEST(Succession, ANewBackupWaitsEvenIfTheMasterHasAFailedTracker) {
     Pair pair;
     pair.other.priority = 40;
-    pair.other.handicap = 60;
+    pair.other.priority_loss = 60;
     pair.pass(2s);
     EXPECT_FALSE(pair.is_first());
     pair.pass(2s);
@@ -155,7 +155,7 @@ TEST(Succession, VrrpMovesTheFamilyThatWorksIfTheOtherDoesNot) {
 TEST(Succession, TheEndOfASearchMovesNothing) {
     Pair pair;
     pair.exchange_roles();
-    pair.other.reach = heartbeat::Reach::gateway;
+    pair.other.reach = heartbeat::Reachability::gateway;
     pair.pass(1s);
     EXPECT_FALSE(pair.succession.handover());
 }

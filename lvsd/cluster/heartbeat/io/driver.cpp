@@ -41,11 +41,11 @@ struct Driver::Port {
     FdWatch watched;
 };
 
-Driver::Driver(asio::io_context& loop, Notify notify, std::function<void()> on_partners,
+Driver::Driver(asio::io_context& loop, Notify notify, std::function<void()> on_peers,
                std::function<void(const Ballot&)> on_ballot)
     : loop_(loop),
       notify_(std::move(notify)),
-      on_partners_(std::move(on_partners)),
+      on_peers_(std::move(on_peers)),
       on_ballot_(std::move(on_ballot)),
       channel_(new_session()),
       timer_(loop) {}
@@ -75,9 +75,9 @@ void Driver::set_choices(std::vector<Choice> choices) {
     arm();
 }
 
-void Driver::set_stances(std::vector<Stance> stances) {
+void Driver::set_election_states(std::vector<ElectionState> states) {
     Effects effects;
-    channel_.set_stances(std::move(stances), effects);
+    channel_.set_election_states(std::move(states), effects);
     if (is_running_) carry_out(effects);
 }
 
@@ -104,7 +104,7 @@ void Driver::stop(bool is_final) {
     carry_out(effects);
     timer_.cancel();
     ports_.clear();
-    if (on_partners_) on_partners_();
+    if (on_peers_) on_peers_();
 }
 
 // Opens the socket on first use, because a machine may have no IPv6.
@@ -143,10 +143,10 @@ void Driver::read(Port& port, std::size_t max) {
                          {datagram->source, name_of(datagram->interface), datagram->hops, datagram->is_multicast},
                          datagram->bytes, effects);
         carry_out(effects);
-        has_news = has_news || effects.has_stances || !effects.notices.empty();
+        has_news = has_news || effects.has_election_states || !effects.notices.empty();
     }
 
-    if (has_news && on_partners_) on_partners_();
+    if (has_news && on_peers_) on_peers_();
 }
 
 void Driver::carry_out(const Effects& effects) {
@@ -185,7 +185,7 @@ void Driver::on_timer() {
     Effects effects;
     channel_.tick(monotonic_now(), effects);
     carry_out(effects);
-    if (on_partners_) on_partners_();
+    if (on_peers_) on_peers_();
     arm();
 }
 

@@ -19,8 +19,8 @@ class Socket;
 class Driver {
 public:
     using Notify = std::function<void(const Notice&)>;
-    // `on_partners`: Channel::partners() may have changed.
-    Driver(asio::io_context& loop, Notify notify, std::function<void()> on_partners = {},
+    // `on_peers`: Channel::peers() may have changed.
+    Driver(asio::io_context& loop, Notify notify, std::function<void()> on_peers = {},
            std::function<void(const Ballot&)> on_ballot = {});
     ~Driver();
 
@@ -36,9 +36,9 @@ public:
     void send_ballot(const Ballot& ballot);
     void set_routers(std::vector<OwnRouter> routers);
 
-    // The channel takes the choices and the stances also while it is stopped, and sends them once it runs.
+    // The channel takes the choices and the election states also while it is stopped, and sends them once it runs.
     void set_choices(std::vector<Choice> choices);
-    void set_stances(std::vector<Stance> stances);
+    void set_election_states(std::vector<ElectionState> states);
 
     // Sends a bye, and closes the sockets. configure() starts the channel again. `is_final`: this is no restart.
     void stop(bool is_final = false);
@@ -61,7 +61,7 @@ private:
 
     asio::io_context& loop_;
     Notify notify_;
-    std::function<void()> on_partners_;
+    std::function<void()> on_peers_;
     std::function<void(const Ballot&)> on_ballot_;
     Channel channel_;
     Settings settings_;

@@ -22,7 +22,7 @@ PeerChannel::PeerChannel(asio::io_context& loop, std::string place, std::string 
       hostname_(std::move(hostname)),
       callbacks_(std::move(callbacks)),
       driver_(
-          loop, [this](const heartbeat::Notice& notice) { on_notice(notice); }, [this] { report_partners(); },
+          loop, [this](const heartbeat::Notice& notice) { on_notice(notice); }, [this] { report_peers(); },
           callbacks_.handle) {}
 
 void PeerChannel::configure(const model::Config& config, const Files& files, const ClusterSettings& cluster) {
@@ -107,8 +107,8 @@ std::vector<heartbeat::Network> PeerChannel::read_networks() {
 }
 
 // The driver calls it at every tick, so it also follows the addresses of this machine.
-void PeerChannel::report_partners() {
-    callbacks_.handle(driver_.is_running() ? driver_.channel().partners() : heartbeat::Partners());
+void PeerChannel::report_peers() {
+    callbacks_.handle(driver_.is_running() ? driver_.channel().peers() : heartbeat::Peers());
     if (!driver_.is_running() || monotonic_now() < networks_read_ + kReadNetworks) return;
     const auto networks = read_networks();
     if (networks == settings_.networks) return;

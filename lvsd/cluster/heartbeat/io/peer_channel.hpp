@@ -75,10 +75,12 @@ public:
     [[nodiscard]] bool has_connections() const { return report_.has_connections(); }
 
     // These four send their argument to the other directors. While the channel is off, the first three only record it.
-    // A ballot is silently dropped then; stances and ballots also need a key.
+    // A ballot is silently dropped then; election states and ballots also need a key.
     void set_spot_check(const heartbeat::SpotCheck& spot_check);
     void set_choices(std::vector<heartbeat::Choice> choices) { driver_.set_choices(std::move(choices)); }
-    void set_stances(std::vector<heartbeat::Stance> stances) { driver_.set_stances(std::move(stances)); }
+    void set_election_states(std::vector<heartbeat::ElectionState> states) {
+        driver_.set_election_states(std::move(states));
+    }
     void send_ballot(const heartbeat::Ballot& ballot) { driver_.send_ballot(ballot); }
 
     // Returns the best choice of the present directors for each service; an empty result while the channel is off.
@@ -96,7 +98,7 @@ public:
 private:
     void start(const ClusterSettings& cluster);
     void send_report();
-    void report_partners();
+    void report_peers();
     [[nodiscard]] std::vector<heartbeat::Network> read_networks();
     void on_notice(const heartbeat::Notice& notice);
     [[nodiscard]] ClusterView view(std::int64_t wall_offset_ns) const;

@@ -172,7 +172,7 @@ ReachRead::Interface NeighborProber::search(const std::string& name, const std::
     neighbors.set_peer_hints(foreign_hints);
 
     const auto reach = neighbors.reach();
-    if (reach < heartbeat::Reach::neighbors)
+    if (reach < heartbeat::Reachability::neighbors)
         for (const auto& address : read_neighbors(interface.index, kNeighborsRead))
             neighbors.add(address, reach_by(address, false, probes_));
 

@@ -46,7 +46,7 @@ private:
     Timer search_timer_, watch_timer_;
     NeighborProbes probes_;
     ReachRead read_;
-    std::vector<std::pair<std::string, IpAddress>> default_gateways_;  // of the last round, with their interfaces
+    std::vector<std::pair<std::string, IpAddress>> default_gateways_;  // in the last round, with their interfaces
     std::map<std::string, Interface> interfaces_;
     vrrp::ArpProbeSocket arp_;
 };

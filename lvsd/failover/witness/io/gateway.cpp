@@ -59,7 +59,7 @@ json::object put_of(const std::string& prefix, const Record& record) {
     value["cluster"] = texts_of(record.cluster, [](std::uint64_t each) { return fmt::format("{:016x}", each); });
     if (record.is_clone) value["clone"] = true;
     if (!record.challenges.empty()) value["challenges"] = texts_of(record.challenges, name_of);
-    if (!record.stances.empty()) value["stances"] = texts_of(record.stances, to_base64);
+    if (!record.election_states.empty()) value["election_states"] = texts_of(record.election_states, to_base64);
 
     auto put = key_of(prefix, record.id);
     put["value"] = to_base64(json::serialize(value));
@@ -136,8 +136,8 @@ std::optional<Record> read_record(const KeyId& id, const json::value& pair) try 
         out.challenges.push_back(parse_name(each.as_string()).value());
     for (const auto& each : list_in(value, "cluster"))
         out.cluster.push_back(whole_number<std::uint64_t>(each.as_string(), 16).value());
-    for (const auto& each : list_in(value, "stances"))
-        out.stances.push_back(from_base64(each.as_string()).substr(0, wire::kMaxStances));
+    for (const auto& each : list_in(value, "election_states"))
+        out.election_states.push_back(from_base64(each.as_string()).substr(0, wire::kMaxStates));
     return out;
 } catch (const std::exception&) {
     return std::nullopt;

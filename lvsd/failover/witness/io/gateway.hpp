@@ -6,7 +6,7 @@
 //   key     /lvsd/directors/00c0ffee00c0ffee-000000174876e800
 //   value   {"name":"lb-a","addresses":["192.0.2.10"],"ttl":4,"cluster":["5eed5eed5eed5eed"]}
 //
-// While the directors cannot talk, a value also has "challenges", the names of other keys, and "stances" in base64.
+// While the directors cannot talk, a value also has "challenges", the names of other keys, and "election_states" in base64.
 #pragma once
 
 #include <cstdint>

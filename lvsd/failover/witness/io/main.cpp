@@ -30,10 +30,10 @@ bool fits(const wire::Done& done) {
 wire::Report report_on(const Request& request, const OrReason<View>& view) {
     if (!view) return wire::Failed{request.serial, wire::printable(view.error())};
 
-    // The addresses matter more than the stances of the others.
+    // The addresses matter more than the election states of the others.
     wire::Done done{request.serial, *view};
     for (auto& record : done.view.records)
-        if (record.id != request.own && !fits(done)) record.stances.clear();
+        if (record.id != request.own && !fits(done)) record.election_states.clear();
 
     if (fits(done)) return done;
     return wire::Failed{request.serial, "the keys in etcd are too large; give each cluster a `prefix` of its own"};

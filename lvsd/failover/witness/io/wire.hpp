@@ -13,8 +13,9 @@
 
 namespace lvs::witness::wire {
 
-inline constexpr std::size_t kMaxText = 500;      // bytes of a name or a reason
-inline constexpr std::size_t kMaxStances = 2048;  // bytes of one entry of Record::stances; a valid one is shorter
+inline constexpr std::size_t kMaxText = 500;  // bytes of a name or a reason
+inline constexpr std::size_t kMaxStates =
+    2048;  // bytes of one entry of Record::election_states; a valid one is shorter
 inline constexpr std::chrono::seconds kLongestTtl{3600};  // in a record; a director writes at most two minutes
 
 // Returns the first kMaxText bytes of `text`, with '?' for each byte that is not printable ASCII.

@@ -83,21 +83,21 @@ TEST(PeerMessage, SourcesOfAdvertsHaveAMessageOfTheirOwn) {
     EXPECT_EQ(read(write(message, kKey), kKey), message);
 }
 
-TEST(PeerMessage, TheLargestStancesFit) {
+TEST(PeerMessage, TheLargestElectionStatesFit) {
     Message message;
-    message.kind = Kind::stances;
+    message.kind = Kind::election_states;
     message.addresses.assign(kMaxNetworks, *IpAddress::parse("2001:db8::1"));
     message.heard.assign(kMaxMembers, UINT64_MAX);
     for (std::size_t size = 0; size <= kMaxUnserved; ++size) {
-        const Stance stance{.vrid = 255,
-                            .unserved = std::string(size, 'u'),
-                            .has_no_server = true,
-                            .priority = 255,
-                            .handicap = 255,
-                            .cuts = UINT64_MAX,
-                            .hints = std::vector(size % (kMaxHints + 1), message.addresses.front()),
-                            .default_routes = UINT64_MAX};
-        message.stances.assign(kRoomForStances / max_size_of(stance), stance);
+        const ElectionState state{.vrid = 255,
+                                  .unserved = std::string(size, 'u'),
+                                  .has_no_server = true,
+                                  .priority = 255,
+                                  .priority_loss = 255,
+                                  .cuts = UINT64_MAX,
+                                  .hints = std::vector(size % (kMaxHints + 1), message.addresses.front()),
+                                  .default_routes = UINT64_MAX};
+        message.election_states.assign(kRoomForStates / max_size_of(state), state);
         ASSERT_EQ(read(write(message, kKey), kKey), message);
     }
 }

@@ -151,16 +151,16 @@ TEST(Promises, AWaiverFreesOnlyFromThePromisesForEarlierRequests) {
 
 TEST(Arbiter, ACandidateThatHearsNobodyWaivesThePromisesThatItRequests) {
     const Time start(1h);
-    for (const bool has_partner : {false, true}) {
+    for (const bool has_peer : {false, true}) {
         Settings settings{.own = 1, .ttl = 4s, .request = {.of_candidates = {{kVip}}}};
         settings.others = {2, 3};
         settings.unheard = {2};
-        if (!has_partner) settings.unheard.insert(3);
+        if (!has_peer) settings.unheard.insert(3);
 
         Effects out;
         Arbiter(start, settings).update(start, out);
         using enum heartbeat::Vote::Kind;
-        EXPECT_EQ(out.ballots.back().vote.kind, has_partner ? request : waiver);
+        EXPECT_EQ(out.ballots.back().vote.kind, has_peer ? request : waiver);
     }
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The part of the channel that needs a key: stances, votes, and the networks that two directors share.
+// The part of the channel that needs a key: election states, votes, and the networks that two directors share.
 #include <algorithm>
 #include <utility>
 
@@ -8,92 +8,92 @@
 
 namespace lvs::heartbeat {
 
-// ---- stances ----------------------------------------------------------------------------------------------
+// ---- election states --------------------------------------------------------------------------------------
 
-void Channel::set_stances(std::vector<Stance> stances, Effects& out) {
-    if (stances.size() > kMaxRoles) stances.resize(kMaxRoles);
-    std::ranges::sort(stances, {}, &Stance::group);
+void Channel::set_election_states(std::vector<ElectionState> states, Effects& out) {
+    if (states.size() > kMaxRoles) states.resize(kMaxRoles);
+    std::ranges::sort(states, {}, &ElectionState::group);
 
-    std::vector<Stance> changed;
-    for (const auto& stance : stances) {
-        const auto before = std::ranges::lower_bound(stances_, stance.group, {}, &Stance::group);
-        if (before == stances_.end() || *before != stance) changed.push_back(stance);
+    std::vector<ElectionState> changed;
+    for (const auto& state : states) {
+        const auto before = std::ranges::lower_bound(election_states_, state.group, {}, &ElectionState::group);
+        if (before == election_states_.end() || *before != state) changed.push_back(state);
     }
-    stances_ = std::move(stances);
+    election_states_ = std::move(states);
 
     if (changed.empty()) return;
     for (const auto& known : known_)
         for (const auto& path : known.member.paths)
-            if (known.session != 0) send_stances(changed, known.session, path, out);
+            if (known.session != 0) send_election_states(changed, known.session, path, out);
 }
 
-void Channel::send_stances(std::span<const Stance> stances, std::uint64_t session, const Path& path, Effects& out) {
-    if (settings_.key.empty() || (stances.empty() && settings_.networks.empty())) return;
+void Channel::send_election_states(std::span<const ElectionState> states, std::uint64_t session, const Path& path,
+                                   Effects& out) {
+    if (settings_.key.empty() || (states.empty() && settings_.networks.empty())) return;
 
     Message message;
-    message.kind = Kind::stances;
+    message.kind = Kind::election_states;
     message.to = session;
     message.heard = heard_;
     for (const auto& network : settings_.networks)
         message.addresses.push_back(network.address.address);
 
-    for (auto& portion : in_portions(stances)) {
-        message.stances = std::move(portion);
+    for (auto& portion : in_portions(states)) {
+        message.election_states = std::move(portion);
         send(message, path.address, path.interface, out);
     }
 }
 
-void Channel::on_stances(Time now, const Message& message, Known& from, Effects& out) {
-    out.has_stances = true;
+void Channel::on_election_states(Time now, const Message& message, Known& from, Effects& out) {
+    out.has_election_states = true;
     if (message.origin) return on_relayed(now, message);
 
     from.addresses = message.addresses;
     from.heard = message.heard;
-    from.stances.learn(now, message.counter, message.stances);
+    from.election_states.learn(now, message.counter, message.election_states);
     relay(message, from, out);
 }
 
 bool Channel::misses_adverts_of(const Known& known) const {
-    return std::ranges::any_of(stances_, [&known](const Stance& own) {
-        const auto* theirs = known.stances.find(own.group);
+    return std::ranges::any_of(election_states_, [&known](const ElectionState& own) {
+        const auto* theirs = known.election_states.find(own.group);
         return own.misses_adverts && theirs != nullptr && theirs->is_missed;
     });
 }
 
-Partners Channel::partners() const {
-    Partners result;
+Peers Channel::peers() const {
+    Peers result;
     if (settings_.key.empty()) return result;
 
     for (const auto& known : known_) {
         const auto& member = known.member;
-        auto& partner = result.list.emplace_back();
-        partner.id = member.last_report.id;
-        partner.name = member.last_report.name;
-        partner.state = member.state;
-        partner.is_restarting = member.state == PeerState::stopped && !member.is_final;
-        partner.addresses.insert(known.addresses.begin(), known.addresses.end());
-        result.last_seen[partner.id] = known.stances.last_seen();
+        auto& peer = result.list.emplace_back();
+        peer.id = member.last_report.id;
+        peer.name = member.last_report.name;
+        peer.state = member.state;
+        peer.is_restarting = member.state == PeerState::stopped && !member.is_final;
+        peer.addresses.insert(known.addresses.begin(), known.addresses.end());
+        result.last_seen[peer.id] = known.election_states.last_seen();
         if (member.state != PeerState::present) continue;
 
-        partner.lost = member.lost;
-        partner.stances = known.stances.all();
+        peer.lost = member.lost;
+        peer.election_states = known.election_states.all();
         for (const auto& path : member.paths) {
-            partner.addresses.insert(path.address);
+            peer.addresses.insert(path.address);
             if (path.answered != Time{} && member.last_seen - path.answered <= kSilence)
-                partner.working.insert(path.interface);
+                peer.working.insert(path.interface);
         }
     }
 
-    for (const auto& [origin, stances] : relayed_) {
+    for (const auto& [origin, states] : relayed_) {
         auto& last_seen = result.last_seen[origin.id];
-        if (stances.last_seen() <= last_seen + kInterval / 2) continue;  // its own message has arrived, too
-        last_seen = stances.last_seen();
+        if (states.last_seen() <= last_seen + kInterval / 2) continue;  // its own message has arrived, too
+        last_seen = states.last_seen();
 
-        auto partner = std::ranges::find(result.list, origin.id, &Partner::id);
-        if (partner == result.list.end())
-            partner = result.list.insert(partner, {origin.id, origin.name, PeerState::gone});
-        partner->stances = stances.all();
-        partner->way = Way::relayed;
+        auto peer = std::ranges::find(result.list, origin.id, &Peer::id);
+        if (peer == result.list.end()) peer = result.list.insert(peer, {origin.id, origin.name, PeerState::gone});
+        peer->election_states = states.all();
+        peer->way = Way::relayed;
     }
     return result;
 }
@@ -105,12 +105,12 @@ void Channel::relay(const Message& message, const Known& from, Effects& out) {
     const auto& sender = from.member.last_report;
     for (const auto& to : known_) {
         const bool is_third = &to != &from && to.member.state == PeerState::present;
-        if (!is_third || message.stances.empty() || std::ranges::count(to.heard, sender.id) != 0) continue;
+        if (!is_third || message.election_states.empty() || std::ranges::count(to.heard, sender.id) != 0) continue;
 
         Message copy;
-        copy.kind = Kind::stances;
+        copy.kind = Kind::election_states;
         copy.to = to.session;
-        copy.stances = message.stances;
+        copy.election_states = message.election_states;
         copy.origin = {sender.id, sender.name, message.from, message.counter};
         for (const auto& path : to.member.paths)
             send(copy, path.address, path.interface, out);
@@ -126,7 +126,7 @@ void Channel::on_relayed(Time now, const Message& message) {
     if (entry == relayed_.end()) entry = relayed_.insert(entry, {origin});
 
     if (entry->origin.session != origin.session) *entry = {origin};
-    entry->stances.learn(now, origin.counter, message.stances);
+    entry->election_states.learn(now, origin.counter, message.election_states);
 }
 
 // A director asks for a relay after one missing report, so that the copies come before the other one counts as gone.
@@ -135,9 +135,9 @@ void Channel::update_relays(Time now) {
     for (const auto& known : known_)
         if (now - known.member.last_seen < kInterval * 3 / 2) heard_.push_back(known.member.last_report.id);
 
-    std::erase_if(relayed_, [now](const Relayed& each) { return now - each.stances.last_seen() > kSilence; });
+    std::erase_if(relayed_, [now](const Relayed& each) { return now - each.election_states.last_seen() > kSilence; });
     for (auto& each : relayed_)
-        each.stances.forget_old(each.stances.last_seen());
+        each.election_states.forget_old(each.election_states.last_seen());
 }
 
 // ---- votes ------------------------------------------------------------------------------------------------
