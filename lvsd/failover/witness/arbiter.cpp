@@ -180,6 +180,11 @@ void Arbiter::request_promises(Time now, Effects& out) {
     std::map<Standing, std::vector<IpAddress>> by_standing;
     for (const auto& address : requested_)
         by_standing[standing_of(address)].push_back(address);
+
+    // Whoever promises forgets its own promises. So a request in vain could keep a third director from its grant.
+    if (!can_get_grant(now))
+        std::erase_if(by_standing, [](const auto& each) { return each.first != Standing::serving; });
+
     for (auto& [standing, addresses] : by_standing) {
         auto request = promises_.request(standing, std::move(addresses));
         request.reaches_witness = lease_.is_answered(now);

@@ -152,7 +152,7 @@ TEST(Promises, AWaiverFreesOnlyFromThePromisesForEarlierRequests) {
 TEST(Arbiter, ACandidateThatHearsNobodyWaivesThePromisesThatItRequests) {
     const Time start(1h);
     for (const bool has_peer : {false, true}) {
-        Settings settings{.own = 1, .ttl = 4s, .request = {.of_candidates = {{kVip}}}};
+        Settings settings{.own = 1, .ttl = 4s, .request = {.of_candidates = {{kVip}}}, .is_forced = true};
         settings.others = {2, 3};
         settings.unheard = {2};
         if (!has_peer) settings.unheard.insert(3);
@@ -162,6 +162,14 @@ TEST(Arbiter, ACandidateThatHearsNobodyWaivesThePromisesThatItRequests) {
         using enum heartbeat::Vote::Kind;
         EXPECT_EQ(out.ballots.back().vote.kind, has_peer ? request : waiver);
     }
+}
+
+TEST(Arbiter, ACandidateThatCannotGetAGrantRequestsNoPromise) {
+    const Time start(1h);
+    Effects out;
+    Arbiter(start, {.own = 1, .ttl = 4s, .others = {2, 3}, .unheard = {2}, .request = {.of_candidates = {{kVip}}}})
+        .update(start, out);
+    EXPECT_TRUE(out.ballots.empty());
 }
 
 TEST(Arbiter, ForceWaitsForItsOwnPromiseAndYieldsToADirectorThatServes) {
