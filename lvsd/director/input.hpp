@@ -137,14 +137,17 @@ struct RoutersRead {  // after every change, once Desired::vetoes has a generati
 };
 struct ReachRead {  // answers Desired::probes, and comes again after every change
     struct Interface {
-        heartbeat::Reachability reach = heartbeat::Reachability::unknown;
-        std::vector<IpAddress> hints{};  // neighbors that another director could probe
+        std::map<Family, heartbeat::Reachability> reach{};  // for the clients of each family
+        std::vector<IpAddress> hints{};                     // neighbors that another director could probe
         friend bool operator==(const Interface&, const Interface&) = default;
     };
     std::map<std::string, Interface> interfaces;  // the searched ones
-    std::set<std::string> without_gateway;        // the watched ones whose gateway has not answered its last probe
-    // The interface of each family's default gateway; empty: there is none. A gateway that is a director has no entry.
-    std::map<Family, std::string> default_routes;
+
+    // The watched interfaces on which a family has gateways, and none of them has answered its last probe.
+    std::set<std::pair<std::string, Family>> without_gateway;
+
+    // The interfaces of each family's default gateways. A family that is routed over a director has no entry.
+    std::map<Family, std::set<std::string>> default_routes;
     friend bool operator==(const ReachRead&, const ReachRead&) = default;
 };
 struct Stored {  // the state directory has the handoff with this serial number, or refused it

@@ -168,7 +168,7 @@ GROUPS = {
         "python3-cryptography",
         "socat",
     ),  # bench/databases.py
-    "host-programs": ("radvd", "dnsmasq-base", "ntpsec"),  # netns/vrrp/test_host_programs.py
+    "host-programs": ("radvd", "dnsmasq-base", "ntpsec"),  # netns/vrrp/test_host_programs.py, test_gateways.py
     "proftpd": ("proftpd-core",),  # it conflicts with vsftpd
     "postfix": (
         "postfix",

@@ -3,30 +3,20 @@
 
 #include <linux/neighbour.h>
 #include <linux/rtnetlink.h>
+#include <net/if.h>
+#include <netinet/icmp6.h>
 #include <netlink/route/neighbour.h>
+#include <sys/ioctl.h>
 
-#include "lvsd/base/io/interface.hpp"
-#include "lvsd/base/io/route.hpp"
+#include <algorithm>
+#include <array>
+#include <cstring>
+
 #include "lvsd/base/io/rtnetlink.hpp"
+#include "lvsd/base/io/socket_address.hpp"
+#include "lvsd/base/io/socket_options.hpp"
 
 namespace lvs {
-
-// A dump of all routes can be huge. So this asks for the route to addresses that are reserved for benchmarks.
-std::vector<std::pair<std::string, IpAddress>> read_default_gateways() {
-    std::vector<std::pair<std::string, IpAddress>> out;
-    for (const auto* remote : {"198.19.255.254", "2001:2::fffe"}) {
-        const auto hop = next_hop_to(*IpAddress::parse(remote));
-        if (hop && hop->gateway) out.emplace_back(hop->interface, *hop->gateway);
-    }
-    return out;
-}
-
-std::vector<IpAddress> read_gateways(unsigned interface) {
-    std::vector<IpAddress> out;
-    for (const auto& [name, address] : read_default_gateways())
-        if (interface_index(name) == interface) out.push_back(address);
-    return out;
-}
 
 std::vector<IpAddress> read_neighbors(unsigned interface, std::size_t max) {
     std::vector<IpAddress> neighbors, stale;
@@ -49,6 +39,54 @@ std::vector<IpAddress> read_neighbors(unsigned interface, std::size_t max) {
     neighbors.insert(neighbors.end(), stale.begin(), stale.end());
     if (neighbors.size() > max) neighbors.resize(max);
     return neighbors;
+}
+
+NeighborDiscovery::NeighborDiscovery(unsigned interface)
+    : interface_(interface), socket_(::socket(AF_INET6, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, IPPROTO_ICMPV6)) {
+    icmp6_filter filter{};
+    ICMP6_FILTER_SETBLOCKALL(&filter);
+    ICMP6_FILTER_SETPASS(ND_NEIGHBOR_ADVERT, &filter);
+
+    const int fd = socket_.get();
+    const bool is_set = ::setsockopt(fd, IPPROTO_ICMPV6, ICMP6_FILTER, &filter, sizeof filter) == 0 &&
+                        set_option(fd, SOL_SOCKET, SO_BINDTOIFINDEX, static_cast<int>(interface)) &&
+                        set_option(fd, IPPROTO_IPV6, IPV6_MULTICAST_HOPS, 255) &&
+                        set_option(fd, IPPROTO_IPV6, IPV6_MULTICAST_LOOP, 0);
+    if (!is_set) socket_ = {};
+}
+
+void NeighborDiscovery::solicit(const IpAddress& target) const {
+    ifreq link{};
+    if (::if_indextoname(interface_, link.ifr_name) == nullptr) return;
+    if (::ioctl(socket_.get(), SIOCGIFHWADDR, &link) != 0) return;
+
+    struct {
+        nd_neighbor_solicit head{};
+        nd_opt_hdr option{ND_OPT_SOURCE_LINKADDR, 1};
+        std::array<std::uint8_t, 6> mac{};
+    } message;
+    message.head.nd_ns_type = ND_NEIGHBOR_SOLICIT;
+    std::memcpy(&message.head.nd_ns_target, target.bytes().data(), sizeof message.head.nd_ns_target);
+    std::memcpy(message.mac.data(), link.ifr_hwaddr.sa_data, message.mac.size());
+
+    // The solicited-node group (RFC 4291 2.7.1) needs no route to the address.
+    std::array<std::uint8_t, 16> group{0xff, 2, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 0xff};
+    std::ranges::copy(target.bytes().last(3), group.end() - 3);
+    const auto to = socket_address({IpAddress::from_bytes(group), 0}, interface_);
+    (void)::sendto(socket_.get(), &message, sizeof message, MSG_DONTWAIT, to.get(), to.size);
+}
+
+std::vector<IpAddress> NeighborDiscovery::receive() const {
+    constexpr int kMaxPackets = 1024;  // so that a flood cannot hold up the caller
+
+    std::vector<IpAddress> targets;
+    for (int i = 0; i < kMaxPackets; ++i) {
+        nd_neighbor_advert message{};
+        if (::recv(socket_.get(), &message, sizeof message, MSG_DONTWAIT) < 0) break;
+        if ((message.nd_na_flags_reserved & ND_NA_FLAG_SOLICITED) != 0)
+            targets.push_back(IpAddress::from_bytes(message.nd_na_target.s6_addr));
+    }
+    return targets;
 }
 
 }  // namespace lvs

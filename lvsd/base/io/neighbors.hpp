@@ -1,24 +1,34 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The hosts that the kernel knows on the link of an interface, for IPv4 and IPv6.
-// If the kernel does not answer, there are none.
+// The hosts on the link of an interface.
 #pragma once
 
-#include <string>
-#include <utility>
 #include <vector>
 
 #include "lvsd/base/base.hpp"
+#include "lvsd/base/io/fd.hpp"
 
 namespace lvs {
 
-// The next hops towards the Internet with the names of their interfaces, at most one for each family.
-[[nodiscard]] std::vector<std::pair<std::string, IpAddress>> read_default_gateways();
-
-// The default gateways that are on this interface.
-[[nodiscard]] std::vector<IpAddress> read_gateways(unsigned interface);
-
-// At most `max` entries of the neighbor table that have a link address. Stale ones come last.
+// Returns at most `max` entries of the neighbor table that have a link address, of both families. Stale ones come last.
+// If the kernel does not answer, there are none.
 [[nodiscard]] std::vector<IpAddress> read_neighbors(unsigned interface, std::size_t max);
+
+// Asks IPv6 neighbors for their link addresses (RFC 4861 7.2), past the kernel's routes and its neighbor table.
+class NeighborDiscovery {
+public:
+    // Opens a socket on the interface with this index. After a failure, as without IPv6, nobody answers.
+    explicit NeighborDiscovery(unsigned interface);
+
+    // Sends one solicitation. It ignores a failure.
+    void solicit(const IpAddress& target) const;
+
+    // Returns the targets of the waiting advertisements that answer a solicitation, at most 1,024. It does not block.
+    [[nodiscard]] std::vector<IpAddress> receive() const;
+
+private:
+    unsigned interface_;
+    Fd socket_;
+};
 
 }  // namespace lvs

@@ -42,6 +42,38 @@ std::optional<std::string> interface_of(rtnl_nexthop* hop) {
     return name;
 }
 
+std::optional<IpAddress> gateway_of(rtnl_nexthop* hop) {
+    const auto gateway = netlink::ip_address_of(rtnl_route_nh_get_gateway(hop));
+    return gateway ? gateway : netlink::ip_address_of(rtnl_route_nh_get_via(hop));  // it has the other family
+}
+
+void add_gateways(rtnl_route* route, Family family, std::set<Gateway>& gateways) {
+    for (int i = 0; i < rtnl_route_get_nnexthops(route); ++i) {
+        auto* hop = rtnl_route_nexthop_n(route, i);
+        const auto interface = interface_of(hop);
+        const auto address = gateway_of(hop);
+        if (interface && address) gateways.insert({*interface, family, *address});
+    }
+}
+
+// Each advertising router has a route of its own, and the kernel changes between them while one is dead.
+void add_advertised_gateways(std::uint32_t table, std::set<Gateway>& gateways) {
+    netlink::Socket socket;
+    if (!socket.open({.strict = true})) return;
+
+    rtmsg header{};
+    header.rtm_family = AF_INET6;
+    header.rtm_protocol = RTPROT_RA;
+    const auto request = netlink::make_message(RTM_GETROUTE, NLM_F_DUMP, header);
+    nla_put_u32(request.get(), RTA_TABLE, table);
+
+    socket.request(netlink::bytes_of(request), [&gateways](nlmsghdr& message) {
+        const auto route = netlink::parse_route(message);
+        const bool is_default = route && nl_addr_get_prefixlen(rtnl_route_get_dst(route.get())) == 0;
+        if (is_default) add_gateways(route.get(), Family::ipv6, gateways);
+    });
+}
+
 int setting(const std::string& interface, const char* name) {
     std::ifstream in(fmt::format("/proc/sys/net/ipv4/conf/{}/{}", interface, name));
     int value = 0;
@@ -93,12 +125,28 @@ std::optional<NextHop> next_hop_to(const IpAddress& address) {
     const auto source = netlink::ip_address_of(rtnl_route_get_pref_src(route.get()));
     if (!interface || !source) return std::nullopt;
 
-    auto gateway = netlink::ip_address_of(rtnl_route_nh_get_gateway(hop));
-    if (!gateway) gateway = netlink::ip_address_of(rtnl_route_nh_get_via(hop));  // it has the other family
+    const auto gateway = gateway_of(hop);
     NextHop next_hop{*interface, gateway, *source, source->max_prefix_length()};
     if (const auto entry = find_route(gateway.value_or(address), RTM_F_FIB_MATCH))
         next_hop.link_length = static_cast<std::uint8_t>(nl_addr_get_prefixlen(rtnl_route_get_dst(entry.get())));
     return next_hop;
+}
+
+// A dump of all routes can be huge. So this looks up an address that no site filters: that of a root name server.
+std::set<Gateway> read_default_gateways() {
+    std::set<Gateway> gateways;
+    for (const auto* text : {"198.41.0.4", "2001:503:ba3e::2:30"}) {
+        const auto remote = *IpAddress::parse(text);
+        const auto route = find_route(remote, RTM_F_FIB_MATCH);
+        if (!route) continue;
+
+        // The entry may name only a nexthop object. The resolved route always has its next hop.
+        add_gateways(route.get(), remote.family(), gateways);
+        if (const auto resolved = find_route(remote, 0)) add_gateways(resolved.get(), remote.family(), gateways);
+        if (rtnl_route_get_protocol(route.get()) == RTPROT_RA)
+            add_advertised_gateways(rtnl_route_get_table(route.get()), gateways);
+    }
+    return gateways;
 }
 
 Result<bool> has_route(const Prefix& to, std::uint32_t table) {

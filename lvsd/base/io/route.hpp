@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "lvsd/base/base.hpp"
+#include "lvsd/base/gateway.hpp"
 
 namespace lvs {
 
@@ -32,6 +33,10 @@ struct NextHop {
 // Returns how this host would send to an IPv4 or IPv6 address, or nothing if there is no route.
 // It also returns nothing if the kernel does not answer, or names no interface or no source address.
 [[nodiscard]] std::optional<NextHop> next_hop_to(const IpAddress& address);
+
+// Returns all next hops towards the Internet, for both families: those of a multipath route, and every default router
+// that router advertisements have named. A family has none without such a route, or if the kernel does not answer.
+[[nodiscard]] std::set<Gateway> read_default_gateways();
 
 // Whether an interface has the address, or a route of type "local" covers it. IPv4 and IPv6.
 // It is false if the kernel does not answer.

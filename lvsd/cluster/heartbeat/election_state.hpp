@@ -69,8 +69,8 @@ struct ElectionState {
     bool misses_adverts = false;
     bool is_missed = false;            // a master's answer to `misses_adverts`
     std::uint64_t cuts = 0;            // bit i: the network of election i (modulo 64) may be cut
-    std::vector<IpAddress> hints{};    // neighbors on the first of those networks; a backup may know no client
-    std::uint64_t default_routes = 0;  // bit i: as a backup it has had one over the network of election i
+    std::vector<IpAddress> hints{};    // neighbors on those networks; a backup may know no client
+    std::uint64_t default_routes = 0;  // bit i: a backup has had one over the network of election i
 
     // Returns its priority with all trackers up, and without a penalty.
     [[nodiscard]] int best_priority() const { return priority + priority_loss; }

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/failover/ranking/mastership.hpp"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <ranges>
@@ -45,15 +46,39 @@ Duration time_to_agree(Element element, const PoolHealth& health) {
     return longest;
 }
 
-std::string lost_adverts(const Succession& succession, const std::string& router) {
+// The master does not learn which router of a sync group it is.
+std::string names_of_routers(const RouterGroup& group) {
+    std::vector<std::string> names;
+    for (const auto& election : group.elections)
+        if (std::ranges::count(names, election.router) == 0) names.push_back(election.router);
+    return fmt::format("{}", fmt::join(names, " or "));
+}
+
+std::string lost_adverts(const Succession& succession, const RouterGroup& group) {
     const auto& own = succession.state();
     for (const auto& other : succession.ranking()) {
         if (own.is_master && other.state.misses_adverts)
-            return fmt::format("the adverts of {} do not reach {}", router, other.name);
+            return fmt::format("the adverts of {} do not reach {}", names_of_routers(group), other.name);
         if (own.misses_adverts && other.state.is_master)
-            return fmt::format("the adverts of {} from {} do not arrive", router, other.name);
+            return fmt::format("the adverts of {} from {} do not arrive", names_of_routers(group), other.name);
     }
     return {};
+}
+
+// Returns the next hops of the router's own default routes, if they are on its interface.
+std::set<Gateway> gateways_of(const model::VirtualRouter& router) {
+    std::set<Gateway> gateways;
+    for (const auto& route : router.routes) {
+        if (route.to.length != 0 || !route.via) continue;
+
+        const auto reaches_it = [&route](const model::VirtualAddress& each) {
+            return each.device.empty() && contains(each, *route.via);
+        };
+        const bool is_on_interface =
+            route.device.empty() ? std::ranges::any_of(router.addresses, reaches_it) : route.device == router.interface;
+        if (is_on_interface) gateways.insert({router.interface, route.to.address.family(), *route.via});
+    }
+    return gateways;
 }
 
 }  // namespace
@@ -300,9 +325,8 @@ NeighborProbes Mastership::probes() const {
             if ((succession.probed() & election_bit(i)) == 0) continue;
 
             auto& hints = probes.searched[interface];
-            const bool is_first = (succession.probed() & (election_bit(i) - 1)) == 0;
             for (const auto& other : succession.ranking())
-                if (is_first && other.id != cluster_.replica().id())
+                if (other.id != cluster_.replica().id())
                     hints.insert(other.state.hints.begin(), other.state.hints.end());
         }
     }
@@ -315,6 +339,8 @@ NeighborProbes Mastership::probes() const {
         for (const auto* list : {&router.addresses, &router.excluded})
             for (const auto& each : *list)
                 probes.directors.insert(each.address);
+    for (const auto& router : engine_.config().routers)
+        probes.gateways.merge(gateways_of(router));
     if (probes.searched.empty()) return probes;
 
     for (const auto& service : engine_.config().services)
@@ -340,7 +366,7 @@ void Mastership::show(Time now) {
             next.rankings[election.router] = rows;
 
         // Unicast copies may mend it sooner.
-        const auto missed = lost_adverts(succession, router);
+        const auto missed = lost_adverts(succession, config);
         missed_since = missed.empty() ? std::optional<Time>() : missed_since.value_or(now);
         if (missed_since && now >= *missed_since + succession.veto_duration())
             next.problems.push_back({status::Cause::adverts_lost, missed});

@@ -32,10 +32,10 @@ bool displaces(const ElectionState& backup, const ElectionState& master) {
     return master.priority_loss - backup.priority_loss > lead;
 }
 
-// The inner network of a sync group has no gateway, and must not hide the loss of the outer one.
-std::pair<heartbeat::Reachability, heartbeat::Reachability> clients_of(const ElectionState& state) {
-    const bool is_known = state.reach != heartbeat::Reachability::unknown;
-    return {state.reach, is_known ? state.best_reach : state.reach};
+// The inner network of a sync group has no gateway, and its hosts must not outweigh the loss of the outer one.
+Score::Clients clients_of(const ElectionState& state) {
+    if (state.reach == heartbeat::Reachability::unknown) return {};
+    return {state.reach != heartbeat::Reachability::nobody, state.best_reach, state.reach};
 }
 
 Score score_of(const Candidate& candidate, const std::vector<Candidate>& all) {

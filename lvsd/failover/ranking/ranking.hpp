@@ -7,7 +7,6 @@
 #include <compare>
 #include <string>
 #include <tuple>
-#include <utility>
 #include <vector>
 
 #include "lvsd/cluster/heartbeat/election_state.hpp"
@@ -19,14 +18,17 @@ enum class Element : std::uint8_t { may_hold, clients, self_check, claim, server
 
 // A greater score is better, and the first element that differs decides.
 struct Score {
+    // In this order: whether it reaches anybody on every network; its reach on the best network; on the worst one.
+    using Clients = std::tuple<bool, heartbeat::Reachability, heartbeat::Reachability>;
+
     // In this order: it may displace every master; it is the master; it is fit to follow one; its priority; its id.
     using Preference = std::tuple<bool, bool, bool, std::uint8_t, std::uint64_t>;
 
     bool may_hold = false;
-    std::pair<heartbeat::Reachability, heartbeat::Reachability> clients{};  // on its worst network, and on its best
-    bool self_check = false;                                                // it has no priority penalty
-    bool claim = false;                                                     // its claim does not fail
-    int servers = 0;  // less one for each pool for which it has no server, and another director has one
+    Clients clients{};
+    bool self_check = false;  // it has no priority penalty
+    bool claim = false;       // its claim does not fail
+    int servers = 0;          // less one for each pool for which it has no server, and another director has one
     Preference preference{};
     friend auto operator<=>(const Score&, const Score&) = default;
 };

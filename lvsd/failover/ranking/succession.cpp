@@ -38,6 +38,12 @@ std::uint64_t elections_on(const RouterGroup& group, const std::set<std::string>
     return elections_where(group, [&interfaces](const auto& each) { return interfaces.contains(each.interface); });
 }
 
+std::uint64_t elections_without_gateway(const Succession::Facts& facts) {
+    return elections_where(facts.group, [&facts](const auto& each) {
+        return facts.reach.without_gateway.contains({each.interface, each.family});
+    });
+}
+
 // With two other masters, a director stays with the one that it follows.
 const Succession::Other* other_master(const Succession::Facts& facts, cluster::DirectorId followed) {
     const Succession::Other* master = nullptr;
@@ -71,7 +77,7 @@ void Succession::update(Time now, const Facts& facts) {
     const bool was_cut = is_cut();
     const bool lacked_route = lacking_routes_ != 0;
     const bool had_rival = own_.is_master && own_.master != 0;
-    const auto were_silent = std::exchange(silent_gateways_, elections_on(facts.group, facts.reach.without_gateway));
+    const auto were_silent = std::exchange(silent_gateways_, elections_without_gateway(facts));
     read_routers(now, facts);
     if (was_master && !own_.is_master) routes_settled_ = now + kSettling;
     read_claim(now, facts);
@@ -180,19 +186,22 @@ void Succession::read_claim(Time now, const Facts& facts) {
 
 // A default route is expected only where a backup has had one, because a master's may come with its addresses.
 void Succession::compare_routes(Time now, const Facts& facts) {
-    const auto is_routed_over = [&routes = facts.reach.default_routes](Family family, const std::string& interface) {
-        return routes.contains(family) && routes.at(family) == interface;
-    };
-    const auto is_routed = [&](const auto& each) { return is_routed_over(each.family, each.interface); };
-    const auto is_unrouted = [&](const auto& each) { return is_routed_over(each.family, {}); };
-    const auto routed = elections_where(facts.group, is_routed);
-    const auto unrouted = elections_where(facts.group, is_unrouted);
+    const auto& routes = facts.reach.default_routes;
+    const auto routed = elections_where(facts.group, [&routes](const auto& each) {
+        return routes.contains(each.family) && routes.at(each.family).contains(each.interface);
+    });
+    const auto unrouted = elections_where(facts.group, [&routes](const auto& each) {
+        return routes.contains(each.family) && routes.at(each.family).empty();
+    });
 
-    if (!own_.is_master && now >= routes_settled_) own_.default_routes = routed;
-
-    lacking_routes_ = own_.default_routes & unrouted;
+    std::uint64_t expected = 0;
     for (const auto& other : facts.others)
-        lacking_routes_ |= other.state.default_routes & unrouted;
+        expected |= other.state.default_routes;
+
+    // A master remembers the expectation for a backup that loses its route later.
+    if (own_.is_master) own_.default_routes |= expected & routed;
+    if (!own_.is_master && now >= routes_settled_) own_.default_routes = routed;
+    lacking_routes_ = (expected | own_.default_routes) & unrouted;
 }
 
 void Succession::find_cuts(const Facts& facts) {
@@ -217,19 +226,28 @@ void Succession::find_cuts(const Facts& facts) {
 
 void Succession::read_reach(const Facts& facts) {
     std::optional<Reachability> worst;
+    std::set<std::string> interfaces;
     own_.best_reach = Reachability::unknown;
     own_.hints.clear();
     for (std::size_t i = 0; i < facts.group.elections.size(); ++i) {
         if ((probed_ & election_bit(i)) == 0) continue;
 
-        const auto found = facts.reach.interfaces.find(facts.group.elections[i].interface);
+        const auto& election = facts.group.elections[i];
+        const auto found = facts.reach.interfaces.find(election.interface);
         auto result = found == facts.reach.interfaces.end() ? ReachRead::Interface{} : found->second;
-        if ((lacking_routes_ & election_bit(i)) != 0) result.reach = std::min(result.reach, Reachability::neighbors);
+        auto reach = result.reach[election.family];
+        if ((lacking_routes_ & election_bit(i)) != 0) reach = std::min(reach, Reachability::neighbors);
 
-        if (!worst) own_.hints = result.hints;
-        worst = std::min(worst.value_or(Reachability::gateway), result.reach);
-        own_.best_reach = std::max(own_.best_reach, result.reach);
+        worst = std::min(worst.value_or(reach), reach);
+        own_.best_reach = std::max(own_.best_reach, reach);
+
+        // Not all hints may fit, so those that answer come first.
+        const auto place = reach >= Reachability::neighbors ? own_.hints.begin() : own_.hints.end();
+        const bool is_first_election = interfaces.insert(election.interface).second;
+        if (is_first_election) own_.hints.insert(place, result.hints.begin(), result.hints.end());
     }
+
+    if (own_.hints.size() > heartbeat::kMaxHints) own_.hints.resize(heartbeat::kMaxHints);
     own_.reach = worst.value_or(Reachability::unknown);
 }
 

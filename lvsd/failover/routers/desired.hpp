@@ -5,6 +5,8 @@
 #pragma once
 
 #include <variant>
+
+#include "lvsd/base/gateway.hpp"
 #include "lvsd/director/input.hpp"
 #include "lvsd/director/versioned.hpp"
 
@@ -19,8 +21,9 @@ struct RouterSettings {
 struct NeighborProbes {
     std::set<std::string> watched;                        // on these interfaces only the gateway is asked
     std::map<std::string, std::set<IpAddress>> searched;  // these may be cut; each has the hints of other directors
-    std::set<IpAddress> directors;                        // their own and their virtual addresses
-    std::set<IpAddress> servers;                          // only while an interface is searched
+    std::set<Gateway> gateways;     // in the routers' own routes, which only the master's kernel has
+    std::set<IpAddress> directors;  // their own and their virtual addresses
+    std::set<IpAddress> servers;    // only while an interface is searched
     friend bool operator==(const NeighborProbes&, const NeighborProbes&) = default;
 };
 

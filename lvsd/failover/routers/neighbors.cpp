@@ -22,12 +22,32 @@ const Neighbor* longest_waiting(const std::vector<Neighbor>& list, Predicate mat
     return found;
 }
 
+Reachability reach_of_family(Reachability own, Reachability other) {
+    if (own >= Reachability::neighbors) return own;
+    if (own == Reachability::unknown || other == Reachability::unknown) return Reachability::unknown;
+    return std::max(own, std::min(other, Reachability::neighbors));
+}
+
 }  // namespace
 
-Reachability reach_by(const IpAddress& address, bool is_gateway, const NeighborProbes& probes) {
-    if (probes.directors.contains(address)) return Reachability::insiders;
-    if (is_gateway) return Reachability::gateway;
-    return probes.servers.contains(address) ? Reachability::insiders : Reachability::neighbors;
+Reachability reach_by(const IpAddress& address, const NeighborProbes& probes) {
+    const bool is_insider = probes.directors.contains(address) || probes.servers.contains(address);
+    return is_insider ? Reachability::insiders : Reachability::neighbors;
+}
+
+std::map<Family, Reachability> reach_of(const Neighbors& ipv4, const Neighbors& ipv6) {
+    return {{Family::ipv4, reach_of_family(ipv4.reach(), ipv6.reach())},
+            {Family::ipv6, reach_of_family(ipv6.reach(), ipv4.reach())}};
+}
+
+std::vector<IpAddress> hints_of(const Neighbors& ipv4, const Neighbors& ipv6) {
+    std::vector<IpAddress> all;
+    for (const auto* neighbors : {&ipv4, &ipv6}) {
+        auto hints = neighbors->hints();
+        if (neighbors->reach() >= Reachability::neighbors) return hints;
+        all.insert(all.end(), hints.begin(), hints.end());
+    }
+    return all;
 }
 
 void Neighbors::add(const IpAddress& address, Reachability proves) {
@@ -97,10 +117,7 @@ const Neighbors::Neighbor& Neighbors::choose() {
     // One neighbor that answers is enough. After each of its answers there is time to search for a better one.
     const auto* living = best_answer();
     if (living != nullptr && living->answered != round_) return *living;
-    const auto is_better = [living](const Neighbor& each) {
-        const bool is_second_gateway = each.proves == Reachability::gateway && &each != living;
-        return living == nullptr || each.proves > living->proves || is_second_gateway;
-    };
+    const auto is_better = [living](const Neighbor& each) { return living == nullptr || each.proves > living->proves; };
 
     const auto* next =
         longest_waiting(list_, [&](const Neighbor& each) { return is_better(each) && is_undecided(each); });
@@ -128,25 +145,12 @@ Reachability Neighbors::reach() const {
     const auto* living = best_answer();
     const auto best = living != nullptr ? living->proves : Reachability::nobody;
 
-    const auto is_silent_gateway = [this](const Neighbor& each) {
-        return each.proves == Reachability::gateway && !answers(each);
-    };
-
-    const auto may_improve = [&](const Neighbor& each) {
-        return (each.proves > best || is_silent_gateway(each)) && is_undecided(each);
-    };
-    if (round_ < kSilentRounds || std::ranges::any_of(list_, may_improve)) return Reachability::unknown;
-
-    // The clients of each family need their gateway.
-    return std::ranges::any_of(list_, is_silent_gateway) ? std::min(best, Reachability::neighbors) : best;
+    const auto may_improve = [&](const Neighbor& each) { return each.proves > best && is_undecided(each); };
+    const bool is_searching = round_ < kSilentRounds || std::ranges::any_of(list_, may_improve);
+    return is_searching ? Reachability::unknown : best;
 }
 
 std::vector<IpAddress> Neighbors::hints() const {
-    std::vector<IpAddress> gateways;
-    for (const auto& each : list_)
-        if (each.proves == Reachability::gateway && answers(each)) gateways.push_back(each.address);
-    if (!gateways.empty()) return gateways;
-
     const auto* living = best_answer();
     if (living != nullptr && living->proves > Reachability::insiders) return {living->address};
 

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Finds out whether an interface still reaches anybody, by asking its neighbors for their link addresses. A dead switch
-// port may keep its carrier, and the health checks may use another interface. Pure. Owner: NeighborProber.
+// port may keep its carrier, and the health checks may use another interface. Each family has its own Neighbors.
+// Pure. Owner: NeighborProber.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <vector>
@@ -36,11 +38,11 @@ public:
     // Begins a round. Returns the neighbor to ask, if any is known.
     [[nodiscard]] std::optional<IpAddress> next_round();
 
-    // Returns what the best neighbor that answers proves, but `gateway` only if all gateways answer. It is `unknown` for the first kSilentRounds, and until the
+    // Returns what the best neighbor that answers proves. It is `unknown` for the first kSilentRounds, and until the
     // neighbors that are likely to improve it have had their probes. Call it at the end of a round.
     [[nodiscard]] heartbeat::Reachability reach() const;
 
-    // Returns the gateways that answer, or else one neighbor that does, or else at most heartbeat::kMaxHints others, first the ones that have ever
+    // Returns the best neighbor that answers, or else at most heartbeat::kMaxHints others, first the ones that have ever
     // answered. None is an insider.
     [[nodiscard]] std::vector<IpAddress> hints() const;
 
@@ -63,7 +65,13 @@ private:
     std::uint64_t searches_ = 0;
 };
 
-// Returns what the answer of this host on the link proves.
-[[nodiscard]] heartbeat::Reachability reach_by(const IpAddress& address, bool is_gateway, const NeighborProbes& probes);
+// Returns what the answer of a host on the link proves, if it is no gateway.
+[[nodiscard]] heartbeat::Reachability reach_by(const IpAddress& address, const NeighborProbes& probes);
+
+// Returns an interface's reach by family. For the clients of one, the gateway of the other is an ordinary neighbor.
+[[nodiscard]] std::map<Family, heartbeat::Reachability> reach_of(const Neighbors& ipv4, const Neighbors& ipv6);
+
+// Returns an interface's hints. One neighbor that answers is enough for both families.
+[[nodiscard]] std::vector<IpAddress> hints_of(const Neighbors& ipv4, const Neighbors& ipv6);
 
 }  // namespace lvs::director

@@ -14,122 +14,15 @@ import time
 
 import pytest
 
-from labkit import arp, topology
-from labkit.director import Member, wait_connected
+from labkit import arp
 from labkit.routers import holds, instance, router, wait_follows, wait_resumed
 from labkit.waiting import wait_for
+from netns.vrrp._site import NETWORK, SERVER, SERVICE, VIP, VIP6, ranking, site, wait_alert, web
 
-NETWORK = topology.nat(directors=3, servers=1, clients=1)
-VIP, VIP6, OTHER_VIP = NETWORK.vip, NETWORK.vip6, "10.77.0.101"
-SERVER = NETWORK.named("s1").address()
-SERVICE = f"""[virtual_service.db]
-address = "{VIP}:80"
-forward = "proxy"
-select = "one"
-servers = ["{SERVER}:80"]
-check = {{ kind = "tcp" }}
-"""
-DIRECTIONS = {"dead": ("iifname", "oifname"), "mute": ("iifname",), "deaf": ("oifname",)}
+FIXTURES = [site]
+
+OTHER_VIP = "10.77.0.101"
 full = pytest.mark.full
-
-
-def web(interval="1s", address=f"{VIP}/24"):
-    return router("web", 51, [address], interval=interval, extra='preferred = "d1"')
-
-
-class Site:
-    def __init__(self, cluster):
-        self.cluster, self.members, self.unplugged, self.changed = cluster, [], [], time.monotonic()
-
-    def start(self, text=None, count=2, vip=VIP):
-        key = self.cluster.directory / "key"
-        key.write_text("k" * 64)
-        key.chmod(0o600)
-        text = (text or web()) + f'[cluster]\nkey_file = "{key}"\n'
-        self.members = [Member(self.cluster[f"d{n + 1}"], text).start() for n in range(count)]
-        wait_connected(self.members)
-        self.wait_master(self.members[0], vip)
-        for member in self.members:
-            wait_for(lambda: networks(member) == [{"eth0", "eth1"}] * (count - 1), 20, "the link has both networks")
-        self.wait_calm()
-        wait_for(lambda: self.answers(vip), 20, "the client reaches the master")
-        return self.members
-
-    def answers(self, vip=VIP):
-        def connect():
-            try:
-                socket.create_connection((vip, 9), 0.3).close()
-            except OSError as error:
-                return isinstance(error, ConnectionRefusedError)
-            return True
-
-        return self.cluster["c1"].in_namespace(connect)
-
-    def switch(self, network, command):
-        self.cluster["c1"].run(["ip", "netns", "exec", self.cluster.namespaces[network], "nft", command])
-        self.changed = time.monotonic()
-
-    def drop(self, *matches, network=0):
-        rules = "".join(f"{match} drop; " for match in matches)
-        self.switch(network, f"table bridge cut {{ chain c {{ type filter hook forward priority 0; {rules}}}; }}")
-
-    def break_port(self, name, how="dead", network=0):
-        if how == "unplugged":
-            self.cluster.unplug(name, network)
-            self.unplugged.append(name)
-            self.changed = time.monotonic()
-        else:
-            self.drop(*(f'{side} "{name}.{network}"' for side in DIRECTIONS[how]), network=network)
-
-    def separate(self, one, other, network=0):
-        self.drop(f'iifname "{one}" oifname "{other}"', f'iifname "{other}" oifname "{one}"', network=network)
-
-    def repair(self):
-        for network in (0, 1):
-            self.switch(network, "flush ruleset")
-        while self.unplugged:
-            self.cluster.plug(self.unplugged.pop())
-
-    def holders(self, vip=VIP):
-        return [member.node.name for member in self.members if holds(member.node, vip)]
-
-    def wait_master(self, member, vip=VIP):
-        wait_for(lambda: self.holders(vip) == [member.node.name], 40, f"{member.node.name} alone holds {vip}")
-        print(f"{member.node.name} after {time.monotonic() - self.changed:.2f} s")
-
-    def stays(self, member, vip=VIP, seconds=5):
-        """The default is longer than a master-down interval."""
-        end = time.monotonic() + seconds
-        wait_for(lambda: self.holders(vip) != [member.node.name] or time.monotonic() > end, seconds + 20, "time passes")
-        assert self.holders(vip) == [member.node.name] and time.monotonic() > end
-
-    def wait_calm(self):
-        for member in self.members:
-            wait_for(lambda: member.alerts() == [], 30, f"{member.node.name} has no alert", interval=0.2)
-
-
-@pytest.fixture
-def site(make_cluster):
-    cluster = make_cluster(NETWORK)
-    with cluster["s1"].in_namespace(lambda: socket.create_server(("", 80), backlog=4096)):
-        yield Site(cluster)
-
-
-def networks(member):
-    return [
-        {path["interface"] for path in each["paths"] if path["mutual"]}
-        for each in member.status()["cluster"]["directors"]
-    ]
-
-
-def ranking(member):
-    return [(each["director"], each["element"]) for each in member.status()["routers"][0]["ranking"]]
-
-
-def wait_alert(member, text):
-    wait_for(
-        lambda: any(text in alert for alert in member.alerts()), 20, f"{member.node.name} says: {text}", interval=0.2
-    )
 
 
 @pytest.mark.parametrize("how", ["dead", *(pytest.param(how, marks=full) for how in ("deaf", "mute", "unplugged"))])
@@ -150,6 +43,14 @@ def test_a_master_that_is_cut_off_yields(site):
     site.wait_master(d2)
     assert (instance(d1)["reason"], instance(d2)["reason"]) == ("yielded", "handed-over")
     wait_for(site.answers, 10, "the client reaches the new master")
+
+
+def learned_mac(node):
+    return json.loads(node.run(["ip", "-j", "neighbor", "show", VIP]).stdout)[0].get("lladdr")
+
+
+def mac_of(member):
+    return json.loads(member.node.run(["ip", "-j", "link", "show", "eth0"]).stdout)[0]["address"]
 
 
 def isolate_the_master(site):
@@ -288,13 +189,6 @@ def test_a_director_without_its_default_route_replaces_a_master_without_any_serv
 @full
 def test_a_master_announces_its_address_to_a_gateway_that_has_missed_the_takeover(site):
     gateway = site.cluster["d3"]
-
-    def learned_mac():
-        return json.loads(gateway.run(["ip", "-j", "neighbor", "show", VIP]).stdout)[0].get("lladdr")
-
-    def mac_of(member):
-        return json.loads(member.node.run(["ip", "-j", "link", "show", "eth0"]).stdout)[0]["address"]
-
     for name in ("d1", "d2"):
         site.cluster[name].run(["ip", "route", "add", "default", "via", gateway.address()])
     d1, d2 = site.start(web() + SERVICE)
@@ -303,10 +197,10 @@ def test_a_master_announces_its_address_to_a_gateway_that_has_missed_the_takeove
     site.separate("d1.1", "s1.0", network=1)
     site.wait_master(d2)
     site.stays(d2, seconds=10)
-    assert learned_mac() == mac_of(d1)
+    assert learned_mac(gateway) == mac_of(d1)
 
     site.switch(0, "flush ruleset")
-    wait_for(lambda: learned_mac() == mac_of(d2), 6, "the gateway learns the new master")
+    wait_for(lambda: learned_mac(gateway) == mac_of(d2), 6, "the gateway learns the new master")
 
 
 @full
@@ -476,6 +370,20 @@ def test_one_of_two_masters_yields_when_they_can_talk_again(site):
     site.switch(1, "flush ruleset")
     site.wait_master(d1)
     site.stays(d1)
+
+
+@full
+def test_the_commands_of_the_guide_end_two_masters_that_cannot_talk(site):
+    d1, d2 = site.start()
+    for network in (0, 1):
+        site.separate(f"d1.{network}", f"d2.{network}", network=network)
+    wait_for(lambda: site.holders() == ["d1", "d2"], 20, "two masters")
+    wait_for(lambda: learned_mac(site.cluster["c1"]) == mac_of(d2), 6, "the client learns the second master")
+
+    d2.lvsctl("drain", "--director", "--force")
+    site.wait_master(d1)
+    d1.restart()
+    wait_for(lambda: learned_mac(site.cluster["c1"]) == mac_of(d1), 6, "the client learns the first one again")
 
 
 @full

@@ -274,6 +274,10 @@ private:
         // A switchover under way has chosen its successor before this fault.
         if (world_.now < switched_ + kFailover) able_since_.assign(site_.directors, world_.now);
 
+        // The successor may fail while the address is on its way. With a witness it can still win the lease first.
+        const bool is_moving = served_ + kSample >= world_.now && std::ranges::none_of(world_.hosts, holds);
+        if (begins && is_moving && site_.has_witness) changed_ += kLongestGap;
+
         // A master that loses its route yields, also to a backup whose servers are about to fail.
         if (fault.kind == default_route && begins) able_since_[fault.director] = world_.now;
 
@@ -503,10 +507,13 @@ private:
         // Nobody can know that a token has expired before a claim has failed, or that a successor has just failed.
         const auto is_failed_successor = [&](const Host& host) {
             const auto failed = std::max(failed_at_[host.number], world_.provider.failed_at[host.number]);
-            return priority_of(host) > priority_of(*former) && world_.now < failed + kDetection;
+            const bool seems_better =
+                priority_of(host) > priority_of(*former) || world_.now < recovered_at_[former->number] + kFailover;
+            return seems_better && world_.now < failed + kDetection;
         };
         const bool has_yielded_in_vain = !holds(*former) && std::ranges::any_of(world_.hosts, is_failed_successor);
-        const bool has_failed_claim = has_master_without_token() || doubts_cloud(*former);
+        const bool has_failed_claim = has_master_without_token() || doubts_cloud(*former) ||
+                                      world_.now < world_.provider.failed_at[former->number] + kFailover;
         if (has_failed_claim || has_yielded_in_vain || std::ranges::count_if(world_.hosts, holds) > 1) {
             steady_ = nullptr;
             return;
@@ -565,10 +572,15 @@ private:
         bool is_lacking = false;
         bool is_known = false;
         for (const auto& host : world_.hosts) {
+            const auto tells_it = [&](const Host& other) {
+                return &other != &host && knows_route_[other.number] && site_.are_linked(host.number, other.number);
+            };
+            const bool may_learn = !holds(host) || std::ranges::any_of(world_.hosts, tells_it);
             auto& since = routed_since_[host.number];
-            const bool is_routed_backup = host.daemon && !holds(host) && has_default_route(host);
-            if (!is_routed_backup) since = world_.now;
-            if (!holds(host)) knows_route_[host.number] = world_.now > since + kFailover;
+            if (!host.daemon || !has_default_route(host) || !may_learn) since = world_.now;
+
+            auto& knows = knows_route_[host.number];
+            knows = world_.now > since + kFailover || (knows && holds(host));
 
             if (host.daemon && site_.has(default_route, host.number)) is_lacking = true;
             if (knows_route_[host.number]) is_known = true;
@@ -581,7 +593,9 @@ private:
 
     void watch_failure(const Host& host) {
         const std::pair fitness(ability_of(host), steady_ != nullptr && site_.are_linked(host.number, steady_->number));
-        if (fitness < std::exchange(fitness_[host.number], fitness)) failed_at_[host.number] = world_.now;
+        const auto before = std::exchange(fitness_[host.number], fitness);
+        if (fitness < before) failed_at_[host.number] = world_.now;
+        if (fitness.first.services > before.first.services) recovered_at_[host.number] = world_.now;
     }
 
     // A master without a backup takes a longer lease. That lasts until it has had a backup for a while, or a successor.
@@ -648,13 +662,14 @@ private:
     Time split_{};                                       // when there last were two masters
     std::array<std::pair<Service, bool>, 3> fitness_{};  // by director: its ability, and whether it hears the master
     std::array<Time, 3> failed_at_{};                    // when that last fell
+    std::array<Time, 3> recovered_at_{};                 // when it last regained servers, which its checks show later
     Time served_{}, served_at_all_{}, served_well_{};    // the last two also count while nobody could do better
     std::array<Time, 3> refused_at_{};                   // by director: when the cloud last refused it as a master
     std::array<Time, 3> claimed_at_{};                   // when it last was a master that the cloud would not refuse
     std::array<Time, 3> forgot_at_{};                    // when it last had neither lvsd nor the address
     std::array<Time, 3> without_etcd_{};                 // when it last did not reach etcd
-    std::array<Time, 3> routed_since_{};                 // since then it has been a backup with a default route
-    std::array<bool, 3> knows_route_{};                  // it has been that for a while, and since then only master
+    std::array<Time, 3> routed_since_{};                 // since then it has had a default route that counts
+    std::array<bool, 3> knows_route_{};                  // it has had that for a while, and since then been master
     std::vector<Time> able_since_;                       // since then no director could have served better
     const Host* steady_ = nullptr;                       // the last master
 };

@@ -119,14 +119,15 @@ void Daemon::watch_gateway() {
     const bool is_watched = !desired().probes.value.watched.empty();
     const bool has_route = world_.neighborhood.has_default_route(host_);
     const auto former_routes = reach_.default_routes;
-    if (is_watched) reach_.default_routes = {{Family::ipv4, has_route ? "eth0" : ""}};
+    if (is_watched) reach_.default_routes = {{Family::ipv4, {}}};
+    if (is_watched && has_route) reach_.default_routes[Family::ipv4] = {"eth0"};
     if (neighbors_ && reach_.default_routes != former_routes) begin_search();
     handle(reach_);
 
     const bool is_silent = is_watched && has_route && !world_.answers(host_, kGateway);
     after(director::Neighbors::kWatchRound, [this, is_silent] {
         reach_.without_gateway.clear();
-        if (is_silent) reach_.without_gateway.insert("eth0");
+        if (is_silent) reach_.without_gateway.emplace("eth0", Family::ipv4);
         watch_gateway();
     });
 }
@@ -136,10 +137,10 @@ void Daemon::search_neighbors(std::uint64_t search) {
     if (search != searches_ || probes.searched.empty()) return;
 
     neighbors_->set_peer_hints(probes.searched.begin()->second);
-    reach_.interfaces["eth0"].reach = neighbors_->reach();
+    reach_.interfaces["eth0"].reach[Family::ipv4] = neighbors_->reach();
     const auto& known_to = world_.neighborhood.known_to;
     for (const auto& address : known_to ? known_to(host_) : std::vector{client_address()})
-        neighbors_->add(address, reach_by(address, false, probes));
+        neighbors_->add(address, reach_by(address, probes));
     reach_.interfaces["eth0"].hints = neighbors_->hints();
     handle(reach_);
 

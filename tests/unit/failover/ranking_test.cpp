@@ -117,6 +117,11 @@ TEST(Ranking, AnInnerNetworkDoesNotHideTheLossOfTheGateway) {
     master.best_reach = Reachability::neighbors;
     backup.best_reach = Reachability::gateway;
     EXPECT_TRUE(master_yields(master, backup));
+
+    master.reach = Reachability::neighbors;
+    EXPECT_TRUE(master_yields(master, backup));
+    backup.reach = Reachability::nobody;
+    EXPECT_FALSE(master_yields(master, backup));
 }
 
 TEST(Ranking, AllDirectorsAgreeAndNoChainOfYieldsLeadsBack) {
@@ -174,16 +179,26 @@ TEST(Neighbors, TheBestOneThatAnswersCounts) {
     EXPECT_EQ(reach_with({}, 5), Reachability::nobody);  // the last round asks the peer again
 }
 
-TEST(Neighbors, EachFamilyNeedsItsGateway) {
-    const auto gateway4 = IpAddress::from_v4(1), gateway6 = *IpAddress::parse("fe80::1");
-    for (const auto& alive : {std::set{gateway4}, std::set{gateway6}, std::set{gateway4, gateway6}}) {
-        Neighbors neighbors;
-        neighbors.add(gateway4, Reachability::gateway);
-        neighbors.add(gateway6, Reachability::gateway);
-        for (int round = 0; round < 8; ++round)
-            run_round(neighbors, alive);
-        EXPECT_EQ(neighbors.reach(), alive.size() == 2 ? Reachability::gateway : Reachability::neighbors);
-    }
+TEST(Neighbors, OneGatewayOfItsFamilyIsEnough) {
+    using enum Reachability;
+    const auto first = IpAddress::from_v4(1), second = IpAddress::from_v4(2), gateway6 = *IpAddress::parse("fe80::1");
+    const auto reach_with = [&](const std::set<IpAddress>& alive) {
+        Neighbors ipv4;
+        Neighbors ipv6;
+        ipv4.add(first, gateway);
+        ipv4.add(second, gateway);
+        ipv6.add(gateway6, gateway);
+        for (int round = 0; round < 8; ++round) {
+            run_round(ipv4, alive);
+            run_round(ipv6, alive);
+        }
+        const auto reach = reach_of(ipv4, ipv6);
+        return std::pair(reach.at(Family::ipv4), reach.at(Family::ipv6));
+    };
+    EXPECT_EQ(reach_with({first, gateway6}), std::pair(gateway, gateway));
+    EXPECT_EQ(reach_with({second}), std::pair(gateway, neighbors));
+    EXPECT_EQ(reach_with({gateway6}), std::pair(neighbors, gateway));
+    EXPECT_EQ(reach_with({}), std::pair(nobody, nobody));
 }
 
 // The directors know different hosts, most of which are gone. Hosts and gateways come and go for both alike.

@@ -3,20 +3,14 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <net/if.h>
-#include <netinet/icmp6.h>
-#include <sys/ioctl.h>
 
 #include <algorithm>
-#include <cstring>
 #include <thread>
 
 #include "lvsd/base/io/clock.hpp"
 #include "lvsd/base/io/interface.hpp"
 #include "lvsd/base/io/neighbors.hpp"
-#include "lvsd/base/io/socket_address.hpp"
-#include "lvsd/base/io/socket_options.hpp"
-#include "lvsd/failover/routers/io/neighbor_prober.hpp"
+#include "lvsd/base/io/route.hpp"
 #include "lvsd/host/preflight/io/host_facts.hpp"
 #include "vrrp/io/arp_probe.hpp"
 #include "vrrp/io/socket.hpp"
@@ -71,20 +65,19 @@ void find_own(std::vector<NewAddress>& addresses) {
 
 // Also moves the kernel's neighbors to the front, because there may be no time to ask for all addresses.
 void find_gateways(std::vector<NewAddress>& addresses) {
-    std::map<std::string, std::vector<IpAddress>> gateways;
-    std::set<IpAddress> neighbors;
-    for (auto& each : addresses) {
-        if (!gateways.contains(each.interface)) {
-            const auto index = interface_index(each.interface);
-            if (index == 0) continue;
-            gateways[each.interface] = read_gateways(index);
-            for (const auto& neighbor : read_neighbors(index, kMaxNeighborsRead))
-                neighbors.insert(neighbor);
-        }
-        if (std::ranges::count(gateways[each.interface], each.address) != 0)
-            each.holder = "the gateway on " + each.interface;
-    }
+    std::set<std::string> interfaces;
+    for (const auto& each : addresses)
+        interfaces.insert(each.interface);
 
+    for (const auto& gateway : read_default_gateways())
+        for (auto& each : addresses)
+            if (each.interface == gateway.interface && each.address == gateway.address)
+                each.holder = "the gateway on " + each.interface;
+
+    std::set<IpAddress> neighbors;
+    for (const auto& interface : interfaces)
+        for (const auto& neighbor : read_neighbors(interface_index(interface), kMaxNeighborsRead))
+            neighbors.insert(neighbor);
     std::ranges::stable_partition(addresses, [&](const NewAddress& each) { return neighbors.contains(each.address); });
 }
 
@@ -110,36 +103,12 @@ std::string ask_by_arp(const NewAddress& asked, unsigned index) {
 }
 
 std::string ask_by_solicitation(const NewAddress& asked, unsigned index) {
-    const auto socket = open_neighbor_discovery(index);
-    ifreq link{};
-    asked.interface.copy(link.ifr_name, IFNAMSIZ - 1);
-    if (!socket || ::ioctl(socket.get(), SIOCGIFHWADDR, &link) != 0) return {};
-    if (!set_option(socket.get(), IPPROTO_IPV6, IPV6_MULTICAST_HOPS, 255)) return {};
-    if (!set_option(socket.get(), IPPROTO_IPV6, IPV6_MULTICAST_LOOP, 0)) return {};
-
-    struct {
-        nd_neighbor_solicit head{};
-        nd_opt_hdr option{ND_OPT_SOURCE_LINKADDR, 1};
-        vrrp::Mac mac{};
-    } message;
-    message.head.nd_ns_type = ND_NEIGHBOR_SOLICIT;
-    std::memcpy(&message.head.nd_ns_target, asked.address.bytes().data(), sizeof message.head.nd_ns_target);
-    std::memcpy(message.mac.data(), link.ifr_hwaddr.sa_data, message.mac.size());
-
-    // The solicited-node group (RFC 4291 2.7.1) needs no route to the address.
-    std::array<std::uint8_t, 16> group{0xff, 2, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 0xff};
-    std::ranges::copy(asked.address.bytes().last(3), group.end() - 3);
-    const auto to = socket_address({IpAddress::from_bytes(group), 0}, index);
-    (void)::sendto(socket.get(), &message, sizeof message, MSG_DONTWAIT, to.get(), to.size);
+    const NeighborDiscovery socket(index);
+    socket.solicit(asked.address);
     std::this_thread::sleep_for(kProbeGap);
 
-    for (int i = 0; i < kMaxPacketsRead; ++i) {
-        nd_neighbor_advert answer{};
-        if (::recv(socket.get(), &answer, sizeof answer, MSG_DONTWAIT) < 0) break;
-        if (IpAddress::from_bytes(answer.nd_na_target.s6_addr) == asked.address)
-            return "another host on " + asked.interface;
-    }
-    return {};
+    const bool has_answered = std::ranges::count(socket.receive(), asked.address) != 0;
+    return has_answered ? "another host on " + asked.interface : "";
 }
 
 // Leaves only the addresses that have a holder. Returns the number of those for which there was no time.

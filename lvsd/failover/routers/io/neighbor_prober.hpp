@@ -1,23 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Sends the ARP requests and neighbor solicitations of Neighbors. It has sockets only while a network is cut.
-// Thread: the loop.
+// Asks the gateways once a second, and while a network may be cut, also the other Neighbors. Thread: the loop.
 #pragma once
 
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 
+#include "lvsd/base/io/neighbors.hpp"
 #include "lvsd/base/io/timer.hpp"
 #include "lvsd/director/desired.hpp"
 #include "lvsd/failover/routers/neighbors.hpp"
 #include "vrrp/io/arp_probe.hpp"
 
 namespace lvs::director {
-
-// Opens a non-blocking ICMPv6 socket that receives the neighbor advertisements of the interface with this index.
-// Returns an empty Fd after any failure, for example on a machine without IPv6.
-[[nodiscard]] Fd open_neighbor_discovery(unsigned interface);
 
 class NeighborProber {
 public:
@@ -31,22 +28,25 @@ public:
 private:
     struct Interface {
         unsigned index = 0;
-        Fd icmp;                          // for IPv6
-        std::optional<Neighbors> search;  // while it is searched
-        std::set<IpAddress> unanswered;   // the gateways that owe an answer to the watch
+        NeighborDiscovery discovery;
+        std::map<Family, Neighbors> search{};  // both families while it is searched, and otherwise empty
+        std::set<Family> unanswered{};         // none of their gateways has answered in this round of the watch
     };
     Interface& open(const std::string& name);
     void receive();
+    void on_answer(const std::string& name, const IpAddress& sender);
     void ask(const std::string& name, const IpAddress& address);
+    void read_gateways();
     void watch();
     void search();
     [[nodiscard]] ReachRead::Interface search(const std::string& name, const std::set<IpAddress>& hints);
+    [[nodiscard]] bool is_foreign(const IpAddress& hint, const std::string& name) const;
 
     std::function<void(Input)> handle_;
     Timer search_timer_, watch_timer_;
     NeighborProbes probes_;
     ReachRead read_;
-    std::vector<std::pair<std::string, IpAddress>> default_gateways_;  // in the last round, with their interfaces
+    std::set<Gateway> gateways_;  // the kernel's, and those of the routers' own routes
     std::map<std::string, Interface> interfaces_;
     vrrp::ArpProbeSocket arp_;
 };
