@@ -23,7 +23,7 @@ def assert_healthy(directors: dict, expected_rules: tuple = ()) -> None:
     for config, lvsctl in directors.values():
         if "[metrics]" not in config.read_text():
             config.write_text(f'{config.read_text()}\n[metrics]\nlisten = "{LISTEN}"\n')
-            wait_for(lambda: lvsctl("apply").returncode == 0, 60, "lvsd serves its metrics", interval=0.3)
+            _wait_until_empty("lvsctl apply of [metrics]", lambda: _refusal(lvsctl("apply")), seconds=60)
     for node, (_, lvsctl) in directors.items():
         _wait_until_empty(f"lvsctl status on {node.name}", lambda: _alerts(lvsctl))
         _wait_until_empty(f"lvsctl doctor on {node.name}", lambda: json.loads(lvsctl("doctor", "--json").stdout))
@@ -49,10 +49,14 @@ def _alerts(lvsctl) -> list:
     return json.loads(done.stdout)["daemon"]["alerts"] if done.returncode == 0 else [done.stderr]
 
 
-def _wait_until_empty(what: str, ask) -> None:
+def _refusal(done) -> list:
+    return [] if done.returncode == 0 else [done.stdout, done.stderr]
+
+
+def _wait_until_empty(what: str, ask, seconds: float = 30) -> None:
     answers = []
     try:
-        wait_for(lambda: answers.append(ask()) or not answers[-1], 30, what, interval=0.3)
+        wait_for(lambda: answers.append(ask()) or not answers[-1], seconds, what, interval=0.3)
     except NotInTime:
         if not answers:
             raise

@@ -3,6 +3,7 @@
 // Members, tokens and keys.
 #include <fmt/format.h>
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "lvsd/cluster/heartbeat/heartbeat.hpp"
@@ -88,6 +89,19 @@ void Replica::note_member(Time now, const Member& member) {
             shared().erase(id);
     }
     if (!is_known) shared().add(now, member);
+}
+
+// The new director may have connected over another network. Only the cluster link shows all its addresses.
+void Replica::note_replacements(Time now) {
+    for (const auto& neighbor : neighbors_) {
+        const auto& next = neighbor.member;
+        const auto is_replaced = [&](const Member& each) {
+            return !peers_.contains(each.id) && each.name == next.name && each.address == next.address;
+        };
+        const bool runs = neighbor.is_present && peers_.contains(next.id) && members_.contains(next.id);
+        if (runs && std::ranges::any_of(members_ | std::views::values, is_replaced)) note_member(now, next);
+    }
+    read_members();
 }
 
 void Replica::remove(Time now, DirectorId member) {

@@ -229,6 +229,7 @@ void Replica::update(Time now) {
         if (peer.twin && peer.twin->expires <= now) peer.twin.reset();
 
     read_members();
+    note_replacements(now);
     update_key(now);
     retain_unwritten_key(now);
     use_key();

@@ -290,6 +290,7 @@ private:
     // membership.cpp
     void read_members();
     void note_member(Time now, const Member& member);
+    void note_replacements(Time now);
     void admit(Time now, ConnectionId id, const Hello& hello);
     [[nodiscard]] std::string objection_to(const Hello& newcomer) const;
     [[nodiscard]] std::vector<std::string> losses_of(const Holdings& needs) const;

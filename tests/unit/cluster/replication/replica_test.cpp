@@ -109,6 +109,21 @@ TEST_F(ReplicaTest, ACopyAtAnotherAddressDoesNotDisplaceAMember) {
     EXPECT_EQ(replica.connected(), std::vector<DirectorId>{2});
 }
 
+TEST_F(ReplicaTest, ANewInstallationReplacesAConnectedMemberAlsoIfItComesOverAnotherNetwork) {
+    ASSERT_TRUE(greet("the key", 2));
+    const auto former = connection;
+    ASSERT_TRUE(greet("the key", 3));
+    replica.on_event(now, Closed{former, "reset"});
+    step();
+    ASSERT_EQ(replica.members().size(), 2U) << "so far it may be another machine with that name";
+
+    replica.set_neighbors({{{3, "b", IpAddress::from_v4(3)}, "eth1", true, false},
+                           {{3, "b", IpAddress::from_v4(2)}, "eth0", true, false}});
+    step();
+    ASSERT_EQ(replica.members().size(), 1U);
+    EXPECT_EQ(replica.members().front().id, 3U);
+}
+
 TEST_F(ReplicaTest, AMessageOfALaterVersionIsIgnoredAndAnInvalidOneEndsTheConnection) {
     ASSERT_TRUE(greet("the key"));
     replica.on_event(now, Received{connection, bytes_field(900, "later")});
