@@ -91,18 +91,18 @@ void Claims::on_event(const vrrp::Event& event) {
     if (event.reason == vrrp::Reason::master_down) claim.confirmations = 0;  // the former master has long been silent
 }
 
-// A director that comes back may have been master meanwhile, even if it is none now.
+// A director that appears may have been master meanwhile, even if it is none now.
 void Claims::on_peers(const heartbeat::Peers& peers) {
-    const auto before = std::exchange(absent_, {});
+    const auto before = std::exchange(reachable_, {});
     for (const auto& peer : peers.list)
-        if (peer.state == model::PeerState::gone || peer.is_deaf()) absent_.insert(peer.name);
+        if (peer.state != model::PeerState::gone && !peer.is_deaf()) reachable_.insert(peer.name);
 
-    const bool has_returned = !std::ranges::includes(absent_, before);
+    const bool has_appeared = !std::ranges::includes(before, reachable_);
     const auto answered = std::exchange(answering_, std::ranges::count_if(peers.list, &heartbeat::Peer::answers));
 
     // A contest ends when the two can talk, so its last claim must not wait.
     for (auto& [router, claim] : claims_) {
-        if (has_returned) claim.on_contest();
+        if (has_appeared) claim.on_contest();
         if (answering_ > answered) claim.pause = {};
     }
 }

@@ -83,7 +83,7 @@ private:
     Output& out_;
     DesiredClaims& own_;
     std::map<std::string, Claim> claims_;  // by router; only masters have one
-    std::set<std::string> absent_;         // directors with which this one cannot talk
+    std::set<std::string> reachable_;      // the known directors that are neither gone nor deaf
     std::ptrdiff_t answering_ = 0;         // how many directors answer on the cluster link
     std::uint64_t runs_ = 0;
     Versioned<std::map<std::string, ClaimResult>> results_;

@@ -332,7 +332,9 @@ Duration Succession::time_to_confirm(const Facts& facts, const Candidate& succes
         return kConfirmation;
 
     // A reload changes the configured priority a moment before the routers follow, which looks like a tracker's weight.
-    if (element == Element::preference && successor.state.restraint != Restraint::none) return kConfirmation;
+    // And during a search a few lost probes can hide the master's lead.
+    const bool may_be_mistaken = successor.state.restraint != Restraint::none || probed_ != 0;
+    if (element == Element::preference && may_be_mistaken) return kConfirmation;
     if (element != Element::servers) return {};
 
     std::optional<Duration> shortest;

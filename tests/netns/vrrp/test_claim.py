@@ -14,6 +14,9 @@ from labkit.guides.page import files, text_of
 from labkit.keepalived import effective, run_import
 from labkit.routers import DIRECTORS, VIP, config, wait_follows, wait_holds, wait_master
 from labkit.waiting import wait_for
+from netns.vrrp._site import site, web
+
+FIXTURES = [site]
 
 
 @pytest.fixture
@@ -50,6 +53,22 @@ def test_the_master_claims_again_after_a_split(make_cluster, cloud):
     cluster.plug("d2")
     wait_master(d1, d2)
     wait_claimed(cloud, "d1")
+
+
+@pytest.mark.full
+def test_a_master_that_has_restarted_during_a_split_claims_again_after_it(site, cloud):
+    claim = f'claim = ["/bin/sh", "-c", "echo $LVSD_REASON >> {cloud}/claims"]\nclaim_refresh = "0s"\n'
+    d1, d2 = site.start(web() + claim)
+    for network in (0, 1):
+        site.separate(f"d1.{network}", f"d2.{network}", network=network)
+    wait_for(lambda: site.holders() == ["d1", "d2"], 20, "two masters")
+    d1.restart()
+    d2.lvsctl("drain", "--director", "--force")
+    site.wait_master(d1)
+
+    (cloud / "claims").unlink()
+    site.repair()
+    wait_for(lambda: "other-master" in lines(cloud / "claims"), 10, "d1 claims again")
 
 
 def test_a_failed_claim_is_an_alert_and_outlives_a_restart(make_cluster, cloud):

@@ -598,8 +598,11 @@ private:
         if (fitness.first.services > before.first.services) recovered_at_[host.number] = world_.now;
     }
 
-    // A master without a backup takes a longer lease. That lasts until it has had a backup for a while, or a successor.
+    // A master without a backup takes a longer lease. That lasts until it has had a backup for a while. If it dies, the
+    // next master may serve by promises, and has still to wait out that lease.
     void watch_lease() {
+        if (has_long_lease_ && std::ranges::none_of(world_.hosts, holds)) alone_at_ = world_.now + kLongerLease;
+
         for (const auto& host : world_.hosts) {
             if (!site_.reaches_etcd(host.number)) without_etcd_[host.number] = world_.now;
             if (!site_.has_witness || !holds(host)) continue;

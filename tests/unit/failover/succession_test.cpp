@@ -152,6 +152,24 @@ TEST(Succession, VrrpMovesTheFamilyThatWorksIfTheOtherDoesNot) {
     EXPECT_EQ(pair.succession.veto()->preemption, 0s);
 }
 
+TEST(Succession, APreemptionDuringASearchNeedsAConfirmation) {
+    using enum heartbeat::Reachability;
+    Pair pair;
+    pair.exchange_roles();
+    pair.other.priority = 200;
+    pair.other.cuts = 1;
+    pair.other.reach = neighbors;
+    pair.other.best_reach = neighbors;
+    pair.reach.interfaces["eth0"].reach[Family::ipv4] = gateway;
+    pair.pass(5s);
+    ASSERT_FALSE(pair.succession.handover());
+
+    pair.reach.interfaces["eth0"].reach[Family::ipv4] = neighbors;
+    pair.pass(100ms);
+    ASSERT_TRUE(pair.succession.handover());
+    EXPECT_GT(pair.succession.handover()->wait, 0s);
+}
+
 TEST(Succession, TheEndOfASearchMovesNothing) {
     Pair pair;
     pair.exchange_roles();
