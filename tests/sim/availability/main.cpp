@@ -491,6 +491,12 @@ private:
 
         auto since = changed_ + (long_lease_at_ > changed_ ? kLongerLease : 0s);
         if (waits_at_start(*needed)) since += kCatchUp;
+
+        // All clients are served. A backup without etcd comes after the others, so its priority may need two moves.
+        const bool lacks_only_tracker =
+            present.serves_all_clients == best.serves_all_clients && present.services == best.services;
+        if (lacks_only_tracker && site_.has_witness && !site_.reaches_etcd(needed->number)) since += kFailover;
+
         if (world_.now > std::max(served_at_all_, since) + kFailover)
             world_.fail(*needed, "it can serve, but for 6 s no client has reached a master");
         if (world_.now > std::max(served_well_, since) + kAfterServers)
@@ -530,13 +536,18 @@ private:
         }
     }
 
-    // In a site without faults, a higher priority does not undo a switchover.
+    // In a site without faults a switchover succeeds, and a higher priority does not undo it.
     void check_switchover(const Host* master) {
         if (!site_.faults.empty() || is_settled()) switched_from_ = nullptr;
         if (master == nullptr || switched_from_ == nullptr) return;
 
         if (master != switched_from_) left_ = world_.now;
         if (master == switched_from_ && left_ > switched_) world_.fail(*master, "it has undone its switchover");
+
+        // The successor's last claim, an outage of etcd or a pause may still count.
+        const bool may_refuse = site_.is_cloud || site_.has_witness || switched_ < pause_ended_ + kFailover;
+        const bool is_overdue = left_ < switched_ && world_.now > switched_ + kFailover;
+        if (is_overdue && !may_refuse) world_.fail(*master, "it has refused a switchover without a reason");
     }
 
     // Whether the trackers have had their present results for long enough to compare priorities.
