@@ -10,9 +10,10 @@
 // PROXY protocol header, its address, or leftovers. An idle connection closes by age only, so a burst finds its
 // connections again. An HTTP/2 server gets as many streams on one connection as it allows.
 //
-// Overload. A request waits in the queue of its pool if the servers are at their limit, or if it needs a file from
-// lvsd. It is dropped if its client closes meanwhile. The oldest request is served first, and in an overload the newest
-// (overload.hpp). A service gets a new descriptor only while it has less than a multiple of the free ones (Choudhury
+// Overload. A request waits in the queue of its pool if the servers are at their limit, if an outage has just begun
+// (pool.hpp), or if it needs a file from lvsd. It is dropped if its client closes meanwhile. The oldest request is
+// served first, and in an overload the newest (overload.hpp).
+// A service gets a new descriptor only while it has less than a multiple of the free ones (Choudhury
 // and Hahne, "Dynamic queue length thresholds"), so some are always left for the others.
 // Several full services would leave almost none, so each service also has a reserved minimum.
 //
@@ -214,6 +215,8 @@ public:
     [[nodiscard]] const std::vector<std::unique_ptr<Connection>>& connections() const { return all_; }
 
 private:
+    static constexpr Duration kRetryPause = std::chrono::seconds(1);  // before a request tries a failed server again
+
     template <class T>
     T& add(std::unique_ptr<T> connection);
     void decode(Connection& connection, std::string_view& bytes);
@@ -263,6 +266,7 @@ private:
     static Counts& queue_counts(const Exchange& exchange);
     void reject(Exchange& exchange, std::string_view reason);
     void expire(Pool& pool);
+    [[nodiscard]] bool wait_out_outage(Exchange& exchange);
     void count_loss(Exchange& exchange);
     void on_abandoned(Exchange& exchange);
     [[nodiscard]] std::size_t max_connections() const { return max_clients_ + max_clients_ / 2; }

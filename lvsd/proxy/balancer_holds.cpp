@@ -8,7 +8,6 @@
 namespace lvs::proxy {
 namespace {
 
-constexpr Duration kRetryPause = std::chrono::seconds(1);
 constexpr std::size_t kMaxLoginsOfClient = 256;  // waiting requests
 
 std::uint64_t sender_key(const Exchange& exchange) {

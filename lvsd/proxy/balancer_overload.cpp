@@ -118,11 +118,36 @@ void Balancer::expire(Pool& pool) {
         if (pool.state() == Pool::State::orphaned && oldest.delay != Exchange::Delay::none)
             reject(oldest, "a reload has removed the service");
         else if (now_ - oldest.queued->since >= pool.config().queue_timeout)
-            reject(oldest, "no server had room within queue_timeout");
+            reject(oldest, pool.has_server() ? "no server had room within queue_timeout" : "no server is up");
         else
             return;
         update(oldest);
     }
+}
+
+// A request has found no server. Returns true if it waits for one, and false if it must be refused.
+bool Balancer::wait_out_outage(Exchange& exchange) {
+    const auto& stream = exchange.stream;
+    auto& pool = stream.pool();
+
+    // A draining worker learns of no new server. The client of a moving address is better off with the next master.
+    if (end_ || moves_.action_for(exchange.client.local.address) == Move::Action::drain) return false;
+
+    // A request that a server has read may be what crashes the servers.
+    if (!stream.attempts().was_unread()) return false;
+
+    // With `retries` or `retry = false`, the operator has said how often a request is tried.
+    const bool has_failed = !stream.attempts().failed().empty();
+    if (has_failed && (stream.route().settings.retries || !pool.config().scheduling.retries)) return false;
+
+    // Other requests may end the outage while this one still fails, so its own age counts as well.
+    const auto since = std::min(pool.begin_outage(now_), stream.access().since);
+    if (since <= now_ - pool.config().queue_timeout) return false;
+
+    // A server can return before its checks have missed it.
+    if (has_failed && !exchange.next_round) exchange.next_round = now_ + kRetryPause;
+    exchange.delay = std::max(exchange.delay, Exchange::Delay::outage);
+    return true;
 }
 
 // A delayed request or its client has ended. That is a loss if no response has begun, even if a server works on it.

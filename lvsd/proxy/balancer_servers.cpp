@@ -136,6 +136,11 @@ bool Balancer::serve(Exchange& exchange, Time rank) {
         stream.route().pool = std::move(successor);
     }
 
+    if (exchange.next_round && now_ >= *exchange.next_round) {
+        exchange.next_round.reset();
+        stream.begin_round();
+    }
+
     auto& pool = stream.pool();
     auto& scheduler = pool.scheduler();
     const Endpoint from{stream.request().sender().address(), client.origin.source.port};
@@ -165,15 +170,22 @@ bool Balancer::serve(Exchange& exchange, Time rank) {
         }
     }
 
-    for (const auto* member : full)
-        limits_.wait(*member, rank);
-    if (!full.empty())
+    if (!full.empty()) {
+        for (const auto* member : full)
+            limits_.wait(*member, rank);
         exchange.delay = std::max(exchange.delay, Exchange::Delay::limited);
-    else if (may_try_later(stream))
+        return false;
+    }
+
+    if (may_try_later(stream)) {
         hold_for_retry(exchange);
-    else
-        stream.on_no_server("no server is up");
-    return full.empty();
+        return true;
+    }
+    if (wait_out_outage(exchange)) return false;
+
+    if (exchange.queued) ++queue_counts(exchange).failures[RequestFailure::no_server];
+    stream.on_no_server("no server is up");
+    return true;
 }
 
 // ---- the choice of a connection -----------------------------------------------------------------------------
@@ -255,6 +267,7 @@ void Balancer::attach(Exchange& exchange, ServerConnection& server) {
     server.was_shared = !server.streams.empty();
     server.has_login |= exchange.stream.destination().logs_in;
 
+    exchange.next_round.reset();
     exchange.server = &server;
     exchange.server_stream = server.codec->open_stream();
     exchange.flow.opened = 1;

@@ -45,6 +45,7 @@ struct Waiting {
 struct Exchange {
     enum class Delay : std::uint8_t {
         none,     // or only a moment, for a file or for the settings of an HTTP/2 server
+        outage,   // it has found no server, which is no sign of an overload
         limited,  // it has met the limit of a server or of the descriptors
         counted,  // and the Overload of its pool knows the outcome
     };
@@ -58,6 +59,7 @@ struct Exchange {
     http::StreamId server_stream = 0;
     Slots slots;  // they count the request
     std::optional<Waiting> queued;
+    std::optional<Time> next_round;                     // in an outage, it tries the failed servers again then
     std::optional<Time> asked;                          // since then its server owes the head of a response
     bool is_uploading = false;                          // as counted for its server
     bool awaits_client = false, awaits_server = false;  // it is in `blocked` of that connection

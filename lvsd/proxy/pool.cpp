@@ -38,6 +38,11 @@ void Pool::on_removed() {
     index();
 }
 
+Time Pool::begin_outage(Time now) {
+    if (!outage_) outage_ = now;
+    return *outage_;
+}
+
 Overload& Pool::overload(SharedMemory& memory) {
     return first_slot_ == SharedMemory::kNoSlot ? own_overload_ : memory.overloads[first_slot_];
 }
@@ -52,6 +57,11 @@ void Pool::index() {
         if (first_slot_ == SharedMemory::kNoSlot) first_slot_ = server.slots.widest();
     }
     scheduler_.configure(config_.scheduling, config_.servers);
+
+    // The loss of the last server begins a new outage, because a database's switch may begin only with that verdict.
+    const bool had_server = has_server_;
+    has_server_ = std::ranges::any_of(config_.servers, [](const Member& each) { return each.weight != 0; });
+    if (had_server || has_server_) outage_.reset();
 }
 
 const Member* Pool::find(std::uint64_t server) const {

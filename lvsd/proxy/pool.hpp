@@ -3,12 +3,16 @@
 // A pool in one worker: its servers as they are now, its scheduler, and its waiting requests. It outlives changes of
 // the routes, so a request that waits or is repeated sees the present servers.
 //
+// An outage begins when the pool loses its last server, or when a request has tried its servers in vain. It ends when a
+// server answers, or when lvsd changes the servers and one is in use. Requests wait during its first `queue_timeout`.
+//
 // Each service has pools of its own. The pools of one [server_group] share limits and persistence in the SharedMemory.
 //
 // Pure. Owners: each ServiceConfig that has it, and the Balancer while requests wait.
 #pragma once
 
 #include <list>
+#include <optional>
 #include <vector>
 
 #include "lvsd/proxy/overload.hpp"
@@ -57,6 +61,17 @@ public:
 
     [[nodiscard]] State state() const { return state_; }
 
+    // Returns true if the scheduler has a server to choose, even if that is a last resort.
+    [[nodiscard]] bool has_server() const { return has_server_; }
+
+    // Begins an outage, unless one has begun before. Returns the time at which it began.
+    Time begin_outage(Time now);
+
+    // Ends the outage, because a server has answered. A server that is no longer in use ends none.
+    void on_answer() {
+        if (has_server_) outage_.reset();
+    }
+
     // Returns the pool's Overload. All workers share it, and so do pools with the same first server. A pool without
     // slots has its own.
     [[nodiscard]] Overload& overload(SharedMemory& memory);
@@ -86,6 +101,8 @@ private:
     std::vector<std::uint64_t> keys_;  // stats_key() of each server
     Scheduler scheduler_;
     std::size_t servers_up_ = 0;
+    bool has_server_ = false;
+    std::optional<Time> outage_ = Time::min();  // when it began; a pool that never had a server lets nobody wait
     std::uint16_t first_slot_ = 0;
     Overload own_overload_{};
     State state_ = State::current;

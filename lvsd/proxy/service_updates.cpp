@@ -114,17 +114,23 @@ SentServices::Messages SentServices::for_new_worker() const {
     return out;
 }
 
-void update_service(ServiceState& service, wire::Put& put) {
+void update_service(Time now, ServiceState& service, wire::Put& put) {
     service.name = std::move(put.name);
     service.config = std::make_shared<ServiceConfig>(put.mode, put.routes, std::move(put.pools),
                                                      std::move(put.settings), service.name, service.config.get());
     service.config->challenges = std::move(put.challenges);
     service.config->binds_late = !put.late.empty();
+
+    for (const auto& pool : service.config->pools)
+        if (!pool->has_server()) pool->begin_outage(now);
 }
 
-void update_service(ServiceState& service, const wire::SetServers& servers) {
-    for (const auto& [pool, changes] : servers.pools)
-        service.config->pools.at(pool)->change(changes);
+void update_service(Time now, ServiceState& service, const wire::SetServers& servers) {
+    for (const auto& [position, changes] : servers.pools) {
+        auto& pool = *service.config->pools.at(position);
+        pool.change(changes);
+        if (!pool.has_server()) pool.begin_outage(now);
+    }
 }
 
 }  // namespace lvs::proxy

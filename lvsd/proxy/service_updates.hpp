@@ -60,9 +60,10 @@ private:
 struct ServiceState;
 
 // Gives the service in a worker a new ServiceConfig. It moves from `put`, and leaves `tls` and `late` to the caller.
-void update_service(ServiceState& service, wire::Put& put);
+// In both functions, a pool that loses its last server begins an outage at `now`.
+void update_service(Time now, ServiceState& service, wire::Put& put);
 
 // Changes servers in the pools of the present ServiceConfig. It throws std::out_of_range for an unknown position.
-void update_service(ServiceState& service, const wire::SetServers& servers);
+void update_service(Time now, ServiceState& service, const wire::SetServers& servers);
 
 }  // namespace lvs::proxy

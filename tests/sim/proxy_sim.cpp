@@ -6,6 +6,8 @@
 //   - Every byte reaches the client or the server of its request, and an incomplete message never looks complete.
 //   - A server reads no POST twice, and a client is not told that a POST was refused if a server has read it.
 //   - A request gets only a server that its pool uses at that moment, and never beyond its limit.
+//   - A short outage is a delay: no request gets 503 for lack of a server while both it and the outage are younger than
+//     `queue_timeout`. A long outage is none: nobody waits in a pool that has had no server for that time.
 //   - Without faults every request succeeds.
 //   - Buffers stay within their limits. In the end no connection, place or old configuration is left.
 #include <list>
@@ -17,6 +19,7 @@
 #include "lvsd/net/http/http2_codec.hpp"
 #include "lvsd/proxy/balancer.hpp"
 #include "lvsd/proxy/io/mapping.hpp"
+#include "lvsd/proxy/service_updates.hpp"
 #include "tests/sim/program.hpp"
 
 namespace lvs::sim {
@@ -30,6 +33,7 @@ using Capacity = http::Codec::Capacity;
 
 constexpr std::size_t kSocketBuffer = 100'000, kMaxOutput = 400'000;
 constexpr std::uint16_t kServers = 3;
+const Duration kQueueTimeout = PoolConfig().queue_timeout;
 const Endpoint kListener{IpAddress::from_v4(0xc000020a), 80};
 
 // The body of a request or of a response is a part of this text, which begins at its number.
@@ -48,6 +52,7 @@ struct Request {
     int readings = 0;
     bool is_read_whole = false;
     bool is_resolved = false;
+    bool is_refused_early = false;  // that is right only if its client has left
 };
 
 // One stream of a client or of a server.
@@ -112,13 +117,14 @@ private:
     void step() {
         ++steps_;
         check_choices();
+        check_refusals();
         const auto choice = pick(100);
         if (choice < 2 && links_.size() < 40) return add_client();
         if (choice < 3) return reload();
         if (choice < 4 && has_faults_) return pass(pick(20) == 0 ? 61s : 1s);
         if (choice < 6) return give_verdict();
         if (choice < 40) return run_proxy(1 + pick(10));
-        if (fault(2000)) balancer_.drain(now_ + 1h);
+        if (fault(2000)) drain();
         if (links_.empty()) return;
         auto& link = *std::next(links_.begin(), static_cast<std::ptrdiff_t>(pick(links_.size())));
         if (pick(link.is_stalled ? 4 : 40) == 0) link.is_stalled = !link.is_stalled;
@@ -130,7 +136,12 @@ private:
         run_peer(link);
     }
 
-    std::uint32_t some_weight(std::size_t position) { return (position == 0 ? !fault(10) : pick(2) == 0) ? 1 : 0; }
+    void drain() {
+        balancer_.drain(now_ + 1h);
+        excused_until_ = Time::max();
+    }
+
+    std::uint32_t some_weight(std::size_t position) { return (position == 0 ? !fault(4) : pick(2) == 0) ? 1 : 0; }
 
     PoolConfig some_pool(std::uint64_t id) {
         PoolConfig out{.id = id};
@@ -147,12 +158,47 @@ private:
     }
 
     void give_verdict() {
-        auto& pool = *service_->config->pools[pick(2)];
-        auto& servers = wanted_[pool.config().id % 2];
+        const auto pool = static_cast<std::uint32_t>(pick(2));
         const auto position = pick(kServers);
-        servers[position].weight = some_weight(position);
-        pool.change(changes_between(pool.config().servers, servers));
-        say("server {} of pool {} gets weight {}", position, pool.config().id, servers[position].weight);
+        set_weight(pool, position, some_weight(position));
+    }
+
+    void set_weight(std::uint32_t pool, std::size_t position, std::uint32_t weight) {
+        const auto& config = service_->config->pools[pool]->config();
+        auto servers = config.servers;
+        servers[position].weight = weight;
+        want(config.id, servers);
+        update_service(now_, *service_, wire::SetServers{.pools = {{pool, changes_between(config.servers, servers)}}});
+        say("server {} of pool {} gets weight {}", position, config.id, weight);
+    }
+
+    static bool has_server(const std::vector<Member>& servers) {
+        return std::ranges::any_of(servers, &Member::is_in_use);
+    }
+
+    void want(std::uint64_t id, const std::vector<Member>& servers) {
+        auto& wanted = wanted_[id % 2];
+        if (has_server(wanted) || has_server(servers)) last_server_[id % 2] = now_;
+        wanted = servers;
+    }
+
+    // Looks at the requests that have got status 503 since the last call. A record does not name the pool, so an outage
+    // of either one counts.
+    void check_refusals() {
+        for (const auto& record : balancer_.take_records()) {
+            const auto& access = record.access;
+            if (access.status != 503 || access.since <= excused_until_) continue;
+            const auto since = std::min({access.since, last_server_[0], last_server_[1]});
+            requests_[std::stoul(access.target.substr(3))].is_refused_early = now_ - since < kQueueTimeout;
+        }
+    }
+
+    void check_queues() const {
+        for (const auto& pool : service_->config->pools) {
+            const auto id = pool->config().id % 2;
+            const bool is_long_outage = !has_server(wanted_[id]) && now_ - last_server_[id] >= kQueueTimeout;
+            require(!is_long_outage || pool->queue.empty(), "a request waits in a long outage", id);
+        }
     }
 
     // Looks at the requests that have got a server since the last call.
@@ -189,13 +235,23 @@ private:
         }
         model::ProxySettings settings;
         settings.max_client_connections = fault(8) ? 3 : 1000;
-        service_->config =
-            std::make_shared<ServiceConfig>(Mode::http, routes, pools, settings, "", service_->config.get());
+        for (const auto& pool : pools) {
+            if (pool.id != ids_[pool.id % 2]) replace_pool(pool.id);
+            want(pool.id, pool.servers);
+        }
+        wire::Put put{.name = "", .mode = Mode::http, .settings = settings, .routes = routes, .pools = pools};
+        update_service(now_, *service_, put);
         configs_.push_back(service_->config);
-        for (const auto& pool : pools)
-            wanted_[pool.id % 2] = pool.servers;
         service_->addresses.assign(fault(10) ? 0 : 1, kListener);
         say("reload");
+    }
+
+    // The new pool has never had a server, and the requests of the former one may find no successor.
+    void replace_pool(std::uint64_t id) {
+        ids_[id % 2] = id;
+        wanted_[id % 2].clear();
+        last_server_[id % 2] = {};
+        excused_until_ = std::max(excused_until_, now_);
     }
 
     void pass(Duration time) {
@@ -204,14 +260,26 @@ private:
         balancer_.on_second();
     }
 
-    // No time passes, so a request that waits for a lost event stays unresolved.
+    // Each pool gets a server, and the pause before a retry ends. The timeouts do not run, so a request that waits for a
+    // lost event stays unresolved.
     void calm_down() {
         say("calm");
         had_faults_ = std::exchange(has_faults_, false);
+        come_to_rest();
+        set_weight(0, 0, 1);
+        set_weight(1, 0, 1);
+        balancer_.set_time(now_ += 1s);
+        come_to_rest();
+        for (std::size_t i = 0; i < requests_.size(); ++i)
+            require(requests_[i].is_resolved, "a request got neither a response nor a failure", i);
+    }
+
+    void come_to_rest() {
         for (int quiet = 0; quiet < 3;) {
             const auto before = changes_;
             check_choices();
             run_proxy(1000);
+            check_refusals();
             for (auto& link : links_) {
                 link.is_stalled = false;
                 run_peer(link);
@@ -219,8 +287,6 @@ private:
             quiet = changes_ == before && balancer_.ready_count() == 0 ? quiet + 1 : 0;
             require(++steps_ < 100'000, "the proxy never comes to rest");
         }
-        for (std::size_t i = 0; i < requests_.size(); ++i)
-            require(requests_[i].is_resolved, "a request got neither a response nor a failure", i);
     }
 
     void clean_up() {
@@ -258,6 +324,7 @@ private:
 
     void run_proxy(std::size_t steps) {
         balancer_.serve_queue();
+        check_queues();
         for (; steps != 0 && balancer_.ready_count() != 0; --steps) {
             auto& connection = *balancer_.next_ready();
             if (connection.socket >= 0)
@@ -485,6 +552,7 @@ private:
         } else if (head != nullptr && head->status >= 200) {
             const auto first = head->fields.all().front();
             require(call.status == 0, "a request got two responses", call.number);
+            require(!request.is_refused_early, "a request was refused in a short outage", call.number);
             call.status = first.name == "number" ? head->status : -1;
             require(call.status < 0 || first.value == std::to_string(call.number), "another's response", call.number);
         } else if (const auto* data = std::get_if<http::Data>(&event.message); data != nullptr && call.status > 0) {
@@ -512,6 +580,9 @@ private:
     std::shared_ptr<ServiceState> service_ = std::make_shared<ServiceState>();
     std::vector<std::weak_ptr<ServiceConfig>> configs_;
     std::array<std::vector<Member>, 2> wanted_;                  // by the id of the pool, modulo 2
+    std::array<std::uint64_t, 2> ids_{0, 1};                     // in the same order
+    std::array<Time, 2> last_server_{};                          // when each pool was last given one, or lost its last
+    Time excused_until_{};                                       // a request from before then may be refused at once
     std::set<std::pair<std::uint64_t, std::uint16_t>> choices_;  // request and slot
     std::vector<Request> requests_;
     std::list<Link> links_;

@@ -239,7 +239,8 @@ constexpr std::array kProxy{
                 .min = kSecond,
                 .max = kDay,
                 .doc = "Only with `routes` or `forward = \"proxy\"`: how long a client waits while all its servers are "
-                       "at their `upper_threshold`. Then it gets status 503, or a reset.",
+                       "at their `upper_threshold`, or while none is up or accepts it. Then it gets status 503, or a "
+                       "reset. After this time without a server, new clients are refused at once.",
                 .example = R"("2s")"})),
     KeyRow(
         only_on(Planes::proxy), Audience::everybody, Impact::visible,

@@ -240,7 +240,7 @@ constexpr std::array kSettingRows{
                 .doc = "How often lvsd-proxy tries again after a server has failed. Other servers come first. If no "
                        "server has accepted the connection, it tries the same ones again after a second.",
                 .example = "3",
-                .otherwise = "up to three servers, each once"}))),
+                .otherwise = "up to three servers, and again each second until `queue_timeout` if none has read it"}))),
     KeyRow(only_on(Planes::http).needing(Needs::servers), Audience::everybody, Impact::visible,
            brief(member<To..., &RouteSettings::compression, &Compression::is_on>(
                {.key = "compress",
@@ -551,7 +551,8 @@ constexpr std::array kGroupRows{
                       {.key = "queue_timeout",
                        .min = kSecond,
                        .max = kDay,
-                       .doc = "How long a request waits while all servers of the group are at their `upper_threshold`.",
+                       .doc = "How long a request waits while all servers of the group are at their `upper_threshold`, "
+                              "or while none is up or accepts it.",
                        .example = R"("2s")"}))),
     KeyRow(used_on(Planes::any), Audience::everybody, Impact::computed,
            plain_key({.key = "check",

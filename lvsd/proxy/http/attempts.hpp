@@ -58,6 +58,12 @@ public:
         failed_.clear();
     }
 
+    // Lets the failed servers be tried again, and sets failures() to 0.
+    void begin_round() {
+        forgotten_ = 0;
+        failed_.clear();
+    }
+
     [[nodiscard]] State state() const { return state_; }
     [[nodiscard]] const Endpoint& server() const { return server_; }  // the latest one, as configured
 

@@ -156,6 +156,8 @@ void Stream::on_connected() {
     failure_ = RequestFailure::client_abort;
     access_.reason = {};
     if (!is_tunnel()) return;
+
+    pool().on_answer();
     response_.begin_tunnel();
     request_.release();
 }
@@ -237,6 +239,7 @@ void Stream::on_response(Time now, http::Message&& message) {
 }
 
 void Stream::on_response_head(http::Head& head) {
+    pool().on_answer();
     request_.release();
     if (head.status < 200 || head.status == 204) head.length.reset();  // RFC 9110 8.6
     if (head.status < 200 && head.status != 101) {

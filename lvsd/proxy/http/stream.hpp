@@ -96,6 +96,9 @@ public:
     // Lets the failed servers be tried again. They still count in Attempts::failures().
     void forget_failed_servers() { attempts_.forget_failed(); }
 
+    // Lets the failed servers be tried again, as if none had failed.
+    void begin_round() { attempts_.begin_round(); }
+
     // Answers the client with status 503, with 502 if a server may have read the request, or with 429 during a login.
     // Without HTTP it ends the connection. The log gets `reason`, unless a server has failed.
     void on_no_server(std::string_view reason);

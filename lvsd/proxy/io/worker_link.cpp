@@ -56,7 +56,7 @@ void Proxy::handle(wire::Put& command) {
     if (!service) service = std::make_shared<Service>();
     balancer_->set_service_count(services_.size());
     if (command.tls) service->take(*command.tls);
-    update_service(*service, command);
+    update_service(now_, *service, command);
     balancer_->publish_clients(*service);
 
     std::erase_if(late_, [&service](const auto& entry) { return entry.second == service.get(); });
@@ -82,7 +82,7 @@ void Proxy::handle(wire::Renew& command) {
 }
 
 void Proxy::handle(wire::SetServers& command) {
-    update_service(*services_.at(command.service), command);
+    update_service(now_, *services_.at(command.service), command);
 }
 
 // report() removes the service after its last connection.

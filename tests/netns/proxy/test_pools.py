@@ -276,8 +276,10 @@ def test_requests_that_wait_across_a_restart_get_only_servers_in_use(site, event
         site.set_health(False)
     if event == "drain":
         site.node.run(["lvsctl", "--socket", site.director.socket, "drain", "--force", "127.0.0.1:8000"])
-    site.wait_queues(waiting=1 if event == "nothing" else 0)
+    if event != "nothing":
+        wait_for(lambda: site.director.log().count("no server is up") == 4, PATIENCE, "the old worker refuses its queue")
     site.release.set()
-    assert Counter(client.result().status for client in clients) == (
-        {200: 6} if event == "nothing" else {200: 1, 503: 5}
+    assert Counter(client.result().status for client in clients[:5]) == (
+        {200: 5} if event == "nothing" else {200: 1, 503: 4}
     )
+    site.wait_queues(waiting=0 if event == "nothing" else 1)  # the new worker waits for a server

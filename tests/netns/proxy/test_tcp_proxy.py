@@ -259,6 +259,37 @@ def test_a_connection_tries_other_servers_and_waits_for_a_place(rig):
     assert rig.session()[0] == "s3", "the places of dead processes are free"
 
 
+def test_a_switch_is_a_delay_for_new_clients(rig):
+    def wait_for_queue(length):
+        def lengths():
+            return [queue["waiting"] for queue in rig.director.status()["services"][0]["queues"]]
+
+        wait_for(lambda: lengths() == [length], PATIENCE, f"{length} clients wait")
+
+    config = service('queue_timeout = "10m"')
+    director = rig.start(config)
+    rig.health["s2"].close()
+    wait_for(lambda: rig.server(S2)["state"] == "down", PATIENCE, "s2 is down")
+
+    rig.listeners.pop(("s1", 5432)).close()
+    rig.connect().sendall(b"before the verdict")
+    wait_for_queue(1)
+    rig.health["s1"].close()
+    wait_for(lambda: rig.server(S1)["state"] == "down", PATIENCE, "s1 is down")
+    rig.connect().sendall(b"after the verdict")
+    wait_for_queue(2)
+
+    rig.health["s2"] = rig.bound("s2", 9)
+    assert {rig.accept()[1].recv(100) for _ in range(2)} == {b"before the verdict", b"after the verdict"}
+
+    rig.health["s2"].close()
+    wait_for(lambda: rig.server(S2)["state"] == "down", PATIENCE, "s2 is down again")
+    waiting = rig.connect()
+    wait_for_queue(1)
+    director.accept(config.replace('"10m"', '"1s"'))
+    assert_reset(waiting)
+
+
 def test_sessions_end_when_their_server_is_taken_out(rig):
     def config(more="", servers=(S1, S2)):
         return service(f'scheduler = "rr"\nsorry_server = "{S3}"\n{more}', servers)

@@ -94,11 +94,11 @@ void Proxy::deliver(const proxy::SentServices::Messages& messages) {
         if (auto* put = std::get_if<wire::Put>(&*command)) {
             auto& service = services_[put->service];
             if (!service) service = std::make_shared<proxy::ServiceState>();
-            update_service(*service, *put);
+            update_service(world_.now, *service, *put);
             if (!message.sockets.empty()) service->addresses = message.sockets;
             std::ranges::sort(service->addresses);
         } else if (const auto* servers = std::get_if<wire::SetServers>(&*command)) {
-            update_service(*services_.at(servers->service), *servers);
+            update_service(world_.now, *services_.at(servers->service), *servers);
         } else if (const auto* drop = std::get_if<wire::Drop>(&*command)) {
             services_.erase(drop->service);
         }

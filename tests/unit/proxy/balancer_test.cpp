@@ -213,6 +213,7 @@ TEST_F(Http1Proxy, refuses_a_bad_request_and_lingers) {
 TEST_F(Http1Proxy, says_why_no_server_is_left) {
     refuses = true;
     request(kPost);
+    pass_outage();
     EXPECT_THAT(client->take(), StartsWith("HTTP/1.1 503 "));
     refuses = false;
     request("GET /a?secret HTTP/1.1\r\nHost: b.org\r\n\r\n");
@@ -223,7 +224,7 @@ TEST_F(Http1Proxy, says_why_no_server_is_left) {
         log += access_line(AccessLog::text, "s", record.client, record.access, now);
     EXPECT_EQ(
         log,
-        "s: 192.0.2.7 \"POST b.org/a\" 503 24 bytes in 0.0 ms from 10.0.0.1:80: refused\n"
+        "s: 192.0.2.7 \"POST b.org/a\" 503 24 bytes in 5000.0 ms from 10.0.0.1:80: refused\n"
         "s: 192.0.2.7 \"GET b.org/a\" 502 16 bytes in 0.0 ms from 10.0.0.1:80: the server closed the connection\n");
 }
 

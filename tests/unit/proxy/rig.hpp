@@ -79,6 +79,12 @@ public:
         balancer.on_second();
         run();
     }
+    // Lets the clients of a pool without a server wait in vain.
+    void pass_outage() {
+        balancer.set_time(now += PoolConfig().queue_timeout);
+        balancer.serve_queue();
+        run();
+    }
     void run() {
         while (auto* connection = balancer.next_ready()) {
             if (connection->socket < 0) dial(static_cast<ServerConnection&>(*connection));

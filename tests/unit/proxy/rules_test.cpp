@@ -152,7 +152,8 @@ TEST(Headers, of_the_route_are_on_own_errors_unless_they_describe_the_content) {
     settings.maintenance_page = "soon";
     Site site({{.match = {.paths = {"/a"}},
                 .action = model::ToPool{.sticky_cookie = "s"},
-                .rules = {.rate_limit = {"1/1m"}}}},
+                .rules = {.rate_limit = {"1/1m"}},
+                .settings = {.retries = 0}}},
               settings);
     site.refuses = true;
     for (const auto& [path, status] : {std::pair("/a", 503), {"/a", 429}, {"/b", 404}}) {
@@ -424,7 +425,7 @@ TEST(Schedulers, hash_a_part_of_the_request_or_take_the_least_busy_server) {
 }
 
 TEST(Counts, tell_the_responses_and_failures_of_each_server_in_a_pool) {
-    Site site({{.name = "r"}});
+    Site site({{.settings = {.retries = 0}, .name = "r"}});
     site.get("/", "", "192.0.2.7", false);
     site.pass(2s);
     site.send(*site.servers.back(), "HTTP/1.1 500 Oops\r\nConnection: close\r\nContent-Length: 0\r\n\r\n");
