@@ -14,7 +14,6 @@ namespace {
 using std::chrono::seconds;
 using State = http::Codec::State;
 
-constexpr std::size_t kMaxStreamsOfAll = 10000;
 constexpr Duration kMinLinger = seconds(30);  // a client may send all of a refused upload before it reads
 constexpr Duration kCloseRace = std::chrono::milliseconds(250);  // from a request to the reset that refuses it unread
 // A client that gives up a stream after this time has had a deadline. A flood of resets does not wait.

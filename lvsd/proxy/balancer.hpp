@@ -216,6 +216,7 @@ public:
 
 private:
     static constexpr Duration kRetryPause = std::chrono::seconds(1);  // before a request tries a failed server again
+    static constexpr std::size_t kMaxStreamsOfAll = 10000;
 
     template <class T>
     T& add(std::unique_ptr<T> connection);
@@ -260,6 +261,7 @@ private:
     void cut(ClientConnection& client);
 
     // balancer_overload.cpp
+    [[nodiscard]] std::size_t max_queue(const ClientConnection& client) const;
     void enqueue(Exchange& exchange, Time since);
     void requeue(Pool& removed);
     static void dequeue(Exchange& exchange);

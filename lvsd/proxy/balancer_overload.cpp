@@ -16,12 +16,15 @@ constexpr Duration kLeastIdle = std::chrono::seconds(1);  // a younger connectio
 // A client that closes earlier has not given up waiting.
 constexpr Duration kLeastPatience = std::chrono::milliseconds(100);
 constexpr Duration kFreshRequest = std::chrono::seconds(1);
+// Every queue may be so long. Each turn passes over at most so many of its requests, so a longer one costs no more.
+constexpr std::size_t kShortQueue = 2048;
 
 // The next request of a queue.
 struct Candidate {
     Exchange* exchange;
     bool is_overloaded;
     Time rank;  // the lowest one gets a free place first
+    std::size_t passed = 0;  // the requests before it in its queue that have got no server in this turn
 
     friend bool operator<(const Candidate& a, const Candidate& b) { return a.rank > b.rank; }  // the greatest is next
 };
@@ -62,11 +65,18 @@ Counts& Balancer::queue_counts(const Exchange& exchange) {
     return exchange.client.service->counts[pool.config().part];
 }
 
+// A queue may take half of what the worker can hold, and the rest is for other pools. The streams of HTTP/2 have a lower
+// limit than the clients.
+std::size_t Balancer::max_queue(const ClientConnection& client) const {
+    const auto capacity = client.codec->is_multiplexed() ? std::min(max_clients_, kMaxStreamsOfAll) : max_clients_;
+    return std::max(capacity / 2, kShortQueue);
+}
+
 // All requests for a new HTTP/2 server wait for its settings, however many they are.
 void Balancer::enqueue(Exchange& exchange, Time since) {
     const auto& pool = exchange.stream.route().pool;
     const bool awaits_settings = exchange.delay == Exchange::Delay::none && !needs_file(exchange);
-    if (pool->queue.size() >= Pool::kMaxQueue && !awaits_settings) {
+    if (pool->queue.size() >= max_queue(exchange.client) && !awaits_settings) {
         reject(exchange, "the queue is full");
         return;
     }
@@ -197,6 +207,7 @@ void Balancer::serve_queue() {
         auto& exchange = *next.exchange;
         auto& pool = *exchange.queued->pool;
         auto* follower = follower_of(next);
+        auto passed = next.passed;
 
         if (serve(exchange, next.rank)) {
             pool.last_turn = now_;
@@ -206,8 +217,13 @@ void Balancer::serve_queue() {
         } else {
             needs_files_ |= needs_file(exchange);
             if (exchange.stream.attempts().failed().empty() && pinned_server(exchange, {}) == nullptr) continue;
+            ++passed;
         }
-        if (follower != nullptr) candidates.push(candidate_of(follower, next.is_overloaded, now_));
+        if (follower == nullptr || passed == kShortQueue) continue;
+
+        auto candidate = candidate_of(follower, next.is_overloaded, now_);
+        candidate.passed = passed;
+        candidates.push(candidate);
     }
 
     std::erase_if(waiting_, [](const auto& pool) { return pool->queue.empty(); });

@@ -40,7 +40,6 @@ struct Exchange;
 class Pool {
 public:
     using Queue = std::list<Exchange*>;  // the oldest first
-    static constexpr std::size_t kMaxQueue = 2048;
 
     enum class State : std::uint8_t {
         current,

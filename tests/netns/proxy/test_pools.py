@@ -52,6 +52,11 @@ class PoolSite:
         ).start()
         wait_for(lambda: self.ask(host=host).result().status == 200, 60, "the service answers")
 
+    def limit_files(self, monkeypatch, count: int) -> None:
+        start = self.node.start
+        limit = ["prlimit", f"--nofile={count}:{count}", "setpriv", "--bounding-set", "-sys_resource"]
+        monkeypatch.setattr(self.node, "start", lambda name, command: start(name, [*limit, *command]))
+
     def imported(self, text: str) -> str:
         file = self.node.directory / "haproxy.cfg"
         file.write_text("defaults\n mode http\n timeout connect 10m\n timeout client 10m\n timeout server 10m\n" + text)
@@ -123,7 +128,16 @@ backend limited
     assert servers_of(clients) == {"3": 16}
 
 
-def test_a_full_queue_is_shown_and_costs_another_service_nothing(site):
+def test_a_burst_of_patient_clients_loses_no_request(site):
+    site.start(site.imported("listen web\n bind 127.0.0.1:80\n timeout queue 10m\n server a 127.0.0.1:8000 maxconn 4\n"))
+    burst = [site.ask("/hold") for _ in range(3000)]
+    site.wait_queues(waiting=2996, rejected=0)
+    site.release.set()
+    assert servers_of(burst) == {"1": 3000}
+
+
+def test_a_full_queue_is_shown_and_costs_another_service_nothing(site, monkeypatch):
+    site.limit_files(monkeypatch, 6000)
     site.start(
         f"{WEB}upper_threshold = 2\nroutes = [{{ name = 'slow', servers = [{ONE}] }}]\n"
         f"{OTHER}upper_threshold = 2\nforward = 'proxy'\nservers = [{TWO}]"
@@ -216,8 +230,7 @@ def test_the_failover_scheduler_holds_where_the_proxy_stands_in_for_full_nat(sit
 
 
 def test_idle_clients_of_one_service_lock_nobody_out_and_raise_an_alert(site, monkeypatch):
-    start, limit = site.node.start, ["prlimit", "--nofile=600:600", "setpriv", "--bounding-set", "-sys_resource"]
-    monkeypatch.setattr(site.node, "start", lambda name, command: start(name, [*limit, *command]))
+    site.limit_files(monkeypatch, 600)
     site.start(f"{WEB}idle_timeout = '10m'\nroutes = [{{ respond = 200 }}]\n{OTHER}routes = [{{ servers = [{ONE}] }}]")
     idle = [site.ask() for _ in range(200)]
     wait_for(lambda: "service web holds many" in str(site.director.status()["daemon"]), PATIENCE, "the alert is raised")

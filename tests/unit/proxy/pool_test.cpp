@@ -157,10 +157,11 @@ TEST_F(Pools, ServeTheOldestRequestOfAllThatShareAServer) {
 }
 
 TEST_F(Pools, HaveAQueueEach) {
-    balancer = Balancer(*memory, 0, 10'000);
+    constexpr std::size_t kMaxQueue = 3000;
+    balancer = Balancer(*memory, 0, 2 * kMaxQueue);
     reload({{limited(1)}, {limited(2)}});
-    for (std::size_t i = 0; i <= Pool::kMaxQueue; ++i)
-        ask();
+    for (std::size_t i = 0; i <= kMaxQueue; ++i)
+        ASSERT_EQ(ask().take(), "") << "request " << i;
     EXPECT_THAT(ask().take(), testing::StartsWith("HTTP/1.1 503"));
     balancer.set_time(now += 4s);
     ask(1);
@@ -168,7 +169,7 @@ TEST_F(Pools, HaveAQueueEach) {
     balancer.set_time(now += 2s);
     balancer.serve_queue();
     EXPECT_EQ(answer_all(), "1/0 2/1 2/1 ");
-    EXPECT_EQ(queue_counts().failures[RequestFailure::no_server], Pool::kMaxQueue + 1);
+    EXPECT_EQ(queue_counts().failures[RequestFailure::no_server], kMaxQueue + 1);
 }
 
 TEST_F(Pools, LeaveDescriptorsToAnotherServiceWhileAServerHangs) {
