@@ -216,7 +216,7 @@ void Balancer::serve_queue() {
             update(exchange);
         } else {
             needs_files_ |= needs_file(exchange);
-            if (exchange.stream.attempts().failed().empty() && pinned_server(exchange, {}) == nullptr) continue;
+            if (!needs_certain_servers(exchange)) continue;
             ++passed;
         }
         if (follower == nullptr || passed == kShortQueue) continue;

@@ -58,6 +58,12 @@ bool may_try_later(const Stream& stream) {
            attempts.failures() <= stream.route().settings.retries.value_or(0);
 }
 
+// Whether a hash binds the request to one server. A request that lacks the key of `hash_by` belongs to none.
+bool is_hashed(const Stream& stream) {
+    if (stream.pool().config().scheduling.method != Scheduling::Method::hash) return false;
+    return stream.destination().hash || stream.route().hash_by.kind == model::RequestKey::Kind::client;
+}
+
 // The name that the server's certificate must have.
 std::string tls_name(const Stream& stream, const Member& server) {
     const auto& name = stream.route().settings.tls.name;
@@ -101,6 +107,12 @@ const Member* Balancer::pinned_server(const Exchange& exchange, Scheduler::Avoid
     for (const auto* each : exchange.client.servers | std::views::reverse)
         if (const auto* member = each->has_login ? pool.find_in_use(stats_key(each->address)) : nullptr) return member;
     return sticky != nullptr ? sticky : persistent;
+}
+
+// Whether the request may have to wait although its pool has a free server for other requests.
+bool Balancer::needs_certain_servers(const Exchange& exchange) const {
+    const auto& stream = exchange.stream;
+    return !stream.attempts().failed().empty() || is_hashed(stream) || pinned_server(exchange, {}) != nullptr;
 }
 
 // False: the server is at its limit, or lvsd has taken it out and the message with its successor is on the way.
@@ -156,7 +168,7 @@ bool Balancer::serve(Exchange& exchange, Time rank) {
             avoided.push_back(chosen->address);
         } else if (!take_place(exchange, *chosen, rank)) {
             full.push_back(chosen);
-            if (pinned != nullptr) break;
+            if (pinned != nullptr || is_hashed(stream)) break;
             avoided.push_back(chosen->address);
         } else if (!scheduler.pin(*memory_, now_, from.address, *chosen, avoided) && pinned == nullptr) {
             limits_.give_back(chosen->slots);

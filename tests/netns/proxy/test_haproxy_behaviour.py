@@ -228,6 +228,21 @@ def test_limits(pair):
     ]
 
 
+@pytest.mark.parametrize("balance", ["source", "uri", "url_param document", "hdr(host)"])
+def test_requests_with_one_key_wait_for_one_server(pair, balance):
+    gate = threading.Event()
+    servers = [pair.serve(port, gate) for port in (2000, 2001)]
+    pair.start(
+        f"listen l\nbind :80\nbalance {balance}\ndefault-server maxconn 2\nserver a 192.0.2.11:2000\nserver b 192.0.2.11:2001"
+    )
+    links = [pair.send(to, 80, "/a?document=7") for to in BOTH for _ in range(8)]
+    for to in BOTH:
+        assert pair.ask(79, to=to).status == 200  # the requests before this one have arrived
+    gate.set()
+    assert {response_on(each).status for each in links} == {200}
+    assert pair.same(lambda to: sorted(len(heads[SOURCE_OF[to]]) for heads in servers)) == [0, 8]
+
+
 def test_retries(pair):
     closed = "server closed 192.0.2.11:2001"
     pair.start(

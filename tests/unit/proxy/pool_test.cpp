@@ -5,6 +5,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <set>
+
 #include "tests/unit/proxy/rig.hpp"
 
 namespace lvs::proxy {
@@ -154,6 +156,31 @@ TEST_F(Pools, ServeTheOldestRequestOfAllThatShareAServer) {
     for (const int path : {0, 0, 1, 0, 1, 1, 0})
         ask(path);
     EXPECT_EQ(answer_all(), "1/0 1/0 1/1 1/0 1/1 1/1 1/0 ");
+}
+
+TEST_F(Pools, LetAHashedRequestWaitForItsServerAndHoldUpNoOther) {
+    service->config = std::make_shared<ServiceConfig>(
+        config_with(Mode::http, {{.servers = {limited(1), limited(2), limited(3)},
+                                  .settings = {.hash_by = "header Key"},
+                                  .scheduling = {Scheduling::Method::hash}}}));
+    const auto ask_with_key = [this](int key) { ask(key, fmt::format("Key: {}\r\n", key)); };
+    std::set<std::string> alone;  // the port and the path of each key
+    for (int key = 0; key < 10; ++key) {
+        ask_with_key(key);
+        alone.insert(answer_all());
+    }
+
+    for (int i = 0; i < 50; ++i)
+        ask_with_key(i / 5);
+    const auto together = answer_all();
+    ASSERT_EQ(together.size(), 50 * 4U);
+    for (std::size_t at = 0; at < together.size(); at += 4)
+        EXPECT_THAT(alone, testing::Contains(together.substr(at, 4)));
+    EXPECT_NE(together[12], together[16]) << "each server gets its next request as soon as it is free";
+
+    for (int i = 0; i < 3; ++i)
+        ask();
+    EXPECT_FALSE(balancer.has_queue()) << "a request without a key takes any server";
 }
 
 TEST_F(Pools, HaveAQueueEach) {

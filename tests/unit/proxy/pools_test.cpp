@@ -59,7 +59,9 @@ TEST(SharedPool, SplittingARouteOrAServiceChangesNoLimitAndNoPersistentClientsSe
     for (unsigned seed = 0; seed < 2 * splits.size() * schedulers.size(); ++seed) {
         std::mt19937 random(seed);
         const bool is_persistent = seed % 2 == 0;
-        auto group = fmt::format("[server_group.g]\nscheduler = '{}'\n{}servers = [", schedulers.at(seed / 8),
+        const std::string scheduler = schedulers.at(seed / 8);
+        const bool is_hashed = scheduler == "sh" || scheduler == "mh";
+        auto group = fmt::format("[server_group.g]\nscheduler = '{}'\n{}servers = [", scheduler,
                                  is_persistent ? "persistence = '1m'\n" : "");
         std::map<int, std::size_t> room;
         for (int port = 2 + static_cast<int>(random() % 3); port > 0; --port) {
@@ -81,8 +83,12 @@ TEST(SharedPool, SplittingARouteOrAServiceChangesNoLimitAndNoPersistentClientsSe
             const auto client = static_cast<std::uint32_t>(1 + random() % 6);
             const int expected = whole.ask(service, path, client), got = split.ask(service, path, client);
             const auto has_room = [](const auto& each) { return each.second != 0; };
-            const bool is_pinned = is_persistent && server_of.contains(client);
-            ASSERT_EQ(got != 0, is_pinned ? room[server_of[client]] != 0 : std::ranges::any_of(room, has_room)) << i;
+            const bool is_pinned = (is_persistent || is_hashed) && server_of.contains(client);
+            const bool finds_room = is_pinned ? room[server_of[client]] != 0 : std::ranges::any_of(room, has_room);
+            if (is_hashed && !is_pinned)
+                ASSERT_EQ(got, expected) << i;
+            else
+                ASSERT_EQ(got != 0, finds_room) << i;
             ASSERT_TRUE(is_persistent || (got == 0) == (expected == 0)) << i;
             if (got == 0) continue;
             ASSERT_NE(room[got]--, 0U) << "beyond the limit";
