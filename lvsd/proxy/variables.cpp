@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/proxy/variables.hpp"
 
+#include <algorithm>
 #include <bit>
 
 #include "lvsd/base/hash.hpp"
@@ -22,6 +23,10 @@ std::string header_value(const http::Head* head, std::string_view name) {
 
 std::string_view last_item(std::string_view list) {
     return trimmed(list.substr(list.rfind(',') + 1));
+}
+
+std::string_view path_of(std::string_view target) {
+    return target.substr(0, target.find('?'));
 }
 
 }  // namespace
@@ -68,9 +73,8 @@ PathRewrite::PathRewrite(const model::PathChange& change, bool has_regex)
     : text_(model::parse_template(change.strips_prefix ? "/" : change.rewrite).value_or(model::Template{})),
       replaces_all_(!change.strips_prefix && (has_regex || text_.has(model::Variable::path))) {}
 
-std::optional<std::string> PathRewrite::apply(const Variables& variables, std::size_t matched,
-                                              bool merges_slashes) const {
-    const auto path = variables.target.substr(0, variables.target.find('?'));
+std::string PathRewrite::apply(const Variables& variables, std::size_t matched) const {
+    const auto path = path_of(variables.target);
     auto query = variables.target.substr(path.size());
     if (!path.starts_with('/')) return std::string(variables.target);
 
@@ -89,15 +93,28 @@ std::optional<std::string> PathRewrite::apply(const Variables& variables, std::s
     }
 
     if (!target.starts_with('/')) target.insert(0, 1, '/');
-    if (!is_plain_path(target)) {
-        auto normal = has_dot_segment(target) ? std::nullopt : normalise_path(target, merges_slashes);
-        if (!normal) return std::nullopt;
-        target = *std::move(normal);
-    }
-
     target.append(own_query).append(query);
-    if (target.contains(' ') || target.contains('#')) return std::nullopt;  // from the subject of a certificate
     return target;
+}
+
+std::optional<std::string> normal_target(std::string target, bool merges_slashes) {
+    if (target.contains(' ') || target.contains('#')) return std::nullopt;  // from the subject of a certificate
+
+    const auto path = path_of(target);
+    if (is_plain_path(path)) return target;
+
+    const auto normal = has_dot_segment(path) ? std::nullopt : normalise_path(path, merges_slashes);
+    if (!normal) return std::nullopt;
+    return target.replace(0, path.size(), *normal);
+}
+
+bool is_safe_spelling(const std::string& target, const std::string& normal, bool merges_slashes) {
+    if (target == normal) return true;
+    if (normal_target(target, merges_slashes) != normal) return false;
+
+    const auto escapes = [](const std::string& path) { return has_dot_segment(path) || path.starts_with("//"); };
+    const auto readings = all_readings(path_of(target));
+    return !readings.empty() && std::ranges::none_of(readings, escapes);
 }
 
 }  // namespace lvs::proxy

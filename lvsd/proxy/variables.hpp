@@ -31,15 +31,21 @@ class PathRewrite {
 public:
     PathRewrite(const model::PathChange& change, bool has_regex);
 
-    // Returns the new target. `matched`: the bytes of the path that the route's prefix or exact path covers.
-    // Returns nullopt if the new path would have a dot segment, if normalise_path() refuses it, or if the target would
-    // have a space or "#".
-    [[nodiscard]] std::optional<std::string> apply(const Variables& variables, std::size_t matched,
-                                                   bool merges_slashes) const;
+    // Returns the new target, which is not checked yet; see normal_target().
+    // `matched`: the bytes of the path that the route's prefix or exact path covers.
+    [[nodiscard]] std::string apply(const Variables& variables, std::size_t matched) const;
 
 private:
     model::Template text_;
     bool replaces_all_;
 };
+
+// Returns a rewritten target with its path in the normal form. Returns nullopt if the path has a dot segment, if
+// normalise_path() refuses it, or if the target has a space or "#".
+[[nodiscard]] std::optional<std::string> normal_target(std::string target, bool merges_slashes);
+
+// Returns true if `target` may stand for `normal`: that is its normal form, and no reading of its path leaves a directory
+// or names a host.
+[[nodiscard]] bool is_safe_spelling(const std::string& target, const std::string& normal, bool merges_slashes);
 
 }  // namespace lvs::proxy

@@ -11,14 +11,14 @@
 namespace lvs::proxy {
 namespace {
 
-// The route that every reading of the written path takes. Absent: they differ, or take none.
-std::optional<std::uint32_t> common_route(const RouteTable& table, const http::Head& head, const IpAddress& client) {
-    const auto route = table.find({head, head.path(), client}).route;
-    if (!route || head.path().contains("%00")) return std::nullopt;
-    if (table.ignores_paths()) return route;
+// The match of the written path. It has no route unless every reading of the path takes the same one.
+RouteTable::Found common_route(const RouteTable& table, const http::Head& head, const IpAddress& client) {
+    const auto found = table.find({head, head.path(), client});
+    if (!found.route || head.path().contains("%00")) return {};
+    if (table.ignores_paths()) return found;
     const auto readings = all_readings(head.path());
-    const auto agrees = [&](const std::string& path) { return table.find({head, path, client}).route == route; };
-    return !readings.empty() && std::ranges::all_of(readings, agrees) ? route : std::nullopt;
+    const auto agrees = [&](const std::string& path) { return table.find({head, path, client}).route == found.route; };
+    return !readings.empty() && std::ranges::all_of(readings, agrees) ? found : RouteTable::Found{};
 }
 
 void rewrite_headers(Request& request, const Rewrite& rules, const model::ProxySettings& settings) {
@@ -115,8 +115,9 @@ private:
 
     // A server gets the path as it is written, if no way to read it leads to another route.
     bool normalise() {
-        if (const auto common = common_route(config_.route_table, head_, request_.sender().address())) {
-            const auto& route = config_.routes[*common];
+        written_ = common_route(config_.route_table, head_, request_.sender().address());
+        if (written_.route) {
+            const auto& route = config_.routes[*written_.route];
             goes_as_written_ = takes_servers(route) && !route.rewrite;
         }
 
@@ -193,8 +194,8 @@ private:
 
     // It sees the new path, and the groups of the former one.
     void act(const model::Redirect& action) {
-        const auto groups = path_groups();
-        const auto target = new_target(groups);
+        const auto groups = path_groups(head_.target);
+        const auto target = new_target();
         if (!target) return;
 
         const auto& url = to_.route->location;
@@ -227,18 +228,38 @@ private:
         return false;
     }
 
-    std::optional<std::string> new_target(const Regex::Groups& groups) {
-        const auto& rewrite = to_.route->rewrite;
-        if (!rewrite) return head_.target;
+    // The normal path decides what the new target is. The client's spelling stays if it cannot mean anything else,
+    // because a path can hold a URL or a signature.
+    std::optional<std::string> new_target() {
+        const bool merges_slashes = config_.settings.merges_slashes;
+        const bool has_rewrite = to_.route->rewrite.has_value();
+        auto spelled = rewritten(head_.target, matched_);
+        auto normal = has_rewrite ? normal_target(spelled, merges_slashes) : spelled;
+        if (!normal) {
+            refuse(400, "the rewritten path would leave its directory");
+            return std::nullopt;
+        }
+
+        // A rewrite that changes nothing, such as "${path}", asks for the normal form.
+        if (has_rewrite && *normal == head_.target) return normal;
+
+        if (written_.route) spelled = rewritten(request_.written_target(), written_.matched);
+        if (is_safe_spelling(spelled, *normal, merges_slashes)) return spelled;
+        return normal;
+    }
+
+    std::string rewritten(std::string_view target, std::size_t matched) const {
+        if (!to_.route->rewrite) return std::string(target);
+
+        const auto groups = path_groups(target);
         auto values = request_.variables();
+        values.target = target;
         values.groups = &groups;
-        auto out = rewrite->apply(values, matched_, config_.settings.merges_slashes);
-        if (!out) refuse(400, "the rewritten path would leave its directory");
-        return out;
+        return to_.route->rewrite->apply(values, matched);
     }
 
     bool rewrite_path() {
-        auto target = new_target(path_groups());
+        auto target = new_target();
         if (!target) return false;
         request_.set_target(*std::move(target));
         return true;
@@ -292,8 +313,8 @@ private:
         return {std::string(http::cookie_of(head_.fields, key.name))};
     }
 
-    Regex::Groups path_groups() const {
-        return config_.route_table.groups(config_.position_of(*to_.route), head_.path());
+    Regex::Groups path_groups(std::string_view target) const {
+        return config_.route_table.groups(config_.position_of(*to_.route), target.substr(0, target.find('?')));
     }
 
     void refuse(int status, std::string_view reason = {}) { reply_.emplace(LocalReply::Kind::error, status, reason); }
@@ -311,6 +332,7 @@ private:
     Destination& to_;
     std::optional<LocalReply>& reply_;
     std::size_t matched_ = 0;       // the bytes of the path that the route's own path covers
+    RouteTable::Found written_;     // the common_route() of a path that is not plain
     bool goes_as_written_ = false;  // the server gets the written path, not the normal one
 };
 

@@ -224,6 +224,8 @@ PATHS = (
     "/admin",
     "/.well-known/acme-challenge/t",
     "/a%2Fz",
+    "/a/9/https://c.net/d",
+    "/b/9//%7Ez",
 )
 HEADERS = (
     "X-Env: beta",

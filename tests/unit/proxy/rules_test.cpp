@@ -75,7 +75,7 @@ TEST(Paths, reach_the_server_as_written_unless_their_readings_take_different_rou
         EXPECT_EQ(site.target_for(written), sent) << written;
 }
 
-TEST(Paths, are_normalised_before_a_rewrite) {
+TEST(Paths, are_normalised_by_a_rewrite_that_changes_nothing) {
     const TestRoute route{.path = {.rewrite = "${path}"}};
     Site site({route});
     for (const auto& [written, normal] :
@@ -97,6 +97,50 @@ TEST(Paths, are_normalised_before_a_rewrite) {
     model::ProxySettings settings;
     settings.merges_slashes = false;
     EXPECT_EQ(Site({route}, settings).target_for("//a//b/./"), "/a//b/");
+}
+
+TEST(Paths, keep_their_spelling_in_a_rewrite_or_a_redirect_unless_it_could_mean_more) {
+    Site site({{.match = {.paths = {"/s/"}}, .path = {.strips_prefix = true}},
+               {.match = {.paths = {"/r/"}, .regex = "^/r/(.*)"}, .path = {.rewrite = "/fit/https://${1}"}},
+               {.match = {.paths = {"/go/"}}, .action = model::Redirect{"${path}"}, .path = {.strips_prefix = true}}});
+    for (const auto& [written, sent] : std::map<std::string, std::string>{{"/s/9/https://a.net/?//", "/9/https://a.net/?//"},
+                                                                          {"/r/a.net/%7Eb", "/fit/https://a.net/%7Eb"},
+                                                                          {"/s/a//b/../c", "/a/c"},
+                                                                          {"/s/a//b/%2e%2e/c", "/a/c"},
+                                                                          {"/s//a.net/b", "/a.net/b"},
+                                                                          {"/%73/a//b", "/a/b"}})
+        EXPECT_EQ(site.target_for(written), sent) << written;
+    for (const auto& [written, location] : {std::pair("/go/a//b", "/a//b"), {"/go//a.net/", "/a.net/"}}) {
+        site.get(written);
+        EXPECT_THAT(site.got, testing::HasSubstr(fmt::format("Location: {}\r\n", location)));
+    }
+}
+
+// A server gets the rewrite of the normal path, or a spelling that it cannot read as a guarded path or as one outside.
+TEST(Paths, get_round_no_rule_by_their_spelling_in_a_rewrite) {
+    const std::array<std::string_view, 12> parts{"/", "/", "/", ".", "a", "x", "%2e", "%2F", "%", ";", "\\", "%78"};
+    const auto routes_with = [](const std::string& directory) {
+        return std::vector<TestRoute>{{.match = {.paths = {"/in/"}}, .path = {.rewrite = directory}},
+                                      {.match = {.paths = {"/in/x/"}}, .action = model::Respond{.status = 403}}};
+    };
+    std::mt19937 random(1);
+    int spelled = 0;
+    for (const std::string directory : {"/", "/out/"}) {
+        Site site(routes_with(directory));
+        for (int i = 0; i < 5000; ++i) {
+            std::string path = "/in/";
+            for (auto left = random() % 8; left != 0; --left)
+                path += parts[random() % parts.size()];
+            const auto sent = site.target_for(path);
+            if (!sent.starts_with('/') || normalise_path(sent) == sent) continue;
+
+            ++spelled;
+            ASSERT_EQ(normalise_path(sent), directory + normalise_path(path)->substr(4)) << path;
+            for (const auto& reading : all_readings(sent))
+                ASSERT_TRUE(reading.starts_with(directory) && !reading.starts_with(directory + "x/")) << path;
+        }
+    }
+    EXPECT_GT(spelled, 500);
 }
 
 TEST(Paths, stay_as_they_are_when_normalised_again) {

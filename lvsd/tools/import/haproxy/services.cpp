@@ -228,8 +228,7 @@ private:
                   "as in HAProxy, clients can send X-Forwarded-For and the like to the servers; remove this key to "
                   "stop that");
         scope_.at("routes").note({},
-                                 "unlike HAProxy, lvsd normalises a path before it compares, rewrites or redirects it: "
-                                 "//a/../%61dmin is /admin");
+                                 "unlike HAProxy, lvsd normalises a path before it compares it: //a/../%61dmin is /admin");
 
         for (auto& [set, route, backend, only_counts] : outcomes) {
             if (backend != nullptr) {
