@@ -102,33 +102,33 @@ void Rewrite::add(http::Head& head, const Variables& variables) const {
     if (authority) head.authority = *std::move(authority);
 }
 
-void Rewrite::replace(http::Head& head, Variables variables) const {
-    Regex::Groups groups;
-    variables.groups = &groups;
-    const auto new_value = [&](std::string_view name, std::string_view written) {
-        std::string value(written);
-        for (const auto& rule : replaced_) {
-            if (!http::is_alike(rule.name, name)) continue;
-            groups = {};
-            const auto found = rule.regex->search(value, &groups);
-            if (found == Regex::Found::no) continue;
-            std::string next;
-            if (found == Regex::Found::yes) expand(next, rule.value, variables);
-            value = trimmed(next);
-        }
-        return value;
-    };
+std::string Rewrite::replacement(std::string_view name, std::string_view written, Variables variables) const {
+    std::string value(written);
+    for (const auto& rule : replaced_) {
+        if (!http::is_alike(rule.name, name)) continue;
+        Regex::Groups groups;
+        const auto found = rule.regex->search(value, &groups);
+        if (found == Regex::Found::no) continue;
 
+        std::string next;
+        variables.groups = &groups;
+        if (found == Regex::Found::yes) expand(next, rule.value, variables);
+        value = trimmed(next);
+    }
+    return value;
+}
+
+void Rewrite::replace(http::Head& head, const Variables& variables) const {
     http::Fields fields;
     for (const auto& field : head.fields.all()) {
-        const auto value = new_value(field.name, field.value);
+        const auto value = replacement(field.name, field.value, variables);
         const bool fits = fields.bytes() + value.size() <= 2 * http::kResponseLimits.size;
         if (value == field.value || (!value.empty() && fits)) fields.add_valid({field.name, value, field.known});
     }
     head.fields = std::move(fields);
 
     if (head.status != 0) return;
-    if (auto authority = new_value("host", head.authority); is_authority(authority))
+    if (auto authority = replacement("host", head.authority, variables); is_authority(authority))
         head.authority = std::move(authority);
 }
 

@@ -60,9 +60,11 @@ public:
     // Returns true if there is a `replace` rule.
     [[nodiscard]] bool replaces() const { return !replaced_.empty(); }
 
-    // Applies the rules of `replace`. A line is removed if its new value is empty, or if the search in it is too
-    // costly.
-    void replace(http::Head& head, Variables variables) const;
+    // Returns the value of one field after the rules of `replace`. It is empty if a search in it is too costly.
+    [[nodiscard]] std::string replacement(std::string_view name, std::string_view written, Variables variables) const;
+
+    // Gives each field its replacement(), and removes the field if that is empty.
+    void replace(http::Head& head, const Variables& variables) const;
 
     // Calls remove(), replace() and add(), in this order.
     void apply_to_response(http::Head& head, Variables variables) const;

@@ -354,9 +354,10 @@ void rewrite_response(http::Head& head, const Request& request, const Destinatio
 
     const auto key = stats_key(address);
     const auto* server = route.pool ? route.pool->find(key) : nullptr;
+    auto values = request.variables();
+    std::string shown;
     if (!route.response.is_empty()) {
-        auto values = request.variables();
-        auto shown = server != nullptr ? server->name : std::string();  // a reload may have removed it
+        if (server != nullptr) shown = server->name;  // a reload may have removed it
         if (shown.empty() && address != Endpoint{}) shown = to_string(address);
         values.server = shown;
         route.response.apply_to_response(head, values);
@@ -364,8 +365,13 @@ void rewrite_response(http::Head& head, const Request& request, const Destinatio
 
     if (name.empty() || key == to.sticky || address == Endpoint{}) return;
     const auto value = server == nullptr || server->cookie.empty() ? fmt::format("{:x}", key) : server->cookie;
-    head.fields.add_valid({"Set-Cookie", fmt::format("{}={}; Path=/; HttpOnly{}", name, value,
-                                                     request.sender().is_https() ? "; Secure" : "")});
+    const auto usual = fmt::format("{}={}; Path=/; HttpOnly{}", name, value, request.sender().is_https() ? "; Secure" : "");
+
+    // The rules of `replace` can change its attributes. Those that set or remove cookies mean only the server's.
+    values.response_head = &head;
+    const auto cookie = route.response.replacement("Set-Cookie", usual, values);
+    if (cookie.empty()) return;
+    head.fields.add_valid({"Set-Cookie", cookie});
     head.fields.add_valid({"Cache-Control", "private"});  // a shared cache must not give this cookie to everybody
 }
 

@@ -296,6 +296,31 @@ def test_persistence_through_a_failure(pair):
         assert pair.same(lambda to: [server(to, port) for port in (80, 81, 83) * 4]) == [other] * 12
 
 
+@pytest.mark.parametrize("stage", ["http-response", "http-after-response"])
+def test_header_rules_change_the_sticky_cookie_alike_or_need_a_review(pair, stage):
+    rules = {
+        "replace": r'replace-header Set-Cookie (.*) "\1; SameSite=None"',
+        "delete": "del-header Set-Cookie",
+        "set": "set-header Set-Cookie other=1",
+        "add": "add-header Set-Cookie other=1",
+    }
+    sections = {
+        name: f"listen l{port}\nbind :{port}\ncookie to insert\n{stage} {rule}\n{S1} cookie a\n"
+        for port, (name, rule) in enumerate(rules.items(), 2000)
+    }
+    accepted = [name for name in rules if pair.translate(DEFAULTS + sections[name]).returncode == 0]
+    pair.start("".join(sections[name] for name in accepted))
+
+    def cookies(to, port):
+        values = [value for name, value in pair.ask(port, to=to).headers if name == "set-cookie"]
+        return sorted(value.lower().replace("; httponly", "") for value in values)
+
+    for port, name in enumerate(rules, 2000):
+        if name in accepted:
+            pair.same(lambda to: cookies(to, port))
+    assert accepted == (["delete", "set", "add"] if stage == "http-response" else ["replace", "add"])
+
+
 def test_logins_certificates_compression_and_logs(pair):
     hashed = pair.cluster["c1"].run(["openssl", "passwd", "-5", "two"]).stdout.strip()
     heads = pair.serve(2000)

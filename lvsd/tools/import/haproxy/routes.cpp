@@ -602,6 +602,14 @@ private:
             return;
         }
 
+        // HAProxy inserts its cookie between the rules of `http-response` and those of `http-after-response`.
+        const auto* backend = walk.outcome.backend;
+        if (is_response && name == "set-cookie" && backend != nullptr && !backend->cookie.empty()) {
+            const bool acted_on_it = walk.stage >= Walk::Stage::backend_after && rule.kind != Rule::Kind::add_header;
+            if (acted_on_it != (rule.kind == Rule::Kind::replace_header))
+                doubt(rule, "in lvsd a replacement always changes the sticky cookie, and no other rule does", true);
+        }
+
         auto& rules = walk.outcome.route.rules;
         auto& headers = is_response ? rules.response : rules.request;
         if (rule.kind == Rule::Kind::replace_header && changes({headers.set, headers.add}, rule.name))
