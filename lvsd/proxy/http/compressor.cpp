@@ -86,9 +86,23 @@ Compressor::Compressor(const model::Compression& settings, http::Head& request, 
       is_head_(request.method == "HEAD"),
       cached_tags_(first_value(request, "if-none-match")) {
     const auto validator = first_value(request, "if-range");
-    if (!accepts_gzip_ || validator.empty() || validator.starts_with('"')) return;
+    has_doubtful_range_ = accepts_gzip_ && !validator.empty() && !validator.starts_with('"');
+    if (has_doubtful_range_ && (request.method != "GET" || request.has_body)) remove_range(request);
+}
+
+// A server may leave out the type of a range (RFC 9110 15.3.7), and several ranges hide it in their parts.
+bool Compressor::would_mix_codings(const http::Head& response) const {
+    if (!has_doubtful_range_ || response.status != 206) return false;
+
+    const auto type = first_value(response, "content-type");
+    const bool is_unknown = type.empty() || first_value(response, "content-range").empty();
+    return (is_unknown || is_listed_type(settings_.types, type)) && may_transform(response);
+}
+
+void Compressor::remove_range(http::Head& request) {
     erase_field(request, "range");
     erase_field(request, "if-range");
+    has_doubtful_range_ = false;
 }
 
 Compressor::~Compressor() {

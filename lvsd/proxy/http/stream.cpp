@@ -240,20 +240,28 @@ void Stream::on_response(Time now, http::Message&& message) {
 
 void Stream::on_response_head(http::Head& head) {
     pool().on_answer();
-    request_.release();
     if (head.status < 200 || head.status == 204) head.length.reset();  // RFC 9110 8.6
     if (head.status < 200 && head.status != 101) {
+        if (!may_compress() || !destination_.compressor->has_doubtful_range()) request_.release();
         route().response.remove(head.fields);
         client_.send(head);
         return;
     }
 
+    // Only the response shows whether its type is compressed. If so, the request goes to a server again.
+    rewrite_response(head, request_, destination_, attempts_.server());
+    if (may_compress() && destination_.compressor->would_mix_codings(head)) {
+        destination_.compressor->remove_range(request_.head());
+        std::exchange(server_, {}).send(http::Reset{ErrorCode::cancel});
+        return;
+    }
+
+    request_.release();
     response_.on_head(head);
     access_.status = head.status;
     if (head.status >= 500) failure_ = RequestFailure::server_error;
 
     head.closes = !request_.has_ended() && response_.kind() == Response::Kind::stops_upload;
-    rewrite_response(head, request_, destination_, attempts_.server());
     if (may_compress() && !destination_.compressor->begin(head)) destination_.compressor.reset();
     client_.send(head);
     if (is_tunnel() && request_.phase() == Request::Phase::done) request_.begin_tunnel();

@@ -44,7 +44,8 @@ public:
     void on_request(Time now, http::Message&& message);
 
     // Passes a message of the server on to the client. After a refused stream the request needs a server again, if it
-    // can be repeated. After any other fault the client gets status 502 or a reset.
+    // can be repeated, and so it does after a range that the Compressor refuses. After any other fault the client gets
+    // status 502 or a reset.
     void on_response(Time now, http::Message&& message);
 
     // Ends the stream, and cancels it at the server. The client gets nothing more.

@@ -109,6 +109,9 @@ def test_compression_keeps_vary_etags_and_ranges_right(site, route):
     assert (part.status, part.body) == (206, TEXT[5:1000])
     assert {each.headers["Vary"] for each in (plain, packed, same, part)} == {"Accept-Encoding"}
     assert site.get("/a.txt", accept, "Range: bytes=5-", "If-Range: " + packed.headers["Last-Modified"]).status == 200
+    for path in ("/a.png", "/fixed/a.txt"):
+        resumed = site.get(path, accept, "Range: bytes=5-", "If-Range: " + site.get(path).headers["Last-Modified"])
+        assert (resumed.status, resumed.body) == (206, TEXT[5:]), "it is never compressed"
     assert [site.get(path, accept).body for path in ("/a.png", "/fixed/a.txt", "/small.txt")] == [TEXT, TEXT, b"a"]
     assert gzip.decompress(site.get("/zipped/a.txt", accept).body) == TEXT
     for version in ("--http1.0", "--http2-prior-knowledge"):

@@ -300,6 +300,25 @@ TEST(Compression, ends_at_its_limit_of_memory_and_gives_the_memory_back) {
     }
 }
 
+TEST(Compression, asks_again_for_the_whole_only_if_a_range_could_continue_a_compressed_download) {
+    const std::string range = "Content-Range: bytes 8-9/10\r\n";
+    for (const auto& [fields, asks_again] : {std::pair(range + "Content-Type: video/mp4\r\n", false),
+                                             {range + "Content-Type: text/css\r\n", true},
+                                             {range, true},
+                                             {"Content-Type: multipart/byteranges\r\n", true}}) {
+        Site site({{.settings = {.compression = {.is_on = true}}}});
+        auto& client = site.connect();
+        site.send(client, "GET / HTTP/1.1\r\nHost: a\r\nAccept-Encoding: gzip\r\nRange: bytes=8-\r\nIf-Range: a date\r\n\r\n");
+        ASSERT_THAT(site.servers.back()->take(), testing::HasSubstr("Range: bytes=8-"));
+        site.send(*site.servers.back(), "HTTP/1.1 103 Early Hints\r\n\r\n");
+        site.send(*site.servers.back(), "HTTP/1.1 206 Part\r\n" + fields + "Content-Length: 2\r\n\r\nab");
+
+        const auto again = site.servers.back()->take();
+        EXPECT_EQ(client.take().contains("206"), !asks_again) << fields;
+        EXPECT_EQ(again.contains("Accept-Encoding") && !again.contains("Range"), asks_again) << fields;
+    }
+}
+
 TEST(Actions, answer_without_a_server) {
     model::ProxySettings settings;
     settings.rules.response.set = {"A: service"};
