@@ -184,7 +184,10 @@ void Balancer::on_received(Connection& connection, std::string_view bytes) {
 
 void Balancer::on_input_end(Connection& connection, std::size_t unacknowledged) {
     connection.has_input_ended = true;
-    if (connection.is_client) on_hangup(connection);
+    if (connection.is_client) {
+        on_hangup(connection);
+        if (auto* only = only_stream(connection)) only->stream.on_client_closed(now_);
+    }
     decode_unread(connection);
 
     if (!connection.is_client && connection.codec->state() == State::closed) {

@@ -12,6 +12,7 @@ constexpr std::size_t kMaxRetained = 64 * 1024;   // bytes of a body
 constexpr std::size_t kMaxSharedTrailers = 4096;  // bytes; larger ones could end a connection that clients share
 // Servers close idle connections after 2 seconds or more. A younger one closes only if its server reloads or stops.
 constexpr Duration kYoung = std::chrono::seconds(1);
+constexpr Duration kSilenceAfterClose = std::chrono::seconds(1);
 constexpr Duration kForever = std::chrono::years(100);
 
 }  // namespace
@@ -210,6 +211,7 @@ void Stream::on_file(const std::string* text) {
 
 void Stream::on_response(Time now, http::Message&& message) {
     active_ = now;
+    may_have_left_ = false;
     if (const auto* reset = std::get_if<http::Reset>(&message)) {
         on_response_reset(*reset);
         return;
@@ -326,6 +328,10 @@ void Stream::on_time(Time now) {
         on_no_server("the password was not checked within queue_timeout");
         return;
     }
+    if (may_have_left_ && now - active_ >= kSilenceAfterClose && client_.codec->has_room(client_.id)) {
+        abort({ErrorCode::internal, 0, "the client closed while the response was silent"});
+        return;
+    }
     if (now - active_ < timeout()) return;
 
     const bool awaits_client = awaits_upload();
@@ -337,6 +343,14 @@ void Stream::on_time(Time now) {
         fail({ErrorCode::internal, 408, "both sides were silent for too long"});
     else
         fail({ErrorCode::internal, 504, "the server did not respond in time"});
+}
+
+// TCP does not tell whether the client still reads. One that does has usually closed right after its request, and one
+// that has left answers the next bytes with a reset. But an event stream may have no next bytes for hours.
+void Stream::on_client_closed(Time now) {
+    if (is_tunnel() || response_.phase() != Response::Phase::body) return;
+    may_have_left_ = true;
+    active_ = now;
 }
 
 void Stream::on_client_lost() {

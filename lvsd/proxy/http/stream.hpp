@@ -51,6 +51,9 @@ public:
     // Ends the stream, and cancels it at the server. The client gets nothing more.
     void on_client_lost();
 
+    // Notes that the client has closed its side. During a response, on_time() then ends the stream unless more follows.
+    void on_client_closed(Time now);
+
     // Ends the stream with a reset to both sides, because `lvsctl block` has blocked its client.
     void on_blocked() { abort({http::ErrorCode::internal, 0, "the client is blocked"}); }
 
@@ -173,6 +176,7 @@ private:
     Time active_;
     const bool is_first_;
     bool has_left_upload_ = false;
+    bool may_have_left_ = false;  // the client has closed its side since the latest bytes of the response
     RequestFailure failure_ = RequestFailure::client_abort;  // until something else goes wrong
 };
 

@@ -118,6 +118,18 @@ def test_compression_keeps_vary_etags_and_ranges_right(site, route):
         assert site.curl(version, "--compressed", "http://127.0.0.1/a.txt") == TEXT.decode()
 
 
+def test_clients_that_leave_a_silent_event_stream_free_their_places(site):
+    listener = site.listen()
+    site.run('upper_threshold = 3\nqueue_timeout = "10m"\ntimeout = "10m"\nroutes = [{ servers = ["@9000"] }]')
+    servers = []
+    for _ in range(4):
+        with site.send("/") as client:
+            servers.append(listener.accept()[0])
+            servers[-1].recv(4096)
+            servers[-1].sendall(b"HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n\r\n")
+            assert client.recv(4096).endswith(b"\r\n\r\n")
+
+
 def test_each_compressed_event_arrives_before_the_next_is_sent(site):
     listener = site.listen()
     site.run('routes = [{ servers = ["@9000"], compress = true }]')

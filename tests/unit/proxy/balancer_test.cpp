@@ -178,6 +178,24 @@ TEST_F(Http1Proxy, answers_pipelined_requests_after_a_half_close) {
     EXPECT_EQ(client->ending, Ending::close);
 }
 
+TEST_F(Http1Proxy, ends_a_silent_response_only_if_its_client_has_closed_since_its_last_bytes) {
+    const std::vector<std::string> parts{"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n", "a"};
+    for (std::size_t before_close = 0; before_close <= parts.size(); ++before_close) {
+        client = &connect();
+        request(kGet);
+        for (std::size_t i = 0; i < before_close; ++i)
+            respond(parts[i]);
+        pass(2s);
+        close(*client);
+        pass(before_close == 0 ? 2s : 0s);
+        for (std::size_t i = before_close; i < parts.size(); ++i)
+            respond(parts[i]);
+
+        pass(2s);
+        EXPECT_EQ(server->connection == nullptr, before_close == parts.size()) << before_close;
+    }
+}
+
 TEST_F(Http1Proxy, keeps_fields_of_the_connection_to_itself) {
     EXPECT_EQ(request("GET / HTTP/1.1\r\nHost: B.org:80\r\nConnection: x-secret, keep-alive\r\nX-Secret: 1\r\n"
                       "Keep-Alive: 5\r\nTE: gzip, trailers\r\nUpgrade: h2c\r\nX-Forwarded-For: 1.1.1.1\r\n"
