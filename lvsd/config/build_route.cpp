@@ -142,6 +142,7 @@ void add_server(ServiceDraft& service, Pool& pool, ServerDraft&& server, Report&
     if (server.checks) own.checks = checks_in(*server.checks);
     own.weight = server.server.weight;
     own.upper_threshold = server.server.upper_threshold;
+    own.tier = server.server.tier;
 
     const auto [at, is_new] = service.route_servers.try_emplace({own.host, own}, service.servers.size());
     if (is_new) {
@@ -157,11 +158,13 @@ void add_server(ServiceDraft& service, Pool& pool, ServerDraft&& server, Report&
         return;
     }
 
-    // Routes may differ in the weight and the limit, and the service has the highest values. The rest must be equal.
+    // Routes may differ in the weight, the limit and the tier; see PoolServer. The rest must be equal.
     known.server.weight = std::max(known.server.weight, *own.weight);
     known.server.upper_threshold = std::max(known.server.upper_threshold, *own.upper_threshold);
+    known.server.tier = std::min(known.server.tier, *own.tier);
     server.server.weight = known.server.weight;
     server.server.upper_threshold = known.server.upper_threshold;
+    server.server.tier = known.server.tier;
     if (known.server != server.server) {
         report.add(server.place, fmt::format("server {} has other settings on {}; write it the same in every route",
                                              address, report.where(known.place, server.place)));
@@ -205,20 +208,23 @@ void settle_route_checks(VirtualService& service, const std::vector<Check>& of_s
 
 void settle_route_weights(VirtualService& service) {
     const auto servers = servers_by_reference(service);
-    std::set<ServerReference> weighed_apart, limited_apart;
+    std::set<ServerReference> weighed_apart, limited_apart, tiered_apart;
     for (auto& pool : service.pools)
         for (auto& each : pool.servers) {
             const auto& whole = *servers.at({each.host, each});
             each.weight = each.weight.value_or(whole.weight);
             each.upper_threshold = each.upper_threshold.value_or(whole.upper_threshold);
+            each.tier = each.tier.value_or(whole.tier);
             if (each.weight != whole.weight) weighed_apart.emplace(each.host, each.endpoint());
             if (each.upper_threshold != whole.upper_threshold) limited_apart.emplace(each.host, each.endpoint());
+            if (each.tier != whole.tier) tiered_apart.emplace(each.host, each.endpoint());
         }
 
     for (auto& pool : service.pools)
         for (auto& each : pool.servers) {
             if (!weighed_apart.contains({each.host, each})) each.weight.reset();
             if (!limited_apart.contains({each.host, each})) each.upper_threshold.reset();
+            if (!tiered_apart.contains({each.host, each})) each.tier.reset();
         }
 }
 

@@ -352,10 +352,11 @@ public:
             if (pool.checks) add_flat(parts, " of " + part, *pool.checks);
 
             for (const auto& each : pool.servers) {
-                if (!each.weight && !each.upper_threshold) continue;
+                if (!each.weight && !each.upper_threshold && !each.tier) continue;
                 auto own = inherited;
                 own.weight = each.weight.value_or(own.weight);
                 own.upper_threshold = each.upper_threshold.value_or(0);
+                own.tier = each.tier.value_or(own.tier);
                 add_server(fmt::format("server {} of {}", written_address(*servers.at({each.host, each})), part), own,
                            false);
             }
@@ -647,6 +648,7 @@ private:
                 auto whole = *servers.at({each.host, each});
                 whole.weight = each.weight.value_or(whole.weight);
                 whole.upper_threshold = each.upper_threshold.value_or(whole.upper_threshold);
+                whole.tier = each.tier.value_or(whole.tier);
                 const auto& checks = each.checks ? *each.checks : whole.checks;
                 const bool has_own_checks = pool.checks ? checks != *pool.checks : !shared;
                 return server(service, whole, has_own_checks ? &checks : nullptr, pool.checks.has_value());

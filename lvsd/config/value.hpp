@@ -406,7 +406,7 @@ void number_routes(std::vector<HttpRoute>& routes);
 void settle_route_checks(VirtualService& service, const std::vector<Check>& of_service);
 
 // Sets PoolServer::weight in all pools of a server if it differs from the server's in one, and clears it otherwise.
-// It does the same with PoolServer::upper_threshold.
+// It does the same with PoolServer::upper_threshold and PoolServer::tier.
 void settle_route_weights(VirtualService& service);
 
 // Gives the `proxy_protocol` of a route to the checks that connect to the server's own address and port.

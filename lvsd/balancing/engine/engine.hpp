@@ -283,6 +283,7 @@ struct ServerStatus {
     bool is_sorry = false;
     bool is_leaving = false;  // no longer in the configuration
     std::uint8_t tier = 0;
+    std::map<std::size_t, std::uint8_t> pool_tiers;  // by pool; empty unless the pools differ in it
     ServerState state = ServerState::starting;
     std::string reason;
     Time since{};
@@ -307,6 +308,12 @@ struct ServerStatus {
     bool has_sessions = false;  // it drains, and still gets the requests that have its sticky cookie
     std::optional<DrainStatus> drain;
     Overrides overrides;
+
+    // Returns the tier that the server has in this pool of its service.
+    [[nodiscard]] std::uint8_t tier_in(std::size_t pool) const {
+        const auto found = pool_tiers.find(pool);
+        return found == pool_tiers.end() ? tier : found->second;
+    }
 };
 
 // Returns the key of the server in the IPVS service `key`. That is its address, but with the port of `key` if the
@@ -351,7 +358,7 @@ struct ServiceStatus {
 
     // Whether a pool uses this one of its servers, if the server has a weight.
     [[nodiscard]] bool uses(std::size_t pool, const ServerStatus& server) const {
-        return panics || (server.tier <= pools[pool].last_tier && (pools[pool].has_quorum || !has_sorry_pools) &&
+        return panics || (server.tier_in(pool) <= pools[pool].last_tier && (pools[pool].has_quorum || !has_sorry_pools) &&
                           !server.failed_pools.contains(pool));
     }
 };

@@ -431,16 +431,16 @@ private:
             else if (forgets_clients(former, pool_of(former, route), pool_of(next, *same->second)))
                 notice_.will("the persistent clients of {} get their servers anew", route_name(route));
             else if (own_settings(servers) != own_settings(route_servers(next, *same->second)))
-                notice_.may("the servers of {} get other weights or limits", route_name(route));
+                notice_.may("the servers of {} get other weights, limits or tiers", route_name(route));
         }
     }
 
-    // The weights and limits that the servers have only in this pool.
-    using OwnSettings = std::map<Endpoint, std::pair<std::optional<Weight>, std::optional<std::uint32_t>>>;
+    // The weights, limits and tiers that the servers have only in this pool.
+    using OwnSettings = std::map<Endpoint, std::tuple<std::optional<Weight>, std::optional<std::uint32_t>, std::optional<std::uint8_t>>>;
     static OwnSettings own_settings(const std::vector<model::PoolServer>& servers) {
         OwnSettings out;
         for (const auto& each : servers)
-            if (each.weight || each.upper_threshold) out[each.endpoint()] = {each.weight, each.upper_threshold};
+            if (each.weight || each.upper_threshold || each.tier) out[each.endpoint()] = {each.weight, each.upper_threshold, each.tier};
         return out;
     }
 

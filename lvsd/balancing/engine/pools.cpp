@@ -21,7 +21,7 @@ PoolStatus next_status(const Service& service, std::size_t pool) {
         const auto weight = weight_in_pool(config.pools[pool].servers[i], status, wanted_weight(status));
         all += weight;
         if (service.servers[index].eligibility == Eligibility::ready && !status.failed_pools.contains(pool))
-            ready.at(status.tier) += weight;
+            ready.at(status.tier_in(pool)) += weight;
     }
 
     const auto needed = std::min(weight_for_quorum(config, service.status.pools[pool].has_quorum), all);
@@ -70,8 +70,9 @@ void index_pools(Service& service, const Service* before) {
         if (!status.has_quorum) ++service.pools.without_quorum;
 
         auto& servers = service.status.pool_servers.emplace_back();
-        for (const auto& address : pools[i].servers) {
-            servers.push_back(service.index.at(address));
+        for (const auto& use : pools[i].servers) {
+            servers.push_back(service.index.at(use));
+            if (use.tier) service.status.servers[servers.back()].pool_tiers[i] = *use.tier;
             service.pools.pools_of.at(servers.back()).push_back(i);
         }
     }

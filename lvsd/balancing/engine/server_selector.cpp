@@ -84,10 +84,10 @@ bool has_quorum(const Service& service) {
 
 // Whether the service, or one of the server's pools, needs the tier of this server.
 bool is_tier_needed(const Service& service, const Mode& mode, std::size_t index) {
-    const auto tier = service.status.servers[index].tier;
+    const auto& server = service.status.servers[index];
     const auto pools = pools_of(service, index);
-    if (pools.empty()) return tier <= mode.last_tier;
-    return std::ranges::any_of(pools, [&](std::size_t pool) { return service.status.pools[pool].last_tier >= tier; });
+    if (pools.empty()) return server.tier <= mode.last_tier;
+    return std::ranges::any_of(pools, [&](std::size_t pool) { return service.status.pools[pool].last_tier >= server.tier_in(pool); });
 }
 
 // Whether the sorry server has taken all requests that this server would get.
@@ -95,7 +95,7 @@ bool yields_to_sorry_pools(const Service& service, const Mode& mode, std::size_t
     const auto pools = pools_of(service, index);
     return mode.sorry_pools && !pools.empty() && std::ranges::none_of(pools, [&](std::size_t each) {
                const auto& pool = service.status.pools[each];
-               return pool.has_quorum && pool.last_tier >= service.status.servers[index].tier;
+               return pool.has_quorum && pool.last_tier >= service.status.servers[index].tier_in(each);
            });
 }
 

@@ -98,6 +98,7 @@ void add_former(model::VirtualService& service, const model::RealServer& entry, 
         member.checks = found->checks;
         member.weight = found->weight;
         member.upper_threshold = found->upper_threshold;
+        member.tier = model::resolved_tier(*found, server.tier - entry.tier);
         pool.servers.push_back(std::move(member));
     }
 

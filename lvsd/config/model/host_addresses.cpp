@@ -50,7 +50,9 @@ void resolve(VirtualService& service, const HostAddresses& known, std::vector<st
     // Replace each entry of the service with its servers. An entry without a name wins, and then the first.
     std::map<Endpoint, std::size_t> places;
     std::map<std::pair<std::string, Endpoint>, std::vector<RealServer>> expanded;
+    std::map<std::pair<std::string, Endpoint>, std::uint8_t> written_tiers;
     for (const auto& written : std::exchange(service.servers, {})) {
+        written_tiers[{written.host, written.address}] = written.tier;
         auto& servers = expanded[{written.host, written.address}];
         servers = servers_of(written, known);
         for (const auto& server : servers) {
@@ -72,7 +74,8 @@ void resolve(VirtualService& service, const HostAddresses& known, std::vector<st
                 if (!taken.insert(server.address).second) continue;
 
                 auto& whole = service.servers[places.at(server.address)];
-                const bool differs = (whole.weight != server.weight && !written.weight) || whole.tier != server.tier;
+                const bool differs =
+                    (whole.weight != server.weight && !written.weight) || (whole.tier != server.tier && !written.tier);
                 if (conflicts != nullptr && !server.host.empty() && !is_overridden(server) && differs)
                     conflicts->push_back(
                         fmt::format("{} of {} is in several routes, but has one weight and tier: {} and {}, not {} and "
@@ -84,6 +87,7 @@ void resolve(VirtualService& service, const HostAddresses& known, std::vector<st
                 added.checks = written.checks.value_or(server.checks);
                 added.weight = written.weight;
                 added.upper_threshold = written.upper_threshold;
+                added.tier = resolved_tier(written, server.tier - written_tiers.at({written.host, written}));
                 for (const auto& check : *added.checks)
                     if (std::ranges::count(whole.checks, check) == 0) whole.checks.push_back(check);
             }
@@ -101,6 +105,11 @@ void resolve(VirtualService& service, const HostAddresses& known, std::vector<st
 }
 
 }  // namespace
+
+std::optional<std::uint8_t> resolved_tier(const PoolServer& written, std::ptrdiff_t rank) {
+    if (!written.tier) return std::nullopt;
+    return static_cast<std::uint8_t>(std::clamp<std::ptrdiff_t>(*written.tier + rank, 0, kLastTier));
+}
 
 HostKey host_key_of(const RealServer& server) {
     HostKey out{server.host, server.address.address.family(), server.is_srv};

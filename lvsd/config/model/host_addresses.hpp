@@ -45,4 +45,8 @@ using HostAddresses = std::map<HostKey, std::vector<HostRecord>>;  // each list 
 // Returns the lookups that the servers and sorry servers need. Each has Resolve::follow if any of its servers has.
 [[nodiscard]] std::map<HostKey, Resolve> host_names_in(const Config& config);
 
+// Returns PoolServer::tier for an address of the name that a pool has as `written`. `rank`: the tiers that the priority
+// of its SRV record adds.
+[[nodiscard]] std::optional<std::uint8_t> resolved_tier(const PoolServer& written, std::ptrdiff_t rank);
+
 }  // namespace lvs::model

@@ -77,9 +77,10 @@ struct PoolServer : Endpoint {
     std::string host;
     // Pools may check a server differently. That entry then has all their checks, and these count for this pool.
     std::optional<std::vector<Check>> checks;
-    // Absent unless the pools differ in them. That entry then has the highest values.
+    // Absent unless the pools differ in them. That entry then has the highest weight and limit, and the lowest tier.
     std::optional<Weight> weight;
     std::optional<std::uint32_t> upper_threshold;
+    std::optional<std::uint8_t> tier;
     [[nodiscard]] const Endpoint& endpoint() const { return *this; }
     friend bool operator==(const PoolServer&, const PoolServer&) = default;
     friend bool operator==(const PoolServer& a, const Endpoint& b) { return a.endpoint() == b; }

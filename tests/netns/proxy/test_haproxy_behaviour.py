@@ -192,6 +192,23 @@ def test_rules_follow_the_health_of_servers(pair):
             wait_for(lambda: set(pair.servers(8, 80, to=to)) == servers, 30, f"{to} uses {servers}")
 
 
+def test_two_backends_have_each_others_server_as_their_backup(pair):
+    pair.start(
+        "option httpchk /health\ndefault-server check inter 500ms fall 1 rise 1\n"
+        "frontend f\nbind :80\nuse_backend b if { path /b }\ndefault_backend a\n"
+        f"backend a\n{S1}\n{S2} backup\nbackend b\n{S2}\n{S1} backup"
+    )
+
+    def servers(to):
+        return [set(pair.servers(4, 80, path, to=to)) for path in ("/a", "/b")]
+
+    for failed, of_a, of_b in ((None, "s1", "s2"), ("s1", "s2", "s2"), (None, "s1", "s2"), ("s2", "s1", "s1")):
+        for name in ("s1", "s2"):
+            pair.fail(name, *["/health"] * (name == failed))
+        for to in BOTH:
+            wait_for(lambda: servers(to) == [{of_a}, {of_b}], 30, f"{to} uses {of_a} and {of_b}")
+
+
 def test_limits(pair):
     gate = threading.Event()
     heads = pair.serve(2000, gate)

@@ -61,7 +61,7 @@ bool has_right_servers(const model::VirtualService& service, const status::Servi
         if (server.state != model::ServerState::up && server.state != model::ServerState::standby) continue;
         if (!server.overrides.empty()) return true;  // it has another weight
         const auto& given = *std::ranges::find(service.servers, address, &model::RealServer::address);
-        if (use.weight.value_or(given.weight).value() > 0) healthy[given.tier].insert(address);
+        if (use.weight.value_or(given.weight).value() > 0) healthy[use.tier.value_or(given.tier)].insert(address);
     }
     std::set<Endpoint> used;
     for (const auto& member : pool.servers)

@@ -137,7 +137,7 @@ TEST(Routes, HaveClearErrors) {
             "only one of servers, `redirect`, `respond` and `webroot`");
     refused(one + ", " + one, "the route on line 5 is for the same requests");
     refused("{ servers = ['10.0.0.1:80', '10.0.0.1:80'] }", "server 10.0.0.1:80 is twice in this route");
-    refused(one + ", { host = 'a', servers = [{ address = '10.0.0.1:80', tier = 2 }] }",
+    refused(one + ", { host = 'a', servers = [{ address = '10.0.0.1:80', name = 'b' }] }",
             "server 10.0.0.1:80 has other settings on line 5; write it the same in every route");
     refused("{ sni = 'a.org', host = 'a.org', servers = ['10.0.0.1:80'] }",
             "`host` and routes with `sni` cannot be used together");

@@ -75,6 +75,22 @@ TEST(HostNames, GiveARouteOneServerForEachAddress) {
     }
 }
 
+TEST(HostNames, AddThePrioritiesOfSrvRecordsToTheTierOfEachPool) {
+    model::Config config;
+    auto& service = config.services.emplace_back();
+    auto& written = service.servers.emplace_back(server("0.0.0.0:1", "_h._tcp.example"));
+    written.is_srv = true;
+    written.tier = 1;
+    service.pools = {{.servers = {{written.address, written.host}}}};
+    service.pools[0].servers[0].tier = 4;
+
+    auto spare = record("10.0.0.2");
+    spare.priority = 20;
+    const auto out = with_addresses(config, {{host_key_of(written), {record("10.0.0.1"), spare}}}).services[0];
+    EXPECT_EQ(out.pools[0].servers.at(0).tier, 4);
+    EXPECT_EQ(out.pools[0].servers.at(1).tier, 5);
+}
+
 TEST(HostNames, TakePortsWeightsAndTiersFromSrvRecords) {
     model::Config config;
     auto& written = config.services.emplace_back().servers.emplace_back(server("0.0.0.0:1", "_h._tcp.example"));

@@ -390,6 +390,7 @@ private:
             members.emplace_back(server.address, server.host).checks = server.checks;
             members.back().weight = server.weight;
             members.back().upper_threshold = server.upper_threshold;
+            members.back().tier = server.tier;
 
             const auto* owner = owners_.try_emplace({server.host, server.address}, backend.head).first->second;
             out_.proxy.separates_limits |= owner != backend.head && server.upper_threshold != 0;
@@ -407,12 +408,13 @@ private:
         if (known.cookie.empty()) known.cookie = server.cookie;
         for (const auto& check : server.checks)
             if (std::ranges::count(known.checks, check) == 0) known.checks.push_back(check);
-        if (known.tier != server.tier || known.name_servers != server.name_servers ||
+        if (known.name_servers != server.name_servers ||
             (!server.cookie.empty() && server.cookie != known.cookie))
             scope_.warn(
                 source.source->place,
-                "another backend has this server, too; in lvsd it has one tier, cookie and list of name servers");
+                "another backend has this server, too; in lvsd it has one cookie and one list of name servers");
         known.upper_threshold = std::max(known.upper_threshold, server.upper_threshold);
+        known.tier = std::min(known.tier, server.tier);
     }
 
     void settle_checks() {
