@@ -95,7 +95,8 @@ def start(node, certificate: Path, name: str = "mirror"):
     set_statuses(node, {})
     (node.directory / "server.pem").write_bytes(certificate.read_bytes())
     process = node.start(name, [sys.executable, "-I", __file__, node.name, node.directory])
-    wait_for(lambda: "listening" in process.output(), 30, f"{node.name} listens")
+    starts = sum(each.name == name for each in node.processes)
+    wait_for(lambda: process.output().count("listening") == starts, 30, f"{node.name} listens")
     return process
 
 
