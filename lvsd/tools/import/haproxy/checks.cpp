@@ -12,10 +12,10 @@
 namespace lvs::import_from::haproxy {
 namespace {
 
-const std::map<std::string, std::string, std::less<>> kCheckKinds{
-    {"httpchk", "http"},      {"tcp-check", "tcp"},        {"ssl-hello-chk", "tls"},
-    {"mysql-check", "mysql"}, {"pgsql-check", "postgres"}, {"redis-check", "redis"},
-    {"smtpchk", "smtp"},      {"ldap-check", "ldap"},      {"external-check", "script"}};
+using namespace std::string_literals;
+
+constexpr std::string_view kCheckOptions =
+    "httpchk tcp-check ssl-hello-chk mysql-check pgsql-check redis-check smtpchk ldap-check external-check";
 
 Params default_request() {
     return {{"status", std::vector<StatusRange>{{200, 399}}},
@@ -40,8 +40,8 @@ void add_check_header(const std::string& name, const std::string& value, Params&
 }
 
 // Old versions had headers in the version: "HTTP/1.1\r\nHost: example.org".
-void read_http_check(const Statement& line, model::Check& check) {
-    check = {.kind = "http", .params = default_request()};
+model::Check read_http_check(const Statement& line) {
+    model::Check check{.kind = "http", .params = default_request()};
     if (line.size() > 3) check.params["method"] = line.take(2);
     if (line.size() > 2) check.params["path"] = line.take(line.size() > 3 ? 3 : 2);
     if (line.size() > 4) check.params["http"] = http_version(line.peek(4));
@@ -53,6 +53,48 @@ void read_http_check(const Statement& line, model::Check& check) {
         if (const auto colon = header.find(':'); colon != header.npos)
             add_check_header(std::string(header.substr(0, colon)), std::string(trim(header.substr(colon + 1))),
                              check.params);
+    return check;
+}
+
+model::Check tcp_exchange(std::string sent, std::string expected) {
+    return {.kind = "tcp", .params = {{"send", std::move(sent)}, {"expect", std::move(expected)}}};
+}
+
+// The StartupMessage of protocol 3.0 names only the user. Any authentication request passes, so nobody logs in.
+model::Check pgsql_check(const std::string& user) {
+    const auto body = "\0\3\0\0user\0"s + user + "\0\0"s;
+    const auto length = body.size() + 4;
+    return tcp_exchange("\0\0"s + static_cast<char>(length >> 8U) + static_cast<char>(length) + body, "R\0\0\0"s);
+}
+
+// A ClientHello of SSL 3.0 with one cipher. An alert passes like a ServerHello: both records have the major version 3.
+model::Check ssl_hello_check() {
+    const auto random = std::string(32, '.');
+    return tcp_exchange("\x16\3\0\0\x2d\1\0\0\x29\3\0"s + random + "\0\0\2\0\x2f\1\0"s, "\3");
+}
+
+// Without a user, HAProxy only reads the greeting, which is packet 0 with protocol version 10. With a user it logs in
+// without a password. That packet is no UTF-8, so `send` cannot hold it, and the check `mysql` does the same login.
+model::Check mysql_check(const std::string& user) {
+    if (user.empty()) return {.kind = "tcp", .params = {{"expect", "\0\0\0\n"s}}};
+    return {.kind = "mysql", .params = {{"user", user}, {"tls", false}, {"keep_connection", false}}};
+}
+
+// Returns the check that asks a server what this `option` has asked it. A check that asked more could fail on a server
+// that HAProxy used.
+model::Check read_check_option(const Statement& line) {
+    const auto& name = line.peek();
+    const auto user = line.take_if(2, "user") ? line.take(3) : "";
+    if (is_among(name, "smtpchk mysql-check")) take_from(line, 2);
+
+    if (name == "httpchk") return read_http_check(line);
+    if (name == "pgsql-check") return pgsql_check(user);
+    if (name == "mysql-check") return mysql_check(user);
+    if (name == "redis-check") return tcp_exchange("*1\r\n$4\r\nPING\r\n", "+PONG\r\n");
+    if (name == "ssl-hello-chk") return ssl_hello_check();
+    if (name == "smtpchk") return {.kind = "smtp", .params = {{"helo", line.size() == 4 ? line.peek(3) : "localhost"}}};
+    if (name == "ldap-check") return {.kind = "ldap"};
+    return {.kind = name == "external-check" ? "script" : "tcp"};
 }
 
 // Empty: the text is invalid, or it leaves no status.
@@ -160,23 +202,30 @@ void warn_if_repeated(const Statement& line, const std::string& step, Proxy& pro
 
 // lvsd sends one text and expects one.
 void read_dialogue(Params& params, const std::vector<const Statement*>& steps, const Scope& scope) {
+    std::string sent;
     for (const auto* step : steps) {
-        const bool sends = step->peek() == "send" && !params.contains("expect") && step->size() == 3;
-        const bool expects = step->peek(2) == "string" && !params.contains("expect") && step->size() == 4;
-        if (sends)
-            params["send"] = (params.contains("send") ? std::get<std::string>(params["send"]) : "") + step->peek(2);
-        if (expects) params["expect"] = step->peek(3);
-        if (!sends && !expects)
+        const bool is_complete = params.contains("expect");
+        const auto expected = expected_text(*step);
+        if (!is_complete && step->peek() == "send")
+            sent += step->peek(2);
+        else if (!is_complete && expected)
+            params["expect"] = *expected;
+        else
             scope.warn(step->place,
                        "this step of `tcp-check` is left out: a check of lvsd sends one text and expects one");
     }
+    if (sent.empty()) return;
+
+    params["send"] = sent;
+    if (!params.contains("expect"))
+        scope.warn(steps.back()->place, "unlike HAProxy, lvsd waits for an answer to the text that its check sends");
 }
 
 void add_check_tls(const Server& server, const std::string& sni, model::Check& check, const Scope& scope) {
-    if (check.kind == "tcp") check.kind = "tls";
+    if (check.kind == "tcp" && check.params.empty()) check.kind = "tls";
     if (check.kind == "http") check.kind = "https";
-    if (check.kind == "redis" || check.kind == "ldap") check.params["tls"] = true;
-    if (!is_among(check.kind, "tls https redis ldap")) {
+    if (is_among(check.kind, "tcp redis ldap")) check.params["tls"] = true;
+    if (!is_among(check.kind, "tcp tls https redis ldap")) {
         scope.warn(server.source->place, "the check of this server uses no TLS");
         return;
     }
@@ -266,13 +315,22 @@ model::Check check_of(const Server& server, const Proxy& backend, const CheckSte
 
 }  // namespace
 
+std::optional<std::string> expected_text(const Statement& step) {
+    const auto& text = step.peek(3);
+    const bool is_plain = step.peek(2) == "string" ||
+                          (step.peek(2) == "rstring" && text.find_first_of("\\^$.|?*+()[{") == std::string::npos);
+    const bool ends_there = step.size() == 4 || (step.size() == 6 && step.peek(4) == "comment");
+    if (step.peek() != "expect" || !is_plain || !ends_there) return std::nullopt;
+    return text;
+}
+
 // Since version 2.2 a section has either the steps of `defaults` or its own. `option httpchk` is a step, too.
 void begin_checks(std::span<const Statement> section, Proxy& proxy, const Scope& scope) {
     bool has_option = false, has_request = false;
     for (const auto& line : section) {
         has_request |= line.keyword() == "http-check" && line.peek() == "send";
         if (line.keyword() == "no" && line.peek(2) == proxy.check_option) proxy.check_option.clear();
-        if (line.keyword() != "option" || !kCheckKinds.contains(line.peek())) continue;
+        if (line.keyword() != "option" || !is_among(line.peek(), kCheckOptions)) continue;
         proxy.check_option = line.peek();
         has_option = true;
     }
@@ -288,15 +346,9 @@ void begin_checks(std::span<const Statement> section, Proxy& proxy, const Scope&
 
 bool read_check(const Statement& line, Proxy& proxy, File& file) {
     const auto &word = line.keyword(), &name = line.peek();
-    if (word == "option" && name == "httpchk") {
-        read_http_check(line, proxy.check);
-    } else if (word == "option" && kCheckKinds.contains(name)) {
-        proxy.check = {.kind = kCheckKinds.at(name)};
-        if (name == "ssl-hello-chk") proxy.check.params["verify"] = false;
-        if (line.take_if(2, "user")) proxy.check.params["user"] = line.take(3);
-        if (name == "smtpchk" && line.size() == 4) proxy.check.params["helo"] = line.peek(3);
-        if (name == "smtpchk" || name == "mysql-check") take_from(line, 2);
-    } else if (word == "no" && name == "option" && kCheckKinds.contains(line.peek(2))) {
+    if (word == "option" && is_among(name, kCheckOptions)) {
+        proxy.check = read_check_option(line);
+    } else if (word == "no" && name == "option" && is_among(line.peek(2), kCheckOptions)) {
         proxy.check = {.kind = "tcp"};
         line.take(2);
     } else if (word == "external-check" && name == "path") {

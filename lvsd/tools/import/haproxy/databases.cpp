@@ -1,161 +1,118 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // HAProxy knows no roles. Its users say "the one server that takes writes" with a check that only the primary passes,
-// with `stick on dst`, or with `backup`. These become the services of docs/databases.md.
+// with `stick on dst`, or with `backup`. The services of docs/databases.md are safer, but they refuse some clients that
+// HAProxy serves. So the import only offers them in comments.
 #include <algorithm>
 
+#include "lvsd/config/model/wanted_role.hpp"
 #include "lvsd/tools/import/haproxy/haproxy.hpp"
 
 namespace lvs::import_from::haproxy {
 namespace {
 
-constexpr std::uint16_t kPatroniPort = 8008, kClustercheckPort = 9200, kMysqlPort = 3306;
+constexpr std::uint16_t kPatroniPort = 8008, kClustercheckPort = 9200;
 constexpr std::string_view kPrimaryPaths = "/primary /master /leader /read-write /standby-leader /standby_leader";
 constexpr std::string_view kReplicaPaths = "/replica /sync /synchronous /async /asynchronous /read-only-sync";
 
-// `http-check` counts more than `option httpchk`.
+// Returns a key of the HTTP check. `http-check` counts more than `option httpchk`.
 template <class T>
 T check_value(const Proxy& backend, std::string_view key) {
-    const auto* value = backend.check.kind == "http" ? param<T>(backend.steps.params, key) : nullptr;
+    const auto* value = param<T>(backend.steps.params, key);
     if (value == nullptr) value = param<T>(backend.check.params, key);
     return value == nullptr ? T() : *value;
 }
 
-// Whether the check asks a program beside the server over HTTP. Without `port`, any other port counts.
-bool asks_agent(const Proxy& backend, std::optional<std::uint16_t> port = std::nullopt) {
+// Returns whether the check asks a program on this port, beside the server.
+bool asks_agent(const Proxy& backend, std::uint16_t port) {
     return backend.check.kind == "http" && std::ranges::any_of(backend.servers, [&](const Server& each) {
                const auto checked = backend.steps.port ? backend.steps.port : each.check.port;
-               return each.is_checked && checked && checked != each.server.address.port && (!port || checked == port);
+               return each.is_checked && checked == port && each.server.address.port != port;
            });
 }
 
-bool has_server_port(const Proxy& backend, std::uint16_t first, std::uint16_t last) {
-    return std::ranges::any_of(backend.servers, [first, last](const Server& each) {
-        return each.server.address.port >= first && each.server.address.port <= last;
-    });
-}
-
-// PgBouncer has port 6432.
-bool is_postgres(const Proxy& backend) {
-    const auto name = lower(backend.name);
-    return has_server_port(backend, 5432, 5439) || has_server_port(backend, 6432, 6439) || name.contains("postgres") ||
-           name.contains("patroni");
-}
-
-bool is_mysql(const Proxy& backend) {
-    return backend.check.kind == "mysql" || has_server_port(backend, kMysqlPort, kMysqlPort) ||
-           asks_agent(backend, kClustercheckPort);
-}
-
-// Patroni answers / like /primary. Only its answer to GET says whether PostgreSQL runs.
-void translate_agent(Proxy& backend, const Scope& scope) {
-    if (backend.is_http || !asks_agent(backend)) return;
-
-    const bool has_patroni_port = asks_agent(backend, kPatroniPort);
-    const bool may_be_patroni = has_patroni_port || is_postgres(backend);
-    const auto place = backend.head->place;
-    auto& params = backend.steps.params;
-
-    auto path = check_value<std::string>(backend, "path");
+// The key `role` changes neither the request nor the servers that get clients. It makes a server with the other role a
+// standby, which raises no alert. Patroni answers / like /primary.
+void name_patroni_role(Proxy& backend) {
+    const auto target = check_value<std::string>(backend, "path");
+    const auto path = target.substr(0, target.find('?'));
     const auto statuses = check_value<std::vector<StatusRange>>(backend, "status");
     const bool is_plain = !statuses.empty() && statuses.front().first == 200 && statuses.back().last < 503;
-    if (is_plain && path == "/" && has_patroni_port && is_postgres(backend)) {
-        path = "/primary";
-        params["path"] = path;
-    }
 
-    path = path.substr(0, path.find('?'));
-    const bool wants_primary = is_among(path, kPrimaryPaths);
-    const bool wants_role = wants_primary || is_among(path, kReplicaPaths);
-    if (is_plain && wants_role && (may_be_patroni || is_mysql(backend))) {
-        params["role"] = std::string(wants_primary ? "primary" : "replica");
-        if (!may_be_patroni) return;
-        params.erase("method");
-        backend.check.params.erase("method");
-        scope.note(place, "the guide databases.md has faster checks for Patroni, and one that logs in");
-    } else if (may_be_patroni && (wants_role || path == "/")) {
+    auto& params = backend.steps.params;
+    if (!is_plain)
         params["role"] = std::string("none");
-        scope.warn(
-            place,
-            "if this check tells the primary from its replicas, a healthy cluster has servers that are down; see "
-            "`role` and `select` in the guide databases.md");
-    } else if (asks_agent(backend, kClustercheckPort)) {
-        scope.note(place, "the check `mysql` with `galera = true` needs no clustercheck; see the guide databases.md");
-    }
+    else if (path == "/" || is_among(path, kPrimaryPaths))
+        params["role"] = std::string("primary");
+    else if (is_among(path, kReplicaPaths))
+        params["role"] = std::string("replica");
 }
 
-// Some sites let pg_hba.conf reject one user on the primary and another on the replicas.
-void explain_login(const Proxy& backend, const Scope& scope) {
-    const auto user = lower(check_value<std::string>(backend, "user"));
-    const auto place = backend.head->place;
-    if (backend.check.kind == "mysql" && user.empty())
-        scope.warn(place,
-                   "the check `mysql` logs in, so every server is down until it has the account lvsd; see the guide "
-                   "databases.md");
-    if (backend.check.kind != "postgres") return;
-
-    const std::string text =
-        "the check `postgres` needs the database postgres, and a server that begins to reject its user stays up; to "
-        "find the primary, see `role` in the guide databases.md";
-    for (const auto* role : {"primary", "master", "standby", "replica", "slave"}) {
-        if (!user.contains(role)) continue;
-        scope.warn(place, text);
-        return;
-    }
-    scope.note(place, text);
+// Returns the advice for a check that lvsd can do better. Empty: there is none.
+std::string_view better_check(const Proxy& backend) {
+    if (backend.check_option == "pgsql-check")
+        return "this check sends the first packet of `pgsql-check`; the check `postgres` logs in, and knows the role";
+    if (backend.check_option == "mysql-check" && backend.check.kind == "tcp")
+        return "like `mysql-check`, this check only reads the greeting; the check `mysql` logs in, and knows the role";
+    if (asks_agent(backend, kClustercheckPort)) return "the check `mysql` with `galera = true` needs no clustercheck";
+    if (asks_agent(backend, kPatroniPort)) return "lvsd has faster checks for Patroni, and one that logs in";
+    return {};
 }
 
-// Without `option allbackups`, HAProxy uses only the first backup that is up. Without `maxconn`, `balance first` uses
-// only the first server.
-bool uses_one_at_a_time(const Proxy& backend) {
-    const auto has_limit = [](const Server& each) { return each.server.upper_threshold != 0; };
-    if (backend.balances_first != nullptr && std::ranges::none_of(backend.servers, has_limit)) return true;
+// `on-marked-up shutdown-backup-sessions` moves all clients back to the one server that is no backup. Without
+// `option allbackups`, HAProxy uses only the first backup that is up.
+bool fails_back(const Proxy& backend) {
     const auto backups = std::ranges::count_if(backend.servers, &Server::is_backup);
-    const auto others = std::ssize(backend.servers) - backups;
-    return backups != 0 && others <= 1 && (backups == 1 || !backend.uses_all_backups);
+    const bool has_one_active = std::ssize(backend.servers) == backups + 1;
+    return has_one_active && (backups == 1 || (backups > 1 && !backend.uses_all_backups)) &&
+           std::ranges::any_of(backend.servers, &Server::closes_backup_sessions);
+}
+
+bool asks_for_primary(const model::RealServer& server) {
+    return std::ranges::any_of(server.checks, model::asks_for_primary);
 }
 
 }  // namespace
 
 Proxy with_database_check(Proxy backend, const File& file, const Scope& scope) {
-    const auto names_role = [](const Statement* step) { return step->peek(3).contains("role:"); };
-    for (const auto& steps : backend.earlier_steps)
-        if (std::ranges::any_of(steps.dialogue, names_role))
-            scope.warn(backend.head->place,
-                       "the import finds a role only after the last `connect`; see `select` in the guide databases.md");
-
     translate_redis(backend, file, scope);
-    translate_agent(backend, scope);
-    explain_login(backend, scope);
+    if (!backend.is_http && asks_agent(backend, kPatroniPort)) name_patroni_role(backend);
+    if (const auto advice = better_check(backend); !advice.empty())
+        scope.note(backend.head->place, std::string(advice) + "; see the guide databases.md");
     return backend;
 }
 
 void settle_select(const Proxy& backend, const Scope& scope, model::VirtualService& service) {
-    const bool wants_primary = check_value<std::string>(backend, "role") == "primary";
-    const bool sticks = backend.sticks_to_address != nullptr;
-    const bool closes_backups = std::ranges::any_of(backend.servers, &Server::closes_backup_sessions);
-    const bool has_one_writer = uses_one_at_a_time(backend) && (is_mysql(backend) || closes_backups);
-    if (!(wants_primary || sticks || has_one_writer) || !std::ranges::all_of(backend.servers, &Server::is_checked))
-        return;
+    const auto place = backend.head->place;
 
-    for (const auto* line : {backend.sticks_to_address, backend.balances_first})
-        if (line != nullptr) take_from(*line, 0);
+    // With `select`, lvsd would serve nobody while two servers pass, and would lock a former primary out.
+    if (std::ranges::any_of(service.servers, asks_for_primary)) {
+        scope.note(place,
+                   "as in HAProxy, every server that claims to be the primary gets clients; `select = \"one\"` allows "
+                   "only one, see the guide databases.md");
+        return;
+    }
+
+    const bool sticks = backend.sticks_to_address != nullptr;
+    if (!(sticks || fails_back(backend)) || !std::ranges::all_of(backend.servers, &Server::is_checked)) return;
+
+    if (sticks) take_from(*backend.sticks_to_address, 0);
     service.select = model::Select::one;
-    service.failback = !wants_primary && !sticks;
+    service.failback = !sticks;
     service.on_failure = model::OnFailure::remove;
     service.scheduler = model::VirtualService().scheduler;
     if (std::ranges::is_sorted(service.servers, {}, &model::RealServer::tier))
         for (auto& server : service.servers)
             server.tier = 0;
 
-    const auto place = backend.head->place;
-    scope.at("select").note(place,
-                            "one server gets all clients; when another takes its place, its sessions are closed");
-    if (service.failback && !closes_backups)
-        scope.at("failback")
-            .warn(place,
-                  "when the first server returns, lvsd closes the sessions on the backup, where HAProxy "
-                  "had two writers; without `failback`, all clients stay on the backup");
+    // HAProxy closes no session on a failed server unless it is told to, and none when one backup replaces another.
+    const bool closes_as_haproxy =
+        std::ranges::all_of(backend.servers, &Server::closes_sessions) && (sticks || backend.servers.size() == 2);
+    const std::string text = "one server gets all clients; when another takes its place, its sessions are closed";
+    if (closes_as_haproxy)
+        scope.at("select").note(place, text);
+    else
+        scope.at("select").warn(place, text + ", which HAProxy did not always do");
 }
 
 }  // namespace lvs::import_from::haproxy

@@ -250,11 +250,14 @@ void read_server(const Statement& statement, Proxy& proxy, File& file);
 [[nodiscard]] std::string known_ciphers(const Bind& bind, const File& file, const Scope& scope);
 
 // Drops the inherited check steps unless the section continues the check of `defaults`. Call it before the lines of the
-// section are read. In checks.cpp, like the next two.
+// section are read. In checks.cpp, like the next three.
 void begin_checks(std::span<const Statement> section, Proxy& proxy, const Scope& scope);
 
 // Reads a line about health checks into the proxy. Returns false if it does not know the line.
 [[nodiscard]] bool read_check(const Statement& statement, Proxy& proxy, File& file);
+
+// Returns the text that a step `tcp-check expect` searches for. Absent: it is another step, or no search for plain text.
+[[nodiscard]] std::optional<std::string> expected_text(const Statement& step);
 
 // Returns the checks of a server: one for each distinct connection of the backend's check, and one for its agent.
 // Empty: the server has neither `check` nor an agent.
@@ -280,14 +283,16 @@ void begin_checks(std::span<const Statement> section, Proxy& proxy, const Scope&
 void read_users(std::span<const Statement> section, File& file);
 
 // databases.cpp
-// Returns the backend with the check that lvsd has for its database, if it has one.
+// Returns the backend with its check of Redis translated, and with the role that its HTTP check asks for. A comment
+// offers the check that lvsd has for the database.
 [[nodiscard]] Proxy with_database_check(Proxy backend, const File& file, const Scope& scope);
 
-// Gives a TCP service `select = "one"` if such a backend uses one server at a time. `service` has its servers already.
+// Gives a TCP service `select = "one"` if its backend demands one server for all clients. Otherwise a comment offers
+// that key where it would help. `service` has its servers already.
 void settle_select(const Proxy& backend, const Scope& scope, model::VirtualService& service);
 
-// Turns a TCP check that talks to Redis into a check of the kind redis, with its keys and Sentinels. It leaves other
-// checks alone. In redis.cpp.
+// Splits a dialogue with Redis into checks that lvsd can run. One with a password or with Sentinels becomes a check of
+// the kind redis. It leaves other checks alone. In redis.cpp.
 void translate_redis(Proxy& backend, const File& file, const Scope& scope);
 
 // acl.cpp

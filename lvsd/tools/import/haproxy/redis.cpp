@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Dialogues of `tcp-check` with Redis and its Sentinels. Each step becomes a key of the check `redis`, or gets a LOOK.
+// Dialogues of `tcp-check` with Redis and its Sentinels. They become checks of the kind tcp, which send the same
+// commands. Only the kind redis can read a password from a file or ask Sentinels, but it has commands of its own.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -13,13 +14,12 @@ namespace {
 
 struct RedisDialogue {
     bool is_redis = false;
+    bool pings = false;
     const Statement* login = nullptr;
     std::string user, password;
     std::string role;         // as in lvsd; empty: any
     std::string master_name;  // not empty: it asks a Sentinel
-    std::int64_t min_replicas = 0;
-    bool needs_link = false;
-    std::vector<const Statement*> unknown;
+    std::vector<const Statement*> unknown;  // the steps that the kind redis does not have
 };
 
 bool read_redis_command(const Statement& step, const Words& words, RedisDialogue& dialogue) {
@@ -34,48 +34,18 @@ bool read_redis_command(const Statement& step, const Words& words, RedisDialogue
 
     if (command == "sentinel" && words.size() == 3 && is_among(lower(words[1]), "master get-master-addr-by-name"))
         dialogue.master_name = words[2];
+    dialogue.pings |= command == "ping";
     dialogue.is_redis |= command == "role" || (command == "info" && lower(words.back()) == "replication") ||
                          (command == "ping" && dialogue.login != nullptr);
     return is_among(command, "ping info role quit");
 }
 
-// "connected_slaves:[2-9]" asks for at least 2.
-std::optional<std::int64_t> least_replicas(const std::string& regex) {
-    for (std::int64_t least = 1; least <= 9; ++least)
-        for (const auto* more_digits : {"", "+", "[0-9]*", "\\d*"})
-            if (regex == fmt::format("connected_slaves:[{}-9]{}", least, more_digits)) return least;
-    return std::nullopt;
-}
-
 bool read_redis_expectation(const Statement& step, RedisDialogue& dialogue) {
-    std::size_t at = 2;
-    while (step.peek(at) == "comment" || step.peek(at) == "min-recv")
-        at += 2;
-    const bool is_negated = step.peek(at) == "!";
-    if (is_negated) ++at;
-    const auto &kind = step.peek(at), &text = step.peek(at + 1);
-    const bool ends_there = step.size() == at + 2 || (step.size() == at + 4 && step.peek(at + 2) == "comment");
-    if (!is_among(kind, "string rstring") || !ends_there) return false;
-
+    const auto text = expected_text(step).value_or("");
     dialogue.is_redis |= is_among(text, "+PONG role:master role:slave");
-    if (is_among(text, "role:master role:slave master slave")) {
-        dialogue.role = text.ends_with("master") != is_negated ? "primary" : "replica";
-        return true;
-    }
-    if (is_among(text, is_negated ? "master_link_status:down master_sync_in_progress:1"
-                                  : "master_link_status:up master_sync_in_progress:0")) {
-        if (dialogue.role.empty() && !is_negated) dialogue.role = "replica";  // only a replica has these fields
-        dialogue.needs_link = true;
-        return dialogue.role == "replica";
-    }
-
-    auto least = kind == "rstring" && !is_negated ? least_replicas(text) : std::nullopt;
-    if (is_negated && text == "connected_slaves:0") least = 1;
-    if (least) {
-        dialogue.min_replicas = std::max(dialogue.min_replicas, *least);
-        return true;
-    }
-    return is_among(text, is_negated ? "loading:1" : "+OK OK +PONG PONG loading:0");  // PING fails while it loads
+    if (is_among(text, "role:master master")) dialogue.role = "primary";
+    if (is_among(text, "role:slave slave")) dialogue.role = "replica";
+    return is_among(text, "role:master master role:slave slave +OK OK +PONG PONG");
 }
 
 RedisDialogue read_redis_dialogue(const Proxy& backend) {
@@ -155,7 +125,7 @@ void add_sentinels(Proxy& backend, const File& file, const Scope& scope) {
 
     for (const auto* line : backend.server_rules)
         take_from(*line, 0);
-    backend.check.kind = "redis";
+    backend.check = {.kind = "redis"};
     backend.check.params["role"] = std::string("primary");
     backend.check.params["sentinels"] = Words(addresses.begin(), addresses.end());
     backend.check.params["master_name"] = dialogue.master_name;
@@ -168,36 +138,52 @@ void add_sentinels(Proxy& backend, const File& file, const Scope& scope) {
                    fmt::format("in lvsd, {} of the {} Sentinels must name the primary", majority, addresses.size()));
 }
 
-void add_redis_keys(const RedisDialogue& dialogue, Proxy& backend, const File& file, const Scope& scope) {
+void use_redis_kind(const RedisDialogue& dialogue, Proxy& backend, const File& file, const Scope& scope) {
     auto& params = backend.check.params;
-    const auto place = backend.head->place;
+    backend.check.kind = "redis";
     add_redis_login(dialogue, "", backend, file, scope);
     if (!dialogue.role.empty()) params["role"] = dialogue.role;
+    if (dialogue.role == "replica") params["require_replication"] = false;
 
-    const auto* role = param<std::string>(params, "role");
-    const bool is_primary = role != nullptr && *role == "primary";
-    if (dialogue.min_replicas != 0 && is_primary) params["min_replicas"] = dialogue.min_replicas;
-    if (dialogue.min_replicas != 0 && !is_primary)
-        scope.warn(place, "`connected_slaves` is left out: `min_replicas` needs `role = \"primary\"`");
-    if (is_primary && !params.contains("sentinels"))
-        scope.note(place, "with `sentinels` in the check, a failover loses fewer writes; see the guide databases.md");
-
-    if (dialogue.role == "replica" && !dialogue.needs_link) {
-        params["require_replication"] = false;
-        scope.note(place, "as in HAProxy, a replica without data is up; remove `require_replication` to stop that");
-    }
+    if (!dialogue.pings && backend.check_option != "redis-check")
+        scope.warn(backend.head->place, "the check `redis` also sends PING, which fails while Redis cannot save");
     for (const auto* step : dialogue.unknown)
-        scope.warn(step->place, "this step of `tcp-check` is left out: the check `redis` has no key for it");
+        scope.warn(step->place,
+                   "this step of `tcp-check` is left out; see `min_replicas` and `require_replication` of the check "
+                   "`redis`");
+}
+
+// Redis takes several commands at once. So each `expect` becomes a check that sends all commands before it. The answer
+// to QUIT says nothing about the server.
+void split_dialogue(Proxy& backend) {
+    auto commands = backend.steps;
+    commands.dialogue.clear();
+
+    std::vector<CheckSteps> checks;
+    for (const auto* step : backend.steps.dialogue) {
+        if (lower(step->peek(2)).starts_with("quit")) break;
+        if (step->peek().starts_with("send"))
+            commands.dialogue.push_back(step);
+        else
+            checks.emplace_back(commands).dialogue.push_back(step);
+    }
+    if (checks.empty()) return;
+
+    backend.steps = checks.back();
+    backend.earlier_steps.insert(backend.earlier_steps.end(), checks.begin(), checks.end() - 1);
 }
 
 }  // namespace
 
 void translate_redis(Proxy& backend, const File& file, const Scope& scope) {
-    if (!is_among(backend.check.kind, "tcp redis")) return;
+    if (backend.check.kind != "tcp") return;
     const auto dialogue = read_redis_dialogue(backend);
-    if (dialogue.is_redis) backend.check.kind = "redis";
     add_sentinels(backend, file, scope);
-    if (backend.check.kind == "redis") add_redis_keys(dialogue, backend, file, scope);
+
+    if (backend.check.kind == "redis" || (dialogue.is_redis && dialogue.login != nullptr))
+        use_redis_kind(dialogue, backend, file, scope);
+    else if (dialogue.is_redis)
+        split_dialogue(backend);
 }
 
 }  // namespace lvs::import_from::haproxy

@@ -38,6 +38,29 @@ std::uint32_t stricter_limit(std::uint32_t a, std::uint32_t b) {
     return a == 0 || b == 0 ? a + b : std::min(a, b);
 }
 
+bool has_limits(const Proxy& backend) {
+    return std::ranges::any_of(backend.servers, [](const Server& each) { return each.server.upper_threshold != 0; });
+}
+
+// Returns the tier of each server. Without `option allbackups`, HAProxy uses only the first backup that is up. Without
+// `maxconn`, `balance first` does the same among the other servers.
+std::vector<std::int64_t> tiers_of(const Proxy& backend) {
+    const bool is_ordered = backend.balances_first != nullptr && !has_limits(backend);
+    if (is_ordered) take_from(*backend.balances_first, 0);
+
+    const auto active = std::ranges::count(backend.servers, false, &Server::is_backup);
+    std::int64_t next_active = 0;
+    std::int64_t next_backup = is_ordered ? active : 1;
+
+    std::vector<std::int64_t> tiers;
+    for (const auto& server : backend.servers) {
+        auto& next = server.is_backup ? next_backup : next_active;
+        tiers.push_back(next);
+        if (is_ordered || (server.is_backup && !backend.uses_all_backups)) ++next;
+    }
+    return tiers;
+}
+
 bool is_persistent(const Proxy& backend) {
     return backend.sticks_to_client || backend.scheduler == "mh" || (backend.is_http && !backend.cookie.empty());
 }
@@ -329,7 +352,7 @@ private:
         if (name.empty()) name = file_.draft.name("server_group", backend.name);
 
         model::ServerGroup group{name};
-        if (std::ranges::any_of(backend.servers, [](const Server& each) { return each.server.upper_threshold != 0; }))
+        if (has_limits(backend))
             group.queue_timeout =
                 within_limits(timeout_of(backend, {"queue", "connect"}).value_or(model::ProxySettings{}.queue_timeout));
         if (backend.sticks_to_client)
@@ -358,17 +381,16 @@ private:
         add_route(out_, {std::move(route), std::move(pool)});
     }
 
-    // Without `option allbackups`, HAProxy uses only the first backup that is up.
     std::vector<model::PoolServer> add_servers(const Proxy& backend) {
         std::vector<model::PoolServer> members;
         const bool has_ports = !common(bind_.addresses, [](const Endpoint& each) { return each.port; });
-        int backups = 0;
-        for (const auto& each : backend.servers) {
+        const auto tiers = tiers_of(backend);
+        for (std::size_t index = 0; index < tiers.size(); ++index) {
+            const auto& each = backend.servers[index];
             auto server = each.server;
             server.forward = forward_of(out_);
             if (each.is_disabled) server.weight = Weight::of(0);
-            if (each.is_backup)
-                server.tier = static_cast<std::uint8_t>(backend.uses_all_backups ? 1 : std::min(++backups, 15));
+            server.tier = static_cast<std::uint8_t>(scope_.fit(tiers[index], 0, 15, *each.source));
             if (backend.cookie.empty() || !backend.is_http) server.cookie.clear();
 
             server.follows_port = server.address.port == 0 && has_ports && out_.runs_on(model::Planes::tcp);

@@ -6,15 +6,13 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <map>
-
 #include "checkers/checkers.hpp"
 #include "lvsd/tools/import/import.hpp"
 
 namespace lvs::import_from {
 namespace {
 
-const std::string kOne = "select = \"one\"", kPrimary = "role = \"primary\"", kReplica = "role = \"replica\"";
+const std::string kOne = "\nselect = \"one\"", kPrimary = "role = \"primary\"", kReplica = "role = \"replica\"";
 const std::string kAsksRole = "option tcp-check\ntcp-check send info\\ replication\\r\\n\n";
 const std::string kWantsMaster = kAsksRole + "tcp-check expect string role:master\n";
 
@@ -37,22 +35,23 @@ void expect_keys(const std::string& toml, const std::vector<std::string>& presen
         EXPECT_THAT(toml, testing::Not(testing::HasSubstr(text)));
 }
 
-TEST(HaproxyDatabases, PatroniGetsItsRoles) {
+const std::string kOffersOne = "every server that claims to be the primary gets clients";
+
+TEST(HaproxyDatabases, PatroniGetsItsRolesAndTheSameRequest) {
     for (const std::string check : {"", "\nhttp-check expect status 200", " OPTIONS /master", " HEAD /leader",
                                     "\nhttp-check send meth OPTIONS uri /read-write", " /standby-leader"})
-        expect_keys(database("6432 port 8008 slowstart 5s", "option httpchk" + check), {kOne, kPrimary},
-                    {"LOOK", "method", "failback"});
-    expect_keys(database("5432", "option httpchk\nhttp-check connect port 8008"), {kOne, "path = \"/primary\""});
+        expect_keys(database("6432 port 8008 slowstart 5s", "option httpchk" + check), {kPrimary, kOffersOne, "method"},
+                    {"LOOK", kOne});
+    expect_keys(database("5432", "option httpchk\nhttp-check connect port 8008"), {kPrimary}, {"LOOK", "/primary"});
     for (const std::string path : {"/replica?lag=1MB", "/sync", "/async"})
         expect_keys(database("5432 port 8008", "option httpchk " + path), {kReplica, path}, {"LOOK", kOne});
     expect_keys(database("5432 port 8008", "option httpchk /read-only"), {}, {"LOOK", kOne, "role"});
 }
 
-TEST(HaproxyDatabases, AnUnknownAgentGetsNoRoleButALook) {
-    for (const auto& toml : {database("5432 port 23267", "option httpchk"), database("443 port 8008", "option httpchk"),
+TEST(HaproxyDatabases, AnUnknownAgentGetsNoRole) {
+    for (const auto& toml : {database("5432 port 23267", "option httpchk"), database("8008", "option httpchk"),
                              database("5432 port 8008", "option httpchk /primary\nhttp-check expect status 503")})
-        expect_keys(toml, {"LOOK: if this check tells"}, {kOne, kPrimary, "refuses"});
-    expect_keys(database("8008", "option httpchk"), {}, {"LOOK", kOne, "role"});
+        expect_keys(toml, {}, {"LOOK", kOne, kPrimary, kOffersOne});
 }
 
 TEST(HaproxyDatabases, RedisKeepsItsLogin) {
@@ -60,38 +59,35 @@ TEST(HaproxyDatabases, RedisKeepsItsLogin) {
         return database("6379", "tcp-check send " + login + "\\r\\n\ntcp-check expect string +OK\n" + kWantsMaster);
     };
     const std::string key = "password_file = \"/etc/lvsd/db.password\"";
-    expect_keys(with("AUTH\\ right"), {kOne, kPrimary, key}, {"LOOK", "right"});
+    expect_keys(with("AUTH\\ right\\r\\nPING"), {kPrimary, key}, {"LOOK", "right", kOne});
+    expect_keys(with("AUTH\\ right"), {key, "LOOK: the check `redis` also sends PING"}, {"right"});
     for (const auto* login : {"AUTH\\ hidden", "\"auth hidden\"", "\"auth hidden${X}\"", "AUTH\\ hidden\\r\\nPING"})
         expect_keys(with(login), {key, "LOOK: write the password"}, {"hidden"});
     expect_keys(with("AUTH\\ watcher\\ right"), {key, "user = \"watcher\"", "LOOK: make sure"}, {"right"});
+    expect_keys(with("AUTH\\ right\\r\\nSET\\ a\\ b"), {key, "LOOK: this step"}, {"right"});
 }
 
-TEST(HaproxyDatabases, EachConditionOfRedisIsAKeyOrALook) {
-    const auto expecting = [](const std::string& before, const std::string& text) {
-        return database("6379", before + "tcp-check expect " + text);
+TEST(HaproxyDatabases, EachConditionOfRedisIsACheckOrALook) {
+    const auto expecting = [](const std::string& text) {
+        return database("6379", kWantsMaster + "tcp-check expect " + text);
     };
-    for (const auto& [text, key] :
-         std::map<std::string, std::string>{{"rstring connected_slaves:[1-9]", "min_replicas = 1"},
-                                            {"rstring connected_slaves:[2-9] comment two", "min_replicas = 2"},
-                                            {"! string connected_slaves:0", "min_replicas = 1"},
-                                            {"string loading:0\nbalance first", kOne}})
-        expect_keys(expecting(kWantsMaster, text), {kPrimary, key});
-    for (const auto* text : {"string connected_slaves:2", "! rstring connected_slaves:[1-9]", "string aof_enabled:1",
-                             "string +OK\ntcp-check send SET\\ a\\ b\\r\\n", "string master_link_status:up"})
-        expect_keys(expecting(kWantsMaster, text), {kPrimary, "LOOK: this step"}, {"min_replicas"});
-    for (const auto* text : {"string role:slave", "! string role:master"})
-        expect_keys(expecting(kAsksRole, text), {kReplica, "require_replication = false"}, {"LOOK", kOne});
-    expect_keys(expecting(kAsksRole, "string master_link_status:up"), {kReplica}, {"LOOK", "require_replication"});
-    expect_keys(expecting(kAsksRole, "rstring connected_slaves:[1-9]"), {"LOOK: `connected_slaves`"}, {});
-    expect_keys(expecting("option tcp-check\ntcp-check send PING\\n\n", "string PONG"), {"expect = \"PONG\""},
-                {"LOOK", "redis"});
+    const std::string asks = R"(send = "info replication\u000D\u000A", expect = )";
+
+    for (const auto* text : {"string loading:0", "rstring loading:0 comment two"})
+        expect_keys(expecting(text), {asks + "\"role:master\"", asks + "\"loading:0\""}, {"LOOK", "PING", kOne});
+    for (const auto* text : {"rstring connected_slaves:[1-9]", "! string connected_slaves:0"})
+        expect_keys(expecting(text), {asks + "\"role:master\"", "LOOK: this step"}, {});
+    expect_keys(database("6379", kWantsMaster + "tcp-check send QUIT\\r\\n\ntcp-check expect string +OK"),
+                {"check = {"}, {"LOOK", "QUIT"});
 }
 
 TEST(HaproxyDatabases, ASecondConditionOfAnyCheckIsNotLostSilently) {
     expect_keys(database("80", "option httpchk\nhttp-check expect string a\nhttp-check expect string b"), {"LOOK"}, {});
     expect_keys(database("80", "option tcp-check\ntcp-check connect port 81\ntcp-check connect port 82"),
                 {"port = 81", "port = 82"}, {"LOOK"});
-    expect_keys(database("6379", "tcp-check connect\n" + kWantsMaster + "tcp-check connect port 26379"), {"LOOK"}, {});
+    expect_keys(database("6379", "tcp-check connect\n" + kWantsMaster + "tcp-check connect port 26379"),
+                {"role:master", "port = 26379"});
+    expect_keys(database("80", "option tcp-check\ntcp-check send a"), {"LOOK: unlike HAProxy, lvsd waits"}, {});
 }
 
 TEST(HaproxyDatabases, TheVotesOfSentinelsBecomeOneCheck) {
@@ -104,38 +100,41 @@ TEST(HaproxyDatabases, TheVotesOfSentinelsBecomeOneCheck) {
             for (const int host : {1, 2, 3})
                 backends += fmt::format("server s{0} 10.0.0.{0}:26379 check\n", host);
         }
-        return database("6379", kWantsMaster + rules + backends);
+        return database("6379", "option redis-check\n" + rules + backends);
     };
     for (const auto& toml :
          {voting("ge 2", "SENTINEL master main"), voting("gt 1", "sentinel get-master-addr-by-name main")})
-        expect_keys(toml, {kOne, "master_name = \"main\"", "sentinel_password_file",
+        expect_keys(toml, {kPrimary, "master_name = \"main\"", "sentinel_password_file",
                            R"(sentinels = ["10.0.0.1:26379", "10.0.0.2:26379", "10.0.0.3:26379"])"});
     expect_keys(voting("ge 3", "SENTINEL master main"), {"LOOK: in lvsd, 2 of the 3"}, {"UNSAFE"});
     for (const auto& toml : {voting("ge 2", "PING"), voting("ge 2 } { src 10.0.0.9", "SENTINEL master main")})
         expect_keys(toml, {"UNSAFE"}, {"master_name"});
 }
 
-TEST(HaproxyDatabases, ALoginThatActsDifferentlyGetsALook) {
-    expect_keys(database("3306", "option mysql-check"), {"LOOK: the check `mysql` logs in"}, {});
-    expect_keys(database("3306", "option mysql-check user haproxy"), {});
-    expect_keys(database("5432", "option pgsql-check user primaryuser"), {"LOOK: the check `postgres`"}, {});
-    expect_keys(database("5432", "option pgsql-check user haproxy"), {"needs the database postgres"});
+TEST(HaproxyDatabases, ACheckLogsInOnlyIfHaproxyDid) {
+    expect_keys(database("3306", "option mysql-check"), {"kind = \"tcp\"", "only reads the greeting"});
+    expect_keys(database("3306", "option mysql-check user haproxy"), {"kind = \"mysql\"", "user = \"haproxy\""});
+    expect_keys(database("5432", "option pgsql-check user primaryuser"), {"kind = \"tcp\"", "primaryuser"});
+    expect_keys(database("5432 ssl verify none", "option pgsql-check user a"), {"tls = true"});
 }
 
-TEST(HaproxyDatabases, GaleraHasOneWriter) {
-    expect_keys(database("3306", "balance first"), {kOne, "failback = true"}, {"is left out"});
-    expect_keys(database("3306 maxconn 9", "balance first"), {"LOOK"}, {kOne});
+TEST(HaproxyDatabases, OnlyAFileThatDemandsOneServerGetsSelect) {
     const std::string sticks = "option httpchk\nstick-table type ip size 1\nstick on dst\n";
-    for (const auto* server : {"3306 port 9200", "3306 port 9200 backup"})
-        expect_keys(database(server, sticks + "frontend more\nbind :5001\ndefault_backend db", "backup"), {kOne},
-                    {"LOOK", "tier", "failback"});
-    expect_keys(database("3306 backup", sticks, "no-backup"), {kOne, "tier = 1"});
-    expect_keys(database("3306 on-marked-up shutdown-backup-sessions", "", "backup"), {kOne, "failback = true"});
-    expect_keys(database("3307", "option mysql-check user haproxy", "backup"),
-                {kOne, "failback = true", "LOOK: when the first server returns"}, {"refuses"});
+    const std::string closes = " on-marked-down shutdown-sessions";
+    for (const std::string server : {"3306 port 9200", "3306 port 9200 backup"})
+        expect_keys(database(server + closes, sticks + "frontend more\nbind :5001\ndefault_backend db", "backup"),
+                    {kOne}, {"LOOK", "tier", "failback"});
+    expect_keys(database("3306 backup" + closes, sticks, "no-backup"), {kOne, "tier = 1"});
+    expect_keys(database("3306", sticks), {kOne, "LOOK: one server gets all clients"}, {});
+    expect_keys(database("3306 on-marked-up shutdown-backup-sessions" + closes, "", "backup"),
+                {kOne, "failback = true"});
+
+    for (const auto& toml : {database("3306", "balance first"), database("25", "", "backup"),
+                             database("3306", "option mysql-check user haproxy", "backup")})
+        expect_keys(toml, {"tier = 1"}, {"LOOK", kOne});
     expect_keys(database("3306 port 9200", "option httpchk\nbalance leastconn"), {}, {"LOOK", kOne});
-    expect_keys(database("25", "", "backup"), {"tier = 1"}, {"LOOK", kOne});
-    for (const auto& toml : {database("80", sticks + "mode http"), database("80", "balance first"),
+    for (const auto& toml : {database("80", sticks + "mode http"), database("3306 maxconn 9", "balance first"),
+                             database("5432 port 8008", sticks),
                              database("80 on-marked-up shutdown-backup-sessions", "")})
         expect_keys(toml, {"LOOK"}, {kOne, "UNSAFE"});
 }
