@@ -115,13 +115,13 @@ std::optional<Params> url_in(const Statement& url, const Scope& scope) {
     std::string options;
     bool is_negated = false;
     const Handlers handlers{
-        {"path", [&](const Statement& s) { params.insert_or_assign("path", as_utf8(s.take())); }},
-        {"virtualhost", [&](const Statement& s) { params.insert_or_assign("host", as_utf8(s.take())); }},
+        {"path", [&](const Statement& s) { params.insert_or_assign("path", s.take()); }},
+        {"virtualhost", [&](const Statement& s) { params.insert_or_assign("host", s.take()); }},
         {"status_code", [&](const Statement& s) { add_statuses(s, statuses); }},
         {"regex",
          [&](const Statement& s) {
              if (s.size() == 2)
-                 regex = as_utf8(s.take());
+                 regex = s.take();
              else
                  scope.ignore(s, "expected one pattern, in quotes if it has spaces");
          }},
@@ -186,7 +186,7 @@ private:
                      if (auto url = url_in(s, scope_)) urls_.push_back(std::move(*url));
                  }},
                 {"nb_get_retry", time_handlers(times_, Block::check, scope_).at("retry")},
-                {"virtualhost", [this](const Statement& s) { times_.host = as_utf8(s.take()); }}};
+                {"virtualhost", [this](const Statement& s) { times_.host = s.take(); }}};
     }
 
     Handlers script_handlers() {
@@ -210,7 +210,7 @@ private:
 
     Handlers other_handlers() {
         if (is("smtp"))
-            return {{"helo_name", [this](const Statement& s) { params_.insert_or_assign("helo", as_utf8(s.take())); }},
+            return {{"helo_name", [this](const Statement& s) { params_.insert_or_assign("helo", s.take()); }},
                     {"host", [this](const Statement& s) {
                          auto handlers = connection_handlers(hosts_.emplace_back(), scope_);
                          handlers.merge(time_handlers(times_, Block::check, scope_));
@@ -220,7 +220,7 @@ private:
         if (is("dns"))
             return {{"name",
                      [this](const Statement& s) {
-                         if (!params_.emplace("name", as_utf8(s.take())).second)
+                         if (!params_.emplace("name", s.take()).second)
                              scope_.ignore(s, "the first one counts");
                      }},
                     {"type", [this](const Statement& s) { set_record_type(s); }}};
@@ -285,14 +285,14 @@ private:
     void set_times(model::Check& check, std::optional<Duration> timeout) const {
         check.interval = times_.interval.value_or(std::chrono::seconds(60));
         const auto inherited = is("script") ? check.interval : times_.timeout.value_or(std::chrono::seconds(5));
-        check.timeout = timeout.value_or(std::min<Duration>(inherited, std::chrono::hours(1)));
+        check.timeout = scope_.fit(timeout.value_or(inherited), {}, std::chrono::hours(1), statement_);
         check.rise = 1;
         check.fall = static_cast<std::uint32_t>(times_.retry.value_or(defaults_.retry) + 1);
 
         const auto delay = times_.retry_delay.value_or(defaults_.delay);
         if (check.fall > 1 && delay < check.interval) check.fast_interval = delay;
         if (check.fall > 1 && delay > check.interval)
-            scope_.at("check").note(
+            scope_.at("check").warn(
                 statement_.place,
                 fmt::format("delay_before_retry is {}, but lvsd retries after `interval` at the latest",
                             lvs::to_string(delay)));
@@ -334,7 +334,7 @@ Handlers time_handlers(CheckTimes& times, Block block, const Scope& scope) {
                       {"delay_before_retry",
                        [&, kShortest](const Statement& s) {
                            if (const auto time = seconds_in(s, {}, Duration::max(), scope))
-                               times.retry_delay = std::max(*time, kShortest);
+                               times.retry_delay = scope.fit(*time, kShortest, kDay, s);
                        }},
                       {"retry",
                        [&, is_inner](const Statement& s) {
@@ -351,7 +351,7 @@ Handlers time_handlers(CheckTimes& times, Block block, const Scope& scope) {
     handlers.emplace("connect_timeout", [&](const Statement& s) {
         if (const auto time = timeout_in(s, scope)) times.timeout = time;
     });
-    handlers.emplace("virtualhost", [&](const Statement& s) { times.host = as_utf8(s.take()); });
+    handlers.emplace("virtualhost", [&](const Statement& s) { times.host = s.take(); });
     return handlers;
 }
 

@@ -79,6 +79,8 @@ Imported import_texts(const std::vector<std::pair<Format, SourceFile>>& files, s
         if (found.size() != 1) return fail(std::errc::no_such_file_or_directory, "");
         return std::move(found.front().text);
     };
+    if (!is_utf8(config::print_brief(draft.config, kinds)))
+        draft.warn({}, {}, "a value has bytes that are no UTF-8, which lvsd.toml cannot hold; each has become ?");
     Imported imported{as_utf8(config::print_brief(draft.config, kinds, draft.comments())), draft.remarks()};
     if (draft.is_unsafe()) imported.toml.insert(0, "unsafe_import = true\n");
 

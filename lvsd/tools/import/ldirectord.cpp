@@ -45,7 +45,7 @@ constexpr std::array kApplications = std::to_array<Application>(
 std::string unquoted(std::string_view text) {
     text = trim(text);
     if (text.size() >= 2 && text.front() == '"' && text.back() == '"') text = text.substr(1, text.size() - 2);
-    return as_utf8(text);
+    return std::string(text);
 }
 
 // Splits at blanks and commas outside of double quotes. The quotes stay.

@@ -83,7 +83,8 @@ public:
     // something.
     void leave_out(const Statement& statement, std::string_view why) const;
 
-    // Returns the nearest value within lvsd's limits, with a LOOK if that is another value.
+    // Returns the nearest value within lvsd's limits, with a LOOK if that is another value. No number of the
+    // input is limited or rounded in any other way; tests/unit/tools/import/limits_test.cpp searches for one that is.
     [[nodiscard]] Duration fit(Duration value, Duration least, Duration max, const Statement& source) const;
     [[nodiscard]] std::int64_t fit(std::int64_t value, std::int64_t least, std::int64_t max,
                                    const Statement& source) const;

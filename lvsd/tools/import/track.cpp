@@ -141,7 +141,7 @@ void read_tracked_file(const Statement& statement, Trackers::Known& known, const
     each_statement(block_of(statement, scope), Block::other, handlers, scope);
 }
 
-void use_process(Trackers::Known& known, const std::string& process) {
+void use_process(Trackers::Known& known, const std::string& process, const Scope& scope) {
     auto& tracker = known.tracker;
     const auto command =
         shell_command(Words(known.argv.begin() + (known.argv.front() == "/usr/bin/env" ? 1 : 0), known.argv.end()));
@@ -154,8 +154,8 @@ void use_process(Trackers::Known& known, const std::string& process) {
     tracker.target = process;
     tracker.script.clear();
     tracker.user.clear();
-    tracker.up_delay = std::min<Duration>((tracker.rise - 1) * tracker.interval, std::chrono::hours(1));
-    tracker.down_delay = std::min<Duration>((tracker.fall - 1) * tracker.interval, std::chrono::hours(1));
+    tracker.up_delay = scope.fit((tracker.rise - 1) * tracker.interval, {}, std::chrono::hours(1), *known.definition);
+    tracker.down_delay = scope.fit((tracker.fall - 1) * tracker.interval, {}, std::chrono::hours(1), *known.definition);
 }
 
 }  // namespace
@@ -194,7 +194,7 @@ void Trackers::read_script(const Statement& statement, Known& known, const Scope
     tracker.script = known.argv;
     tracker.timeout = timeout.value_or(tracker.interval);
     tracker.user = known.user.empty() ? globals_.script_user : known.user;
-    if (const auto process = process_of(known.argv); !process.empty()) use_process(known, process);
+    if (const auto process = process_of(known.argv); !process.empty()) use_process(known, process, scope);
 }
 
 void Trackers::define(const Statement& statement) {

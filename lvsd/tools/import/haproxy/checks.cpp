@@ -274,6 +274,18 @@ void settle_request(Params& params, bool speaks_http2) {
     if (std::get<std::string>(params["http"]) == "1.1") params.try_emplace("host", std::string());
 }
 
+// Without `timeout check`, a check may take as long as its interval.
+void settle_check_times(const Server& server, const Proxy& backend, model::Check& check, const Scope& scope) {
+    WrittenTime timeout{check.interval, server.source};
+    const auto written = backend.timeouts.find("check");
+    if (written != backend.timeouts.end() && written->second.value != Duration{}) timeout = written->second;
+
+    check.timeout = scope.fit(timeout.value, std::chrono::milliseconds(1), std::chrono::hours(1), *timeout.source);
+    check.fast_interval = scope.fit(check.fast_interval, {}, check.interval, *server.source);
+    if (server.down_interval.value_or(check.interval) != check.interval)
+        scope.warn(server.source->place, "`downinter` is left out: lvsd checks a server that is down at `interval`");
+}
+
 model::Check check_of(const Server& server, const Proxy& backend, const CheckSteps& steps, bool is_first,
                       const Scope& scope) {
     auto check = server.check;
@@ -289,11 +301,7 @@ model::Check check_of(const Server& server, const Proxy& backend, const CheckSte
     }
     if (check.kind == "tcp") read_dialogue(check.params, steps.dialogue, scope);
 
-    const auto timeout = backend.timeouts.find("check");
-    const bool has_timeout = timeout != backend.timeouts.end() && timeout->second != Duration{};
-    check.timeout = std::clamp<Duration>(has_timeout ? timeout->second : check.interval, std::chrono::milliseconds(1),
-                                         std::chrono::hours(1));
-    check.fast_interval = std::min(check.fast_interval, check.interval);
+    settle_check_times(server, backend, check, scope);
     if (check.kind == "script") return check;
 
     const bool is_like_traffic = !check.port && !check.address;

@@ -123,6 +123,7 @@ struct Server {
     std::string resolvers{};
     Duration agent_interval = std::chrono::seconds(2);
     Duration slow_start{};
+    std::optional<Duration> down_interval{};
     model::ServerTls tls{};
     std::string sni{};
     model::ProxyProtocol proxy_protocol = model::ProxyProtocol::off;
@@ -146,8 +147,15 @@ struct Compression {
     std::uint32_t min_size = 0;  // bytes
 };
 
+// A time as the file has it. Its limits depend on its use.
+struct WrittenTime {
+    Duration value{};  // 0: for ever
+    const Statement* source = nullptr;
+};
+
 struct StickTable {
-    Duration expire{}, request_period{}, connection_period{};
+    WrittenTime expire{};
+    Duration request_period{}, connection_period{};
 };
 
 // A section `defaults`, `frontend`, `backend` or `listen`.
@@ -156,7 +164,7 @@ struct Proxy {
     std::string name{};
     bool is_frontend = false, is_backend = false, is_http = false, is_disabled = false;
     bool is_for_operators = false;  // it has a page of statistics or metrics
-    std::map<std::string, Duration> timeouts{};
+    std::map<std::string, WrittenTime> timeouts{};
     std::vector<Bind> binds{};
 
     std::map<std::string, std::vector<const Statement*>> acls{};
@@ -275,8 +283,8 @@ void begin_checks(std::span<const Statement> section, Proxy& proxy, const Scope&
 // value, if it has one, and moves `at` there.
 [[nodiscard]] bool read_option_tuning(const Statement& statement, std::size_t& at);
 
-// Parses the value of `maxconn`, and limits it to 10 million. 0: there is no limit, or the text is no number.
-[[nodiscard]] std::uint32_t connection_limit(std::string_view text);
+// Takes the value of `maxconn` at word `at`, within the limit of lvsd. 0: there is no limit, or the word is no number.
+[[nodiscard]] std::uint32_t connection_limit(const Statement& statement, std::size_t at, const Scope& scope);
 
 // Adds the users of a section `userlist` to File::users. A user with an unsupported hash is left out with a LOOK. In
 // users.cpp.

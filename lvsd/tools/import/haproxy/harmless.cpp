@@ -46,7 +46,7 @@ void haproxy::skip_harmless_option(const Statement& line, std::size_t& at, const
         is_among(word,
                  "process mss nice tcp-ut ssl-max-ver tls-ticket-keys "
                  "observe error-limit on-error on-marked-up track agent-addr agent-send check-proto max-reuse "
-                 "downinter minconn maxqueue init-addr resolve-prefer resolve-opts");
+                 "minconn maxqueue init-addr resolve-prefer resolve-opts");
     if (!has_value && !is_among(word, "allow-0rtt defer-accept no-ca-names non-stick no-ssl-reuse")) return;
 
     scope.warn(line.place, fmt::format("`{}` of {} is left out", line.take(at), line.text()));

@@ -215,7 +215,7 @@ private:
 
         if (!is_among(name, "client server connect queue tunnel http-request http-keep-alive check tarpit"))
             scope_.leave_out(line, "`stream_timeout` also counts for a connection that one side has closed");
-        proxy_.timeouts[name] = *time;
+        proxy_.timeouts[name] = {*time, &line};
         line.take(1);
         line.take(at);
         return true;
@@ -273,7 +273,7 @@ private:
     void read_table(const Statement& line) {
         for (std::size_t at = 1; at < line.size(); ++at) {
             const auto& word = line.peek(at);
-            if (word == "expire") proxy_.table.expire = parse_time(line.peek(at + 1)).value_or(Duration{});
+            if (word == "expire") proxy_.table.expire = {parse_time(line.peek(at + 1)).value_or(Duration{}), &line};
             for (const auto& [name, period] : {std::pair("http_req_rate(", &proxy_.table.request_period),
                                                {"conn_rate(", &proxy_.table.connection_period}})
                 if (const auto begin = word.find(name); begin != word.npos) {

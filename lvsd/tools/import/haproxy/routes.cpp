@@ -764,7 +764,7 @@ private:
         if (test.kind == Kind::connections) {  // the new connection counts only if it is tracked already
             if (out_.max_client_connections != 0 || test.above < (tracks_.empty() ? 0 : 1)) return false;
             out_.max_client_connections = static_cast<std::uint32_t>(
-                std::clamp<std::int64_t>(test.above + (tracks_.empty() ? 1 : 0), 1, 1'000'000));
+                scope_.fit(test.above + (tracks_.empty() ? 1 : 0), 1, 1'000'000, *rule.source));
         } else {
             const auto limit = limit_of(test, tracks_, frontend_, file_);
             if (!limit || !rules.rate_limit.rate.empty() ||

@@ -100,7 +100,7 @@ bool read_bind_option(const Statement& line, std::size_t& at, Bind& bind, std::s
     } else if (word == "accept-proxy") {
         bind.accepts_proxy = true;
     } else if (word == "maxconn") {
-        bind.max_connections = connection_limit(line.take(++at));
+        bind.max_connections = connection_limit(line, ++at, file.scope);
     } else if (word == "no-alpn") {
         bind.offers_http2 = false;
     } else if (word == "crt") {
@@ -189,26 +189,30 @@ bool read_server_flag(const std::string& word, Server& server) {
     return true;
 }
 
-bool read_server_value(const std::string& word, const std::string& value, Server& server) {
-    const auto number = parse_number(value);
+bool read_server_value(const Statement& line, std::size_t at, Server& server, const Scope& scope) {
+    const auto& word = line.peek(at);
+    const auto& value = line.peek(at + 1);
+    const auto number = parse_integer(value);
     const auto time = parse_time(value);
-    const bool is_small = number && *number <= 65535;
+    const bool is_small = number && *number >= 0 && *number <= 65535;
     const auto small = static_cast<std::uint16_t>(number.value_or(0));
 
     if (word == "weight" && is_small) {
         server.server.weight = Weight::make(small).value();
     } else if (word == "maxconn" && number) {
-        server.server.upper_threshold = static_cast<std::uint32_t>(std::min<std::uint64_t>(*number, 1U << 30U));
+        server.server.upper_threshold = connection_limit(line, at + 1, scope);
     } else if (word == "cookie") {
         server.server.cookie = value;
     } else if (is_among(word, "inter fastinter agent-inter") && time) {
-        const auto interval = std::clamp<Duration>(*time, std::chrono::milliseconds(10), std::chrono::days(1));
+        const auto interval = scope.fit(*time, std::chrono::milliseconds(10), std::chrono::days(1), line);
         if (word == "inter") server.check.interval = interval;
         if (word == "fastinter") server.check.fast_interval = interval;
         if (word == "agent-inter") server.agent_interval = interval;
-    } else if (is_among(word, "rise fall") && is_small) {
+    } else if (word == "downinter" && time) {
+        server.down_interval = time;
+    } else if (is_among(word, "rise fall") && number) {
         auto& count = word == "rise" ? server.check.rise : server.check.fall;
-        count = std::clamp<std::uint32_t>(small, 1, 1000);
+        count = static_cast<std::uint32_t>(scope.fit(*number, 1, 1000, line));
     } else if (word == "port" && is_small) {
         server.check.port = small;
     } else if (word == "agent-port" && is_small) {
@@ -222,7 +226,7 @@ bool read_server_value(const std::string& word, const std::string& value, Server
     } else if (word == "resolvers") {
         server.resolvers = value;
     } else if (word == "slowstart" && time) {
-        server.slow_start = std::min<Duration>(*time, std::chrono::hours(1));
+        server.slow_start = scope.fit(*time, {}, std::chrono::hours(1), line);
     } else {
         return (word == "resolve-prefer" && value == "ipv4") || (is_among(word, "maxqueue minconn") && value == "0") ||
                (word == "init-addr" && value.find_first_of(".:") == value.npos);
@@ -369,7 +373,7 @@ void read_server(const Statement& line, Proxy& proxy, File& file) {
         if (read_server_flag(line.peek(at), server) || read_server_tls(line, at, server, file) ||
             read_option_tuning(line, at)) {
             line.take(word);
-        } else if (read_server_value(line.peek(at), line.peek(at + 1), server)) {
+        } else if (read_server_value(line, at, server, file.scope)) {
             line.take(word);
             line.take(++at);
         } else {

@@ -21,18 +21,6 @@ using std::chrono::seconds;
 
 constexpr std::array kOwnStatuses{400, 403, 404, 408, 413, 429, 502, 503, 504};
 
-// The first of these timeouts that the proxy has. HAProxy takes 0 for none.
-std::optional<Duration> timeout_of(const Proxy& proxy, std::initializer_list<const char*> names) {
-    for (const auto* name : names)
-        if (const auto found = proxy.timeouts.find(name); found != proxy.timeouts.end() && found->second != Duration{})
-            return found->second;
-    return std::nullopt;
-}
-
-Duration within_limits(std::optional<Duration> time) {
-    return std::clamp<Duration>(time.value_or(days(1)), seconds(1), days(1));
-}
-
 // 0 is no limit.
 std::uint32_t stricter_limit(std::uint32_t a, std::uint32_t b) {
     return a == 0 || b == 0 ? a + b : std::min(a, b);
@@ -177,6 +165,41 @@ private:
         scope_.unsafe(proxy.head->place, fmt::format("{}: {}", proxy.head->text(), text));
     }
 
+    // Returns the first of these timeouts that the proxy has, within the limits of lvsd. HAProxy takes 0 for none.
+    std::optional<Duration> timeout_of(const Proxy& proxy, std::initializer_list<const char*> names,
+                                       Duration max = days(1)) const {
+        for (const auto* name : names) {
+            const auto found = proxy.timeouts.find(name);
+            if (found != proxy.timeouts.end() && found->second.value != Duration{})
+                return scope_.fit(found->second.value, seconds(1), max, *found->second.source);
+        }
+        return std::nullopt;
+    }
+
+    Duration queue_timeout_of(const Proxy& backend) const {
+        return timeout_of(backend, {"queue", "connect"}).value_or(model::ProxySettings{}.queue_timeout);
+    }
+
+    // Returns how long a stream to the backend may be silent. Duration::max() stands for no limit.
+    Duration stream_timeout_of(const Proxy& backend) const {
+        constexpr auto kNever = Duration::max();
+        if (const auto tunnel = timeout_of(backend, {"tunnel"}, kNever)) return *tunnel;
+        return std::min(timeout_of(frontend_, {"client"}, kNever).value_or(kNever),
+                        timeout_of(backend, {"server"}, kNever).value_or(kNever));
+    }
+
+    // lvsd counts persistence in whole seconds.
+    Duration persistence_of(const Proxy& backend) const {
+        const auto& [time, source] = backend.table.expire;
+        if (time == Duration{}) {
+            scope_.note(backend.head->place, "lvsd forgets the server of a client after 31 days without a connection");
+            return days(31);
+        }
+
+        const Duration whole = std::chrono::ceil<seconds>(scope_.fit(time, seconds(1), days(31), *source));
+        return scope_.fit(time, whole, whole, *source);
+    }
+
     void make_tcp(const std::vector<Outcome>& outcomes) {
         if (outcomes.size() > 1)
             unsafe(frontend_,
@@ -237,10 +260,8 @@ private:
             scope_.note(bind_.source->place,
                         "lvsd offers HTTP/2, as HAProxy does since 2.8; `http2 = false` stops that");
 
-        proxy.header_timeout =
-            within_limits(timeout_of(frontend_, {"http-request", "client"}).value_or(proxy.header_timeout));
-        proxy.idle_timeout = within_limits(
-            timeout_of(frontend_, {"http-keep-alive", "http-request", "client"}).value_or(model::kHttpIdleTimeout));
+        proxy.header_timeout = timeout_of(frontend_, {"http-request", "client"}).value_or(proxy.header_timeout);
+        proxy.idle_timeout = timeout_of(frontend_, {"http-keep-alive", "http-request", "client"});
         if (proxy.idle_timeout == model::kHttpIdleTimeout) proxy.idle_timeout.reset();
 
         add_pages(frontend_.error_files, {}, proxy.rules);
@@ -259,7 +280,7 @@ private:
                 if (monitored_servers(route.action) == 0)
                     route.action = model::ToPool{.sticky_cookie = backend->cookie};
                 route.settings = {speaks_http2(*backend) ? model::ServerProtocol::http2 : model::ServerProtocol::http1,
-                                  within_limits(timeout_of(*backend, {"server"})), 0, backend->hash_by,
+                                  timeout_of(*backend, {"server"}).value_or(days(1)), 0, backend->hash_by,
                                   tls_of(*backend)};
                 add_compression(backend->compression, route);
             }
@@ -352,12 +373,8 @@ private:
         if (name.empty()) name = file_.draft.name("server_group", backend.name);
 
         model::ServerGroup group{name};
-        if (has_limits(backend))
-            group.queue_timeout =
-                within_limits(timeout_of(backend, {"queue", "connect"}).value_or(model::ProxySettings{}.queue_timeout));
-        if (backend.sticks_to_client)
-            group.persistence = std::chrono::ceil<seconds>(std::clamp<Duration>(
-                backend.table.expire == Duration{} ? days(31) : backend.table.expire, seconds(1), days(31)));
+        if (has_limits(backend)) group.queue_timeout = queue_timeout_of(backend);
+        if (backend.sticks_to_client) group.persistence = persistence_of(backend);
         return group;
     }
 
@@ -468,10 +485,8 @@ private:
         Duration connect{}, queue{}, stream{};
         for (const auto* backend : backends_) {
             connect = std::max(connect, timeout_of(*backend, {"connect"}).value_or(proxy.connect_timeout));
-            queue = std::max(queue, timeout_of(*backend, {"queue", "connect"}).value_or(proxy.queue_timeout));
-            const auto either = std::min(timeout_of(frontend_, {"client"}).value_or(days(2)),
-                                         timeout_of(*backend, {"server"}).value_or(days(2)));
-            stream = std::max(stream, timeout_of(*backend, {"tunnel"}).value_or(either));
+            if (has_limits(*backend)) queue = std::max(queue, queue_timeout_of(*backend));
+            stream = std::max(stream, stream_timeout_of(*backend));
             proxy.transparent |= backend->is_transparent;
 
             for (const auto& server : backend->servers) {
@@ -493,10 +508,13 @@ private:
             scope_.note({}, "each address of a host name is a server");
 
         if (backends_.empty()) return;
-        proxy.connect_timeout = within_limits(connect);
-        proxy.stream_timeout = stream > days(1) ? Duration{} : within_limits(stream);
-        if (std::ranges::any_of(out_.servers, [](const auto& each) { return each.upper_threshold != 0; }))
-            proxy.queue_timeout = within_limits(queue);
+        proxy.connect_timeout = connect;
+        if (queue != Duration{}) proxy.queue_timeout = queue;
+
+        // To wait for ever cuts off no client that HAProxy served.
+        proxy.stream_timeout = stream > days(1) ? Duration{} : stream;
+        if (stream > days(1) && stream != Duration::max())
+            scope_.note({}, fmt::format("a silent stream stays open beyond HAProxy's {}", lvs::to_string(stream)));
     }
 
     const Proxy& frontend_;

@@ -90,7 +90,7 @@ bool read_process_limit(const Statement& line, File& file) {
         return static_cast<std::uint32_t>(file.scope.fit(value, least, max, line));
     };
     if (word == "maxconn")
-        file.proxy.max_connections = connection_limit(line.peek());
+        file.proxy.max_connections = connection_limit(line, 1, file.scope);
     else if (word == "tune.bufsize")
         file.proxy.max_header_size = fit(number - kReserve, 1024, 65536);
     else if (word == "tune.http.maxhdr")
@@ -130,8 +130,9 @@ bool read_switched_tuning(const Statement& line, Proxy& proxy, const File& file)
 
 }  // namespace
 
-std::uint32_t connection_limit(std::string_view text) {
-    return static_cast<std::uint32_t>(std::min<std::uint64_t>(parse_number(text).value_or(0), 10'000'000));
+std::uint32_t connection_limit(const Statement& line, std::size_t at, const Scope& scope) {
+    const auto limit = parse_integer(line.take(at)).value_or(0);
+    return static_cast<std::uint32_t>(scope.fit(limit, 0, 10'000'000, line));
 }
 
 bool read_tuning(const Statement& line, File& file) {
@@ -160,7 +161,7 @@ bool read_proxy_tuning(const Statement& line, Proxy& proxy, File& file) {
     if (word == "log")
         proxy.has_log |= read_log(line, file);
     else if (word == "maxconn" && number)
-        proxy.max_connections = connection_limit(line.peek());
+        proxy.max_connections = connection_limit(line, 1, file.scope);
     else if (word == "retries" && number)
         proxy.retries = static_cast<std::uint32_t>(file.scope.fit(*number, 0, 100, line));
     else if (word != "retry-on" || line.peek() != "conn-failure" || line.size() != 2)
