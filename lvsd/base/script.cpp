@@ -57,6 +57,14 @@ std::string locate_program(std::string_view name, const ReadScript& read) {
     return "";
 }
 
+std::string program_of(const std::vector<std::string>& argv, const ReadScript& read) {
+    return argv.size() > 1 && argv[0] == "/usr/bin/env" ? locate_program(argv[1], read) : argv[0];
+}
+
+bool is_shell_command(const std::vector<std::string>& argv) {
+    return argv.size() > 2 && is_listed(last_name(argv[0]), "sh bash") && argv[1] == "-c";
+}
+
 std::string why_it_cannot_start(std::string_view text, const ReadScript& read) {
     if (text.starts_with("\177ELF")) return "";
     const auto line = text.substr(0, text.find('\n'));
@@ -74,6 +82,32 @@ bool is_open_list(std::string_view line) {
     if (line.contains('#') || (!line.ends_with("\",") && !line.ends_with("',"))) return false;
     const char first = line[line.find_first_not_of(" \t")];
     return first == '"' || first == '\'' || first == '[' || line.contains("([");
+}
+
+// Returns the words of a command, without keywords of the shell and without the text of a message.
+std::vector<std::string_view> acting_words(std::string_view command) {
+    auto words = split_words(command, kPunctuation);
+    std::erase_if(words, [](auto word) { return is_listed(word, "then else do local export readonly"); });
+
+    const auto is_message = [](auto word) {
+        return is_listed(last_name(word), "echo printf print logger") || word == "log";
+    };
+    if (!command.contains("xargs") && !command.contains("sudo"))
+        words.erase(std::ranges::find_if(words, is_message), words.end());
+    return words;
+}
+
+// Returns the last name of a path, without the characters that make it a pattern, as in "[k]eepalived".
+std::string plain_name(std::string_view word) {
+    std::string name(last_name(word));
+    std::erase_if(name, [](char c) { return c == '[' || c == ']' || c == '^' || c == '$'; });
+    return name;
+}
+
+bool means_haproxy(std::string_view word) {
+    if (word.contains("/run/haproxy") || word.contains("/lib/haproxy/")) return true;
+    if (word.starts_with("/etc/haproxy") || word.starts_with("/var/log/")) return false;
+    return is_listed(plain_name(word), "haproxy haproxy.service haproxy.pid haproxy.sock");
 }
 
 class ScriptReader {
@@ -109,14 +143,19 @@ public:
         read_text(path, *text);
     }
 
+    // Reads the command, its script, and the scripts that these name.
+    void read_all(const std::vector<std::string>& argv, const std::string& program) {
+        read_text("", is_shell_command(argv) ? argv[2] : fmt::format("{}", fmt::join(argv, " ")));
+        if (last_name(program) != "keepalived") read_file(program, true);
+    }
+
     std::vector<ScriptFault> faults;
+    std::optional<std::string> use_of_haproxy;
 
 private:
     [[nodiscard]] bool means_keepalived(std::string_view word) const {
         if (variables_.contains(word.substr(word.starts_with('$') ? 1 : 0))) return true;
-        std::string name(last_name(word));
-        std::erase_if(name,
-                      [](char c) { return c == '[' || c == ']' || c == '^' || c == '$'; });  // a pattern has these
+        const auto name = plain_name(word);
         if (name == "keepalived") return !word.contains('/') || word.contains("bin/") || word.contains(".d/");
         return is_listed(name, "keepalive keepalived.service keepalived.pid vrrp.pid PPID") ||
                name.starts_with("keepalived@");
@@ -142,14 +181,11 @@ private:
     }
 
     void read_command(const std::string& path, std::size_t number, std::string_view command) {
-        auto words = split_words(command, kPunctuation);
-        std::erase_if(words, [](auto word) { return is_listed(word, "then else do local export readonly"); });
-        const auto is_message = [](auto word) {
-            return is_listed(last_name(word), "echo printf print logger") || word == "log";
-        };
-        if (!command.contains("xargs") && !command.contains("sudo"))
-            words.erase(std::ranges::find_if(words, is_message), words.end());
+        const auto subject = path.empty() ? std::string("the command") : fmt::format("{}:{}: this line", path, number);
+        for (const auto piped : split_commands(command, "|"))
+            if (!use_of_haproxy && std::ranges::any_of(acting_words(piped), means_haproxy)) use_of_haproxy = subject;
 
+        const auto words = acting_words(command);
         const bool takes_pattern = command.contains("pkill ") || command.contains("pgrep ");
         const auto is_target = [this, takes_pattern](std::string_view word) {
             const bool is_beginning = word.starts_with("keep") && std::string_view("keepalived").starts_with(word);
@@ -158,8 +194,6 @@ private:
         if (std::ranges::any_of(words, is_target)) {
             if (command.contains(std::string(words[0]) + "=")) variables_.emplace(words[0]);
             const auto remedy = remedy_for(words);
-            const auto subject =
-                path.empty() ? std::string("the command") : fmt::format("{}:{}: this line", path, number);
             if (!remedy.empty() && faults.size() < kMaxScriptFaults)
                 faults.push_back({ScriptFault::Kind::needs_keepalived, fmt::format("{} {}", subject, remedy)});
             if (!remedy.empty()) return;
@@ -180,10 +214,6 @@ private:
     std::set<std::string> seen_;
     std::set<std::string, std::less<>> variables_;  // their values name keepalived
 };
-
-bool is_shell_command(const std::vector<std::string>& argv) {
-    return argv.size() > 2 && is_listed(last_name(argv[0]), "sh bash") && argv[1] == "-c";
-}
 
 // True for a keyword of sh(1), and for the assignment of a variable.
 bool precedes_program(const std::string& word) {
@@ -332,16 +362,23 @@ std::vector<ScriptFault> script_faults(const std::vector<std::string>& argv, con
     if (argv.empty()) return {};
 
     ScriptReader reader(read);
-    const auto program = argv.size() > 1 && argv[0] == "/usr/bin/env" ? locate_program(argv[1], read) : argv[0];
+    const auto program = program_of(argv, read);
     if (const auto text = read(program)) {
         if (const auto why = why_it_cannot_start(*text, read); !why.empty())
             reader.faults.push_back({ScriptFault::Kind::cannot_start,
                                      fmt::format("{}:1: the script cannot start, because {}", program, why)});
     }
 
-    reader.read_text("", is_shell_command(argv) ? argv[2] : fmt::format("{}", fmt::join(argv, " ")));
-    if (last_name(program) != "keepalived") reader.read_file(program, true);
+    reader.read_all(argv, program);
     return reader.faults;
+}
+
+std::optional<std::string> use_of_haproxy(const std::vector<std::string>& argv, const ReadScript& read) {
+    if (argv.empty()) return std::nullopt;
+
+    ScriptReader reader(read);
+    reader.read_all(argv, program_of(argv, read));
+    return reader.use_of_haproxy;
 }
 
 std::vector<std::string> wrapped_programs(const std::vector<std::string>& argv) {

@@ -26,6 +26,10 @@ struct ScriptFault {
 // it finds none. A missing or unreadable program is no fault here.
 [[nodiscard]] std::vector<ScriptFault> script_faults(const std::vector<std::string>& argv, const ReadScript& read);
 
+// Returns the first command that names HAProxy's process, unit or socket, as the subject of a sentence: "PATH:LINE:
+// this line", or "the command". It reads the same files as script_faults(). Absent: there is no such command.
+[[nodiscard]] std::optional<std::string> use_of_haproxy(const std::vector<std::string>& argv, const ReadScript& read);
+
 // The absolute paths of the programs that `sh -c` or keepalived-notify starts for this command.
 // The list is empty for any other command.
 [[nodiscard]] std::vector<std::string> wrapped_programs(const std::vector<std::string>& argv);

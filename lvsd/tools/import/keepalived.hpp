@@ -106,8 +106,8 @@ inline constexpr std::size_t kMaxAddresses = 4096;  // per service
 // in the account.
 [[nodiscard]] std::string user_in(const Statement& statement, std::size_t at);
 
-// Adds a LOOK if keepalived would not run the program on this machine, or if its text needs keepalived.
-// An empty `user` is the global one.
+// Adds a LOOK if keepalived would not run the program on this machine, or if its text needs keepalived or a
+// HAProxy that the import replaces. An empty `user` is the global one.
 void warn_if_disabled(const Words& argv, const std::string& user, Place place, const Globals& globals,
                       const Scope& scope);
 

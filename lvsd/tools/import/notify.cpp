@@ -96,6 +96,9 @@ void warn_if_disabled(const Words& argv, const std::string& user, Place place, c
                        ? text + ". It has never run: keepalived 2.2 can count that as a success, and lvsd does not"
                        : text);
 
+    if (const auto use = use_of_haproxy(argv, host.read_script); use && host.replaces_haproxy)
+        scope.warn(place, *use + " needs HAProxy, which no longer runs; remove it, or use lvsctl");
+
     if (runs_as == "root" && state == ProgramState::writable) {
         const auto text = fmt::format(
             "lvsd will not run {} as root, because other users than root can change it; fix that or remove it",

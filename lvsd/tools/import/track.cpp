@@ -79,6 +79,8 @@ void read_process(const Statement& statement, Trackers::Known& known, const Scop
                  return;
              }
              tracker.target = s.take();
+             if (tracker.target == "keepalived")
+                 known.remarks.emplace_back(true, "keepalived no longer runs, so this tracker fails; remove it");
              if (tracker.target.find('/') != std::string::npos)
                  scope.warn(
                      s.place,
@@ -254,7 +256,8 @@ bool Trackers::leaves_out(const Use& use, const Scope& scope) const {
     auto& known = *use.known;
     const auto command = shell_command(known.argv);
     const bool is_process = known.tracker.kind == TrackerKind::process && known.tracker.target == "haproxy";
-    if (!globals_.options->replaces_haproxy || (!is_process && !command.contains("haproxy"))) return false;
+    const bool is_script = command.contains("haproxy") || use_of_haproxy(known.argv, globals_.options->read_script);
+    if (!globals_.options->replaces_haproxy || (!is_process && !is_script)) return false;
 
     known.names[false] = known.tracker.name;
     const auto text =
