@@ -209,6 +209,11 @@ def test_two_backends_have_each_others_server_as_their_backup(pair):
             wait_for(lambda: servers(to) == [{of_a}, {of_b}], 30, f"{to} uses {of_a} and {of_b}")
 
 
+def test_a_monitor_beside_the_statistics_answers(pair):
+    pair.start("frontend operators\nbind :80\nstats enable\nstats uri /stats\nmonitor-uri /up")
+    assert pair.same(lambda to: pair.ask(80, "/up", to=to).status) == 200
+
+
 def test_limits(pair):
     gate = threading.Event()
     heads = pair.serve(2000, gate)

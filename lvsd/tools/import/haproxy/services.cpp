@@ -119,10 +119,12 @@ public:
         for (const auto& each : outcomes)
             if (each.backend != nullptr && !each.backend->servers.empty()) backends_.insert(each.backend);
 
-        const auto answers = [](const Outcome& each) {
-            return each.backend == nullptr && fixed_status(each.route.action) != 503;
+        // Beside a page of statistics, only a monitor is worth a service. Other answers guard that page, or lead to it.
+        const auto answers = [this](const Outcome& each) {
+            const auto status = fixed_status(each.route.action);
+            return each.backend == nullptr && (frontend_.is_for_operators ? status == 200 : status != 503);
         };
-        if (backends_.empty() && (frontend_.is_for_operators || std::ranges::none_of(outcomes, answers))) {
+        if (backends_.empty() && std::ranges::none_of(outcomes, answers)) {
             scope_.note(bind_.source->place, fmt::format("`{}` has no servers, and is left out", frontend_.name));
             if (is_below_wildcard(bind_, file_))
                 unsafe(frontend_, "it is left out, so its clients reach the service on all addresses");
