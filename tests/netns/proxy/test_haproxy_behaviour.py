@@ -18,6 +18,7 @@ import pytest
 from labkit.director import Director
 from labkit.waiting import wait_for
 from netns import _mirror as mirror
+from netns._tls import self_signed
 from netns.proxy.test_from_haproxy import CLIENTS, HAPROXY, LVSD, NETWORK, OFFICE, Site
 
 BOTH = (HAPROXY, LVSD)
@@ -415,6 +416,17 @@ def test_the_default_port_of_a_scheme_is_no_part_of_the_host(pair):
     assert pair.same(
         lambda to: [pair.ask(80, target, "a.org:80", to=to).status for target in ("http://a.org:80/", "/")]
     ) == [403, 200]
+
+
+def test_servers_are_verified_as_the_global_section_says(pair):
+    self_signed(pair.folder / "other.pem", "DNS:other.example.net")
+    server = "server s 192.0.2.11:6443 ssl"
+    pair.start(
+        f"listen any\nbind :80\n{server} check\nlisten strict\nbind :81\n{server} verify required ca-file other.pem",
+        "ssl-server-verify none",
+    )
+    pair.wait_status(200, 80)
+    assert pair.same(lambda to: pair.ask(81, to=to)["server"]) is None
 
 
 def test_a_file_of_tls_that_lvsd_refuses_needs_a_review(pair):

@@ -22,7 +22,7 @@ bool may_protect_in_haproxy(const Statement& statement) {
         "cache program http-errors log-forward fcgi-app crt-store acme "
         // the process; each use of a variable has its own remark
         "log log-tag node description maxconn nbthread timeout mailer email-alert setenv presetenv set-dumpable "
-        "zero-warning nosplice noepoll thread-groups max-keep-alive-queue ssl-server-verify ssl-default-bind-curves "
+        "zero-warning nosplice noepoll thread-groups max-keep-alive-queue ssl-default-bind-curves "
         "ssl-load-extra-files ssl-load-extra-del-ext";
     static const std::map<std::string, std::string_view, std::less<>> second_words{
         {"option",

@@ -67,6 +67,8 @@ void read_global(const Statement& statement, File& file) {
         file.crt_base = statement.take();
     } else if (word == "ca-base") {
         file.ca_base = statement.take();
+    } else if (word == "ssl-server-verify" && is_among(statement.peek(), "none required")) {
+        file.server_verify = statement.take() == "none" ? model::Verify::none : model::Verify::full;
     } else if (word == "ssl-default-bind-ciphers") {
         file.tls.ciphers = statement.take();
     } else if (word == "ssl-default-bind-options" || word == "ssl-default-server-options") {
@@ -376,6 +378,7 @@ void read_proxy(std::span<const Statement> lines, std::map<std::string, Proxy>& 
         proxy = defaults[""];
     if (head.peek(2) == "from" && proxy.head == nullptr)
         file.scope.unsafe(head.place, fmt::format("this file lacks the defaults `{}`", head.peek(3)));
+    if (proxy.head == nullptr) proxy.default_server.tls.verify = file.server_verify;
     proxy.acls.clear();  // the ACLs of `defaults` count only there
     begin_checks(lines, proxy, file.scope);
 
