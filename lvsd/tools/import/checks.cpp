@@ -117,6 +117,7 @@ std::optional<Params> url_in(const Statement& url, const Scope& scope) {
     const Handlers handlers{
         {"path", [&](const Statement& s) { params.insert_or_assign("path", s.take()); }},
         {"virtualhost", [&](const Statement& s) { params.insert_or_assign("host", s.take()); }},
+        {"sni_name", [&](const Statement& s) { params.insert_or_assign("server_name", s.take()); }},
         {"status_code", [&](const Statement& s) { add_statuses(s, statuses); }},
         {"regex",
          [&](const Statement& s) {
@@ -184,6 +185,13 @@ private:
         return {{"url",
                  [this](const Statement& s) {
                      if (auto url = url_in(s, scope_)) urls_.push_back(std::move(*url));
+                 }},
+                {"sni_name",
+                 [this](const Statement& s) {
+                     if (is("https"))
+                         params_.insert_or_assign("server_name", s.take());
+                     else
+                         scope_.ignore(s, "HTTP_GET has no TLS");
                  }},
                 {"nb_get_retry", time_handlers(times_, Block::check, scope_).at("retry")},
                 {"virtualhost", [this](const Statement& s) { times_.host = s.take(); }}};

@@ -166,5 +166,14 @@ TEST(ImportCheck, OtherKinds) {
     EXPECT_THAT(complaints(import(checked("BFD_CHECK {\nname x\n}"))), HasSubstr("BFD_CHECK has no counterpart"));
 }
 
+TEST(ImportService, SniNameIsTheServerNameOfTheCheck) {
+    const auto imported = test::import(
+        "virtual_server 192.0.2.1 443 {\nprotocol TCP\nreal_server 10.0.0.1 443 {\nSSL_GET {\nenable_sni\n"
+        "sni_name a.example.org\nvirtualhost b.example.org\nurl {\npath /\n}\n}\n}\n}\n");
+    EXPECT_THAT(imported.toml, testing::HasSubstr("server_name = \"a.example.org\""));
+    EXPECT_THAT(imported.toml, testing::HasSubstr("host = \"b.example.org\""));
+    EXPECT_FALSE(imported.needs_review());
+}
+
 }  // namespace
 }  // namespace lvs::import_from
