@@ -24,6 +24,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <span>
 #include <string>
 #include <string_view>
@@ -67,10 +68,10 @@ struct Options {
     // keepalived disables scripts that it cannot run on its machine. Without these functions, all can run.
     std::function<ProgramState(const std::string& program)> program_state = {};  // a path, or a name in PATH
     std::function<bool(const std::string& name)> has_user = {};
-    std::function<bool(const IpAddress& address)> has_address = {};
+    // The addresses of this machine, and the interfaces that have them. Empty: they are unknown.
+    std::multimap<IpAddress, std::string> addresses = {};
     std::string directory = {};     // the working directory, for relative paths in haproxy.cfg
     bool replaces_haproxy = false;  // so keepalived's trackers of that process are left out
-    std::function<std::vector<std::string>(const IpAddress& address)> interfaces_with = {};
     ReadScript read_script = [](const std::string&) { return std::optional<std::string>(); };
     // These need OpenSSL or libcrypt. Without them all ciphers and files are valid, and plain passwords are lost.
     std::function<bool(const std::string& list)> has_cipher = {};

@@ -247,13 +247,18 @@ void settle_password(Instance& out) {
 
 void warn_of_foreign_source(const Instance& of, const Options& host) {
     const auto source = of.router.source4 ? of.router.source4 : of.router.source6;
-    if (of.multicast_source != nullptr && source && host.has_address && !host.has_address(*source))
+    if (!source || host.addresses.empty()) return;
+
+    Words owners;
+    for (const auto& [address, interface] : host.addresses)
+        if (address == *source) owners.push_back(interface);
+
+    if (of.multicast_source != nullptr && owners.empty())
         of.scope.warn(of.multicast_source->place,
                       fmt::format("this machine does not have {}: keepalived sends from it all the same, and lvsd "
                                   "waits for it; remove the source address",
                                   to_string(*source)));
 
-    const auto owners = source && host.interfaces_with ? host.interfaces_with(*source) : Words();
     if (!owners.empty() && std::ranges::count(owners, of.router.interface) == 0)
         of.scope.at("interface")
             .warn(of.statement.place, fmt::format("the source {0} is on {1}, and lvsd waits for it on {2}; on all "

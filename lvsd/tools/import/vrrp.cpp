@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <ranges>
 #include <set>
 
 #include "lvsd/tools/import/instance.hpp"
@@ -33,6 +34,16 @@ using Uses = std::vector<Trackers::Use>;
 // Under lvsd, no address, route or tracker names the device for the virtual MAC address.
 bool is_vmac(const Instance& of, const std::string& device) {
     return of.router.virtual_mac && device == (of.vmac_name.empty() ? fmt::format("vrrp.{}", *of.vrid) : of.vmac_name);
+}
+
+// 2000::/3
+bool is_global_unicast(const IpAddress& address) {
+    return address.is_v6() && (address.bytes()[0] & 0xe0U) == 0x20;
+}
+
+// fc00::/7
+bool is_unique_local(const IpAddress& address) {
+    return address.is_v6() && (address.bytes()[0] & 0xfeU) == 0xfc;
 }
 
 void settle_address(const Instance& of, Entry<VirtualAddress>& entry) {
@@ -90,6 +101,7 @@ public:
         for (auto& instance : instances_)
             finish(instance);
         trackers_.note_unused();
+        warn_of_lost_source();
     }
 
 private:
@@ -188,6 +200,28 @@ private:
                 else
                     out.router.excluded.push_back(address);
             }
+    }
+
+    // lvsd deprecates an IPv6 VIP, and keepalived only one of /128. As a source, the kernel prefers a unique local
+    // address to a deprecated one (RFC 6724, rule 3).
+    void warn_of_lost_source() const {
+        auto own = globals_.options->addresses;
+        for (const auto& instance : instances_)
+            for (const auto* list : {&instance.listed, &instance.excluded})
+                for (const auto& entry : *list)
+                    own.erase(entry.value.address);
+
+        const auto has = [&own](auto is_wanted) { return std::ranges::any_of(own | std::views::keys, is_wanted); };
+        if (has(is_global_unicast) || !has(is_unique_local)) return;
+
+        for (const auto& instance : instances_)
+            for (const auto* list : {&instance.listed, &instance.excluded})
+                for (const auto& entry : *list)
+                    if (is_global_unicast(entry.value.address) && entry.value.length < 128)
+                        instance.scope.at("addresses")
+                            .warn(entry.line->place,
+                                  "lvsd deprecates this address, so this machine will connect from its unique local "
+                                  "one; give it a global IPv6 address of its own, or add a route with `src`");
     }
 
     // The excluded addresses of the other family get a second router that tracks the first.

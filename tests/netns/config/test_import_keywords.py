@@ -478,3 +478,29 @@ def test_strict_mode_with_a_password_elects_one_master(make_cluster):
     )
     wait_for(lambda: "V has discarded adverts" in director.screen(), 20, "status names the adverts")
     assert "systemctl start lvsd" not in director.screen()
+
+
+@pytest.mark.parametrize(
+    "own, length, changes", [(["fd00::2"], 64, True), (["fd00::2"], 128, False), (["fd00::2", "2001:db8::2"], 64, False)]
+)
+def test_a_look_says_if_the_host_loses_its_ipv6_source(make_cluster, own, length, changes):
+    node = make_cluster(topology.one_armed(directors=1, servers=0, clients=0))["d1"]
+    node.run(["ip", "-6", "address", "flush", "scope", "global"])
+    for address in own:
+        node.run(["ip", "address", "add", f"{address}/64", "dev", "eth0", "nodad"])
+    node.run(["ip", "-6", "route", "replace", "default", "dev", "eth0"])
+
+    def source_as_master() -> str:
+        wait_for(lambda: "2001:db8::10" in node.addresses(), 30, "d1 is master")
+        return node.run(["ip", "route", "get", "2a00::1"]).stdout.partition(" src ")[2].split()[0]
+
+    instance = "interface eth0\nvirtual_router_id 51\nadvert_int 0.1\n"
+    keepalived = Keepalived(node, f"vrrp_instance V {{\n{instance}virtual_ipaddress {{\n2001:db8::10/{length}\n}}\n}}\n")
+    keepalived.start()
+    before = source_as_master()
+    imported = node.run(["lvsctl", "import", keepalived.config], check=False)
+    keepalived.stop()
+
+    Director(node, imported.stdout).start()
+    assert (before != "fd00::2" and source_as_master() == "fd00::2") == changes
+    assert ("lvsd deprecates this address" in imported.stderr) == changes

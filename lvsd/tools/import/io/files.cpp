@@ -76,26 +76,22 @@ bool has_user(const std::string& name) {
     return ::getpwnam(name.c_str()) != nullptr;
 }
 
-std::vector<std::string> interfaces_with(const IpAddress& address) {
+std::multimap<IpAddress, std::string> own_addresses() {
     ifaddrs* list = nullptr;
     if (::getifaddrs(&list) != 0) return {};
 
-    const auto family = address.is_v4() ? AF_INET : AF_INET6;
-    const auto at = address.is_v4() ? offsetof(sockaddr_in, sin_addr) : offsetof(sockaddr_in6, sin6_addr);
-    std::vector<std::string> names;
+    std::multimap<IpAddress, std::string> addresses;
     for (const auto* each = list; each != nullptr; each = each->ifa_next) {
-        if (each->ifa_addr == nullptr || each->ifa_addr->sa_family != family) continue;
-        const auto* bytes = reinterpret_cast<const std::uint8_t*>(each->ifa_addr) + at;
+        const auto family = each->ifa_addr != nullptr ? each->ifa_addr->sa_family : AF_UNSPEC;
+        if (family != AF_INET && family != AF_INET6) continue;
+
+        const auto at = family == AF_INET ? offsetof(sockaddr_in, sin_addr) : offsetof(sockaddr_in6, sin6_addr);
+        const std::span bytes(reinterpret_cast<const std::uint8_t*>(each->ifa_addr) + at, family == AF_INET ? 4U : 16U);
         const std::string label = each->ifa_name;
-        if (std::equal(address.bytes().begin(), address.bytes().end(), bytes))
-            names.push_back(label.substr(0, label.find(':')));
+        addresses.emplace(IpAddress::from_bytes(bytes), label.substr(0, label.find(':')));
     }
     ::freeifaddrs(list);
-    return names;
-}
-
-bool has_address(const IpAddress& address) {
-    return !interfaces_with(address).empty();
+    return addresses;
 }
 
 std::string hash_password(const std::string& password) {
@@ -136,8 +132,7 @@ Result<Imported> import_files(const std::vector<std::string>& paths, std::span<c
                               std::string host) {
     std::error_code ignored;
     Options options{std::move(host), read_matching, program_state,
-                    has_user,        has_address,   std::filesystem::current_path(ignored)};
-    options.interfaces_with = interfaces_with;
+                    has_user,        own_addresses(), std::filesystem::current_path(ignored)};
     options.read_script = read_script;
     options.has_cipher = [](const std::string& list) { return proxy::cipher_fault(list).empty(); };
     options.tls_faults = tls_faults;
