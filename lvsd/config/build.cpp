@@ -181,7 +181,8 @@ private:
         if (entry == nullptr) return draft;
 
         const auto* table = std::get_if<Table>(&entry->value.data);
-        if (table == nullptr || find(*table, "address") != nullptr || find(*table, "srv") != nullptr) {
+        const auto has = [table](std::string_view key) { return find(*table, key) != nullptr; };
+        if (table == nullptr || has("address") || has("srv") || has("family")) {
             report_.add(
                 entry->value.place,
                 fmt::format("`added_servers` {}, expected {}", table ? "has an address" : "is " + show(entry->value),
@@ -196,6 +197,10 @@ private:
         const auto fields = read_object(&draft.server, model::server_members(), server, name, report_);
         settle(draft.server.tunnel);
         draft.keys = plane_keys(model::server_members(), fields);
+        const auto* family = fields.get<std::string>("family");
+        if (family != nullptr && draft.address_known && (*family == "ipv6") != draft.server.address.address.is_v6())
+            report_.add(fields.place_of("family"), "`family` is only for a server with a host name; remove it");
+
         draft.checks = checks_.read(fields, name);
         return draft;
     }
@@ -286,10 +291,19 @@ private:
         return text != nullptr && parse_host_name(*text) ? text : nullptr;
     }
 
+    // Returns the address that stands for a host name until it is looked up: 0.0.0.0 or ::, by the server's `family`.
+    static IpAddress placeholder_for(const Value& server, const ServiceDraft& service) {
+        const auto* table = std::get_if<Table>(&server.data);
+        const auto* entry = table != nullptr ? find(*table, "family") : nullptr;
+        const auto* family = entry != nullptr ? std::get_if<std::string>(&entry->value.data) : nullptr;
+        const bool is_v6 = family != nullptr ? *family == "ipv6" : service.service.family == Family::ipv6;
+        return is_v6 ? *IpAddress::parse("::") : IpAddress();
+    }
+
     // Reads a server that has a host name, with 0.0.0.0 or :: in place of the name.
     std::optional<ServerDraft> read_named(const Value& value, const std::string& text, const ServiceDraft& service) {
         const auto host = *parse_host_name(text);
-        const auto nowhere = service.service.family == Family::ipv4 ? IpAddress() : *IpAddress::parse("::");
+        const auto nowhere = placeholder_for(value, service);
         const auto address = host.port ? to_string(Endpoint{nowhere, *host.port}) : to_string(nowhere);
 
         Value numeric = value;
@@ -318,7 +332,7 @@ private:
             }
 
         entry.key = "address";
-        entry.value.data = std::string(service.service.family == Family::ipv4 ? "0.0.0.0:1" : "[::]:1");
+        entry.value.data = to_string(Endpoint{placeholder_for(value, service), 1});
         auto draft = read_server(value, service);
         auto& server = draft.value().server;
         server.host = std::get<std::string>(*name);

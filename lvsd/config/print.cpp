@@ -267,6 +267,13 @@ std::map<std::string, const ServerGroup*> groups_of(const VirtualService& servic
     return out;
 }
 
+// Returns the value of a server's `family`. Empty: it has no host name, or the family of the service.
+std::string own_family(const VirtualService& service, const RealServer& server) {
+    const auto family = server.address.address.family();
+    if (server.host.empty() || family == service.family) return {};
+    return family == Family::ipv4 ? R"("ipv4")" : R"("ipv6")";
+}
+
 class Printer {
 public:
     Printer(std::span<const KindSpec> kinds, Style style, std::span<const Comment> comments)
@@ -486,6 +493,7 @@ private:
             each_shared(
                 name, model::server_members(), &server, &defaults,
                 [&](std::string_view key) {
+                    if (key == "family") return own_family(service, server);
                     return key == "checks" && !shared ? checks_of(server.checks, key) : std::string();
                 },
                 [&](std::string_view object, std::string_view key, std::string_view text) {
@@ -682,6 +690,7 @@ private:
             if (key == "address" && is_brief() && server.address.port == 0 && server.host.empty())
                 return toml_text_of(server.address.address);
             if (key == (server.is_srv ? "srv" : "address")) return toml_text(written_address(server));
+            if (key == "family") return own_family(service, server);
             return key.starts_with("check") && checks != nullptr ? checks_of(*checks, key, overrides) : "";
         };
 

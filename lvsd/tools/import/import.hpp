@@ -72,6 +72,8 @@ struct Options {
     std::multimap<IpAddress, std::string> addresses = {};
     std::string directory = {};     // the working directory, for relative paths in haproxy.cfg
     bool replaces_haproxy = false;  // so keepalived's trackers of that process are left out
+    // Whether a host name has an address of this family. Without the function every name has one.
+    std::function<bool(const std::string& host, Family family)> resolves = {};
     ReadScript read_script = [](const std::string&) { return std::optional<std::string>(); };
     // These need OpenSSL or libcrypt. Without them all ciphers and files are valid, and plain passwords are lost.
     std::function<bool(const std::string& list)> has_cipher = {};

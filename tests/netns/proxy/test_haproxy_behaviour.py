@@ -215,6 +215,27 @@ def test_a_monitor_beside_the_statistics_answers(pair):
     assert pair.same(lambda to: pair.ask(80, "/up", to=to).status) == 200
 
 
+def test_an_ipv6_client_reaches_a_server_whose_name_has_only_ipv4(pair):
+    hosts = pair.folder / "hosts"
+    hosts.write_text("192.0.2.11 app.example.org\n")
+    with_hosts = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', hosts]
+    file = pair.folder / "haproxy.cfg"
+    file.write_text(
+        DEFAULTS
+        + "".join(
+            f"listen {mode}\nmode {mode}\nbind [::1]:{port}\nserver s app.example.org:8080 check\n"
+            for mode, port in (("http", 80), ("tcp", 81))
+        )
+    )
+
+    d1, d2 = pair.cluster["d1"], pair.cluster["d2"]
+    d2.start("haproxy", [*with_hosts, "haproxy", "-db", "-f", file])
+    Director(d1, d1.run([*with_hosts, "lvsctl", "import", file]).stdout).start(hosts=hosts.read_text())
+    for node in (d2, d1):
+        for port in (80, 81):
+            wait_for(lambda: mirror.ask(mirror.connect(node, "::1", port))["server"] == "s1", 30, f"{node.name} serves")
+
+
 def test_limits(pair):
     gate = threading.Event()
     heads = pair.serve(2000, gate)

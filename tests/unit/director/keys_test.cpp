@@ -44,7 +44,7 @@ const std::set<std::string> kOfSituations{
     "announce.hold_down",    "service.added_servers",  "server.name_servers",
     "service.name_servers",  "service.may_drain"};
 // These cannot change alone: they name other sections, or need other servers.
-const std::set<std::string> kNotAlone{"route.group", "server.srv", "service.family", "service.groups"};
+const std::set<std::string> kNotAlone{"route.group", "server.family", "server.srv", "service.family", "service.groups"};
 
 const std::string kWithNat = "[service_defaults]\nforward = 'nat'\n";
 

@@ -400,6 +400,19 @@ private:
         add_route(out_, {std::move(route), std::move(pool)});
     }
 
+    // HAProxy takes an address of either family for a host name, and lvsd looks up one family. That of the service
+    // needs no key, but many names have only IPv4.
+    bool needs_ipv6_lookup(const Server& server) const {
+        if (out_.family != Family::ipv6) return false;
+
+        const auto& resolves = file_.options.resolves;
+        if (!resolves || resolves(server.server.host, Family::ipv6)) return true;
+        if (resolves(server.server.host, Family::ipv4)) return false;
+
+        scope_.warn(server.source->place, "if this name has only IPv4 addresses, add `family = \"ipv4\"` to its server");
+        return true;
+    }
+
     std::vector<model::PoolServer> add_servers(const Proxy& backend) {
         std::vector<model::PoolServer> members;
         const bool has_ports = !common(bind_.addresses, [](const Endpoint& each) { return each.port; });
@@ -416,7 +429,7 @@ private:
             if (server.address.port == 0 && has_ports && !server.follows_port)
                 unsafe(backend, "a server of a route of lvsd has one port");
             if (server.address.port == 0) server.address.port = bind_.addresses.front().port;
-            if (!server.host.empty() && out_.family == Family::ipv6) server.address.address = *IpAddress::parse("::");
+            if (!server.host.empty() && needs_ipv6_lookup(each)) server.address.address = *IpAddress::parse("::");
 
             const auto is_same = [&server](const auto& host, const Endpoint& at) {
                 return host == server.host && at == server.address;

@@ -4,6 +4,7 @@
 #include <crypt.h>
 #include <glob.h>
 #include <ifaddrs.h>
+#include <netdb.h>
 #include <netinet/in.h>
 #include <pwd.h>
 #include <sys/stat.h>
@@ -94,6 +95,16 @@ std::multimap<IpAddress, std::string> own_addresses() {
     return addresses;
 }
 
+bool resolves(const std::string& host, Family family) {
+    addrinfo wanted{};
+    wanted.ai_family = family == Family::ipv4 ? AF_INET : AF_INET6;
+    addrinfo* found = nullptr;
+    if (::getaddrinfo(host.c_str(), nullptr, &wanted, &found) != 0) return false;
+
+    ::freeaddrinfo(found);
+    return true;
+}
+
 std::string hash_password(const std::string& password) {
     const char* salt = ::crypt_gensalt("$6$", 0, nullptr, 0);
     const char* hash = salt != nullptr ? ::crypt(password.c_str(), salt) : nullptr;
@@ -133,6 +144,7 @@ Result<Imported> import_files(const std::vector<std::string>& paths, std::span<c
     std::error_code ignored;
     Options options{std::move(host), read_matching, program_state,
                     has_user,        own_addresses(), std::filesystem::current_path(ignored)};
+    options.resolves = resolves;
     options.read_script = read_script;
     options.has_cipher = [](const std::string& list) { return proxy::cipher_fault(list).empty(); };
     options.tls_faults = tls_faults;
