@@ -10,7 +10,7 @@ lvs_library(lvs_checkers health.cpp schedule.cpp reason.cpp probe.cpp kinds.cpp 
     kinds/udp.cpp kinds/icmp.cpp kinds/icmp_message.cpp kinds/dns.cpp kinds/dns_message.cpp kinds/smtp.cpp
     kinds/dialog.cpp kinds/dialog_messages.cpp kinds/dialog_kinds.cpp kinds/agent.cpp kinds/agent_reply.cpp
     kinds/script.cpp kinds/file.cpp kinds/host.cpp kinds/database.cpp kinds/redis.cpp kinds/sentinel.cpp
-    http/patroni.cpp sql/sql.cpp sql/mysql.cpp sql/postgres.cpp sql/session.cpp
+    http/patroni.cpp sql/sql.cpp sql/gtid.cpp sql/mysql.cpp sql/postgres.cpp sql/session.cpp
     tls/tls.cpp tls/starttls.cpp tls/tls_sessions.cpp tls/handshake.cpp tls/digests.cpp
     watch.cpp wire.cpp wire_spec.cpp)
 target_link_libraries(lvs_checkers PUBLIC lvs_model lvs_regex lvs_runner lvs_http lvs_tls PRIVATE Boost::json resolv)

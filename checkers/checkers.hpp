@@ -40,6 +40,7 @@
 #include "lvsd/base/schema.hpp"
 #include "lvsd/config/model/finding.hpp"
 #include "lvsd/config/model/model.hpp"
+#include "lvsd/config/model/position.hpp"
 
 namespace lvs::checkers {
 
@@ -48,6 +49,7 @@ namespace lvs::checkers {
 using model::CheckId;
 using model::Finding;
 using model::Health;
+using model::Position;
 using model::ReportedRole;
 using model::RoleSource;
 using model::ServerCondition;
@@ -107,6 +109,7 @@ struct Verdict {
     Advice advice = Advice::none;
     // A run that fails with an obstacle got no answer. A run that passes with one got its answer in another way.
     Finding finding{};
+    std::optional<Position> position{};  // only from a check that asks a database for its role, if the server tells it
     std::optional<Endpoint> named_primary = std::nullopt;  // the answer of a Voter
     bool counts_as_up = false;                             // only if unchecked: the check becomes up all the same
 
@@ -290,7 +293,7 @@ private:
 // failure. A success of a server that is up resets `standby` to down.
 [[nodiscard]] Advice settled_advice(const Verdict& verdict, const HealthCounter& health, HealthCounter& standby);
 
-// The result of a check over all its runs: the health, and the weight, advice and finding that count.
+// The result of a check over all its runs: the health, and the weight, advice, finding and position that count.
 class Assessment {
 public:
     // Begins with the initial state of `spec`. With Transport::local, `rise` and `fall` of the health are 1.
@@ -302,7 +305,7 @@ public:
 
     [[nodiscard]] const HealthCounter& health() const { return health_; }
 
-    // The last verdict, with the weight, advice and finding that count. Before the first run it is unchecked, with the
+    // The last verdict, with the weight, advice, finding and position that count. Before the first run it is unchecked, with the
     // reason "not checked yet".
     [[nodiscard]] const Verdict& last() const { return last_; }
 

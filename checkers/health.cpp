@@ -79,6 +79,7 @@ bool Assessment::on_verdict(Verdict verdict) {
         verdict.weight_percent = last_.weight_percent;
         verdict.advice = last_.advice;
         verdict.finding = last_.finding;
+        verdict.position = last_.position;
     } else {
         present_.on_result(verdict.finding.condition != ServerCondition::gone);
         if (verdict.outcome == Outcome::failed && is_obstacle(verdict.finding.condition))
@@ -109,6 +110,8 @@ void Assessment::count(Verdict& verdict) {
     if (passed || has_failed || verdict.finding.role != ReportedRole::unknown) {
         answer_ = verdict.finding;
         was_denied_ = !passed;
+    } else {
+        verdict.position = last_.position;
     }
 }
 
@@ -119,6 +122,7 @@ void Assessment::hold(Verdict& verdict) {
     verdict.advice = last_.advice;
     verdict.finding.role = answer_.role;
     verdict.finding.source = answer_.source;
+    verdict.position = last_.position;
 }
 
 ServerCondition Assessment::settled_condition(const Verdict& verdict) const {

@@ -24,6 +24,12 @@ struct Rules : CommonRules {
     static bool validate(Outcome outcome) { return outcome <= Outcome::unchecked; }
     static bool validate(const Transition& transition) { return is_valid_reason(transition.reason); }
     static bool validate(const Status& status) { return is_valid_reason(status.reason); }
+    static bool validate(const model::MysqlPosition& position) {
+        return position.executed.size() <= model::kMaxGtidRanges;
+    }
+    static bool validate(const model::MariadbPosition& position) {
+        return position.logged.size() + position.applied.size() <= model::kMaxGtidRanges;
+    }
     static bool validate(runner::CommandEnd::How how) { return how <= runner::CommandEnd::How::lost; }
     static bool validate(const runner::CommandEnd& end) {
         return std::max(end.output.size(), end.errors.size()) <= runner::CommandEnd::kMaxTail;

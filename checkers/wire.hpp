@@ -38,6 +38,7 @@ struct Transition {
     std::string reason;
     bool is_assumed = false;  // `state` is the configured start state, not a result; never sent in a message
     Finding finding{};
+    std::optional<Position> position{};  // a new position alone causes no transition
     friend bool operator==(const Transition&, const Transition&) = default;
 };
 
@@ -59,6 +60,7 @@ struct Status {
     std::string reason;
     Finding finding{};
     bool is_refused = false;  // Watch::is_refused()
+    std::optional<Position> position{};
     friend bool operator==(const Status&, const Status&) = default;
 };
 
@@ -75,8 +77,10 @@ struct CheckInfo {
 namespace lvs::checkers::wire {
 
 inline constexpr std::uint32_t kMaxChecks = 1'000'000;
-// So many checks, changes or statuses fit into one report, and a worker takes them without holding up its runs.
+// A worker takes so many checks without holding up its runs.
 inline constexpr std::size_t kMaxEntries = 250;
+// So many changes or statuses fit into one report, also with the largest positions.
+inline constexpr std::size_t kMaxReported = 64;
 inline constexpr std::size_t kMaxAsks = 1024;    // in one message
 inline constexpr std::size_t kMaxSockets = 250;  // in one message; the kernel takes 253
 

@@ -82,10 +82,10 @@ constexpr std::array kHttpKeys{
                          "/replica, and otherwise none"},
     KeySpec{.key = "cluster_manager",
             .type = ValueType::boolean,
-            .doc = "With a role: whether the answer comes from the program that elects the primary. Its word can bring "
-                   "back a deposed primary.",
-            .example = "true",
-            .otherwise = "true if the body is that of Patroni; with another method than GET, if the path is"},
+            .doc = "With a role: whether lvsd believes the answer, as that of the program that elects the primary. Its "
+                   "word then brings back a deposed primary. Write `false` for an agent that knows only its own server.",
+            .example = "false",
+            .otherwise = "true"},
     kWatchKey,
 };
 
@@ -97,8 +97,8 @@ struct HttpPlan final : Plan {
     std::string body;
     std::optional<Regex> body_regex;
     Role role = Role::any;
-    std::optional<bool> asks_manager;  // absent: the answer decides
-    bool names_target = true;          // the header Host has the address of the server
+    bool asks_manager = true;
+    bool names_target = true;  // the header Host has the address of the server
     [[nodiscard]] bool wants_body() const { return !body.empty() || body_regex; }
     [[nodiscard]] bool reads_body() const { return wants_body() || (role != Role::any && request.method == "GET"); }
     [[nodiscard]] std::unique_ptr<Probe> start(const Endpoint& target, std::uint64_t seed) const override;
@@ -170,12 +170,11 @@ private:
     }
 
     [[nodiscard]] Verdict evaluate_role(Verdict verdict) const {
-        const auto answer = read_patroni(exchange_.body());
-        const auto patroni = answer.value_or(PatroniStatus{});
+        const auto patroni = read_patroni(exchange_.body()).value_or(PatroniStatus{});
         const bool passes = verdict.outcome == Outcome::ok;
         auto& finding = verdict.finding;
 
-        if (plan_.asks_manager.value_or(answer.has_value())) finding.source = RoleSource::manager;
+        if (plan_.asks_manager) finding.source = RoleSource::manager;
         if (!passes && plan_.role == Role::primary) finding.role = ReportedRole::not_primary;
         if (patroni.is_stopped) return failed_despite(verdict, "Patroni says that PostgreSQL does not run");
 
@@ -315,8 +314,6 @@ Result<void> read_request(const Params& params, HttpPlan& plan) {
 
 Result<void> read_expectations(const Params& params, HttpPlan& plan) {
     plan.role = model::wanted_role("http", params);
-    // Agents that know only their own server use these paths, too. Only the answer to GET tells them from Patroni.
-    if (!plan.reads_body() && model::role_of_patroni_path(plan.request.path) != Role::any) plan.asks_manager = true;
     if (const auto* asks = param<bool>(params, "cluster_manager")) {
         if (plan.role == Role::any) return fail(std::errc::invalid_argument, "cluster_manager needs role");
         plan.asks_manager = *asks;

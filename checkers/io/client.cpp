@@ -485,6 +485,8 @@ void WorkerClient::on_change(std::size_t worker, Transition change) {
 }
 
 void WorkerClient::take_change(Slot& slot, Transition change) {
+    // A position is soon out of date, so the slot does not store it.
+    auto position = std::exchange(change.position, std::nullopt);
     auto& info = slot.info;
     if (info.last.is_assumed || !is_same_result(change, info.last)) {
         if (info.history.size() == kHistory) info.history.erase(info.history.begin());
@@ -495,6 +497,7 @@ void WorkerClient::take_change(Slot& slot, Transition change) {
     info.last = change;
     save_result(slot);
 
+    change.position = std::move(position);
     const auto users = slot.users;  // a callback may call configure()
     for (const auto id : users) {
         change.id = id;
@@ -513,7 +516,8 @@ void WorkerClient::confirm(Slot& slot, const Status& status) {
                        .latency = status.latency,
                        .at = status.at,
                        .reason = status.reason,
-                       .finding = status.finding});
+                       .finding = status.finding,
+                       .position = status.position});
 }
 
 void WorkerClient::on_status(std::size_t worker, Status status) {

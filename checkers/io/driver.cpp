@@ -518,7 +518,8 @@ Transition Driver::transition(CheckId id) const {
             .latency = check->latency,
             .at = check->ended,
             .reason = check->result.last().reason,
-            .finding = check->result.last().finding};
+            .finding = check->result.last().finding,
+            .position = check->result.last().position};
 }
 
 std::optional<Status> Driver::take_status(CheckId id) {
@@ -541,7 +542,8 @@ std::optional<Status> Driver::take_status(CheckId id) {
                   .failures = check->failures,
                   .reason = check->result.last().reason,
                   .finding = check->result.last().finding,
-                  .is_refused = check->idle && check->idle->watch.is_refused()};
+                  .is_refused = check->idle && check->idle->watch.is_refused(),
+                  .position = check->result.last().position};
 }
 
 }  // namespace lvs::checkers

@@ -162,7 +162,7 @@ void Checker::send_pending() {
 bool Checker::send_changes() {
     wire::Changes report;
     auto end = changes_.begin();
-    for (; end != changes_.end() && report.transitions.size() < wire::kMaxEntries; ++end)
+    for (; end != changes_.end() && report.transitions.size() < wire::kMaxReported; ++end)
         report.transitions.push_back(end->second);
 
     if (!send(std::move(report))) return false;
@@ -175,7 +175,7 @@ bool Checker::send_urgent() {
     wire::Statuses report;
     for (const auto id : std::exchange(urgent_, {})) {
         if (auto status = driver_.take_status(id)) report.statuses.push_back(*std::move(status));
-        if (report.statuses.size() < wire::kMaxEntries) continue;
+        if (report.statuses.size() < wire::kMaxReported) continue;
 
         if (!send(report)) return false;
         report.statuses.clear();
@@ -186,7 +186,7 @@ bool Checker::send_urgent() {
 // If a status cannot be sent, the check's next status replaces it.
 bool Checker::send_statuses() {
     wire::Statuses report;
-    for (; statuses_due_ > 0 && report.statuses.size() < wire::kMaxEntries; --statuses_due_) {
+    for (; statuses_due_ > 0 && report.statuses.size() < wire::kMaxReported; --statuses_due_) {
         if (next_status_ >= driver_.slots()) next_status_ = 0;
         if (auto status = driver_.take_status(CheckId{next_status_++})) report.statuses.push_back(*std::move(status));
     }

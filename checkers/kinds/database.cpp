@@ -46,6 +46,7 @@ Verdict role_verdict(bool is_primary, Role wanted, bool is_exclusive) {
 Verdict failed_despite(const Verdict& verdict, std::string why, ServerCondition condition) {
     auto out = Verdict::bad(std::move(why));
     out.finding = {condition, verdict.finding.role, verdict.finding.source};
+    out.position = verdict.position;
     return out;
 }
 
@@ -56,8 +57,12 @@ Verdict passed_despite(Verdict passed, const Verdict& obstacle) {
 }
 
 Verdict ReplicaRules::apply(Verdict verdict, bool replicates, std::optional<std::uint64_t> lag) const {
-    if (must_replicate && !replicates)
-        return failed_despite(verdict, "is a replica, but does not replicate", ServerCondition::not_replicating);
+    if (must_replicate && !replicates) {
+        const bool can_serve = may_be_last_resort && (!max_lag || verdict.position);
+        return failed_despite(verdict, "is a replica, but does not replicate",
+                              can_serve ? ServerCondition::not_replicating : ServerCondition::unfit);
+    }
+
     if (!max_lag) return verdict;
     if (!lag) return failed_despite(verdict, "is a replica, but does not know its lag", ServerCondition::lagging);
     if (*lag <= static_cast<std::uint64_t>(*max_lag / std::chrono::seconds(1))) return verdict;
@@ -69,6 +74,7 @@ Result<ReplicaRules> replica_rules_in(const Params& params) {
     ReplicaRules rules;
     if (role_in(params) == Role::replica) {
         rules.must_replicate = value_or<bool>(params, "require_replication", true);
+        rules.may_be_last_resort = !params.contains("require_replication");
         if (const auto* lag = param<Duration>(params, "max_lag")) rules.max_lag = *lag;
     } else if (auto unused = refuse_keys(params, {"max_lag", "require_replication"}, "needs role = \"replica\"");
                !unused) {

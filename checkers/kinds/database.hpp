@@ -50,7 +50,7 @@ struct Account {
 // the advice `standby`. `is_exclusive`: only one server can be the primary.
 [[nodiscard]] Verdict role_verdict(bool is_primary, Role wanted, bool is_exclusive = true);
 
-// Returns a failed verdict with this reason and condition, and with the role that `verdict` has found.
+// Returns a failed verdict with this reason and condition, and with the role and the position that `verdict` has found.
 [[nodiscard]] Verdict failed_despite(const Verdict& verdict, std::string why,
                                      ServerCondition condition = ServerCondition::unfit);
 
@@ -68,20 +68,22 @@ inline constexpr KeySpec kRequireReplicationKey{
     .key = "require_replication",
     .type = ValueType::boolean,
     .doc =
-        "With `role = \"replica\"`: whether a replica that gets no changes from a primary is down. With `false` it "
-        "serves old data, also while the primary is away.",
+        "With `role = \"replica\"`: whether a replica that gets no changes from a primary is refused. With `false` it "
+        "serves its old data like any other replica.",
     .example = "false",
-    .otherwise = "true"};
+    .otherwise = "it is down, but serves while no replica is up, and within `max_lag`"};
 
 // The demands of the keys `require_replication` and `max_lag` on a replica.
 struct ReplicaRules {
     bool must_replicate = false;
+    bool may_be_last_resort = true;  // a replica that does not replicate may serve while no other one can
     std::optional<Duration> max_lag{};
 
     [[nodiscard]] bool is_empty() const { return !must_replicate && !max_lag; }
 
     // Returns `verdict`, which has passed the server as a replica, or a failure if the server breaks a rule.
-    // `lag` is in seconds. It is absent if the server does not know it, which breaks `max_lag`.
+    // `lag` is in seconds. It is absent if the server does not know it, which breaks `max_lag`. But if a replica that
+    // does not replicate has a position, the engine measures its lag.
     [[nodiscard]] Verdict apply(Verdict verdict, bool replicates, std::optional<std::uint64_t> lag) const;
 };
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// redis: AUTH if there is an account, PING, and ROLE if a role is wanted. Source: "Redis serialization protocol".
+// redis: AUTH if there is an account, PING, and INFO and ROLE if a role is wanted. Source: "Redis serialization protocol".
 #include "checkers/kinds/redis.hpp"
 
 #include <fmt/core.h>
@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "checkers/reason.hpp"
+#include "lvsd/base/hash.hpp"
 
 namespace lvs::checkers {
 
@@ -31,6 +32,38 @@ struct RedisPlan final : Plan {
     [[nodiscard]] std::unique_ptr<Probe> start(const Endpoint& target, std::uint64_t seed) const override;
 };
 
+// The fields of an answer to INFO that the check needs.
+class RedisInfo {
+public:
+    // Takes one line, such as "run_id:3f7a". It ignores other fields.
+    void read(std::string_view line) {
+        const auto name = line.substr(0, line.find(':'));
+        const auto value = line.substr(std::min(name.size() + 1, line.size()));
+
+        if (name == "run_id") position_.run_id = hash_of(value);
+        if (name == "master_replid") position_.replid = hash_of(value);
+        if (name == "master_repl_offset") position_.offset = parse_number(value).value_or(0);
+        if (name == "master_replid2") position_.replid2 = hash_of(value);
+        if (name == "second_repl_offset") position_.second_offset = parse_number(value).value_or(0);
+        if (name.starts_with("db") && value.starts_with("keys=")) position_.has_keys = true;
+        if (name == "master_last_io_seconds_ago") seconds_of_silence_ = parse_number(value);
+    }
+
+    [[nodiscard]] std::optional<Position> position() const {
+        if (position_.run_id == 0 || position_.replid == 0) return std::nullopt;
+        return position_;
+    }
+
+    [[nodiscard]] bool is_empty() const { return position() && !position_.has_keys; }
+
+    // Returns the time since the master of a replica has sent anything.
+    [[nodiscard]] std::optional<std::uint64_t> seconds_of_silence() const { return seconds_of_silence_; }
+
+private:
+    model::RedisPosition position_;
+    std::optional<std::uint64_t> seconds_of_silence_;
+};
+
 // A master answers ROLE with "master", its offset and the list of its replicas. A replica answers with "slave", the
 // address and port of its master, the state of the link and its offset.
 class RedisProbe final : public RedisConversation {
@@ -39,14 +72,17 @@ public:
         : RedisConversation(plan.account, "PING\r\n", "+PONG", "QUIT\r\n"), plan_(plan) {}
 
 private:
-    enum class Stage : std::uint8_t { ping, role, replicas, port, link, lag };
+    enum class Stage : std::uint8_t { ping, info_size, info, role, replicas, port, link };
 
     void on_line(const std::string& line) override {
-        constexpr std::string_view kLag = "master_last_io_seconds_ago:";
         if (stage_ == Stage::ping) {
             on_pong(line);
+        } else if (stage_ == Stage::info_size) {
+            on_info_size(line);
+        } else if (stage_ == Stage::info) {
+            on_info(line);
         } else if (line.starts_with('-')) {
-            refuse(line);
+            conclude(refusal(line));
         } else if (line.starts_with('$')) {
             // This is only the size of the next line.
         } else if (stage_ == Stage::role && !line.starts_with('*')) {
@@ -57,8 +93,6 @@ private:
             on_link(line == "connected");
         } else if (stage_ == Stage::port && line.starts_with(':') && parse_number(line.substr(1))) {
             stage_ = Stage::link;
-        } else if (stage_ == Stage::lag && line.starts_with(kLag)) {
-            conclude(plan_.replica.apply(role_, true, parse_number(line.substr(kLag.size()))));
         }
     }
 
@@ -71,22 +105,37 @@ private:
         } else if (line.starts_with("-MASTERDOWN") && account_.role == Role::primary) {
             on_role("slave");
         } else if (!line.starts_with("+PONG")) {
-            refuse(line);
+            conclude(refusal(line));
         } else if (!needs_role) {
             conclude(Verdict::good("answered PING"));
         } else {
-            stage_ = Stage::role;
-            ask("ROLE\r\n", "master or slave");
+            stage_ = Stage::info_size;
+            ask("INFO\r\nROLE\r\n", "master or slave");
         }
+    }
+
+    // The account may lack the right to INFO. Only `max_lag` cannot do without it.
+    void on_info_size(const std::string& line) {
+        const auto size = line.starts_with('$') ? parse_number(line.substr(1)) : std::nullopt;
+        if (!size) info_refusal_ = refusal(line);
+        info_left_ = size.value_or(0) + kLineEnd;
+        stage_ = size ? Stage::info : Stage::role;
+    }
+
+    void on_info(const std::string& line) {
+        info_.read(line);
+        info_left_ -= std::min<std::uint64_t>(info_left_, line.size() + kLineEnd);
+        if (info_left_ == 0) stage_ = Stage::role;
     }
 
     void on_role(const std::string& line) {
         if (line != "master" && line != "slave") {
-            refuse(line);
+            conclude(refusal(line));
             return;
         }
 
         role_ = role_verdict(line == "master", account_.role);
+        role_.position = info_.position();
         if (role_.outcome != Outcome::ok || (plan_.min_replicas == 0 && plan_.replica.is_empty()))
             conclude(role_);
         else
@@ -102,17 +151,24 @@ private:
     }
 
     void on_link(bool is_connected) {
-        if (!is_connected || !plan_.replica.max_lag) {
-            conclude(plan_.replica.apply(role_, is_connected, std::nullopt));
+        if (is_connected && plan_.replica.max_lag && info_refusal_) {
+            conclude(*info_refusal_);
             return;
         }
 
-        stage_ = Stage::lag;
-        ask("INFO replication\r\n", "master_last_io_seconds_ago");
+        // A replica that has restarted without its data has nothing to offer as a last resort.
+        auto rules = plan_.replica;
+        if (info_.is_empty()) rules.may_be_last_resort = false;
+        conclude(rules.apply(role_, is_connected, info_.seconds_of_silence()));
     }
+
+    static constexpr std::uint64_t kLineEnd = 2;  // CR LF
 
     const RedisPlan& plan_;
     Stage stage_ = Stage::ping;
+    std::uint64_t info_left_ = 0;  // bytes
+    RedisInfo info_;
+    std::optional<Verdict> info_refusal_;
     Verdict role_;
 };
 
@@ -143,7 +199,8 @@ std::span<const KeySpec> redis_keys() {
              .shown_to = Audience::everybody,
              .min = 1,
              .max = 80,
-             .doc = "The ACL user to log in as. It needs +ping, +role for `role`, and +info for `max_lag`.",
+             .doc = "The ACL user to log in as. It needs +ping, and +role for `role`. With +info lvsd also compares the "
+                    "data of the servers; `max_lag` needs that.",
              .example = "\"lvsd\"",
              .otherwise = "the default user"},
             kPasswordKey,
@@ -199,12 +256,12 @@ void RedisConversation::on_message(const std::string& line) {
     if (line == "+OK")
         send(std::exchange(after_login_, {}));
     else
-        refuse(line);
+        conclude(refusal(line));
 }
 
-void RedisConversation::refuse(const std::string& line) {
+Verdict RedisConversation::refusal(const std::string& line) const {
     const auto condition = condition_of_reply(line);
-    conclude(Verdict::bad(condition == ServerCondition::full ? "has reached maxclients" : mismatch(), condition));
+    return Verdict::bad(condition == ServerCondition::full ? "has reached maxclients" : mismatch(), condition);
 }
 
 std::string RedisConversation::mismatch() const {
@@ -215,7 +272,7 @@ std::string RedisConversation::mismatch() const {
 
 const Kind& redis_kind() {
     static const Kind kind{{.kind = "redis",
-                            .doc = "Sends PING to Redis or Valkey, and ROLE with `role`. Without `role` and "
+                            .doc = "Sends PING to Redis or Valkey, and INFO and ROLE with `role`. Without `role` and "
                                    "`password_file`, a server that asks for a password is healthy. The check fails "
                                    "while the server loads its data. The lag of a replica is the time since its "
                                    "primary last sent anything, so `max_lag` must be above repl-ping-replica-period.",

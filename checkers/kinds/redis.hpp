@@ -26,8 +26,8 @@ protected:
     // Gets each line of the server, except for the answer to AUTH.
     virtual void on_line(const std::string& line) = 0;
 
-    // Ends the run as failed, because `line` is not the expected answer.
-    void refuse(const std::string& line);
+    // Returns the failed verdict for the last line, which is not the expected answer.
+    [[nodiscard]] Verdict refusal(const std::string& line) const;
 
     const Account& account_;
 

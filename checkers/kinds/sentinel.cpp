@@ -59,13 +59,13 @@ private:
 
         if (!address_) {
             address_ = IpAddress::parse(line);
-            if (!address_) refuse(line);
+            if (!address_) conclude(refusal(line));
             return;
         }
 
         const auto port = parse_number(line);
         if (!port || *port > UINT16_MAX) {
-            refuse(line);
+            conclude(refusal(line));
             return;
         }
 
@@ -88,6 +88,7 @@ struct SentinelPlan final : Plan {
 Verdict with_majority(const Verdict& own, const Endpoint& target, const Endpoint& named) {
     auto out = role_verdict(named == target, Role::primary);
     out.finding.source = RoleSource::manager;
+    out.position = own.position;
     out.certificate_days = own.certificate_days;
     out.certificate_expires_soon = own.certificate_expires_soon;
     if (named == target) return own.outcome == Outcome::ok ? out : passed_despite(out, own);

@@ -8,7 +8,9 @@
 #include <utility>
 
 #include "checkers/reason.hpp"
+#include "checkers/sql/gtid.hpp"
 #include "checkers/sql/sql.hpp"
+#include "lvsd/base/hash.hpp"
 
 namespace lvs::checkers {
 
@@ -50,11 +52,15 @@ constexpr std::array kMysqlServers{ServerNote{
     "Use a check of kind mysql, which logs in. Each login sets the count back to 0."}};
 
 // SHOW also works on a Galera node that refuses other queries.
-constexpr const char* kGaleraQuery = "SHOW GLOBAL STATUS LIKE 'wsrep_local_state'";
+constexpr const char* kGaleraQuery =
+    "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_local_state', 'wsrep_cluster_state_uuid')";
 constexpr const char* kVariablesQuery =
     "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('read_only', 'version', 'wsrep_reject_queries', "
-    "'wsrep_sst_donor_rejects_queries', "
+    "'wsrep_sst_donor_rejects_queries', 'log_bin', 'gtid_mode', "
     "'group_replication_group_name', 'group_replication_single_primary_mode')";
+// SHOW would cut long values. gtid_current_pos is of no use, because it can go back.
+constexpr const char* kMariadbGtidQuery = "SELECT @@gtid_binlog_pos, @@gtid_binlog_state, @@gtid_slave_pos";
+constexpr const char* kMysqlGtidQuery = "SELECT @@global.gtid_executed";
 constexpr const char* kMembersQuery =
     "SELECT MEMBER_ID = @@server_uuid, MEMBER_STATE, MEMBER_ROLE FROM performance_schema.replication_group_members";
 constexpr const char* kGroupLagQuery =
@@ -66,6 +72,12 @@ std::string_view variable(const sql::Rows& variables, std::string_view name) {
     for (std::size_t row = 0; row < variables.values.size(); ++row)
         if (variables.at(row, 0) == name) return variables.at(row, 1);
     return {};
+}
+
+std::optional<Position> position_in(const sql::Rows& gtids, bool is_mariadb) {
+    if (gtids.values.empty()) return std::nullopt;
+    if (is_mariadb) return sql::mariadb_position(gtids.at(0, 0), gtids.at(0, 1), gtids.at(0, 2));
+    return sql::mysql_position(gtids.at(0, 0));
 }
 
 Verdict outside_group(std::string why) {
@@ -82,7 +94,7 @@ public:
 private:
     [[nodiscard]] bool has_question() const override { return SqlPlan::has_question() || galera || group == true; }
 
-    [[nodiscard]] sql::Answer<Verdict> ask_role(sql::Connection& connection) const override {
+    [[nodiscard]] sql::Answer<Verdict> ask_role(sql::Connection& connection, sql::Memory& memory) const override {
         const auto wanted = login.account.role;
         const bool only_logs_in = wanted == Role::any && !galera && group != true;
         const auto variables = connection.query(only_logs_in ? "SELECT 1" : kVariablesQuery);
@@ -95,15 +107,22 @@ private:
             return ask_group(connection, *variables);
 
         auto verdict = role_verdict(variable(*variables, "read_only") == "OFF", wanted);
+        const bool is_mariadb = variable(*variables, "version").contains("MariaDB");
+        if (is_mariadb || (variable(*variables, "log_bin") == "ON" && variable(*variables, "gtid_mode") == "ON")) {
+            const auto gtids = ask_position(connection, is_mariadb ? kMariadbGtidQuery : kMysqlGtidQuery, memory);
+            if (!gtids) return std::unexpected(gtids.error());
+            verdict.position = position_in(*gtids, is_mariadb);
+        }
+
         if (verdict.outcome != Outcome::ok || replica_.is_empty()) return verdict;
-        return ask_replica(connection, verdict, variable(*variables, "version").contains("MariaDB"));
+        return ask_replica(connection, verdict, is_mariadb);
     }
 
     [[nodiscard]] sql::Answer<Verdict> ask_galera(sql::Connection& connection, const sql::Rows& variables) const {
         constexpr std::uint64_t kOutside = 0, kDonor = 2, kJoined = 3, kSynced = 4;
         const auto status = connection.query(kGaleraQuery);
         if (!status) return std::unexpected(status.error());
-        const auto state = parse_number(status->at(0, 1));
+        const auto state = parse_number(variable(*status, "wsrep_local_state"));
         if (!state) return Verdict::bad("is no Galera node");
         if (variable(variables, "wsrep_reject_queries").starts_with("ALL"))
             return Verdict::bad("has wsrep_reject_queries");
@@ -111,14 +130,19 @@ private:
         auto verdict = Verdict::good("is synced");
         if (login.account.role != Role::any)
             verdict = role_verdict(variable(variables, "read_only") == "OFF", login.account.role, false);
+        if (*state != kOutside)
+            verdict.position = model::GaleraPosition{hash_of(variable(*status, "wsrep_cluster_state_uuid"))};
         if (*state == kSynced) return verdict;
 
         const auto why = fmt::format("is not synced: wsrep_local_state is {}", *state);
         const bool can_serve =
             verdict.outcome == Outcome::ok && variable(variables, "wsrep_sst_donor_rejects_queries") != "ON";
         // A donor is Joined while it catches up after the transfer.
-        if (can_serve && (*state == kDonor || *state == kJoined)) return Verdict::bad(why, ServerCondition::donor);
-        return Verdict::bad(why, *state == kOutside ? ServerCondition::outside_group : ServerCondition::unfit);
+        const bool is_donor = can_serve && (*state == kDonor || *state == kJoined);
+        auto failed = Verdict::bad(why, *state == kOutside ? ServerCondition::outside_group : ServerCondition::unfit);
+        if (is_donor) failed.finding.condition = ServerCondition::donor;
+        failed.position = verdict.position;
+        return failed;
     }
 
     [[nodiscard]] sql::Answer<Verdict> ask_group(sql::Connection& connection, const sql::Rows& variables) const {

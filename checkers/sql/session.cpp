@@ -6,6 +6,7 @@
 namespace lvs::checkers::sql {
 
 Verdict Session::run(Time now) {
+    memory_.now = now;
     const bool was_connected = connection_ != nullptr;
     // A server may end an idle connection. Only a new login shows whether that is a fault.
     if (connection_ && now - last_login_ < kLoginInterval)
@@ -29,6 +30,7 @@ void Session::log_in(Time now, bool was_connected) {
     if (fresh) {
         connection_ = *std::move(fresh);
         refusal_.reset();
+        memory_.is_position_refused = false;
         return;
     }
 
@@ -41,7 +43,7 @@ void Session::log_in(Time now, bool was_connected) {
 }
 
 Verdict Session::examine() {
-    auto verdict = plan_.examine(*connection_, timeout_);
+    auto verdict = plan_.examine(*connection_, timeout_, memory_);
     if (!verdict) {
         if (verdict.error().kind != Failure::Kind::error) connection_.reset();
         auto failed = plan_.verdict_of(verdict.error());

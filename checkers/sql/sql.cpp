@@ -123,8 +123,17 @@ Result<void> SqlPlan::read(const Params& params, std::string default_user, std::
     return {};
 }
 
-Answer<Verdict> SqlPlan::examine(Connection& connection, Duration timeout) const {
-    auto verdict = ask_role(connection);
+Answer<Rows> SqlPlan::ask_position(Connection& connection, const std::string& text, Memory& memory) {
+    if (memory.is_position_refused) return Rows{};
+
+    auto rows = connection.query(text);
+    if (rows || rows.error().kind != Failure::Kind::error) return rows;
+    memory.is_position_refused = true;
+    return Rows{};
+}
+
+Answer<Verdict> SqlPlan::examine(Connection& connection, Duration timeout, Memory& memory) const {
+    auto verdict = ask_role(connection, memory);
     if (!verdict || query_.empty()) return verdict;
     if (verdict->outcome != Outcome::ok && verdict->finding.condition != ServerCondition::donor) return verdict;
 

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "checkers/kinds/database.hpp"
+#include "lvsd/config/model/lag_meter.hpp"
 
 namespace lvs::checkers::sql {
 
@@ -78,6 +79,13 @@ struct Login {
     std::string ca, certificate, key;  // PEM, or empty
 };
 
+// The state that one check keeps between its runs.
+struct Memory {
+    Time now{};                             // the start of the present run
+    std::optional<model::LagMeter> lag{};   // of a PostgreSQL standby, behind the WAL that it has received
+    bool is_position_refused = false;       // until the next login, because each error costs a line in the server's log
+};
+
 class SqlPlan : public Plan {
 public:
     // Reads the keys that both kinds have. Fails if one of them is invalid.
@@ -90,7 +98,7 @@ public:
 
     // Asks for the role, and then runs the check's own query. A wrong role or a wrong row gives a failed Verdict. An
     // error of the server or the connection gives a Failure, for verdict_of().
-    [[nodiscard]] Answer<Verdict> examine(Connection& connection, Duration timeout) const;
+    [[nodiscard]] Answer<Verdict> examine(Connection& connection, Duration timeout, Memory& memory) const;
 
     // Returns the verdict on a failed login or query. A full server, or one that asks for a password, passes if the
     // check has no question. A fault of this host gives an unchecked verdict.
@@ -101,11 +109,14 @@ public:
     bool demands_group = false;  // the server must be a member of a replication group
 
 protected:
-    [[nodiscard]] virtual Answer<Verdict> ask_role(Connection& connection) const = 0;
+    [[nodiscard]] virtual Answer<Verdict> ask_role(Connection& connection, Memory& memory) const = 0;
     [[nodiscard]] virtual ServerCondition condition_of(const Failure& error) const = 0;
 
     // False if a living server is all that the check wants.
     [[nodiscard]] virtual bool has_question() const { return login.account.role != Role::any || !query_.empty(); }
+
+    // Runs a query that only adds a position to the verdict. If the server refuses it, there are no rows.
+    [[nodiscard]] static Answer<Rows> ask_position(Connection& connection, const std::string& text, Memory& memory);
 
     ReplicaRules replica_;
 
@@ -150,6 +161,7 @@ private:
     Duration timeout_;
     LogIn log_in_;
     ConnectionPtr connection_;
+    Memory memory_;
     std::optional<Verdict> refusal_;  // the last login has failed
     Time last_login_{};
     Duration pause_{};

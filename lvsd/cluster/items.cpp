@@ -17,7 +17,7 @@ LVS_PROTO_FIELDS(director::ServerRef, service, address, server, host);
 LVS_PROTO_FIELDS(director::ServerOrder, id, target, action, reason, weight, timeout, expires, director, replaces,
                  former, user, is_limited);
 LVS_PROTO_FIELDS(director::AddedServer, target, weight, route);
-LVS_PROTO_FIELDS(director::DeposedServer, target, successor);
+LVS_PROTO_FIELDS(director::DeposedServer, target, successor, is_distinguishable);
 LVS_PROTO_FIELDS(director::BlockedClient, network, expires, reason, user, director, is_forced);
 LVS_PROTO_FIELDS(tls::CertificateInfo, names, issuer, begins, expires);
 LVS_PROTO_FIELDS(director::SharedFile, path, owner, owner_name, rank, info, is_removed, is_self_signed, overwritten_on);

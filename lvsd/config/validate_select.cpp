@@ -22,7 +22,7 @@ void check_select_one(const ServiceDraft& draft, const Draft& whole, Report& rep
             "use `forward = \"proxy\"` with `servers`");
     if (service.panic_threshold != 0)
         report.add(fields.place_of("panic_threshold"),
-                   "`panic_threshold` would use all servers, but `select` is \"one\"; remove one of them");
+                   "`panic_threshold` would use several servers, but `select` is \"one\"; remove one of them");
     if (service.runs_on(Planes::ipvs) && !whole.config.global.expire_nodest_conn)
         report.add(
             fields.place_of("select"),

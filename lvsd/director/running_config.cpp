@@ -177,7 +177,7 @@ void RunningConfig::update_orders(Time now) {
 // A server whose name has no address yet is missing from the configuration, and could be the first one.
 void RunningConfig::update_choices(Time now, const Observed& observed) {
     const auto& desired = out_.desired();
-    primaries_.lift(now);
+    primaries_.lift(now, choices_.authorities());
     engine_.defer_choices(now, desired.phase == Phase::preparing && names_.is_waiting_for_address(), out_.changes());
     choices_.update(now, engine_, observed.choices, desired.is_serving(), out_.changes());
     primaries_.depose(now, choices_.authorities());
@@ -202,7 +202,8 @@ void RunningConfig::record() {
 
     const bool has_other_servers = recorded_resolution_.catch_up(resolutions());
     const bool has_other_states = recorded_.catch_up(generation() + engine_.generation());
-    if (has_other_states || handoff_.is_modified()) {
+    const bool stops = out_.desired().phase == Phase::stopping;
+    if (has_other_states || stops || handoff_.is_modified()) {
         handoff_.set(&Handoff::overrides, engine_.overrides());
         handoff_.set(&Handoff::choices, choices_.known(engine_));
         const bool needs_services = !handoff_->overrides.empty() || !handoff_->owned.empty() || resolution().needs_ipvs;
@@ -218,7 +219,7 @@ void RunningConfig::record() {
     }
 
     // Not at every start of a slow start: that would cost a verdict the whole text of the handoff.
-    if (has_other_servers || out_.desired().phase == Phase::stopping) handoff_.set(&Handoff::timers, engine_.timers());
+    if (has_other_servers || stops) handoff_.set(&Handoff::timers, engine_.timers());
 }
 
 Deadline RunningConfig::deadline() const {

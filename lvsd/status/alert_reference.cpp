@@ -91,8 +91,11 @@ constexpr std::array kAlertMeanings{
     AlertMeaning{AlertKind::service_down, "A service, or one of its routes, has no server for its clients."},
     AlertMeaning{AlertKind::two_primaries, "Several database servers of one service say that they are the primary."},
     AlertMeaning{AlertKind::deposed,
-                 "A primary that another server has replaced still claims the role. It gets no clients, because it may "
-                 "lack the writes of its successor."},
+                 "A server claims the role of the primary, but another one has replaced it, or it has the wrong data. It "
+                 "gets no clients, because writes would be lost."},
+    AlertMeaning{AlertKind::data_loss,
+                 "In the last 15 minutes, the clients of a database have got a server that lacks writes which lvsd has "
+                 "seen before."},
     AlertMeaning{AlertKind::check_refused,
                  "A server lives, but cannot be checked, because it is full or busy or refuses the check."},
     AlertMeaning{AlertKind::server_down, "A server is down, and gets no new clients."},

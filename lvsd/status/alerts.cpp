@@ -369,13 +369,24 @@ private:
     }
 
     void check_role(const Service& service, const Server& server) {
-        if (server.is_deposed && server.is_primary && count(AlertKind::deposed))
+        // A server with the wrong data gets its mark only when the clients need another one.
+        const bool is_refused = server.is_deposed || (server.has_wrong_data && service.state >= ServiceState::sorry);
+        if (is_refused && server.is_primary && count(AlertKind::deposed))
             add(AlertKind::deposed, {},
                 fmt::format("server {} of {} is deposed, but says that it is the primary", server.title(),
                             service.name),
-                "it may lack the writes of its successor, so it gets no clients until it has been a replica",
+                server.has_wrong_data ? server.reason
+                                      : "it may lack the writes of its successor, so it gets no clients until it has "
+                                        "been a replica",
                 fmt::format("make it a replica; or, if its data is the right one: lvsctl enable --reinstate '{}/{}'",
                             service.name, to_string(server.address)));
+
+        if (!server.data_loss.empty() && count(AlertKind::data_loss))
+            add(AlertKind::data_loss, {},
+                fmt::format("server {} of {} has the clients, but may have lost writes", server.title(), service.name),
+                server.data_loss,
+                fmt::format("lvsctl drain --now --force '{}/{}'  # if clients must not write to this data", service.name,
+                            to_string(server.address)));
 
         if (!server.obstacle.empty() && server.state != ServerState::drained && count(AlertKind::check_refused))
             add(AlertKind::check_refused, {},
@@ -386,9 +397,13 @@ private:
     // The routes of a service can lead to different clusters.
     void check_primaries(const Service& service) {
         std::vector<std::string> primaries;
+        std::set<std::uint64_t> processes;
         std::string doubt;
         for (const auto& server : service.servers) {
             if (!server.is_primary || server.is_sorry) continue;
+            const bool is_further_port = server.process != 0 && !processes.insert(server.process).second;
+            if (is_further_port) continue;
+
             primaries.push_back(to_string(server.address));
             if (!server.obstacle.empty())
                 doubt = fmt::format("; but {} cannot be checked, so it may have lost the role", primaries.back());

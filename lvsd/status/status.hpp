@@ -502,6 +502,9 @@ struct Server {
     std::vector<ServerInPool> pools{};  // only those that have sent it a request, or in which it is down
     bool is_deposed = false;            // another primary has replaced it, so it gets no connections
     std::string obstacle{};             // why a check gets no answer from it, although it lives; not in the JSON
+    std::uint64_t process = 0;          // equal for primaries that are ports of one database; 0: unknown; not in the JSON
+    bool has_wrong_data = false;        // its position shows that it must not be the primary; not in the JSON
+    std::string data_loss{};            // what it lacked when it got the clients; empty: nothing; not in the JSON
 
     // Returns the name, if there is one, and the address: "web-1 10.0.0.11:80".
     [[nodiscard]] std::string title() const { return (name.empty() ? "" : name + ' ') + to_string(address); }

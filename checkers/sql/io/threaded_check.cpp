@@ -19,7 +19,8 @@
 namespace lvs::checkers::sql {
 namespace {
 
-// Perhaps only this one connection hangs. The time doubles while the server does not answer.
+// Perhaps only this one connection hangs. MariaDB and MySQL block an address that breaks off many logins, so for them the
+// time doubles while the server does not answer.
 constexpr Duration kFirstPatience = std::chrono::seconds(10);
 
 // A thread that outlasts the cut of its connection by this time is busy inside its library.
@@ -130,7 +131,7 @@ public:
         if (state_->is_working && now - state_->began > timeout + state_->patience) {
             if (!state_->first_cut) state_->first_cut = now;
             state_->interruptible.cut();
-            state_->patience = std::min(2 * state_->patience, Session::kLongestPause);
+            if (!state_->is_postgres) state_->patience = std::min(2 * state_->patience, Session::kLongestPause);
         }
         return Verdict::bad("no response in " + in_words(timeout), ServerCondition::silent);
     }

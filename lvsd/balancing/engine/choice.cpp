@@ -12,8 +12,8 @@
 //
 // A director that was away, or has no choice yet, may have missed a change of the primary. It is in doubt: it keeps its
 // choice, and nothing serves. The doubt ends for good when it follows another director, when a cluster manager names a
-// server, or when all servers have a verdict and only one says that it is the primary. Servers that are deposed or
-// taken out do not count.
+// server, or when all servers have a verdict and only one says that it is the primary. Servers that are wrong,
+// taken out, or deposed and no heir do not count, and several ports of one database count once.
 #include <algorithm>
 #include <numeric>
 #include <tuple>
@@ -30,12 +30,6 @@ std::vector<std::size_t> in_order_of_choice(const Service& service) {
     std::iota(out.begin(), out.end(), std::size_t{0});
     std::ranges::sort(out, {}, [&service](std::size_t i) { return std::pair(service.status.servers[i].tier, i); });
     return out;
-}
-
-std::optional<std::size_t> position_of(const Service& service, const Endpoint& server) {
-    const auto found = service.index.find(server);
-    if (found == service.index.end() || found->second >= service.configured) return std::nullopt;
-    return found->second;
 }
 
 Choice choice_of(const Service& service, std::size_t index) {
@@ -79,6 +73,23 @@ bool selects_one(const Service& service) {
     return service.status.config->select == model::Select::one && !service.status.is_leaving;
 }
 
+std::optional<std::size_t> position_of(const Service& service, const Endpoint& server) {
+    const auto found = service.index.find(server);
+    if (found == service.index.end() || found->second >= service.configured) return std::nullopt;
+    return found->second;
+}
+
+std::size_t count_databases(const ServiceStatus& service, const std::function<bool(const ServerStatus&)>& counts) {
+    std::set<std::uint64_t> processes;
+    for (const auto& server : service.servers)
+        if (!server.is_sorry && !server.is_leaving && counts(server)) processes.insert(server.process);
+    return processes.size();
+}
+
+bool has_one_named_primary(const ServiceStatus& service) {
+    return count_databases(service, [](const auto& server) { return server.evidence == PrimaryEvidence::named; }) == 1;
+}
+
 bool is_choice(const Service& service, std::size_t index) {
     const auto& [choice, server] = std::tie(service.status.choice, service.status.servers[index]);
     return choice && choice->server == server.address && !server.is_sorry;
@@ -88,18 +99,24 @@ bool stays_in_doubt(const Service& service) {
     if (!selects_one(service)) return false;
     const auto& servers = service.status.config->servers;
     if (!servers.empty() && std::ranges::none_of(servers, has_primary_check)) return false;
-    if ((service.followed && position_of(service, *service.followed)) || service.sums.named == 1) return false;
+    if (service.followed && position_of(service, *service.followed)) return false;
+    if (service.sums.named == 1 || (service.sums.named != 0 && has_one_named_primary(service.status))) return false;
 
-    std::size_t primaries = 0;
+    std::set<std::uint64_t> primaries;
     for (std::size_t i = 0; i < service.configured; ++i) {
         const auto& status = service.status.servers[i];
-        if (status.deposed_by || status.overrides.admin || !has_primary_check(servers[i])) continue;
+        const bool may_be_heir = status.lineage == model::Lineage::heir || (service.status.holder && status.evidence == PrimaryEvidence::none);
+        const bool is_former = status.deposed_by && !may_be_heir;
+        const bool is_out = is_former || status.overrides.admin || is_wrong(status.lineage);
+        if (is_out || !has_primary_check(servers[i])) continue;
         if (status.evidence == PrimaryEvidence::none) return true;
+
         // The first verdict after a reload can be that of a trial, which names no role.
         const bool passes = status.evidence != PrimaryEvidence::denied && has_passed(service.servers[i]);
-        if (passes || status.evidence >= PrimaryEvidence::own || status.role == Role::primary) ++primaries;
+        if (passes || status.evidence >= PrimaryEvidence::own || status.role == Role::primary)
+            primaries.insert(status.process);
     }
-    return primaries > 1 || service.sums.ready == 0 || service.is_deferred;
+    return primaries.size() > 1 || service.sums.ready == 0 || service.is_deferred;
 }
 
 std::optional<Choice> next_choice(const Service& service) {
@@ -116,10 +133,10 @@ std::optional<Choice> next_choice(const Service& service) {
                      service.status.servers[*chosen].evidence != PrimaryEvidence::none))
         return last;
 
-    const bool lives = chosen && service.servers[*chosen].found.is_failing && !service.servers[*chosen].found.is_lost;
+    const bool lives = chosen && may_be_spared(service.servers[*chosen]);
     for (const auto index : in_order_of_choice(service)) {
         if (service.status.servers[index].evidence == PrimaryEvidence::denied) continue;
-        if (lives && service.servers[index].found.is_wavering) continue;
+        if (lives && service.servers[index].is_wavering) continue;
         if (can_be_chosen(service, index) && (!can_stay || has_passed(service.servers[index])))
             return choice_of(service, index);
         if (!can_stay && awaits_verdict(service, index)) break;
@@ -140,6 +157,8 @@ void Engine::Impl::inherit_choice(Service& service, const Service* before) const
         service.follows_as_backup = before->follows_as_backup;
         choice = before->status.choice;
         service.status.primary = before->status.primary;
+        service.status.holder = before->status.holder;
+        service.status.data_loss = before->status.data_loss;
     }
 
     const KnownChoice* stored = nullptr;
@@ -150,6 +169,7 @@ void Engine::Impl::inherit_choice(Service& service, const Service* before) const
     if (stored != nullptr) {
         choice = stored->choice;
         service.status.primary = stored->primary;
+        service.status.holder = stored->holder;
         service.status.is_in_doubt = stored->is_in_doubt;
         service.awaits_healthy_choice = stored->is_healthy;
     }

@@ -27,21 +27,25 @@
 //
 // A server is ready if it is up, or was in use before its first verdict. The engine uses the ready servers of tier 0,
 // and adds further tiers until their weights reach the quorum. Without quorum the sorry server serves instead, if there
-// is one. With fewer healthy servers than panic_threshold all servers are used, even if their checks fail.
+// is one.
 // The quorum does not depend on the kernel's table, because a router can follow the quorum of a service that itself
 // follows a router.
+//
+// Fitness. A server is good, doubtful or wrong. A doubtful one fails its checks, but nothing shows that it would harm a
+// client. A wrong one has another role or the wrong data, and never serves. If a service without routes has neither a
+// good server nor a sorry server, its least doubtful servers are its stopgaps, unless their checks have got a "no".
+// With fewer good servers than panic_threshold, the least doubtful ones fill the service or each pool up to it.
 //
 // With `select = "one"` a service has a choice, and no other server is in the table. So a new choice ends the
 // connections of the former one at once. choice.cpp has the rules.
 //
 // Roles. A server that denies the role of the primary loses it without `fall`, if another one reports that role.
 // A server that was alive all the time needs no `rise`: a standby, a donor, or one whose check had an obstacle.
-// A deposed server is a standby, whatever it says. Donors serve if no other server can. If an obstacle hides the stored
-// choice from the first run on, that server has its stored health.
+// A deposed server is a standby, whatever it says, and so is a primary with the wrong data (positions.cpp). If an obstacle
+// hides the stored choice from the first run on, that server has its stored health.
 //
-// Sessions. With on_failure = remove, a server that is gone or has lost its role leaves the table at once. Any other
-// failed server is spared: it stays with weight 0 until another one is chosen, or has passed its checks since the
-// failure.
+// Sessions. With on_failure = remove, a server that is gone or wrong leaves the table at once. Any other doubtful server
+// is spared: it stays with weight 0 until another one is chosen, or has passed its checks since the failure.
 //
 // lvsd-proxy serves a service with routes. Such a service has health, weights and states like any other, but no entry
 // in desired(); service_list() gives its weights. With late binding it has an entry too. If a reload ends its late
@@ -68,7 +72,7 @@
 // may have been replaced meanwhile, so its health is out of date. Its checks run at once. It gets no new connections,
 // and counts for no quorum and no guard, until each has passed or has marked it down in a run that began after the
 // return. With require = any, one such pass is enough. Meanwhile it is `starting`, or `down` after a failed run, and
-// keeps its connections. If its checks mark it down instead, panic mode uses it only while no other server passes them
+// keeps its connections. If its checks mark it down instead, it is a stopgap only while no other server passes them
 // either.
 //
 // Equal checks of the same target run only once, and all servers that have this check share the result. A check keeps
@@ -85,7 +89,7 @@
 // entries), server_selector.cpp (chooses the servers of one service), drain_and_slow_start.cpp (drains, slow start,
 // timers), overrides.cpp and override_plan.cpp (overrides), ejection.cpp (failed connections), convert.cpp (IPVS keys
 // and settings), choice.cpp (`select = "one"`), pools.cpp (quorum and tiers of pools), findings.cpp (roles, sessions),
-// returns.cpp (servers that return).
+// fitness.cpp (stopgaps), positions.cpp (histories and lag of databases), returns.cpp (servers that return).
 //
 // Owner: the director.
 #pragma once
@@ -106,6 +110,7 @@
 #include "lvsd/config/model/finding.hpp"
 #include "lvsd/config/model/identity.hpp"
 #include "lvsd/config/model/model.hpp"
+#include "lvsd/config/model/position.hpp"
 #include "lvsd/config/model/states.hpp"
 
 namespace lvs::engine {
@@ -183,6 +188,14 @@ struct Choice {  // the server of a service with `select = "one"`
     friend bool operator==(const Choice&, const Choice&) = default;
 };
 
+struct Holder {  // the server that has had the clients last
+    Endpoint server;
+    model::Position position;      // the newest one
+    // The former holder, unless its old data could be taken for the folder of this one.
+    std::optional<Endpoint> distinct_predecessor{};
+    friend bool operator==(const Holder&, const Holder&) = default;
+};
+
 // The choice of one service, as one lvsd leaves it to the next.
 struct KnownChoice {
     std::string service;
@@ -191,6 +204,7 @@ struct KnownChoice {
     bool is_healthy = false;
     std::optional<Choice> primary{};  // the choice that Engine::confirm_primary() has last remembered
     bool is_in_doubt = false;         // `choice` may be a former primary
+    std::optional<Holder> holder{};
     friend bool operator==(const KnownChoice&, const KnownChoice&) = default;
 };
 
@@ -228,7 +242,7 @@ struct QuorumChanged {
     std::string reason;          // "weight 1, needs 2"
     bool is_transition = false;  // the director sets it, for notify programs
 };
-struct PanicChanged {  // the service starts or stops using servers that fail their checks
+struct PanicChanged {  // the service falls below its panic threshold, or reaches it again
     std::string service;
     bool panics = false;
     std::string reason;
@@ -299,11 +313,15 @@ struct ServerStatus {
     PrimaryEvidence evidence = PrimaryEvidence::none;
     // If the last run has found this: a time at which it was true.
     std::optional<Time> seen_as_replica, named_by_manager;
+    // It is equal for servers that are only different ways to one database. 0: no check asks for the primary.
+    std::uint64_t process = 0;
+    model::Lineage lineage = model::Lineage::unknown;  // of a primary that is not the holder, by the rules of positions.cpp
+    bool is_stray_replica = false;                     // its position shows that it does not copy the holder
     std::optional<Endpoint> deposed_by;     // see Engine::set_deposed()
     std::string obstacle;                   // the reason of a check that has one (model::is_obstacle()); empty: none
     std::optional<CheckId> hindered_check;  // that check
     bool is_healthy = false;                // by its checks, whatever its state
-    bool is_last_resort = false;            // a donor that counts as ready
+    bool is_last_resort = false;            // a stopgap that answers its checks, so it counts as ready
     bool is_displaced = false;  // its service selects one server, and this is another: it must have no connections
     bool has_sessions = false;  // it drains, and still gets the requests that have its sticky cookie
     std::optional<DrainStatus> drain;
@@ -331,6 +349,17 @@ struct PoolStatus {
     std::uint8_t last_tier = 0;  // it needs the tiers up to this one
     friend bool operator==(const PoolStatus&, const PoolStatus&) = default;
 };
+
+// A server has got the clients although it lacks writes that lvsd has seen. ServiceStatus has it for kDataLossShown.
+struct DataLoss {
+    Endpoint server;
+    Time since{};
+    model::Lineage lineage = model::Lineage::behind;  // or worse
+    model::Gap gap{};                                 // only with Lineage::behind
+    friend bool operator==(const DataLoss&, const DataLoss&) = default;
+};
+inline constexpr Duration kDataLossShown = std::chrono::minutes(15);
+
 struct ServiceStatus {
     const model::VirtualService* config = nullptr;  // valid until the next configure()
     std::vector<ipvs::ServiceKey> keys;             // one for each of its addresses
@@ -347,6 +376,8 @@ struct ServiceStatus {
     std::uint32_t servers_up = 0;       // with the standbys
     std::optional<Choice> choice;       // it stays while no server can serve
     std::optional<Choice> primary;      // see Engine::confirm_primary()
+    std::optional<Holder> holder;       // absent: its position is unknown
+    std::optional<DataLoss> data_loss;
     std::vector<ServerStatus> servers;  // in file order, then the sorry server, then removed servers that drain
     std::vector<PoolStatus> pools;      // parallel to config->pools
     std::vector<std::vector<std::size_t>> pool_servers;  // for each pool, the positions in `servers`
@@ -362,6 +393,13 @@ struct ServiceStatus {
                           !server.failed_pools.contains(pool));
     }
 };
+
+// Returns the number of databases among the servers that `counts` accepts. Several ports of one count once.
+[[nodiscard]] std::size_t count_databases(const ServiceStatus& service,
+                                          const std::function<bool(const ServerStatus&)>& counts);
+
+// Returns whether a cluster manager names exactly one database as the primary.
+[[nodiscard]] bool has_one_named_primary(const ServiceStatus& service);
 
 struct ChangedPools {
     const ServiceStatus* service = nullptr;
@@ -382,6 +420,7 @@ struct Verdict {
     bool is_assumed = false;  // from `start` in the configuration: the check has not run yet
     Role role = Role::unknown;
     model::Finding finding{};
+    std::optional<model::Position> position{};
 };
 
 struct Run {  // one run of a check
@@ -389,6 +428,7 @@ struct Run {  // one run of a check
     bool passed = false;
     bool is_refused = false;  // with `watch`: the server has refused the idle connection
     std::string failure{};    // why it has failed
+    std::optional<model::Position> position{};  // from the last run that got an answer
 };
 
 // The changes a configuration would make, by service key; absent: the key is removed.
@@ -496,6 +536,10 @@ public:
     // Sets all deposed servers of a service with `select = "one"`. They get no connections. `deposed` maps each of them
     // to its successor. An unknown service or server is ignored.
     void set_deposed(Time now, std::string_view name, const std::map<Endpoint, Endpoint>& deposed, Changes& out);
+
+    // Lets a primary with the wrong data be chosen, until the service has another holder. It does nothing for any other
+    // server. A deposed server that set_deposed() no longer lists needs no such call.
+    void reinstate(Time now, const ServerId& server, Changes& out);
 
     // Returns the checks that should run at once, because of the verdicts and returns since the last call.
     [[nodiscard]] std::vector<CheckId> take_urgent_checks();

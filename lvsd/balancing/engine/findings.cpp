@@ -29,17 +29,26 @@ PrimaryEvidence combined(PrimaryEvidence a, PrimaryEvidence b) {
     return a == PrimaryEvidence::denied || b == PrimaryEvidence::denied ? PrimaryEvidence::denied : std::max(a, b);
 }
 
-// An agent on another port can be gone while the server works.
-bool ends_sessions(const CheckSlot& slot, const Endpoint& server) {
+// Returns the fitness of a server by one check that is down.
+Fitness fitness_by(const CheckSlot& slot, const Endpoint& server) {
+    const auto condition = slot.finding.condition;
+    if (slot.role == Role::other || condition == ServerCondition::outside_group) return Fitness::wrong;
+    if (slot.is_donor || slot.is_unanswered || condition == ServerCondition::not_replicating) return Fitness::impaired;
+    if (condition == ServerCondition::silent) return Fitness::silent;
+
+    // The check passes, and waits for `rise`. Without a role, this is a verdict that gives no condition.
+    if (condition == ServerCondition::fine)
+        return slot.finding.role == ReportedRole::unknown ? Fitness::gone : Fitness::impaired;
+
+    // An agent on another port can be gone while the server works.
     const auto& target = slot.wanted.target;
     const bool checks_server = slot.via || target == server || (server.port == 0 && target.address == server.address);
-    return slot.role == Role::other || slot.finding.condition == ServerCondition::outside_group ||
-           (slot.finding.condition == ServerCondition::gone && checks_server);
+    return condition == ServerCondition::gone && checks_server ? Fitness::gone : Fitness::unfit;
 }
 
 bool is_overruled(const Service& service, PrimaryEvidence evidence) {
-    if (evidence == PrimaryEvidence::denied) return service.standing.best_evidence >= PrimaryEvidence::own;
-    return evidence == PrimaryEvidence::remembered && service.standing.best_evidence == PrimaryEvidence::named &&
+    if (evidence == PrimaryEvidence::denied) return service.best_evidence >= PrimaryEvidence::own;
+    return evidence == PrimaryEvidence::remembered && service.best_evidence == PrimaryEvidence::named &&
            selects_one(service);
 }
 
@@ -87,6 +96,7 @@ void take_verdict(Time now, CheckSlot& slot, const Verdict& verdict) {
     const auto& finding = slot.finding;
     const bool has_obstacle = is_obstacle(finding.condition);
     if (!is_first && finding != before) slot.found = now;  // a first verdict may be one that the former lvsd has left
+    take_position(now, slot, verdict.position);
     slot.wants_primary = verdict.role == Role::primary || model::asks_for_primary(slot.wanted.check);
 
     const auto evidence = evidence_of(slot);
@@ -112,14 +122,14 @@ void take_verdict(Time now, CheckSlot& slot, const Verdict& verdict) {
 void apply_findings(const Slots& slots, Service& service, std::size_t index) {
     auto& status = service.status.servers[index];
     auto& server = service.servers[index];
-    auto& found = server.found;
-    found = {};
+    server.is_wavering = false;
     status.obstacle.clear();
     status.hindered_check.reset();
     status.seen_as_replica.reset();
     status.named_by_manager.reset();
 
-    std::size_t waiting = 0, failing = 0, unanswered = 0, donors = 0;
+    std::size_t waiting = 0, failing = 0, unanswered = 0;
+    auto fitness = Fitness::good;
     const CheckSlot* of_role = nullptr;
     auto evidence = PrimaryEvidence::none;
     for (const auto id : status.checks) {
@@ -133,18 +143,17 @@ void apply_findings(const Slots& slots, Service& service, std::size_t index) {
         evidence = combined(evidence, evidence_of(slot));
         if (evidence == evidence_of(slot)) of_role = &slot;
         note_role(slot, status);
+        service.has_positions |= slot.position.has_value();
         if (is_obstacle(slot.finding.condition)) {
             status.obstacle = reason_of(slot);
             status.hindered_check = id;
         }
 
-        found.is_wavering |= !server.needs_any && has_just_failed(slot);
+        server.is_wavering |= !server.needs_any && has_just_failed(slot);
         if (slot.state == Health::up) continue;
         ++failing;
         unanswered += slot.is_unanswered ? 1U : 0U;
-        donors += slot.is_donor ? 1U : 0U;
-        found.is_failing |= slot.finding.condition != ServerCondition::fine;
-        found.is_lost |= ends_sessions(slot, status.address);
+        fitness = std::max(fitness, fitness_by(slot, status.address));
     }
 
     const bool is_named = evidence == PrimaryEvidence::named && waiting == 0;
@@ -159,26 +168,38 @@ void apply_findings(const Slots& slots, Service& service, std::size_t index) {
         server.health = Health::down;
         server.reason = reason_of(*of_role) + "; another server is the primary";
         status.role = Role::other;
-        found.is_lost = true;
+        fitness = Fitness::wrong;
     }
 
-    found.is_donor = server.health == Health::down && failing != 0 && failing == donors && !status.is_sorry;
+    if (server.is_late && (server.health == Health::up || fitness == Fitness::impaired)) {
+        server.health = Health::down;
+        server.reason = "is over " + in_words(server.lag->max_lag()) + " behind the primary";
+        fitness = Fitness::unfit;
+    }
+
+    // A server can also be down by the key `start`, before any of its checks has run.
+    server.fitness = fitness == Fitness::good ? Fitness::gone : fitness;
+    if (server.health != Health::down) server.fitness = Fitness::good;
+    if (is_wrong(status.lineage)) server.fitness = Fitness::wrong;
+    if (status.role == Role::other || server.health == Health::up) server.had_other_role = status.role == Role::other;
+
     status.evidence = evidence;
+    status.process = evidence == PrimaryEvidence::none ? 0 : process_behind(*of_role);
     status.is_healthy = server.health == Health::up || server.was_healthy;
-    status.is_last_resort = found.is_donor && service.standing.uses_donors;
+    status.is_last_resort = server.fitness == Fitness::impaired && service.stopgaps.contains(index);
 }
 
-// The routes of a service can lead to different clusters.
-Standing standing_of(const Service& service) {
+PrimaryEvidence best_evidence_in(const Service& service) {
     const auto& sums = service.sums;
-    Standing out;
-    if (!service.status.config->runs_on(model::Planes::layer4)) return out;
-    if (sums.primaries != 0) out.best_evidence = sums.named != 0 ? PrimaryEvidence::named : PrimaryEvidence::own;
-    out.uses_donors = sums.donors != 0 && sums.usable == 0 && (sums.unknown == 0 || service.standing.uses_donors);
-    return out;
+    if (sums.primaries == 0 || !service.status.config->runs_on(model::Planes::layer4)) return PrimaryEvidence::none;
+    return sums.named != 0 ? PrimaryEvidence::named : PrimaryEvidence::own;
 }
 
 // ---- sessions ---------------------------------------------------------------------------------------------
+
+bool may_be_spared(const Server& server) {
+    return server.fitness > Fitness::good && server.fitness < Fitness::gone;
+}
 
 void update_spared(Time now, Service& service, std::size_t index) {
     const auto& config = *service.status.config;
@@ -187,9 +208,9 @@ void update_spared(Time now, Service& service, std::size_t index) {
 
     const bool would_close = config.on_failure == model::OnFailure::remove && config.runs_on(model::Planes::layer4) &&
                              server.eligibility == Eligibility::down && !server.serves && !status.is_sorry;
-    if (!would_close || server.found.is_lost || status.is_displaced || service.mode.sorry)
+    if (!would_close || server.fitness >= Fitness::gone || status.is_displaced || service.mode.sorry)
         server.spared_since.reset();
-    else if (!server.spared_since && server.found.is_failing && (server.may_have_sessions || selects_one(service)))
+    else if (!server.spared_since && may_be_spared(server) && (server.may_have_sessions || selects_one(service)))
         server.spared_since = now;
 
     if (server.spared_since && !selects_one(service))
@@ -208,7 +229,8 @@ void Engine::Impl::close_spared(Time now, Service& service, std::size_t refuge, 
     const auto spared = service.spared;
     for (const auto index : spared) {
         auto& server = service.servers[index];
-        if (!server.spared_since || std::ranges::all_of(service.status.servers[index].checks, is_passing)) continue;
+        const bool recovers = !server.is_late && std::ranges::all_of(service.status.servers[index].checks, is_passing);
+        if (!server.spared_since || recovers) continue;
         if (!is_refuge(slots, service, refuge, *server.spared_since)) continue;
 
         server.spared_since.reset();
@@ -261,11 +283,24 @@ void Engine::Impl::note_run(Time now, CheckId id, const Run& run, Changes& out) 
     slot.found = std::max(slot.found, run.began);
     if (contradicts_verdict(slot) != was_in_transition) ++transitions;
 
+    const auto former_process = process_behind(slot);
+    const bool has_answer =
+        run.passed || (slot.finding.role != ReportedRole::unknown && !is_obstacle(slot.finding.condition));
+    take_position(now, slot, run.position);
+    if (has_answer) {
+        slot.position_read = run.began;
+        slot.position_received = now;
+    }
+    const bool has_news = slot.state != before || process_behind(slot) != former_process;
+
     for (const auto& [user, service] : slot.users) {
         const auto& status = service->status.servers[user.second];
         if (status.overrides.returned) update_return(now, {service->status.config->name, status.address}, out);
         const bool may_return = status.deposed_by && (status.seen_as_replica || status.named_by_manager);
-        if (may_return || slot.state != before || (selects_one(*service) && had_failed != has_just_failed(slot))) {
+        service->has_positions |= slot.position.has_value();
+        if (apply_positions(now, slots, *service)) reselect(now, *service, out);
+
+        if (may_return || has_news || (selects_one(*service) && had_failed != has_just_failed(slot))) {
             ++generation;
             ServerSelector(slots, desired, &dirty).update_server(now, *service, user.second, out);
             time_ramps(now, *service);
@@ -294,6 +329,7 @@ void Engine::set_deposed(Time now, std::string_view name, const std::map<Endpoin
         const auto found = deposed.find(status.address);
         const auto successor = found == deposed.end() ? std::nullopt : std::optional(found->second);
         has_changed |= status.deposed_by != successor;
+        if (status.deposed_by && !successor && is_wrong(status.lineage)) service.servers[i].is_reinstated = true;
         status.deposed_by = successor;
     }
     if (has_changed) impl_->reselect(now, service, out);

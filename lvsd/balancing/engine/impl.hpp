@@ -14,6 +14,7 @@
 
 #include "lvsd/balancing/engine/engine.hpp"
 #include "lvsd/balancing/engine/via.hpp"
+#include "lvsd/config/model/lag_meter.hpp"
 
 namespace lvs::engine {
 
@@ -62,11 +63,14 @@ struct PoolChecks {
     Health health = Health::unknown;
 };
 
-struct Findings {              // the sum over the checks of a server
-    bool is_wavering = false;  // the last run of a check has failed
-    bool is_failing = false;   // a check is down, and not because of the role
-    bool is_lost = false;      // it is gone, or has lost its role
-    bool is_donor = false;     // it is down only because of that
+// A server is good, wrong, or doubtful in one of the four ways between them. A later value is worse.
+enum class Fitness : std::uint8_t {
+    good,      // no check speaks against it
+    impaired,  // it answers: a Galera donor, a replica without a primary, or a server that refuses the check
+    silent,    // it takes connections, but the answer comes too late
+    unfit,     // a check has got the wrong answer, or its agent is gone
+    gone,      // its own port takes no connection
+    wrong,     // it has another role, is outside its group, or has the wrong data
 };
 
 struct Unconfirmed {          // why recent runs do not confirm the health of a server
@@ -92,7 +96,13 @@ struct Server {
     Sessions sessions;
     std::map<std::size_t, PoolChecks> pool_checks;  // by pool; empty unless its pools check it differently
     Failures failures;
-    Findings found;
+    Fitness fitness = Fitness::good;
+    bool is_wavering = false;     // the last run of a check has failed
+    bool had_other_role = false;  // by the last answer that named its role
+    bool was_replica = false;     // of the holder's history, when its role was last seen
+    bool is_reinstated = false;   // an operator accepts its data
+    std::optional<model::LagMeter> lag;
+    bool is_late = false;  // by `lag`
     bool was_healthy = false;  // the stored choice, or a named primary, until all its checks have got an answer
     bool may_have_sessions = false;
     std::optional<Time> spared_since;
@@ -104,28 +114,21 @@ struct Sums {
     std::size_t total = 0;    // neither sorry nor out
     std::size_t unknown = 0;  // Eligibility::unknown
     std::size_t ready = 0;
+    std::size_t good = 0;  // ready, and no last resort
     std::size_t up = 0;  // passed their checks
     std::size_t other_role = 0;
     std::size_t partly_down = 0;  // ready, but down in some of their pools
     std::size_t serving = 0;
     std::size_t ejected = 0;               // ready servers that are ejected
-    std::size_t usable = 0;                // ready servers that have a weight and are no donors
+    std::size_t usable = 0;                // good servers that have a weight
     std::size_t primaries = 0, named = 0;  // usable servers with at least this PrimaryEvidence
-    std::size_t donors = 0;
     std::array<std::int64_t, kTiers> ready_weight{};
-};
-
-struct Standing {  // the facts about other servers on which the eligibility of a server depends
-    PrimaryEvidence best_evidence = PrimaryEvidence::none;
-    bool uses_donors = false;
-    friend bool operator==(const Standing&, const Standing&) = default;
 };
 
 // The decisions about a whole service, from which the use of each server follows.
 struct Mode {
     bool quorum = false;
     bool panic = false;
-    bool all_fail = false;  // in panic: no server is usable, so even one that has failed since its return serves
     bool sorry = false;
     bool sorry_pools = false;  // ServiceStatus::has_sorry_pools
     std::size_t last_tier = 0;
@@ -146,10 +149,14 @@ struct Service {
     std::optional<std::size_t> sorry;
     std::size_t configured = 0;  // servers[0, configured) are the configured ones, without the sorry server
     Sums sums;
-    Standing standing;
+    PrimaryEvidence best_evidence = PrimaryEvidence::none;  // see best_evidence_in()
     Mode mode;
+    std::set<std::size_t> stopgaps;  // positions in `servers`; see find_stopgaps()
     std::set<std::size_t> spared;  // positions in `servers`; empty with `select = "one"`
     PoolIndex pools;
+    bool has_positions = false;      // a check of its servers has reported one
+    std::optional<Holder> recorded;  // ServiceStatus::holder, when it has last raised the engine's generation
+    Time next_record{};
     bool is_evaluated = false;
     bool has_started = false;          // the health of all its servers has once been known
     std::optional<Endpoint> followed;  // see Engine::follow()
@@ -181,6 +188,10 @@ struct CheckSlot {
     Role role = Role::unknown;
     model::Finding finding;
     Time found = Time::min();  // `finding` was true at this time
+    std::optional<model::Position> position;  // it outlasts single runs without an answer
+    model::ReportedRole position_role{};  // the role that came with `position`
+    Time position_role_since{};
+    Time position_read{}, position_received{};  // the server had `position` at some time between these
     std::optional<Run> last_run;
     std::optional<Time> failing_since;  // the start of the first run in the present series of failures
     Duration fell_after{};              // see Engine::fell_after()
@@ -227,6 +238,8 @@ public:
 
 private:
     void count_all(Service& service);
+    void recount(Service& service, std::size_t index);
+    std::set<std::size_t> update_stopgaps(Service& service);
     void update_eligibility(Service& service, std::size_t index);
     void update_health(Service& service, std::size_t index) const;
     void update_health(std::span<const CheckId> checks, ServerStatus& status, Server& server) const;
@@ -282,17 +295,44 @@ void end_drain(ServerStatus& status, Server& server);
 // was alive and now reports that it is the primary (CheckSlot::is_ahead).
 void take_verdict(Time now, CheckSlot& slot, const Verdict& verdict);
 
-// Sums up the findings of the server's checks: its role, obstacle and Findings. They can correct its health: to up if
-// only an obstacle hides a healthy server, and to down if another server is the primary.
+// Sums up the findings of the server's checks: its role, obstacle and Fitness. They can correct its health: to up if
+// only an obstacle hides a healthy server, and to down if another server is the primary or a replica is late.
 void apply_findings(const Slots& slots, Service& service, std::size_t index);
 
-// Returns the best evidence that a usable server is the primary, and whether donors must serve, from Service::sums. A
-// service with routes gets the default, because its routes can lead to different clusters.
-[[nodiscard]] Standing standing_of(const Service& service);
+// Returns the best evidence that a usable server is the primary, from Service::sums. A service with routes has none,
+// because its routes can lead to different clusters.
+[[nodiscard]] PrimaryEvidence best_evidence_in(const Service& service);
+
+// Returns whether the server is doubtful, but not gone. It may still serve the sessions that it has.
+[[nodiscard]] bool may_be_spared(const Server& server);
 
 // Decides whether a failed server keeps its sessions for now (engine.hpp, "Sessions"), and records that in
 // Server::spared_since and Service::spared.
 void update_spared(Time now, Service& service, std::size_t index);
+
+// fitness.cpp
+
+// Returns whether the server is ready, and not merely as a last resort.
+[[nodiscard]] bool is_good(const Server& server);
+
+// Returns whether the service has fewer good servers than its panic threshold. It begins only after all first verdicts.
+[[nodiscard]] bool is_below_threshold(const Service& service);
+
+// Returns the positions of the doubtful servers that must serve (engine.hpp, "Fitness"). It takes constant time if the
+// service has enough good ones.
+[[nodiscard]] std::set<std::size_t> find_stopgaps(const Service& service);
+
+// positions.cpp
+
+// Stores the position of a verdict or a run in the slot, which must have the finding of that run.
+void take_position(Time now, CheckSlot& slot, const std::optional<model::Position>& position);
+
+// Returns a number that is equal for two checks if they ask one running database, or are the same check.
+[[nodiscard]] std::uint64_t process_behind(const CheckSlot& slot);
+
+// Derives the holder, the data loss, and the lineage and the lag of each server from the positions of the checks.
+// Returns whether anything has changed that the servers' eligibility, the status or the next lvsd depends on.
+[[nodiscard]] bool apply_positions(Time now, const Slots& slots, Service& service);
 
 // returns.cpp
 
@@ -306,6 +346,9 @@ void update_spared(Time now, Service& service, std::size_t index);
 // Returns the kind of the check with the reason of its last verdict, such as "tcp: connection refused".
 [[nodiscard]] std::string reason_of(const CheckSlot& slot);
 
+// Returns whether the service has a sorry server that could serve.
+[[nodiscard]] bool is_sorry_ready(const Service& service);
+
 // The weight that the ready servers need for a quorum. The hysteresis depends on whether they have it now.
 [[nodiscard]] std::int64_t weight_for_quorum(const model::VirtualService& config, bool has_it);
 
@@ -318,6 +361,9 @@ void update_spared(Time now, Service& service, std::size_t index);
 
 // Returns whether the service has `select = "one"`. It returns false for a removed service.
 [[nodiscard]] bool selects_one(const Service& service);
+
+// Returns the position of a configured server in Service::servers. The sorry server has none.
+[[nodiscard]] std::optional<std::size_t> position_of(const Service& service, const Endpoint& server);
 
 // Returns whether a service that is in doubt still cannot tell which server is the primary. choice.cpp has the rules.
 [[nodiscard]] bool stays_in_doubt(const Service& service);
@@ -607,8 +653,8 @@ struct Engine::Impl : EngineState {
 // Applies overrides to a server, when the server is built and when they change.
 void take_overrides(Time now, ServerStatus& status, Server& server, const Overrides& value);
 
-// Returns whether the server can get connections, by its health and its overrides. A deposed server is `down`. One that
-// was in use before its first verdict is `ready`, and so is a donor that is the last resort.
+// Returns whether the server can get connections, by its health and its overrides. A deposed or wrong server is
+// `down`. One that was in use before its first verdict is `ready`, and so is a last resort.
 [[nodiscard]] Eligibility eligibility_of(const ServerStatus& status, const Server& server);
 
 }  // namespace lvs::engine

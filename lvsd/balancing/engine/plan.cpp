@@ -90,10 +90,10 @@ char sign_of(ipvs::Verb verb) {
 
 // ---- virtual addresses ------------------------------------------------------------------------------------
 
-struct Holder {
+struct AddressOwner {
     std::string router, interface;
 };
-using Holders = std::map<IpAddress, Holder>;
+using AddressOwners = std::map<IpAddress, AddressOwner>;
 
 template <class Take>
 void each_address(const model::Config& config, Take take) {
@@ -114,9 +114,9 @@ std::string need_of(const IpAddress& address, const model::Config& next) {
 
 void plan_addresses(Plan& out, const Engine& engine, const model::Config& next,
                     const std::set<std::string>& interfaces) {
-    Holders holders;
+    AddressOwners holders;
     each_address(next, [&holders](const VirtualRouter& router, const IpAddress& address, const std::string& interface) {
-        holders.emplace(address, Holder{router.name, interface});
+        holders.emplace(address, AddressOwner{router.name, interface});
     });
 
     const auto note_loss = [&](const VirtualRouter& router, const IpAddress& address, const std::string& before) {

@@ -159,7 +159,8 @@ void Engine::Impl::take_over(Time now, Service& service, const Service& before) 
     service.status.state = before.status.state;
     service.status.since = before.status.since;
     service.mode = before.mode;
-    service.standing = before.standing;
+    service.best_evidence = before.best_evidence;
+    service.has_positions = before.has_positions;
     service.revived = before.revived;
 
     const auto& keys = service.status.keys;
@@ -194,6 +195,7 @@ void Engine::Impl::take_over(Time now, Service& service, const Service& before) 
         status.since = old_status.since;
         status.role = old_status.role;
         if (selects_one(service)) status.deposed_by = old_status.deposed_by;
+        if (before.stopgaps.contains(i)) service.stopgaps.insert(found->second);
         status.drain = old_status.drain;
         take_overrides(now, status, server, std::exchange(status.overrides, old_status.overrides));
         if (server.serves) ++service.sums.serving;

@@ -3,6 +3,8 @@
 // Evaluates one service: computes the eligibility of each server, and chooses the servers that get connections.
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "lvsd/balancing/engine/convert.hpp"
@@ -38,6 +40,7 @@ void count(Service& service, std::size_t index, bool in) {
     add(sums.total, true);
     add(sums.unknown, server.eligibility == Eligibility::unknown);
     add(sums.ready, ready);
+    add(sums.good, is_good(server));
     add(sums.up, ready && server.health == Health::up);
     add(sums.other_role, status.role == Role::other);
     add(sums.partly_down, ready && std::ranges::any_of(status.failed_pools, [](const auto& each) {
@@ -45,18 +48,11 @@ void count(Service& service, std::size_t index, bool in) {
                           }));
     add(sums.ejected, ready && is_ejected(service, index));
 
-    const bool is_usable = ready && !server.found.is_donor && wanted_weight(status) > 0 && status.asked_percent != 0;
+    const bool is_usable = is_good(server) && wanted_weight(status) > 0 && status.asked_percent != 0;
     add(sums.usable, is_usable);
     add(sums.primaries, is_usable && status.evidence >= PrimaryEvidence::own);
     add(sums.named, is_usable && status.evidence == PrimaryEvidence::named);
-    add(sums.donors, server.found.is_donor);
     if (ready) sums.ready_weight.at(status.tier) += in ? wanted_weight(status) : -wanted_weight(status);
-}
-
-bool is_sorry_ready(const Service& service) {
-    if (!service.sorry) return false;
-    const auto eligibility = service.servers[*service.sorry].eligibility;
-    return eligibility == Eligibility::ready || eligibility == Eligibility::unknown;
 }
 
 std::int64_t weight_of(const Sums& sums) {
@@ -106,9 +102,13 @@ bool is_chosen(const Service& service, const Mode& mode, std::size_t index) {
     if (eligibility == Eligibility::out || service.servers[index].unconfirmed) return false;
     if (status.is_sorry) return (mode.sorry || mode.sorry_pools) && eligibility != Eligibility::down;
     if (service.status.is_in_doubt) return false;
-    if (selects_one(service)) return eligibility == Eligibility::ready && !mode.sorry && is_choice(service, index);
-    if (mode.panic) return status.role != Role::other && (mode.all_fail || !status.overrides.returned);
-    return eligibility == Eligibility::ready && !mode.sorry && is_tier_needed(service, mode, index) &&
+
+    const bool is_stopgap = service.stopgaps.contains(index);
+    const bool is_ready = eligibility == Eligibility::ready && !mode.sorry;
+    if (selects_one(service)) return (is_ready || is_stopgap) && is_choice(service, index);
+    if (mode.panic) return is_ready || is_stopgap;
+    if (!is_ready) return is_stopgap;
+    return is_tier_needed(service, mode, index) &&
            !yields_to_sorry_pools(service, mode, index);
 }
 
@@ -127,9 +127,7 @@ Mode mode_of(const Service& service) {
     if (service.status.is_leaving) return mode;
 
     mode.quorum = has_quorum(service);
-    const auto wanted = sums.total - sums.other_role;
-    mode.panic = sums.unknown == 0 && wanted != 0 && sums.ready * 100 < config.panic_threshold * wanted;
-    mode.all_fail = mode.panic && sums.usable == 0;
+    mode.panic = is_below_threshold(service);
     mode.sorry = !mode.quorum && !mode.panic && is_sorry_ready(service);
     mode.sorry_pools = service.pools.without_quorum != 0 && !mode.panic && is_sorry_ready(service);
     mode.last_tier = last_tier_of(config, sums.ready_weight);
@@ -218,14 +216,18 @@ Shown shown_plain(const Service& service, std::size_t index) {
     if (status.is_sorry) return shown_sorry(service, server);
     if (server.health == Health::unknown) return {ServerState::starting, "no verdict yet"};
 
-    if (status.is_last_resort && server.serves)
-        return {ServerState::down, server.reason + "; used all the same: no node is synced"};
+    if (service.stopgaps.contains(index) && server.serves)
+        return {ServerState::down, server.reason + "; used all the same: too few are healthy"};
     if (server.spared_since && stays(service, index))
         return {ServerState::down, server.reason + "; its sessions stay until another server can take them"};
+    if (is_wrong(status.lineage)) {
+        const auto* fault = status.lineage == model::Lineage::foreign ? "other data than" : "older data than";
+        return {ServerState::standby,
+                fmt::format("{}, but has {} {}", server.reason, fault, to_string(service.status.holder->server))};
+    }
     if (status.deposed_by && server.health == Health::up) return {ServerState::standby, server.reason};
     if (status.role == Role::other) return {ServerState::standby, server.reason};
-    if (server.health == Health::down)
-        return {ServerState::down, server.reason + (server.serves ? "; used all the same: too few are healthy" : "")};
+    if (server.health == Health::down) return {ServerState::down, server.reason};
     if (is_avoided(service, index)) return {ServerState::down, server.failures.reason + "; waiting for its checks"};
     if (has_proved_ejection(server))
         return {ServerState::down,
@@ -246,8 +248,10 @@ Shown shown(const Service& service, std::size_t index) {
     for (const auto& [pool, fault] : service.status.servers[index].failed_pools)
         if (result.state == ServerState::up && !service.status.servers[index].is_leaving)
             result.reason += fmt::format("; not in pool {}: {}", service.status.config->pools[pool].name, fault.reason);
-    if (const auto& successor = service.status.servers[index].deposed_by)
-        result.reason += fmt::format("; deposed: {} has replaced it", to_string(*successor));
+    if (const auto& successor = service.status.servers[index].deposed_by) {
+        const bool has_own_reason = is_wrong(service.status.servers[index].lineage);
+        result.reason += has_own_reason ? "; deposed" : fmt::format("; deposed: {} has replaced it", to_string(*successor));
+    }
     if (has_sessions(service, index)) result.reason += "; sticky sessions still reach it";
     if (const auto& weight = service.status.servers[index].overrides.weight)
         result.reason += fmt::format("; weight set to {}{}{}", weight->weight.value(),
@@ -261,6 +265,12 @@ std::string reason_of(const CheckSlot& slot) {
     const auto& via_mark = slot.wanted.via_mark;
     const auto how = via_mark ? fmt::format(" through the service ({})", model::to_string(via_mark->forward)) : "";
     return fmt::format("{}{}: {}", slot.wanted.check.kind, how, slot.reason);
+}
+
+bool is_sorry_ready(const Service& service) {
+    if (!service.sorry) return false;
+    const auto eligibility = service.servers[*service.sorry].eligibility;
+    return eligibility == Eligibility::ready || eligibility == Eligibility::unknown;
 }
 
 std::int64_t weight_for_quorum(const model::VirtualService& config, bool has_it) {
@@ -279,7 +289,7 @@ std::uint8_t last_tier_of(const model::VirtualService& config, const std::array<
 
 Eligibility eligibility_of(const ServerStatus& status, const Server& server) {
     if (status.is_leaving || status.overrides.admin) return Eligibility::out;
-    if (status.deposed_by) return Eligibility::down;
+    if (status.deposed_by || is_wrong(status.lineage)) return Eligibility::down;
     if (server.unconfirmed)
         return server.unconfirmed->has_failed || server.health == Health::down ? Eligibility::down : Eligibility::out;
     if (server.health == Health::down) return status.is_last_resort ? Eligibility::ready : Eligibility::down;
@@ -474,10 +484,26 @@ void ServerSelector::update_all(Time now, Service& service, Changes& out) {
     update_service(now, service, std::nullopt, out);
 }
 
-void ServerSelector::update_server(Time now, Service& service, std::size_t index, Changes& out) {
+void ServerSelector::recount(Service& service, std::size_t index) {
     count(service, index, false);
     update_eligibility(service, index);
     count(service, index, true);
+}
+
+// Returns the positions of the servers that have become stopgaps, or have ceased to be.
+std::set<std::size_t> ServerSelector::update_stopgaps(Service& service) {
+    auto stopgaps = find_stopgaps(service);
+    std::set<std::size_t> changed;
+    std::ranges::set_symmetric_difference(stopgaps, service.stopgaps, std::inserter(changed, changed.end()));
+
+    service.stopgaps = std::move(stopgaps);
+    for (const auto index : changed)
+        recount(service, index);
+    return changed;
+}
+
+void ServerSelector::update_server(Time now, Service& service, std::size_t index, Changes& out) {
+    recount(service, index);
     update_service(now, service, index, out);
 }
 
@@ -490,11 +516,17 @@ void ServerSelector::set_ejection(Time now, Service& service, std::size_t index,
 }
 
 void ServerSelector::update_service(Time now, Service& service, std::optional<std::size_t> only, Changes& out) {
-    if (const auto standing = standing_of(service); standing != service.standing) {
-        service.standing = standing;
+    const auto count_anew = [&] {
         count_all(service);
         only.reset();
+    };
+    if (apply_positions(now, slots_, service)) count_anew();
+    if (const auto evidence = best_evidence_in(service); evidence != service.best_evidence) {
+        service.best_evidence = evidence;
+        count_anew();
     }
+
+    auto affected = update_stopgaps(service);
     if (service.status.is_in_doubt && !stays_in_doubt(service)) {
         service.status.is_in_doubt = false;
         only.reset();
@@ -502,7 +534,9 @@ void ServerSelector::update_service(Time now, Service& service, std::optional<st
 
     const auto before = service.mode;
     const auto former_choice = std::exchange(service.status.choice, next_choice(service));
-    auto affected = update_pools(service, only);
+    if (apply_positions(now, slots_, service)) count_anew();
+
+    affected.merge(update_pools(service, affected.empty() ? only : std::nullopt));
     service.mode = mode_of(service);
     if (service.mode != before || service.status.choice != former_choice || service.has_leaving()) only.reset();
 
@@ -548,7 +582,7 @@ void ServerSelector::show_service(Time now, Service& service, Changes& out) {
 
     status.reason = needs_servers(service) ? fmt::format("{} of {} servers up", status.servers_up, sums.total)
                                            : "its routes need no server";
-    const auto unchecked = sums.ready - std::min(sums.ready, sums.up + sums.donors);
+    const auto unchecked = sums.good - sums.up;
     if (unchecked != 0 && status.servers_up == 0)
         status.reason = fmt::format("{} of {} servers stay in use until their first check", unchecked, sums.total);
     if (sums.partly_down != 0) status.reason += fmt::format(", {} not in all their pools", sums.partly_down);
@@ -557,21 +591,26 @@ void ServerSelector::show_service(Time now, Service& service, Changes& out) {
     if (const auto pools = service.pools.without_quorum; service.mode.quorum && pools != 0)
         status.reason += fmt::format(", no quorum in {} of {} pools", pools, status.pools.size());
 
-    const auto is_refused = [](const ServerStatus& each) { return each.deposed_by && each.is_healthy; };
+    const auto is_refused = [](const ServerStatus& each) {
+        return (each.deposed_by || is_wrong(each.lineage)) && each.is_healthy;
+    };
     if (sums.ready == 0 && selects_one(service) && std::ranges::any_of(status.servers, is_refused))
         status.reason += ", and the only primary is deposed";
     else if (sums.other_role != 0 && sums.ready == 0)
         status.reason += ", but none has the role";
     else if (selects_one(service) && sums.ready != 0)
         status.reason += ", " + choice_text(service);
-    if (service.mode.panic) status.reason += ", all are used";
+    if (!service.stopgaps.empty() && sums.serving != 0)
+        status.reason += fmt::format(", {} used although down", selects_one(service) ? 1 : service.stopgaps.size());
     if (!status.is_active) status.reason += fmt::format(", not in the kernel: not master of {}", status.config->router);
     if (status.is_leaving) status.reason = "removed from the configuration";
 
     const bool is_complete = sums.ready + sums.other_role == sums.total && sums.ready != 0 && avoided == 0 &&
-                             sums.partly_down == 0 && sums.donors == 0;
+                             sums.partly_down == 0 && sums.good == sums.ready;
     const bool is_up = !needs_servers(service) || (is_complete && (sums.serving != 0 || !selects_one(service)));
-    const bool can_serve = sums.serving != 0 || (service.follows_as_backup && service.mode.quorum);
+    // Nothing shows that a silent stopgap serves its clients.
+    const bool has_served_clients = sums.serving != 0 && (sums.ready != 0 || service.mode.panic);
+    const bool can_serve = has_served_clients || (service.follows_as_backup && service.mode.quorum);
     auto to = ServiceState::down;
     if (service.mode.sorry)
         to = ServiceState::sorry;

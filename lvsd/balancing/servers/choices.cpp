@@ -148,7 +148,7 @@ void Choices::update(Time now, engine::Engine& engine, const RemoteChoices& remo
 
         if (status.choice) own_.push_back({id, link_id(status.choice->server), rank});
         const bool follows_master = followed && other != nullptr && other->rank == heartbeat::Rank::master;
-        if (holds || followed) authorities_.push_back({service.name, follows_master});
+        if (holds || followed) authorities_.push_back({service.name, followed.has_value(), follows_master});
         has_all &= other != nullptr;
     }
 
@@ -165,7 +165,8 @@ std::vector<engine::KnownChoice> Choices::known(const engine::Engine& engine) co
         if (!status.choice) continue;
         const auto* server = chosen_server(status);
         const bool is_healthy = server != nullptr && server->is_healthy;
-        out.push_back({service.name, status.key, *status.choice, is_healthy, status.primary, status.is_in_doubt});
+        out.push_back({service.name, status.key, *status.choice, is_healthy, status.primary, status.is_in_doubt,
+                       status.holder});
     }
     return out;
 }

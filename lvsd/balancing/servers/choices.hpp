@@ -43,6 +43,7 @@ struct RemoteChoices {
 
 struct Authority {  // clients get the choice of this service, here or on the director that this one follows
     std::string service;
+    bool follows = false;         // it is the choice of another director
     bool follows_master = false;  // that director has the rank `master`
 };
 

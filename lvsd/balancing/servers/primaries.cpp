@@ -25,13 +25,34 @@ const engine::ServerStatus* status_at(const engine::ServiceStatus& service, cons
     return nullptr;
 }
 
-bool may_return(const engine::ServiceStatus& service, const engine::ServerStatus& server, Time deposed) {
-    if (server.seen_as_replica && *server.seen_as_replica > deposed) return true;
-    return server.named_by_manager && *server.named_by_manager > deposed &&
-           std::ranges::count(service.servers, engine::PrimaryEvidence::named, &engine::ServerStatus::evidence) == 1;
+bool has_lost_its_choice(const engine::ServiceStatus& service) {
+    const auto* chosen = service.choice ? status_at(service, service.choice->server) : nullptr;
+    if (chosen == nullptr || chosen->state == engine::ServerState::starting) return false;
+
+    const bool has_no_weight = chosen->effective_weight == 0 && service.is_active && !service.is_in_doubt;
+    return !chosen->is_healthy || chosen->overrides.admin || has_no_weight;
+}
+
+// Returns the value of DeposedServer::is_distinguishable for a server that loses to the present choice.
+bool is_distinguishable(const engine::ServiceStatus& service, const Endpoint& server) {
+    if (!service.holder || service.holder->server != service.choice->server) return false;
+
+    const auto* status = status_at(service, server);
+    return service.holder->distinct_predecessor == server || (status != nullptr && status->lineage >= model::Lineage::forked);
 }
 
 }  // namespace
+
+// `chooses`: this director decides, and the clients need another server. Only then is the holder's position its last.
+bool Primaries::may_return(const engine::ServiceStatus& service, const engine::ServerStatus& server, const Mark& mark,
+                           bool chooses) {
+    if (server.seen_as_replica && *server.seen_as_replica > mark.since) return !server.is_stray_replica;
+    if (server.named_by_manager && *server.named_by_manager > mark.since) return has_one_named_primary(service);
+
+    if (server.lineage == model::Lineage::same_server) return true;
+    if (server.lineage == model::Lineage::same_folder) return chooses && mark.is_distinguishable;
+    return chooses && server.lineage == model::Lineage::heir;
+}
 
 void Primaries::read_items(Time now) {
     auto& items = replica_.overrides();
@@ -53,6 +74,7 @@ void Primaries::read_items(Time now) {
         mark.items.push_back(item.id);
         mark.since = std::max(mark.since, item.added);
         mark.successor = item.value.successor;
+        mark.is_distinguishable &= item.value.is_distinguishable;
     }
 
     while (absent.size() > kMaxAbsentDeposed) {
@@ -112,11 +134,13 @@ void Primaries::after_configure(Time now, bool is_reload) {
     read_items(now);
 }
 
-void Primaries::lift(Time now) {
+void Primaries::lift(Time now, const std::vector<Authority>& authorities) {
     read_items(now);
     for (const auto& [server, mark] : marks_) {
         const auto& service = *engine_.service(server.first);
-        if (!may_return(service, *status_at(service, server.second), mark.since)) continue;
+        const auto authority = std::ranges::find(authorities, server.first, &Authority::service);
+        const bool chooses = authority != authorities.end() && !authority->follows && has_lost_its_choice(service);
+        if (!may_return(service, *status_at(service, server.second), mark, chooses)) continue;
         for (const auto id : mark.items)
             replica_.overrides().erase(id);
     }
@@ -124,6 +148,7 @@ void Primaries::lift(Time now) {
 }
 
 void Primaries::reinstate(Time now, const engine::ServerId& server) {
+    engine_.reinstate(now, server, changes_);
     read_items(now);
     const auto found = marks_.find(server);
     if (found == marks_.end()) return;
@@ -147,7 +172,7 @@ void Primaries::depose_for_unused(Time now, const engine::ServiceStatus& service
         const engine::ServerId id{name, other.address};
         if (!other.seen_as_replica && !were_replicas.contains(id)) continue;
 
-        const bool is_promoted = other.evidence >= engine::PrimaryEvidence::own;
+        const bool is_promoted = other.evidence >= engine::PrimaryEvidence::own && !is_wrong(other.lineage);
         if (is_promoted && answers) continue;
         if (is_promoted && has_failed) {
             const auto target = ref_of(engine_, {name, primary->address}, service.choice->host);
@@ -164,15 +189,24 @@ void Primaries::depose_rivals(Time now, const engine::ServiceStatus& service) {
     for (const auto& server : service.servers) {
         const engine::ServerId id{name, server.address};
         if (rivals_.erase(id) == 0 || server.address == service.choice->server) continue;
-        if (!server.deposed_by && !server.seen_as_replica)
-            replica_.overrides().add(now, DeposedServer{ref_of(engine_, id), service.choice->server});
+        if (server.deposed_by || server.seen_as_replica) continue;
+        replica_.overrides().add(now, DeposedServer{ref_of(engine_, id), service.choice->server, is_distinguishable(service, server.address)});
     }
     read_items(now);
 }
 
+// The engine refuses these servers by itself. The mark tells the other members, and is what an operator can lift on all.
+void Primaries::depose_wrong(Time now, const engine::ServiceStatus& service) {
+    for (const auto& server : service.servers) {
+        if (!is_wrong(server.lineage) || server.role != engine::Role::primary || server.deposed_by) continue;
+        const auto target = ref_of(engine_, {service.config->name, server.address});
+        replica_.overrides().add(now, DeposedServer{target, service.holder->server, is_distinguishable(service, server.address)});
+    }
+}
+
 void Primaries::depose(Time now, const std::vector<Authority>& authorities) {
     const auto were_replicas = std::exchange(replicas_, {});
-    for (const auto& [name, follows_master] : authorities) {
+    for (const auto& [name, follows, follows_master] : authorities) {
         const auto& service = *engine_.service(name);
         for (const auto& server : service.servers)
             if (service.is_in_doubt && server.evidence >= engine::PrimaryEvidence::own)
@@ -181,6 +215,7 @@ void Primaries::depose(Time now, const std::vector<Authority>& authorities) {
         if (!service.choice) continue;
         if (!follows_master) depose_for_unused(now, service, were_replicas);
         if (service.is_in_doubt) continue;
+        if (!follows && has_lost_its_choice(service)) depose_wrong(now, service);
         if (follows_master && replica_.key().empty()) reinstate(now, {name, service.choice->server});
 
         const auto* chosen = status_at(service, service.choice->server);
@@ -200,7 +235,7 @@ void Primaries::depose(Time now, const std::vector<Authority>& authorities) {
         // A name that has moved to the new primary must not take the mark there.
         auto target = ref_of(engine_, {name, address}, former->host);
         if (target.host == service.choice->host) target.host.clear();
-        replica_.overrides().add(now, DeposedServer{target, chosen->address});
+        replica_.overrides().add(now, DeposedServer{target, chosen->address, is_distinguishable(service, address)});
     }
     read_items(now);
 }

@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Remembers the primary of each service with `select = "one"`, and deposes it when another one takes its place.
+// Remembers the primary of each service with `select = "one"`, and deposes it when another one takes its place. When
+// the clients need another server, it also deposes the primaries whose positions show the wrong data.
 //
 // A deposed server is an item of the replicated set of overrides. So all members know it, also after a reboot. Each
 // director adds its own item, because the master may die before it has sent one. But a backup that follows nobody adds
 // none: its choice has had no clients.
 //
 // The items of a server go when
-//   - a later run of its check finds a replica;
+//   - a later run of its check finds a replica, unless its position shows that it does not copy the holder;
 //   - a later run finds that its cluster manager names it, and no other server;
+//   - its position shows that it is another port of the holder;
+//   - the clients need another server, and its position shows that it has the holder's writes, or has got its data folder;
 //   - the operator reinstates it;
 //   - the cluster has no key, and the master uses the server.
 //     No item travels then, so this director may have missed the rest.
@@ -31,6 +34,7 @@ struct DeposedServer {
     static constexpr cluster::Kind kKind = cluster::Kind::deposed_server;
     ServerRef target;
     Endpoint successor;
+    bool is_distinguishable = false;  // its old data cannot be taken for the folder of its successor
     cluster::UnknownFields unknown{};
 };
 
@@ -46,15 +50,16 @@ public:
     // `is_reload` the items follow their services to new names and addresses.
     void after_configure(Time now, bool is_reload);
 
-    // Reinstates the deposed servers that a later run has found to be a replica, or the only one that the cluster
-    // manager names. Call it in every step, before Choices::update().
-    void lift(Time now);
+    // Reinstates the deposed servers that have shown to be fit, by the rules above. Call it in every step, before
+    // Choices::update(), with the `authorities` of the last step.
+    void lift(Time now, const std::vector<Authority>& authorities);
 
     // Remembers the chosen primary of each service in `authorities`, and deposes the server that it has replaced. Call
     // it in every step, after Choices::update().
     void depose(Time now, const std::vector<Authority>& authorities);
 
-    // Lets a deposed server be chosen again, on all members. It does nothing if the server is not deposed.
+    // Lets a deposed server be chosen again, on all members. A wrong one without a mark is accepted only here. It does
+    // nothing for any other server.
     void reinstate(Time now, const engine::ServerId& server);
 
     // Returns the events about servers that were deposed or reinstated since the last call.
@@ -65,12 +70,16 @@ private:
         std::vector<cluster::ItemId> items;
         Time since = Time::min();  // when the newest item was added
         Endpoint successor;
+        bool is_distinguishable = true;  // by all items
     };
+    [[nodiscard]] static bool may_return(const engine::ServiceStatus& service, const engine::ServerStatus& server,
+                                         const Mark& mark, bool chooses);
     void inherit_marks(Time now, const engine::ServiceStatus& service);
     void read_items(Time now);  // gives the engine the marks, if the items have changed
     void depose_for_unused(Time now, const engine::ServiceStatus& service,
                            const std::set<engine::ServerId>& were_replicas);
     void depose_rivals(Time now, const engine::ServiceStatus& service);
+    void depose_wrong(Time now, const engine::ServiceStatus& service);
 
     cluster::Replica& replica_;
     engine::Engine& engine_;

@@ -17,7 +17,7 @@ enum class ServerCondition : std::uint8_t {
     unfit,            // it answers, but not as expected; also a script or a file that reports a failure
     donor,            // a Galera node that is a donor or desynced; it can serve if no node is synced
     lagging,          // a replica that is further behind than `max_lag`
-    not_replicating,  // a replica that gets no changes from a primary
+    not_replicating,  // a replica that gets no changes from a primary; it can serve if no other replica does
     outside_group,    // a member of Galera or Group Replication that is not online in a majority
     // These are obstacles; see is_obstacle().
     full,           // it has no connection left for the check
@@ -42,7 +42,7 @@ enum class ReportedRole : std::uint8_t {
 
 enum class RoleSource : std::uint8_t {
     server,   // its own word
-    manager,  // Patroni, the majority of the Sentinels, or the majority of a replication group
+    manager,  // an agent such as Patroni, the majority of the Sentinels, or the majority of a replication group
 };
 
 struct Finding {

@@ -161,7 +161,7 @@ struct VirtualService {
     Announce announce = Announce::never;                  // when a routing daemon announces its addresses
     std::uint32_t quorum = 1;                             // the total weight of servers that must be up
     std::uint32_t quorum_hysteresis = 0;                  // reached at quorum + this, lost below quorum - this
-    std::uint8_t panic_threshold = 0;                     // percent: with fewer healthy servers all are used; 0 = never
+    std::uint8_t panic_threshold = 0;                     // percent: sick servers fill the healthy ones up to it; 0 = never
     Duration slow_start{};                                // a server that comes back gets its weight over this time
     Duration drain_timeout = std::chrono::minutes(1);     // for servers that a reload removes; 0 = at once
     std::vector<std::string> may_drain;                   // names of users, and of groups after "@"

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 
+#include "lvsd/base/overloaded.hpp"
 #include "lvsd/base/protobuf.hpp"
 #include "lvsd/base/wire_bytes.hpp"
 #include "lvsd/cluster/replication/encoding.hpp"
@@ -25,6 +26,36 @@ struct Mapping<ipvs::ServiceKey> {
     }
 };
 
+LVS_PROTO_FIELDS(model::PostgresPosition, system_identifier, start_time, timeline, lsn, switch_point, replicates);
+LVS_PROTO_FIELDS(model::RedisPosition, run_id, replid, offset, replid2, second_offset, has_keys);
+LVS_PROTO_FIELDS(model::GtidRange, source, first, last);
+LVS_PROTO_FIELDS(model::MysqlPosition, executed);
+LVS_PROTO_FIELDS(model::MariadbPosition, logged, applied);
+LVS_PROTO_FIELDS(model::GaleraPosition, cluster_uuid);
+
+template <>
+struct Mapping<model::Position> {
+    using Message = handoff::pb::Position;
+
+    static void write(const model::Position& position, Message& message) {
+        const Overloaded field_for{[&](const model::PostgresPosition& own) { protobuf::write(own, *message.mutable_postgres()); },
+                                   [&](const model::RedisPosition& own) { protobuf::write(own, *message.mutable_redis()); },
+                                   [&](const model::MysqlPosition& own) { protobuf::write(own, *message.mutable_mysql()); },
+                                   [&](const model::MariadbPosition& own) { protobuf::write(own, *message.mutable_mariadb()); },
+                                   [&](const model::GaleraPosition& own) { protobuf::write(own, *message.mutable_galera()); }};
+        std::visit(field_for, position);
+    }
+
+    // The position of a database that only a later version knows becomes one that proves nothing.
+    static bool take(Message& message, model::Position& position) {
+        if (message.has_postgres()) return protobuf::take(*message.mutable_postgres(), position.emplace<model::PostgresPosition>());
+        if (message.has_redis()) return protobuf::take(*message.mutable_redis(), position.emplace<model::RedisPosition>());
+        if (message.has_mysql()) return protobuf::take(*message.mutable_mysql(), position.emplace<model::MysqlPosition>());
+        if (message.has_galera()) return protobuf::take(*message.mutable_galera(), position.emplace<model::GaleraPosition>());
+        return protobuf::take(*message.mutable_mariadb(), position.emplace<model::MariadbPosition>());
+    }
+};
+
 LVS_PROTO_FIELDS(engine::AdminOverride, reason, expires, deadline, order, is_limited);
 LVS_PROTO_FIELDS(engine::WeightOverride, weight, reason, expires, order);
 LVS_PROTO_FIELDS(engine::Overrides, admin, weight, host, returned);
@@ -33,7 +64,8 @@ LVS_PROTO_FIELDS(engine::KnownService, identity, drain_timeout, is_leaving);
 LVS_PROTO_FIELDS(model::Election, interface, vrid, family);
 LVS_PROTO_FIELDS(model::RouterIdentity, name, keys);
 LVS_PROTO_FIELDS(engine::Choice, server, host);
-LVS_PROTO_FIELDS(engine::KnownChoice, service, key, choice, is_healthy, primary, is_in_doubt);
+LVS_PROTO_FIELDS(engine::Holder, server, position, distinct_predecessor);
+LVS_PROTO_FIELDS(engine::KnownChoice, service, key, choice, is_healthy, primary, is_in_doubt, holder);
 LVS_PROTO_FIELDS(engine::ServerTimer, service, server, is_drain, time);
 LVS_PROTO_FIELDS(director::FormerAddress, service, name, port, server, target, weight, tier, had_siblings, deadline,
                  successors);

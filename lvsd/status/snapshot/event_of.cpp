@@ -100,7 +100,7 @@ Event event_of(const engine::QuorumChanged& change) {
 Event event_of(const engine::PanicChanged& change) {
     auto out =
         make(ev::service_panic, change.panics ? Level::error : Level::notice, Subject::service, change.service,
-             change.panics ? fmt::format("service {}: too few servers are healthy, using all of them", change.service)
+             change.panics ? fmt::format("service {}: too few servers are healthy, using sick ones, too", change.service)
                            : fmt::format("service {}: enough servers are healthy again", change.service));
     out.to = change.panics ? "panic" : "normal";
     out.reason = change.reason;

@@ -22,6 +22,13 @@ struct Wall {
     }
 };
 
+std::string describe(const engine::DataLoss& loss) {
+    if (loss.lineage == model::Lineage::foreign) return "it has other data than the clients had before, or none";
+    if (is_wrong(loss.lineage)) return "its data is older than the data that the clients had before";
+    return fmt::format("it lacks the last {} {} of the former log; not all of that need have been acknowledged",
+                       loss.gap.size, loss.gap.unit);
+}
+
 status::RouterState router_state(const vrrp::RouterStatus& status) {
     if (status.waiting != vrrp::Waiting::none) return status::RouterState::fault;
     switch (status.state) {
@@ -351,12 +358,14 @@ public:
         const auto may_alert = [](const engine::ServerStatus& each) {
             return each.role == engine::Role::primary || !each.obstacle.empty();
         };
-        if (readings_.extent == Extent::summary && entries.empty() && std::ranges::none_of(status.servers, may_alert))
-            return service;
+        const bool has_alert = status.data_loss || std::ranges::any_of(status.servers, may_alert);
+        if (readings_.extent == Extent::summary && entries.empty() && !has_alert) return service;
 
         service.servers.reserve(status.servers.size());
         for (const auto& server : status.servers)
             add_server(service, server, entries);
+        for (auto& server : service.servers)
+            if (status.data_loss && status.data_loss->server == server.address) server.data_loss = describe(*status.data_loss);
         for (std::size_t i = 0; i < service.servers.size() && !status.servers[i].is_leaving; ++i) {
             const auto& server = status.servers[i].is_sorry ? *config.sorry_server : config.servers.at(i);
             service.servers[i].name = server.name.empty() ? server.host : server.name;
@@ -396,6 +405,8 @@ private:
         server.is_deposed = status.deposed_by && !status.is_leaving;
         if (!status.is_leaving) server.obstacle = status.obstacle;
         server.is_primary = status.role == engine::Role::primary && !status.is_leaving;
+        server.process = status.process;
+        server.has_wrong_data = is_wrong(status.lineage);
 
         for (const auto id : status.checks) {
             const auto* info = readings_.check_info ? readings_.check_info(id) : nullptr;

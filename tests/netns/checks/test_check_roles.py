@@ -219,7 +219,7 @@ def test_checks_and_suggested_commands_send_the_same(cluster):
     "keys, complaint",
     [
         ("failback = true", "`failback` has no effect without"),
-        ('select = "one"\npanic_threshold = 50', "`panic_threshold` would use all servers"),
+        ('select = "one"\npanic_threshold = 50', "`panic_threshold` would use several servers"),
         ('select = "one"\nroutes = [{ servers = ["10.0.0.1"] }]', "and `routes` cannot be used together"),
         ('select = "one"\n[global]\nexpire_nodest_conn = false', "cannot close sessions"),
         ('check = { kind = "udp", proxy_protocol = "v1" }', "needs a check that speaks TCP"),

@@ -184,15 +184,15 @@ def test_a_new_service_knows_the_deposed_servers_of_its_cluster(cluster):
     assert list(director.servers("more").values()) == ["standby", "up"]
 
 
-def test_an_agent_with_a_path_of_patroni_is_no_cluster_manager(cluster):
+@pytest.mark.parametrize("is_believed", [True, False])
+def test_an_agent_brings_a_former_primary_back_unless_it_is_no_cluster_manager(cluster, is_believed):
     def agent(node):
         (node.directory / "master").write_text("I take writes")
         return node.start("agent", [sys.executable, "-m", "http.server", "-d", node.directory, "8008"])
 
     first = agent(cluster["s1"])
-    director = Director(
-        cluster["d1"], CONFIG.replace('"redis", role = "primary"', '"http", port = 8008, path = "/master"')
-    ).start()
+    check = '"http", port = 8008, path = "/master"' + ("" if is_believed else ", cluster_manager = false")
+    director = Director(cluster["d1"], CONFIG.replace('"redis", role = "primary"', check)).start()
     wait_states(director, "up down")
     first.stop()
     second = agent(cluster["s2"])
@@ -200,8 +200,7 @@ def test_an_agent_with_a_path_of_patroni_is_no_cluster_manager(cluster):
     agent(cluster["s1"])
     wait_states(director, "standby up")
     second.stop()
-    wait_for(lambda: director.servers("db")["10.77.0.12:6379"] == "down", 30, "s2 is down")
-    assert director.servers("db")["10.77.0.11:6379"] == "standby"
+    wait_states(director, "up down" if is_believed else "standby down")
 
 
 @pytest.mark.parametrize("select", ["one", "all"])

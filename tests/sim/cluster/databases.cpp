@@ -43,15 +43,64 @@ std::int32_t weight_in(const Host& host, std::size_t number) {
     return -1;
 }
 
+std::string summaries(const status::Snapshot& status) {
+    std::string text;
+    for (const auto& alert : status.daemon.alerts)
+        text += "\n  " + alert.summary;
+    return text;
+}
+
 }  // namespace
 
-Database::Database(World& world, std::uint64_t seed) : world_(world), has_manager_(seed / 8 % 2 != 0) {
+Database::Database(World& world, std::uint64_t seed) : world_(world), has_manager_(seed / 8 % 2 != 0), has_positions_(!has_manager_ && seed / 16 % 4 != 3) {
     const auto text = fmt::format(fmt::runtime(kDatabaseConfig), to_string(database_at(0)), to_string(database_at(1)),
                                   to_string(database_at(2)));
     world.valid_ = world.add_files(config::parse(text, "lvsd.toml", checkers::kinds()));
     world.config_ = world.files_.at(world.valid_->hash).config.value();
     world.run_check = [this](Host& host, const engine::CheckWanted& wanted) { run_check(host, wanted); };
-    servers_[primary_].is_writable = true;
+    servers_[primary_] = {.is_writable = true, .data = {.system_identifier = 1, .timeline = 1, .lsn = 1}};
+}
+
+// ---- the data ---------------------------------------------------------------------------------------------
+
+// Replication is synchronous. A former primary runs ahead, as a VACUUM makes it do.
+void Database::write() {
+    auto& primary = servers_[primary_];
+    if (primary.condition != ServerCondition::gone) primary.data.lsn += 100;
+
+    for (auto& server : servers_) {
+        if (server.condition == ServerCondition::gone || &server == &primary) continue;
+        if (server.is_writable)
+            server.data.lsn += 1000;
+        else
+            server.data = {.system_identifier = 1, .lsn = primary.data.lsn, .replicates = true};
+    }
+    world_.at(world_.now + 300ms, [this] { write(); });
+}
+
+void Database::boot(Server& server) {
+    server.condition = ServerCondition::fine;
+    server.data.start_time = static_cast<std::uint64_t>(world_.now.time_since_epoch().count());
+    server.data.switch_point.reset();
+}
+
+void Database::promote(std::size_t number) {
+    auto& next = servers_[number];
+    next.is_writable = true;
+    next.data = servers_[primary_].data;
+    boot(next);
+    next.data.switch_point = next.data.lsn;
+    ++next.data.timeline;
+    primary_ = number;
+}
+
+std::optional<model::Position> Database::position_of(std::size_t number) const {
+    const auto& server = servers_.at(number);
+    if (!has_positions_ || server.data.system_identifier == 0) return std::nullopt;
+
+    auto position = server.data;
+    if (!server.is_writable) position = {.system_identifier = 1, .lsn = server.data.lsn, .replicates = true};
+    return position;
 }
 
 // ---- the checks -------------------------------------------------------------------------------------------
@@ -69,7 +118,8 @@ void Database::run_check(Host& host, const engine::CheckWanted& wanted) {
     auto& check = checks_[{host.number, host.boots, wanted.target}];
     auto& verdict = check.verdict;
     const auto before = verdict;
-    const auto finding = finding_of(wanted.target.address.v4() - database_at(0).address.v4());
+    const auto number = wanted.target.address.v4() - database_at(0).address.v4();
+    const auto finding = finding_of(number);
     const bool passes = finding.role == ReportedRole::primary;
     verdict.reason = "asked";
     if (is_obstacle(finding.condition)) {
@@ -87,12 +137,14 @@ void Database::run_check(Host& host, const engine::CheckWanted& wanted) {
         } else if (!passes) {
             verdict.role = finding.role == ReportedRole::unknown ? engine::Role::unknown : engine::Role::other;
         }
+        if (finding.role != ReportedRole::unknown) verdict.position = position_of(number);
+        if (finding.role == ReportedRole::unknown && !verdict.up) verdict.position.reset();
     }
     const std::pair receiver(host.starts, wanted.id);
     if (std::exchange(check.receiver, receiver) != receiver || verdict.up != before.up ||
         verdict.finding != before.finding)
         host.daemon->handle(director::CheckResult{wanted.id, verdict});
-    host.daemon->handle(director::CheckRun{wanted.id, {world_.now, passes}, {}});
+    host.daemon->handle(director::CheckRun{wanted.id, {.began = world_.now, .passed = passes, .position = verdict.position}, {}});
 }
 
 // The checks of one round run at different times.
@@ -131,8 +183,9 @@ void Database::check_alerts() {
         if (count(status, status::AlertKind::deposed) != deposed ||
             (count(status, status::AlertKind::two_primaries) != 0) != (deposed != 0) ||
             (count(status, status::AlertKind::check_refused) != 0) != has_obstacle ||
+            (count(status, status::AlertKind::data_loss) != 0 && !has_gone_back_) ||
             count(status, status::AlertKind::server_down) + count(status, status::AlertKind::service_down) != 0)
-            world_.fail(host, "the alerts do not fit the database");
+            world_.fail(host, "the alerts do not fit the database:" + summaries(status));
     }
 }
 
@@ -162,19 +215,24 @@ std::size_t Database::pick_replica(Random& random) {
 void Database::fail_over(Random& random) {
     const auto next = pick_replica(random);
     world_.say(nullptr, "the primary dies; next: " + to_string(database_at(next)));
-    if (auto& host = pick(random, world_.hosts); random.chance(50)) {
+    const bool is_watched = random.chance(50);
+    if (auto& host = pick(random, world_.hosts); !is_watched) {
         host.downtime = std::chrono::seconds(random.between(1, 25));
         world_.lose_power(host);
     }
     auto& former = servers_[primary_];
     former.condition = ServerCondition::gone;
     world_.wait(std::chrono::seconds(random.between(0, 6)));
-    primary_ = next;
-    servers_[next].is_writable = true;
+    promote(next);
+    if (is_watched && random.chance(30)) {
+        world_.say(nullptr, "the standby has only lost its standby.signal");
+        --servers_[next].data.timeline;
+        boot(servers_[next]);
+    }
     await_clients(40s);
     world_.wait(2s);
     former.is_deposed = true;
-    former.condition = ServerCondition::fine;
+    boot(former);
     if (random.chance(50)) restart_primary();
 }
 
@@ -190,11 +248,10 @@ void Database::fail_over_to_unused(Random& random) {
     auto& former = servers_[primary_];
     former.condition = ServerCondition::gone;
     world_.wait(std::chrono::seconds(random.between(2, 6)));
-    primary_ = next;
-    servers_[next].is_writable = true;
+    promote(next);
     world_.wait(8s);
     former.is_deposed = true;
-    former.condition = ServerCondition::fine;
+    boot(former);
     world_.wait(5s);
     order(dbus::ServerAction::enable);
 }
@@ -215,6 +272,7 @@ void Database::restore_alone(Random& random) {
     }
     restored.handoff = snapshot;
     restored.may_have_lost_state = true;
+    has_gone_back_ = true;
     servers_[former].is_deposed = false;
     const auto watch = [&] {
         for (const auto end = world_.now + 15s; world_.now < end; world_.wait(20ms))
@@ -232,8 +290,8 @@ void Database::restore_alone(Random& random) {
 void Database::switch_over(Random& random) {
     const auto next = pick_replica(random);
     world_.say(nullptr, "switchover to " + to_string(database_at(next)));
-    servers_[std::exchange(primary_, next)].is_writable = false;
-    servers_[next].is_writable = true;
+    servers_[primary_].is_writable = false;
+    promote(next);
     await_clients(2500ms);
 }
 
@@ -241,18 +299,73 @@ void Database::restart_primary() {
     world_.say(nullptr, "the primary restarts");
     servers_[primary_].condition = ServerCondition::gone;
     world_.wait(20s);
-    servers_[primary_].condition = ServerCondition::fine;
+    boot(servers_[primary_]);
+}
+
+// A replica returns with an empty database, before the primary stops or after it.
+void Database::reinstall(Random& random) {
+    auto& empty = servers_[pick_replica(random)];
+    world_.say(nullptr, "a replica is installed anew, and the primary restarts");
+    empty.condition = ServerCondition::gone;
+    world_.at(world_.now + std::chrono::seconds(random.between(0, 15)), [this, &empty] {
+        empty = {.is_writable = true, .is_deposed = true, .data = {.system_identifier = 2, .timeline = 1}};
+        boot(empty);
+    });
+
+    world_.wait(5s);
+    restart_primary();
+    await_clients(5s);
+}
+
+// The data folder moves to a host that has had no server for a while, and back.
+void Database::move_folder(Random& random) {
+    const auto home = primary_;
+    const auto spare = pick_replica(random);
+    servers_[spare].condition = ServerCondition::gone;
+    world_.wait(5s);
+    for (auto& host : world_.hosts)
+        host.daemon->handle(director::Signal::restart);  // so that nobody remembers the replica
+    await_directors();
+
+    for (const auto next : {spare, home}) {
+        world_.say(nullptr, "the data folder moves to " + to_string(database_at(next)));
+        servers_[primary_].condition = ServerCondition::gone;
+        world_.wait(std::chrono::seconds(random.between(1, 8)));
+        servers_[next] = servers_[std::exchange(primary_, next)];
+        boot(servers_[next]);
+        await_clients(5s);
+        world_.wait(5s);
+    }
+    servers_[spare] = {};
+}
+
+// While all directors are off, the deposed primary becomes a replica and gets its role back.
+void Database::fail_back_unwatched(Random& random) {
+    const auto former = primary_;
+    fail_over(random);
+    await_directors();
+
+    world_.say(nullptr, "failback without a director");
+    for (auto& host : world_.hosts) {
+        host.downtime = 10s;
+        world_.lose_power(host);
+    }
+    servers_[former] = {};
+    servers_[primary_].is_writable = false;
+    promote(former);
 }
 
 // The operator gives the primary up, and goes back to a deposed one.
 void Database::reinstate(Random& random) {
-    const auto found = std::ranges::find_if(servers_, &Server::is_deposed);
+    const auto was_primary = [](const Server& server) { return server.is_deposed && server.data.system_identifier == 1; };
+    const auto found = std::ranges::find_if(servers_, was_primary);
     if (found == servers_.end()) return;
     world_.say(nullptr, "back to a deposed primary");
     auto& former = servers_[primary_];
     former.condition = ServerCondition::gone;
     primary_ = static_cast<std::size_t>(found - servers_.begin());
     found->is_deposed = false;
+    has_gone_back_ = true;
     const dbus::OverrideServer command{to_string(database_at(primary_)), dbus::ServerAction::reinstate};
     if (!has_manager_) pick(random, world_.hosts).daemon->command(command);
     await_clients(15s);
@@ -283,6 +396,7 @@ void Database::hinder(Random& random) {
         host.daemon->handle(director::Signal::restart);
     await_directors();
     if (is_obstacle(server.condition)) check_alerts();
+    if (is_obstacle(server.condition) || server.condition == ServerCondition::silent) await_clients(1s);
     server.condition = ServerCondition::fine;
     world_.wait(4s);
     protects_sessions_ = false;
@@ -313,12 +427,13 @@ void Database::disturb_directors(Random& random) {
 void Database::run(const std::vector<Action>& actions) {
     for (auto& host : world_.hosts)
         tick(host);
+    write();
     check_tables();
     world_.play({});
     await_directors();
     for (std::size_t i = 0; i < std::min(actions.size(), kDatabaseActions); ++i) {
         Random random(actions[i].seed);
-        const auto kind = random.between(0, 10);
+        const auto kind = random.between(0, has_positions_ ? 13 : 10);
         if (kind <= 1) fail_over(random);
         if (kind == 2) fail_over_to_unused(random);
         if (kind == 3) switch_over(random);
@@ -327,6 +442,9 @@ void Database::run(const std::vector<Action>& actions) {
         if (kind == 6 || kind == 7) hinder(random);
         if (kind == 8 || kind == 9) disturb_directors(random);
         if (kind == 10) restore_alone(random);
+        if (kind == 11) reinstall(random);
+        if (kind == 12) move_folder(random);
+        if (kind == 13) fail_back_unwatched(random);
         await_directors();
         await_clients(10s);
         check_alerts();

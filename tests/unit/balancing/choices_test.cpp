@@ -147,7 +147,7 @@ protected:
     }
     void step(const Host* master) {
         update(d1, nullptr);
-        primaries.lift(now);
+        primaries.lift(now, {});
         update(d2, master);
         primaries.depose(now, d2.choices.authorities());
     }

@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 
 #include "checkers/kinds/database.hpp"
+#include "checkers/sql/gtid.hpp"
 #include "checkers/wire.hpp"
 #include "probe_helper.hpp"
 
@@ -120,9 +121,15 @@ TEST(Database, TheBodyOfPatroniCounts) {
     EXPECT_EQ(found("/primary", "503", replica).role, ReportedRole::replica);
     EXPECT_EQ(found("/replica?lag=1MB", "503", replica).condition, lagging);
     EXPECT_EQ(found("/replica?lag=1MB", "503", replica + R"(, "tags": {"noloadbalance": true})").condition, fine);
-    ProbeRun agent("http", {{"role", "primary"s}});
-    EXPECT_EQ(agent.connect().say("HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n").deadline().verdict()->finding,
-              (Finding{fine, ReportedRole::primary, RoleSource::server}));
+}
+
+TEST(Database, AnAgentIsBelievedUnlessTheFileSaysOtherwise) {
+    const auto source = [](const Params& params) {
+        ProbeRun agent("http", params);
+        return agent.connect().say("HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n").deadline().verdict()->finding.source;
+    };
+    EXPECT_EQ(source({{"role", "primary"s}}), RoleSource::manager);
+    EXPECT_EQ(source({{"role", "primary"s}, {"cluster_manager", false}}), RoleSource::server);
 }
 
 TEST(Database, RedisSaysWhyItCannotServe) {
@@ -130,13 +137,39 @@ TEST(Database, RedisSaysWhyItCannotServe) {
         const Params params{{"role", "replica"s}, {"max_lag", Duration(std::chrono::seconds(20))}};
         return ProbeRun("redis", params).connect().say(answers).close().verdict()->finding.condition;
     };
-    const auto replica = "+PONG\r\n*5\r\n$5\r\nslave\r\n$3\r\n::1\r\n:6379\r\n$9\r\n"s;
+    const auto replica = [](const std::string& info, const std::string& link) {
+        const auto answer = info.starts_with('-') ? info : "$" + std::to_string(info.size()) + "\r\n" + info;
+        return "+PONG\r\n" + answer + "\r\n*5\r\n$5\r\nslave\r\n$3\r\n::1\r\n:6379\r\n$9\r\n" + link + "\r\n";
+    };
+    const auto empty = "run_id:a\r\nmaster_replid:b\r\n\r\n"s;
+    const auto filled = empty + "db0:keys=7\r\n";
     EXPECT_EQ(condition("-ERR max number of clients reached\r\n"), ServerCondition::full);
     EXPECT_EQ(condition("-BUSY Redis is busy running a script\r\n"), ServerCondition::busy);
     EXPECT_EQ(condition("-LOADING\r\n"), ServerCondition::unfit);
-    EXPECT_EQ(condition(replica + "handshake\r\n"), ServerCondition::not_replicating);
-    EXPECT_EQ(condition(replica + "connected\r\n:1\r\nmaster_last_io_seconds_ago:20\r\n"), ServerCondition::fine);
-    EXPECT_EQ(condition(replica + "connected\r\n:1\r\nmaster_last_io_seconds_ago:21\r\n"), ServerCondition::lagging);
+    EXPECT_EQ(condition(replica(filled, "handshake")), ServerCondition::not_replicating);
+    EXPECT_EQ(condition(replica(empty, "handshake")), ServerCondition::unfit) << "it has nothing to serve";
+    EXPECT_EQ(condition(replica("master_last_io_seconds_ago:20\r\n", "connected")), ServerCondition::fine);
+    EXPECT_EQ(condition(replica("master_last_io_seconds_ago:21\r\n", "connected")), ServerCondition::lagging);
+    EXPECT_EQ(condition(replica("-NOPERM no rights", "connected")), ServerCondition::login_refused);
+}
+
+TEST(Database, GtidsBecomeRangesUnlessTheyAreMalformedOrTooMany) {
+    const auto mysql = std::get<model::MysqlPosition>(sql::mysql_position("a-b:1-5:9,\nc-d:3:tag:1-2").value()).executed;
+    const auto range = [](std::uint64_t first, std::uint64_t last) { return testing::FieldsAre(testing::_, first, last); };
+    ASSERT_THAT(mysql, testing::ElementsAre(range(1, 5), range(9, 9), range(3, 3), range(1, 2)));
+    EXPECT_EQ(mysql[0].source, mysql[1].source);
+    EXPECT_NE(mysql[2].source, mysql[3].source) << "a tag has numbers of its own";
+
+    std::string many = "a";
+    for (std::size_t i = 0; i <= model::kMaxGtidRanges; ++i)
+        many += ":" + std::to_string(2 * i + 1);
+    for (const auto& text : {""s, "a"s, "a:5-1"s, "a:1-x"s, many})
+        EXPECT_FALSE(sql::mysql_position(text)) << text;
+
+    EXPECT_EQ(sql::mariadb_position("1-2-9", "1-2-9", ""),
+              Position(model::MariadbPosition{.logged = {{0x1'0000'0002, 1, 9}}, .applied = {{0x1'0000'0002, 1, 9}}}));
+    for (const auto* text : {"1-2", "1-2-x", "4294967296-1-1"})
+        EXPECT_FALSE(sql::mariadb_position(text, "", "")) << text;
 }
 
 TEST(Database, MoreThanHalfOfAllSentinelsDecide) {

@@ -172,12 +172,14 @@ TEST(Wire, TheLargestReportsFit) {
     auto status = some_status();
     status.weight_percent = 1;
     status.reason.assign(kMaxReason, 'x');
+    status.position = model::MariadbPosition{.logged = {}, .applied = model::GtidSet(model::kMaxGtidRanges)};
     auto transition = some_transition();
     transition.reason = status.reason;
+    transition.position = status.position;
 
-    EXPECT_LE(wire::Protocol::encode(wire::Statuses{std::vector(wire::kMaxEntries, status)}).size(),
+    EXPECT_LE(wire::Protocol::encode(wire::Statuses{std::vector(wire::kMaxReported, status)}).size(),
               framing::kMaxReport);
-    EXPECT_LE(wire::Protocol::encode(wire::Changes{std::vector(wire::kMaxEntries, transition)}).size(),
+    EXPECT_LE(wire::Protocol::encode(wire::Changes{std::vector(wire::kMaxReported, transition)}).size(),
               framing::kMaxReport);
 }
 

@@ -160,7 +160,8 @@ void CheckDriver::on_transition(const checkers::Transition& transition) {
                                    .weight_percent = transition.weight_percent,
                                    .is_assumed = transition.is_assumed,
                                    .role = role,
-                                   .finding = transition.finding},
+                                   .finding = transition.finding,
+                                   .position = transition.position},
                                   workers_.find(transition.id)->output,
                                   transition.latency});
 }
@@ -175,6 +176,7 @@ void CheckDriver::on_status(const checkers::Status& status) {
     CheckRun run{
         status.id, {status.at - status.latency, status.outcome == checkers::Outcome::ok}, {}, status.finding.condition};
     run.run.is_refused = status.is_refused;
+    run.run.position = status.position;
     if (!run.run.passed) run.run.failure = status.reason;
     if (status.against == 0) run.confirmed = {status.state == model::Health::up, status.reason};
     callbacks_.handle(run);

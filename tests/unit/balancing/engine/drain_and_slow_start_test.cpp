@@ -165,7 +165,7 @@ TEST(EngineTiers, TheNextTierServesWhileTheQuorumIsMissing) {
     EXPECT_EQ(story.table(), "10.0.0.1:80=0 10.0.0.2:80=0 10.0.0.3:80=0");
 }
 
-TEST(EnginePanic, WithTooFewHealthyServersAllAreUsed) {
+TEST(EnginePanic, SickServersFillUpToTheThreshold) {
     auto of = web({server("10.0.0.1:80"), server("10.0.0.2:80"), server("10.0.0.3:80")});
     of.panic_threshold = 50;
     of.sorry_server = server("10.0.0.99:80", 1, {});
@@ -175,7 +175,7 @@ TEST(EnginePanic, WithTooFewHealthyServersAllAreUsed) {
     EXPECT_EQ(story.table(),
               "10.0.0.1:80=0 10.0.0.2:80=0 10.0.0.3:80=0 10.0.0.99:80=1");  // one has no verdict yet
     story.verdict("10.0.0.3:80", true);                                     // 1 of 3
-    EXPECT_EQ(story.table(), "10.0.0.1:80=1 10.0.0.2:80=1 10.0.0.3:80=1");
+    EXPECT_EQ(story.table(), "10.0.0.1:80=1 10.0.0.2:80=0 10.0.0.3:80=1");
     const auto* panic = [&story]() -> const PanicChanged* {
         for (const auto& change : story.changes)
             if (const auto* found = std::get_if<PanicChanged>(&change)) return found;

@@ -5,6 +5,7 @@
 // service anew each time and knows nothing of indices, sums or timers. A failure prints its seed.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <array>
 #include <map>
 #include <random>
@@ -89,10 +90,10 @@ struct Model {
         for (const auto& s : servers)
             serving += s.serves ? 1 : 0;
         const bool others = serving > 0;
-        const bool all_fail = panic && weight == 0;
+        const auto stopgaps = panic ? fill_up(total, ready, weight == 0) : std::vector<const ModelServer*>();
         for (auto& s : servers) {
-            const bool waits_for_checks = s.returns && !(all_fail && s.has_failed && s.healthy == false);
-            const bool serve = !s.admin && !waits_for_checks && (panic || (s.ready() && !sorry && s.tier <= last));
+            const bool is_needed = s.ready() && (panic || (!sorry && s.tier <= last));
+            const bool serve = is_needed || std::ranges::count(stopgaps, &s) != 0;
             if (serve != s.serves) {
                 if (serve && !others && !s.first) revived_ = now;
                 const bool revives = revived_ && now - *revived_ < of.slow_start;
@@ -104,6 +105,19 @@ struct Model {
             s.is_in_table = (serve && s.wanted() > 0) || stays(s);
         }
         sorry_served_ = sorry;
+    }
+    // Returns the sick servers that bring the `ready` ones up to the threshold.
+    [[nodiscard]] std::vector<const ModelServer*> fill_up(int total, int ready, bool all_fail) const {
+        std::vector<const ModelServer*> sick;
+        for (const auto& s : servers) {
+            const bool waits_for_checks = s.returns && !(all_fail && s.has_failed);
+            if (s.healthy == false && !s.admin && !waits_for_checks && s.wanted() > 0) sick.push_back(&s);
+        }
+
+        std::ranges::stable_sort(sick, {}, [](const ModelServer* s) { return std::pair(!s->serves, s->tier); });
+        while (!sick.empty() && (ready + std::ssize(sick) - 1) * 100 >= int{of.panic_threshold} * total)
+            sick.pop_back();
+        return sick;
     }
     [[nodiscard]] int last_tier() const {
         int weight = 0;
@@ -187,7 +201,7 @@ private:
         of = service("s", kVip, servers);
         of.quorum = static_cast<std::uint32_t>(1 + pick(20));
         of.quorum_hysteresis = static_cast<std::uint32_t>(pick(static_cast<int>(of.quorum)));
-        of.panic_threshold = static_cast<std::uint8_t>(pick(3) == 0 ? 40 : 0);
+        of.panic_threshold = static_cast<std::uint8_t>(pick(3) == 0 ? 30 + 10 * pick(6) : 0);
         of.slow_start = pick(2) == 0 ? 5s : 0s;
         of.on_failure = pick(2) == 0 ? model::OnFailure::remove : model::OnFailure::weight0;
         if (pick(4) == 0) of.scheduler = "dh";

@@ -78,9 +78,60 @@ TEST_F(Found, ThePrimaryDoesNotClaimAServiceOfReplicas) {
     finds(0, false, {Is::fine, Says::primary}, Role::other);
     finds(1, true, {Is::fine, Says::replica});
     EXPECT_EQ(table(), kOnSecond);
-    finds(1, false, {Is::not_replicating, Says::replica});
+    finds(1, false, {Is::lagging, Says::replica});
     EXPECT_EQ(table(), "10.0.0.2:80=0");
     EXPECT_EQ(status().servers[1].state, ServerState::down);
+}
+
+TEST_F(Found, TheBestRankThatHasAServerServes) {
+    struct Rank {
+        bool up;
+        model::Finding finding;
+        Role role = Role::unknown;
+    };
+    const std::array<Rank, 6> ranks{{{true, {Is::fine, Says::replica}},
+                                     {false, {Is::not_replicating, Says::replica}},
+                                     {false, {Is::silent}},
+                                     {false, {Is::lagging, Says::replica}},
+                                     {false, {Is::gone}},
+                                     {false, {Is::fine, Says::primary}, Role::other}}};
+    constexpr std::size_t kWorstThatServes = 2;
+
+    of.select = model::Select::all;
+    of.on_failure = model::OnFailure::weight0;
+    for (std::size_t first = 0; first < ranks.size(); ++first)
+        for (std::size_t second = 0; second < ranks.size(); ++second) {
+            configure("replica");
+            for (const auto& [server, rank] : {std::pair(0U, 0UL), {1U, 0UL}, {0U, first}, {1U, second}})
+                finds(server, ranks[rank].up, ranks[rank].finding, ranks[rank].role);
+
+            const auto best = std::min({first, second, kWorstThatServes});
+            EXPECT_EQ(status().servers[0].effective_weight != 0, first == best) << first << " beside " << second;
+            EXPECT_EQ(status().servers[1].effective_weight != 0, second == best) << second << " beside " << first;
+            EXPECT_EQ(status().state == ServiceState::up, best == 0 && (first == second || first + second == 5));
+        }
+}
+
+TEST_F(Found, TheSorryServerComesBeforeADoubtfulServer) {
+    of.select = model::Select::all;
+    of.on_failure = model::OnFailure::weight0;
+    of.sorry_server = server("10.0.0.99:80", 1, {});
+    start();
+    finds(0, false, {Is::silent});
+    finds(1, false, {Is::silent});
+    EXPECT_EQ(table(), "10.0.0.1:80=0 10.0.0.2:80=0 10.0.0.99:80=1");
+}
+
+TEST_F(Found, ThePanicThresholdTakesTheLeastSickServerAndNeverAWrongOne) {
+    of.select = model::Select::all;
+    of.on_failure = model::OnFailure::weight0;
+    of.panic_threshold = 50;
+    start();
+    finds(0, false, {Is::gone});
+    finds(1, false, {Is::unfit});
+    EXPECT_EQ(table(), "10.0.0.1:80=0 10.0.0.2:80=1");
+    finds(1, false, {Is::outside_group});
+    EXPECT_EQ(table(), "10.0.0.1:80=1 10.0.0.2:80=0");
 }
 
 TEST_F(Found, ATcpCheckCanAskForThePrimaryButGaleraHasNone) {
@@ -103,15 +154,17 @@ TEST_F(Found, ADeposedServerIsWorseThanNone) {
     EXPECT_EQ(status().servers[0].reason, "tcp: why; deposed: 10.0.0.2:80 has replaced it");
 }
 
-TEST_F(Found, TheStoredPrimaryServesBehindAnObstacleUntilItIsGone) {
+TEST_F(Found, TheStoredPrimaryServesBehindAnObstacleAlsoAfterItsRestart) {
     engine.restore_choices({{"db", *ipvs::parse_service_key("TCP 192.0.2.10:80"), {of.servers[1].address}, true}});
     configure("primary");
     finds(0, false, {Is::login_refused});
     finds(1, false, {Is::login_refused});
     EXPECT_EQ(table(), kOnSecond);
     finds(1, false, {Is::gone});
+    EXPECT_EQ(status().state, ServiceState::down) << "the other one may be a former primary";
     finds(1, false, {Is::login_refused});
-    EXPECT_EQ(status().state, ServiceState::down);
+    EXPECT_EQ(table(), kOnSecond);
+    EXPECT_EQ(status().state, ServiceState::degraded);
 }
 
 TEST_F(Found, AnOldChoiceServesOnceNoOtherServerCanBeThePrimary) {
@@ -159,10 +212,17 @@ TEST_F(Found, ADonorServesOnlyIfNoNodeIsSynced) {
 
 TEST_F(Found, SessionsStayUntilTheServerIsGone) {
     start_with_roles();
-    finds(0, false, {Is::silent});
+    finds(0, false, {Is::unfit});
     EXPECT_EQ(table(), "10.0.0.1:80=0");
     finds(0, false, {Is::gone});
     EXPECT_EQ(table(), "");
+}
+
+TEST_F(Found, APausedPrimaryGetsItsClientsButIsNotCalledUp) {
+    start_with_roles();
+    finds(0, false, {Is::silent});
+    EXPECT_EQ(table(), kOnFirst);
+    EXPECT_EQ(status().state, ServiceState::down);
 }
 
 TEST_F(Found, AnAgentThatIsGoneEndsNoSessionButItsDenialDoes) {

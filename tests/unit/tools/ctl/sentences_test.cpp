@@ -44,6 +44,7 @@ std::vector<status::AlertKind> kinds_with(unsigned seed, const std::string& sent
         for (auto& server : service.servers) {  // the JSON lacks these facts
             server.is_primary = random.below(2) == 0;
             if (random.below(2) == 0) server.obstacle = sentence;
+            if (random.below(4) == 0) server.data_loss = sentence;
         }
     sum_up(*facts.now, problems);
     std::vector<status::AlertKind> out;
