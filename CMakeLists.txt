@@ -188,7 +188,8 @@ endif()
 foreach(dir lvsd vrrp checkers ipvs tests)
     add_subdirectory(${dir})
 endforeach()
-lvs_use_pch(lvsctl lvsd-checker lvsd-resolver lvsd-proxy vrrp_node engine_bench lvsd-acme lvsd-witness lvsd-dbchecker)
+lvs_use_pch(lvsctl lvsd-checker lvsd-resolver lvsd-proxy vrrp_node engine_bench lvsd-acme lvsd-witness lvsd-dbchecker
+    lvsd-sampler)
 if(LVSD_PCH)
     # The targets that include Asio get it precompiled, too. That saves each of them another three seconds.
     find_package(Boost 1.81 CONFIG REQUIRED)
@@ -202,7 +203,7 @@ endif()
 if(LVSD_SANITIZE)
     # No test runs these under the sanitizers. They are built when they are named.
     set_target_properties(lvsd lvsctl lvsd-proxy lvsd-link lvsd-acme lvsd-witness lvsd-import lab-load
-        lvsd-backup lvsd-metrics PROPERTIES EXCLUDE_FROM_ALL ON)
+        lvsd-backup lvsd-metrics lvsd-sampler PROPERTIES EXCLUDE_FROM_ALL ON)
 else()
     add_subdirectory(systemd)
     if(CMAKE_INSTALL_PREFIX STREQUAL "/usr")

@@ -307,6 +307,7 @@ int main(int argc, char** argv) {
     arguments.options.acme_path = find_program("lvsd-acme");
     arguments.options.witness_path = find_program("lvsd-witness");
     arguments.options.metrics_path = find_program("lvsd-metrics");
+    arguments.options.sampler_path = find_program("lvsd-sampler");
 
     CLI::App cli("lvsd: keeps virtual IP addresses available and balances their traffic over healthy real servers",
                  "lvsd");

@@ -82,8 +82,9 @@ constexpr std::array kHttpKeys{
                          "/replica, and otherwise none"},
     KeySpec{.key = "cluster_manager",
             .type = ValueType::boolean,
-            .doc = "With a role: whether lvsd believes the answer, as that of the program that elects the primary. Its "
-                   "word then brings back a deposed primary. Write `false` for an agent that knows only its own server.",
+            .doc =
+                "With a role: whether lvsd believes the answer, as that of the program that elects the primary. Its "
+                "word then brings back a deposed primary. Write `false` for an agent that knows only its own server.",
             .example = "false",
             .otherwise = "true"},
     kWatchKey,

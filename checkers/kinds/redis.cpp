@@ -199,8 +199,9 @@ std::span<const KeySpec> redis_keys() {
              .shown_to = Audience::everybody,
              .min = 1,
              .max = 80,
-             .doc = "The ACL user to log in as. It needs +ping, and +role for `role`. With +info lvsd also compares the "
-                    "data of the servers; `max_lag` needs that.",
+             .doc =
+                 "The ACL user to log in as. It needs +ping, and +role for `role`. With +info lvsd also compares the "
+                 "data of the servers; `max_lag` needs that.",
              .example = "\"lvsd\"",
              .otherwise = "the default user"},
             kPasswordKey,

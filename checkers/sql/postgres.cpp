@@ -56,7 +56,7 @@ struct WalState {
     model::PostgresPosition position;  // without the system identifier
     std::uint64_t received = 0;        // an LSN
     bool streams = false;              // it has a WAL receiver, and replay is not paused
-    Duration commit_age{};             // of the last transaction that it has replayed
+    Duration commit_age{};             // the time since the last transaction that it has replayed
 };
 
 // Returns nothing if the rows lack a value, or if the server has been promoted since it has said its role.
@@ -127,7 +127,8 @@ class PostgresPlan final : public sql::SqlPlan {
 
     [[nodiscard]] Verdict judge_standby(Verdict verdict, const WalState& state, sql::Memory& memory) const {
         if (replica_.max_lag && is_late(state, *replica_.max_lag, memory))
-            return failed_despite(verdict, "is over " + in_words(*replica_.max_lag) + " behind", ServerCondition::lagging);
+            return failed_despite(verdict, "is over " + in_words(*replica_.max_lag) + " behind",
+                                  ServerCondition::lagging);
 
         // A standby that does not stream knows of no newer WAL. So its data may be as old as its last commit.
         const auto lag = state.streams ? Duration{} : state.commit_age;

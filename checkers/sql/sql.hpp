@@ -81,9 +81,9 @@ struct Login {
 
 // The state that one check keeps between its runs.
 struct Memory {
-    Time now{};                             // the start of the present run
-    std::optional<model::LagMeter> lag{};   // of a PostgreSQL standby, behind the WAL that it has received
-    bool is_position_refused = false;       // until the next login, because each error costs a line in the server's log
+    Time now{};                            // the start of the present run
+    std::optional<model::LagMeter> lag{};  // measures a PostgreSQL standby against the WAL that it has received
+    bool is_position_refused = false;      // until the next login, because each error costs a line in the server's log
 };
 
 class SqlPlan : public Plan {

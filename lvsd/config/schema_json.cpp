@@ -242,7 +242,8 @@ Schema director_schema() {
 
 Schema server_settings_schema() {
     std::vector<KeySpec> keys(model::server_members().keys().begin(), model::server_members().keys().end());
-    std::erase_if(keys, [](const KeySpec& key) { return key.key == "address" || key.key == "srv" || key.key == "family"; });
+    std::erase_if(keys,
+                  [](const KeySpec& key) { return key.key == "address" || key.key == "srv" || key.key == "family"; });
     return object("The keys of a server, without its address.", keys);
 }
 

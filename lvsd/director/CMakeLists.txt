@@ -3,7 +3,8 @@
 set(parts
     api/commands/commands.cpp api/commands/replies.cpp
     balancing/clients/block_commands.cpp balancing/clients/blocks.cpp balancing/clients/client_counter.cpp
-    balancing/clients/client_lists.cpp balancing/health/check_command.cpp balancing/health/health_monitor.cpp
+    balancing/clients/client_lists.cpp balancing/flows/flow_monitor.cpp
+    balancing/health/check_command.cpp balancing/health/health_monitor.cpp
     balancing/health/named_checks.cpp balancing/health/poller.cpp balancing/health/side_checks.cpp
     balancing/servers/check_waits.cpp balancing/servers/choices.cpp balancing/servers/former_addresses.cpp
     balancing/servers/primaries.cpp balancing/servers/server_commands.cpp balancing/servers/server_guard.cpp
@@ -31,7 +32,8 @@ set(parts
     status/snapshot/snapshot.cpp status/snapshot/transitions.cpp)
 set(drivers
     api/io/change_backlog.cpp api/io/notifier.cpp api/io/operator_driver.cpp api/io/status_publisher.cpp
-    balancing/clients/io/client_driver.cpp balancing/health/io/check_driver.cpp balancing/health/io/checker_status.cpp
+    balancing/clients/io/client_driver.cpp balancing/flows/io/flow_driver.cpp
+    balancing/health/io/check_driver.cpp balancing/health/io/checker_status.cpp
     balancing/health/io/checks_via_service.cpp balancing/table/io/conn_sync.cpp balancing/table/io/kernel.cpp
     balancing/table/io/sessions.cpp balancing/table/io/table_driver.cpp
     certificates/io/acme_client.cpp certificates/io/certificate_reader.cpp
@@ -56,9 +58,9 @@ find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json)
 lvs_library(lvs_director ${parts})
 target_link_libraries(lvs_director PUBLIC lvs_acme lvs_config lvs_engine lvs_status lvs_metrics lvs_heartbeat
     lvs_checkers lvs_proxy lvs_cluster lvs_vrrp lvs_runner lvs_names lvs_announce lvs_preflight lvs_warden lvs_witness
-    lvs_firewall PRIVATE lvs_protobuf Boost::json)
+    lvs_firewall lvs_flows PRIVATE lvs_protobuf Boost::json)
 
 lvs_library(lvs_director_io ${drivers})
 target_link_libraries(lvs_director_io PUBLIC lvs_director lvs_metrics_io lvs_timeline lvs_dbus lvs_runtime
     lvs_heartbeat_io lvs_checkers_client lvs_proxy_client lvs_proxy_tls lvs_vrrp_io lvs_ipvs_io lvs_firewall_io
-    lvs_cluster_io lvs_witness_client PRIVATE Boost::json)
+    lvs_cluster_io lvs_witness_client lvs_flows_io PRIVATE Boost::json)

@@ -9,6 +9,7 @@
 #include <variant>
 #include "lvsd/api/effects.hpp"
 #include "lvsd/balancing/clients/desired.hpp"
+#include "lvsd/balancing/flows/desired.hpp"
 #include "lvsd/balancing/health/desired.hpp"
 #include "lvsd/balancing/table/desired.hpp"
 #include "lvsd/certificates/desired.hpp"
@@ -61,8 +62,9 @@ struct ReadHost {
 using ProcessEffect = std::variant<ReadHost>;
 
 // One variant with the alternatives of all these.
-using Effect = boost::mp11::mp_append<OperatorEffect, ConfigEffect, ClusterEffect, CheckEffect, TableEffect,
-                                      ClientEffect, ProxyEffect, RouterEffect, WitnessEffect, ProcessEffect>;
+using Effect =
+    boost::mp11::mp_append<OperatorEffect, ConfigEffect, ClusterEffect, CheckEffect, TableEffect, ClientEffect,
+                           FlowEffect, ProxyEffect, RouterEffect, WitnessEffect, ProcessEffect>;
 
 // The results of one step, apart from Desired.
 struct Outbox {

@@ -18,7 +18,7 @@ bool is_input_of(const Input& input) {
 // It usually repeats known facts. Otherwise the generation or the deadline of its part shows the change.
 bool is_periodic(const Input& input) {
     return is_input_of<CheckRun, CheckSkipped, HostFacts, CertificatesRead, RoutersRead, ReachRead, heartbeat::Peers,
-                       model::GrantRequest, heartbeat::Ballot, witness::Progress>(input);
+                       model::GrantRequest, heartbeat::Ballot, witness::Progress, FlowsSampled>(input);
 }
 
 // It needs a step, but the status shows only its consequences.
@@ -30,7 +30,7 @@ bool is_internal(const Input& input) {
 // These are dropped while lvsd starts or stops.
 bool needs_running_config(const Input& input) {
     return is_input_of<CheckResult, CheckRun, ConnectionsFailed, CertificatesRead, cluster::LinkEvent,
-                       timeline::PeerMessage>(input);
+                       timeline::PeerMessage, FlowsSampled>(input);
 }
 
 }  // namespace
@@ -87,6 +87,7 @@ void Director::route(Time now, Input& input) {
         [&](CheckSkipped& skipped) { health_.on_skipped(skipped); },
         [&](ConnectionsFailed& failed) { health_.on_failures(now, failed); },
         [&](KernelRead& read) { poller_.on_kernel(now, read); },
+        [&](FlowsSampled& sampled) { flows_.on_sampled(now, sampled); },
         [&](SessionsListed&) { table_.on_listed(); },
         [&](ClientsCounted& counted) { commands_.on_counted(now, counted); },
         [&](RequestTraced& traced) {
@@ -172,6 +173,7 @@ void Director::update(Time now, const Observed& observed) {
     config_.update_orders(now);
     config_.begin_lookups(now);
     poller_.update(now, observed);
+    flows_.update(now);
     config_.update_choices(now, observed);
     tls_.update(now, observed, reloader_.has_rollout());
 

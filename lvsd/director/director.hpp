@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "lvsd/api/commands/commands.hpp"
+#include "lvsd/balancing/flows/flow_monitor.hpp"
 #include "lvsd/balancing/health/health_monitor.hpp"
 #include "lvsd/balancing/health/poller.hpp"
 #include "lvsd/balancing/table/table_writer.hpp"
@@ -80,6 +81,7 @@ private:
     TableWriter table_{config_, host_, lifecycle_, handoff_, out_, desired_};
     ProxyWriter proxy_{config_, tls_.state(), poller_.outliers(), out_, desired_};
     Blocks blocks_{config_, cluster_.replica(), out_, desired_};
+    FlowMonitor flows_{config_, out_};
     Claims claims_{config_, out_, desired_};
     WitnessAgent witness_{config_, cluster_.replica(), handoff_, out_, desired_};
     Mastership mastership_{config_, cluster_, witness_, claims_, handoff_, out_, desired_};
@@ -88,9 +90,9 @@ private:
     Reloader reloader_{config_, host_, cluster_, tls_, health_.self_check(), witness_, lifecycle_, out_, desired_};
     Commands commands_{config_, cluster_, handoff_, reloader_, routers_, routes_, witness_, tls_, blocks_, out_};
     // In the order of their problems in the status.
-    const std::vector<Part*> parts_{&tls_,     &lifecycle_, &handoff_,  &health_,     &config_, &routers_,
-                                    &cluster_, &host_,      &poller_,   &table_,      &proxy_,  &routes_,
-                                    &witness_, &reloader_,  &commands_, &mastership_, &claims_, &blocks_};
+    const std::vector<Part*> parts_{&tls_,      &lifecycle_,  &handoff_, &health_, &config_, &routers_, &cluster_,
+                                    &host_,     &poller_,     &table_,   &proxy_,  &routes_, &witness_, &reloader_,
+                                    &commands_, &mastership_, &claims_,  &blocks_, &flows_};
 
     std::uint64_t visible_inputs_ = 0, internal_inputs_ = 0;  // how many have come
     LastSeen stepped_;  // as the last step began, so a step that changes the status is followed by another one

@@ -52,6 +52,7 @@ struct Drivers {
     DriverOf<CheckEffect>& checks;
     DriverOf<TableEffect>& table;
     DriverOf<ClientEffect>& clients;
+    DriverOf<FlowEffect>& flows;
     DriverOf<ProxyEffect>& proxy;
     DriverOf<RouterEffect>& routers;
     DriverOf<WitnessEffect>& witness;

@@ -11,6 +11,7 @@
 
 #include "lvsd/api/dbus/command.hpp"
 #include "lvsd/balancing/clients/client_counter.hpp"
+#include "lvsd/balancing/flows/desired.hpp"
 #include "lvsd/balancing/servers/choices.hpp"
 #include "lvsd/balancing/table/full_nat.hpp"
 #include "lvsd/base/runner/command.hpp"
@@ -173,7 +174,7 @@ using Input =
                  ConnectionsFailed, CheckResult, CheckRun, CheckSkipped, TrialRun, vrrp::Event, RoleRead, RoutersRead,
                  ReachRead, heartbeat::Peers, Stored, ConnectionsSent, SessionsListed, cluster::LinkEvent, FilesWritten,
                  ClusterStored, AcmeReported, model::GrantRequest, heartbeat::Ballot, witness::Progress, witness::Tried,
-                 ClaimEnded, timeline::PeerMessage, ClientsCounted, RequestTraced>;
+                 ClaimEnded, timeline::PeerMessage, ClientsCounted, RequestTraced, FlowsSampled>;
 
 // The drivers have seen the Desired of the last step, and may still be working on it.
 struct Observed {

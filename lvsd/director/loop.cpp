@@ -102,6 +102,7 @@ void Loop::stop() {
     drivers_.checks.stop(desired_);
     drivers_.table.stop(desired_);
     drivers_.clients.stop(desired_);
+    drivers_.flows.stop(desired_);
 }
 
 void Loop::perform(std::vector<Effect> effects) {
@@ -113,6 +114,7 @@ void Loop::perform(std::vector<Effect> effects) {
         offer(effect, drivers_.checks, desired_);
         offer(effect, drivers_.table, desired_);
         offer(effect, drivers_.clients, desired_);
+        offer(effect, drivers_.flows, desired_);
         offer(effect, drivers_.proxy, desired_);
         offer(effect, drivers_.routers, desired_);
         offer(effect, drivers_.witness, desired_);

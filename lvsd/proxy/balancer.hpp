@@ -277,6 +277,7 @@ private:
 
     // balancer_servers.cpp
     [[nodiscard]] bool serve(Exchange& exchange, Time rank);  // the lowest rank gets a free place first
+    [[nodiscard]] bool serve_without_server(Exchange& exchange);
     [[nodiscard]] const Member* pinned_server(const Exchange& exchange, Scheduler::Avoided avoided) const;
     [[nodiscard]] bool needs_certain_servers(const Exchange& exchange) const;
     [[nodiscard]] bool take_place(const Exchange& exchange, const Member& server, Time rank);

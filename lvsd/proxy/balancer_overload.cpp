@@ -23,7 +23,7 @@ constexpr std::size_t kShortQueue = 2048;
 struct Candidate {
     Exchange* exchange;
     bool is_overloaded;
-    Time rank;  // the lowest one gets a free place first
+    Time rank;               // the lowest one gets a free place first
     std::size_t passed = 0;  // the requests before it in its queue that have got no server in this turn
 
     friend bool operator<(const Candidate& a, const Candidate& b) { return a.rank > b.rank; }  // the greatest is next

@@ -188,7 +188,12 @@ bool Balancer::serve(Exchange& exchange, Time rank) {
         exchange.delay = std::max(exchange.delay, Exchange::Delay::limited);
         return false;
     }
+    return serve_without_server(exchange);
+}
 
+// Returns false if the request must wait in the queue, as serve() does.
+bool Balancer::serve_without_server(Exchange& exchange) {
+    auto& stream = exchange.stream;
     if (may_try_later(stream)) {
         hold_for_retry(exchange);
         return true;

@@ -90,9 +90,10 @@ constexpr std::array kAlertMeanings{
                  "No virtual router and no interface has the address of a service, so no client reaches it."},
     AlertMeaning{AlertKind::service_down, "A service, or one of its routes, has no server for its clients."},
     AlertMeaning{AlertKind::two_primaries, "Several database servers of one service say that they are the primary."},
-    AlertMeaning{AlertKind::deposed,
-                 "A server claims the role of the primary, but another one has replaced it, or it has the wrong data. It "
-                 "gets no clients, because writes would be lost."},
+    AlertMeaning{
+        AlertKind::deposed,
+        "A server claims the role of the primary, but another one has replaced it, or it has the wrong data. It "
+        "gets no clients, because writes would be lost."},
     AlertMeaning{AlertKind::data_loss,
                  "In the last 15 minutes, the clients of a database have got a server that lacks writes which lvsd has "
                  "seen before."},

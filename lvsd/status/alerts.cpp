@@ -9,6 +9,8 @@
 #include <set>
 #include <utility>
 
+#include "lvsd/status/stalls.hpp"
+
 namespace lvs::status {
 namespace {
 
@@ -385,8 +387,8 @@ private:
             add(AlertKind::data_loss, {},
                 fmt::format("server {} of {} has the clients, but may have lost writes", server.title(), service.name),
                 server.data_loss,
-                fmt::format("lvsctl drain --now --force '{}/{}'  # if clients must not write to this data", service.name,
-                            to_string(server.address)));
+                fmt::format("lvsctl drain --now --force '{}/{}'  # if clients must not write to this data",
+                            service.name, to_string(server.address)));
 
         if (!server.obstacle.empty() && server.state != ServerState::drained && count(AlertKind::check_refused))
             add(AlertKind::check_refused, {},
@@ -523,32 +525,16 @@ private:
                 "name more virtual addresses in `source_addresses`, or shorten `idle_timeout` for UDP: see fullnat.md");
     }
 
-    // The first clients of a new service go to different servers, so their connections count together.
     void check_answers(const Service& service) {
-        constexpr std::uint64_t kEnough = 3;
-        std::uint64_t connections = 0;
-        std::vector<const Server*> silent;
-        for (const auto& server : service.servers) {
-            if (server.unanswered == 0 || server.effective_weight == 0) continue;
-            connections += server.unanswered;
-            silent.push_back(&server);
-        }
-        if (connections < kEnough) return;
-
+        if (!service.stall) return;
         failures.emplace(service.name, "clients get no response");
         if (!count(AlertKind::no_answers)) return;
 
-        const bool is_full = silent.front()->forward == "fullnat";
+        const auto& server = service.stall->server;
+        const auto mistake = likely_mistake(service);
         add(AlertKind::no_answers, {},
-            fmt::format("clients get no response from {}{} of {}", to_string(silent.front()->address),
-                        silent.size() == 1 ? "" : fmt::format(" and {} more", silent.size() - 1), service.name),
-            fmt::format("{} connections went there and no packet came back through this director; {}", connections,
-                        is_full
-                            ? "the server may have no route to the source address, or a firewall drops its packets"
-                            : "the server may have another gateway, forwarding may be off, or a filter drops packets"),
-            is_full ? fmt::format("lvsctl status {}  # names the source; `source_addresses` sets another", service.name)
-                    : "set forward = \"fullnat\" in the service, or make the directors the gateway: see forwarding.md",
-            HostFault::forwarding_off);
+            fmt::format("clients get no response from {}{}", server ? to_string(*server) + " of " : "", service.name),
+            fmt::format("{}; {}", symptom_of(*service.stall), mistake.cause), mistake.command, mistake.host_fault);
     }
 
     const Snapshot& snapshot_;

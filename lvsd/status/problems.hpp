@@ -50,6 +50,7 @@ enum class Cause : std::uint8_t {
     ftp_helper,
     block,
     session_reset,
+    sampler,
     warden,
     notify,
     drift,

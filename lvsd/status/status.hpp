@@ -490,7 +490,7 @@ struct Server {
     std::uint32_t inactive_connections = 0;
     std::uint32_t upper_threshold = 0, lower_threshold = 0;  // in the kernel; model::RealServer explains them
     Traffic traffic;
-    std::uint64_t unanswered = 0;             // with NAT: new connections since its last packet through this director
+    std::uint64_t unanswered = 0;             // the clients of the Stall that names it
     std::uint64_t source_port_exhausted = 0;  // with full NAT: connections that were refused for lack of a source port
     WallTime last_source_port_exhausted{};    // when lvsd last saw `source_port_exhausted` grow
     std::vector<Override> overrides;          // at most one that takes it out, and one of its weight
@@ -502,9 +502,9 @@ struct Server {
     std::vector<ServerInPool> pools{};  // only those that have sent it a request, or in which it is down
     bool is_deposed = false;            // another primary has replaced it, so it gets no connections
     std::string obstacle{};             // why a check gets no answer from it, although it lives; not in the JSON
-    std::uint64_t process = 0;          // equal for primaries that are ports of one database; 0: unknown; not in the JSON
-    bool has_wrong_data = false;        // its position shows that it must not be the primary; not in the JSON
-    std::string data_loss{};            // what it lacked when it got the clients; empty: nothing; not in the JSON
+    std::uint64_t process = 0;    // equal for primaries that are ports of one database; 0: unknown; not in the JSON
+    bool has_wrong_data = false;  // its position shows that it must not be the primary; not in the JSON
+    std::string data_loss{};      // the writes that it lacked when it got the clients; empty: none; not in the JSON
 
     // Returns the name, if there is one, and the address: "web-1 10.0.0.11:80".
     [[nodiscard]] std::string title() const { return (name.empty() ? "" : name + ' ') + to_string(address); }
@@ -632,6 +632,16 @@ struct FullNatStatus {
     friend bool operator==(const FullNatStatus&, const FullNatStatus&) = default;
 };
 
+// Samples show that clients repeat a packet in vain, and that no such packet gets through.
+struct Stall {
+    enum class Packet : std::uint8_t { syn, segment, large_segment, datagram };
+    Endpoint address{};  // the service's
+    Packet packet = Packet::syn;
+    std::uint64_t clients = 0;         // at least so many
+    std::optional<Endpoint> server{};  // one that has got such clients; absent: IPVS does not know them
+    friend bool operator==(const Stall&, const Stall&) = default;
+};
+
 struct Service {
     std::string name;                 // unique
     std::vector<Endpoint> addresses;  // empty = matched by firewall mark
@@ -671,7 +681,8 @@ struct Service {
     // The sum over `routes`, without the errors of routes that take no servers. In TCP and TLS mode: the connections,
     // and those that no server has accepted.
     Responses responses{};
-    std::string failure{};  // in TCP and TLS mode: why many connections fail; not in the JSON
+    std::string failure{};         // in TCP and TLS mode: why many connections fail; not in the JSON
+    std::optional<Stall> stall{};  // not in the JSON
 
     // Whether the mode is tls or http. It does not read `routes`, which a summary leaves empty.
     [[nodiscard]] bool has_routes() const { return mode == ServiceMode::tls || mode == ServiceMode::http; }

@@ -35,6 +35,7 @@ MAY_INCLUDE = {
     "host/firewall": {"ipvs"},
     "host/preflight": {"config", "host/firewall", "ipvs", "vrrp"},
     "balancing/engine": {"config", "ipvs"},
+    "balancing/flows": set(),
     "proxy": {"net"},
     "certificates/acme": {"net"},
     "failover/witness": {"base/runner", "cluster/heartbeat", "net"},

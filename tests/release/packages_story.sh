@@ -135,7 +135,7 @@ dpkg -P lvsd >/dev/null 2>&1
 left=$(find / -xdev \( -path /root -o -path /proc -o -path /sys -o -path /usr/src -o -path /var/lib/dkms -o -path /var/log -o -path /var/cache \
     -o -path /run/lab -o -path /usr/lib/modules -o -path /var/lib/dpkg \) -prune -o -name '*lvsd*' -print | grep -v ipvs || true)
 [ -z "$left" ] || fail "left behind: $left"
-! getent passwd lvsd-acme lvsd-check lvsd-link lvsd-metrics lvsd-notify lvsd-proxy lvsd-witness || fail "a user is still there"
+! getent passwd lvsd-acme lvsd-check lvsd-link lvsd-metrics lvsd-notify lvsd-proxy lvsd-sampler lvsd-witness || fail "a user is still there"
 ! getent group lvsd || fail "the group is still there"
 
 echo "the end"

@@ -95,6 +95,7 @@ CONTENTS = {
         "usr/libexec/lvsd/lvsd-witness",
         "usr/libexec/lvsd/lvsd-backup",
         "usr/libexec/lvsd/lvsd-metrics",
+        "usr/libexec/lvsd/lvsd-sampler",
         "usr/bin/lvsd-import",
         "usr/share/man/man1/lvsd-import.1.gz",
         "(usr/)?lib/systemd/system/lvsd-scripts.socket",

@@ -105,7 +105,8 @@ bool stays_in_doubt(const Service& service) {
     std::set<std::uint64_t> primaries;
     for (std::size_t i = 0; i < service.configured; ++i) {
         const auto& status = service.status.servers[i];
-        const bool may_be_heir = status.lineage == model::Lineage::heir || (service.status.holder && status.evidence == PrimaryEvidence::none);
+        const bool may_be_heir = status.lineage == model::Lineage::heir ||
+                                 (service.status.holder && status.evidence == PrimaryEvidence::none);
         const bool is_former = status.deposed_by && !may_be_heir;
         const bool is_out = is_former || status.overrides.admin || is_wrong(status.lineage);
         if (is_out || !has_primary_check(servers[i])) continue;

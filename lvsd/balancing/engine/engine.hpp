@@ -190,7 +190,7 @@ struct Choice {  // the server of a service with `select = "one"`
 
 struct Holder {  // the server that has had the clients last
     Endpoint server;
-    model::Position position;      // the newest one
+    model::Position position;  // the newest one
     // The former holder, unless its old data could be taken for the folder of this one.
     std::optional<Endpoint> distinct_predecessor{};
     friend bool operator==(const Holder&, const Holder&) = default;
@@ -315,9 +315,9 @@ struct ServerStatus {
     std::optional<Time> seen_as_replica, named_by_manager;
     // It is equal for servers that are only different ways to one database. 0: no check asks for the primary.
     std::uint64_t process = 0;
-    model::Lineage lineage = model::Lineage::unknown;  // of a primary that is not the holder, by the rules of positions.cpp
+    model::Lineage lineage = model::Lineage::unknown;  // only for a primary that is not the holder; see positions.cpp
     bool is_stray_replica = false;                     // its position shows that it does not copy the holder
-    std::optional<Endpoint> deposed_by;     // see Engine::set_deposed()
+    std::optional<Endpoint> deposed_by;                // see Engine::set_deposed()
     std::string obstacle;                   // the reason of a check that has one (model::is_obstacle()); empty: none
     std::optional<CheckId> hindered_check;  // that check
     bool is_healthy = false;                // by its checks, whatever its state
@@ -373,10 +373,10 @@ struct ServiceStatus {
     bool is_leaving = false;   // no longer in the configuration
     bool is_in_doubt = false;  // `choice` may be a former primary, so no server serves; see choice.cpp
     Late late = Late::no;
-    std::uint32_t servers_up = 0;       // with the standbys
-    std::optional<Choice> choice;       // it stays while no server can serve
-    std::optional<Choice> primary;      // see Engine::confirm_primary()
-    std::optional<Holder> holder;       // absent: its position is unknown
+    std::uint32_t servers_up = 0;   // with the standbys
+    std::optional<Choice> choice;   // it stays while no server can serve
+    std::optional<Choice> primary;  // see Engine::confirm_primary()
+    std::optional<Holder> holder;   // absent: its position is unknown
     std::optional<DataLoss> data_loss;
     std::vector<ServerStatus> servers;  // in file order, then the sorry server, then removed servers that drain
     std::vector<PoolStatus> pools;      // parallel to config->pools
@@ -389,8 +389,8 @@ struct ServiceStatus {
 
     // Whether a pool uses this one of its servers, if the server has a weight.
     [[nodiscard]] bool uses(std::size_t pool, const ServerStatus& server) const {
-        return panics || (server.tier_in(pool) <= pools[pool].last_tier && (pools[pool].has_quorum || !has_sorry_pools) &&
-                          !server.failed_pools.contains(pool));
+        return panics || (server.tier_in(pool) <= pools[pool].last_tier &&
+                          (pools[pool].has_quorum || !has_sorry_pools) && !server.failed_pools.contains(pool));
     }
 };
 
@@ -426,8 +426,8 @@ struct Verdict {
 struct Run {  // one run of a check
     Time began{};
     bool passed = false;
-    bool is_refused = false;  // with `watch`: the server has refused the idle connection
-    std::string failure{};    // why it has failed
+    bool is_refused = false;                    // with `watch`: the server has refused the idle connection
+    std::string failure{};                      // why it has failed
     std::optional<model::Position> position{};  // from the last run that got an answer
 };
 

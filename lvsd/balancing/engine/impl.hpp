@@ -99,10 +99,10 @@ struct Server {
     Fitness fitness = Fitness::good;
     bool is_wavering = false;     // the last run of a check has failed
     bool had_other_role = false;  // by the last answer that named its role
-    bool was_replica = false;     // of the holder's history, when its role was last seen
+    bool was_replica = false;     // it copied the holder when its role was last seen
     bool is_reinstated = false;   // an operator accepts its data
     std::optional<model::LagMeter> lag;
-    bool is_late = false;  // by `lag`
+    bool is_late = false;      // by `lag`
     bool was_healthy = false;  // the stored choice, or a named primary, until all its checks have got an answer
     bool may_have_sessions = false;
     std::optional<Time> spared_since;
@@ -115,7 +115,7 @@ struct Sums {
     std::size_t unknown = 0;  // Eligibility::unknown
     std::size_t ready = 0;
     std::size_t good = 0;  // ready, and no last resort
-    std::size_t up = 0;  // passed their checks
+    std::size_t up = 0;    // passed their checks
     std::size_t other_role = 0;
     std::size_t partly_down = 0;  // ready, but down in some of their pools
     std::size_t serving = 0;
@@ -152,7 +152,7 @@ struct Service {
     PrimaryEvidence best_evidence = PrimaryEvidence::none;  // see best_evidence_in()
     Mode mode;
     std::set<std::size_t> stopgaps;  // positions in `servers`; see find_stopgaps()
-    std::set<std::size_t> spared;  // positions in `servers`; empty with `select = "one"`
+    std::set<std::size_t> spared;    // positions in `servers`; empty with `select = "one"`
     PoolIndex pools;
     bool has_positions = false;      // a check of its servers has reported one
     std::optional<Holder> recorded;  // ServiceStatus::holder, when it has last raised the engine's generation
@@ -187,9 +187,9 @@ struct CheckSlot {
     std::optional<std::uint16_t> percent;
     Role role = Role::unknown;
     model::Finding finding;
-    Time found = Time::min();  // `finding` was true at this time
+    Time found = Time::min();                 // `finding` was true at this time
     std::optional<model::Position> position;  // it outlasts single runs without an answer
-    model::ReportedRole position_role{};  // the role that came with `position`
+    model::ReportedRole position_role{};      // the role that came with `position`
     Time position_role_since{};
     Time position_read{}, position_received{};  // the server had `position` at some time between these
     std::optional<Run> last_run;

@@ -436,11 +436,14 @@ private:
     }
 
     // The weights, limits and tiers that the servers have only in this pool.
-    using OwnSettings = std::map<Endpoint, std::tuple<std::optional<Weight>, std::optional<std::uint32_t>, std::optional<std::uint8_t>>>;
+    using OwnSettings =
+        std::map<Endpoint,
+                 std::tuple<std::optional<Weight>, std::optional<std::uint32_t>, std::optional<std::uint8_t>>>;
     static OwnSettings own_settings(const std::vector<model::PoolServer>& servers) {
         OwnSettings out;
         for (const auto& each : servers)
-            if (each.weight || each.upper_threshold || each.tier) out[each.endpoint()] = {each.weight, each.upper_threshold, each.tier};
+            if (each.weight || each.upper_threshold || each.tier)
+                out[each.endpoint()] = {each.weight, each.upper_threshold, each.tier};
         return out;
     }
 

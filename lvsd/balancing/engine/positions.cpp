@@ -132,7 +132,8 @@ Lineage corrected(Lineage lineage, const ServerStatus& status, const Server& ser
 // Returns whether the status of a server has changed.
 bool update_lineages(const Slots& slots, Service& service) {
     const auto* holder = binding_holder(slots, service);
-    const auto* of_holder = holder != nullptr ? positioned_check(slots, service.status.servers[service.index.at(holder->server)]) : nullptr;
+    const auto* of_holder =
+        holder != nullptr ? positioned_check(slots, service.status.servers[service.index.at(holder->server)]) : nullptr;
 
     bool has_changed = false;
     for (std::size_t i = 0; i < service.configured; ++i) {

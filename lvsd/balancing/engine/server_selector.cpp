@@ -83,7 +83,8 @@ bool is_tier_needed(const Service& service, const Mode& mode, std::size_t index)
     const auto& server = service.status.servers[index];
     const auto pools = pools_of(service, index);
     if (pools.empty()) return server.tier <= mode.last_tier;
-    return std::ranges::any_of(pools, [&](std::size_t pool) { return service.status.pools[pool].last_tier >= server.tier_in(pool); });
+    return std::ranges::any_of(
+        pools, [&](std::size_t pool) { return service.status.pools[pool].last_tier >= server.tier_in(pool); });
 }
 
 // Whether the sorry server has taken all requests that this server would get.
@@ -108,8 +109,7 @@ bool is_chosen(const Service& service, const Mode& mode, std::size_t index) {
     if (selects_one(service)) return (is_ready || is_stopgap) && is_choice(service, index);
     if (mode.panic) return is_ready || is_stopgap;
     if (!is_ready) return is_stopgap;
-    return is_tier_needed(service, mode, index) &&
-           !yields_to_sorry_pools(service, mode, index);
+    return is_tier_needed(service, mode, index) && !yields_to_sorry_pools(service, mode, index);
 }
 
 bool has_others(const Service& service, const Mode& mode) {
@@ -250,7 +250,8 @@ Shown shown(const Service& service, std::size_t index) {
             result.reason += fmt::format("; not in pool {}: {}", service.status.config->pools[pool].name, fault.reason);
     if (const auto& successor = service.status.servers[index].deposed_by) {
         const bool has_own_reason = is_wrong(service.status.servers[index].lineage);
-        result.reason += has_own_reason ? "; deposed" : fmt::format("; deposed: {} has replaced it", to_string(*successor));
+        result.reason +=
+            has_own_reason ? "; deposed" : fmt::format("; deposed: {} has replaced it", to_string(*successor));
     }
     if (has_sessions(service, index)) result.reason += "; sticky sessions still reach it";
     if (const auto& weight = service.status.servers[index].overrides.weight)

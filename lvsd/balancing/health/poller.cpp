@@ -16,7 +16,6 @@ void Poller::on_kernel(Time now, const KernelRead& read) {
 }
 
 void Poller::update(Time now, const Observed& observed) {
-    if (resolution_.catch_up(config_.resolutions())) follow_full_nat();
     if (reload_.catch_up(config_.reloads())) next_poll_ = now;
     if (has_come(next_poll_, now)) poll(now, observed);
 
@@ -27,15 +26,6 @@ void Poller::update(Time now, const Observed& observed) {
         next_count_ = now + kPollInterval;
     else if (has_come(next_count_, now))
         count_drains(now, observed);
-}
-
-void Poller::follow_full_nat() {
-    const auto& next = config_.resolution().full_nat.shown;
-    for (const auto& [name, shown] : next)
-        if (full_nat_[name] != shown)
-            for (const auto& key : engine_.service(name)->keys)
-                failed_clients_.forget_unanswered(key);
-    full_nat_ = next;
 }
 
 void Poller::poll(Time now, const Observed& observed) {

@@ -4,9 +4,6 @@
 // draining servers. It finds outliers and failed clients in the counters. Pure. Owner: the director.
 #pragma once
 
-#include <map>
-#include <string>
-
 #include "lvsd/balancing/table/failed_clients.hpp"
 #include "lvsd/director/running_config.hpp"
 #include "lvsd/proxy/services/outliers.hpp"
@@ -35,7 +32,6 @@ public:
     [[nodiscard]] std::uint64_t generation() const override { return outliers_.generation(); }
 
 private:
-    void follow_full_nat();
     void poll(Time now, const Observed& observed);
     void count_drains(Time now, const Observed& observed);
 
@@ -49,8 +45,7 @@ private:
     Deadline next_poll_, next_count_;
     Outliers outliers_;
     FailedClients failed_clients_;
-    std::map<std::string, status::FullNatStatus> full_nat_;  // by service, as of `resolution_`
-    LastSeen reload_, resolution_;
+    LastSeen reload_;
 };
 
 }  // namespace lvs::director

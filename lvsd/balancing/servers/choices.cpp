@@ -165,8 +165,8 @@ std::vector<engine::KnownChoice> Choices::known(const engine::Engine& engine) co
         if (!status.choice) continue;
         const auto* server = chosen_server(status);
         const bool is_healthy = server != nullptr && server->is_healthy;
-        out.push_back({service.name, status.key, *status.choice, is_healthy, status.primary, status.is_in_doubt,
-                       status.holder});
+        out.push_back(
+            {service.name, status.key, *status.choice, is_healthy, status.primary, status.is_in_doubt, status.holder});
     }
     return out;
 }

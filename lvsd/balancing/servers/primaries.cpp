@@ -38,7 +38,8 @@ bool is_distinguishable(const engine::ServiceStatus& service, const Endpoint& se
     if (!service.holder || service.holder->server != service.choice->server) return false;
 
     const auto* status = status_at(service, server);
-    return service.holder->distinct_predecessor == server || (status != nullptr && status->lineage >= model::Lineage::forked);
+    return service.holder->distinct_predecessor == server ||
+           (status != nullptr && status->lineage >= model::Lineage::forked);
 }
 
 }  // namespace
@@ -190,7 +191,8 @@ void Primaries::depose_rivals(Time now, const engine::ServiceStatus& service) {
         const engine::ServerId id{name, server.address};
         if (rivals_.erase(id) == 0 || server.address == service.choice->server) continue;
         if (server.deposed_by || server.seen_as_replica) continue;
-        replica_.overrides().add(now, DeposedServer{ref_of(engine_, id), service.choice->server, is_distinguishable(service, server.address)});
+        replica_.overrides().add(now, DeposedServer{ref_of(engine_, id), service.choice->server,
+                                                    is_distinguishable(service, server.address)});
     }
     read_items(now);
 }
@@ -200,7 +202,8 @@ void Primaries::depose_wrong(Time now, const engine::ServiceStatus& service) {
     for (const auto& server : service.servers) {
         if (!is_wrong(server.lineage) || server.role != engine::Role::primary || server.deposed_by) continue;
         const auto target = ref_of(engine_, {service.config->name, server.address});
-        replica_.overrides().add(now, DeposedServer{target, service.holder->server, is_distinguishable(service, server.address)});
+        replica_.overrides().add(
+            now, DeposedServer{target, service.holder->server, is_distinguishable(service, server.address)});
     }
 }
 

@@ -25,10 +25,6 @@ void FailedClients::on_read(Time now, const ipvs::Table& table, const ipvs::Scop
 
 void FailedClients::read_service(Time now, const ipvs::ServiceKey& key, const ipvs::Service& service,
                                  const HostIpsec& host) {
-    // UDP, also behind a firewall mark, may have no answers.
-    const auto* address = std::get_if<ipvs::AddressKey>(&key);
-    const bool is_answered = address != nullptr && address->protocol != ipvs::Protocol::udp;
-
     auto before = entries_.extract(key);
     for (const auto& [at, dest] : service.dests) {
         const auto& counters = dest.counters;
@@ -39,21 +35,7 @@ void FailedClients::read_service(Time now, const ipvs::ServiceKey& key, const ip
         const auto last = std::exchange(entry.last, dest);
         if (has_read_) entry.ipsec.update(now, last, dest, drops_on_path(host, at.address.address));
         if (dest.source_port_exhausted > last.source_port_exhausted && has_read_)
-            entry.failures.last_source_port_exhausted = now;
-
-        if (counters.in_packets < last.counters.in_packets)  // the counters were set to zero
-            entry.answered = {};
-        else if (dest.settings != last.settings)
-            entry.answered = {last.counters.connections, last.counters.in_packets};
-        if (counters.out_packets != 0 && counters.out_packets != last.counters.out_packets)
-            entry.answered = {counters.connections, counters.in_packets};
-
-        const auto connections = growth(entry.answered.connections, counters.connections);
-        const auto packets = counters.in_packets - entry.answered.in_packets;
-        // A server that has answered before may be about to answer, unless a client has repeated its SYN.
-        const bool is_sure = counters.out_packets == 0 || packets > connections;
-        entry.failures.unanswered =
-            is_answered && is_sure && dest.settings.forward == ipvs::Forward::nat ? std::min(connections, packets) : 0;
+            entry.last_source_port_exhausted = now;
     }
 }
 
@@ -101,17 +83,10 @@ std::optional<Endpoint> FailedClients::stopped_by_ipsec(const ipvs::ServiceKey& 
     return std::nullopt;
 }
 
-void FailedClients::forget_unanswered(const ipvs::ServiceKey& service) {
-    if (!entries_.contains(service)) return;
-    for (auto& [server, entry] : entries_.at(service)) {
-        entry.answered = {entry.last.counters.connections, entry.last.counters.in_packets};
-        entry.failures.unanswered = 0;
-    }
-}
-
-FailedClients::Failures FailedClients::of(const ipvs::ServiceKey& service, const ipvs::DestKey& server) const {
+Time FailedClients::last_source_port_exhausted(const ipvs::ServiceKey& service, const ipvs::DestKey& server) const {
     const auto found = entries_.find(service);
-    return found != entries_.end() && found->second.contains(server) ? found->second.at(server).failures : Failures{};
+    if (found == entries_.end() || !found->second.contains(server)) return {};
+    return found->second.at(server).last_source_port_exhausted;
 }
 
 }  // namespace lvs::director

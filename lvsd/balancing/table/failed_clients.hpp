@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Finds in the kernel's counters the connections that failed although the checks of their server pass: the server's
-// answers bypass the director, full NAT had no port for them, or an IPsec policy drops their packets. Pure.
+// Finds in the kernel's counters the connections that failed although the checks of their server pass: full NAT had no
+// port for them, or an IPsec policy drops their packets. Pure.
 #pragma once
 
 #include <map>
@@ -23,29 +23,17 @@ struct HostIpsec {
 
 class FailedClients {
 public:
-    struct Failures {
-        std::uint64_t unanswered = 0;       // TCP and SCTP with NAT: new connections since the server's last packet
-        Time last_source_port_exhausted{};  // when ipvs::Dest::no_port last grew; zero: it has not
-    };
-
     // Takes the counters of the services in `scope`, which were just read. An absent `scope` means all services.
     void on_read(Time now, const ipvs::Table& table, const ipvs::Scope& scope, const HostIpsec& host = {});
 
-    // Starts the count of unanswered connections anew. Call it when the service forwards in another way, which the
-    // kernel's table may not show.
-    void forget_unanswered(const ipvs::ServiceKey& service);
-
-    // Returns the failures of the server as of the last read. They are zero for an unknown server.
-    [[nodiscard]] Failures of(const ipvs::ServiceKey& service, const ipvs::DestKey& server) const;
+    // Returns when ipvs::Dest::source_port_exhausted of the server last grew. It is zero if that has not happened.
+    [[nodiscard]] Time last_source_port_exhausted(const ipvs::ServiceKey& service, const ipvs::DestKey& server) const;
 
     // Returns a server of the service that has lost most of its latest packets to IPsec, within the last minute.
     // Returns nothing if there is none. Fewer than three drops do not count.
     [[nodiscard]] std::optional<Endpoint> stopped_by_ipsec(const ipvs::ServiceKey& service) const;
 
 private:
-    struct Count {
-        std::uint64_t connections = 0, in_packets = 0;
-    };
     struct PathDrops {  // the counters of HostIpsec that may have the packets of one server
         std::string interface;
         std::uint64_t inbound = 0, outbound = 0;
@@ -60,8 +48,7 @@ private:
     [[nodiscard]] static std::optional<PathDrops> drops_on_path(const HostIpsec& host, const IpAddress& server);
     struct Entry {
         ipvs::Dest last;
-        Count answered;  // the counters when the server's answers, or its settings, last changed
-        Failures failures;
+        Time last_source_port_exhausted{};
         IpsecStreak ipsec;
     };
     void read_service(Time now, const ipvs::ServiceKey& key, const ipvs::Service& service, const HostIpsec& host);

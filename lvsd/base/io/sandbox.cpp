@@ -147,12 +147,12 @@ namespace {
 
 // The allowed system calls; any other one kills the process. Memory cannot become executable, and only internet sockets
 // are allowed.
+constexpr std::array kSocketCalls{SCMP_SYS(write),    SCMP_SYS(writev),     SCMP_SYS(sendto),      SCMP_SYS(sendmsg),
+                                  SCMP_SYS(connect),  SCMP_SYS(bind),       SCMP_SYS(getsockname), SCMP_SYS(setsockopt),
+                                  SCMP_SYS(shutdown), SCMP_SYS(epoll_wait), SCMP_SYS(epoll_pwait), SCMP_SYS(epoll_ctl)};
 constexpr std::array kAllowed{
-    // the link and the probes' sockets
-    SCMP_SYS(read), SCMP_SYS(write), SCMP_SYS(writev), SCMP_SYS(recvfrom), SCMP_SYS(sendto), SCMP_SYS(recvmsg),
-    SCMP_SYS(sendmsg), SCMP_SYS(connect), SCMP_SYS(bind), SCMP_SYS(getsockname), SCMP_SYS(getsockopt),
-    SCMP_SYS(setsockopt), SCMP_SYS(shutdown), SCMP_SYS(close), SCMP_SYS(epoll_wait), SCMP_SYS(epoll_pwait),
-    SCMP_SYS(epoll_ctl),
+    // input
+    SCMP_SYS(read), SCMP_SYS(recvfrom), SCMP_SYS(recvmsg), SCMP_SYS(getsockopt), SCMP_SYS(close),
     // memory, time, entropy
     SCMP_SYS(brk), SCMP_SYS(munmap), SCMP_SYS(mremap), SCMP_SYS(madvise), SCMP_SYS(futex), SCMP_SYS(clock_gettime),
     SCMP_SYS(gettimeofday), SCMP_SYS(time), SCMP_SYS(getrandom), SCMP_SYS(sched_yield), SCMP_SYS(restart_syscall),
@@ -204,8 +204,27 @@ int add_dbchecker_rules(scmp_filter_ctx filter) {
     return failed;
 }
 
-int add_rules(scmp_filter_ctx filter, Sandbox sandbox) {
+int add_socket_rules(scmp_filter_ctx filter) {
     int failed = 0;
+    for (const auto call : kSocketCalls)
+        failed |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, call, 0);
+    for (const auto family : {AF_INET, AF_INET6})
+        failed |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(socket), 1,
+                                   scmp_arg_cmp{0, SCMP_CMP_EQ, static_cast<scmp_datum_t>(family), 0});
+    return failed;
+}
+
+// A packet socket could send any frame. write() names no interface, so it can send none.
+int add_sampler_rules(scmp_filter_ctx filter) {
+    int failed =
+        seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(sendmsg), 1, scmp_arg_cmp{0, SCMP_CMP_EQ, kLinkFd, 0});
+    for (const int call : {SCMP_SYS(write), SCMP_SYS(poll), SCMP_SYS(ppoll)})
+        failed |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, call, 0);
+    return failed;
+}
+
+int add_rules(scmp_filter_ctx filter, Sandbox sandbox) {
+    int failed = sandbox == Sandbox::sampler ? add_sampler_rules(filter) : add_socket_rules(filter);
     if (sandbox == Sandbox::proxy) failed |= add_proxy_rules(filter);
     if (sandbox == Sandbox::link) failed |= add_link_rules(filter);
     if (sandbox == Sandbox::dbchecker) failed |= add_dbchecker_rules(filter);
@@ -215,9 +234,6 @@ int add_rules(scmp_filter_ctx filter, Sandbox sandbox) {
         failed |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, call, 0);
     for (const auto call : {SCMP_SYS(mmap), SCMP_SYS(mprotect)})
         failed |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, call, 1, scmp_arg_cmp{2, SCMP_CMP_MASKED_EQ, PROT_EXEC, 0});
-    for (const auto family : {AF_INET, AF_INET6})
-        failed |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(socket), 1,
-                                   scmp_arg_cmp{0, SCMP_CMP_EQ, static_cast<scmp_datum_t>(family), 0});
     return failed;
 }
 

@@ -57,6 +57,7 @@ enum class Sandbox : std::uint8_t {
     // May also start threads, make files in memory, and open files to read them; see hide_files_except(). Any other
     // system call fails with ENOSYS, because the vendors' libraries try many things that they do not need.
     dbchecker,
+    sampler,  // may only read from a socket that it gets, and can make none. It sends to nobody but lvsd
 };
 
 // Restricts all threads of the process to the system calls of this sandbox, for good. Any other call kills the process,

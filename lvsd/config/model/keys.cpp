@@ -323,7 +323,8 @@ constexpr std::array kService{
                 .min = 0,
                 .max = 100,
                 .doc = "When fewer than this percentage of the servers are healthy, lvsd also uses as many of the "
-                       "others as are needed to reach it, the least sick first. This keeps the few healthy ones from being overloaded. 0 turns it off.",
+                       "others as are needed to reach it, the least sick first. This keeps the few healthy ones from "
+                       "being overloaded. 0 turns it off.",
                 .example = "30"})),
     KeyRow(used_on(Planes::any), Audience::everybody, Impact::computed,
            member<&VirtualService::slow_start>(

@@ -144,25 +144,25 @@ struct VirtualService {
     Select select = Select::all;
     bool failback = false;  // with Select::one: an earlier server of the file gets the connections back
     OnFailure on_failure = OnFailure::weight0;
-    bool retry = true;                                    // our module: a connection that fails goes to another server
-    bool passive_check = false;                           // our module: a server that refuses connections is taken out
-    FastPath fast_path = FastPath::automatic;             // our module: packets bypass the kernel's IP layer
-    std::optional<Duration> persistence;                  // whole seconds
-    std::uint8_t persistence_prefix = 32;                 // client addresses with this many equal bits share a server
-    std::string persistence_engine;                       // "sip"; empty = by address
-    std::string helper;                                   // "ftp"; empty = none
-    bool one_packet = false;                              // UDP: schedule every packet on its own
-    Tunnel tunnel;                                        // default of its servers
-    Require require = Require::all;                       // default of its servers
-    Resolve resolve = Resolve::follow;                    // default of its servers
-    std::vector<std::string> name_servers;                // default of its servers
-    Active active = Active::always;                       // master: in the kernel only while `router` is master here
-    std::string router;                                   // the virtual router for Active::master
-    Announce announce = Announce::never;                  // when a routing daemon announces its addresses
-    std::uint32_t quorum = 1;                             // the total weight of servers that must be up
-    std::uint32_t quorum_hysteresis = 0;                  // reached at quorum + this, lost below quorum - this
-    std::uint8_t panic_threshold = 0;                     // percent: sick servers fill the healthy ones up to it; 0 = never
-    Duration slow_start{};                                // a server that comes back gets its weight over this time
+    bool retry = true;                         // our module: a connection that fails goes to another server
+    bool passive_check = false;                // our module: a server that refuses connections is taken out
+    FastPath fast_path = FastPath::automatic;  // our module: packets bypass the kernel's IP layer
+    std::optional<Duration> persistence;       // whole seconds
+    std::uint8_t persistence_prefix = 32;      // client addresses with this many equal bits share a server
+    std::string persistence_engine;            // "sip"; empty = by address
+    std::string helper;                        // "ftp"; empty = none
+    bool one_packet = false;                   // UDP: schedule every packet on its own
+    Tunnel tunnel;                             // default of its servers
+    Require require = Require::all;            // default of its servers
+    Resolve resolve = Resolve::follow;         // default of its servers
+    std::vector<std::string> name_servers;     // default of its servers
+    Active active = Active::always;            // master: in the kernel only while `router` is master here
+    std::string router;                        // the virtual router for Active::master
+    Announce announce = Announce::never;       // when a routing daemon announces its addresses
+    std::uint32_t quorum = 1;                  // the total weight of servers that must be up
+    std::uint32_t quorum_hysteresis = 0;       // reached at quorum + this, lost below quorum - this
+    std::uint8_t panic_threshold = 0;          // percent: sick servers fill the healthy ones up to it; 0 = never
+    Duration slow_start{};                     // a server that comes back gets its weight over this time
     Duration drain_timeout = std::chrono::minutes(1);     // for servers that a reload removes; 0 = at once
     std::vector<std::string> may_drain;                   // names of users, and of groups after "@"
     std::vector<std::string> certificates;                // files, as patterns; not empty: TLS ends in lvsd-proxy

@@ -114,26 +114,27 @@ bool copies(const Position& replica, const Position& primary) {
 }
 
 bool follows(const Position& replica, const Position& last) {
-    const bool shows_its_source = std::holds_alternative<PostgresPosition>(replica) || std::holds_alternative<RedisPosition>(replica);
+    const bool shows_its_source =
+        std::holds_alternative<PostgresPosition>(replica) || std::holds_alternative<RedisPosition>(replica);
     return shows_its_source ? copies(replica, last) : lineage_of(replica, last) != Lineage::foreign;
 }
 
 bool lags_behind(const Position& replica, const Position& target) {
-    const Overloaded rule{
-        [](const PostgresPosition& own, const PostgresPosition& other) {
-            return own.system_identifier == other.system_identifier && own.lsn < replayable_part(other.lsn);
-        },
-        [](const RedisPosition& own, const RedisPosition& other) {
-            return own.replid == other.replid && own.offset < other.offset;
-        },
-        [](const MysqlPosition& own, const MysqlPosition& other) {
-            return share_a_source(own.executed, other.executed) &&
-                   has_later_number(other.executed, own.executed, std::identity());
-        },
-        [](const MariadbPosition& own, const MariadbPosition& other) {
-            return !own.applied.empty() && has_later_number(other.logged, own.applied, domain_of);
-        },
-        [](const auto& /*own*/, const auto& /*last*/) { return false; }};
+    const Overloaded rule{[](const PostgresPosition& own, const PostgresPosition& other) {
+                              return own.system_identifier == other.system_identifier &&
+                                     own.lsn < replayable_part(other.lsn);
+                          },
+                          [](const RedisPosition& own, const RedisPosition& other) {
+                              return own.replid == other.replid && own.offset < other.offset;
+                          },
+                          [](const MysqlPosition& own, const MysqlPosition& other) {
+                              return share_a_source(own.executed, other.executed) &&
+                                     has_later_number(other.executed, own.executed, std::identity());
+                          },
+                          [](const MariadbPosition& own, const MariadbPosition& other) {
+                              return !own.applied.empty() && has_later_number(other.logged, own.applied, domain_of);
+                          },
+                          [](const auto& /*own*/, const auto& /*last*/) { return false; }};
     return std::visit(rule, replica, target);
 }
 
@@ -145,20 +146,19 @@ std::optional<std::uint64_t> process_of(const Position& position) {
 }
 
 Gap gap_of(const Position& primary, const Position& last) {
-    const Overloaded rule{
-        [](const PostgresPosition& own, const PostgresPosition& other) {
-            return Gap{other.lsn - own.switch_point.value_or(own.lsn), "bytes"};
-        },
-        [](const RedisPosition& own, const RedisPosition& other) {
-            return Gap{other.offset + 1 - own.second_offset, "bytes"};
-        },
-        [](const MysqlPosition& own, const MysqlPosition& other) {
-            return Gap{count_missing(own.executed, other.executed), "transactions"};
-        },
-        [](const MariadbPosition& own, const MariadbPosition& other) {
-            return Gap{count_missing(own.applied, other.logged), "transactions"};
-        },
-        [](const auto& /*own*/, const auto& /*last*/) { return Gap{}; }};
+    const Overloaded rule{[](const PostgresPosition& own, const PostgresPosition& other) {
+                              return Gap{other.lsn - own.switch_point.value_or(own.lsn), "bytes"};
+                          },
+                          [](const RedisPosition& own, const RedisPosition& other) {
+                              return Gap{other.offset + 1 - own.second_offset, "bytes"};
+                          },
+                          [](const MysqlPosition& own, const MysqlPosition& other) {
+                              return Gap{count_missing(own.executed, other.executed), "transactions"};
+                          },
+                          [](const MariadbPosition& own, const MariadbPosition& other) {
+                              return Gap{count_missing(own.applied, other.logged), "transactions"};
+                          },
+                          [](const auto& /*own*/, const auto& /*last*/) { return Gap{}; }};
     return std::visit(rule, primary, last);
 }
 

@@ -40,7 +40,7 @@ struct RedisPosition {  // from INFO
     friend bool operator==(const RedisPosition&, const RedisPosition&) = default;
 };
 
-struct GtidRange {            // the transactions `first` to `last`, both included
+struct GtidRange {             // the transactions `first` to `last`, both included
     std::uint64_t source = 0;  // MySQL: an identifier of UUID and tag. MariaDB: the domain << 32 | the server_id
     std::uint64_t first = 0;
     std::uint64_t last = 0;

@@ -38,20 +38,25 @@ struct Mapping<model::Position> {
     using Message = handoff::pb::Position;
 
     static void write(const model::Position& position, Message& message) {
-        const Overloaded field_for{[&](const model::PostgresPosition& own) { protobuf::write(own, *message.mutable_postgres()); },
-                                   [&](const model::RedisPosition& own) { protobuf::write(own, *message.mutable_redis()); },
-                                   [&](const model::MysqlPosition& own) { protobuf::write(own, *message.mutable_mysql()); },
-                                   [&](const model::MariadbPosition& own) { protobuf::write(own, *message.mutable_mariadb()); },
-                                   [&](const model::GaleraPosition& own) { protobuf::write(own, *message.mutable_galera()); }};
+        const Overloaded field_for{
+            [&](const model::PostgresPosition& own) { protobuf::write(own, *message.mutable_postgres()); },
+            [&](const model::RedisPosition& own) { protobuf::write(own, *message.mutable_redis()); },
+            [&](const model::MysqlPosition& own) { protobuf::write(own, *message.mutable_mysql()); },
+            [&](const model::MariadbPosition& own) { protobuf::write(own, *message.mutable_mariadb()); },
+            [&](const model::GaleraPosition& own) { protobuf::write(own, *message.mutable_galera()); }};
         std::visit(field_for, position);
     }
 
     // The position of a database that only a later version knows becomes one that proves nothing.
     static bool take(Message& message, model::Position& position) {
-        if (message.has_postgres()) return protobuf::take(*message.mutable_postgres(), position.emplace<model::PostgresPosition>());
-        if (message.has_redis()) return protobuf::take(*message.mutable_redis(), position.emplace<model::RedisPosition>());
-        if (message.has_mysql()) return protobuf::take(*message.mutable_mysql(), position.emplace<model::MysqlPosition>());
-        if (message.has_galera()) return protobuf::take(*message.mutable_galera(), position.emplace<model::GaleraPosition>());
+        if (message.has_postgres())
+            return protobuf::take(*message.mutable_postgres(), position.emplace<model::PostgresPosition>());
+        if (message.has_redis())
+            return protobuf::take(*message.mutable_redis(), position.emplace<model::RedisPosition>());
+        if (message.has_mysql())
+            return protobuf::take(*message.mutable_mysql(), position.emplace<model::MysqlPosition>());
+        if (message.has_galera())
+            return protobuf::take(*message.mutable_galera(), position.emplace<model::GaleraPosition>());
         return protobuf::take(*message.mutable_mariadb(), position.emplace<model::MariadbPosition>());
     }
 };

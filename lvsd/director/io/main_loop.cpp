@@ -185,6 +185,7 @@ void MainLoop::make_loop() {
                           .checks = *checks_,
                           .table = *table_,
                           .clients = clients_,
+                          .flows = flows_,
                           .proxy = proxy_,
                           .routers = routers_,
                           .witness = witness_,
@@ -346,6 +347,7 @@ status::Problems MainLoop::driver_problems() const {
     table_->add_problems(out);
     proxy_.add_problems(out);
     clients_.add_problems(out);
+    flows_.add_problems(out);
     routers_.add_problems(out);
     add_error(out, status::Cause::announce, routes_.failure());
     handoff_.add_problems(out);

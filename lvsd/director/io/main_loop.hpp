@@ -9,6 +9,7 @@
 
 #include "lvsd/api/io/operator_driver.hpp"
 #include "lvsd/balancing/clients/io/client_driver.hpp"
+#include "lvsd/balancing/flows/io/flow_driver.hpp"
 #include "lvsd/balancing/health/io/check_driver.hpp"
 #include "lvsd/balancing/table/io/table_driver.hpp"
 #include "lvsd/base/io/timer.hpp"
@@ -90,6 +91,7 @@ private:
     CertificateDriver certificates_{io_, options_.acme_path, callbacks()};
     ProxyDriver proxy_;
     ClientDriver clients_{io_, proxy_.manager(), callbacks()};
+    FlowDriver flows_{io_, options_.sampler_path, callbacks()};
     HandoffDriver handoff_;  // has the shared memory of the routers and the checks
     RouterDriver routers_;
     ClaimDriver claims_{runner_, callbacks().handle};

@@ -27,6 +27,7 @@ struct Options {
     std::string acme_path;      // the program that orders certificates
     std::string witness_path;   // the program that speaks to etcd
     std::string metrics_path;   // the program that serves the metrics and the page
+    std::string sampler_path;   // the program that follows the flows of clients
 };
 
 // Loads and validates the configuration. Both `lvsd --check` and a reload use this function.

@@ -365,9 +365,10 @@ void rewrite_response(http::Head& head, const Request& request, const Destinatio
 
     if (name.empty() || key == to.sticky || address == Endpoint{}) return;
     const auto value = server == nullptr || server->cookie.empty() ? fmt::format("{:x}", key) : server->cookie;
-    const auto usual = fmt::format("{}={}; Path=/; HttpOnly{}", name, value, request.sender().is_https() ? "; Secure" : "");
+    const auto usual =
+        fmt::format("{}={}; Path=/; HttpOnly{}", name, value, request.sender().is_https() ? "; Secure" : "");
 
-    // The rules of `replace` can change its attributes. Those that set or remove cookies mean only the server's.
+    // The rules of `replace` can change its attributes. The rules that set or remove cookies mean only the server's.
     values.response_head = &head;
     const auto cookie = route.response.replacement("Set-Cookie", usual, values);
     if (cookie.empty()) return;

@@ -98,10 +98,10 @@ Event event_of(const engine::QuorumChanged& change) {
 }
 
 Event event_of(const engine::PanicChanged& change) {
-    auto out =
-        make(ev::service_panic, change.panics ? Level::error : Level::notice, Subject::service, change.service,
-             change.panics ? fmt::format("service {}: too few servers are healthy, using sick ones, too", change.service)
-                           : fmt::format("service {}: enough servers are healthy again", change.service));
+    auto out = make(ev::service_panic, change.panics ? Level::error : Level::notice, Subject::service, change.service,
+                    change.panics
+                        ? fmt::format("service {}: too few servers are healthy, using sick ones, too", change.service)
+                        : fmt::format("service {}: enough servers are healthy again", change.service));
     out.to = change.panics ? "panic" : "normal";
     out.reason = change.reason;
     out.details = {{"service", change.service}};

@@ -344,6 +344,9 @@ public:
             service.since = wall_(obstacle.since);
         }
 
+        if (readings_.stalls != nullptr && readings_.stalls->contains(config.name))
+            service.stall = readings_.stalls->at(config.name);
+
         service.servers_up = status.servers_up;
         service.quorum = config.quorum;
         service.has_quorum = status.has_quorum;
@@ -365,7 +368,8 @@ public:
         for (const auto& server : status.servers)
             add_server(service, server, entries);
         for (auto& server : service.servers)
-            if (status.data_loss && status.data_loss->server == server.address) server.data_loss = describe(*status.data_loss);
+            if (status.data_loss && status.data_loss->server == server.address)
+                server.data_loss = describe(*status.data_loss);
         for (std::size_t i = 0; i < service.servers.size() && !status.servers[i].is_leaving; ++i) {
             const auto& server = status.servers[i].is_sorry ? *config.sorry_server : config.servers.at(i);
             service.servers[i].name = server.name.empty() ? server.host : server.name;
@@ -406,6 +410,7 @@ private:
         if (!status.is_leaving) server.obstacle = status.obstacle;
         server.is_primary = status.role == engine::Role::primary && !status.is_leaving;
         server.process = status.process;
+        if (service.stall && service.stall->server == status.address) server.unanswered = service.stall->clients;
         server.has_wrong_data = is_wrong(status.lineage);
 
         for (const auto id : status.checks) {
@@ -432,10 +437,8 @@ private:
             server.source_port_exhausted += dest->second.source_port_exhausted;
 
             if (readings_.failed_clients == nullptr) continue;
-            const auto failures = readings_.failed_clients->of(entry->first, dest->first);
-            server.unanswered += failures.unanswered;
-            server.last_source_port_exhausted =
-                std::max(server.last_source_port_exhausted, wall_(failures.last_source_port_exhausted));
+            const auto exhausted = readings_.failed_clients->last_source_port_exhausted(entry->first, dest->first);
+            server.last_source_port_exhausted = std::max(server.last_source_port_exhausted, wall_(exhausted));
         }
 
         server.traffic = traffic(counters);

@@ -45,6 +45,7 @@ struct Readings {
     const preflight::Obstacles* obstacles = nullptr;
     const FastShares* fast_shares = nullptr;
     const MaglevChecksums* maglev = nullptr;
+    const std::map<std::string, status::Stall>* stalls = nullptr;  // by service
     const FailedClients* failed_clients = nullptr;
     const std::map<std::string, status::FullNatStatus>* full_nat = nullptr;  // FullNat::shown
     const std::set<engine::ServerId>* added = nullptr;                       // at run time

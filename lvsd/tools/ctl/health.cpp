@@ -17,10 +17,10 @@ namespace {
 // hour.
 bool is_own_failure(const status::Alert& alert) {
     using Kind = status::AlertKind;
-    constexpr std::array kElsewhere{Kind::no_standby,    Kind::service_down,   Kind::two_primaries,
-                                    Kind::deposed,       Kind::check_refused,  Kind::no_answers,
-                                    Kind::route_failing, Kind::no_certificate, Kind::config_invalid,
-                                    Kind::config_fork,   Kind::full,           Kind::source_port_exhausted, Kind::data_loss};
+    constexpr std::array kElsewhere{
+        Kind::no_standby, Kind::service_down,          Kind::two_primaries,  Kind::deposed,        Kind::check_refused,
+        Kind::no_answers, Kind::route_failing,         Kind::no_certificate, Kind::config_invalid, Kind::config_fork,
+        Kind::full,       Kind::source_port_exhausted, Kind::data_loss};
     return alert.kind == Kind::starting || (alert.is_urgent && std::ranges::count(kElsewhere, alert.kind) == 0);
 }
 

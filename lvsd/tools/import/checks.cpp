@@ -114,20 +114,19 @@ std::optional<Params> url_in(const Statement& url, const Scope& scope) {
     std::string regex;
     std::string options;
     bool is_negated = false;
-    const Handlers handlers{
-        {"path", [&](const Statement& s) { params.insert_or_assign("path", s.take()); }},
-        {"virtualhost", [&](const Statement& s) { params.insert_or_assign("host", s.take()); }},
-        {"sni_name", [&](const Statement& s) { params.insert_or_assign("server_name", s.take()); }},
-        {"status_code", [&](const Statement& s) { add_statuses(s, statuses); }},
-        {"regex",
-         [&](const Statement& s) {
-             if (s.size() == 2)
-                 regex = s.take();
-             else
-                 scope.ignore(s, "expected one pattern, in quotes if it has spaces");
-         }},
-        {"regex_no_match", [&](const Statement&) { is_negated = true; }},
-        {"regex_options", [&](const Statement& s) { add_regex_options(s, options); }}};
+    const Handlers handlers{{"path", [&](const Statement& s) { params.insert_or_assign("path", s.take()); }},
+                            {"virtualhost", [&](const Statement& s) { params.insert_or_assign("host", s.take()); }},
+                            {"sni_name", [&](const Statement& s) { params.insert_or_assign("server_name", s.take()); }},
+                            {"status_code", [&](const Statement& s) { add_statuses(s, statuses); }},
+                            {"regex",
+                             [&](const Statement& s) {
+                                 if (s.size() == 2)
+                                     regex = s.take();
+                                 else
+                                     scope.ignore(s, "expected one pattern, in quotes if it has spaces");
+                             }},
+                            {"regex_no_match", [&](const Statement&) { is_negated = true; }},
+                            {"regex_options", [&](const Statement& s) { add_regex_options(s, options); }}};
     each_statement(block_of(url, scope), Block::url, handlers, scope);
 
     if (!params.contains("path")) {
@@ -228,8 +227,7 @@ private:
         if (is("dns"))
             return {{"name",
                      [this](const Statement& s) {
-                         if (!params_.emplace("name", s.take()).second)
-                             scope_.ignore(s, "the first one counts");
+                         if (!params_.emplace("name", s.take()).second) scope_.ignore(s, "the first one counts");
                      }},
                     {"type", [this](const Statement& s) { set_record_type(s); }}};
 

@@ -35,7 +35,8 @@ constexpr std::string_view kSnmp = "install lvsd-snmp, which serves KEEPALIVED-M
 constexpr std::string_view kSnmpName = "lvsd-snmp shows the name that it has in this file";
 constexpr std::string_view kWarmup = "lvsd spreads the first checks by itself";
 constexpr std::string_view kNoEvent = "lvsd has no such event";
-constexpr std::string_view kTls = "lvsd sends `server_name`, or else `host`, as the server name, and ends TLS in its own way";
+constexpr std::string_view kTls =
+    "lvsd sends `server_name`, or else `host`, as the server name, and ends TLS in its own way";
 
 constexpr std::array kKeywords = std::to_array<Keywords>({
     {Block::root, "instance use_pid_dir child_wait_time namespace_with_ipsets", kNote, kProcess},

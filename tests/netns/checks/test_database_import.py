@@ -152,7 +152,9 @@ def test_each_option_passes_the_servers_that_it_passes_in_haproxy(folder, nodes)
     wait_for(lambda: s1.run(rename), 90, "MariaDB has the account", interval=0.3)
     psql = ["psql", "-h", folder / "postgres", "-U", "postgres", "-c"]
     wait_for(lambda: s1.run([*psql, "select 1"]), 90, "PostgreSQL answers", interval=0.3)
-    (folder / "postgres/pg_hba.conf").write_text("host watcher watcher all scram-sha-256\nhost sameuser trusted all trust\n")
+    (folder / "postgres/pg_hba.conf").write_text(
+        "host watcher watcher all scram-sha-256\nhost sameuser trusted all trust\n"
+    )
     s1.run(["pkill", "-HUP", "-F", folder / "postgres/postmaster.pid"])
 
     text = "".join(

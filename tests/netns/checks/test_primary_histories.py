@@ -104,7 +104,9 @@ class Redis(Server):
 
     @staticmethod
     def ask(node, address: str) -> str:
-        found = re.search(r"laddr=([\d.]+)", node.run(["redis-cli", "-h", address, "client", "info"], check=False).stdout)
+        found = re.search(
+            r"laddr=([\d.]+)", node.run(["redis-cli", "-h", address, "client", "info"], check=False).stdout
+        )
         return found[1] if found else ""
 
     def command(self, *words) -> str:

@@ -481,7 +481,8 @@ def test_strict_mode_with_a_password_elects_one_master(make_cluster):
 
 
 @pytest.mark.parametrize(
-    "own, length, changes", [(["fd00::2"], 64, True), (["fd00::2"], 128, False), (["fd00::2", "2001:db8::2"], 64, False)]
+    "own, length, changes",
+    [(["fd00::2"], 64, True), (["fd00::2"], 128, False), (["fd00::2", "2001:db8::2"], 64, False)],
 )
 def test_a_look_says_if_the_host_loses_its_ipv6_source(make_cluster, own, length, changes):
     node = make_cluster(topology.one_armed(directors=1, servers=0, clients=0))["d1"]
@@ -495,7 +496,9 @@ def test_a_look_says_if_the_host_loses_its_ipv6_source(make_cluster, own, length
         return node.run(["ip", "route", "get", "2a00::1"]).stdout.partition(" src ")[2].split()[0]
 
     instance = "interface eth0\nvirtual_router_id 51\nadvert_int 0.1\n"
-    keepalived = Keepalived(node, f"vrrp_instance V {{\n{instance}virtual_ipaddress {{\n2001:db8::10/{length}\n}}\n}}\n")
+    keepalived = Keepalived(
+        node, f"vrrp_instance V {{\n{instance}virtual_ipaddress {{\n2001:db8::10/{length}\n}}\n}}\n"
+    )
     keepalived.start()
     before = source_as_master()
     imported = node.run(["lvsctl", "import", keepalived.config], check=False)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""What HAProxy serves, lvsd serves, or the import has a LOOK.
+"""lvsd serves the clients that HAProxy serves, or the import has a LOOK.
 
 Each generated site has a port and an import of its own. Debian's HAProxy and one lvsd run all sites without a LOOK, before
 the same three machines. Each machine has a web server for the clients. The checks ask its Redis, or an agent that reports the
@@ -198,7 +198,9 @@ class Balancers(Site):
 
         text = "".join(each.text for each in self.listeners)
         self.director = Director(self.cluster["d1"], self.translate(DEFAULTS + text).stdout).start()
-        (self.folder / "all.cfg").write_text(f"global\nmaxconn 1000\nstats socket {self.folder}/stats\n{DEFAULTS}{text}")
+        (self.folder / "all.cfg").write_text(
+            f"global\nmaxconn 1000\nstats socket {self.folder}/stats\n{DEFAULTS}{text}"
+        )
         self.cluster["d2"].start("haproxy", ["haproxy", "-db", "-f", self.folder / "all.cfg"])
         self.sessions = {}  # by balancer, port and server
 

@@ -129,7 +129,9 @@ backend limited
 
 
 def test_a_burst_of_patient_clients_loses_no_request(site):
-    site.start(site.imported("listen web\n bind 127.0.0.1:80\n timeout queue 10m\n server a 127.0.0.1:8000 maxconn 4\n"))
+    site.start(
+        site.imported("listen web\n bind 127.0.0.1:80\n timeout queue 10m\n server a 127.0.0.1:8000 maxconn 4\n")
+    )
     burst = [site.ask("/hold") for _ in range(3000)]
     site.wait_queues(waiting=2996, rejected=0)
     site.release.set()
@@ -290,7 +292,9 @@ def test_requests_that_wait_across_a_restart_get_only_servers_in_use(site, event
     if event == "drain":
         site.node.run(["lvsctl", "--socket", site.director.socket, "drain", "--force", "127.0.0.1:8000"])
     if event != "nothing":
-        wait_for(lambda: site.director.log().count("no server is up") == 4, PATIENCE, "the old worker refuses its queue")
+        wait_for(
+            lambda: site.director.log().count("no server is up") == 4, PATIENCE, "the old worker refuses its queue"
+        )
     site.release.set()
     assert Counter(client.result().status for client in clients[:5]) == (
         {200: 5} if event == "nothing" else {200: 1, 503: 4}

@@ -52,7 +52,8 @@ std::string summaries(const status::Snapshot& status) {
 
 }  // namespace
 
-Database::Database(World& world, std::uint64_t seed) : world_(world), has_manager_(seed / 8 % 2 != 0), has_positions_(!has_manager_ && seed / 16 % 4 != 3) {
+Database::Database(World& world, std::uint64_t seed)
+    : world_(world), has_manager_(seed / 8 % 2 != 0), has_positions_(!has_manager_ && seed / 16 % 4 != 3) {
     const auto text = fmt::format(fmt::runtime(kDatabaseConfig), to_string(database_at(0)), to_string(database_at(1)),
                                   to_string(database_at(2)));
     world.valid_ = world.add_files(config::parse(text, "lvsd.toml", checkers::kinds()));
@@ -144,7 +145,8 @@ void Database::run_check(Host& host, const engine::CheckWanted& wanted) {
     if (std::exchange(check.receiver, receiver) != receiver || verdict.up != before.up ||
         verdict.finding != before.finding)
         host.daemon->handle(director::CheckResult{wanted.id, verdict});
-    host.daemon->handle(director::CheckRun{wanted.id, {.began = world_.now, .passed = passes, .position = verdict.position}, {}});
+    host.daemon->handle(
+        director::CheckRun{wanted.id, {.began = world_.now, .passed = passes, .position = verdict.position}, {}});
 }
 
 // The checks of one round run at different times.
@@ -357,7 +359,9 @@ void Database::fail_back_unwatched(Random& random) {
 
 // The operator gives the primary up, and goes back to a deposed one.
 void Database::reinstate(Random& random) {
-    const auto was_primary = [](const Server& server) { return server.is_deposed && server.data.system_identifier == 1; };
+    const auto was_primary = [](const Server& server) {
+        return server.is_deposed && server.data.system_identifier == 1;
+    };
     const auto found = std::ranges::find_if(servers_, was_primary);
     if (found == servers_.end()) return;
     world_.say(nullptr, "back to a deposed primary");

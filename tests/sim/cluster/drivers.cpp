@@ -13,15 +13,16 @@ Drivers Daemon::connect_drivers() {
         std::visit(Overloaded{[](EmitChanges&) {}, [](LogWarning&) {}, [this](auto& each) { this->carry_out(each); }},
                    effect);
     };
+    flow_driver_.on_effect = [](FlowEffect&) {};  // this world has no packets; unit/balancing/flows_test.cpp has
     connect_files();
     connect_cluster();
     connect_balancing();
     connect_proxy();
     connect_failover();
 
-    return {*this,         operator_driver_, config_driver_, handoff_driver_, cluster_driver_, certificate_driver_,
-            check_driver_, table_driver_,    client_driver_, proxy_driver_,   router_driver_,  witness_driver_,
-            claim_driver_, route_driver_};
+    return {*this,           operator_driver_, config_driver_, handoff_driver_, cluster_driver_, certificate_driver_,
+            check_driver_,   table_driver_,    client_driver_, flow_driver_,    proxy_driver_,   router_driver_,
+            witness_driver_, claim_driver_,    route_driver_};
 }
 
 void Daemon::connect_files() {

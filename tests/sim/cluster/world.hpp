@@ -301,6 +301,7 @@ private:
     FakeDriver<director::CheckEffect> check_driver_;
     FakeDriver<director::TableEffect> table_driver_;
     FakeDriver<director::ClientEffect> client_driver_;
+    FakeDriver<director::FlowEffect> flow_driver_;
     FakeDriver<director::ProxyEffect> proxy_driver_;
     FakeDriver<director::RouterEffect> router_driver_;
     FakeDriver<director::WitnessEffect> witness_driver_;

@@ -327,36 +327,6 @@ protected:
         "[virtual_service.web]\naddress = '192.0.2.10:80'\nforward = 'nat'\nservers = ['10.0.0.11', '10.0.0.12']\n"};
 };
 
-TEST_F(FailedClientsTest, ThreeUnansweredConnectionsNameFullNat) {
-    EXPECT_THAT(alerts_after({1, 1, 0}, {1, 1, 0}), testing::IsEmpty());
-    EXPECT_THAT(alerts_after({2, 2, 0}, {1, 1, 0}),
-                testing::ElementsAre(testing::StartsWith("no-answers: set forward = \"fullnat\"")));
-    EXPECT_THAT(alerts_after({3, 7, 4}, {1, 1, 0}), testing::IsEmpty());
-}
-
-TEST_F(FailedClientsTest, AServerThatHasAnsweredBeforeCountsWhenClientsRepeat) {
-    EXPECT_THAT(alerts_after({10, 50, 40}, {}), testing::IsEmpty());
-    EXPECT_THAT(alerts_after({15, 55, 40}, {}), testing::IsEmpty()) << "these SYNs may be under way";
-    EXPECT_THAT(alerts_after({15, 60, 40}, {}), testing::SizeIs(1));
-    EXPECT_THAT(alerts_after({}, {500, 0, 0}), testing::IsEmpty()) << "a backup counts connections, but no packets";
-}
-
-TEST(FailedClients, ServersThatNeedNotAnswerThroughTheDirectorDoNotCount) {
-    const auto unanswered = [](ipvs::Protocol protocol, ipvs::Forward forward) {
-        const ipvs::AddressKey key{protocol, {}};
-        ipvs::Table table;
-        auto& dest = table[key].dests[{}];
-        dest.settings.forward = forward;
-        dest.counters = {5, 5, 0};
-        FailedClients failed;
-        failed.on_read({}, table, std::nullopt);
-        return failed.of(key, {}).unanswered;
-    };
-    EXPECT_EQ(unanswered(ipvs::Protocol::tcp, ipvs::Forward::nat), 5U);
-    EXPECT_EQ(unanswered(ipvs::Protocol::udp, ipvs::Forward::nat), 0U) << "syslog and the like";
-    EXPECT_EQ(unanswered(ipvs::Protocol::tcp, ipvs::Forward::dr), 0U);
-}
-
 TEST(FailedClients, IpsecStopsAServerWhileItDropsMostPackets) {
     const ipvs::AddressKey key{ipvs::Protocol::udp, {}};
     ipvs::Table table;

@@ -154,8 +154,11 @@ TEST(Database, RedisSaysWhyItCannotServe) {
 }
 
 TEST(Database, GtidsBecomeRangesUnlessTheyAreMalformedOrTooMany) {
-    const auto mysql = std::get<model::MysqlPosition>(sql::mysql_position("a-b:1-5:9,\nc-d:3:tag:1-2").value()).executed;
-    const auto range = [](std::uint64_t first, std::uint64_t last) { return testing::FieldsAre(testing::_, first, last); };
+    const auto mysql =
+        std::get<model::MysqlPosition>(sql::mysql_position("a-b:1-5:9,\nc-d:3:tag:1-2").value()).executed;
+    const auto range = [](std::uint64_t first, std::uint64_t last) {
+        return testing::FieldsAre(testing::_, first, last);
+    };
     ASSERT_THAT(mysql, testing::ElementsAre(range(1, 5), range(9, 9), range(3, 3), range(1, 2)));
     EXPECT_EQ(mysql[0].source, mysql[1].source);
     EXPECT_NE(mysql[2].source, mysql[3].source) << "a tag has numbers of its own";

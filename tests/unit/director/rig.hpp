@@ -68,6 +68,7 @@ public:
     proxy::PoolChanges pools;                  // the latest changes
     std::map<std::string, std::string> hosts;  // exceptions to `looked_up`
     bool runs_trials = true;
+    std::optional<flows::Request> wanted_sample;  // the test answers it, if it wants to
     int steps = 0, status_changes = 0;
 
 private:
@@ -106,6 +107,7 @@ private:
             const auto address = IpAddress::parse(hosts.contains(name) ? hosts.at(name) : looked_up);
             director.handle(now, Resolved{lookup->key, {.output = resolver::print_answer({{{*address}}, 30})}});
         }
+        if (const auto* sample = std::get_if<SampleFlows>(&effect)) wanted_sample = sample->request;
         if (const auto* line = std::get_if<LogWarning>(&effect)) warnings.push_back(line->warning.message);
         if (const auto* reply = std::get_if<Reply>(&effect)) answer_ = reply->answer;
     }

@@ -159,10 +159,10 @@ TEST_F(Pools, ServeTheOldestRequestOfAllThatShareAServer) {
 }
 
 TEST_F(Pools, LetAHashedRequestWaitForItsServerAndHoldUpNoOther) {
-    service->config = std::make_shared<ServiceConfig>(
-        config_with(Mode::http, {{.servers = {limited(1), limited(2), limited(3)},
-                                  .settings = {.hash_by = "header Key"},
-                                  .scheduling = {Scheduling::Method::hash}}}));
+    service->config =
+        std::make_shared<ServiceConfig>(config_with(Mode::http, {{.servers = {limited(1), limited(2), limited(3)},
+                                                                  .settings = {.hash_by = "header Key"},
+                                                                  .scheduling = {Scheduling::Method::hash}}}));
     const auto ask_with_key = [this](int key) { ask(key, fmt::format("Key: {}\r\n", key)); };
     std::set<std::string> alone;  // the port and the path of each key
     for (int key = 0; key < 10; ++key) {

@@ -103,12 +103,13 @@ TEST(Paths, keep_their_spelling_in_a_rewrite_or_a_redirect_unless_it_could_mean_
     Site site({{.match = {.paths = {"/s/"}}, .path = {.strips_prefix = true}},
                {.match = {.paths = {"/r/"}, .regex = "^/r/(.*)"}, .path = {.rewrite = "/fit/https://${1}"}},
                {.match = {.paths = {"/go/"}}, .action = model::Redirect{"${path}"}, .path = {.strips_prefix = true}}});
-    for (const auto& [written, sent] : std::map<std::string, std::string>{{"/s/9/https://a.net/?//", "/9/https://a.net/?//"},
-                                                                          {"/r/a.net/%7Eb", "/fit/https://a.net/%7Eb"},
-                                                                          {"/s/a//b/../c", "/a/c"},
-                                                                          {"/s/a//b/%2e%2e/c", "/a/c"},
-                                                                          {"/s//a.net/b", "/a.net/b"},
-                                                                          {"/%73/a//b", "/a/b"}})
+    for (const auto& [written, sent] :
+         std::map<std::string, std::string>{{"/s/9/https://a.net/?//", "/9/https://a.net/?//"},
+                                            {"/r/a.net/%7Eb", "/fit/https://a.net/%7Eb"},
+                                            {"/s/a//b/../c", "/a/c"},
+                                            {"/s/a//b/%2e%2e/c", "/a/c"},
+                                            {"/s//a.net/b", "/a.net/b"},
+                                            {"/%73/a//b", "/a/b"}})
         EXPECT_EQ(site.target_for(written), sent) << written;
     for (const auto& [written, location] : {std::pair("/go/a//b", "/a//b"), {"/go//a.net/", "/a.net/"}}) {
         site.get(written);
@@ -308,7 +309,8 @@ TEST(Compression, asks_again_for_the_whole_only_if_a_range_could_continue_a_comp
                                              {"Content-Type: multipart/byteranges\r\n", true}}) {
         Site site({{.settings = {.compression = {.is_on = true}}}});
         auto& client = site.connect();
-        site.send(client, "GET / HTTP/1.1\r\nHost: a\r\nAccept-Encoding: gzip\r\nRange: bytes=8-\r\nIf-Range: a date\r\n\r\n");
+        site.send(client,
+                  "GET / HTTP/1.1\r\nHost: a\r\nAccept-Encoding: gzip\r\nRange: bytes=8-\r\nIf-Range: a date\r\n\r\n");
         ASSERT_THAT(site.servers.back()->take(), testing::HasSubstr("Range: bytes=8-"));
         site.send(*site.servers.back(), "HTTP/1.1 103 Early Hints\r\n\r\n");
         site.send(*site.servers.back(), "HTTP/1.1 206 Part\r\n" + fields + "Content-Length: 2\r\n\r\nab");

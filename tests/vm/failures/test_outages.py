@@ -6,7 +6,8 @@ netns/status/test_outages.py has those of lvsd-proxy, and shows that an urgent a
 
 import re
 import socket
-from contextlib import ExitStack, suppress
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 
 import pytest
 
@@ -16,50 +17,58 @@ from labkit.waiting import wait_for
 
 LAB = {"kernels": ["6.1"], "timeout": 1200}
 
-VIP, CLIENT = "10.77.0.100", "10.77.0.201"
+VIP, VIP6 = "10.77.0.100", "2001:db8:77::100"
+CLIENTS = {VIP: [f"10.77.0.{n}" for n in range(224, 228)], VIP6: [f"2001:db8:77::c:{n}" for n in range(4)]}
+NETWORK = "10.77.0.224/30"
 
 
 def drop(hook, match):
-    return f"nft 'table ip fault {{ chain it {{ type filter hook {hook} priority 0; {match} drop; }}; }}'"
+    return f"nft 'table inet fault {{ chain it {{ type filter hook {hook} priority 0; {match} drop; }}; }}'"
 
 
 class Site:
     """One director, whose service has served a client."""
 
-    def __init__(self, make_cluster, forward, via="server"):
-        network = (topology.dr if forward == "dr" else topology.nat)(directors=1, servers=1)
-        self.cluster = make_cluster(network)
-        node, server = self.cluster["d1"], self.cluster["s1"]
-        server.serve("web", "0.0.0.0:80")
-        node.run(["ip", "address", "add", f"{VIP}/32", "dev", "eth0"])
+    def __init__(self, make_cluster, forward, via="server", vip=VIP, servers=1):
+        network = (topology.dr if forward == "dr" else topology.nat)(directors=1, servers=servers)
+        self.cluster, self.vip = make_cluster(network), vip
+        node, nodes = self.cluster["d1"], [self.cluster[f"s{n}"] for n in range(1, servers + 1)]
+        self.servers = [each.serve("web", "0.0.0.0:80" if vip == VIP else "[::]:80") for each in nodes]
+        node.run(["ip", "address", "add", vip, "dev", "eth0", *["nodad"] * (vip == VIP6)])
         if forward == "nat":
             node.run(["ip", "address", "add", f"{network.gateway}/24", "dev", "eth1"])
+        for address in CLIENTS[vip]:
+            self.cluster["c1"].run(["ip", "address", "add", address, "dev", "eth0", *["nodad"] * (vip == VIP6)])
+
         self.director = Member(
             node,
             f"""global.reconcile_interval = "1s"
 [virtual_service.web]
-address = "{VIP}:80"
+address = "{vip if vip == VIP else f"[{vip}]"}:80"
 forward = "{forward}"
-servers = ["{server.address()}"]
+scheduler = "rr"
+servers = {[each.address(4 if vip == VIP else 6) for each in nodes]}
 check = {{ kind = "tcp", via = "{via}" }}
 """,
         ).start()
-        wait_for(self.serves, 60, "it serves")
+        wait_for(lambda: self.served() == len(CLIENTS[vip]), 60, "it serves")
         wait_for(lambda: self.verdict() == ("up", []), 60, "it is healthy")
 
-    def serves(self) -> bool:
-        """A client that fails has repeated its SYN."""
-        with suppress(OSError), self.cluster["c1"].in_namespace(lambda: socket.create_connection((VIP, 80), 1.5)):
-            return True
-        return False
+    def served(self) -> int:
+        """Sends a large request from each client at once, and counts the responses. The others have repeated a packet."""
 
-    def send_syns(self, count):
-        with ExitStack() as stack:
-            for _ in range(count):
-                link = stack.enter_context(self.cluster["c1"].in_namespace(socket.socket))
-                link.setblocking(False)
-                link.connect_ex((VIP, 80))
-            assert not self.serves()
+        def ask(source) -> bool:
+            with suppress(OSError), self.cluster["c1"].in_namespace(lambda: socket.socket(family)) as link:
+                link.settimeout(2)
+                link.bind((source, 0))
+                link.connect((self.vip, 80))
+                link.sendall(b"GET / HTTP/1.0\r\nPadding: " + b"x" * 2000 + b"\r\n\r\n")
+                return bool(link.recv(100))
+            return False
+
+        family = socket.AF_INET if self.vip == VIP else socket.AF_INET6
+        with ThreadPoolExecutor() as pool:
+            return sum(pool.map(ask, CLIENTS[self.vip]))
 
     def verdict(self):
         status = self.director.status()
@@ -73,8 +82,10 @@ NO_ANSWERS = ("failing", ["no-answers"])
 PAGING = {
     "no-forwarding": (["nat"], "d1", "sysctl -w net.ipv4.ip_forward=0", NO_ANSWERS, "ip_forward is 0"),
     "other-gateway": (["nat"], "s1", "ip route replace default via 10.78.0.99", NO_ANSWERS, "another gateway"),
-    "legacy": (["nat"], "d1", "iptables-legacy -P FORWARD DROP", NO_ANSWERS, "a filter drops"),
-    "requests-in-postrouting": (["nat"], "d1", drop("postrouting", f"ip saddr {CLIENT}"), NO_ANSWERS, "a filter drops"),
+    "legacy": (["nat"], "d1", "iptables-legacy -P FORWARD DROP", NO_ANSWERS, "a filter"),
+    "responses-in-postrouting": (["nat"], "d1", drop("postrouting", f"ip daddr {NETWORK}"), NO_ANSWERS, "a filter"),
+    "smaller-mtu": (["nat"], "s1", drop("input", "meta length > 1400"), NO_ANSWERS, "smaller MTU"),
+    "no-vip6": (["dr", "server", VIP6], "s1", f"ip address del {VIP6}/128 dev lo", NO_ANSWERS, "lack the virtual"),
     "no-vip-with-via": (
         ["dr", "service"],
         "s1",
@@ -83,14 +94,6 @@ PAGING = {
         "through the service",
     ),
 }
-# The director sees the same in all of these, and the floods must not page.
-HALF_OPEN = {
-    "no-vip": ("dr", "s1", f"ip address del {VIP}/32 dev lo", "lacks the VIP"),
-    "responses-in-postrouting": ("nat", "d1", drop("postrouting", f"ip daddr {CLIENT}"), "loses the responses"),
-    "responses-in-tc": ("nat", "d1", "tc qdisc add dev eth0 root pfifo limit 0", "loses the responses"),
-    "flood-dr": ("dr", "c1", drop("input", "tcp sport 80"), "SYN flood"),
-    "flood-nat": ("nat", "c1", drop("input", "tcp sport 80"), "SYN flood"),
-}
 
 
 @pytest.mark.parametrize("name", PAGING)
@@ -98,18 +101,25 @@ def test_an_outage_is_urgent(make_cluster, name):
     settings, node, command, verdict, cause = PAGING[name]
     site = Site(make_cluster, *settings)
     site.cluster[node].run(["sh", "-c", command])
-    wait_for(lambda: site.send_syns(3) or site.verdict() == verdict, 60, f"the service is {verdict}")
+    wait_for(lambda: site.served() == 0 and site.verdict() == verdict, 60, f"the service is {verdict}")
     findings = site.doctor()
     assert re.match(f"Urgent: .*{cause}", findings), findings
 
 
-@pytest.mark.parametrize("name", HALF_OPEN)
-def test_half_open_connections_are_a_finding_and_page_nobody(make_cluster, name):
-    forward, node, command, cause = HALF_OPEN[name]
-    site = Site(make_cluster, forward)
-    assert "handshakes" not in site.doctor()
-    site.cluster[node].run(["sh", "-c", command])
-    site.send_syns(50)
-    findings = site.doctor()
-    assert site.verdict() == ("up", [])
-    assert re.match(f"1. clients of web do not complete their handshakes.*{cause}", findings), findings
+def test_a_server_that_refuses_only_the_clients_is_taken_out_until_it_is_mended(make_cluster):
+    site = Site(make_cluster, "dr", servers=2)
+    server = site.cluster["s1"]
+    site.servers[0].stop()
+    on_own_address = server.serve("web", f"{server.address()}:80")
+
+    def states() -> list:
+        site.served()
+        return [each["state"] for each in site.director.status()["services"][0]["servers"]]
+
+    wait_for(lambda: states() == ["down", "up"], 60, "s1 is out", interval=0.5)
+    assert "through the service" in site.director.status()["services"][0]["servers"][0]["reason"]
+    assert site.served() == 4
+
+    on_own_address.stop()
+    server.serve("web", "0.0.0.0:80")
+    wait_for(lambda: states() == ["up", "up"], 60, "s1 is back", interval=0.5)

@@ -35,7 +35,6 @@ public:
     explicit Doctor(const Facts& facts) : facts_(facts) {}
 
     std::vector<Finding> run() {
-        if (facts_.now) check_handshakes();
         check_file();
 
         if (!facts_.now) {
@@ -104,49 +103,6 @@ private:
     [[nodiscard]] bool is_reported(const Alert& alert) const {
         if (alert.kind == AlertKind::config_invalid) return !facts_.file.errors.empty();
         return is_warned(alert.possible_cause);
-    }
-
-    // ---- services in IPVS ----------------------------------------------------------------------------------
-
-    // A director sees the same packets in a SYN flood as when the responses get lost. So this is no alert of lvsd.
-    void check_handshakes() {
-        constexpr std::size_t kEnough = 10;
-        struct Count {
-            std::size_t half_open = 0, all = 0;
-        };
-
-        std::map<std::pair<Endpoint, IpAddress>, Count> counts;  // by service and server
-        for (const auto& row : facts_.connections) {
-            if (row.protocol != "TCP" || row.client.port == 0) continue;
-            auto& count = counts[{row.service, row.server.address}];
-            ++count.all;
-            if (row.state == "SYN_RECV") ++count.half_open;
-        }
-
-        for (const auto& service : facts_.now->services) {
-            if (service.protocol != "tcp" || service.state >= ServiceState::failing) continue;
-
-            Count sum;
-            const Server* first = nullptr;
-            for (const auto& server : service.servers)
-                for (const auto& address : service.addresses) {
-                    const auto count = std::exchange(counts[{address, server.address.address}], {});
-                    const bool is_mostly_half_open = 4 * count.half_open > 3 * count.all;
-                    if (server.effective_weight == 0 || !is_mostly_half_open) continue;
-                    sum = {sum.half_open + count.half_open, sum.all + count.all};
-                    if (first == nullptr) first = &server;
-                }
-            if (sum.half_open < kEnough) continue;
-
-            add(fmt::format("clients of {} do not complete their handshakes: {}, or this is a SYN flood", service.name,
-                            answers_directly(*first) ? "a server lacks the VIP, a filter drops packets"
-                                                     : "a filter or a route loses the responses"),
-                fmt::format("{} of {} connections to servers such as {} are half-open", sum.half_open, sum.all,
-                            first->title()),
-                answers_directly(*first)
-                    ? "ip address  # on that server; a check with via = 'service' would take it out"
-                    : "nft list ruleset; iptables-legacy-save; tc -s qdisc  # also check the route to the clients");
-        }
     }
 
     // ---- virtual routers -----------------------------------------------------------------------------------

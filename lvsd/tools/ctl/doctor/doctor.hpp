@@ -9,7 +9,6 @@
 #include <string>
 #include <vector>
 
-#include "ipvs/proc.hpp"
 #include "lvsd/base/host_commands.hpp"
 #include "lvsd/tools/ctl/ctl.hpp"
 #include "lvsd/tools/ctl/watch.hpp"
@@ -33,8 +32,7 @@ struct Facts {
     std::optional<status::Snapshot> earlier;  // a slightly older snapshot, to find growing counters
     std::optional<status::Snapshot> now;
     CheckedFile file;
-    std::vector<WatchedEvent> events;                    // the last ones
-    std::vector<ipvs::proc::ConnectionRow> connections;  // a sample of those in IPVS
+    std::vector<WatchedEvent> events;  // the last ones
     HostCommands host = kWithSystemd;
 };
 

@@ -44,16 +44,6 @@ std::vector<CheckedFile::Remark> remarks_of(const json::value& report, const cha
     return remarks;
 }
 
-// The kernel lists by hash, so the first rows are a fair sample.
-std::vector<ipvs::proc::ConnectionRow> sample_connections() {
-    constexpr std::size_t kSample = 10'000;
-    std::vector<ipvs::proc::ConnectionRow> out;
-    std::ifstream file("/proc/net/ip_vs_conn");
-    for (std::string line; out.size() < kSample && std::getline(file, line);)
-        if (auto row = ipvs::proc::parse_connection(line)) out.push_back(std::move(*row));
-    return out;
-}
-
 class DoctorCommand : public Command {
 public:
     void declare(CLI::App& app) override {
@@ -76,7 +66,6 @@ public:
             std::this_thread::sleep_until(began + kBetweenLooks);
             facts.now = read_snapshot(context, facts.unreachable);
             if (auto events = past_events(context.source, kEvents)) facts.events = std::move(*events);
-            facts.connections = sample_connections();
         }
         facts.host = this_host();
 

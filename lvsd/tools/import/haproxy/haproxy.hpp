@@ -207,7 +207,7 @@ struct File {
     std::string crt_base, ca_base;
     model::TlsSettings tls;
     model::Verify server_verify = model::Verify::full;  // for servers without `verify`
-    model::ProxySettings proxy;  // from `global`
+    model::ProxySettings proxy;                         // from `global`
     std::uint8_t compress_level = 1;
     std::string user = "root";
     bool has_log = false;

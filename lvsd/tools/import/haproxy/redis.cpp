@@ -17,8 +17,8 @@ struct RedisDialogue {
     bool pings = false;
     const Statement* login = nullptr;
     std::string user, password;
-    std::string role;         // as in lvsd; empty: any
-    std::string master_name;  // not empty: it asks a Sentinel
+    std::string role;                       // as in lvsd; empty: any
+    std::string master_name;                // not empty: it asks a Sentinel
     std::vector<const Statement*> unknown;  // the steps that the kind redis does not have
 };
 

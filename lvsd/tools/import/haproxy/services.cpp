@@ -273,8 +273,8 @@ private:
             .note({},
                   "as in HAProxy, clients can send X-Forwarded-For and the like to the servers; remove this key to "
                   "stop that");
-        scope_.at("routes").note({},
-                                 "unlike HAProxy, lvsd normalises a path before it compares it: //a/../%61dmin is /admin");
+        scope_.at("routes").note(
+            {}, "unlike HAProxy, lvsd normalises a path before it compares it: //a/../%61dmin is /admin");
 
         for (auto& [set, route, backend, only_counts] : outcomes) {
             if (backend != nullptr) {
@@ -409,7 +409,8 @@ private:
         if (!resolves || resolves(server.server.host, Family::ipv6)) return true;
         if (resolves(server.server.host, Family::ipv4)) return false;
 
-        scope_.warn(server.source->place, "if this name has only IPv4 addresses, add `family = \"ipv4\"` to its server");
+        scope_.warn(server.source->place,
+                    "if this name has only IPv4 addresses, add `family = \"ipv4\"` to its server");
         return true;
     }
 
@@ -462,11 +463,9 @@ private:
         if (known.cookie.empty()) known.cookie = server.cookie;
         for (const auto& check : server.checks)
             if (std::ranges::count(known.checks, check) == 0) known.checks.push_back(check);
-        if (known.name_servers != server.name_servers ||
-            (!server.cookie.empty() && server.cookie != known.cookie))
-            scope_.warn(
-                source.source->place,
-                "another backend has this server, too; in lvsd it has one cookie and one list of name servers");
+        if (known.name_servers != server.name_servers || (!server.cookie.empty() && server.cookie != known.cookie))
+            scope_.warn(source.source->place,
+                        "another backend has this server, too; in lvsd it has one cookie and one list of name servers");
         known.upper_threshold = std::max(known.upper_threshold, server.upper_threshold);
         known.tier = std::min(known.tier, server.tier);
     }

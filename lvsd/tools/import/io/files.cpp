@@ -142,7 +142,7 @@ std::vector<std::string> tls_faults(const model::VirtualService& service) {
 Result<Imported> import_files(const std::vector<std::string>& paths, std::span<const KindSpec> kinds,
                               std::string host) {
     std::error_code ignored;
-    Options options{std::move(host), read_matching, program_state,
+    Options options{std::move(host), read_matching,   program_state,
                     has_user,        own_addresses(), std::filesystem::current_path(ignored)};
     options.resolves = resolves;
     options.read_script = read_script;

@@ -65,7 +65,8 @@ protected:
 
     [[nodiscard]] const ServiceStatus& status() const { return *engine.service("db"); }
 
-    model::VirtualService of = service("db", kVip, {server("10.0.0.1:80"), server("10.0.0.2:80"), server("10.0.0.3:80")});
+    model::VirtualService of =
+        service("db", kVip, {server("10.0.0.1:80"), server("10.0.0.2:80"), server("10.0.0.3:80")});
     Engine engine;
     Changes changes;
     Time now{1h};
@@ -149,7 +150,8 @@ TEST_F(Positions, AnUpgradeOntoAnotherHostNeedsTheOperator) {
 TEST_F(Positions, AFormerPrimaryStaysOutHoweverFarItRuns) {
     start(kFirst);
     ASSERT_EQ(after_failover_to(B, kPromoted), B);
-    EXPECT_EQ(after_failover_to(A, Postgres{.system_identifier = 7, .start_time = 4, .timeline = 1, .lsn = 99001}), nobody);
+    EXPECT_EQ(after_failover_to(A, Postgres{.system_identifier = 7, .start_time = 4, .timeline = 1, .lsn = 99001}),
+              nobody);
 }
 
 TEST_F(Positions, AStandbyThatOnlyLostItsSignalFileCannotBeToldFromItsPredecessor) {
@@ -220,7 +222,8 @@ TEST_F(Positions, RedisServesAfterTwoUnwatchedFailovers) {
 TEST_F(Positions, ARedisThatTheHolderCopiesIsAnHeirWhateverItsIds) {
     start(kMaster);
     engine.set_deposed(now, "db", {{of.servers[B].address, of.servers[A].address}}, changes);
-    EXPECT_EQ(lineage_beside_holder(B, Redis{.run_id = 2, .replid = 12, .replid2 = 11, .has_keys = true}), Lineage::unknown);
+    EXPECT_EQ(lineage_beside_holder(B, Redis{.run_id = 2, .replid = 12, .replid2 = 11, .has_keys = true}),
+              Lineage::unknown);
     is_replica(A, Redis{.run_id = 1, .replid = 12, .has_keys = true});
     EXPECT_EQ(status().servers[B].lineage, Lineage::heir);
 }
@@ -256,7 +259,8 @@ TEST_F(Positions, MariadbIsAnHeirOnlyByDomainAndServerId) {
     start(logged({{1, 1, 5}}));
     EXPECT_EQ(lineage_beside_holder(B, logged({{2, 1, 9}})), Lineage::behind);
     EXPECT_EQ(lineage_beside_holder(B, logged({})), Lineage::foreign);
-    EXPECT_EQ(lineage_beside_holder(B, logged({{1, 1, 5}})), Lineage::heir) << "so looks a stranger with the same server_id";
+    EXPECT_EQ(lineage_beside_holder(B, logged({{1, 1, 5}})), Lineage::heir)
+        << "so looks a stranger with the same server_id";
     EXPECT_EQ(serving(), A);
 }
 
@@ -335,7 +339,8 @@ TEST_F(Positions, ThePositionOfAFirstVerdictIsAsOldAsThatVerdict) {
 
     auto ahead = kFirst;
     ahead.lsn += 100;
-    const Verdict first{.up = false, .reason = "", .role = Role::other, .finding = {Is::fine, Says::primary}, .position = ahead};
+    const Verdict first{
+        .up = false, .reason = "", .role = Role::other, .finding = {Is::fine, Says::primary}, .position = ahead};
     engine.on_verdict(now, status().servers[A].checks.front(), first, changes);
     is_primary(A, ahead);
     EXPECT_EQ(serving(), B);

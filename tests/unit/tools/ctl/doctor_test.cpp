@@ -78,29 +78,18 @@ TEST_F(Doctors, SuggestTheCommandOfTheFailedCheck) {
     EXPECT_THAT(findings(), testing::Contains(testing::Field(&Finding::command, "nc -vz -w 1 10.0.0.1 80")));
 }
 
-TEST_F(Doctors, NoticeAnswersThatTakeAnotherWay) {
-    server().unanswered = 2;
-    EXPECT_THAT(found(), IsEmpty());
-    server().unanswered = 3;
-    EXPECT_THAT(found(), ElementsAre("clients get no response from 10.0.0.1:80 of web"));
-}
-
-TEST_F(Doctors, NoticeAServerWhoseConnectionsStayHalfOpen) {
-    const auto vip = *parse_endpoint("192.0.2.10:80"), other = *parse_endpoint("10.0.0.2:80");
-    facts_.now->services.front().addresses = {vip};
-    server().forward = "dr";
-    const auto add = [&](std::size_t count, const Endpoint& to, const char* tcp_state) {
-        const ipvs::proc::ConnectionRow row{"TCP", *parse_endpoint("203.0.113.7:5000"), vip, to, tcp_state};
-        facts_.connections.insert(facts_.connections.end(), count, row);
+TEST_F(Doctors, NameTheLikelyMistakeOfAServerWhoseClientsStall) {
+    using enum status::Stall::Packet;
+    const auto advice = [this](const char* forward, status::Stall::Packet packet) {
+        server().forward = forward;
+        facts_.now->services.front().stall = {*parse_endpoint("192.0.2.10:80"), packet, 3, server().address};
+        return findings().front().command;
     };
-    add(100, other, "ESTABLISHED");
-    add(9, server().address, "SYN_RECV");
-    EXPECT_THAT(found(), IsEmpty());
-    add(1, server().address, "SYN_RECV");
-    ASSERT_THAT(found(), ElementsAre(HasSubstr("lacks the VIP")));
-    EXPECT_FALSE(findings().front().is_urgent);
-    add(4, server().address, "FIN_WAIT");
-    EXPECT_THAT(found(), IsEmpty());
+
+    EXPECT_THAT(advice("dr", syn), testing::AllOf(HasSubstr("to 192.0.2.10"), HasSubstr("# on 10.0.0.1")));
+    EXPECT_THAT(advice("tun", large_segment), HasSubstr("advmss"));
+    EXPECT_THAT(advice("nat", datagram), HasSubstr("fullnat"));
+    EXPECT_THAT(found(), ElementsAre("clients get no response from 10.0.0.1:80 of web"));
 }
 
 TEST_F(Doctors, NoticeThatThereAreTooManyConnections) {

@@ -133,9 +133,9 @@ TEST(HaproxyDatabases, OnlyAFileThatDemandsOneServerGetsSelect) {
                              database("3306", "option mysql-check user haproxy", "backup")})
         expect_keys(toml, {"tier = 1"}, {"LOOK", kOne});
     expect_keys(database("3306 port 9200", "option httpchk\nbalance leastconn"), {}, {"LOOK", kOne});
-    for (const auto& toml : {database("80", sticks + "mode http"), database("3306 maxconn 9", "balance first"),
-                             database("5432 port 8008", sticks),
-                             database("80 on-marked-up shutdown-backup-sessions", "")})
+    for (const auto& toml :
+         {database("80", sticks + "mode http"), database("3306 maxconn 9", "balance first"),
+          database("5432 port 8008", sticks), database("80 on-marked-up shutdown-backup-sessions", "")})
         expect_keys(toml, {"LOOK"}, {kOne, "UNSAFE"});
 }
 

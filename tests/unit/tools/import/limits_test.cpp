@@ -69,10 +69,11 @@ TEST(ImportLimits, OfKeepalived) {
     const std::string service = "virtual_server 192.0.2.1 80 {\nprotocol TCP\nreal_server 10.0.0.1 80 {\n@\n}\n}\n";
     expect_no_silent_limit(Format::keepalived, service, {"weight N", "uthreshold N", "retry N\nTCP_CHECK {\n}"},
                            kCounts);
-    expect_no_silent_limit(Format::keepalived, service,
-                           {"TCP_CHECK {\ndelay_loop N\ndelay_before_retry 0.01\n}", "TCP_CHECK {\nconnect_timeout N\n}",
-                            "TCP_CHECK {\ndelay_before_retry N\n}", "MISC_CHECK {\nmisc_path /a\ndelay_loop N\n}"},
-                           kSeconds);
+    expect_no_silent_limit(
+        Format::keepalived, service,
+        {"TCP_CHECK {\ndelay_loop N\ndelay_before_retry 0.01\n}", "TCP_CHECK {\nconnect_timeout N\n}",
+         "TCP_CHECK {\ndelay_before_retry N\n}", "MISC_CHECK {\nmisc_path /a\ndelay_loop N\n}"},
+        kSeconds);
 
     const auto tracked = test::instance("virtual_ipaddress {\n192.0.2.1\n}\ntrack_script {\ns\n}");
     expect_no_silent_limit(Format::keepalived, "vrrp_script s {\nscript \"pidof a\"\ninterval 60\n@\n}\n" + tracked,

@@ -57,9 +57,10 @@ Imported import_with_haproxy(const std::string& text, const std::string& use) {
 
 TEST(ImportScripts, AScriptThatNeedsHaproxyGetsALook) {
     const std::string tracks = "track_script {\ns\n}", notifies = "notify_master /a/alive";
-    for (const auto* text : {"pidof haproxy", "[ $(ps -C haproxy --no-header | wc -l) -gt 0 ]", "ps ax | grep [h]aproxy",
-                             "systemctl is-active haproxy.service", "kill -0 `cat /var/run/haproxy.pid`",
-                             "echo show info | socat - /run/haproxy/admin.sock"}) {
+    for (const auto* text :
+         {"pidof haproxy", "[ $(ps -C haproxy --no-header | wc -l) -gt 0 ]", "ps ax | grep [h]aproxy",
+          "systemctl is-active haproxy.service", "kill -0 `cat /var/run/haproxy.pid`",
+          "echo show info | socat - /run/haproxy/admin.sock"}) {
         const auto tracked = import_with_haproxy(text, tracks);
         EXPECT_THAT(test::complaints(tracked), testing::HasSubstr("`s` watched HAProxy, and is left out")) << text;
         EXPECT_THAT(tracked.toml, testing::Not(testing::HasSubstr("[tracker"))) << text;

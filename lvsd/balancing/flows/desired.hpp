@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The effect that FlowDriver performs, and its answer.
+#pragma once
+
+#include <map>
+#include <utility>
+#include <variant>
+
+#include "lvsd/balancing/flows/flow.hpp"
+
+namespace lvs::director {
+
+// Samples the flows to those targets whose address this host has. FlowsSampled answers; only one runs at a time.
+struct SampleFlows {
+    flows::Request request;
+    bool needs_servers = false;  // find the servers of the flows even if all of them have passed
+};
+
+using FlowEffect = std::variant<SampleFlows>;
+
+// The server of each flow that IPVS knows, by target and client.
+using FlowServers = std::map<std::pair<flows::Target, Endpoint>, Endpoint>;
+
+struct FlowsSampled {
+    flows::Request request{};  // with the targets that were sampled; without any if that has failed
+    flows::Sample sample{};
+    FlowServers servers{};
+};
+
+}  // namespace lvs::director

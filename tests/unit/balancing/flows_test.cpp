@@ -1,0 +1,233 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Random clients before a director, and a random hop that breaks in a random way. A failure prints its seed.
+//
+//   - Within 30 s the director pages, or its check through the service takes the server out. The page ends with the fault.
+//   - Scanners, floods, strangers at a firewall, one bad client, lost packets and one-way UDP never page, and cost no server.
+//
+// The clients repeat their packets as TCP does. vm/failures/test_outages.py has real ones.
+#include <fmt/core.h>
+
+#include <map>
+#include <random>
+
+#include "lvsd/balancing/flows/flow_table.hpp"
+#include "tests/unit/director/rig.hpp"
+
+namespace lvs::director::flows_test {
+namespace {
+
+using namespace std::chrono_literals;
+using flows::Packet;
+
+// Each of these stops all clients of the broken servers, except that `large` lets small packets pass.
+enum class Fault : std::uint8_t { none, before_ipvs, all_packets, data, large, refusal };
+
+class Site {
+public:
+    explicit Site(unsigned seed) : random_(seed) {}
+
+    void run() {
+        pass(20s);
+
+        fault_ = static_cast<Fault>(pick(is_udp_ ? 3 : 6));
+        if (is_one_way_ || (fault_ == Fault::refusal && servers_ == 1)) fault_ = Fault::none;
+        breaks_all_ = fault_ == Fault::before_ipvs || (fault_ != Fault::refusal && pick(2) == 0);
+        SCOPED_TRACE(fmt::format("fault {} of {} servers\n{}", static_cast<int>(fault_),
+                                 breaks_all_ ? "all" : "one of the", config()));
+
+        may_notice_ = fault_ != Fault::none;
+        pass(30s);
+        ASSERT_EQ(pages() || lacks_server(), may_notice_);
+
+        fault_ = Fault::none;
+        pass(30s);
+        EXPECT_FALSE(pages() || lacks_server()) << "after the repair";
+    }
+
+private:
+    unsigned pick(unsigned below) { return static_cast<unsigned>(random_() % below); }
+
+    [[nodiscard]] std::string config() const {
+        std::string text =
+            fmt::format("[virtual_service.s]\naddress = '{}'\nprotocol = '{}'\nforward = '{}'\nservers = [",
+                        to_string(vip_), is_udp_ ? "udp" : "tcp", is_udp_ ? "nat" : "dr");
+        for (unsigned number = 0; number < servers_; ++number)
+            text += fmt::format("'{}',", to_string(server_at(number)));
+        return text + "]\n";
+    }
+
+    [[nodiscard]] IpAddress host(unsigned network, unsigned number) const {
+        return *IpAddress::parse(is_v6_ ? fmt::format("fd00:{}::{:x}", network, number % 65536)
+                                        : fmt::format("10.{}.{}.{}", network, number / 256 % 256, number % 256));
+    }
+    [[nodiscard]] Endpoint server_at(unsigned number) const { return {host(1, 1 + number), vip_.port}; }
+    [[nodiscard]] Fault fault_at(const Endpoint& server) const {
+        return breaks_all_ || server == server_at(0) ? fault_ : Fault::none;
+    }
+
+    [[nodiscard]] std::vector<Endpoint> servers_in_use() const {
+        std::vector<Endpoint> servers;
+        for (const auto& [key, entry] : *rig_.desired().table)
+            for (const auto& [server, dest] : entry.dests)
+                if (std::holds_alternative<ipvs::AddressKey>(key) && dest.settings.weight != 0)
+                    servers.push_back(server.address);
+        return servers;
+    }
+    [[nodiscard]] bool lacks_server() const { return servers_in_use().size() != servers_; }
+
+    [[nodiscard]] bool pages() const {
+        const auto alerts = rig_.director.status({}).daemon.alerts;
+        return std::ranges::count(alerts, status::AlertKind::no_answers, &status::Alert::kind) != 0;
+    }
+
+    // ---- the clients ----
+
+    Packet first_packet(const IpAddress& client) {
+        const Endpoint source{client, static_cast<std::uint16_t>(32768 + pick(28000))};
+        const Packet packet{
+            .source = source, .destination = vip_, .is_udp = is_udp_, .is_syn = true, .sequence = pick(UINT32_MAX)};
+
+        const auto servers = servers_in_use();
+        if (fault_ != Fault::before_ipvs && !servers.empty())
+            connections_[{{vip_, is_udp_}, source}] = servers[turn_++ % servers.size()];
+        return packet;
+    }
+
+    // Sends the packet until it gets through, at most four times. Returns when that was; absent: never.
+    std::optional<Time> send(Time time, const Packet& packet, Duration timeout, bool is_dropped) {
+        for (int attempt = 0; attempt < 4; ++attempt) {
+            wire_.emplace(time, packet);
+            if (!is_dropped && pick(100) >= loss_percent_) return time;
+            time += timeout * (1 << attempt);
+        }
+        return std::nullopt;
+    }
+
+    void add_client(const IpAddress& client, Fault own_fault = Fault::none) {
+        auto packet = first_packet(client);
+        const flows::Target target{vip_, is_udp_};
+        const auto server = connections_.find({target, packet.source});
+        const auto fault =
+            server == connections_.end() ? Fault::before_ipvs : std::max(own_fault, fault_at(server->second));
+        if (own_fault == Fault::before_ipvs) connections_.erase({target, packet.source});
+
+        const bool is_dropped =
+            own_fault == Fault::before_ipvs || fault == Fault::before_ipvs || fault == Fault::all_packets;
+        const auto opened = send(rig_.now, packet, 1s, is_dropped);
+        if (!opened || fault == Fault::refusal) return;
+
+        const auto round_trip = std::chrono::milliseconds(1 + pick(100));
+        if (is_udp_) {
+            std::swap(packet.source, packet.destination);
+            if (!is_one_way_) wire_.emplace(*opened + round_trip, packet);
+            return;
+        }
+
+        packet.is_syn = false;
+        packet.is_ack = true;
+        ++packet.sequence;
+        wire_.emplace(*opened + round_trip, packet);
+
+        packet.length = pick(4) == 0 ? 300 : 1448;
+        send(*opened + round_trip, packet, 200ms + round_trip,
+             fault == Fault::data || (fault == Fault::large && packet.length > 1000));
+    }
+
+    // Each call stands for 100 ms.
+    void add_traffic() {
+        for (unsigned server = 0; server < servers_; ++server)
+            if (ticks_ % (10 / clients_per_second_) == server % (10 / clients_per_second_))
+                add_client(host(2, pick(1000)));
+
+        if (has_noise_ && ticks_ % 5 == 0) {
+            add_client(host(2, 2000), Fault::all_packets);
+            add_client(host(3 + pick(200), pick(1000)), Fault::before_ipvs);
+        }
+        for (unsigned i = 0; i < flood_per_tick_ && !is_udp_; ++i)
+            wire_.emplace(rig_.now, first_packet(host(3 + pick(200), pick(60000))));
+    }
+
+    // ---- the drivers ----
+
+    void sample_packets() {
+        if (!table_ && rig_.wanted_sample) {
+            table_.emplace(rig_.now, *rig_.wanted_sample);
+            sample_end_ = rig_.now + rig_.wanted_sample->length;
+        }
+
+        for (; !wire_.empty() && wire_.begin()->first <= rig_.now; wire_.erase(wire_.begin())) {
+            const auto& packet = wire_.begin()->second;
+            const bool is_sent = packet.source == vip_;
+            if (!table_ || table_->is_full() || !is_chosen(is_sent ? packet.destination : packet.source)) continue;
+            if (is_sent)
+                table_->on_sent(packet);
+            else
+                table_->on_received(rig_.now, packet);
+        }
+
+        if (!table_ || (rig_.now < sample_end_ && !table_->is_full())) return;
+        rig_.director.handle(rig_.now, FlowsSampled{*rig_.wanted_sample, table_->sample(rig_.now), connections_});
+        rig_.wanted_sample.reset();
+        table_.reset();
+    }
+
+    [[nodiscard]] bool is_chosen(const Endpoint& client) const {
+        const auto& request = *rig_.wanted_sample;
+        return (client.port / 2U ^ request.salt) % (1U << request.targets.front().sparsity) == 0;
+    }
+
+    void run_checks_via_service() {
+        for (const auto& check : rig_.desired().checks.value) {
+            const auto fault = fault_at({check.via_mark.value().server, vip_.port});
+            const bool passes = fault != Fault::all_packets && fault != Fault::refusal;
+            rig_.director.handle(rig_.now, CheckResult{check.id, {passes, "tried"}});
+        }
+    }
+
+    void pass(Duration time) {
+        for (const auto end = rig_.now + time; rig_.now < end; ++ticks_) {
+            add_traffic();
+            sample_packets();
+            if (ticks_ % 30 == 0) run_checks_via_service();
+            if (ticks_ % 200 == 99)
+                (void)rig_.apply(config() + fmt::format("quorum = 1\ndrain_timeout = '{}s'\n", ticks_));
+            rig_.wait(100ms);
+            if (ticks_ % 10 == 0 && !may_notice_) ASSERT_FALSE(pages() || lacks_server()) << config();
+        }
+    }
+
+    std::mt19937 random_;
+    bool is_v6_ = pick(2) == 0;
+    bool is_udp_ = pick(5) == 0;
+    bool is_one_way_ = is_udp_ && pick(2) == 0;
+    bool has_noise_ = pick(2) == 0;
+    unsigned servers_ = 1 + pick(3);
+    unsigned clients_per_second_ = 1 + pick(2);  // for each server
+    unsigned flood_per_tick_ = pick(3) == 0 ? 1 : 0;
+    unsigned loss_percent_ = pick(3);
+    Endpoint vip_{host(0, 10), 5000};
+    Rig rig_{config()};
+
+    Fault fault_ = Fault::none;
+    bool breaks_all_ = false;
+    bool may_notice_ = false;
+    unsigned ticks_ = 0;
+    std::size_t turn_ = 0;
+    std::multimap<Time, Packet> wire_;
+    FlowServers connections_;
+    std::optional<flows::FlowTable> table_;
+    Time sample_end_{};
+};
+
+TEST(Flows, ABrokenHopIsNoticedWithin30SecondsAndNothingElseIs) {
+    const auto* many = std::getenv("LVSD_SEEDS");
+    const auto seeds = many != nullptr ? std::stoul(many) : 60;
+    for (unsigned seed = 1; seed <= seeds; ++seed) {
+        SCOPED_TRACE(fmt::format("seed {}", seed));
+        Site(seed).run();
+    }
+}
+
+}  // namespace
+}  // namespace lvs::director::flows_test
