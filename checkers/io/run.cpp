@@ -81,8 +81,10 @@ std::optional<Verdict> SocketRun::failed(int error_number) {
     return with_condition(std::move(verdict), ServerCondition::unfit);
 }
 
+// A check that waits for a certain text also gets here after a wrong answer.
 Verdict SocketRun::on_deadline(Duration timeout) {
-    return with_condition(probe_->on_deadline(progress(timeout)), ServerCondition::silent);
+    const auto condition = received_ == 0 ? ServerCondition::silent : ServerCondition::unfit;
+    return with_condition(probe_->on_deadline(progress(timeout)), condition);
 }
 
 // For every kind of check: a target is gone if it has given no sign of life.

@@ -193,6 +193,7 @@ struct Holder {  // the server that has had the clients last
     model::Position position;  // the newest one
     // The former holder, unless its old data could be taken for the folder of this one.
     std::optional<Endpoint> distinct_predecessor{};
+    bool has_only_inherited = false;  // `position` is still the one with which it has taken over
     friend bool operator==(const Holder&, const Holder&) = default;
 };
 

@@ -6,17 +6,19 @@
 #include <tuple>
 
 #include "lvsd/balancing/engine/impl.hpp"
+#include "lvsd/config/model/wanted_role.hpp"
 
 namespace lvs::engine {
 namespace {
 
 using Indices = std::vector<std::size_t>;
 
-// Only the holder has shown that it is the primary. Any other server that does not answer may be a former one.
+// Only the choice has shown that it is the primary. Any other server that does not answer may be a former one.
 bool may_have_role(const Service& service, std::size_t index) {
     if (service.servers[index].had_other_role) return false;
-    const bool needs_primary = service.status.servers[index].evidence != PrimaryEvidence::none;
-    return !needs_primary || !selects_one(service) || is_choice(service, index);
+
+    const auto& checks = service.status.config->servers[index].checks;
+    return std::ranges::none_of(checks, model::asks_for_primary) || is_choice(service, index);
 }
 
 bool is_candidate(const Service& service, std::size_t index, Fitness worst) {

@@ -97,10 +97,12 @@ struct Server {
     std::map<std::size_t, PoolChecks> pool_checks;  // by pool; empty unless its pools check it differently
     Failures failures;
     Fitness fitness = Fitness::good;
-    bool is_wavering = false;     // the last run of a check has failed
-    bool had_other_role = false;  // by the last answer that named its role
-    bool was_replica = false;     // it copied the holder when its role was last seen
-    bool is_reinstated = false;   // an operator accepts its data
+    bool is_wavering = false;                      // the last run of a check has failed
+    bool had_other_role = false;                   // by the last answer that named its role
+    bool was_replica = false;                      // it copied the holder when its role was last seen
+    bool is_reinstated = false;                    // an operator accepts its data
+    bool has_left_holder = false;                  // it has taken writes beside the working holder
+    std::optional<std::uint64_t> foreign_process;  // this process of it has had other data than the holder
     std::optional<model::LagMeter> lag;
     bool is_late = false;      // by `lag`
     bool was_healthy = false;  // the stored choice, or a named primary, until all its checks have got an answer

@@ -44,6 +44,12 @@ bool is_replica(const CheckSlot* check) {
     return check != nullptr && check->position_role == ReportedRole::replica;
 }
 
+void forget_former_data(Server& server) {
+    server.is_reinstated = false;
+    server.has_left_holder = false;
+    server.foreign_process.reset();
+}
+
 // ---- the holder -------------------------------------------------------------------------------------------
 
 // Makes `position` the newest one of the service, which has a holder already. `chosen` is that one, or its successor.
@@ -57,6 +63,7 @@ void continue_history(Time now, Service& service, std::size_t chosen, const mode
         service.status.data_loss = {address, now, lineage, gap};
     }
 
+    holder.has_only_inherited = holder.server != address || (holder.has_only_inherited && holder.position == position);
     holder.position = position;
     if (holder.server == address) return;
 
@@ -67,15 +74,20 @@ void continue_history(Time now, Service& service, std::size_t chosen, const mode
     holder.server = address;
     for (auto& server : service.servers) {
         server.was_replica = false;
-        server.is_reinstated = false;
+        forget_former_data(server);
     }
 }
 
-// A server that takes writes beside the working holder has left its history.
-void forget_promoted_replicas(const Slots& slots, Service& service, Time holder_seen) {
+// A server that takes writes beside the working holder leaves its history. But in a switchover the two may overlap.
+void note_promoted_replicas(const Slots& slots, Service& service, Time holder_seen) {
+    constexpr Duration kLongestOverlap = std::chrono::seconds(5);
     for (std::size_t i = 0; i < service.configured; ++i) {
         const auto* check = positioned_check(slots, service.status.servers[i]);
-        if (takes_writes(check) && check->position_role_since < holder_seen) service.servers[i].was_replica = false;
+        if (!takes_writes(check)) continue;
+
+        auto& server = service.servers[i];
+        if (check->position_role_since < holder_seen) server.was_replica = false;
+        if (check->position_role_since + kLongestOverlap < holder_seen) server.has_left_holder = true;
     }
 }
 
@@ -92,7 +104,7 @@ bool update_holder(Time now, const Slots& slots, Service& service) {
         continue_history(now, service, *chosen, *check->position);
     else
         status.holder = {status.choice->server, *check->position};
-    forget_promoted_replicas(slots, service, check->position_read);
+    note_promoted_replicas(slots, service, check->position_read);
 
     const bool is_new = !service.recorded || service.recorded->server != status.holder->server;
     const bool is_due = is_new || (service.recorded != status.holder && now >= service.next_record);
@@ -120,20 +132,45 @@ const Holder* binding_holder(const Slots& slots, const Service& service) {
     return &*holder;
 }
 
-// Corrects the lineage that the positions alone show by the rules 2 and 3.
-Lineage corrected(Lineage lineage, const ServerStatus& status, const Server& server) {
-    if (lineage == Lineage::same_server) return lineage;
-    if (server.was_replica && lineage < Lineage::forked) return Lineage::heir;
+// Returns the check of the primary that the holder now copies. It is null unless exactly one can be that.
+const CheckSlot* source_of(const Holder& holder, const Slots& slots, const Service& service) {
+    const auto* own = positioned_check(slots, service.status.servers[service.index.at(holder.server)]);
+    if (!is_replica(own)) return nullptr;
 
-    const bool is_believed = server.is_reinstated || status.evidence == PrimaryEvidence::named;
-    return is_believed && is_wrong(lineage) ? Lineage::unknown : lineage;
+    const CheckSlot* source = nullptr;
+    for (const auto& server : service.status.servers) {
+        const auto* check = positioned_check(slots, server);
+        if (!takes_writes(check) || !copies(*own->position, *check->position)) continue;
+        if (is_wrong(lineage_of(*check->position, holder.position))) continue;
+
+        if (source != nullptr) return nullptr;
+        source = check;
+    }
+    return source;
+}
+
+// Returns the lineage of a primary by its position, and by what lvsd has seen of it before.
+Lineage judge_primary(const model::Position& position, const Holder& holder, Server& server) {
+    const auto lineage = lineage_of(position, holder.position);
+    const auto process = process_of(position);
+
+    // One key must not make an empty Redis a candidate.
+    if (lineage == Lineage::foreign) server.foreign_process = process;
+    if (lineage == Lineage::unknown && process && process == server.foreign_process) return Lineage::foreign;
+
+    if (server.was_replica && lineage != Lineage::same_server && lineage < Lineage::forked) return Lineage::heir;
+    if (server.has_left_holder && lineage == Lineage::behind && !lacks_only_housekeeping(position, holder.position))
+        return Lineage::forked;
+
+    // The predecessor has all inherited GTIDs, too, and lvsd may have missed the holder's first writes.
+    if (lineage == Lineage::heir && !process && holder.has_only_inherited) return Lineage::unknown;
+    return lineage;
 }
 
 // Returns whether the status of a server has changed.
 bool update_lineages(const Slots& slots, Service& service) {
     const auto* holder = binding_holder(slots, service);
-    const auto* of_holder =
-        holder != nullptr ? positioned_check(slots, service.status.servers[service.index.at(holder->server)]) : nullptr;
+    const auto* source = holder != nullptr ? source_of(*holder, slots, service) : nullptr;
 
     bool has_changed = false;
     for (std::size_t i = 0; i < service.configured; ++i) {
@@ -144,14 +181,14 @@ bool update_lineages(const Slots& slots, Service& service) {
 
         const bool strays = is_compared && is_replica(check) && !follows(*check->position, holder->position);
         if (is_compared && is_replica(check) && !strays) server.was_replica = true;
-        if (is_replica(check)) server.is_reinstated = false;  // it has given up the data that was accepted
+        if (is_replica(check) && !strays) forget_former_data(server);
 
         auto lineage = Lineage::unknown;
-        if (is_compared && takes_writes(check)) {
-            lineage = lineage_of(*check->position, holder->position);
-            const bool feeds_holder = is_replica(of_holder) && copies(*of_holder->position, *check->position);
-            lineage = feeds_holder && !is_wrong(lineage) ? Lineage::heir : corrected(lineage, status, server);
-        }
+        if (is_compared && takes_writes(check))
+            lineage = check == source ? Lineage::heir : judge_primary(*check->position, *holder, server);
+
+        const bool is_believed = server.is_reinstated || status.evidence == PrimaryEvidence::named;
+        if (is_believed && is_wrong(lineage)) lineage = Lineage::unknown;
 
         has_changed |= status.lineage != lineage || status.is_stray_replica != strays;
         status.lineage = lineage;

@@ -23,9 +23,10 @@ using FlowEffect = std::variant<SampleFlows>;
 using FlowServers = std::map<std::pair<flows::Target, Endpoint>, Endpoint>;
 
 struct FlowsSampled {
-    flows::Request request{};  // with the targets that were sampled; without any if that has failed
+    flows::Request request{};  // with the targets that were sampled
     flows::Sample sample{};
     FlowServers servers{};
+    bool has_failed = false;  // the rest is empty
 };
 
 }  // namespace lvs::director

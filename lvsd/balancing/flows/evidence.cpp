@@ -10,7 +10,7 @@ namespace lvs::flows {
 namespace {
 
 constexpr std::size_t kMaxClients = 16;
-constexpr Duration kMemory = std::chrono::minutes(2);
+constexpr Duration kMemory = std::chrono::minutes(1);
 constexpr Duration kLasting = std::chrono::seconds(8);
 
 constexpr std::size_t kPublicNetworks = 16;
@@ -21,11 +21,17 @@ IpAddress site_of(const IpAddress& client) {
 
 }  // namespace
 
+// A new client inherits the beginning of the one that it displaces, so that many clients do not shorten the failure.
 void Failures::add(Time now, const IpAddress& client, Size size) {
-    last_ = now;
-    if (clients_.size() == kMaxClients) return;
+    auto since = now;
+    if (clients_.size() == kMaxClients && !clients_.contains(client)) {
+        const auto oldest = std::ranges::min_element(clients_, {}, [](const auto& entry) { return entry.second.last; });
+        since = oldest->second.since;
+        clients_.erase(oldest);
+    }
 
-    auto& failure = clients_.try_emplace(client, Failure{now, size}).first->second;
+    auto& failure = clients_.try_emplace(client, Failure{.since = since, .size = size}).first->second;
+    failure.last = now;
     failure.size = std::min(failure.size, size);
 }
 
@@ -34,7 +40,7 @@ void Failures::on_passed(Size size) {
 }
 
 void Failures::expire(Time now) {
-    if (now - last_ >= kMemory) clients_.clear();
+    std::erase_if(clients_, [now](const auto& entry) { return now - entry.second.last >= kMemory; });
 }
 
 Size Failures::smallest() const {
@@ -42,7 +48,12 @@ Size Failures::smallest() const {
 }
 
 bool Failures::has_lasted() const {
-    return std::ranges::any_of(clients_, [this](const auto& entry) { return last_ - entry.second.since >= kLasting; });
+    if (clients_.empty()) return false;
+
+    const auto failures = clients_ | std::views::values;
+    const auto first = std::ranges::min(failures, {}, &Failure::since).since;
+    const auto last = std::ranges::max(failures, {}, &Failure::last).last;
+    return last - first >= kLasting;
 }
 
 void Audience::add(const IpAddress& client) {

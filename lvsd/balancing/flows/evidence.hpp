@@ -20,7 +20,7 @@ public:
     // Forgets the clients whose packet was not larger.
     void on_passed(Size size);
 
-    // Forgets all clients if none has failed for two minutes.
+    // Forgets the clients that have not failed for a minute.
     void expire(Time now);
 
     [[nodiscard]] std::size_t clients() const { return clients_.size(); }
@@ -33,11 +33,10 @@ public:
 
 private:
     struct Failure {
-        Time since{};
+        Time since{}, last{};
         Size size = kOpening;
     };
     std::map<IpAddress, Failure> clients_;
-    Time last_{};
 };
 
 // The networks whose clients a service has served. A firewall may keep all others out on purpose.

@@ -73,6 +73,7 @@ void FlowMonitor::update(Time now) {
 
     auto effect = next_sample(now);
     running_ = effect.request;
+    next_sample_ = now + kSampleLength;
     out_.add(std::move(effect));
 }
 
@@ -122,14 +123,14 @@ SampleFlows FlowMonitor::next_sample(Time now) {
 }
 
 void FlowMonitor::on_sampled(Time now, const FlowsSampled& sampled) {
-    const auto& [request, sample, servers] = sampled;
+    const auto& [request, sample, servers, has_failed] = sampled;
     const auto requested = std::exchange(running_, std::nullopt).value_or(flows::Request{});
     if (resolution_.catch_up(config_.resolutions())) follow_config();
 
     // The clients of an address that this director does not have are another one's concern.
     for (const auto& [target, sparsity] : requested.targets) {
         const bool was_sampled = std::ranges::count(request.targets, target, &flows::Request::Entry::target) != 0;
-        if (was_sampled || !watched_.contains(target)) continue;
+        if (was_sampled || has_failed || !watched_.contains(target)) continue;
         auto& watched = watched_.at(target);
         watched = {.service = watched.service, .last_requested = watched.last_requested, .audience = watched.audience};
     }
@@ -150,10 +151,10 @@ void FlowMonitor::on_sampled(Time now, const FlowsSampled& sampled) {
     }
     stalls_.set(std::move(stalls));
     update_doubts(now);
-    plan_next_sample(now, request, sample);
+    fit_to_budget(request, sample);
 }
 
-void FlowMonitor::plan_next_sample(Time now, const flows::Request& request, const flows::Sample& sample) {
+void FlowMonitor::fit_to_budget(const flows::Request& request, const flows::Sample& sample) {
     const auto length = std::clamp<Duration>(sample.length, 10ms, kSampleLength);
     const auto active = std::ranges::count_if(sample.packets, [](auto packets) { return packets != 0; });
     const auto share = flows::kMaxPackets / 2 / static_cast<std::size_t>(std::max<std::ptrdiff_t>(active, 1));
@@ -168,8 +169,7 @@ void FlowMonitor::plan_next_sample(Time now, const flows::Request& request, cons
     }
 
     const bool has_failing_clients = std::ranges::any_of(watched_ | std::views::values, &Watched::has_failing_clients);
-    const bool pauses = all_packets >= kBusyPackets && !has_failing_clients;
-    next_sample_ = now + (kSampleLength - length) + (pauses ? kBusyPause : Duration{});
+    if (all_packets >= kBusyPackets && !has_failing_clients) next_sample_ += kBusyPause;
 }
 
 // ---- the evidence -----------------------------------------------------------------------------------------
@@ -252,23 +252,36 @@ std::optional<status::Stall> FlowMonitor::stall_of(const flows::Target& target, 
     return std::nullopt;
 }
 
+// The check itself may be at fault, so a service always keeps a server without it.
+bool FlowMonitor::has_undoubted_sibling(const engine::ServerId& id) const {
+    const auto is_sibling = [&](const engine::ServerStatus& other) {
+        const bool is_doubted = other.address == id.second || doubted_since_.contains({id.first, other.address});
+        return !is_doubted && !other.is_sorry && other.effective_weight != 0;
+    };
+    return std::ranges::any_of(engine_.service(id.first)->servers, is_sibling);
+}
+
+// A doubt lasts while the server is down. Otherwise its check has passed by now, or cannot run.
+bool FlowMonitor::is_doubt_over(Time now, const engine::ServerId& id) const {
+    const auto* service = engine_.service(id.first);
+    const auto* server = service != nullptr ? server_at(*service, id.second) : nullptr;
+    if (server == nullptr || !has_undoubted_sibling(id)) return true;
+    return server->state != engine::ServerState::down && now - doubted_since_.at(id) >= kShortestDoubt;
+}
+
 void FlowMonitor::update_doubts(Time now) {
-    // A doubt lasts while the server is down. Otherwise its check has passed by now, or cannot run.
-    std::erase_if(doubted_since_, [&](const auto& entry) {
-        const auto& [id, since] = entry;
-        const auto* service = engine_.service(id.first);
-        const auto* server = service != nullptr ? server_at(*service, id.second) : nullptr;
-        return server == nullptr || (server->state != engine::ServerState::down && now - since >= kShortestDoubt);
-    });
+    std::erase_if(doubted_since_, [&](const auto& entry) { return is_doubt_over(now, entry.first); });
 
     const bool may_begin = now >= next_doubt_;
     for (auto& [target, watched] : watched_) {
-        const bool has_better_server = watched.last_passed > now - kBetweenDoubts;
+        const bool serves_others = watched.last_passed > now - kShortestDoubt;
         for (auto& [address, evidence] : watched.servers) {
-            if (!may_begin || !has_better_server || evidence.unopened.clients() < kEnoughClients) continue;
+            if (!may_begin || !serves_others || evidence.unopened.clients() < kEnoughClients) continue;
 
-            const auto* server = server_at(*engine_.service(watched.service), address);
-            doubted_since_.try_emplace({watched.service, server->address}, now);
+            const engine::ServerId id{watched.service, server_at(*engine_.service(watched.service), address)->address};
+            if (!has_undoubted_sibling(id)) continue;
+
+            doubted_since_.try_emplace(id, now);
             evidence.unopened = {};
             next_doubt_ = now + kBetweenDoubts;
         }

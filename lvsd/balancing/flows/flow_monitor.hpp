@@ -56,11 +56,13 @@ private:
 
     void follow_config();
     [[nodiscard]] SampleFlows next_sample(Time now);
-    void plan_next_sample(Time now, const flows::Request& request, const flows::Sample& sample);
+    void fit_to_budget(const flows::Request& request, const flows::Sample& sample);
     void add_failure(Time now, const flows::Target& target, const flows::Flow& flow, std::optional<Endpoint> server);
     void add_success(Time now, const flows::Target& target, const flows::Flow& flow, std::optional<Endpoint> server);
     void forget_outdated(Time now, Watched& watched) const;
     [[nodiscard]] static std::optional<status::Stall> stall_of(const flows::Target& target, const Watched& watched);
+    [[nodiscard]] bool has_undoubted_sibling(const engine::ServerId& id) const;
+    [[nodiscard]] bool is_doubt_over(Time now, const engine::ServerId& id) const;
     void update_doubts(Time now);
 
     RunningConfig& config_;

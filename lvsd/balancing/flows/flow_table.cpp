@@ -76,8 +76,9 @@ void FlowTable::on_segment(Time now, const Packet& packet, State& state) {
         return;
     }
     if (packet.is_syn) {
+        // Every TCP names its MSS, and the fast scanners do not.
         const bool is_again = packet.sequence == repeated.sequence && now - repeated.last >= kSoonestSyn;
-        if (is_again && !state.is_open) repeated.times = kStallingRepeats;
+        if (is_again && packet.mss && !state.is_open) repeated.times = kStallingRepeats;
         return;
     }
 

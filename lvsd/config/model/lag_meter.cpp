@@ -6,7 +6,9 @@
 namespace lvs::model {
 
 void LagMeter::add(Time time, const Position& primary) {
-    constexpr int kSamplesPerLag = 32;
+    // The position of the replica can be older than that of the primary, so older samples must stay, too.
+    const auto horizon = 2 * max_lag_ + std::chrono::seconds(30);
+    constexpr int kSamples = 64;
     if (time <= last_seen_) return;
 
     const auto lineage = samples_.empty() ? Lineage::unknown : lineage_of(primary, samples_.back().position);
@@ -14,9 +16,8 @@ void LagMeter::add(Time time, const Position& primary) {
     if (lineage == Lineage::unknown || lineage >= Lineage::behind) samples_.clear();
 
     last_seen_ = time;
-    if (samples_.empty() || time - samples_.back().time >= max_lag_ / kSamplesPerLag)
-        samples_.push_back({time, primary});
-    while (samples_.size() > 1 && time - samples_[1].time > max_lag_)
+    if (samples_.empty() || time - samples_.back().time >= horizon / kSamples) samples_.push_back({time, primary});
+    while (samples_.size() > 1 && time - samples_[1].time > horizon)
         samples_.erase(samples_.begin());
 }
 

@@ -9,7 +9,7 @@
 
 namespace lvs::model {
 
-// Remembers the recent positions of one primary, at most 34 of them.
+// Remembers the recent positions of one primary, at most 66 of them.
 class LagMeter {
 public:
     explicit LagMeter(Duration max_lag) : max_lag_(max_lag) {}
@@ -22,7 +22,7 @@ public:
     void add(Time time, const Position& primary);
 
     // Returns whether a replica that had this position at `time`, or later, is over `max_lag` behind. It errs by at most
-    // 1/32 of `max_lag`, in favour of the replica. The lag does not grow while no primary is seen.
+    // 1/32 of `max_lag` and half a second, in favour of the replica. The lag does not grow while no primary is seen.
     [[nodiscard]] bool is_exceeded(Time time, const Position& replica) const;
 
 private:
@@ -32,7 +32,7 @@ private:
     };
 
     Duration max_lag_;
-    std::vector<Sample> samples_;  // the oldest first; only the first one may be older than `max_lag_`
+    std::vector<Sample> samples_;  // the oldest first
     Time last_seen_ = Time::min();
 };
 

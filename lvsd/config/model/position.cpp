@@ -113,10 +113,13 @@ bool copies(const Position& replica, const Position& primary) {
     return std::visit(rule, replica, primary);
 }
 
+// A replica with GTIDs has diverged if it both lacks some of the primary's and has others. It cannot catch up.
 bool follows(const Position& replica, const Position& last) {
-    const bool shows_its_source =
-        std::holds_alternative<PostgresPosition>(replica) || std::holds_alternative<RedisPosition>(replica);
-    return shows_its_source ? copies(replica, last) : lineage_of(replica, last) != Lineage::foreign;
+    if (process_of(replica)) return copies(replica, last);
+
+    const auto lineage = lineage_of(replica, last);
+    const bool has_diverged = lineage == Lineage::behind && lineage_of(last, replica) == Lineage::behind;
+    return lineage != Lineage::foreign && !has_diverged;
 }
 
 bool lags_behind(const Position& replica, const Position& target) {
@@ -155,11 +158,16 @@ Gap gap_of(const Position& primary, const Position& last) {
                           [](const MysqlPosition& own, const MysqlPosition& other) {
                               return Gap{count_missing(own.executed, other.executed), "transactions"};
                           },
-                          [](const MariadbPosition& own, const MariadbPosition& other) {
-                              return Gap{count_missing(own.applied, other.logged), "transactions"};
-                          },
+
                           [](const auto& /*own*/, const auto& /*last*/) { return Gap{}; }};
     return std::visit(rule, primary, last);
+}
+
+bool lacks_only_housekeeping(const Position& primary, const Position& last) {
+    constexpr std::uint64_t kIdleBytes = 512;
+    const bool counts_bytes =
+        std::holds_alternative<PostgresPosition>(primary) || std::holds_alternative<RedisPosition>(primary);
+    return counts_bytes && gap_of(primary, last).size <= kIdleBytes;
 }
 
 }  // namespace lvs::model

@@ -110,6 +110,11 @@ struct Gap {
 };
 
 // Returns how much a primary with Lineage::behind lacks. Not all of that need have been acknowledged.
+// The size is 0 for MariaDB, whose servers share one sequence of numbers.
 [[nodiscard]] Gap gap_of(const Position& primary, const Position& last);
+
+// Returns whether a primary with Lineage::behind lacks so little that it need not be a write. PostgreSQL and Redis add to
+// their logs also while they are idle.
+[[nodiscard]] bool lacks_only_housekeeping(const Position& primary, const Position& last);
 
 }  // namespace lvs::model

@@ -69,7 +69,7 @@ LVS_PROTO_FIELDS(engine::KnownService, identity, drain_timeout, is_leaving);
 LVS_PROTO_FIELDS(model::Election, interface, vrid, family);
 LVS_PROTO_FIELDS(model::RouterIdentity, name, keys);
 LVS_PROTO_FIELDS(engine::Choice, server, host);
-LVS_PROTO_FIELDS(engine::Holder, server, position, distinct_predecessor);
+LVS_PROTO_FIELDS(engine::Holder, server, position, distinct_predecessor, has_only_inherited);
 LVS_PROTO_FIELDS(engine::KnownChoice, service, key, choice, is_healthy, primary, is_in_doubt, holder);
 LVS_PROTO_FIELDS(engine::ServerTimer, service, server, is_drain, time);
 LVS_PROTO_FIELDS(director::FormerAddress, service, name, port, server, target, weight, tier, had_siblings, deadline,

@@ -25,6 +25,7 @@ struct Wall {
 std::string describe(const engine::DataLoss& loss) {
     if (loss.lineage == model::Lineage::foreign) return "it has other data than the clients had before, or none";
     if (is_wrong(loss.lineage)) return "its data is older than the data that the clients had before";
+    if (loss.gap.size == 0) return "it lacks the end of the former log; not all of that need have been acknowledged";
     return fmt::format("it lacks the last {} {} of the former log; not all of that need have been acknowledged",
                        loss.gap.size, loss.gap.unit);
 }

@@ -79,7 +79,7 @@ def test_postgres_and_a_promotion(folder, cluster):
     text = services(
         5432,
         {"one": login("primary", "lvsd"), "md5": login("primary", "old"), "replicas": login("replica", "trusted")},
-        password_in(node, SECRET),
+        password_in(node, SECRET) + ", reveal_password = true",
     )
     director = Director(node, text).start()
     wait_states(director, one="up: up standby", md5="up: up standby", replicas="up: standby up")

@@ -241,11 +241,20 @@ class Balancers(Site):
                     key.fileobj.close()
             return servers
 
+    def has_no_server(self, listener: Listener) -> bool:
+        """The clients of lvsd then wait for one, so they show nothing."""
+        [service] = [each for each in self.director.status()["services"] if each["name"] == listener.name]
+        return not any(each["effective_weight"] for each in service["servers"])
+
     def compare_new_clients(self, listener: Listener) -> None:
         """The two hash differently, so a sticky client may have another server."""
 
         def agree() -> bool:
-            theirs, ours = (self.crowd(to, listener.port) for to in (HAPROXY, LVSD))
+            theirs = self.crowd(HAPROXY, listener.port)
+            if theirs == {None}:
+                return self.has_no_server(listener)
+
+            ours = self.crowd(LVSD, listener.port)
             is_served = None not in ours and len(ours) == len(theirs)
             assert ours == theirs or (listener.is_sticky and is_served and None not in theirs), f"{ours}, not {theirs}"
             return True
@@ -266,6 +275,8 @@ class Balancers(Site):
         cut = [server for server in lost[LVSD] if (HAPROXY, listener.port, server) in self.sessions]
         assert not cut, f"only lvsd has closed the sessions on {cut} of\n{listener.text}"
 
+        if self.has_no_server(listener):
+            return
         for to in (HAPROXY, LVSD) * CROWD:
             with suppress(ConnectionError):
                 link = mirror.connect(self.cluster["c1"], to, listener.port)

@@ -85,8 +85,12 @@ private:
 
     Packet first_packet(const IpAddress& client) {
         const Endpoint source{client, static_cast<std::uint16_t>(32768 + pick(28000))};
-        const Packet packet{
-            .source = source, .destination = vip_, .is_udp = is_udp_, .is_syn = true, .sequence = pick(UINT32_MAX)};
+        const Packet packet{.source = source,
+                            .destination = vip_,
+                            .is_udp = is_udp_,
+                            .is_syn = true,
+                            .sequence = pick(UINT32_MAX),
+                            .mss = 1460};
 
         const auto servers = servers_in_use();
         if (fault_ != Fault::before_ipvs && !servers.empty())
@@ -219,6 +223,28 @@ private:
     std::optional<flows::FlowTable> table_;
     Time sample_end_{};
 };
+
+TEST(Flows, ForgedSynsAndABrokenCheckNeverCostTheLastServer) {
+    Rig rig("[virtual_service.s]\naddress = '10.0.0.10:80'\nforward = 'dr'\nservers = ['10.1.0.1', '10.1.0.2']\n",
+            false);
+    for (std::uint32_t round = 0; round < 40; ++round) {
+        rig.wait(3s);
+        FlowsSampled sampled{.request = rig.wanted_sample.value(), .sample = {.packets = {9}}};
+        sampled.sample.flows.push_back({.client = {IpAddress::from_v4(99), 1}, .passed = flows::kSmall});
+        for (std::uint32_t forged = 0; forged < 8; ++forged) {
+            const Endpoint client{IpAddress::from_v4(forged), 1};
+            sampled.sample.flows.push_back({.client = client});
+            sampled.servers[{sampled.request.targets[0].target, client}] = {IpAddress::from_v4(0x0a010001 + forged % 2),
+                                                                            80};
+        }
+
+        rig.director.handle(rig.now, sampled);
+        rig.wait(0s);
+        for (const auto& check : rig.desired().checks.value)
+            rig.director.handle(rig.now, CheckResult{check.id, {false, "timed out"}});
+    }
+    EXPECT_EQ(rig.director.status({}).services[0].servers_up, 1U);
+}
 
 TEST(Flows, ABrokenHopIsNoticedWithin30SecondsAndNothingElseIs) {
     const auto* many = std::getenv("LVSD_SEEDS");

@@ -34,7 +34,7 @@ class Site:
         self.cluster, self.vip = make_cluster(network), vip
         node, nodes = self.cluster["d1"], [self.cluster[f"s{n}"] for n in range(1, servers + 1)]
         self.servers = [each.serve("web", "0.0.0.0:80" if vip == VIP else "[::]:80") for each in nodes]
-        node.run(["ip", "address", "add", vip, "dev", "eth0", *["nodad"] * (vip == VIP6)])
+        node.run(["ip", "address", "add", vip, "dev", "eth0", *["nodad", "preferred_lft", "0"] * (vip == VIP6)])
         if forward == "nat":
             node.run(["ip", "address", "add", f"{network.gateway}/24", "dev", "eth1"])
         for address in CLIENTS[vip]:

@@ -9,6 +9,6 @@ LAB = {"kernels": ["6.1"], "ipvs": "bundled", "memory": 2048, "timeout": 1200}
 
 stock = load(Path(__file__).with_name("test_outages.py"))
 test_an_outage_is_urgent = stock.test_an_outage_is_urgent
-test_half_open_connections_are_a_finding_and_page_nobody = (
-    stock.test_half_open_connections_are_a_finding_and_page_nobody
+test_a_server_that_refuses_only_the_clients_is_taken_out_until_it_is_mended = (
+    stock.test_a_server_that_refuses_only_the_clients_is_taken_out_until_it_is_mended
 )

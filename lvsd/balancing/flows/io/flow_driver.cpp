@@ -17,6 +17,9 @@ namespace {
 // The kernel lists by hash, so the first rows of a large table are a fair sample.
 constexpr Duration kLongestSearch = std::chrono::milliseconds(30);
 
+constexpr Duration kLongestSample =
+    std::chrono::minutes(1);  // a starved worker gets that long from its Supervisor, too
+
 void remove_foreign_targets(flows::Request& request) {
     std::map<IpAddress, bool> is_own;
     std::erase_if(request.targets, [&is_own](const flows::Request::Entry& entry) {
@@ -60,7 +63,8 @@ FlowDriver::FlowDriver(asio::io_context& loop, std::string program, LoopCallback
           {.on_ready = [this] { send_request(); },
            .on_report = [this](flows::Protocol::Report& report) { return on_sample(std::get<flows::Sample>(report)); },
            .on_lost = [this](const std::string& reason) { on_failure(reason); }}),
-      reader_(loop) {}
+      reader_(loop),
+      deadline_(loop) {}
 
 void FlowDriver::perform(FlowEffect effect, const Desired& /*desired*/) {
     wanted_ = std::get<SampleFlows>(std::move(effect));
@@ -83,6 +87,7 @@ void FlowDriver::send_request() {
         std::vector<Fd> fds;
         fds.push_back(*std::move(socket));
         worker_.send(wanted_->request, std::move(fds));
+        deadline_.start(kLongestSample, [this] { on_deadline(); });
     } else if (socket.error().code == std::errc::operation_not_permitted) {
         finish({});
     } else {
@@ -114,10 +119,18 @@ Result<void> FlowDriver::on_sample(flows::Sample& sample) {
     return {};
 }
 
+void FlowDriver::on_deadline() {
+    if (!wanted_) return;
+
+    worker_.stop();
+    is_started_ = false;
+    on_failure("the sampler sends no sample");
+}
+
 void FlowDriver::on_failure(const std::string& reason) {
     last_failure_ = reason;
     ++failures_;
-    if (wanted_) finish({});
+    if (wanted_) finish({.has_failed = true});
 }
 
 void FlowDriver::finish(FlowsSampled sampled) {

@@ -23,7 +23,10 @@ public:
     // right to a packet socket.
     void perform(FlowEffect effect, const Desired& desired) override;
 
-    void stop(const Desired& /*desired*/) override { worker_.stop(); }
+    void stop(const Desired& /*desired*/) override {
+        wanted_.reset();
+        worker_.stop();
+    }
 
     // Appends a problem if the last three samples have failed.
     void add_problems(status::Problems& problems) const;
@@ -31,12 +34,14 @@ public:
 private:
     void send_request();
     [[nodiscard]] Result<void> on_sample(flows::Sample& sample);
+    void on_deadline();
     void on_failure(const std::string& reason);
     void finish(FlowsSampled sampled);
 
     LoopCallbacks callbacks_;
     Worker<flows::Protocol> worker_;
     BlockingWorker reader_;
+    Timer deadline_;
     bool is_started_ = false;
     std::optional<SampleFlows> wanted_;  // until the worker has answered
     unsigned failures_ = 0;              // in a row

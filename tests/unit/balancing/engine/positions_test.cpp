@@ -228,6 +228,30 @@ TEST_F(Positions, ARedisThatTheHolderCopiesIsAnHeirWhateverItsIds) {
     EXPECT_EQ(status().servers[B].lineage, Lineage::heir);
 }
 
+TEST_F(Positions, AReplicaThatWasPromotedBesideTheWorkingHolderIsStaleAfterAFewSeconds) {
+    start(kMaster);
+    is_replica(B, Redis{.run_id = 2, .replid = 10, .offset = 500, .has_keys = true});
+    is_primary(B, Redis{.run_id = 2, .replid = 11, .replid2 = 10, .second_offset = 501, .has_keys = true});
+
+    auto master = kMaster;
+    ++master.offset;
+    is_primary(A, master);
+    EXPECT_EQ(status().servers[B].lineage, Lineage::behind);
+    now += 6s;
+    is_primary(A, master);
+    EXPECT_EQ(status().servers[B].lineage, Lineage::behind) << "an idle server adds that much";
+    master.offset += 1000;
+    is_primary(A, master);
+    stops(A);
+    EXPECT_EQ(serving(), nobody);
+}
+
+TEST_F(Positions, AnEmptyRedisStaysForeignWhenItGetsAKey) {
+    start(kMaster);
+    is_primary(B, Redis{.run_id = 2, .replid = 11});
+    EXPECT_EQ(after_failover_to(B, Redis{.run_id = 2, .replid = 11, .has_keys = true}), nobody);
+}
+
 TEST_F(Positions, RedisServesFromAnOldSnapshotWithAnAlert) {
     start(kMaster);
     const Redis restored{.run_id = 2, .replid = 11, .replid2 = 10, .second_offset = 301, .has_keys = true};
@@ -252,7 +276,7 @@ Mariadb logged(const model::GtidSet& gtids) {
 TEST_F(Positions, MariadbServesWithoutACommitThatWasNeverAcknowledged) {
     start(logged({{1, 1, 6}}));
     EXPECT_EQ(after_failover_to(B, logged({{1, 1, 5}})), B);
-    EXPECT_EQ(status().data_loss.value().gap, (model::Gap{1, "transactions"}));
+    EXPECT_EQ(status().data_loss.value().lineage, Lineage::behind);
 }
 
 TEST_F(Positions, MariadbIsAnHeirOnlyByDomainAndServerId) {
@@ -262,6 +286,24 @@ TEST_F(Positions, MariadbIsAnHeirOnlyByDomainAndServerId) {
     EXPECT_EQ(lineage_beside_holder(B, logged({{1, 1, 5}})), Lineage::heir)
         << "so looks a stranger with the same server_id";
     EXPECT_EQ(serving(), A);
+}
+
+TEST_F(Positions, AFormerMariadbIsAnHeirOnlyWithWritesOfItsSuccessor) {
+    start(logged({{1, 1, 5}}));
+    ASSERT_EQ(after_failover_to(B, logged({{1, 1, 5}})), B);
+    EXPECT_EQ(lineage_beside_holder(A, logged({{1, 1, 5}})), Lineage::unknown);
+
+    const Mariadb later{.logged = {{2, 1, 6}}, .applied = {{1, 1, 5}, {2, 1, 6}}};
+    is_primary(B, later);
+    EXPECT_EQ(lineage_beside_holder(A, later), Lineage::heir);
+}
+
+TEST_F(Positions, AMariadbThatHasDivergedIsAStrayAsAReplica) {
+    start(Mariadb{.logged = {{2, 1, 8}}, .applied = {{1, 1, 5}, {2, 1, 8}}});
+    is_replica(B, logged({{1, 1, 15}}));
+    EXPECT_TRUE(status().servers[B].is_stray_replica);
+    is_replica(B, logged({{1, 1, 4}}));
+    EXPECT_FALSE(status().servers[B].is_stray_replica);
 }
 
 TEST_F(Positions, AHolderWithoutABinaryLogProvesNothingAboutTheFormerPrimary) {
@@ -344,6 +386,16 @@ TEST_F(Positions, ThePositionOfAFirstVerdictIsAsOldAsThatVerdict) {
     engine.on_verdict(now, status().servers[A].checks.front(), first, changes);
     is_primary(A, ahead);
     EXPECT_EQ(serving(), B);
+}
+
+TEST(LagMeter, StaysExceededIfTheReplicaIsAskedBeforeThePrimary) {
+    const Time start{1h};
+    model::LagMeter meter(3s);
+    for (unsigned second = 0; second < 100; ++second) {
+        const auto now = start + second * 1s;
+        meter.add(now, Redis{.run_id = 1, .replid = 10, .offset = 1 + second});
+        EXPECT_EQ(meter.is_exceeded(now - 2s, Redis{.run_id = 2, .replid = 10}), second > 5) << second;
+    }
 }
 
 TEST(LagMeter, CountsNeitherACutRecordNorTheTimeWithoutAPrimary) {
