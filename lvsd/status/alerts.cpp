@@ -526,7 +526,7 @@ private:
     }
 
     void check_answers(const Service& service) {
-        if (!service.stall) return;
+        if (!service.stall || !service.stall->is_certain) return;
         failures.emplace(service.name, "clients get no response");
         if (!count(AlertKind::no_answers)) return;
 

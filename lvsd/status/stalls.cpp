@@ -63,4 +63,10 @@ Mistake likely_mistake(const Service& service) {
     return of_first_packets(service, server, forward);
 }
 
+std::string note_of_uncertain_stall(const Service& service) {
+    const auto mistake = likely_mistake(service);
+    return fmt::format("a client of {} gets no response, and none has got one yet: {}; {}", service.name, mistake.cause,
+                       mistake.command);
+}
+
 }  // namespace lvs::status

@@ -21,4 +21,7 @@ struct Mistake {
 // Returns the likeliest mistake for the forwarding method of the stalled server. The service must have a stall.
 [[nodiscard]] Mistake likely_mistake(const Service& service);
 
+// Returns the note for a service whose stall is not certain.
+[[nodiscard]] std::string note_of_uncertain_stall(const Service& service);
+
 }  // namespace lvs::status

@@ -639,6 +639,7 @@ struct Stall {
     Packet packet = Packet::syn;
     std::uint64_t clients = 0;         // at least so many
     std::optional<Endpoint> server{};  // one that has got such clients; absent: IPVS does not know them
+    bool is_certain = true;            // false: it may be one bad client, but the service has served nobody yet
     friend bool operator==(const Stall&, const Stall&) = default;
 };
 

@@ -249,7 +249,12 @@ std::optional<status::Stall> FlowMonitor::stall_of(const flows::Target& target, 
     for (const auto& [address, evidence] : watched.servers)
         if (evidence.stalled.clients() >= enough && evidence.stalled.has_lasted())
             return stall(evidence.stalled, address);
-    return std::nullopt;
+
+    // An operator who tries a new service has only one client.
+    if (may_be_closed || !watched.audience.is_unknown() || watched.stalled.clients() == 0) return std::nullopt;
+    auto hint = stall(watched.stalled, watched.last_server);
+    hint.is_certain = false;
+    return hint;
 }
 
 // The check itself may be at fault, so a service always keeps a server without it.

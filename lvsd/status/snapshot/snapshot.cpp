@@ -9,6 +9,7 @@
 
 #include "lvsd/balancing/health/check_command.hpp"
 #include "lvsd/status/snapshot/failing_services.hpp"
+#include "lvsd/status/stalls.hpp"
 #include "vrrp/describe.hpp"
 
 namespace lvs::director {
@@ -532,6 +533,9 @@ status::Snapshot build_snapshot(const Readings& readings, const engine::Engine& 
     snapshot.certificates = readings.certificates;
 
     auto problems = with_failures_of(vrrp, readings.problems);
+    for (const auto& service : snapshot.services)
+        if (service.stall && !service.stall->is_certain)
+            snapshot.daemon.notes.push_back(note_of_uncertain_stall(service));
     mark_failing_services(readings, engine, snapshot, problems);
     status::sum_up(snapshot, problems, readings.host);
     if (readings.extent == Extent::summary) std::erase_if(snapshot.daemon.alerts, std::not_fn(status::is_local));

@@ -157,11 +157,14 @@ def test_the_file_of_the_readme_works_and_nat_says_why_it_does_not(make_cluster)
     cluster["d1"].sysctl({"net.ipv4.ip_forward": 1})
     director = master(cluster["d1"], first + 'forward = "nat"\n')
     director.wait_servers("web", {"10.0.0.11:80": "up", "10.0.0.12:80": "up"})
-    for _ in range(3):
+
+    def screen_after_a_request() -> str:
         with pytest.raises(TimeoutError):
-            page(cluster["c1"], 0.5)
-    wait_for(lambda: 'set forward = "fullnat"' in director.screen(), 10, "status names full NAT")
-    assert "fullnat" in lvsctl_of(director)[1]("doctor").stdout
+            page(cluster["c1"], 1.5)
+        return " ".join(director.screen().split())
+
+    wait_for(lambda: 'set forward = "fullnat"' in screen_after_a_request(), 60, "status names full NAT")
+    assert not alerts(director), "one client pages nobody"
 
     director.accept(first + 'forward = "fullnat"\n')
     if not is_ours():  # earlier requests would fail, and raise the alert again
