@@ -268,8 +268,12 @@ private:
         come_to_rest();
         set_weight(0, 0, 1);
         set_weight(1, 0, 1);
-        balancer_.set_time(now_ += 1s);
-        come_to_rest();
+
+        // A request that has waited for a full server may only now begin its pause.
+        for (int pause = 0; pause < 2; ++pause) {
+            balancer_.set_time(now_ += 1s);
+            come_to_rest();
+        }
         for (std::size_t i = 0; i < requests_.size(); ++i)
             require(requests_[i].is_resolved, "a request got neither a response nor a failure", i);
     }
