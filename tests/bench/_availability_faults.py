@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The faults and maintenance jobs of the benchmark `availability`. The mix was fixed before the first measurement.
+"""The faults and maintenance jobs of the benchmark `availability`. Both mixes were fixed before their first measurement.
 
 Each begins while d1 serves, lasts for `seconds` unless it has a time of its own, and ends with its repair.
 """
@@ -9,6 +9,8 @@ import os
 import signal
 import time
 
+from bench import _availability_services as services
+from bench._availability_services import READS, ROUND_ROBIN, WRITES
 from bench._availability_site import INSIDE, NETWORKS, OUTSIDE, Site
 from labkit.etcd import Etcd
 from labkit.routers import VIP
@@ -18,6 +20,7 @@ from labkit.waiting import wait_for
 UPLINK = both_ways("d1", "d2", "c1") + both_ways("h1", "d2", "c1")
 PAUSE, LONE_MASTER = "all networks pause for 2 s", "etcd restarts while the backup is off"
 ISOLATED = "the master is cut from backup and witness"
+DOWNTIME = 3  # seconds that a server needs to restart, or a cluster manager to promote a replica
 
 
 def cut_for(site: Site, seconds: float, ways: list, *networks: int) -> None:
@@ -57,9 +60,9 @@ def repeated_uplink(site: Site, seconds: float) -> None:
 
 
 def dead_server(site: Site, seconds: float) -> None:
-    site.cluster["s2"].kill_all()
+    site.s2.kill_all()
     time.sleep(seconds)
-    site.cluster["s2"].serve("web", "0.0.0.0:80")
+    services.start_web(site.s2)
 
 
 def freeze(pid: int, seconds: float) -> None:
@@ -112,6 +115,7 @@ def stop_and_start(site: Site, seconds: float) -> None:
     site.d1.start()
 
 
+# The first mix. Its clients use the service WEB.
 KINDS = {
     "the master loses power": lambda site, seconds: power_loss(site, seconds, site.d1),
     "the backup loses power": lambda site, seconds: power_loss(site, seconds, site.d2),
@@ -143,6 +147,67 @@ KINDS = {
 }
 
 
+def hanging_server(site: Site, seconds: float) -> None:
+    freeze(site.s2.processes[-1].pid, seconds)
+
+
+def dead_port_of_server(site: Site, seconds: float) -> None:
+    dead_port(site, seconds, "s2", INSIDE)
+
+
+def restart_of_all_servers(site: Site, _seconds: float) -> None:
+    for server in site.servers:
+        services.stop_server(server)
+    time.sleep(DOWNTIME)
+    services.start_web(*site.servers)
+
+
+def failing_check(site: Site, seconds: float) -> None:
+    flag = site.s2.directory / "unhealthy"
+    flag.touch()
+    time.sleep(seconds)
+    flag.unlink()
+
+
+def swap_roles(primary) -> None:
+    """Redis holds back the writes until the replica has them all."""
+    services.redis_cli(primary, "failover")
+    services.wait_until_replicates(primary)
+
+
+def database_switchover_and_back(site: Site, seconds: float) -> None:
+    swap_roles(site.s1)
+    time.sleep(seconds)
+    swap_roles(site.s2)
+
+
+def crash_and_promotion(site: Site, seconds: float) -> None:
+    services.stop_server(site.s1, signal.SIGKILL)
+    time.sleep(DOWNTIME)
+    services.redis_cli(site.s2, "replicaof", "no", "one")
+    time.sleep(seconds - DOWNTIME)
+    services.start_redis(site.s1, primary=site.s2)
+
+
+def primary_down(site: Site, seconds: float) -> None:
+    services.stop_server(site.s1)
+    time.sleep(seconds)
+    services.start_redis(site.s1)
+
+
+# The second mix. Each kind names the service that its clients use.
+SERVER_KINDS = {
+    "one of two servers hangs": (ROUND_ROBIN, hanging_server),
+    "the port of one of two servers is dead": (ROUND_ROBIN, dead_port_of_server),
+    "one of two servers fails its check, but serves": (ROUND_ROBIN, failing_check),
+    f"all servers restart in {DOWNTIME} s": (ROUND_ROBIN, restart_of_all_servers),
+    "Redis: a switchover, and back": (WRITES, database_switchover_and_back),
+    f"Redis: the primary crashes, and the replica is promoted after {DOWNTIME} s": (WRITES, crash_and_promotion),
+    f"Redis: the primary restarts in {DOWNTIME} s": (WRITES, lambda site, _: primary_down(site, DOWNTIME)),
+    "Redis: the primary stops, and the clients read from the replica": (READS, primary_down),
+}
+
+
 def make_leader(member: Etcd, members: list[Etcd]) -> bool:
     """Returns whether the member is the leader afterwards."""
     for each in members:
@@ -152,7 +217,7 @@ def make_leader(member: Etcd, members: list[Etcd]) -> bool:
 
 
 def stalled_leader(site: Site, seconds: float) -> None:
-    """The disk of etcd's leader stalls while the directors are cut from each other. It is no part of the mix."""
+    """The disk of etcd's leader stalls while the directors are cut from each other. It is no part of a mix."""
     slow = site.etcd[0]
     wait_for(lambda: make_leader(slow, site.etcd), 30, "w1 is the leader", 0.5)
 

@@ -16,6 +16,7 @@ import socket
 import subprocess
 import time
 
+from bench._availability_services import Service
 from labkit.cluster import Cluster
 from labkit.director import Director
 from labkit.etcd import Etcd, witness_table
@@ -28,7 +29,7 @@ from labkit.waiting import wait_for
 PLAIN, WITNESS, PEER = PROGRAMS = ("lvsd", "lvsd with a witness", "keepalived + HAProxy")
 OUTSIDE, INSIDE, MANAGEMENT = NETWORKS = range(3)
 NAMES = ("outside", "inside", "management")
-GATEWAY, SERVERS = "10.77.0.1", ("10.78.0.11:80", "10.78.0.12:80")
+GATEWAY, SERVERS = "10.77.0.1", ("10.78.0.11", "10.78.0.12")
 
 # All timers have their defaults. The proxy needs one worker here.
 LVSD = """\
@@ -38,11 +39,11 @@ workers = 1
 interface = "eth1"
 [tracker.light]
 interface = "spare"
-[virtual_service.web]
-address = "{vip}:80"
+[virtual_service.service]
+address = "{vip}:{service.port}"
 forward = "proxy"
 servers = [{{ address = "{servers[0]}", weight = {weight} }}, {{ address = "{servers[1]}", weight = {weight} }}]
-check = {{ kind = "http", path = "/healthz" }}
+{service.lvsd}
 """
 
 # A script without a weight hands the address over with the priority 0, which is 3 s faster than a lower priority.
@@ -92,13 +93,14 @@ vrrp_instance web {{
 }}
 """
 
-# It fails if HAProxy is dead, is frozen or has no server. curl would do the same, but starve so many sites.
+# It fails if HAProxy is dead or frozen, or by the rule of the service. curl would do the same, but starve so many sites.
 READY = r"""exec 3<> /dev/tcp/127.0.0.1/8404 || exit
 printf 'GET /ready HTTP/1.0\r\n\r\n' >&3
 read -t 0.8 -u 3 _ status _ && [ "$status" = 200 ]
 """
 
 # The checks have the timers of lvsd's. HAProxy counts an interval from the end of a check, so `fastinter` leaves out the timeout.
+# That favors HAProxy when a server answers or refuses at once.
 HAPROXY = """\
 global
     nbthread 1
@@ -110,10 +112,10 @@ defaults
     timeout server 1h
     retries 3
     option redispatch 1
-listen web
-    bind :80
+listen service
+    bind :{service.port}
     balance roundrobin
-    option httpchk GET /healthz
+    {service.haproxy}
     default-server check inter 2s fastinter 1s rise 2 fall 3 weight {weight}
     server s1 {servers[0]}
     server s2 {servers[1]}
@@ -121,7 +123,7 @@ frontend monitor
     mode http
     bind 127.0.0.1:8404
     monitor-uri /ready
-    monitor fail if {{ nbsrv(web) eq 0 }}
+    {service.monitor}
 """
 
 # The kernel ends the pause, so a busy host does not prolong it.
@@ -140,6 +142,7 @@ class Machine:
     def __init__(self, node, priority: int):
         self.node, self.priority = node, priority
         self.folder = node.directory / "run"  # a loss of power empties it
+        self.service = None  # install() sets it
         node.run(["ip", "link", "add", "spare", "up", "type", "veth", "peer", "name", "spare-end"])
 
     def halt(self) -> None:
@@ -158,9 +161,8 @@ class Machine:
         self.node.run(["ip", "link", "set", "spare-end", state])
 
     def fill_in(self, text: str, weight: int = 1) -> str:
-        return text.format(
-            folder=self.folder, priority=self.priority, weight=weight, vip=VIP, gateway=GATEWAY, servers=SERVERS
-        )
+        servers = [f"{address}:{self.service.port}" for address in SERVERS]
+        return text.format(service=self.service, servers=servers, weight=weight, vip=VIP)
 
     def process_named(self, name: str) -> int:
         """Returns the newest process with that name."""
@@ -180,7 +182,8 @@ class Lvsd(Machine):
         track = 'track = ["inside", "light weight -5"]'
         self.lvsd.config.write_text(config(self.priority, interval="1s", extra=track, more=more))
 
-    def install(self) -> None:
+    def install(self, service: Service) -> None:
+        self.service = service
         shutil.rmtree(self.lvsd.state, ignore_errors=True)
         self.configure(weight=1)
 
@@ -238,10 +241,12 @@ class Lvsd(Machine):
 class Peer(Machine):
     def __init__(self, node, priority: int):
         super().__init__(node, priority)
-        self.keepalived = Keepalived(node, self.fill_in(KEEPALIVED))
+        text = KEEPALIVED.format(folder=self.folder, priority=priority, vip=VIP, gateway=GATEWAY)
+        self.keepalived = Keepalived(node, text)
         self.haproxy, self.haproxy_file = None, node.directory / "haproxy.cfg"
 
-    def install(self) -> None:
+    def install(self, service: Service) -> None:
+        self.service = service
         self.haproxy_file.write_text(self.fill_in(HAPROXY))
 
     def is_ready(self) -> bool:
@@ -319,8 +324,8 @@ class Site:
     def __init__(self, program: str, members: int, stack: contextlib.ExitStack):
         self.cluster = stack.enter_context(Cluster(topology(members)))
         self.trace = stack.enter_context(contextlib.closing(AddressTrace(self.cluster)))
-        for name in ("s1", "s2"):
-            self.cluster[name].serve("web", "0.0.0.0:80")
+        self.s1, self.s2 = self.servers = self.cluster["s1"], self.cluster["s2"]
+        self.service = None  # reset() sets it
 
         nodes = [self.cluster[f"w{n + 1}"] for n in range(members)]
         self.disk = self.mount_disk(nodes[0], stack) if members > 1 else None
@@ -343,17 +348,22 @@ class Site:
         stack.callback(subprocess.run, ["umount", "--lazy", disk])
         return disk
 
-    def reset(self) -> None:
-        """Installs both directors anew, so that no fault inherits the damping of another. Then d1 serves."""
+    def reset(self, service: Service) -> None:
+        """Installs the directors and the servers anew, so that no fault inherits the damping of another. Then d1 serves."""
+        self.service = service
         for director in (self.d1, self.d2):
             director.halt()
             director.power_off()
             director.set_light_tracker("up")
-            director.install()
+            director.install(service)
             for log in director.node.directory.glob("*.log"):
                 log.unlink()
         for member in self.etcd[:1]:
             member.wait().ctl("del", "--prefix", "/lvsd/")
+
+        for server in self.servers:
+            server.kill_all()
+        service.start(*self.servers)
 
         self.d1.start()
         self.d2.start()
@@ -361,13 +371,28 @@ class Site:
 
     def connect(self, timeout: float) -> socket.socket:
         """Returns a new connection of a client, on which a request has begun."""
-        connection = self.cluster["c1"].in_namespace(lambda: socket.create_connection((VIP, 80), timeout))
-        connection.sendall(b"GET / HTTP/1.0\r\nPadding: ")
+        address = (VIP, self.service.port)
+        connection = self.cluster["c1"].in_namespace(lambda: socket.create_connection(address, timeout))
+        connection.sendall(self.service.request.encode())
         return connection
+
+    def is_answered(self, connection: socket.socket) -> bool:
+        """Completes the request, and closes the connection."""
+        with connection, contextlib.suppress(OSError):
+            connection.sendall(self.service.ending.encode())
+            return connection.recv(100).startswith(self.service.answer.encode())
+        return False
+
+    def start_clients(self, rate: int):
+        """Each makes a new connection with one request, and waits 1 s for the answer."""
+        service = self.service
+        dialogue = ["--send", service.request + service.ending, "--expect", service.answer]
+        command = ["lab-load", "http", "--to", f"{VIP}:{service.port}", "--rate", rate, "--timeout", "1s", *dialogue]
+        return self.cluster["c1"].start("clients", command)
 
     def serves(self, name: str) -> bool:
         """Returns whether that director alone has the address, and a client is served."""
-        return self.trace.holders(VIP) == {name} and is_answered(self.connect(timeout=1))
+        return self.trace.holders(VIP) == {name} and self.is_answered(self.connect(timeout=1))
 
     def all_ways_of(self, name: str) -> list:
         return both_ways(name, *self.cluster.nodes)
@@ -385,11 +410,3 @@ class Site:
         yield
         for network in networks:
             cut(self.cluster, link=network)
-
-
-def is_answered(connection: socket.socket) -> bool:
-    """Completes the request, and closes the connection."""
-    with connection, contextlib.suppress(OSError):
-        connection.sendall(b"\r\n\r\n")
-        return connection.recv(100).startswith(b"HTTP/1.1 200")
-    return False

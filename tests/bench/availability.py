@@ -1,15 +1,17 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""`tests/lab bench availability`: the seconds without service under 200 lasting faults and maintenance jobs.
+"""`tests/lab bench availability`: the seconds without service under 264 lasting faults and maintenance jobs.
 
 lvsd, lvsd with a witness, and keepalived with HAProxy get the same faults with default adverts, in many sites at once. Each of
-25 kinds comes 8 times, at a random moment, and lasts 15 to 25 s. The count goes on until the preferred director serves again.
+33 kinds comes 8 times, at a random moment, and lasts 15 to 25 s. The count goes on until the preferred director serves again.
+The first mix has 25 kinds, mostly of directors and networks. The second has 8, of web servers and Redis. Each mix has its own sum
+and its own goal for that sum. All other targets hold for both.
 
 A client makes a new connection with one request every 0.1 s. Each that has no answer within 1 s counts as 0.1 s without service.
 Another client has one busy session, from before the fault to the end. Holders are counted as in the benchmark `split-brain`.
 Beside that, the disk of etcd's leader stalls 100 times for 7.5 to 12.5 s. That needs loop devices.
 
 LVSD_BENCH_ROUNDS is the number of faults of each kind, and LVSD_BENCH_STALLS that of the stalls. LVSD_BENCH_ONLY=REGEX chooses
-kinds, and LVSD_BENCH_SEED other times. LVSD_BENCH_SITES is the number of sites of each program: with fewer than 9 the run takes
+kinds, and LVSD_BENCH_SEED other times. LVSD_BENCH_SITES is the number of sites of each program: with fewer than 10 the run takes
 longer, and loads the processors less. build/test-logs/availability has the holders and the logs of each fault.
 """
 
@@ -29,9 +31,10 @@ from concurrent.futures import ThreadPoolExecutor, as_completed
 from dataclasses import dataclass
 from pathlib import Path
 
-from bench._availability_faults import ISOLATED, KINDS, LONE_MASTER, PAUSE, stalled_leader
-from bench._availability_site import PEER, PLAIN, PROGRAMS, WITNESS, Site, is_answered
-from labkit import priority
+from bench._availability_faults import ISOLATED, KINDS, LONE_MASTER, PAUSE, SERVER_KINDS, stalled_leader
+from bench._availability_services import WEB
+from bench._availability_site import PEER, PLAIN, PROGRAMS, WITNESS, Site
+from labkit import packages, priority
 from labkit.paths import BUILD
 from labkit.routers import VIP
 from labkit.say import LabError
@@ -41,6 +44,16 @@ HELP = "seconds without service under lasting faults: lvsd with and without a wi
 RATE = 10  # new connections a second
 STALL = "the disk of etcd's leader stalls"
 LOGS = BUILD / "test-logs/availability"
+
+# For each kind, the service and the function that causes the fault.
+RECIPES = {kind: (WEB, cause) for kind, cause in KINDS.items()} | SERVER_KINDS | {STALL: (WEB, stalled_leader)}
+
+
+@dataclass(frozen=True)
+class Mix:
+    name: str
+    kinds: list[str]
+    goal: float  # the most seconds without service, as a share of the peer's
 
 
 @dataclass(frozen=True)
@@ -100,16 +113,16 @@ def wait_until_settled(site: Site) -> None:
 
 
 def measure(site: Site, program: str, fault: Fault) -> Outcome:
-    site.reset()
+    service, cause = RECIPES[fault.kind]
+    site.reset(service)
     time.sleep(fault.delay)
 
     session = site.connect(timeout=5)
-    command = ["lab-load", "http", "--to", f"{VIP}:80", "--rate", RATE, "--timeout", "1s"]
-    clients = site.cluster["c1"].start("clients", command)
+    clients = site.start_clients(RATE)
     begun = time.monotonic()
     with busy(session):
         time.sleep(0.5)
-        (stalled_leader if fault.kind == STALL else KINDS[fault.kind])(site, fault.seconds)
+        cause(site, fault.seconds)
         wait_until_settled(site)
     clients.stop()
 
@@ -118,7 +131,7 @@ def measure(site: Site, program: str, fault: Fault) -> Outcome:
         program,
         fault.kind,
         unserved=json.loads(clients.output().splitlines()[-1])["failed"] / RATE,
-        is_session_lost=not is_answered(session),
+        is_session_lost=not site.is_answered(session),
         two_holders=sum(each.seconds for each in periods if len(each.holders) == 2),
     )
 
@@ -196,7 +209,7 @@ def kind_row(outcomes: list[Outcome], title: str, *kinds: str) -> dict:
     }
 
 
-def target_rows(outcomes: list[Outcome], kinds: list[str], load: int) -> list[dict]:
+def target_rows(outcomes: list[Outcome], mixes: list[Mix], load: int) -> list[dict]:
     def row(target: str, found, goal: str, is_met: bool) -> dict:
         return {"target": target, "found": found, "goal": goal, "met": is_met}
 
@@ -205,11 +218,13 @@ def target_rows(outcomes: list[Outcome], kinds: list[str], load: int) -> list[di
 
     rows = []
     for program in (PLAIN, WITNESS):
-        ours, theirs = mean(program, *kinds), mean(PEER, *kinds)
-        ratio = round(ours / theirs, 2) if theirs else "-"
-        rows.append(row(f"{program}: seconds without service, to the peer's", ratio, "at most 0.5", ours <= theirs / 2))
+        for mix in mixes:
+            ours, theirs = mean(program, *mix.kinds), mean(PEER, *mix.kinds)
+            ratio = round(ours / theirs, 2) if theirs else "-"
+            title = f"{program}: seconds without service in {mix.name}, to the peer's"
+            rows.append(row(title, ratio, f"at most {mix.goal}", ours <= theirs * mix.goal))
 
-        worse = [kind for kind in kinds if mean(program, kind) > mean(PEER, kind) + 2]
+        worse = [kind for mix in mixes for kind in mix.kinds if mean(program, kind) > mean(PEER, kind) + 2]
         goal = "none, but for a master that reaches neither backup nor witness"
         title = f"{program}: kinds with a mean over 2 s worse"
         rows.append(row(title, "; ".join(worse) or "none", goal, set(worse) <= {ISOLATED}))
@@ -231,20 +246,32 @@ def version_rows() -> list[dict]:
         done = subprocess.run([program, "--version" if program == "etcd" else "-v"], text=True, capture_output=True)
         return re.search(r"\d+\.\d+\.\d+", done.stdout + done.stderr)[0]
 
-    return [{"program": name, "version": version(name)} for name in ("keepalived", "haproxy", "etcd")]
+    return [{"program": name, "version": version(name)} for name in ("keepalived", "haproxy", "etcd", "redis-server")]
+
+
+def chosen(kinds) -> list[str]:
+    return [kind for kind in kinds if re.search(os.environ.get("LVSD_BENCH_ONLY", ""), kind)]
 
 
 def run(ctx) -> list[dict]:
-    chance = random.Random(os.environ.get("LVSD_BENCH_SEED", "1"))
-    kinds = [kind for kind in KINDS if re.search(os.environ.get("LVSD_BENCH_ONLY", ""), kind)]
-    if not kinds:
+    packages.ensure("demo")  # Redis
+
+    # No balancer can serve while the servers are away, so the second mix only asks for no more than the peer's seconds.
+    first, second = Mix("the first mix", chosen(KINDS), goal=0.5), Mix("the second mix", chosen(SERVER_KINDS), goal=1)
+    mixes = [mix for mix in (first, second) if mix.kinds]
+    if not mixes:
         raise LabError("LVSD_BENCH_ONLY matches no kind of fault")
-    faults = draw(kinds * int(os.environ.get("LVSD_BENCH_ROUNDS", "8")), chance)
+
+    # The second mix is drawn last, so that it changes no time of another fault.
+    chance = random.Random(os.environ.get("LVSD_BENCH_SEED", "1"))
+    rounds = int(os.environ.get("LVSD_BENCH_ROUNDS", "8"))
+    faults = draw(first.kinds * rounds, chance)
     stalls = draw([STALL] * int(os.environ.get("LVSD_BENCH_STALLS", "100")), chance)
+    faults += draw(second.kinds * rounds, chance)
 
     shutil.rmtree(LOGS, ignore_errors=True)
     LOGS.mkdir(parents=True)
-    sites = int(os.environ.get("LVSD_BENCH_SITES", "9"))
+    sites = int(os.environ.get("LVSD_BENCH_SITES", "10"))
     all_series = [
         Series(PLAIN, members=0, faults=faults, sites=sites),
         Series(WITNESS, members=1, faults=faults, sites=sites),
@@ -254,5 +281,8 @@ def run(ctx) -> list[dict]:
     load = Load()
     outcomes = measure_all(ctx, all_series, load)
 
-    rows = [kind_row(outcomes, kind, kind) for kind in kinds]
-    return [*rows, kind_row(outcomes, "all", *kinds), *target_rows(outcomes, kinds, load.percent()), *version_rows()]
+    rows = []
+    for mix in mixes:
+        rows += [kind_row(outcomes, kind, kind) for kind in mix.kinds]
+        rows.append(kind_row(outcomes, f"all of {mix.name}", *mix.kinds))
+    return [*rows, *target_rows(outcomes, mixes, load.percent()), *version_rows()]

@@ -2,6 +2,7 @@
 """lab-load says whether a server had accepted a request that failed. Tests of failovers excuse only those."""
 
 import json
+import re
 import signal
 import socket
 import struct
@@ -37,3 +38,21 @@ def test_a_reset_that_comes_with_the_handshake_was_accepted(make_cluster):
         load.send(signal.SIGCONT)
         failure = first_failure(load)
     assert (failure["why"], failure["accepted"]) == ("reset", True)
+
+
+def test_a_server_can_fail_its_check_and_still_serve(make_cluster):
+    server = make_cluster(topology.dr(directors=1, servers=1))["s1"]
+    server.serve("web", "127.0.0.1:80")
+    (server.directory / "unhealthy").touch()
+
+    def is_answered(*options: str) -> bool:
+        load = server.start("load", ["lab-load", "http", "--to", "127.0.0.1:80", "--timeout", "60s", *options])
+        reports = wait_for(lambda: re.findall(r'"event"|"ok": [1-9]', load.output()), 20, "a request has ended")
+        load.stop()
+        load.log.unlink()
+        return '"event"' not in reports
+
+    check = ("--send", "GET /healthz HTTP/1.0\r\n\r\n")
+    assert is_answered()
+    assert not is_answered(*check)
+    assert is_answered(*check, "--expect", "HTTP/1.1 503")

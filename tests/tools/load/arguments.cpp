@@ -9,7 +9,7 @@ namespace {
 
 constexpr const char* kUsage =
     "usage: lab-load http --to IP:PORT [--path /] [--rate N] [--concurrency N] [--timeout 1s] [--report 1s]\n"
-    "                     [--duration 10s]\n"
+    "                     [--duration 10s] [--send REQUEST] [--expect BEGINNING]\n"
     "       lab-load udp  --to IP:PORT [--interval 1ms] [--threshold 10ms] [--report 1s] [--duration 10s]\n"
     "       lab-load echo --listen IP:PORT [--listen IP:PORT...] --id NAME\n"
     "An IPv6 address is written [ADDRESS]:PORT. Without --duration it runs until SIGINT or SIGTERM.\n"
@@ -50,6 +50,10 @@ void take(Arguments& arguments, const std::string& option, const std::string& va
     } else if (option == "--path") {
         if (value.empty() || value[0] != '/' || value.size() > 256) wrong("--path wants an absolute path");
         arguments.path = value;
+    } else if (option == "--send") {
+        arguments.send = value;
+    } else if (option == "--expect") {
+        arguments.expect = value;
     } else if (option == "--id") {
         if (value.size() > 32 || value.find_first_of("\"\\\r\n") != std::string::npos) wrong("--id wants a short name");
         arguments.id = value;

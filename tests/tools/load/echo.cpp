@@ -23,6 +23,7 @@ std::uint64_t token(Kind kind, int fd) {
 }
 
 // Answers GET of any path with its name and of /healthz with "ok". An answer ends the connection.
+// While its working directory has the file "unhealthy", /healthz has the status 503.
 class EchoServer {
 public:
     explicit EchoServer(const Arguments& arguments) : arguments_(arguments) {}
@@ -104,8 +105,11 @@ private:
         if (size > 0) request.append(buffer.data(), static_cast<std::size_t>(size));
         if (size <= 0 || request.size() > kMaxRequest) return drop(fd);
         if (request.find("\r\n\r\n") == std::string::npos) return;
-        const std::string body = request.starts_with("GET /healthz ") ? "ok\n" : arguments_.id + "\n";
-        const std::string response = "HTTP/1.1 200 OK\r\nX-Server: " + arguments_.id +
+
+        const bool is_check = request.starts_with("GET /healthz ");
+        const std::string status = is_check && access("unhealthy", F_OK) == 0 ? "503 Service Unavailable" : "200 OK";
+        const std::string body = is_check ? "ok\n" : arguments_.id + "\n";
+        const std::string response = "HTTP/1.1 " + status + "\r\nX-Server: " + arguments_.id +
                                      "\r\nContent-Type: text/plain\r\nContent-Length: " + std::to_string(body.size()) +
                                      "\r\nConnection: close\r\n\r\n" + body;
         // A fresh connection takes this little at once.

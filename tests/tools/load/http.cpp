@@ -39,6 +39,7 @@ public:
         for (std::size_t slot = slots_.size(); slot > 0; --slot)
             free_.push_back(slot - 1);
         request_ = "GET " + arguments.path + " HTTP/1.1\r\nHost: lab\r\nConnection: close\r\n\r\n";
+        if (!arguments.send.empty()) request_ = arguments.send;
         period_ = static_cast<Nanoseconds>(static_cast<double>(kSecond) / arguments.rate);
     }
 
@@ -142,10 +143,14 @@ private:
             request.response.append(buffer, static_cast<std::size_t>(size));
     }
 
+    bool is_good(const std::string& response) const {
+        if (!arguments_.expect.empty()) return response.starts_with(arguments_.expect);
+        return response.starts_with("HTTP/1.1 200 ") || response.starts_with("HTTP/1.0 200 ");
+    }
+
     void on_complete(std::size_t slot) {
         const std::string& response = slots_[slot].response;
-        if (!response.starts_with("HTTP/1.1 200 ") && !response.starts_with("HTTP/1.0 200 "))
-            return failed(slot, response.empty() ? "closed" : "status");
+        if (!is_good(response)) return failed(slot, response.empty() ? "closed" : "status");
         std::string server = field(response, "X-Server");
         if (server.find_first_of("\"\\") != std::string::npos || server.empty()) server = "unnamed";
         report_.on_ok(now(), server);

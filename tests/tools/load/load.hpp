@@ -39,6 +39,8 @@ struct Arguments {
     Address to;
     std::vector<Address> listen;
     std::string path = "/";
+    std::string send;    // the request; empty: a GET of `path`
+    std::string expect;  // the beginning of a good response; empty: the status 200
     std::string id = "server";
     double rate = 100;              // requests per second
     std::size_t concurrency = 256;  // requests under way at once; above it the next ones wait
