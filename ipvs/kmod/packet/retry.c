@@ -385,6 +385,21 @@ bool lvs_came_from_side_of(const struct lvs_ctx *x, u16 af, const union nf_inet_
 	return hop != LVS_HOP_OTHER && !lvs_hop_is_shared(x, hop, af, client);
 }
 
+/*
+ * A server may send by another card than it receives on, and a route back may differ from @dst, the route
+ * to it.  Can the packet of @x have come such a way?  With full NAT any way will do, because the client
+ * does not know the port.  Otherwise the client knows all that a refusal contains, so the packet must come
+ * on the link of the server, and that link must not lead to @client.
+ */
+static bool lvs_is_way_back(const struct lvs_ctx *x, const struct lvs_conn *cp, const struct dst_entry *dst,
+			    const union nf_inet_addr *client)
+{
+	if (READ_ONCE(cp->flags) & LVS_CONN_FULLNAT)
+		return true;
+	return dst && lvs_link_device(dst->dev) == lvs_link_device(x->skb->dev) &&
+	       !lvs_hop_is_shared(x, LVS_HOP_LINK, cp->af, client);
+}
+
 /* The sender of this refusal.  @is_addressee: its source is the address to which the refused packet went. */
 static enum lvs_sender lvs_sender(const struct lvs_ctx *x, const struct lvs_conn *cp, bool is_addressee)
 {
@@ -394,15 +409,15 @@ static enum lvs_sender lvs_sender(const struct lvs_ctx *x, const struct lvs_conn
 	enum lvs_hop hop;
 
 	if (x->relays)
-		return LVS_FROM_SHARED_PATH;
+		return LVS_FROM_UNVERIFIED;
 	if (lvs_is_from_here(x))
 		return dst && lvs_dst_is_local(dst, s->af) ? LVS_FROM_SERVER : LVS_FROM_PATH;
 	hop = dst ? lvs_hop_of(x->skb, dst, s->af, &s->addr) : LVS_HOP_OTHER;
 	lvs_conn_end(cp, LVS_CLIENT, &client);
 	if (hop == LVS_HOP_OTHER)
-		return LVS_FROM_STRANGER;
+		return is_addressee && lvs_is_way_back(x, cp, dst, &client) ? LVS_FROM_UNVERIFIED : LVS_FROM_STRANGER;
 	if (lvs_hop_is_shared(x, hop, cp->af, &client))
-		return READ_ONCE(cp->flags) & LVS_CONN_FULLNAT ? LVS_FROM_SHARED_PATH : LVS_FROM_STRANGER;
+		return READ_ONCE(cp->flags) & LVS_CONN_FULLNAT ? LVS_FROM_UNVERIFIED : LVS_FROM_STRANGER;
 	return hop == LVS_HOP_HOST && is_addressee ? LVS_FROM_SERVER : LVS_FROM_PATH;
 }
 
@@ -458,7 +473,7 @@ bool lvs_retry_reset(struct lvs_ctx *x, struct lvs_conn *cp)
 	sender = lvs_sender(x, cp, true);
 	if (sender == LVS_FROM_STRANGER)
 		return false;
-	if (sender != LVS_FROM_SHARED_PATH)
+	if (sender != LVS_FROM_UNVERIFIED)
 		lvs_count_refusal(cp, LVS_REFUSED);
 	return is_stored && lvs_retry_syn(cp, &o, sender, true);
 }
@@ -593,7 +608,7 @@ bool lvs_retry_unreachable(struct lvs_ctx *x, const struct lvs_quote *q, struct 
 	if (is_own && lvs_conn_fwd(cp) != IP_VS_CONN_F_MASQ && !q->tun_af &&
 	    lvs_retries(cp->ns, rcu_dereference(cp->dest->svc)) && !lvs_dest_is_silent(cp->dest))
 		return is_tcp;
-	if (sender != LVS_FROM_SHARED_PATH)
+	if (sender != LVS_FROM_UNVERIFIED)
 		lvs_count_refusal(cp, is_own ? LVS_UNREACHABLE : LVS_REFUSED);
 	return is_tcp ? lvs_retry_syn(cp, &o, sender, false) : lvs_retry_datagram(x, q, cp, sender);
 }

@@ -107,8 +107,8 @@ enum lvs_retry_action lvs_retry_decide(const struct lvs_retry_facts *s);
 /* The sender of a reset or of an ICMP error.  A source address proves nothing. */
 enum lvs_sender {
 	LVS_FROM_STRANGER,	/* a client may have sent it */
-	LVS_FROM_SHARED_PATH,	/* full NAT: the hop that leads to the server and to the client.  A client that
-				 * guesses its port can forge it, so it does not count against the server
+	LVS_FROM_UNVERIFIED,	/* probably the server or its path, but the way of the packet does not show it.  The
+				 * refusal may be forged, so it does not count against the server
 				 */
 	LVS_FROM_PATH,		/* this host, or the router that leads to the server and not to the client */
 	LVS_FROM_SERVER,	/* the server, which is a neighbour or this host */

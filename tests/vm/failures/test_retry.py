@@ -17,10 +17,11 @@ import time
 import pytest
 
 from kmod.vm import nl, stage
-from kmod.vm.case import DROUTE, MASQ, PERSISTENT, SERVICE, SET_SERVICE, TUNNEL, VIP, VIP6, Case, service_nest
+from kmod.vm.case import DEST, DROUTE, MASQ, PERSISTENT, SERVICE, SET_DEST, SET_SERVICE, TUNNEL, VIP, VIP6
+from kmod.vm.case import Case, service_key, service_nest
 from kmod.vm.stage import CLIENTS, CLIENTS6, SERVERS, SERVERS6
 from kmod.vm.wire import ACK, FIN, RST, SYN, VNET_HEADER, chunk, icmp4, icmp6, ip4, ip6, sctp, tcp, udp
-from labkit import topology
+from labkit import fullnat, topology
 from labkit.waiting import wait_for
 
 LAB = {"ipvs": "bundled", "memory": 2048, "timeout": 1800}
@@ -346,7 +347,7 @@ def add_witness(field):
 @METHODS
 @pytest.mark.parametrize("protocol", ["tcp", "udp"])
 def test_an_error_of_a_stranger_counts_for_nothing(world, protocol, method, six):
-    """The strangers forge the source address. On the link of the clients they forge the link address, too."""
+    """The strangers forge the source address. They are not on the server's link, but may forge its link address."""
     field = Field(world, six, protocol, method=method)
     [(_, sent)] = field.ask(tcp(1000, 80, SYN) if protocol == "tcp" else udp(1000, 80))
     server = server_of(field, 1000)
@@ -354,13 +355,115 @@ def test_an_error_of_a_stranger_counts_for_nothing(world, protocol, method, six)
     if protocol == "tcp" and method == MASQ:
         forged.append(field.ip(server, field.client, refusal(1000)))
     for packet in forged:
-        for link, neighbour in (("cl", field.client), ("cl", server), ("sa", (SERVERS6 if six else SERVERS)[5])):
+        for link, neighbour in (("cl", field.client), ("cl", server), ("sb", server)):
             send_as(field, packet, link, neighbour)
             assert (server_of(field, 1000), field.health()) == (server, {}), (link, neighbour)
     if protocol == "udp" and not (six and method == TUNNEL):  # the module drops this error of an IPv6 tunnel
         send_as(field, forged[0], "sa", server)
         field.ask(udp(1000, 80))
         assert server_of(field, 1000) != server
+
+
+PROTOCOLS = pytest.mark.parametrize("protocol", ["tcp", "udp"])
+SECOND_CARD = SERVERS[5]  # stands for a link address that is not in the server's ARP replies
+
+
+def use_full_nat(field):
+    for server in field.servers:
+        nest = fullnat.server_nest(server, 80, sources=[field.vip])
+        assert field.genl(SET_DEST, [(SERVICE, service_key(field.key)), (DEST, nest)])[0] == 0
+
+
+def open_flow(field):
+    """Sends the first packet from port 1000. Returns its server, and the packet as that server gets it."""
+    [(_, sent)] = field.ask(tcp(1000, 80, SYN) if field.key[0] == "tcp" else udp(1000, 80))
+    return server_of(field, 1000), sent
+
+
+def source_port(field, packet):
+    return struct.unpack_from("!H", field.l4(packet))[0]
+
+
+def full_nat_refusal(field, server, sent):
+    if field.key[0] == "udp":
+        return error_about(field, sent)
+    return field.ip(server, field.vip, refusal(source_port(field, sent)))
+
+
+@FAMILIES
+@PROTOCOLS
+@pytest.mark.parametrize("link", ["sa", "sb", "cl"])
+@pytest.mark.short(only=["cl-tcp-ipv4", "sa-udp-ipv6"])
+def test_with_full_nat_a_refusal_may_come_by_any_way(world, link, protocol, six):
+    """It may be forged, so it does not count against the server."""
+    field = Field(world, six, protocol)
+    use_full_nat(field)
+    first, sent = open_flow(field)
+    [(second, _)] = field.seen(send_as(field, full_nat_refusal(field, first, sent), link, SECOND_CARD))
+    assert second in field.servers and second != first
+    assert field.health() == {first: [0, 0, 1, 0]}
+
+
+@FAMILIES
+@PROTOCOLS
+def test_with_nat_a_refusal_may_come_from_a_second_card(world, protocol, six):
+    field = Field(world, six, protocol)
+    first, sent = open_flow(field)
+    packet = field.ip(first, field.client, refusal(1000)) if protocol == "tcp" else error_about(field, sent)
+    [(second, _)] = field.seen(send_as(field, packet, "sa", SECOND_CARD))
+    assert second in field.servers and second != first
+    assert field.health() == {first: [0, 0, 1, 0]}
+
+
+def test_the_error_of_a_tunnel_may_come_from_a_second_card(world):
+    field = Field(world, method=TUNNEL)
+    first, sent = open_flow(field)
+    send_as(field, error_about(field, sent), "sa", SECOND_CARD)
+    assert server_of(field, 1000) != first
+    assert field.health() == {first: [0, 0, 1, 0]}
+
+
+@FAMILIES
+def test_with_nat_a_client_on_the_link_of_the_server_is_no_second_card(world, six):
+    field = Field(world, six)
+    field.client = (SERVERS6 if six else SERVERS)[6]
+    first, _ = open_flow(field)
+    send_as(field, field.ip(first, field.client, refusal(1000)), "sa", SECOND_CARD)
+    assert (server_of(field, 1000), field.health()) == (first, {})
+
+
+@FAMILIES
+@PROTOCOLS
+@pytest.mark.parametrize("forward", ["nat", "fullnat"])
+def test_an_error_by_another_way_needs_the_address_of_the_server(world, forward, protocol, six):
+    """Anybody can send an error from an address of their own, and no filter on the way drops it."""
+    field = Field(world, six, protocol)
+    if forward == "fullnat":
+        use_full_nat(field)
+    first, sent = open_flow(field)
+    for link in ("sa", "cl"):
+        send_as(field, error_about(field, sent, (CLIENTS6 if six else CLIENTS)[1]), link, SECOND_CARD)
+        assert (server_of(field, 1000), field.health()) == (first, {}), link
+
+
+@FAMILIES
+def test_a_refusal_by_another_way_moves_no_flow_in_use(world, six):
+    field = Field(world, six, "udp")
+    use_full_nat(field)
+    first, sent = open_flow(field)
+    assert field.reply(field.ip(first, field.vip, udp(80, source_port(field, sent))))
+    send_as(field, full_nat_refusal(field, first, sent), "sa", SECOND_CARD)
+    assert [to for to, _ in field.ask(udp(1000, 80))] == [first]
+
+
+@FAMILIES
+def test_a_reset_by_another_way_must_acknowledge_the_syn(world, six):
+    field = Field(world, six)
+    use_full_nat(field)
+    first, sent = open_flow(field)
+    forged = field.ip(first, field.vip, refusal(source_port(field, sent), seq=77))
+    assert send_as(field, forged, "cl", SECOND_CARD) == []
+    assert (server_of(field, 1000), field.health()) == (first, {})
 
 
 @FAMILIES

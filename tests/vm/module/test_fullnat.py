@@ -2,6 +2,7 @@
 """Full NAT in our module: its settings, every place of client and server, errors, firewalls and late binding."""
 
 import errno
+import json
 import socket
 import struct
 from contextlib import closing
@@ -155,6 +156,26 @@ def test_another_server_gets_a_refused_connection(site, version, client):
     for protocol, proxy in ((TCP, 0), (TCP, 1), (UDP, 0)):
         where = site.service(version, f"s2:{CLOSED}", f"d1:{CLOSED}", "s1", protocol=protocol, proxy=proxy)
         assert {ask(site[client], *where, protocol).name for _ in range(3)} == {"s1"}, (protocol, proxy)
+
+
+@both_versions
+@pytest.mark.parametrize("protocol", (TCP, UDP), ids=("tcp", "udp"))
+def test_a_refusing_server_answers_arp_on_one_card_and_sends_by_another(site, version, protocol):
+    s1 = site["s1"]
+    [card] = json.loads(site["d1"].run(["ip", "-json", "link", "show", "eth0"]).stdout)
+    where = site.service(version, f"s1:{CLOSED}", "s2", protocol=protocol)
+    second_card = f"""
+        link add second link eth0 arp off up type macvlan
+        neighbour add {VIP[version]} lladdr {card["address"]} dev second
+        route add {VIP[version]} dev second
+    """
+    s1.sysctl({"net.ipv4.conf.all.rp_filter": 2, "net.ipv4.icmp_ratelimit": 0, "net.ipv6.icmp.ratelimit": 0})
+    s1.run(["ip", "-batch", "-"], input=second_card)
+    try:
+        assert {ask(site["c1"], *where, protocol).name for _ in range(20)} == {"s2"}
+    finally:
+        s1.run(["ip", "link", "delete", "second"])
+        s1.sysctl({"net.ipv4.conf.all.rp_filter": 1})
 
 
 @both_versions
