@@ -25,6 +25,6 @@ add_executable(lvsd-checker io/worker_main.cpp)
 target_link_libraries(lvsd-checker PRIVATE lvs_checkers_io lvs_sandbox)
 
 add_executable(lvsd-dbchecker sql/io/main.cpp sql/io/interruptible_socket.cpp sql/io/libpq.cpp sql/io/libmariadb.cpp
-    sql/io/threaded_check.cpp)
+    sql/io/threaded_check.cpp sql/io/trial_login.cpp)
 target_link_libraries(lvsd-dbchecker PRIVATE lvs_checkers_io lvs_sandbox PkgConfig::SQL_CLIENTS OpenSSL::SSL)
 install(TARGETS lvsd-checker lvsd-dbchecker DESTINATION ${LVSD_LIBEXECDIR})

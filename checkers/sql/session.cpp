@@ -4,6 +4,14 @@
 #include "checkers/sql/sql.hpp"
 
 namespace lvs::checkers::sql {
+namespace {
+
+template <class T>
+bool is_broken_off(const Answer<T>& login) {
+    return !login && login.error().kind == Failure::Kind::broken_off;
+}
+
+}  // namespace
 
 Verdict Session::run(Time now) {
     memory_.now = now;
@@ -12,7 +20,7 @@ Verdict Session::run(Time now) {
     if (connection_ && now - last_login_ < kLoginInterval)
         if (auto verdict = examine(); connection_) return verdict;
 
-    if (now - last_login_ >= pause_) log_in(now, was_connected);
+    if (now - last_login_ >= pause_ || find_new_certificate()) log_in(now, was_connected);
     if (!connection_) return refusal_.value();
 
     auto verdict = examine();
@@ -23,9 +31,8 @@ Verdict Session::run(Time now) {
 
 void Session::log_in(Time now, bool was_connected) {
     auto fresh = log_in_();
+    update_pause(now, fresh);
     last_login_ = now;
-    const bool is_counted = !fresh && fresh.error().kind == Failure::Kind::broken_off;
-    pause_ = is_counted ? std::clamp<Duration>(2 * pause_, std::chrono::seconds(1), kLongestPause) : Duration::zero();
 
     if (fresh) {
         connection_ = *std::move(fresh);
@@ -40,6 +47,36 @@ void Session::log_in(Time now, bool was_connected) {
     const bool has_stopped = kind == Failure::Kind::unreachable || (kind == Failure::Kind::lost && was_connected);
     if (is_member_ && has_stopped) refusal_->finding = {ServerCondition::gone, ReportedRole::not_primary};
     if (!is_obstacle(refusal_->finding.condition)) connection_.reset();
+}
+
+void Session::update_pause(Time now, const Answer<ConnectionPtr>& login) {
+    if (login) trial_errors_ = 0;
+
+    if (!is_broken_off(login)) {
+        pause_ = {};
+        fingerprint_.reset();
+    } else if (now - last_login_ < pause_) {
+        ++trial_errors_;  // the new certificate was no repair
+    } else {
+        pause_ = std::clamp<Duration>(2 * pause_, std::chrono::seconds(1), kLongestPause);
+    }
+}
+
+// Makes a trial login, and returns true if its result is new. The first result is new, because the repair may have come
+// before it. So is the one after a failed trial, because a restart can repair things that no trial shows.
+bool Session::find_new_certificate() {
+    if (trial_errors_ >= kMostTrialErrors) return false;
+
+    const auto fingerprint = try_login_();
+    if (!fingerprint) {
+        if (is_broken_off(fingerprint)) ++trial_errors_;
+        fingerprint_.reset();
+        return false;
+    }
+
+    const bool is_new = fingerprint_ != *fingerprint;
+    fingerprint_ = *fingerprint;
+    return is_new;
 }
 
 Verdict Session::examine() {

@@ -79,6 +79,9 @@ struct Login {
     std::string ca, certificate, key;  // PEM, or empty
 };
 
+// The hashes of the certificates that a server presents. It is empty without TLS.
+using Fingerprint = std::string;
+
 // The state that one check keeps between its runs.
 struct Memory {
     Time now{};                            // the start of the present run
@@ -136,14 +139,20 @@ public:
     // So the session logs in again after this time. If an obstacle prevents that, it goes on with the old connection.
     static constexpr Duration kLoginInterval = std::chrono::seconds(10);
 
-    // The pause after a login that was broken off begins with a second, and doubles up to this.
-    static constexpr Duration kLongestPause = std::chrono::hours(1);
+    // MariaDB and MySQL block an address after 100 logins that were broken off, and only a successful one resets that
+    // count. So such a login is followed by a pause, which begins with a second and doubles up to this.
+    static constexpr Duration kLongestPause = std::chrono::hours(24);
+
+    // In the pause, each run makes a trial login, which the server does not count. A new certificate ends the pause. Trials
+    // stop when they have added this many to the count, since the last successful login.
+    static constexpr int kMostTrialErrors = 16;
 
     using LogIn = std::function<Answer<ConnectionPtr>()>;
+    using TryLogin = std::function<Answer<Fingerprint>()>;
 
     // The plan outlives the session.
-    Session(const SqlPlan& plan, Duration timeout, LogIn log_in)
-        : plan_(plan), timeout_(timeout), log_in_(std::move(log_in)) {}
+    Session(const SqlPlan& plan, Duration timeout, LogIn log_in, TryLogin try_login)
+        : plan_(plan), timeout_(timeout), log_in_(std::move(log_in)), try_login_(std::move(try_login)) {}
 
     // Runs the check once, and logs in first if that is due. It blocks. A failed login or query is reported in the
     // verdict.
@@ -155,16 +164,21 @@ public:
 
 private:
     void log_in(Time now, bool was_connected);
+    void update_pause(Time now, const Answer<ConnectionPtr>& login);
+    [[nodiscard]] bool find_new_certificate();
     [[nodiscard]] Verdict examine();
 
     const SqlPlan& plan_;
     Duration timeout_;
     LogIn log_in_;
+    TryLogin try_login_;
     ConnectionPtr connection_;
     Memory memory_;
     std::optional<Verdict> refusal_;  // the last login has failed
     Time last_login_{};
     Duration pause_{};
+    std::optional<Fingerprint> fingerprint_;  // the result of the last trial in this pause
+    int trial_errors_ = 0;
     bool is_member_ = plan_.demands_group;  // or its last answer came from a group
 };
 

@@ -20,6 +20,10 @@ struct TlsPaths {
 [[nodiscard]] Answer<ConnectionPtr> log_in_mysql(const Login& login, const TlsPaths& paths,
                                                  InterruptibleSocket& interruptible);
 
+// Logs in to MariaDB or MySQL without a password, and returns the server's certificates. It blocks. It fails with
+// `broken_off` if the server counts this login after all, and with another kind if the server has not greeted.
+[[nodiscard]] Answer<Fingerprint> try_mysql_login(const Login& login, InterruptibleSocket& interruptible);
+
 // Loads the plugins for the login methods. Call it before the sandbox closes. A missing plugin is no error. It fails
 // only if the library has no memory.
 [[nodiscard]] Result<void> load_mysql_plugins();

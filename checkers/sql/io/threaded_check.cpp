@@ -20,8 +20,8 @@ namespace lvs::checkers::sql {
 namespace {
 
 // Perhaps only this one connection hangs. MariaDB and MySQL block an address that breaks off many logins, so for them the
-// time doubles while the server does not answer.
-constexpr Duration kFirstPatience = std::chrono::seconds(10);
+// time doubles while the server does not answer. A server that goes on answers the waiting connection at once.
+constexpr Duration kFirstPatience = std::chrono::seconds(10), kLongestPatience = std::chrono::hours(1);
 
 // A thread that outlasts the cut of its connection by this time is busy inside its library.
 constexpr Duration kLongestAfterCut = std::chrono::seconds(10);
@@ -54,7 +54,9 @@ struct SharedState {
           is_postgres(spec.kind == postgres_kind().spec.kind),
           interruptible(spec.target, {spec.source, spec.proxy_protocol.value_or(model::ProxyProtocol::off)},
                         std::move(closer)),
-          session(*plan, spec.timeout, [this] { return log_in(); }) {}
+          session(
+              *plan, spec.timeout, [this] { return log_in(); },
+              [this] { return try_mysql_login(plan->login, interruptible); }) {}
 
     Answer<ConnectionPtr> log_in() {
         const auto& login = plan->login;
@@ -131,7 +133,7 @@ public:
         if (state_->is_working && now - state_->began > timeout + state_->patience) {
             if (!state_->first_cut) state_->first_cut = now;
             state_->interruptible.cut();
-            if (!state_->is_postgres) state_->patience = std::min(2 * state_->patience, Session::kLongestPause);
+            if (!state_->is_postgres) state_->patience = std::min(2 * state_->patience, kLongestPatience);
         }
         return Verdict::bad("no response in " + in_words(timeout), ServerCondition::silent);
     }

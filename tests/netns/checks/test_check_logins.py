@@ -292,6 +292,38 @@ def test_a_stalled_mariadb_does_not_block_the_director(folder, cluster):
     wait_checks(director, kept="down: no connection")
 
 
+@pytest.mark.parametrize("kind", ["mariadb", pytest.param("mysql", marks=pytest.mark.long)])
+def test_a_repaired_certificate_is_seen_at_once_and_nobody_is_blocked(folder, cluster, kind):
+    verified, _ = certificates(folder, "mysql")
+
+    def install(name):
+        for part in ("pem", "key"):
+            shutil.copyfile(folder / f"{name}.{part}", folder / f"shown.{part}")
+
+    def count(column):
+        return int(sql(f"select sum({column}) from performance_schema.host_cache"))
+
+    install("client")
+    options = [f"--ssl-cert={folder}/shown.pem", f"--ssl-key={folder}/shown.key", "--performance-schema=on"]
+    _, sql = (mariadb if kind == "mariadb" else _databases.mysql)(folder, cluster["s1"], *options)
+    sql(f"create user lvsd identified by '{SECRET}'")
+    if kind == "mariadb":  # it treats an unknown user like one of its accounts, which may want a signature
+        sql("install soname 'auth_ed25519'; create user `lvsd-trial-login` identified via ed25519 using password('x')")
+    keys = 'kind = "mysql"' + roles.password_in(cluster["d1"], SECRET)
+    director = Director(cluster["d1"], config("10.77.0.11:3306", keys, db=verified)).start()
+    wait_checks(director, db="down: certificate")
+
+    # The pause has just doubled to 16 s, or some 50 runs.
+    wait_for(lambda: count("sum_connect_errors") >= 6, 60, "six logins are broken off", interval=0.3)
+    wait_runs(director, "db", 10)
+    assert count("sum_connect_errors") < 12, "the trials are not counted"
+    install("server")
+    sql("flush ssl" if kind == "mariadb" else "alter instance reload tls")
+    wait_runs(director, "db", 5)
+    assert checks(director)["db"]["state"] == "up"
+    assert count("sum_connect_errors") == 0
+
+
 def test_a_mariadb_replica_in_trouble(folder, cluster):
     _, primary = mariadb(folder, cluster["s1"], "--log-bin=log")
     _, replica = mariadb(folder, cluster["s2"], "--read-only")

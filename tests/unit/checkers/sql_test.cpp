@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include <map>
+#include <random>
 
 namespace lvs::checkers::sql {
 namespace {
@@ -33,15 +34,27 @@ struct FakeServer {
     Finding at(Duration time) { return session.run(Time(time)).finding; }
     Answer<ConnectionPtr> log_in() {
         ++logins;
-        if (refusal) return std::unexpected(*refusal);
+        if (refusal) return refuse();
+        connect_errors = 0;
         return std::make_unique<FakeConnection>(tables);
+    }
+    Answer<Fingerprint> try_login() {
+        if (!certificate) return refuse();
+        return *certificate;
+    }
+    std::unexpected<Failure> refuse() {
+        if (refusal.value().kind == Failure::Kind::broken_off) ++connect_errors;
+        return std::unexpected(*refusal);
     }
 
     PlanPtr plan;
     Tables tables;
     std::optional<Failure> refusal;
+    std::optional<Fingerprint> certificate = "";  // absent: a trial gets the refusal, too
     int logins = 0;
-    Session session{static_cast<const SqlPlan&>(*plan), 1s, [this] { return log_in(); }};
+    int connect_errors = 0;  // as the server counts them
+    Session session{static_cast<const SqlPlan&>(*plan), 1s, [this] { return log_in(); },
+                    [this] { return try_login(); }};
 };
 
 TEST(Sql, AFullServerStillSaysItsRoleOnTheOldConnection) {
@@ -66,12 +79,68 @@ TEST(Sql, AnOldConnectionDoesNotHideABlock) {
     EXPECT_EQ(server.at(10s).condition, ServerCondition::blocked);
 }
 
-TEST(Sql, LoginsThatTheServerCountsBecomeRare) {
-    FakeServer server("mysql");
-    server.refusal = Failure{Failure::Kind::broken_off, "certificate"};
-    for (auto time = 0s; time < 1h; ++time)
-        ASSERT_EQ(server.at(time).condition, ServerCondition::unfit);
-    EXPECT_EQ(server.logins, 12);
+TEST(Sql, NoLastingFaultGetsTheDirectorBlocked) {
+    enum class Fault : std::uint8_t { wrong_certificate, ever_new_certificate, no_handshake };
+    for (const auto fault : {Fault::wrong_certificate, Fault::ever_new_certificate, Fault::no_handshake}) {
+        FakeServer server("mysql");
+        server.refusal = Failure{Failure::Kind::broken_off, "TLS"};
+        if (fault == Fault::no_handshake) server.certificate.reset();
+
+        for (auto time = 0s; time < std::chrono::days(7); time += time < 1h ? 1s : 1min) {
+            if (fault == Fault::ever_new_certificate) server.certificate = std::to_string(time.count());
+            ASSERT_EQ(server.at(time).condition, ServerCondition::unfit);
+        }
+        EXPECT_LT(server.connect_errors, 50) << "two checks stay below the default of max_connect_errors";
+    }
+}
+
+// A history has several repairs. Before each of them the server goes through random faults, of a second to two hours.
+TEST(Sql, NoPauseOutlastsTheRepair) {
+    const Failure broken_off{Failure::Kind::broken_off, "TLS"}, stopped{Failure::Kind::unreachable, "refused"};
+    const Fingerprint good = "good";
+    const std::vector<std::pair<Failure, std::optional<Fingerprint>>> faults{
+        {broken_off, "expired"},
+        {broken_off, ""},
+        {broken_off, "for another name"},
+        {Failure{Failure::Kind::error, "", "1045"}, good},
+        {Failure{Failure::Kind::error, "", "1040"}, std::nullopt},
+        {stopped, std::nullopt}};
+
+    for (unsigned seed = 0; seed < 50; ++seed) {
+        std::mt19937 random(seed);
+        FakeServer server("mysql", {{"keep_connection", false}});
+        server.tables["SELECT 1"] = {};
+        auto now = 0s;
+
+        for (int repair = 0; repair < 5; ++repair) {
+            for (auto left = 1 + random() % 6; left != 0; --left) {
+                std::tie(server.refusal, server.certificate) = faults[random() % faults.size()];
+                for (auto runs = 1U << (random() % 14); runs != 0; --runs)
+                    server.at(++now);
+            }
+            ASSERT_LT(server.connect_errors, 100) << "seed " << seed;
+
+            server.refusal.reset();
+            server.certificate = good;
+            ASSERT_EQ(server.at(++now).condition, ServerCondition::fine) << "seed " << seed;
+        }
+    }
+}
+
+TEST(Sql, ARestartEndsThePause) {
+    FakeServer server("mysql", {});
+    server.tables["SELECT 1"] = {};
+    server.refusal = Failure{Failure::Kind::broken_off, "the server does not know the client's authority"};
+    for (auto time = 0s; time < 70s; ++time)
+        server.at(time);
+
+    server.refusal = Failure{Failure::Kind::unreachable, "refused"};
+    server.certificate.reset();
+    server.at(70s);
+
+    server.refusal.reset();
+    server.certificate = "";
+    EXPECT_EQ(server.at(71s).condition, ServerCondition::fine);
 }
 
 TEST(Sql, AMemberOfAGroupIsOnlineInAMajority) {
