@@ -17,6 +17,9 @@ constexpr int kAuthenticationPlugin = 2;  // from mysql/client_plugin.h, which n
 // These login methods send only a proof of the password. caching_sha2_password sends the password itself on request.
 constexpr const char* kHashingMethods = "mysql_native_password,client_ed25519,parsec";
 
+constexpr const char* kSelfSignedAdvice =
+    "; name its issuer in `ca`. A certificate that the server makes by itself needs `verify = false`";
+
 using MyHandle = std::unique_ptr<MYSQL, Freer<mysql_close>>;
 
 class MyConnection final : public Connection {
@@ -157,6 +160,9 @@ private:
         const auto number = mysql_errno(handle_.get());
         const std::string text = mysql_error(handle_.get());
         if (number == CR_PLUGIN_NOT_ALLOWED) return failure(Failure::Kind::broken_off, kPasswordIsWithheld);
+
+        if (number == CR_SSL_CONNECTION_ERROR && text.contains("self-signed certificate"))
+            return failure(Failure::Kind::broken_off, text + kSelfSignedAdvice);
 
         // A server says "full" and "blocked" before TLS begins. The library then has the number only in its text.
         constexpr std::string_view kUnverified = "cannot be verified: ";

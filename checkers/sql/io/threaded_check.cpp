@@ -65,6 +65,7 @@ struct SharedState {
             return failure(Failure::Kind::local, "no memory or descriptor left for the certificates");
         if (const auto route = interruptible.find_route(); !route) return std::unexpected(route.error());
         TlsPaths paths{ca.path(), certificate.path(), key.path()};
+        // Without a named authority, Connector/C 3.4 sends a hash of the password to any self-signed server.
         if (login.tls == TlsMode::verified && login.ca.empty()) paths.ca = authorities_file().path;
         return is_postgres ? log_in_postgres(login, paths, interruptible) : log_in_mysql(login, paths, interruptible);
     }

@@ -248,7 +248,7 @@ def test_mariadb_with_tls_and_queries(folder, cluster):
         offered="up: logged in",
         off="down: error 1045",
         client="up: logged in",
-        untrusted="down: certificate",
+        untrusted="down: self-signed certificate; name its issuer in `ca`",
         anonymous="down: error 1045",
         ed="up: logged in",
         header="up: logged in",
