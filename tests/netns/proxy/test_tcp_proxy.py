@@ -94,6 +94,12 @@ class Rig:
             each for each in self.director.status()["services"][0]["servers"] if each["address"] == f"{address}:5432"
         )
 
+    def wait_for_queue(self, length):
+        def lengths():
+            return [queue["waiting"] for queue in self.director.status()["services"][0]["queues"]]
+
+        wait_for(lambda: lengths() == [length], PATIENCE, f"{length} clients wait")
+
     def each_worker(self):
         """Yields once for each process, while only that one runs."""
         workers = wait_for(lambda: self.director.children("lvsd-proxy"), PATIENCE, "lvsd-proxy runs")
@@ -260,12 +266,6 @@ def test_a_connection_tries_other_servers_and_waits_for_a_place(rig):
 
 
 def test_a_switch_is_a_delay_for_new_clients(rig):
-    def wait_for_queue(length):
-        def lengths():
-            return [queue["waiting"] for queue in rig.director.status()["services"][0]["queues"]]
-
-        wait_for(lambda: lengths() == [length], PATIENCE, f"{length} clients wait")
-
     config = service('queue_timeout = "10m"')
     director = rig.start(config)
     rig.health["s2"].close()
@@ -273,11 +273,11 @@ def test_a_switch_is_a_delay_for_new_clients(rig):
 
     rig.listeners.pop(("s1", 5432)).close()
     rig.connect().sendall(b"before the verdict")
-    wait_for_queue(1)
+    rig.wait_for_queue(1)
     rig.health["s1"].close()
     wait_for(lambda: rig.server(S1)["state"] == "down", PATIENCE, "s1 is down")
     rig.connect().sendall(b"after the verdict")
-    wait_for_queue(2)
+    rig.wait_for_queue(2)
 
     rig.health["s2"] = rig.bound("s2", 9)
     assert {rig.accept()[1].recv(100) for _ in range(2)} == {b"before the verdict", b"after the verdict"}
@@ -285,9 +285,39 @@ def test_a_switch_is_a_delay_for_new_clients(rig):
     rig.health["s2"].close()
     wait_for(lambda: rig.server(S2)["state"] == "down", PATIENCE, "s2 is down again")
     waiting = rig.connect()
-    wait_for_queue(1)
+    rig.wait_for_queue(1)
     director.accept(config.replace('"10m"', '"1s"'))
     assert_reset(waiting)
+
+
+@pytest.mark.parametrize("outage", ["refuses", "is_down"])
+def test_a_reset_ends_the_wait_and_a_half_close_does_not(rig, outage):
+    rig.start(service('queue_timeout = "10m"', (S1,)))
+    if outage == "refuses":
+        rig.listeners.pop(("s1", 5432)).close()
+    else:
+        rig.health["s1"].close()
+        wait_for(lambda: rig.server(S1)["state"] == "down", PATIENCE, "s1 is down")
+
+    aborted, aborted_later, patient = rig.connect(), rig.connect(), rig.connect()
+    for client in (aborted, aborted_later):
+        client.sendall(b"given up")
+    patient.sendall(b"question")
+    for client in (aborted_later, patient):
+        client.shutdown(socket.SHUT_WR)
+    rig.wait_for_queue(3)
+    abort(aborted)
+    abort(aborted_later)
+    rig.wait_for_queue(1)
+
+    if outage == "refuses":
+        rig.listen("s1", 5432)
+    else:
+        rig.health["s1"] = rig.bound("s1", 9)
+    _, server = rig.accept()
+    assert read_all(server) == b"question"
+    server.sendall(b"answer")
+    assert patient.recv(10) == b"answer"
 
 
 def test_sessions_end_when_their_server_is_taken_out(rig):
