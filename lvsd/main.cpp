@@ -170,6 +170,7 @@ boost::json::array as_json(const std::vector<lvs::config::Diagnostic>& list) {
                                 {"message", to_utf8(each.message)}};
         if (!each.command.empty()) one["command"] = to_utf8(each.command);
         if (each.host_fault != lvs::model::HostFault::none) one["host_fault"] = to_string(each.host_fault);
+        if (!each.blocked_service.empty()) one["blocked_service"] = each.blocked_service;
         out.push_back(std::move(one));
     }
     return out;

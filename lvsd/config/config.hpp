@@ -39,6 +39,7 @@ struct Diagnostic {
     std::string command{};                 // a shell command that fixes the error; may be empty
     Audience audience = Audience::admins;  // `message` may quote any part of the file
     model::HostFault host_fault = model::HostFault::none;
+    std::string blocked_service{};  // this machine may stop its clients; empty: the error is of another kind
     friend auto operator<=>(const Diagnostic&, const Diagnostic&) = default;
 };
 

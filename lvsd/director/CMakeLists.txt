@@ -5,7 +5,8 @@ set(parts
     balancing/clients/block_commands.cpp balancing/clients/blocks.cpp balancing/clients/client_counter.cpp
     balancing/clients/client_lists.cpp balancing/flows/flow_monitor.cpp
     balancing/health/check_command.cpp balancing/health/health_monitor.cpp
-    balancing/health/named_checks.cpp balancing/health/poller.cpp balancing/health/side_checks.cpp
+    balancing/health/named_checks.cpp balancing/health/path_checks.cpp balancing/health/poller.cpp
+    balancing/health/side_checks.cpp
     balancing/servers/check_waits.cpp balancing/servers/choices.cpp balancing/servers/former_addresses.cpp
     balancing/servers/primaries.cpp balancing/servers/server_commands.cpp balancing/servers/server_guard.cpp
     balancing/servers/server_orders.cpp balancing/table/closing.cpp balancing/table/failed_clients.cpp
@@ -46,7 +47,7 @@ set(drivers
     failover/routers/io/neighbor_prober.cpp failover/routers/io/router_driver.cpp
     failover/routers/io/stale_neighbors.cpp failover/warden/io/warden_client.cpp
     failover/witness/io/witness_driver.cpp
-    host/io/capabilities.cpp host/io/host.cpp host/io/obstacle_watch.cpp
+    host/io/capabilities.cpp host/io/host.cpp
     proxy/services/io/proxy_driver.cpp proxy/services/io/proxy_processes.cpp)
 list(TRANSFORM parts PREPEND ../)
 list(TRANSFORM drivers PREPEND ../)

@@ -174,6 +174,7 @@ void Director::update(Time now, const Observed& observed) {
     config_.begin_lookups(now);
     poller_.update(now, observed);
     flows_.update(now);
+    paths_.update(now);
     config_.update_choices(now, observed);
     tls_.update(now, observed, reloader_.has_rollout());
 

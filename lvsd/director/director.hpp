@@ -76,12 +76,13 @@ private:
     RunningConfig config_;
     Lifecycle lifecycle_{start_, config_, host_, handoff_, out_, desired_};
     TlsAgent tls_{std::exchange(start_.tls_seed, {}), files_.certificates, engine_, cluster_, out_, desired_};
-    HealthMonitor health_{config_, host_, tls_.state(), out_, desired_};
+    PathChecks paths_{config_, handoff_, start_.addresses, out_};
+    HealthMonitor health_{config_, host_, tls_.state(), paths_, out_, desired_};
     Poller poller_{config_, host_, *handoff_, out_};
     TableWriter table_{config_, host_, lifecycle_, handoff_, out_, desired_};
     ProxyWriter proxy_{config_, tls_.state(), poller_.outliers(), out_, desired_};
     Blocks blocks_{config_, cluster_.replica(), out_, desired_};
-    FlowMonitor flows_{config_, out_};
+    FlowMonitor flows_{config_, paths_, out_};
     Claims claims_{config_, out_, desired_};
     WitnessAgent witness_{config_, cluster_.replica(), handoff_, out_, desired_};
     Mastership mastership_{config_, cluster_, witness_, claims_, handoff_, out_, desired_};
@@ -92,7 +93,7 @@ private:
     // In the order of their problems in the status.
     const std::vector<Part*> parts_{&tls_,      &lifecycle_,  &handoff_, &health_, &config_, &routers_, &cluster_,
                                     &host_,     &poller_,     &table_,   &proxy_,  &routes_, &witness_, &reloader_,
-                                    &commands_, &mastership_, &claims_,  &blocks_, &flows_};
+                                    &commands_, &mastership_, &claims_,  &blocks_, &flows_,  &paths_};
 
     std::uint64_t visible_inputs_ = 0, internal_inputs_ = 0;  // how many have come
     LastSeen stepped_;  // as the last step began, so a step that changes the status is followed by another one

@@ -28,7 +28,6 @@
 #include "lvsd/failover/witness/witness.hpp"
 #include "lvsd/host/preflight/configured_paths.hpp"
 #include "lvsd/host/preflight/ipsec_drops.hpp"
-#include "lvsd/host/preflight/obstacles.hpp"
 #include "lvsd/proxy/move.hpp"
 #include "lvsd/proxy/services/proxied_services.hpp"
 #include "vrrp/event.hpp"
@@ -88,7 +87,6 @@ struct HostFacts {  // answers ReadHost
     bool forwards4 = true, forwards6 = true;
     LateBinding late{};
     FullNatFacts full_nat{};
-    preflight::Obstacles obstacles{};  // the total ones; after a reload they may name former services
     friend bool operator==(const HostFacts&, const HostFacts&) = default;
 };
 struct TableFound {  // answers ReadTable; the table is empty if it cannot be read

@@ -6,30 +6,6 @@
 #include <utility>
 
 namespace lvs::director {
-namespace {
-
-// A health check comes from this director, and goes to the server's own address. This one takes the way of the clients.
-void add_checks_via_service(model::Config& config, const std::set<engine::ServerId>& doubted) {
-    if (doubted.empty()) return;
-
-    const model::Check via_service{.kind = "tcp",
-                                   .interval = std::chrono::seconds(1),
-                                   .timeout = std::chrono::seconds(3),
-                                   .start = model::Health::up,
-                                   .via = model::Via::service};
-    for (auto& service : config.services) {
-        const bool has_address = std::holds_alternative<Endpoint>(service.match);
-        if (!has_address || service.protocol != model::Protocol::tcp || !service.runs_on(model::Planes::ipvs)) continue;
-
-        for (auto& server : service.servers) {
-            const bool can_fail =
-                server.require == model::Require::all && server.address.address.family() == service.family;
-            if (can_fail && doubted.contains({service.name, server.address})) server.checks.push_back(via_service);
-        }
-    }
-}
-
-}  // namespace
 
 RunningConfig::RunningConfig(Time now, const Start& start, engine::Engine& engine, Files& files,
                              const HostMonitor& host, ClusterAgent& cluster, HandoffWriter& handoff, Output& out,
@@ -91,8 +67,7 @@ void RunningConfig::commit(Time now, ConfigLoaded& candidate, const LookupAnswer
 // ---- resolution -------------------------------------------------------------------------------------------
 
 bool RunningConfig::needs_resolution(const model::Config& config) const {
-    return !added_.empty() || !doubted_.value.empty() || std::ranges::any_of(config.services, depends_on_module) ||
-           !host_names_in(config).empty();
+    return !added_.empty() || std::ranges::any_of(config.services, depends_on_module) || !host_names_in(config).empty();
 }
 
 bool RunningConfig::would_use_ipvs(const model::Config& config) const {
@@ -107,8 +82,7 @@ const std::set<Endpoint>& RunningConfig::proxied() const {
 }
 
 std::uint64_t RunningConfig::sources() const {
-    return names_.generation() + added_values_.generation + doubted_.generation +
-           (written_ ? host_.network_generation() : 0);
+    return names_.generation() + added_values_.generation + (written_ ? host_.network_generation() : 0);
 }
 
 std::optional<model::Config> RunningConfig::preview(Time now, const model::Config& config,
@@ -119,7 +93,6 @@ std::optional<model::Config> RunningConfig::preview(Time now, const model::Confi
     auto former = former_addresses_;
     former.add_to(out, addresses, now, engine_, true);
     out = with_addresses(std::move(out), addresses);
-    add_checks_via_service(out, doubted_.value);
     (void)resolve_full_nat(out, host_.facts().full_nat, proxied());
     return out;
 }
@@ -129,7 +102,6 @@ void RunningConfig::resolve(Time now, model::Config config, bool is_reload) {
     next.additions = add_servers(config, added_);
     former_addresses_.add_to(config, names_.known(), now, engine_, is_reload);
     config = with_addresses(std::move(config), names_.known(), &next.name_conflicts);
-    add_checks_via_service(config, doubted_.value);
     next.full_nat = resolve_full_nat(config, host_.facts().full_nat, proxied());
     cluster_.set_shares_ports(std::ranges::any_of(config.services, &model::VirtualService::shares_sources));
 
@@ -148,11 +120,6 @@ void RunningConfig::resolve(Time now, model::Config config, bool is_reload) {
     next.needs_proxy = engine_.config().uses(model::Planes::proxy);
     resolution_.replace(std::move(next));
     resolved_.catch_up(sources());
-}
-
-void RunningConfig::set_doubted(std::set<engine::ServerId> servers) {
-    doubted_.set(std::move(servers));
-    if (!doubted_.value.empty() && !written_) written_ = engine_.config();
 }
 
 void RunningConfig::resolve_if_outdated(Time now) {

@@ -2,7 +2,7 @@
 //
 // The configuration in force. Only this part configures the engine. Pure. Owner: the director.
 //
-//   written ─► added servers ─► former addresses ─► host names ─► doubted servers ─► full NAT ─► the engine's copy
+//   written ─► added servers ─► former addresses ─► host names ─► full NAT ─► the engine's copy
 //
 // It resolves the written configuration again whenever one of these sources has changed.
 #pragma once
@@ -54,10 +54,6 @@ public:
 
     // Reads added() from the replicated set, if that has changed. The engine gets them with the next update().
     void read_added_servers();
-
-    // Gives these servers a further check, which goes through their service, from the next update() on. It ignores a
-    // server that cannot have one.
-    void set_doubted(std::set<engine::ServerId> servers);
 
     // Gives the engine a new copy if one of its sources has changed.
     void resolve_if_outdated(Time now);
@@ -135,7 +131,6 @@ private:
     FormerAddresses former_addresses_{handoff_->former_addresses, handoff_->hosts};
     std::vector<cluster::Item<AddedServer>> added_;
     Versioned<std::vector<AddedServer>> added_values_;  // an item can be written again with the same value
-    Versioned<std::set<engine::ServerId>> doubted_;
     ServerOrders orders_{cluster_.replica(), engine_, out_.changes()};
     Choices choices_;
     Primaries primaries_{cluster_.replica(), engine_, out_.changes()};

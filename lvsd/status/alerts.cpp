@@ -530,11 +530,13 @@ private:
         failures.emplace(service.name, "clients get no response");
         if (!count(AlertKind::no_answers)) return;
 
-        const auto& server = service.stall->server;
+        const bool blames_all = service.stall->is_service_wide && service.servers_total > 1;
+        const auto server = blames_all ? std::nullopt : service.stall->server;
         const auto mistake = likely_mistake(service);
         add(AlertKind::no_answers, {},
             fmt::format("clients get no response from {}{}", server ? to_string(*server) + " of " : "", service.name),
             fmt::format("{}; {}", symptom_of(*service.stall), mistake.cause), mistake.command, mistake.host_fault);
+        out_.back().service = service.name;
     }
 
     const Snapshot& snapshot_;

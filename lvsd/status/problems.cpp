@@ -20,8 +20,9 @@ constexpr std::string_view kNotReplicated = "overrides, configurations and certi
 constexpr std::array kCauses{
     CauseRow{Cause::listen, AlertKind::listen, "lvsd cannot listen for the clients of a service", "{0}",
              "ss -ltnp  # stop the program that has the port"},
-    CauseRow{Cause::obstacle, AlertKind::no_answers, "this director keeps the clients of {1} from its servers", "{0}",
-             "lvsd --check"},
+    CauseRow{Cause::path_checks, AlertKind::no_answers, "no server of {1} passes a check through the service", "{0}",
+             "ip address; ss -ltun  # on that server: it must listen on the virtual address. If a firewall stops only "
+             "this check, write check_paths = false"},
     CauseRow{Cause::max_connections, AlertKind::no_answers,
              "service {1} is at `max_connections`, so new clients get no response",
              "in the last minute no place became free within `queue_timeout`",
@@ -201,7 +202,7 @@ Alert alert_of(const Problem& problem, const Cluster& cluster, const HostCommand
                            fmt::arg("restart", host.restart));
     };
 
-    const bool is_about_service = problem.cause == Cause::obstacle || problem.cause == Cause::overloaded ||
+    const bool is_about_service = problem.cause == Cause::path_checks || problem.cause == Cause::overloaded ||
                                   problem.cause == Cause::no_certificate || problem.cause == Cause::max_connections ||
                                   problem.cause == Cause::ipsec;
     return {.summary = filled(row.summary),

@@ -12,7 +12,7 @@ namespace lvs::status {
 // Alerts of the same severity have this order.
 enum class Cause : std::uint8_t {
     listen,
-    obstacle,         // subject: the service
+    path_checks,      // subject: the service; detail: a server, and why it has failed
     max_connections,  // subject: the service
     ipsec,            // subject: the service; detail: a server
     starting,

@@ -10,8 +10,9 @@ namespace {
 
 constexpr std::string_view kListFilters = "nft list ruleset; iptables-legacy-save; tc -s qdisc";
 
-Mistake of_large_segments(const std::string& server, std::string_view forward) {
-    if (forward == "tun")
+// Responses do not pass the tunnel.
+Mistake of_large_segments(const std::string& server, bool passes_tunnel) {
+    if (passes_tunnel)
         return {"the tunnel takes smaller packets, and the clients get no ICMP that says so",
                 fmt::format("ip route change $(ip route show default) advmss 1400  # on {}", server)};
     return {"a link on the way has a smaller MTU, and no ICMP says so",
@@ -41,6 +42,11 @@ Mistake of_first_packets(const Service& service, const std::string& server, std:
 std::string symptom_of(const Stall& stall) {
     if (stall.packet == Stall::Packet::datagram)
         return fmt::format("at least {} clients have sent a datagram, and none has got an answer", stall.clients);
+    if (stall.packet == Stall::Packet::response)
+        return fmt::format("at least {} clients have sent a request, and none has got a byte in return", stall.clients);
+    if (stall.packet == Stall::Packet::part_of_response)
+        return fmt::format("at least {} clients wait for a lost part of their response, and none gets such a part",
+                           stall.clients);
 
     std::string_view packet = "their SYN";
     if (stall.packet == Stall::Packet::segment) packet = "their data";
@@ -54,7 +60,11 @@ Mistake likely_mistake(const Service& service) {
     const auto& forward = named != service.servers.end() ? named->forward : service.forward;
     const auto server = stall.server ? to_string(stall.server->address) : "SERVER";
 
-    if (stall.packet == Stall::Packet::large_segment) return of_large_segments(server, forward);
+    if (stall.packet == Stall::Packet::large_segment) return of_large_segments(server, forward == "tun");
+    if (stall.packet == Stall::Packet::part_of_response) return of_large_segments(server, false);
+    if (stall.packet == Stall::Packet::response)
+        return {"the server may hang, or a link on the way back may have a smaller MTU",
+                fmt::format("ss -tni  # on {}: unread requests show a hang, and retransmissions a loss", server)};
     if (stall.packet == Stall::Packet::segment)
         return {"a filter on the way passes only the handshake",
                 fmt::format("{}  # here, and on the servers", kListFilters)};

@@ -28,6 +28,7 @@
 #include "lvsd/base/histogram.hpp"
 #include "lvsd/config/model/proxy.hpp"
 #include "lvsd/config/model/route_match.hpp"
+#include "lvsd/config/model/stall.hpp"
 #include "lvsd/config/model/states.hpp"
 #include "lvsd/status/alert_kinds.hpp"
 
@@ -35,6 +36,7 @@ namespace lvs::status {
 
 using model::from_word;
 using model::HostFault;
+using model::Stall;
 using model::to_string;
 using model::Word;
 
@@ -630,17 +632,6 @@ struct FullNatStatus {
     bool survives_failover = true;  // its connections do
     std::string summary{};          // "from 10.0.0.1", and the limits
     friend bool operator==(const FullNatStatus&, const FullNatStatus&) = default;
-};
-
-// Samples show that clients repeat a packet in vain, and that no such packet gets through.
-struct Stall {
-    enum class Packet : std::uint8_t { syn, segment, large_segment, datagram };
-    Endpoint address{};  // the service's
-    Packet packet = Packet::syn;
-    std::uint64_t clients = 0;         // at least so many
-    std::optional<Endpoint> server{};  // one that has got such clients; absent: IPVS does not know them
-    bool is_certain = true;            // false: it may be one bad client, but the service has served nobody yet
-    friend bool operator==(const Stall&, const Stall&) = default;
 };
 
 struct Service {

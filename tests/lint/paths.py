@@ -36,7 +36,7 @@ TRUSTED = {
         "lvsd/base/io/route.cpp",
         "lvsd/base/io/sandbox.cpp",
         "lvsd/host/preflight/io/ports.cpp",
-        "lvsd/balancing/table/io/sessions.cpp",
+        "lvsd/base/io/lines.hpp",
     ],
     "the programs of lvsd": [
         "lvsd/main.cpp",

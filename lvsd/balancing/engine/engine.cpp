@@ -209,6 +209,10 @@ std::size_t Engine::vias() const {
     return impl_->vias.size();
 }
 
+std::uint64_t Engine::via_generation() const {
+    return impl_->vias.generation();
+}
+
 bool Engine::is_waiting_for_verdicts() const {
     return impl_->unknown_checks != 0;
 }

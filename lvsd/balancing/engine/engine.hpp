@@ -89,7 +89,8 @@
 // entries), server_selector.cpp (chooses the servers of one service), drain_and_slow_start.cpp (drains, slow start,
 // timers), overrides.cpp and override_plan.cpp (overrides), ejection.cpp (failed connections), convert.cpp (IPVS keys
 // and settings), choice.cpp (`select = "one"`), pools.cpp (quorum and tiers of pools), findings.cpp (roles, sessions),
-// fitness.cpp (stopgaps), positions.cpp (histories and lag of databases), returns.cpp (servers that return).
+// fitness.cpp (stopgaps), positions.cpp (histories and lag of databases), returns.cpp (servers that return),
+// path_checks.cpp.
 //
 // Owner: the director.
 #pragma once
@@ -133,6 +134,14 @@ struct CheckWanted {
     model::Check check;  // address and port are already in `target`
     Endpoint target;
     std::optional<ViaMark> via_mark = std::nullopt;
+};
+
+// A check through the service that lvsd adds by itself (lvsd/balancing/health/path_checks.hpp).
+struct PathCheck {
+    CheckId id{};
+    model::Check check{};   // with `via = "service"`
+    std::string failure{};  // not empty: the server is down for this reason
+    friend bool operator==(const PathCheck&, const PathCheck&) = default;
 };
 
 using model::ServerState;
@@ -327,6 +336,9 @@ struct ServerStatus {
     bool has_sessions = false;  // it drains, and still gets the requests that have its sticky cookie
     std::optional<DrainStatus> drain;
     Overrides overrides;
+
+    // Returns whether it must not serve, although it may say that it is the primary.
+    [[nodiscard]] bool is_fenced() const { return deposed_by || is_wrong(lineage); }
 
     // Returns the tier that the server has in this pool of its service.
     [[nodiscard]] std::uint8_t tier_in(std::size_t pool) const {
@@ -542,6 +554,11 @@ public:
     // server. A deposed server that set_deposed() no longer lists needs no such call.
     void reinstate(Time now, const ServerId& server, Changes& out);
 
+    // Replaces all path checks. Each gets a via entry in desired(), and a server with a failure is doubtful. Returns the
+    // checks to run, without those of unknown servers. The caller judges their results. Call it again after configure().
+    [[nodiscard]] std::vector<CheckWanted> set_path_checks(Time now, const std::map<ServerId, PathCheck>& checks,
+                                                           Changes& out);
+
     // Returns the checks that should run at once, because of the verdicts and returns since the last call.
     [[nodiscard]] std::vector<CheckId> take_urgent_checks();
 
@@ -620,6 +637,9 @@ public:
 
     // Returns the number of via entries.
     [[nodiscard]] std::size_t vias() const;
+
+    // Returns a number that rises when a via entry comes or goes.
+    [[nodiscard]] std::uint64_t via_generation() const;
 
     // Returns whether a check still lacks its first verdict.
     [[nodiscard]] bool is_waiting_for_verdicts() const;

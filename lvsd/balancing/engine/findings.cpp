@@ -76,6 +76,21 @@ bool is_refuge(const Slots& slots, const Service& service, std::size_t other, Ti
            (server.needs_any && std::ranges::any_of(status.checks, has_passed));
 }
 
+struct Fault {
+    Fitness fitness;
+    std::string reason;
+};
+
+// Returns the fault that none of the server's own checks can see, unless they have found a worse one.
+std::optional<Fault> fault_beside_checks(const Server& server, Fitness by_checks) {
+    const bool is_up = server.health == Health::up;
+    if (server.is_late && (is_up || by_checks == Fitness::impaired))
+        return Fault{Fitness::unfit, "is over " + in_words(server.lag->max_lag()) + " behind the primary"};
+
+    if (is_up && !server.path_failure.empty()) return Fault{Fitness::silent, server.path_failure};
+    return std::nullopt;
+}
+
 bool has_just_failed(const CheckSlot& slot) {
     return slot.last_run && !slot.last_run->passed && !slot.is_ahead && !slot.is_donor &&
            !is_obstacle(slot.finding.condition);
@@ -171,10 +186,10 @@ void apply_findings(const Slots& slots, Service& service, std::size_t index) {
         fitness = Fitness::wrong;
     }
 
-    if (server.is_late && (server.health == Health::up || fitness == Fitness::impaired)) {
+    if (const auto fault = fault_beside_checks(server, fitness)) {
         server.health = Health::down;
-        server.reason = "is over " + in_words(server.lag->max_lag()) + " behind the primary";
-        fitness = Fitness::unfit;
+        server.reason = fault->reason;
+        fitness = fault->fitness;
     }
 
     // A server can also be down by the key `start`, before any of its checks has run.
@@ -229,7 +244,8 @@ void Engine::Impl::close_spared(Time now, Service& service, std::size_t refuge, 
     const auto spared = service.spared;
     for (const auto index : spared) {
         auto& server = service.servers[index];
-        const bool recovers = !server.is_late && std::ranges::all_of(service.status.servers[index].checks, is_passing);
+        const bool has_other_fault = server.is_late || !server.path_failure.empty();
+        const bool recovers = !has_other_fault && std::ranges::all_of(service.status.servers[index].checks, is_passing);
         if (!server.spared_since || recovers) continue;
         if (!is_refuge(slots, service, refuge, *server.spared_since)) continue;
 

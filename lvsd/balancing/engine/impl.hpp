@@ -105,6 +105,7 @@ struct Server {
     std::optional<std::uint64_t> foreign_process;  // this process of it has had other data than the holder
     std::optional<model::LagMeter> lag;
     bool is_late = false;      // by `lag`
+    std::string path_failure;  // PathCheck::failure
     bool was_healthy = false;  // the stored choice, or a named primary, until all its checks have got an answer
     bool may_have_sessions = false;
     std::optional<Time> spared_since;
@@ -206,6 +207,11 @@ struct CheckSlot {
 };
 
 using Slots = std::map<CheckId, CheckSlot>;
+
+struct PathEntry {  // the via entry of a path check
+    ViaKey key;
+    ipvs::FwmarkKey mark;
+};
 
 // Orders slots by what their checks do: slots of the same check are equal.
 struct ByCheck {
@@ -426,6 +432,7 @@ struct EngineState {
     Slots slots;
     std::set<const CheckSlot*, ByCheck> by_check;  // points into `slots`
     ViaEntries vias;
+    std::map<ServerId, PathEntry> path_entries;
     std::uint32_t next_id = 1;
     std::uint64_t next_serial = 1;
     std::size_t unknown_checks = 0;
@@ -574,6 +581,16 @@ struct Engine::Impl : EngineState {
     // Returns whether the server has a weight above 0 under a key of the service. In the first configure() it reads the
     // table of kernel_seen(), and later `desired`.
     [[nodiscard]] bool was_in_use(const ServiceStatus& service, const ServerStatus& server) const;
+
+    // Returns a slot without an id for the check as it must run. It also adds the via entry that the check needs.
+    [[nodiscard]] CheckSlot prepare(const model::VirtualService& service, const model::RealServer& server,
+                                    const model::Check& check);
+
+    // Sets or clears Server::path_failure, and updates the service. It ignores an unknown server.
+    void set_path_failure(Time now, const ServerId& id, const std::string& failure, Changes& out);
+
+    // Ends the path checks whose firewall mark is in `live`, because a service of the new configuration needs it.
+    void yield_path_marks(Time now, const Keys& live, Changes& out);
 
     // Returns the id of the slot that has an equal check of the same target, and adds the slot if there is none. It
     // also adds the via entry that the check needs. It does not register the server as a user.

@@ -18,8 +18,7 @@ enum class Supply : std::uint8_t { none, sorry_server, doubtful_server, healthy_
 // A standby counts, because it takes over. So a backup, which follows the master's choice, judges as the master does.
 Supply supply_of(const ServiceStatus& service, const ServerStatus& server) {
     const bool awaits_checks = server.overrides.returned && server.effective_weight == 0;
-    const bool is_out =
-        server.is_leaving || server.overrides.admin || awaits_checks || server.deposed_by || is_wrong(server.lineage);
+    const bool is_out = server.is_leaving || server.overrides.admin || awaits_checks || server.is_fenced();
     if (is_out || wanted_weight(server) == 0 || server.asked_percent == 0) return Supply::none;
     if (server.is_sorry) return server.state == ServerState::down ? Supply::none : Supply::sorry_server;
     if (server.is_healthy || server.is_last_resort) return Supply::healthy_server;

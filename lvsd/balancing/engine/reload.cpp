@@ -183,6 +183,7 @@ void Engine::Impl::take_over(Time now, Service& service, const Service& before) 
         auto& server = service.servers[found->second];
         auto fresh = std::exchange(server, before.servers[i]);
         if (server.needs_any != fresh.needs_any) server.failures.ejection.reset();
+        if (before.status.config->name != service.status.config->name) server.path_failure.clear();
         server.dest = fresh.dest;
         server.needs_any = fresh.needs_any;
         if (server.health == Health::unknown) {  // it may have connections under an address that the service gains
@@ -216,16 +217,23 @@ CheckSlot Engine::Impl::slot_for(const model::RealServer& server, const model::C
     return out;
 }
 
-CheckId Engine::Impl::intern(const model::VirtualService& of, const model::RealServer& server,
-                             const model::Check& check) {
+CheckSlot Engine::Impl::prepare(const model::VirtualService& of, const model::RealServer& server,
+                                const model::Check& check) {
     const auto via = via_of(config.global.check_mark, of, server, check);
-    const auto via_mark = via ? std::optional(enter(*via)) : std::nullopt;
     auto slot = slot_for(server, check, via);
     slot.wanted.check.proxy_protocol = header_of(of, check);
+    if (via) slot.wanted.via_mark = enter(*via);
 
     // A connection with a PROXY header ends in order. The checker cannot know of a header that the service adds.
     if (via && check.kind == "tcp" && of.proxy.proxy_protocol != model::ProxyProtocol::off)
         slot.wanted.check.params.emplace("close", std::string("fin"));
+    return slot;
+}
+
+CheckId Engine::Impl::intern(const model::VirtualService& of, const model::RealServer& server,
+                             const model::Check& check) {
+    auto slot = prepare(of, server, check);
+    const auto via_mark = slot.wanted.via_mark;
 
     const auto known = by_check.find(&slot);
     const auto id = known != by_check.end() ? (*known)->wanted.id : CheckId{next_id};
@@ -233,7 +241,7 @@ CheckId Engine::Impl::intern(const model::VirtualService& of, const model::RealS
         ++next_id;
         slot.wanted.id = id;
         ++unknown_checks;
-        if (via) vias.use(via->key);
+        if (slot.via) vias.use(*slot.via);
         by_check.insert(&slots.emplace(id, std::move(slot)).first->second);
     }
     slots.at(id).wanted.via_mark = via_mark;
@@ -347,6 +355,7 @@ void Engine::Impl::configure(Time now, model::Config next, Changes& out) {
     for (const auto& service : present)
         live.insert(service.keys.begin(), service.keys.end());
 
+    yield_path_marks(now, live, out);
     move_overrides(former, predecessors, out);
     move_roles(before.routers);
     shrink_leaving(live);

@@ -290,7 +290,7 @@ std::uint8_t last_tier_of(const model::VirtualService& config, const std::array<
 
 Eligibility eligibility_of(const ServerStatus& status, const Server& server) {
     if (status.is_leaving || status.overrides.admin) return Eligibility::out;
-    if (status.deposed_by || is_wrong(status.lineage)) return Eligibility::down;
+    if (status.is_fenced()) return Eligibility::down;
     if (server.unconfirmed)
         return server.unconfirmed->has_failed || server.health == Health::down ? Eligibility::down : Eligibility::out;
     if (server.health == Health::down) return status.is_last_resort ? Eligibility::ready : Eligibility::down;
@@ -592,9 +592,7 @@ void ServerSelector::show_service(Time now, Service& service, Changes& out) {
     if (const auto pools = service.pools.without_quorum; service.mode.quorum && pools != 0)
         status.reason += fmt::format(", no quorum in {} of {} pools", pools, status.pools.size());
 
-    const auto is_refused = [](const ServerStatus& each) {
-        return (each.deposed_by || is_wrong(each.lineage)) && each.is_healthy;
-    };
+    const auto is_refused = [](const ServerStatus& each) { return each.is_fenced() && each.is_healthy; };
     if (sums.ready == 0 && selects_one(service) && std::ranges::any_of(status.servers, is_refused))
         status.reason += ", and the only primary is deposed";
     else if (sums.other_role != 0 && sums.ready == 0)

@@ -75,6 +75,7 @@ const ViaEntries::Known& ViaEntries::find_or_add(const ViaEntry& via, const ipvs
     known.label = via.label;
     if (!is_new) return known;
 
+    ++generation_;
     if (base_ != via.key.base) {
         base_ = via.key.base;
         lowest_ = base_;
@@ -101,6 +102,7 @@ std::optional<ipvs::FwmarkKey> ViaEntries::leave(const ViaKey& key) {
     by_mark_.erase(mark.mark);
     if (mark.mark >= base_) lowest_ = std::min(lowest_, mark.mark);
     known_.erase(found);
+    ++generation_;
     return mark;
 }
 

@@ -69,11 +69,15 @@ public:
 
     [[nodiscard]] std::size_t size() const { return known_.size(); }
 
+    // Rises when an entry comes or goes.
+    [[nodiscard]] std::uint64_t generation() const { return generation_; }
+
 private:
     std::map<ViaKey, Known> known_;
     std::map<std::uint32_t, ViaKey> by_mark_;
     std::uint32_t lowest_ = 0;  // no mark from base_ up to this one is free
     std::uint32_t base_ = 0;
+    std::uint64_t generation_ = 0;
 };
 
 }  // namespace lvs::engine

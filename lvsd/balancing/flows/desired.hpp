@@ -19,8 +19,15 @@ struct SampleFlows {
 
 using FlowEffect = std::variant<SampleFlows>;
 
-// The server of each flow that IPVS knows, by target and client.
+// The server of each flow that IPVS knows, by key_of().
 using FlowServers = std::map<std::pair<flows::Target, Endpoint>, Endpoint>;
+
+// Returns the service's end of a flow, with its real port, and the client's end.
+[[nodiscard]] inline FlowServers::key_type key_of(const flows::Request& request, const flows::Flow& flow) {
+    auto target = request.targets.at(flow.target).target;
+    target.address.port = flow.port;
+    return {target, flow.client};
+}
 
 struct FlowsSampled {
     flows::Request request{};  // with the targets that were sampled

@@ -2,11 +2,8 @@
 //
 // Finds out from samples of real flows whether the clients of a service are served. Pure. Owner: the director.
 //
-// A service or a server *stalls* if three clients repeat a packet in vain for eight seconds, and no client gets such a
-// packet through. Anybody can forge that, so it only raises an alert.
-//
-// A server is *doubted* if three of its clients complete no handshake, while those of another server do. It then gets a
-// check through the service, and only that can take it out.
+// Anybody can forge the packets in a sample. So a stall only raises an alert, and a server whose clients open no
+// connections only gets a path check.
 //
 // The budget is fixed. One sample runs at a time, and has a bounded number of packets. But while it runs, every packet of
 // the host passes its filter. So a busy director pauses between samples, unless clients are failing.
@@ -17,15 +14,16 @@
 #include <string>
 
 #include "lvsd/balancing/flows/evidence.hpp"
-#include "lvsd/director/running_config.hpp"
+#include "lvsd/balancing/health/path_checks.hpp"
 
 namespace lvs::director {
 
 class FlowMonitor final : public Part {
 public:
-    FlowMonitor(RunningConfig& config, Output& out) : config_(config), out_(out) {}
+    FlowMonitor(const RunningConfig& config, PathChecks& paths, Output& out)
+        : config_(config), paths_(paths), out_(out) {}
 
-    // Adds a sample to the evidence, and derives the stalls and the doubted servers.
+    // Adds a sample to the evidence, derives the stalls, and asks for path checks.
     void on_sampled(Time now, const FlowsSampled& sampled);
 
     // Follows the configuration, and begins a sample if one is due.
@@ -36,36 +34,32 @@ public:
     [[nodiscard]] std::uint64_t generation() const override { return stalls_.generation; }
 
 private:
-    struct ServerEvidence {
-        flows::Failures stalled;
-        flows::Failures unopened;  // also the lone SYNs
-    };
     struct Watched {  // one target
-        std::string service;
         std::uint8_t sparsity = 0;
         Time last_requested{};
-        flows::Audience audience{};
-        flows::AnswerRecord answers{};
-        Time last_passed = Time::min();
-        flows::Failures stalled{};
-        std::optional<Endpoint> last_server{};  // the latest stalled flow went there
-        std::map<Endpoint, ServerEvidence> servers{};
+        std::map<std::string, flows::Evidence> services{};  // services with a firewall mark can share a target
 
-        [[nodiscard]] bool has_failing_clients() const;
+        [[nodiscard]] bool may_stall() const;
+    };
+
+    struct ServiceFlow {  // a sampled flow, and whose it is
+        const flows::Flow& flow;
+        const model::VirtualService& service;
+        std::optional<Endpoint> server;
+        flows::Evidence& evidence;
     };
 
     void follow_config();
+    [[nodiscard]] bool has_stalled_clients() const;
     [[nodiscard]] SampleFlows next_sample(Time now);
     void fit_to_budget(const flows::Request& request, const flows::Sample& sample);
-    void add_failure(Time now, const flows::Target& target, const flows::Flow& flow, std::optional<Endpoint> server);
-    void add_success(Time now, const flows::Target& target, const flows::Flow& flow, std::optional<Endpoint> server);
-    void forget_outdated(Time now, Watched& watched) const;
-    [[nodiscard]] static std::optional<status::Stall> stall_of(const flows::Target& target, const Watched& watched);
-    [[nodiscard]] bool has_undoubted_sibling(const engine::ServerId& id) const;
-    [[nodiscard]] bool is_doubt_over(Time now, const engine::ServerId& id) const;
-    void update_doubts(Time now);
+    void forget_foreign_targets(const flows::Request& requested, const flows::Request& sampled);
+    [[nodiscard]] std::vector<ServiceFlow> attribute(const FlowsSampled& sampled);
+    void add_evidence(Time now, const std::vector<ServiceFlow>& flows);
+    void judge(Time now);
 
-    RunningConfig& config_;
+    const RunningConfig& config_;
+    PathChecks& paths_;
     Output& out_;
     const engine::Engine& engine_ = config_.engine();
 
@@ -74,8 +68,7 @@ private:
     Time next_sample_{};
     std::uint16_t samples_ = 0;
     Versioned<std::map<std::string, status::Stall>> stalls_;  // by service
-    std::map<engine::ServerId, Time> doubted_since_;
-    Time next_doubt_{};
+    Time next_suspicion_{};
     LastSeen resolution_;
 };
 

@@ -15,6 +15,7 @@ constexpr Duration kSoonestSyn = 500ms, kSoonestSegment = 90ms;
 // After this time a client has repeated a lost segment, and a query has got its answer.
 constexpr Duration kPatience = 1500ms;
 constexpr Duration kLongestHandshake = 500ms;
+constexpr Duration kSlowestResponse = 6s;
 
 // One repetition of a segment is usual: it probes for a loss at the tail (RFC 8985).
 constexpr int kStallingRepeats = 2;
@@ -23,10 +24,6 @@ Size size_of(std::uint32_t length, std::uint16_t mss) {
     constexpr std::uint32_t kStep = 32;  // so that TCP options make no difference
     const auto bytes = std::min<std::uint32_t>(length, mss);
     return bytes < kLarge ? kSmall : static_cast<Size>(bytes / kStep * kStep);
-}
-
-bool is_before(std::uint32_t sequence, std::uint32_t other) {
-    return static_cast<std::int32_t>(sequence - other) < 0;
 }
 
 }  // namespace
@@ -40,7 +37,8 @@ FlowTable::FlowTable(Time begin, const Request& request)
 // Counts a packet. Returns the position of its target, if it has one.
 std::optional<std::uint16_t> FlowTable::count(const Target& target) {
     ++packets_;
-    const auto found = positions_.find(target);
+    auto found = positions_.find(target);
+    if (found == positions_.end()) found = positions_.find({{target.address.address, 0}, target.is_udp});
     if (found == positions_.end()) return std::nullopt;
 
     ++counts_[found->second];
@@ -51,7 +49,7 @@ void FlowTable::on_received(Time now, const Packet& packet) {
     const auto target = count({packet.destination, packet.is_udp});
     if (!target) return;
 
-    const Key key{*target, packet.source};
+    const Key key{*target, packet.destination.port, packet.source};
     const auto found = flows_.find(key);
     if (found != flows_.end()) {
         if (!packet.is_udp) on_segment(now, packet, found->second);
@@ -65,12 +63,13 @@ void FlowTable::on_received(Time now, const Packet& packet) {
 
 void FlowTable::on_sent(const Packet& packet) {
     const auto target = count({packet.source, packet.is_udp});
-    const auto found = target ? flows_.find({*target, packet.destination}) : flows_.end();
+    const auto found = target ? flows_.find({*target, packet.source.port, packet.destination}) : flows_.end();
     if (found != flows_.end() && packet.is_udp) found->second.is_open = true;
 }
 
 void FlowTable::on_segment(Time now, const Packet& packet, State& state) {
     auto& repeated = state.repeated;
+    if ((packet.is_fin || packet.is_reset) && !state.ended) state.ended = now;
     if (packet.is_reset) {
         state.is_aborted = true;
         return;
@@ -86,11 +85,12 @@ void FlowTable::on_segment(Time now, const Packet& packet, State& state) {
     const bool has_data = packet.length > 1;
     const bool has_new_data = has_data && !is_before(packet.sequence, state.next_sequence);
     if (!state.is_open || has_new_data || packet.acknowledgment != state.acknowledgment) repeated = {};
+    follow_response(now, packet, state);
     state.is_open = true;
-    state.acknowledgment = packet.acknowledgment;
     if (!has_data) return;
 
     const auto size = size_of(packet.length, state.mss);
+    if (!state.requested) state.requested = now;
     if (has_new_data) {
         state.next_sequence = packet.sequence + packet.length;
         repeated = {.sequence = packet.sequence, .size = size, .last = now};
@@ -99,26 +99,60 @@ void FlowTable::on_segment(Time now, const Packet& packet, State& state) {
     } else if (now - repeated.last >= kSoonestSegment) {
         const int times = packet.sequence == repeated.sequence ? repeated.times + 1 : 1;
         repeated = {.sequence = packet.sequence, .size = size, .times = times, .last = now};
+        state.has_repeated = true;
     }
 }
 
-std::optional<Flow> FlowTable::judge(Time now, const Key& key, const State& state) const {
-    Flow flow{.target = key.first, .client = key.second};
-    if (state.repeated.times >= kStallingRepeats) flow.stalled = state.repeated.size;
+// The client acknowledges the response. If it has got a later part of it, a SACK block shows the hole before that part.
+void FlowTable::follow_response(Time now, const Packet& packet, State& state) {
+    if (!state.is_open) state.first_acknowledgment = packet.acknowledgment;
+    if (packet.acknowledgment != state.acknowledgment) state.hole.reset();
+    state.acknowledgment = packet.acknowledgment;
 
+    if (!packet.sacked || !is_before(packet.acknowledgment, *packet.sacked)) return;
+    const auto since = state.hole ? state.hole->since : now;
+    state.hole = {size_of(*packet.sacked - packet.acknowledgment, state.mss), since};
+}
+
+void FlowTable::judge_response(Time now, const State& state, Flow& flow) {
+    if (state.hole) {
+        if (now - state.hole->since >= kPatience) flow.response.stalled = state.hole->size;
+        return;
+    }
+
+    // A single byte may be the server's FIN.
+    const auto bytes = state.acknowledgment - state.first_acknowledgment;
+    if (bytes > 1) flow.response.passed = size_of(bytes, state.mss);
+    if (bytes != 0 || !state.requested || state.has_repeated) return;
+
+    const auto waited = state.ended.value_or(now) - *state.requested;
+    if (waited < kPatience) return;
+    flow.silence = state.ended || waited >= kSlowestResponse ? Silence::unanswered : Silence::late;
+}
+
+std::optional<Flow> FlowTable::judge(Time now, const Key& key, const State& state) const {
+    Flow flow{.target = key.target, .port = key.port, .client = key.client, .age = now - state.begin};
+
+    if (targets_[flow.target].target.is_udp) {
+        if (state.is_open) {
+            flow.request.passed = kOpening;
+            flow.response.passed = kOpening;
+            return flow;
+        }
+        flow.silence = Silence::unanswered;
+        return flow.age >= kPatience ? std::optional(flow) : std::nullopt;
+    }
+
+    if (state.repeated.times >= kStallingRepeats) flow.request.stalled = state.repeated.size;
     if (state.is_open) {
-        const bool has_arrived = state.repeated.times == 0 && now - state.largest_since >= kPatience;
-        flow.passed = has_arrived ? state.largest : kOpening;
+        const bool has_arrived = !state.has_repeated && now - state.largest_since >= kPatience;
+        flow.request.passed = has_arrived ? state.largest : kOpening;
+        judge_response(now, state, flow);
         return flow;
     }
 
-    if (targets_[flow.target].target.is_udp) {
-        flow.stalled = kOpening;
-        return now - state.begin >= kPatience ? std::optional(flow) : std::nullopt;
-    }
-
     // A scanner answers the server's SYN with a reset. So the server has answered, but no client was served.
-    if (state.is_aborted || now - state.begin < kLongestHandshake) return std::nullopt;
+    if (state.is_aborted || flow.age < kLongestHandshake) return std::nullopt;
     return flow;
 }
 
@@ -126,6 +160,8 @@ Sample FlowTable::sample(Time now) const {
     Sample sample{.packets = counts_, .length = now - begin_};
     for (const auto& [key, state] : flows_)
         if (const auto flow = judge(now, key, state)) sample.flows.push_back(*flow);
+
+    std::ranges::sort(sample.flows, {}, &Flow::age);
     return sample;
 }
 

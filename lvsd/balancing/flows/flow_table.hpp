@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // Follows the flows of one sample. With direct routing no response passes the director, so TCP is judged by the client's
-// packets alone: a client repeats what has not arrived. Pure. Only lvsd-sampler links it.
+// packets alone: a client repeats what has not arrived, and reports the holes in a response.
+// Pure. Only lvsd-sampler links it.
 #pragma once
 
 #include <map>
-#include <utility>
 
 #include "lvsd/balancing/flows/flow.hpp"
 #include "lvsd/balancing/flows/packet.hpp"
@@ -38,20 +38,35 @@ private:
         int times = 0;
         Time last{};
     };
+    struct Hole {  // a part of the response that the client lacks
+        Size size = kSmall;
+        Time since{};
+    };
     struct State {
         Time begin{};
-        std::uint32_t next_sequence = 0, acknowledgment = 0;
+        std::uint32_t next_sequence = 0;
+        std::uint32_t first_acknowledgment = 0, acknowledgment = 0;
         std::uint16_t mss = UINT16_MAX;
         bool is_open = false;  // the handshake is complete, or a datagram has got an answer
         bool is_aborted = false;
+        bool has_repeated =
+            false;  // then nothing shows that its data has arrived: the server may answer with a timeout
+        std::optional<Time> requested{}, ended{};  // when the client has sent its first data, and its FIN or reset
         Size largest = kOpening;
         Time largest_since{};
         Repeated repeated{};
+        std::optional<Hole> hole{};
     };
-    using Key = std::pair<std::uint16_t, Endpoint>;  // the target and the client
+    struct Key {  // as in Flow
+        std::uint16_t target = 0, port = 0;
+        Endpoint client{};
+        friend auto operator<=>(const Key&, const Key&) = default;
+    };
 
     [[nodiscard]] std::optional<std::uint16_t> count(const Target& target);
     static void on_segment(Time now, const Packet& packet, State& state);
+    static void follow_response(Time now, const Packet& packet, State& state);
+    static void judge_response(Time now, const State& state, Flow& flow);
     [[nodiscard]] std::optional<Flow> judge(Time now, const Key& key, const State& state) const;
 
     Time begin_;

@@ -51,22 +51,51 @@ std::optional<IpHeader> parse_ip(Bytes bytes) {
                     .payload = u16_at(bytes, 4)};
 }
 
+// `option` has its kind, its length and its value.
+void read_option(Bytes option, Packet& packet) {
+    constexpr std::uint8_t kMss = 2, kSack = 5;
+    constexpr std::size_t kSackBlock = 8;
+
+    if (option[0] == kMss && option.size() == 4) packet.mss = u16_at(option, 2);
+    if (option[0] != kSack) return;
+
+    for (std::size_t at = 2; at + kSackBlock <= option.size(); at += kSackBlock) {
+        const auto begin = u32_at(option, at);
+        if (!packet.sacked || is_before(begin, *packet.sacked)) packet.sacked = begin;
+    }
+}
+
+void read_options(Bytes options, Packet& packet) {
+    constexpr std::uint8_t kEnd = 0, kNoOperation = 1;
+
+    while (options.size() >= 2 && options[0] != kEnd) {
+        if (options[0] == kNoOperation) {
+            options = options.subspan(1);
+            continue;
+        }
+
+        const std::size_t length = options[1];
+        if (length < 2 || length > options.size()) return;
+        read_option(options.first(length), packet);
+        options = options.subspan(length);
+    }
+}
+
 // `tcp` has at least the fixed header.
 void read_tcp(Bytes tcp, std::size_t payload, Packet& packet) {
-    constexpr std::uint8_t kSyn = 0x02, kReset = 0x04, kAck = 0x10;
-    constexpr std::uint16_t kMssOption = 0x0204;  // its kind and length
+    constexpr std::uint8_t kFin = 0x01, kSyn = 0x02, kReset = 0x04, kAck = 0x10;
 
     packet.sequence = u32_at(tcp, 4);
     packet.acknowledgment = u32_at(tcp, 8);
     packet.is_syn = (tcp[13] & kSyn) != 0;
+    packet.is_fin = (tcp[13] & kFin) != 0;
     packet.is_reset = (tcp[13] & kReset) != 0;
     packet.is_ack = (tcp[13] & kAck) != 0;
 
     const std::size_t header = (tcp[12] >> 4U) * 4U;
     packet.length = static_cast<std::uint32_t>(std::max(payload, header) - header);
 
-    const bool has_option = std::min(header, tcp.size()) >= kTcpHeader + 4;
-    if (packet.is_syn && has_option && u16_at(tcp, kTcpHeader) == kMssOption) packet.mss = u16_at(tcp, kTcpHeader + 2);
+    read_options(tcp.first(std::clamp(header, kTcpHeader, tcp.size())).subspan(kTcpHeader), packet);
 }
 
 }  // namespace

@@ -10,7 +10,7 @@
 namespace lvs::director {
 
 void HealthMonitor::on_result(Time now, const CheckResult& result) {
-    if (tracked_.on_result(result)) return;
+    if (tracked_.on_result(result) || paths_.on_result(result)) return;
     // A check with `via` may have failed because another program removed its IPVS entry. Verify the entry now.
     if (const auto* check = engine_.check(result.id); check != nullptr && check->via_mark && !result.verdict.up)
         out_.add(ReadServices{{ipvs::FwmarkKey{check->target.address.family(), check->via_mark->mark}}});
@@ -38,10 +38,13 @@ void HealthMonitor::on_failures(Time now, const ConnectionsFailed& failed) {
 }
 
 void HealthMonitor::derive(Time now, const Observed& observed) {
-    if (resolution_.catch_up(config_.resolutions())) {
+    if (checks_.catch_up(config_.resolutions() + paths_.checks().generation)) {
         auto checks = side_.configure(engine_, config_.resolution().full_nat.source_nat);
         tracked_.configure(engine_.config(), checks);
+        std::ranges::copy(paths_.checks().value, std::back_inserter(checks));
         own_.checks.replace(std::move(checks));
+    }
+    if (resolution_.catch_up(config_.resolutions())) {
         self_check_.configure(engine_.config(), host_.facts().full_nat.is_stock());
         skipped_.forget_removed(engine_);
     }
@@ -61,22 +64,8 @@ void HealthMonitor::update_self_check(Time now, const Observed& observed) {
         .checks_run = !observed.lacks_checker && !skipped_.leave_service_unserved(engine_),
         .forwards4 = host_.facts().forwards4,
         .forwards6 = host_.facts().forwards6,
-        .proxy_error = observed.proxy_error.empty() ? certificate_error_ : observed.proxy_error,
-        .obstacle = fault_before_all()};
+        .proxy_error = observed.proxy_error.empty() ? certificate_error_ : observed.proxy_error};
     if (self_check_.update(now, inputs)) out_.emit(now, self_check_event(self_check_.why()));
-}
-
-std::string HealthMonitor::fault_before(const std::string& service) const {
-    const auto found = host_.facts().obstacles.find(service);
-    return found != host_.facts().obstacles.end() && found->second.is_fault() ? found->second.text : "";
-}
-
-// All directors may have the same firewall. So one service with an obstacle must not withdraw the others.
-std::string HealthMonitor::fault_before_all() const {
-    const auto& services = engine_.config().services;
-    if (services.empty() || host_.facts().obstacles.size() < services.size()) return {};
-    const auto is_open = [this](const auto& service) { return fault_before(service.name).empty(); };
-    return std::ranges::any_of(services, is_open) ? "" : fault_before(services.front().name);
 }
 
 // Only the quorum counts: a sorry server is no reason to keep an address. While a service without quorum waits for
@@ -92,10 +81,8 @@ void HealthMonitor::derive_trackers() {
         if (service == nullptr) continue;
 
         const auto is_starting = [](const auto& server) { return server.state == engine::ServerState::starting; };
-        if (const auto fault = fault_before(tracker.target); !fault.empty())
-            results[tracker.name] = {.good = false, .why = fault};
-        else if (service->has_quorum ||
-                 !(config_.names().is_waiting() || std::ranges::any_of(service->servers, is_starting)))
+        if (service->has_quorum ||
+            !(config_.names().is_waiting() || std::ranges::any_of(service->servers, is_starting)))
             results[tracker.name] = {.good = service->has_quorum,
                                      .why = service->has_quorum ? "" : "the service has no quorum"};
         else if (const auto last = before.find(tracker.name); last != before.end())
@@ -110,13 +97,6 @@ void HealthMonitor::describe(Readings& readings) const {
     add_error(readings.problems, status::Cause::check_skipped, skipped_.failure());
     side_.add_problems(readings.problems);
     tracked_.add_problems(readings.problems);
-
-    readings.obstacles = &host_.facts().obstacles;
-    for (const auto& [service, obstacle] : host_.facts().obstacles) {
-        if (engine_.service(service) == nullptr) continue;
-        readings.problems.push_back({status::Cause::obstacle, obstacle.text, service});
-        break;  // the others have the alert service-down
-    }
 
     for (const auto& [tracker, result] : own_.trackers.value)
         readings.faults[tracker] = result.why;

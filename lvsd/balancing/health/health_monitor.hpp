@@ -6,6 +6,7 @@
 
 #include <string>
 
+#include "lvsd/balancing/health/path_checks.hpp"
 #include "lvsd/balancing/health/side_checks.hpp"
 #include "lvsd/director/running_config.hpp"
 #include "lvsd/failover/trackers/self_check.hpp"
@@ -15,10 +16,11 @@ namespace lvs::director {
 
 class HealthMonitor final : public Part {
 public:
-    HealthMonitor(RunningConfig& config, const HostMonitor& host, const Tls& tls, Output& out, DesiredHealth& own)
-        : config_(config), host_(host), tls_(tls), out_(out), own_(own) {}
+    HealthMonitor(RunningConfig& config, const HostMonitor& host, const Tls& tls, PathChecks& paths, Output& out,
+                  DesiredHealth& own)
+        : config_(config), host_(host), tls_(tls), paths_(paths), out_(out), own_(own) {}
 
-    // Gives a check's verdict to its tracker or to the engine. If a check with `via` has failed, it also asks for a
+    // Gives a check's verdict to its tracker, its path check or the engine. If a check with `via` has failed, it also asks for a
     // read of the check's IPVS entry. An unknown id is ignored.
     void on_result(Time now, const CheckResult& result);
 
@@ -38,7 +40,7 @@ public:
 
     [[nodiscard]] const SelfCheck& self_check() const { return self_check_; }
 
-    // Adds the result of the self-check, the reasons of the trackers, and the problems of checks and obstacles.
+    // Adds the result of the self-check, the reasons of the trackers, and the problems of checks.
     void describe(Readings& readings) const override;
 
     [[nodiscard]] std::uint64_t generation() const override {
@@ -47,13 +49,12 @@ public:
 
 private:
     void update_self_check(Time now, const Observed& observed);
-    [[nodiscard]] std::string fault_before(const std::string& service) const;  // its obstacle; empty: none
-    [[nodiscard]] std::string fault_before_all() const;
     void derive_trackers();
 
     RunningConfig& config_;
     const HostMonitor& host_;
     const Tls& tls_;
+    PathChecks& paths_;
     Output& out_;
     DesiredHealth& own_;
     engine::Engine& engine_ = config_.engine();
@@ -64,7 +65,7 @@ private:
     SideChecks side_;
     TrackerChecks tracked_;
     std::string certificate_error_;
-    LastSeen resolution_, certificates_;
+    LastSeen resolution_, checks_, certificates_;
 };
 
 }  // namespace lvs::director

@@ -147,10 +147,9 @@ void TableWriter::derive() {
 
     const bool has_other_servers = resolution_.catch_up(config_.resolutions());
     const bool has_other_states = derived_.catch_up(engine_.generation());
-    if (has_other_servers) {
+    if (special_entries_.catch_up(config_.resolutions() + engine_.via_generation()))
         list_special_entries(engine_, own_);
-        client_filters_ = client_filters(engine_);
-    }
+    if (has_other_servers) client_filters_ = client_filters(engine_);
     if (has_other_servers || (has_other_states && config_.resolution().needs_proxy)) derive_settings();
 }
 

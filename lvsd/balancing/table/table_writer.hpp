@@ -66,7 +66,7 @@ private:
     Closing closing_;
     std::set<ipvs::ServiceKey> fenced_;  // the services that have lost their server to `expiring`
     LastSeen patched_, derived_;         // the engine's generation
-    LastSeen reload_, resolution_;
+    LastSeen reload_, resolution_, special_entries_;
     std::vector<ipvs::ClientFilter> client_filters_;            // as of `resolution_`
     std::tuple<std::uint64_t, bool, bool> settings_sources_{};  // as of the last derive_settings()
 };

@@ -3,6 +3,7 @@
 // Asks the kernel for the IPv4 route to an address, and whether the kernel accepts answers from this address.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -41,6 +42,19 @@ struct NextHop {
 // Whether an interface has the address, or a route of type "local" covers it. IPv4 and IPv6.
 // It is false if the kernel does not answer.
 [[nodiscard]] bool is_local_address(const IpAddress& address);
+
+// Remembers the answers of is_local_address(), for one batch of questions.
+class LocalAddresses {
+public:
+    [[nodiscard]] bool contains(const IpAddress& address) {
+        const auto [answer, is_new] = answers_.try_emplace(address);
+        if (is_new) answer->second = is_local_address(address);
+        return answer->second;
+    }
+
+private:
+    std::map<IpAddress, bool> answers_;
+};
 
 // Whether the table has a route to exactly `to`, with a next hop that can send.
 // It reads the whole table, so it can block.

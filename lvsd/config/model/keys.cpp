@@ -229,6 +229,13 @@ constexpr std::array kService{
                  "cannot be reached gets no new connections until a check has passed, unless no other server is up. If "
                  "that would move persistent clients or UDP flows, one run of a check must fail first.",
              .example = "true"})),
+    KeyRow(used_on(Planes::ipvs), Audience::everybody, Impact::none,
+           member<&VirtualService::check_paths>(
+               {.key = "check_paths",
+                .doc = "lvsd checks a server through the service if its clients open no connections, or if it is new "
+                       "and uses \"dr\" or \"tun\". It takes the server out if that fails while another one passes. "
+                       "Write `false` if a firewall stops these checks for only some of the servers.",
+                .example = "false"})),
     KeyRow(used_on(Planes::ipvs).or_if(decides_once), Audience::everybody, Impact::none,
            member<&VirtualService::fast_path>(
                {.key = "fast_path",

@@ -85,7 +85,9 @@ constexpr std::array kGlobal{
          .min = 1,
          .max = 4'000'000'000,
          .doc = "The first of 1048576 firewall marks that are reserved for checks with `via = \"service\"`. Each "
-                "server that is checked this way needs a mark of its own. Without such checks nothing is reserved.",
+                "server that is checked this way needs a mark of its own. lvsd also adds such checks by itself, so no "
+                "other "
+                "program may use these marks.",
          .example = "33554432"}),
     with_impact(
         Impact::none,

@@ -15,7 +15,6 @@ public:
     explicit LagMeter(Duration max_lag) : max_lag_(max_lag) {}
 
     [[nodiscard]] Duration max_lag() const { return max_lag_; }
-    [[nodiscard]] bool is_empty() const { return samples_.empty(); }
 
     // Notes that the primary had this position at `time`, or earlier. It ignores a stale primary, and a time that is not
     // later than the last one. A primary that does not continue the former positions replaces them.

@@ -146,6 +146,7 @@ struct VirtualService {
     OnFailure on_failure = OnFailure::weight0;
     bool retry = true;                         // our module: a connection that fails goes to another server
     bool passive_check = false;                // our module: a server that refuses connections is taken out
+    bool check_paths = true;                   // lvsd may add checks through the service
     FastPath fast_path = FastPath::automatic;  // our module: packets bypass the kernel's IP layer
     std::optional<Duration> persistence;       // whole seconds
     std::uint8_t persistence_prefix = 32;      // client addresses with this many equal bits share a server

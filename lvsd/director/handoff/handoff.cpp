@@ -81,7 +81,7 @@ LVS_PROTO_FIELDS(model::HostRecord, address, port, priority, weight, target);
 LVS_PROTO_FIELDS(director::SavedElectionState, group, default_routes, claim_fails);
 LVS_PROTO_FIELDS(director::Handoff, serial, overrides, orders, orders_taken, passed_over, held, has_left, services,
                  routers, choices, owned, timers, former_addresses, sync_daemons, sysctls, proxies, notified, is_forced,
-                 filters_clients, hosts, proxied, witness_hosts, groups);
+                 filters_clients, hosts, proxied, witness_hosts, groups, failed_paths);
 
 }  // namespace lvs::protobuf
 

@@ -69,6 +69,7 @@ struct Handoff {
     std::set<Endpoint> proxied;              // FullNat::proxied; it counts only in the warden's copy, so a stop ends it
     model::HostAddresses witness_hosts;      // the addresses of the host names of etcd; they count in every copy
     std::vector<SavedElectionState> groups;  // without those that have only defaults
+    std::set<engine::ServerId> failed_paths;  // the servers that a path check has taken out
 
     // Undoes all of the operator's commands. The record of the changes to this machine stays.
     void forget_commands();

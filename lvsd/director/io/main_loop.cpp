@@ -302,7 +302,6 @@ void MainLoop::perform(ProcessEffect effect, const Desired&) {
     const auto& read = std::get<ReadHost>(effect);
     const bool needs_sockets = read_host(host_, *read.config, read.binds_late, table_->kernel().sysctls());
     if (needs_sockets) proxy_.manager().join_late_binding();
-    if (desired().is_running()) host_.obstacles = obstacles_.poll(*desired().config, desired().config_generation);
     handle(host_);
 
     if (!desired().is_running()) return;

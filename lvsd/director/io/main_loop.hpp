@@ -24,7 +24,6 @@
 #include "lvsd/failover/claims/io/claim_driver.hpp"
 #include "lvsd/failover/routers/io/router_driver.hpp"
 #include "lvsd/failover/witness/io/witness_driver.hpp"
-#include "lvsd/host/io/obstacle_watch.hpp"
 #include "lvsd/proxy/services/io/proxy_driver.hpp"
 #include "lvsd/status/snapshot/failing_services.hpp"
 
@@ -77,7 +76,6 @@ private:
     bool is_awake_ = false;     // a turn is planned
     bool has_changed_ = false;  // the status may be different since the last turn
     HostFacts host_;
-    ObstacleWatch obstacles_{io_};
     std::optional<Director> director_;
 
     metrics::Stats stats_;

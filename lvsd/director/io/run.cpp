@@ -201,10 +201,12 @@ PreflightReport run_preflight(const config::Loaded& loaded, const Options& optio
     for (const auto& fault : refused_paths(loaded, path, options.state_dir))
         report.obstacles.push_back({path, 0, 0, fault.sentence});
     const auto ways = preflight::ways_of(here);
-    for (const auto& [service, obstacle] : find_obstacles(ways, facts.ruleset, network, preflight::Search::all)) {
-        if (obstacle.kind == preflight::Obstacle::Kind::closed_port) continue;  // host_warnings() has it
+    for (const auto& [service, obstacle] : find_obstacles(ways, facts.ruleset, network)) {
         auto& list = obstacle.is_total ? report.obstacles : report.warnings;
-        list.push_back({path, 0, 0, fmt::format("[virtual_service.{}]: {}", service, obstacle.text), obstacle.command});
+        list.push_back({.file = path,
+                        .message = fmt::format("[virtual_service.{}]: {}", service, obstacle.text),
+                        .command = obstacle.command,
+                        .blocked_service = service});
     }
 
     locate(report.obstacles, loaded.sources);

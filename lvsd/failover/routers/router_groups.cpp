@@ -60,8 +60,7 @@ std::vector<RouterGroup::Pool> group_pools_of(const model::VirtualService& servi
 // The health is unknown before the first verdict, and from the first failed run until the verdict "down".
 model::Health health_in_pool(const engine::ServerStatus& server, std::size_t pool, const engine::Engine& engine) {
     using engine::ServerState;
-    const bool is_refused = server.deposed_by || is_wrong(server.lineage);
-    if (server.is_sorry || is_refused || server.role == engine::Role::other) return model::Health::down;
+    if (server.is_sorry || server.is_fenced() || server.role == engine::Role::other) return model::Health::down;
     if (server.is_last_resort && !server.overrides.admin) return model::Health::up;
 
     if (server.state == ServerState::starting) return model::Health::unknown;

@@ -9,12 +9,9 @@
 namespace lvs::director {
 namespace {
 
-constexpr std::array<Duration, 6> kFaultDelays{std::chrono::seconds(3),
-                                               std::chrono::seconds(10),
-                                               std::chrono::seconds(3),
-                                               std::chrono::seconds(3),
-                                               Duration{},
-                                               Duration{}};
+using namespace std::chrono_literals;
+
+constexpr std::array<Duration, 5> kFaultDelays{3s, 10s, 3s, 3s, 0s};
 
 }  // namespace
 
@@ -62,18 +59,15 @@ void SelfCheck::configure(const model::Config& config, bool is_stock) {
 
 bool SelfCheck::update(Time now, const Inputs& inputs) {
     const std::array<bool, kFaults> is_there{
-        needs_ipvs_ && !inputs.ipvs_error.empty(),    needs_checks_ && !inputs.checks_run,
-        needs_forwarding4_ && !inputs.forwards4,      needs_forwarding6_ && !inputs.forwards6,
-        has_services_ && !inputs.proxy_error.empty(), has_services_ && !inputs.obstacle.empty()};
-    const std::array<std::string, kFaults> words{"IPVS: " + inputs.ipvs_error,
-                                                 "the health checks cannot run",
+        needs_ipvs_ && !inputs.ipvs_error.empty(), needs_checks_ && !inputs.checks_run,
+        needs_forwarding4_ && !inputs.forwards4, needs_forwarding6_ && !inputs.forwards6,
+        has_services_ && !inputs.proxy_error.empty()};
+    const std::array<std::string, kFaults> words{"IPVS: " + inputs.ipvs_error, "the health checks cannot run",
                                                  "net.ipv4.ip_forward is 0, but a service uses NAT",
                                                  "net.ipv6.conf.all.forwarding is 0, but a service uses NAT",
-                                                 inputs.proxy_error,
-                                                 inputs.obstacle};
+                                                 inputs.proxy_error};
     using Fault = status::SelfCheckFault;
-    constexpr std::array kKinds{Fault::ipvs,       Fault::checks, Fault::forwarding,
-                                Fault::forwarding, Fault::proxy,  Fault::forwarding};
+    constexpr std::array kKinds{Fault::ipvs, Fault::checks, Fault::forwarding, Fault::forwarding, Fault::proxy};
 
     fault_ = Fault::none;
     std::string why;

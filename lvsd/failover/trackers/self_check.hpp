@@ -33,7 +33,6 @@ public:
         bool checks_run = true;
         bool forwards4 = true, forwards6 = true;
         std::string proxy_error{};  // empty: lvsd-proxy can serve all services with routes
-        std::string obstacle{};     // empty: the clients of some service get through
     };
 
     // Records which features this configuration needs. A configuration without services needs none.
@@ -48,17 +47,17 @@ public:
 
     // Returns true if the director became able or unable. The first call decides at once. Later a fault counts only
     // after 3 to 10 s, because the kernel may refuse a single command and the checker may be restarting. A fault of the
-    // proxy and an obstacle count at once.
+    // proxy counts at once.
     [[nodiscard]] bool update(Time now, const Inputs& inputs);
 
-    // Returns the kind of the first fault in why(), or `none`. An obstacle counts as `forwarding`.
+    // Returns the kind of the first fault in why(), or `none`.
     [[nodiscard]] status::SelfCheckFault fault() const { return fault_; }
 
     // Returns the faults that counted at the last update(), joined by "; ". Empty: the director can balance traffic.
     [[nodiscard]] const std::string& why() const { return why_; }
 
 private:
-    static constexpr std::size_t kFaults = 6;
+    static constexpr std::size_t kFaults = 5;
 
     bool has_services_ = false;  // and another director could serve them
     bool needs_ipvs_ = false, needs_checks_ = false, needs_forwarding4_ = false, needs_forwarding6_ = false;

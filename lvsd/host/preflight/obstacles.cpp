@@ -49,15 +49,14 @@ bool has_router(const Way& way) {
 
 class WayWalk {
 public:
-    WayWalk(const Way& way, const firewall::Ruleset& ruleset, const Network& network, Search search)
-        : way_(way), ruleset_(ruleset), network_(network), search_(search) {}
+    WayWalk(const Way& way, const firewall::Ruleset& ruleset, const Network& network)
+        : way_(way), ruleset_(ruleset), network_(network) {}
 
     [[nodiscard]] Found run() const {
         auto before = among(way_.entrances);
-        if (before && before->is_total && before->kind != Obstacle::Kind::closed_port) return before;
-        auto behind = among(way_.servers);
-        if (!before && !behind && search_ == Search::all) return doubt();
-        return !before || (behind && (behind->is_total || search_ == Search::all)) ? behind : before;
+        if (before && before->is_total) return before;
+        if (auto behind = among(way_.servers)) return behind;
+        return before ? before : doubt();
     }
 
 private:
@@ -70,7 +69,7 @@ private:
             const auto found = obstacle_at(place);
             is_total = is_total && found && found->is_total;
             if (!out) out = found;
-            if (!is_total && (out || search_ == Search::total)) break;
+            if (!is_total && out) break;
         }
         if (out) out->is_total = is_total;
         return out;
@@ -117,9 +116,9 @@ private:
 
         // Any other address may be there for the programs of this host.
         if (entrance.interface.empty()) return std::nullopt;
-        const auto chain = firewall::dropping_chain(ruleset_, packet);
-        if (!chain) return dropped_segments(packet);
-        return Obstacle{Obstacle::Kind::closed_port, fmt::format("the firewall drops its clients (chain {})", *chain)};
+
+        const bool is_closed = firewall::dropping_chain(ruleset_, packet).has_value();
+        return is_closed ? std::nullopt : dropped_segments(packet);
     }
 
     // The helper for FTP asks for conntrack by itself, and lvsd does for full NAT with the kernel's module.
@@ -137,8 +136,7 @@ private:
             return network_.addresses.contains(server.address.address);
         };
         if (!chain || std::ranges::any_of(way_.servers, is_local)) return std::nullopt;
-        return Obstacle{Obstacle::Kind::responses,
-                        fmt::format("the firewall accepts only the SYN of a client (chain {}); the rest is not "
+        return Obstacle{fmt::format("the firewall accepts only the SYN of a client (chain {}); the rest is not "
                                     "`ct state established` while net.ipv4.vs.conntrack is 0",
                                     *chain),
                         accepting_command(*chain, 'd', to_string(*syn.destination), syn.port)};
@@ -158,8 +156,7 @@ private:
         if (missing.empty()) return std::nullopt;
 
         const auto first = to_string(missing.front());
-        return Obstacle{Obstacle::Kind::responses,
-                        fmt::format("this director lacks {} of `source_addresses`, so it takes no responses", first),
+        return Obstacle{fmt::format("this director lacks {} of `source_addresses`, so it takes no responses", first),
                         fmt::format("ip route add local {} dev lo", first),
                         missing.size() == way_.sources.size() || holder_of(entrance).empty()};
     }
@@ -170,11 +167,10 @@ private:
         if (vrf.empty()) return std::nullopt;
         const auto place = fmt::format("{} is in the VRF {}", holder, vrf);
         if (!is_ipvs() && !network_.accepts_in_vrfs)
-            return Obstacle{Obstacle::Kind::vrf, place + ", and lvsd-proxy listens outside of it",
-                            "sysctl -w net.ipv4.tcp_l3mdev_accept=1"};
+            return Obstacle{place + ", and lvsd-proxy listens outside of it", "sysctl -w net.ipv4.tcp_l3mdev_accept=1"};
         const auto has_nat = [](const Way::Server& server) { return is_nat(server.forward); };
         if (!is_ipvs() || std::ranges::none_of(way_.servers, has_nat)) return std::nullopt;
-        return Obstacle{Obstacle::Kind::vrf, place + ", and IPVS knows only the routes outside of VRFs",
+        return Obstacle{place + ", and IPVS knows only the routes outside of VRFs",
                         fmt::format("ip link set {} nomaster  # put the other networks into VRFs instead", holder)};
     }
 
@@ -190,8 +186,7 @@ private:
             rule = firewall::redirecting_rule(ruleset_, packet);
             if (!rule) return std::nullopt;
         }
-        return Obstacle{Obstacle::Kind::port_forward,
-                        fmt::format("a port forward takes the clients of {} away (rule {})",
+        return Obstacle{fmt::format("a port forward takes the clients of {} away (rule {})",
                                     to_string(Endpoint{*packet.destination, packet.port}), *rule),
                         "nft -a list ruleset  # limit the rule to another address; with Docker: -p ADDRESS:PORT:PORT"};
     }
@@ -226,8 +221,7 @@ private:
         packet.is_invalid = true;
         const auto chain = firewall::dropping_chain(ruleset_, packet);
         if (!chain) return std::nullopt;
-        return Obstacle{Obstacle::Kind::responses,
-                        fmt::format("the firewall accepts only the SYN of a client (chain {}); the rest is `ct state "
+        return Obstacle{fmt::format("the firewall accepts only the SYN of a client (chain {}); the rest is `ct state "
                                     "invalid` while net.ipv4.vs.conntrack is 1 and the responses bypass this director",
                                     *chain),
                         accepting_command(*chain, 'd', to_string(service.address), service.port), false};
@@ -250,8 +244,7 @@ private:
 
         const auto route = route_from(vip);
         if (route.hops.empty() || std::ranges::none_of(way_.servers, lacks_route)) return std::nullopt;
-        return Obstacle{Obstacle::Kind::route,
-                        fmt::format("only policy routing leads to remote clients ({}); the responses of the real "
+        return Obstacle{fmt::format("only policy routing leads to remote clients ({}); the responses of the real "
                                     "servers need a route before they get the source {}",
                                     first_hop(route), to_string(vip)),
                         fmt::format("ip{} route add default {}", vip.is_v4() ? "" : " -6", first_hop(route)), false};
@@ -304,7 +297,6 @@ private:
         if (!chain) return std::nullopt;
 
         return Obstacle{
-            Obstacle::Kind::responses,
             fmt::format("the firewall drops the requests that IPVS sends to the real servers (chain {})", *chain),
             accepting_command(*chain, 'd', is_direct ? listed(way_.entrances, "VIPS") : listed(way_.servers, "SERVERS"),
                               packet.destination.port)};
@@ -324,7 +316,6 @@ private:
         if (!chain) return std::nullopt;
 
         return Obstacle{
-            Obstacle::Kind::responses,
             fmt::format("the firewall drops the responses that IPVS sends to the clients (chain {})", *chain),
             accepting_command(*chain, 's', listed(way_.entrances, "VIPS"), packet.source.port),
             needs_responses(server)};
@@ -357,8 +348,7 @@ private:
             if (may_work && !server.checks.empty()) continue;
 
             const auto instead = plain.hops.empty() ? "have no route" : "take the default route " + first_hop(plain);
-            return Obstacle{Obstacle::Kind::route,
-                            fmt::format("only {} leads to {} ({}); the clients {}",
+            return Obstacle{fmt::format("only {} leads to {} ({}); the clients {}",
                                         vrf.empty() ? "policy routing" : "the VRF " + vrf, to_string(address),
                                         first_hop(other), instead),
                             vrf.empty() ? fmt::format("ip route add {} {}", to_string(address), first_hop(other))
@@ -390,8 +380,7 @@ private:
             why = "; with full NAT they are addressed to this director, and no `ct state` rule knows them";
         else if (!packet.is_established && packet.is_invalid)
             why = ", which have `ct state invalid` while net.ipv4.vs.conntrack is 0";
-        return Obstacle{Obstacle::Kind::responses,
-                        fmt::format("the firewall drops the responses of the real servers (chain {}){}", *chain, why),
+        return Obstacle{fmt::format("the firewall drops the responses of the real servers (chain {}){}", *chain, why),
                         accepting_command(*chain, 's', listed(way_.servers, "SERVERS"), server.address.port),
                         needs_responses(server)};
     }
@@ -463,7 +452,6 @@ private:
     const Way& way_;
     const firewall::Ruleset& ruleset_;
     const Network& network_;
-    Search search_;
 };
 
 Way::Server way_to(const model::RealServer& server, model::Protocol protocol) {
@@ -500,8 +488,7 @@ std::vector<Way> ways_of(const model::Config& config) {
     return ways;
 }
 
-Obstacles find_obstacles(const std::vector<Way>& ways, const firewall::Ruleset& ruleset, const Network& network,
-                         Search search) {
+Obstacles find_obstacles(const std::vector<Way>& ways, const firewall::Ruleset& ruleset, const Network& network) {
     // With the kernel's module, one service with full NAT makes lvsd turn conntrack on for all.
     const auto needs_conntrack = [](const Way& way) {
         return model::kind_of(model::with_stock_module(way.plane)) == model::Planes::ipvs && has_full_nat(way);
@@ -511,8 +498,8 @@ Obstacles find_obstacles(const std::vector<Way>& ways, const firewall::Ruleset& 
 
     Obstacles obstacles;
     for (const auto& way : ways) {
-        auto found = WayWalk(way, ruleset, running, search).run();
-        if (found && (found->is_total || search == Search::all)) obstacles.emplace(way.service, std::move(*found));
+        auto found = WayWalk(way, ruleset, running).run();
+        if (found) obstacles.emplace(way.service, std::move(*found));
     }
     return obstacles;
 }

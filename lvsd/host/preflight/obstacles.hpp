@@ -2,7 +2,8 @@
 //
 // A check goes from the director to a server. A client takes another way: through the firewall, the VRF of its
 // interface, and the routes of IPVS. This file follows that way, and finds the obstacles that no check would meet.
-// `lvsd --check` refuses them, and the running lvsd shows such a service as down. Pure; io/network.hpp reads the facts.
+// `lvsd --check` refuses them, and `lvsctl doctor` explains with them why clients fail. The running lvsd does not search
+// for them. Pure; io/network.hpp reads the facts.
 #pragma once
 
 #include <map>
@@ -48,7 +49,7 @@ struct Network {
     FoundRoute (*route)(const RouteQuery&) = nullptr;  // most servers need no lookup, so this is no table
 };
 
-// The part of a service that decides the way of its clients. It is a copy, so another thread can use it.
+// The part of a service that decides the way of its clients.
 struct Way {
     struct Entrance {
         Endpoint address;
@@ -72,23 +73,14 @@ struct Way {
 [[nodiscard]] std::vector<Way> ways_of(const model::Config& config);
 
 struct Obstacle {
-    enum class Kind : std::uint8_t { vrf, closed_port, port_forward, route, responses };
-    Kind kind = Kind::vrf;
-    std::string text{}, command{};  // a clause, and a shell command that helps
-    bool is_total = true;           // false: other addresses or servers work, or the clients may need no response
-    Time since{};                   // the running lvsd sets it
-
-    // Whether another director should take over.
-    // A closed port may be meant, and routes that lvsd does not expect may work.
-    [[nodiscard]] bool is_fault() const { return kind == Kind::port_forward || kind == Kind::responses; }
-    friend bool operator==(const Obstacle&, const Obstacle&) = default;
+    std::string text{};     // a clause
+    std::string command{};  // a shell command that helps
+    bool is_total = true;   // false: other addresses or servers work, or the clients may need no response
 };
 using Obstacles = std::map<std::string, Obstacle>;  // by service
 
-enum class Search : std::uint8_t { all, total };  // `total` stops at the first address and server that work
-
-// Returns at most one obstacle for each service. With Search::total it returns only those that stop all clients.
+// Returns at most one obstacle for each service. A closed port is none, because it may be meant; host_warnings() names it.
 [[nodiscard]] Obstacles find_obstacles(const std::vector<Way>& ways, const firewall::Ruleset& ruleset,
-                                       const Network& network, Search search);
+                                       const Network& network);
 
 }  // namespace lvs::preflight

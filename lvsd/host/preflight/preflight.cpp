@@ -363,10 +363,12 @@ private:
                 dropped.command = fmt::format("nft insert rule {} {} dport {} accept", *chain, protocol, at.port);
             }
 
-        for (const auto& [chain, dropped] : by_chain)
+        for (const auto& [chain, dropped] : by_chain) {
             add(fmt::format("[virtual_service.{}]: the firewall drops connections of clients to {} (chain {})",
                             dropped.service, several("this service", dropped.count), chain),
                 dropped.command);
+            out_.back().blocked_service = dropped.service;
+        }
     }
 
     void check_ftp() {
@@ -421,6 +423,17 @@ private:
     std::map<IpAddress, std::string> holders_;
     std::vector<config::Diagnostic> out_;
 };
+
+// The sources of an announced service are announced with it. So the responses for other directors come here, too.
+std::vector<IpAddress> addresses_needed_by(const model::VirtualService& service) {
+    std::vector<IpAddress> needed;
+    for (const auto& at : addresses_of(service))
+        if (!at.address.is_unspecified()) needed.push_back(at.address);
+
+    if (service.announce != model::Announce::never)
+        needed.insert(needed.end(), service.source_addresses.begin(), service.source_addresses.end());
+    return needed;
+}
 
 }  // namespace
 
@@ -484,8 +497,8 @@ void UnassignedAddresses::configure(const model::Config& config) {
     const auto holders = holders_of(config);
     std::set<IpAddress> candidates;
     for (const auto& service : config.services)
-        for (const auto& at : addresses_of(service))
-            if (!holders.contains(at.address) && !at.address.is_unspecified()) candidates.insert(at.address);
+        for (const auto& address : addresses_needed_by(service))
+            if (!holders.contains(address)) candidates.insert(address);
     std::erase_if(unassigned_, [&candidates](const IpAddress& address) { return !candidates.contains(address); });
     candidates_.assign(candidates.begin(), candidates.end());
 }
@@ -502,8 +515,8 @@ bool UnassignedAddresses::poll(bool (*is_local)(const IpAddress&)) {
 
 std::optional<IpAddress> UnassignedAddresses::of(const model::VirtualService& service) const {
     if (unassigned_.empty()) return std::nullopt;
-    for (const auto& at : addresses_of(service))
-        if (unassigned_.contains(at.address)) return at.address;
+    for (const auto& address : addresses_needed_by(service))
+        if (unassigned_.contains(address)) return address;
     return std::nullopt;
 }
 

@@ -44,6 +44,12 @@ void mark_if_kernel_fails(const Readings& readings, status::Service& service) {
         status::mark_as_failing(service, readings.daemon.self_check_error);
 }
 
+void mark_if_path_checks_fail(const status::Problems& problems, status::Service& service) {
+    for (const auto& problem : problems)
+        if (problem.cause == status::Cause::path_checks && problem.subject == service.name)
+            status::mark_as_failing(service, "none passes a check through the service");
+}
+
 void mark_if_ipsec_drops(const Readings& readings, const engine::Engine& engine, status::Service& service,
                          status::Problems& problems) {
     if (readings.failed_clients == nullptr || service.is_leaving) return;
@@ -63,6 +69,7 @@ void mark_failing_services(const Readings& readings, const engine::Engine& engin
                            status::Problems& problems) {
     for (auto& service : snapshot.services) {
         mark_if_ipsec_drops(readings, engine, service, problems);
+        mark_if_path_checks_fail(problems, service);
         if (service.mode == status::ServiceMode::ipvs) mark_if_kernel_fails(readings, service);
         if (service.mode == status::ServiceMode::ipvs || service.is_leaving) continue;
 

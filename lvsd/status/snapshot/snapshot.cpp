@@ -339,12 +339,6 @@ public:
         service.is_leaving = status.is_leaving;
         service.is_active = status.is_active;
         service.since = wall_(status.since);
-        if (readings_.obstacles != nullptr && readings_.obstacles->contains(config.name)) {
-            const auto& obstacle = readings_.obstacles->at(config.name);
-            service.state = status::ServiceState::down;
-            service.reason = obstacle.text;
-            service.since = wall_(obstacle.since);
-        }
 
         if (readings_.stalls != nullptr && readings_.stalls->contains(config.name))
             service.stall = readings_.stalls->at(config.name);
@@ -412,7 +406,8 @@ private:
         if (!status.is_leaving) server.obstacle = status.obstacle;
         server.is_primary = status.role == engine::Role::primary && !status.is_leaving;
         server.process = status.process;
-        if (service.stall && service.stall->server == status.address) server.unanswered = service.stall->clients;
+        const auto& stall = service.stall;
+        if (stall && stall->is_certain && stall->server == status.address) server.unanswered = stall->clients;
         server.has_wrong_data = is_wrong(status.lineage);
 
         for (const auto id : status.checks) {

@@ -12,7 +12,6 @@
 #include "lvsd/balancing/engine/engine.hpp"
 #include "lvsd/balancing/table/failed_clients.hpp"
 #include "lvsd/balancing/table/traffic.hpp"
-#include "lvsd/host/preflight/obstacles.hpp"
 #include "lvsd/host/preflight/preflight.hpp"
 #include "lvsd/proxy/services/proxied_services.hpp"
 #include "lvsd/status/alerts.hpp"
@@ -42,7 +41,6 @@ struct Readings {
     const std::map<std::string, std::vector<status::RankedDirector>>* rankings = nullptr;  // by router
     const ipvs::Table* table = nullptr;
     const preflight::UnassignedAddresses* unassigned_address = nullptr;
-    const preflight::Obstacles* obstacles = nullptr;
     const FastShares* fast_shares = nullptr;
     const MaglevChecksums* maglev = nullptr;
     const std::map<std::string, status::Stall>* stalls = nullptr;  // by service

@@ -7,8 +7,7 @@ import pytest
 
 import firewalls
 from labkit import topology
-from labkit.director import Director
-from labkit.waiting import wait_for
+from labkit.director import Member
 
 
 @pytest.fixture
@@ -137,31 +136,13 @@ def test_nat_warns_if_only_a_rule_for_the_vip_leads_to_the_clients(cluster, has_
     assert check(cluster) == ([], [])
 
 
-def test_a_master_whose_port_a_container_takes_gives_way(cluster):
+def test_a_rule_alone_raises_no_alert_but_doctor_names_it(cluster):
     cluster["s1"].serve("web", "0.0.0.0:80")
-    more = 'check = { kind = "tcp" }'
-    first = Director(cluster["d1"], config(cluster, forward="proxy", more=more, priority=150)).start()
-    first.wait_routers("master")
-    second = Director(cluster["d2"], config(cluster, forward="proxy", more=more)).start()
-    second.wait_routers("backup")
     firewalls.like_docker(cluster["d1"], 80)
-    wait_for(lambda: "ip nat DOCKER" in first.evidence("no-answers"), 60, "the alert names the rule")
-    second.wait_routers("master")
-    assert [each.status()["services"][0]["state"] for each in (first, second)] == ["down", "up"]
-    firewalls.like_docker(cluster["d1"], 8080)
-    first.wait_routers("master", 60)
-    assert first.status()["services"][0]["state"] == "up"
+    director = Member(cluster["d1"], config(cluster, forward="proxy", more='check = { kind = "tcp" }')).start()
+    director.wait_routers("master")
+    director.wait_servers("web", {"10.78.0.11:80": "up"})
 
-
-@pytest.mark.full
-def test_a_large_firewall_that_is_mended_ends_the_alert_soon(cluster):
-    d1, rules = cluster["d1"], cluster["d1"].directory / "rules"
-    many = "".join(f"ip saddr 198.18.{n >> 8}.{n & 255} tcp dport 22 accept\n" for n in range(10000))
-    rules.write_text(
-        f"table ip t {{ chain c {{ type nat hook prerouting priority dstnat; {many} tcp dport 80 dnat to 10.78.0.99; }}; }}\n"
-    )
-    d1.run(["nft", "-f", rules])
-    director = Director(d1, config(cluster, forward="proxy")).start()
-    wait_for(lambda: director.evidence("no-answers"), 60, "the alert")
-    d1.run(["nft", "flush", "ruleset"])
-    wait_for(lambda: not director.evidence("no-answers"), 20, "its end")
+    findings = " ".join(director.lvsctl("doctor", check=False).stdout.split())
+    assert "ip nat DOCKER" in findings and not findings.startswith("Urgent")
+    assert not director.evidence("no-answers")

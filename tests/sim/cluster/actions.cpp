@@ -122,7 +122,7 @@ void World::run(const std::vector<Action>& actions) {
         check_transitions(host);
     check_same_choices();
     if (focus_ % 2 == 1) try_changes();
-    if (focus_ % 4 == 0) block_services(hosts.front());
+    if (focus_ % 4 == 0) break_paths(hosts.front());
     if (auto& host = hosts.front(); host.had_refusal()) {  // a stop must not leave a refused service
         host.refused = server_address(1);
         change_table_behind(host, delays_);

@@ -149,7 +149,7 @@ void Daemon::on_step(Time, const Outbox&) {
 
 void Daemon::perform(ProcessEffect effect, const Desired&) {
     const auto& read = std::get<ReadHost>(effect);
-    handle(HostFacts{.full_nat = full_nat_facts(host_, *read.config), .obstacles = host_.obstacles});
+    handle(HostFacts{.full_nat = full_nat_facts(host_, *read.config)});
 }
 
 void Daemon::reconcile(const Desired& desired) {
@@ -205,7 +205,9 @@ void Daemon::run_checks(const std::vector<model::CheckId>& ids) {
             world_.run_check(host_, check);
             continue;
         }
-        const bool up = world_.passes(check.target) && !world_.without_servers.contains(host_.number);
+        const auto target = check.via_mark ? Endpoint{check.via_mark->server, check.target.port} : check.target;
+        const bool lacks_vip = check.via_mark && world_.without_vip == target.address;
+        const bool up = world_.passes(target) && !lacks_vip && !world_.without_servers.contains(host_.number);
         if (std::exchange(results_[check.id], up) != up) handle(CheckResult{check.id, {up, up ? "fine" : "refused"}});
         handle(CheckRun{check.id, {world_.now, up}, {}});
     }

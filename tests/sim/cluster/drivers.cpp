@@ -13,7 +13,10 @@ Drivers Daemon::connect_drivers() {
         std::visit(Overloaded{[](EmitChanges&) {}, [](LogWarning&) {}, [this](auto& each) { this->carry_out(each); }},
                    effect);
     };
-    flow_driver_.on_effect = [](FlowEffect&) {};  // this world has no packets; unit/balancing/flows_test.cpp has
+    flow_driver_.on_effect = [this](FlowEffect& effect) {
+        wanted_sample_ = std::get<SampleFlows>(effect).request;
+        take_sample();
+    };
     connect_files();
     connect_cluster();
     connect_balancing();

@@ -218,12 +218,12 @@ void World::check_command(Host& host, const ipvs::Command& command) {
     }
 }
 
-// A tracker of a service fails only if no server works, or an obstacle stops its clients.
+// A tracker of a service fails only if no server works.
 void World::check_tracker(Host& host, const std::string& name) {
     const auto& config = *host.daemon->desired().config;
     const auto tracker = std::ranges::find(config.trackers, name, &model::Tracker::name);
     if (tracker == config.trackers.end() || had_dns_fault_ || host.may_have_lost_state) return;
-    if (tracker->kind != model::TrackerKind::service || host.once_blocked.contains(tracker->target)) return;
+    if (tracker->kind != model::TrackerKind::service) return;
     const auto& service = *std::ranges::find(config.services, tracker->target, &model::VirtualService::name);
     for (const auto& server : service.servers)
         if (is_plain(service, server) && works(server, server.address) &&

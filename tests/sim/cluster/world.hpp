@@ -176,8 +176,8 @@ struct Host {
     std::set<IpAddress> once_refused;
     [[nodiscard]] bool had_refusal() const { return !once_refused.empty(); }
     announce::Exports exports;
-    preflight::Obstacles obstacles, once_blocked;
-    ipvs::BlockedClients blocked;  // also in the memory of lvsd-proxy
+    bool has_clients = false, drops_clients = false;  // only in paths.cpp
+    ipvs::BlockedClients blocked;                     // also in the memory of lvsd-proxy
 
     // The requests in progress in lvsd-proxy, by service and server: the number of the start that has accepted them.
     std::map<std::pair<ipvs::ServiceKey, Endpoint>, std::uint64_t> requests;
@@ -260,6 +260,7 @@ public:
     void handle(director::Input input);
     void command(dbus::Command command, OnReply on_reply = {}, dbus::Caller caller = {});
     void recheck(Duration after);  // a server's health has changed
+    void take_sample();            // if one is wanted, and the host has clients
     void turn();                   // one round of the main loop
     void receive(const Host& from, std::size_t network, const heartbeat::Datagram& datagram);
     void read_situations();
@@ -302,6 +303,7 @@ private:
     FakeDriver<director::TableEffect> table_driver_;
     FakeDriver<director::ClientEffect> client_driver_;
     FakeDriver<director::FlowEffect> flow_driver_;
+    std::optional<flows::Request> wanted_sample_;
     FakeDriver<director::ProxyEffect> proxy_driver_;
     FakeDriver<director::RouterEffect> router_driver_;
     FakeDriver<director::WitnessEffect> witness_driver_;
@@ -576,6 +578,7 @@ public:
     bool is_replicated = false, uses_rollouts = false;  // with rollouts, no operator reloads one director alone
     std::map<std::string, cluster::Blob> other_files;   // by path
     std::vector<std::string> transcript;
+    std::optional<IpAddress> without_vip;  // this server fails only the clients, and the checks through a service
     std::function<void(Host&, const engine::CheckWanted&)> run_check;  // in place of passes(); may be empty
 
 private:
@@ -603,9 +606,10 @@ private:
     [[nodiscard]] bool works(const model::RealServer& server, const Endpoint& address) const;
     [[nodiscard]] bool takes_connections(const Host& host, const ipvs::ServiceKey& key, const Endpoint& address) const;
     void check_masters();
-    void try_changes();               // changes.cpp
-    void plan_draft_with_program();   // changes.cpp
-    void block_services(Host& host);  // obstacles.cpp
+    void try_changes();              // changes.cpp
+    void plan_draft_with_program();  // changes.cpp
+    void break_paths(Host& host);    // paths.cpp
+    void remove_vip_from(Host& host, const Endpoint& service, const Endpoint& server);
     void check_no_failback();
     void check_same_choices();
     void check_stopped(Host& host);

@@ -3,7 +3,7 @@
 // Random clients before a director, and a random hop that breaks in a random way. A failure prints its seed.
 //
 //   - Within 30 s the director pages, or its check through the service takes the server out. The page ends with the fault.
-//   - Scanners, floods, strangers at a firewall, one bad client, lost packets and one-way UDP never page, and cost no server.
+//   - Scanners, floods, strangers at a firewall, one bad client, lost packets, slow servers, long polls and one-way traffic never page, and cost no server.
 //
 // The clients repeat their packets as TCP does. vm/failures/test_outages.py has real ones.
 #include <fmt/core.h>
@@ -20,8 +20,20 @@ namespace {
 using namespace std::chrono_literals;
 using flows::Packet;
 
-// Each of these stops all clients of the broken servers, except that `large` lets small packets pass.
-enum class Fault : std::uint8_t { none, before_ipvs, all_packets, data, large, refusal };
+// Each of these stops all clients of the broken servers, except that the two with "large" let small packets pass.
+enum class Fault : std::uint8_t {
+    none,
+    before_ipvs,
+    all_packets,
+    data,
+    large_requests,
+    large_responses,
+    responses,
+    refusal
+};
+
+// How the service names its address.
+enum class Match : std::uint8_t { address, all_ports, fwmark };
 
 class Site {
 public:
@@ -30,9 +42,9 @@ public:
     void run() {
         pass(20s);
 
-        fault_ = static_cast<Fault>(pick(is_udp_ ? 3 : 6));
-        if (is_one_way_ || (fault_ == Fault::refusal && servers_ == 1)) fault_ = Fault::none;
-        breaks_all_ = fault_ == Fault::before_ipvs || (fault_ != Fault::refusal && pick(2) == 0);
+        fault_ = static_cast<Fault>(pick(is_udp_ ? 3 : 8));
+        if (!can_be_noticed()) fault_ = Fault::none;
+        breaks_all_ = fault_ == Fault::before_ipvs || pick(2) == 0;
         SCOPED_TRACE(fmt::format("fault {} of {} servers\n{}", static_cast<int>(fault_),
                                  breaks_all_ ? "all" : "one of the", config()));
 
@@ -48,12 +60,27 @@ public:
 private:
     unsigned pick(unsigned below) { return static_cast<unsigned>(random_() % below); }
 
+    // Without a port, only IPVS knows whose a flow is. Only a path check finds a refusal, and it needs a port, too.
+    [[nodiscard]] bool can_be_noticed() const {
+        const bool loses_responses = fault_ == Fault::responses || fault_ == Fault::large_responses;
+        if ((is_one_way_ && is_udp_) || (loses_responses && (is_one_way_ || has_long_polls_))) return false;
+        if (fault_ == Fault::before_ipvs) return match_ == Match::address;
+        return fault_ != Fault::refusal || (match_ == Match::address && !drops_path_checks_);
+    }
+
+    [[nodiscard]] std::string match_keys() const {
+        if (match_ == Match::address) return fmt::format("address = '{}'", to_string(vip_));
+        if (match_ == Match::fwmark) return fmt::format("fwmark = 7\nfamily = '{}'", is_v6_ ? "ipv6" : "ipv4");
+        return fmt::format("address = '{}'\npersistence = '5m'", to_string(Endpoint{vip_.address, 0}));
+    }
+
     [[nodiscard]] std::string config() const {
-        std::string text =
-            fmt::format("[virtual_service.s]\naddress = '{}'\nprotocol = '{}'\nforward = '{}'\nservers = [",
-                        to_string(vip_), is_udp_ ? "udp" : "tcp", is_udp_ ? "nat" : "dr");
+        auto text = fmt::format("[virtual_router.r]\ninterface = 'eth0'\nvrid = 1\naddresses = ['{}']\n",
+                                to_string(vip_.address));
+        text += fmt::format("[virtual_service.s]\n{}\n{}\nservers = [", match_keys(),
+                            is_udp_ ? "protocol = 'udp'\nforward = 'nat'" : "forward = 'dr'");
         for (unsigned number = 0; number < servers_; ++number)
-            text += fmt::format("'{}',", to_string(server_at(number)));
+            text += fmt::format("'{}',", to_string(server_at(number).address));
         return text + "]\n";
     }
 
@@ -70,8 +97,8 @@ private:
         std::vector<Endpoint> servers;
         for (const auto& [key, entry] : *rig_.desired().table)
             for (const auto& [server, dest] : entry.dests)
-                if (std::holds_alternative<ipvs::AddressKey>(key) && dest.settings.weight != 0)
-                    servers.push_back(server.address);
+                if (!rig_.desired().vias.contains(key) && dest.settings.weight != 0)
+                    servers.push_back({server.address.address, vip_.port});
         return servers;
     }
     [[nodiscard]] bool lacks_server() const { return servers_in_use().size() != servers_; }
@@ -134,8 +161,37 @@ private:
         wire_.emplace(*opened + round_trip, packet);
 
         packet.length = pick(4) == 0 ? 300 : 1448;
-        send(*opened + round_trip, packet, 200ms + round_trip,
-             fault == Fault::data || (fault == Fault::large && packet.length > 1000));
+        const bool is_lost = fault == Fault::data || (fault == Fault::large_requests && packet.length > 1000);
+        const auto arrived = send(*opened + round_trip, packet, 200ms + round_trip, is_lost);
+        if (!arrived && has_timeouts_) acknowledge_timeout(*opened + 4s, packet);
+        if (!arrived || is_one_way_ || fault == Fault::responses) return;
+
+        // A slow response is no fault, even if all are slow for a while.
+        auto delay = is_slow_ && fault_ == Fault::none && ticks_ > 200 ? 4s : 0s;
+        if (has_long_polls_ && pick(8) != 0) delay = 20s;
+        acknowledge_response(*arrived + round_trip + delay, packet, fault == Fault::large_responses);
+    }
+
+    // The server has waited for the request in vain, and closes.
+    void acknowledge_timeout(Time time, Packet packet) {
+        packet.sequence += std::exchange(packet.length, 0);
+        ++packet.acknowledgment;
+        wire_.emplace(time, packet);
+    }
+
+    // A large response has two full segments and a rest. If only the rest arrives, the client says so with SACK.
+    void acknowledge_response(Time time, Packet packet, bool loses_large) {
+        packet.sequence += std::exchange(packet.length, 0);
+        const std::uint32_t full_segments = pick(4) == 0 ? 0 : 2 * 1448;
+
+        if (full_segments != 0 && (loses_large || pick(100) < loss_percent_)) {
+            auto duplicate = packet;
+            duplicate.sacked = packet.acknowledgment + full_segments;
+            wire_.emplace(time, duplicate);
+            if (loses_large) return;
+        }
+        packet.acknowledgment += full_segments + 100;
+        wire_.emplace(time + 100ms, packet);
     }
 
     // Each call stands for 100 ms.
@@ -184,8 +240,10 @@ private:
     void run_checks_via_service() {
         for (const auto& check : rig_.desired().checks.value) {
             const auto fault = fault_at({check.via_mark.value().server, vip_.port});
-            const bool passes = fault != Fault::all_packets && fault != Fault::refusal;
-            rig_.director.handle(rig_.now, CheckResult{check.id, {passes, "tried"}});
+            const bool times_out = fault == Fault::all_packets || drops_path_checks_;
+            const bool passes = !times_out && fault != Fault::refusal;
+            const auto took = times_out ? check.check.timeout : 1ms;
+            rig_.director.handle(rig_.now, CheckResult{.id = check.id, .verdict = {passes, "tried"}, .took = took});
         }
     }
 
@@ -204,14 +262,19 @@ private:
     std::mt19937 random_;
     bool is_v6_ = pick(2) == 0;
     bool is_udp_ = pick(5) == 0;
-    bool is_one_way_ = is_udp_ && pick(2) == 0;
+    bool is_one_way_ = pick(is_udp_ ? 2 : 6) == 0;
+    bool is_slow_ = pick(3) == 0;
+    bool has_long_polls_ = pick(6) == 0;
+    bool has_timeouts_ = pick(2) == 0;
     bool has_noise_ = pick(2) == 0;
     unsigned servers_ = 1 + pick(3);
     unsigned clients_per_second_ = 1 + pick(2);  // for each server
     unsigned flood_per_tick_ = pick(3) == 0 ? 1 : 0;
     unsigned loss_percent_ = pick(3);
+    bool drops_path_checks_ = pick(4) == 0;  // as a stateful firewall of the director does
+    Match match_ = is_udp_ || pick(2) == 0 ? Match::address : static_cast<Match>(1 + pick(2));
     Endpoint vip_{host(0, 10), 5000};
-    Rig rig_{config()};
+    Rig rig_{config(), false};
 
     Fault fault_ = Fault::none;
     bool breaks_all_ = false;
@@ -223,28 +286,6 @@ private:
     std::optional<flows::FlowTable> table_;
     Time sample_end_{};
 };
-
-TEST(Flows, ForgedSynsAndABrokenCheckNeverCostTheLastServer) {
-    Rig rig("[virtual_service.s]\naddress = '10.0.0.10:80'\nforward = 'dr'\nservers = ['10.1.0.1', '10.1.0.2']\n",
-            false);
-    for (std::uint32_t round = 0; round < 40; ++round) {
-        rig.wait(3s);
-        FlowsSampled sampled{.request = rig.wanted_sample.value(), .sample = {.packets = {9}}};
-        sampled.sample.flows.push_back({.client = {IpAddress::from_v4(99), 1}, .passed = flows::kSmall});
-        for (std::uint32_t forged = 0; forged < 8; ++forged) {
-            const Endpoint client{IpAddress::from_v4(forged), 1};
-            sampled.sample.flows.push_back({.client = client});
-            sampled.servers[{sampled.request.targets[0].target, client}] = {IpAddress::from_v4(0x0a010001 + forged % 2),
-                                                                            80};
-        }
-
-        rig.director.handle(rig.now, sampled);
-        rig.wait(0s);
-        for (const auto& check : rig.desired().checks.value)
-            rig.director.handle(rig.now, CheckResult{check.id, {false, "timed out"}});
-    }
-    EXPECT_EQ(rig.director.status({}).services[0].servers_up, 1U);
-}
 
 TEST(Flows, ABrokenHopIsNoticedWithin30SecondsAndNothingElseIs) {
     const auto* many = std::getenv("LVSD_SEEDS");

@@ -72,6 +72,7 @@ forward = "nat"
 on_failure = "weight0"
 retry = true
 passive_check = false
+check_paths = true
 fast_path = "auto"
 one_packet = false
 active = "always"

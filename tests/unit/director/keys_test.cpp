@@ -42,7 +42,7 @@ const std::set<std::string> kOfSituations{
     "service.drain_timeout", "global.check_mark",      "server.resolve",
     "service.resolve",       "service.late_binding",   "service.passive_check",
     "announce.hold_down",    "service.added_servers",  "server.name_servers",
-    "service.name_servers",  "service.may_drain"};
+    "service.name_servers",  "service.may_drain",      "service.check_paths"};
 // These cannot change alone: they name other sections, or need other servers.
 const std::set<std::string> kNotAlone{"route.group", "server.family", "server.srv", "service.family", "service.groups"};
 

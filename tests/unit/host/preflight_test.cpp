@@ -121,7 +121,7 @@ model::Config with(model::Forward forward, const char* address = "192.0.2.10:80"
 std::string obstacle_of(const model::Config& config, const std::string& rules, bool conntrack = false) {
     const preflight::Network network{.conntrack = conntrack,
                                      .route = [](const preflight::RouteQuery&) { return preflight::FoundRoute{}; }};
-    return find_obstacles(preflight::ways_of(config), loaded(rules), network, preflight::Search::all)["web"].text;
+    return find_obstacles(preflight::ways_of(config), loaded(rules), network)["web"].text;
 }
 
 TEST(HostFacts, AFirewallThatDropsWhatItDoesNotKnow) {
@@ -149,7 +149,7 @@ TEST(HostFacts, DirectRoutingWithConntrackHasInvalidSegments) {
                                          .route = [](const preflight::RouteQuery&) { return preflight::FoundRoute{}; }};
         const auto rules = loaded("table inet t { chain c { type filter hook input priority 0; " + first_rule +
                                   "ct state invalid drop; }; }");
-        return find_obstacles(ways, rules, network, preflight::Search::all)["web"];
+        return find_obstacles(ways, rules, network)["web"];
     };
     for (const auto forward : {model::Forward::dr, model::Forward::tun}) {
         EXPECT_THAT(found(forward, true).text, HasSubstr("chain inet t c"));

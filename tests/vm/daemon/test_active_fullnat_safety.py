@@ -137,7 +137,7 @@ def test_a_director_without_the_source_address_is_not_well(site):
     for verb, is_missing in (("del", True), ("add", False)):
         site.cluster["d2"].run(["ip", "route", verb, "local", SOURCE, "dev", "lo"])
         wait_for(
-            lambda: (f"lacks {SOURCE}" in site.alerts("d2")) == is_missing,
+            lambda: (f"no interface has {SOURCE}" in site.alerts("d2")) == is_missing,
             120,
             "the alert follows the route",
             interval=1,

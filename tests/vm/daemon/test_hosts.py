@@ -60,7 +60,7 @@ def assert_unserved(client, port: int) -> None:
 def test_dockers_rules(site):
     firewalls.like_docker(site["d1"], 8080)
     director = base.master(site["d1"], ROUTER + services('check = { kind = "tcp" }'))
-    wait_states(director, "up" if is_ours() else "down", "down")
+    wait_states(director, "up", "up")
     assert_unserved(site["c1"], 2)
     if is_ours():
         assert base.seen_from(site["c1"], VIP, 1) == "10.0.0.1"
@@ -71,7 +71,6 @@ def test_dockers_rules(site):
         ["iptables-nft", *check(director).stderr.splitlines()[0].partition("to fix it: iptables")[2].split()]
     )
     assert base.seen_from(site["c1"], VIP, 1) and base.seen_from(site["c1"], VIP, 2)
-    wait_states(director, "up", "up")
     assert ("conn_tab_bits=20" in check(director).stdout) == (
         not is_ours() and "size=4096" in Path("/proc/net/ip_vs").read_text()
     )
@@ -125,7 +124,6 @@ def test_a_vrf_is_refused(site):
     router = ROUTER.replace(f', "{base.VIP6}/64"', "")
     director = base.master(site["d1"], router + services('check = { kind = "tcp", interface = "blue" }'))
     director.wait_servers("nat", {"10.0.0.11:7": "up"})
-    wait_states(director, "down", "down")
     assert_unserved(site["c1"], 1)
     assert_unserved(site["c1"], 2)
     refusal = check(director)

@@ -84,6 +84,7 @@ PAGING = {
     "other-gateway": (["nat"], "s1", "ip route replace default via 10.78.0.99", NO_ANSWERS, "another gateway"),
     "legacy": (["nat"], "d1", "iptables-legacy -P FORWARD DROP", NO_ANSWERS, "a filter"),
     "responses-in-postrouting": (["nat"], "d1", drop("postrouting", f"ip daddr {NETWORK}"), NO_ANSWERS, "a filter"),
+    "named-rule": (["nat"], "d1", drop("forward", "ip saddr 10.78.0.0/24"), NO_ANSWERS, "chain inet fault it"),
     "smaller-mtu": (["nat"], "s1", drop("input", "meta length > 1400"), NO_ANSWERS, "smaller MTU"),
     "no-vip6": (["dr", "server", VIP6], "s1", f"ip address del {VIP6}/128 dev lo", NO_ANSWERS, "lack the virtual"),
     "no-vip-with-via": (
@@ -123,3 +124,47 @@ def test_a_server_that_refuses_only_the_clients_is_taken_out_until_it_is_mended(
     on_own_address.stop()
     server.serve("web", "0.0.0.0:80")
     wait_for(lambda: states() == ["up", "up"], 60, "s1 is back", interval=0.5)
+
+
+def test_a_service_whose_only_server_refuses_the_clients_is_failing(make_cluster):
+    site = Site(make_cluster, "dr")
+    site.servers[0].stop()
+    site.cluster["s1"].serve("web", f"{site.cluster['s1'].address()}:80")
+
+    wait_for(lambda: site.served() == 0 and site.verdict() == NO_ANSWERS, 60, "the alert", interval=0.5)
+    assert re.match("Urgent: no server of web passes a check through the service: .*refused", site.doctor())
+
+
+def test_an_apply_takes_out_a_new_server_that_lacks_the_vip(make_cluster):
+    """No client comes meanwhile."""
+    site = Site(make_cluster, "dr", servers=2)
+    director, first, second = site.director, site.cluster["s1"].address(), site.cluster["s2"].address()
+    with_both = director.config.read_text()
+    director.reload(with_both.replace(f", '{second}'", ""))
+    wait_for(lambda: len(director.servers("web")) == 1, 60, "s2 has left")
+
+    site.cluster["s2"].run(["ip", "address", "del", f"{VIP}/32", "dev", "lo"])
+    director.reload(with_both)
+    director.wait_servers("web", {f"{first}:80": "up", f"{second}:80": "down"}, 60)
+    director.restart()
+    wait_for(lambda: director.servers("web")[f"{first}:80"] == "up", 60, "s1 is up after a restart")
+    assert site.served() == 4
+
+    site.cluster["s2"].run(["ip", "address", "add", f"{VIP}/32", "dev", "lo"])
+    director.wait_servers("web", {f"{first}:80": "up", f"{second}:80": "up"}, 60)
+    wait_for(lambda: "FWM" not in director.node.run(["ipvsadm", "-Ln"]).stdout, 60, "the checks have ended")
+
+
+def test_a_stateful_firewall_that_stops_only_the_path_checks_costs_no_server(make_cluster):
+    site = Site(make_cluster, "dr", servers=2)
+    director, second = site.director, site.cluster["s2"].address()
+    with_both = director.config.read_text()
+    director.reload(with_both.replace(f", '{second}'", ""))
+    wait_for(lambda: len(director.servers("web")) == 1, 60, "s2 has left")
+
+    rules = "ct state established accept; tcp dport 80 accept; meta l4proto tcp drop"
+    director.node.run(["nft", f"table inet t {{ chain c {{ type filter hook input priority 0; {rules}; }}; }}"])
+    director.reload(with_both)
+    wait_for(lambda: "responds to a check through the service" in " ".join(site.doctor().split()), 50, "the note")
+    assert site.verdict() == ("up", [])
+    wait_for(lambda: site.served() == 4 and not director.status()["daemon"]["notes"], 40, "clients end the note")

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/balancing/clients/io/client_driver.hpp"
 
-#include <fstream>
 #include <utility>
 
 #include "lvsd/base/io/clock.hpp"
+#include "lvsd/base/io/lines.hpp"
 #include "lvsd/host/firewall/io/nftables.hpp"
 #include "lvsd/status/snapshot/event_of.hpp"
 
@@ -19,15 +19,13 @@ ClientsCounted count_clients(const CountClients& count, std::vector<proxy::Clien
     if (count.services.empty() && !count.marked) return counter.sum_with(std::move(of_proxy));
 
     const auto end = monotonic_now() + kLongestCount;
-    std::ifstream file("/proc/net/ip_vs_conn");
-    std::size_t lines = 0;
-    for (std::string line; std::getline(file, line);) {
+    const bool is_complete = each_line_until(end, "/proc/net/ip_vs_conn", [&counter](const std::string& line) {
         counter.add(line);
-        if (++lines % 1024 == 0 && monotonic_now() > end) break;
-    }
+        return true;
+    });
 
     auto counted = counter.sum_with(std::move(of_proxy));
-    counted.is_complete = file.eof();
+    counted.is_complete = is_complete;
     return counted;
 }
 

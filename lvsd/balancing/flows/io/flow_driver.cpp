@@ -2,13 +2,13 @@
 #include "lvsd/balancing/flows/io/flow_driver.hpp"
 
 #include <algorithm>
-#include <fstream>
 #include <set>
 #include <utility>
 
 #include "ipvs/proc.hpp"
 #include "lvsd/balancing/flows/io/packet_socket.hpp"
 #include "lvsd/base/io/clock.hpp"
+#include "lvsd/base/io/lines.hpp"
 #include "lvsd/base/io/route.hpp"
 
 namespace lvs::director {
@@ -17,16 +17,13 @@ namespace {
 // The kernel lists by hash, so the first rows of a large table are a fair sample.
 constexpr Duration kLongestSearch = std::chrono::milliseconds(30);
 
-constexpr Duration kLongestSample =
-    std::chrono::minutes(1);  // a starved worker gets that long from its Supervisor, too
+// A starved worker gets that long from its Supervisor, too.
+constexpr Duration kLongestSample = std::chrono::minutes(1);
 
 void remove_foreign_targets(flows::Request& request) {
-    std::map<IpAddress, bool> is_own;
-    std::erase_if(request.targets, [&is_own](const flows::Request::Entry& entry) {
-        const auto& address = entry.target.address.address;
-        if (!is_own.contains(address)) is_own[address] = is_local_address(address);
-        return !is_own[address];
-    });
+    LocalAddresses local;
+    std::erase_if(request.targets,
+                  [&local](const auto& entry) { return !local.contains(entry.target.address.address); });
 }
 
 FlowServers find_servers(const FlowsSampled& sampled) {
@@ -34,23 +31,19 @@ FlowServers find_servers(const FlowsSampled& sampled) {
     std::set<FlowServers::key_type> wanted;
     for (const auto& flow : sampled.sample.flows) {
         clients.insert(flow.client.address);
-        wanted.emplace(sampled.request.targets[flow.target].target, flow.client);
+        wanted.insert(key_of(sampled.request, flow));
     }
 
     FlowServers servers;
-    const auto end = monotonic_now() + kLongestSearch;
-    std::ifstream file("/proc/net/ip_vs_conn");
-    std::size_t lines = 0;
-    for (std::string line; std::getline(file, line);) {
-        if (++lines % 1024 == 0 && monotonic_now() > end) break;
-
+    each_line_until(monotonic_now() + kLongestSearch, "/proc/net/ip_vs_conn", [&](const std::string& line) {
         const auto brief = ipvs::proc::parse_client(line);
         const auto row = brief && clients.contains(brief->client) ? ipvs::proc::parse_connection(line) : std::nullopt;
-        if (!row) continue;
+        if (!row) return true;
 
         const FlowServers::key_type key{{row->service, row->protocol == "UDP"}, row->client};
         if (wanted.contains(key)) servers[key] = row->server;
-    }
+        return servers.size() < wanted.size();
+    });
     return servers;
 }
 
@@ -99,9 +92,8 @@ Result<void> FlowDriver::on_sample(flows::Sample& sample) {
     if (!wanted_ || sample.packets.size() != wanted_->request.targets.size())
         return fail(std::errc::bad_message, "a sample that nobody has requested");
 
-    const auto has_failed = [](const flows::Flow& flow) { return !flow.passed || flow.stalled; };
-    const bool needs_servers =
-        std::ranges::any_of(sample.flows, has_failed) || (wanted_->needs_servers && !sample.flows.empty());
+    const bool needs_servers = std::ranges::any_of(sample.flows, &flows::Flow::has_failed) ||
+                               (wanted_->needs_servers && !sample.flows.empty());
     FlowsSampled sampled{std::move(wanted_->request), std::move(sample)};
     wanted_.reset();
     failures_ = 0;

@@ -4,6 +4,8 @@
 #include <linux/if_packet.h>
 #include <poll.h>
 
+#include <functional>
+
 #include "lvsd/balancing/flows/flow_table.hpp"
 #include "lvsd/base/io/clock.hpp"
 #include "lvsd/base/io/daemon_link.hpp"
@@ -73,7 +75,7 @@ Sample take_sample(const Request& request, int socket, DaemonLink<Protocol>& lin
 
     // A lost packet may be the one that shows a success.
     auto sample = table.sample(now);
-    if (!is_whole) std::erase_if(sample.flows, [](const Flow& flow) { return !flow.passed || flow.stalled; });
+    if (!is_whole) std::erase_if(sample.flows, std::mem_fn(&Flow::has_failed));
     return sample;
 }
 

@@ -5,10 +5,10 @@
 #include <netinet/in.h>
 
 #include <cstring>
-#include <fstream>
 
 #include "lvsd/base/io/clock.hpp"
 #include "lvsd/base/io/fd.hpp"
+#include "lvsd/base/io/lines.hpp"
 #include "lvsd/base/io/route.hpp"
 #include "lvsd/base/io/socket_address.hpp"
 #include "lvsd/base/io/socket_options.hpp"
@@ -25,18 +25,6 @@ struct FoundSessions {
     std::map<Family, std::set<std::uint16_t>> ports{};  // the ports of their services
     bool is_complete = true;
 };
-
-// Calls `visit` for each line, until it returns false or `end` has come. A missing file has no lines. True: it saw all.
-template <class Visit>
-bool each_line_until(Time end, const char* path, Visit visit) {
-    std::ifstream file(path);
-    std::size_t count = 0;
-    for (std::string line; std::getline(file, line);) {
-        ++count;
-        if (!visit(line) || (count % 4096 == 0 && monotonic_now() > end)) return false;
-    }
-    return true;
-}
 
 FoundSessions find_sessions(ipvs::Departures departures, bool has_source_nat) {
     const auto end = monotonic_now() + kLongestListing;
@@ -189,11 +177,10 @@ void SessionResetter::receive(Sockets& sockets) {
 
 // A backup sends nothing. An error counts as a loss.
 void SessionResetter::send(const std::vector<ipvs::Segment>& segments) {
-    std::map<IpAddress, bool> is_own;
+    LocalAddresses local;
     for (const auto& segment : segments) {
         const auto& own = segment.own;
-        if (!is_own.contains(own)) is_own[own] = is_local_address(own);
-        if (!is_own[own] || !sockets_.contains(own.family())) continue;
+        if (!local.contains(own) || !sockets_.contains(own.family())) continue;
 
         auto& sockets = sockets_.at(own.family());
         if (segment.is_from_own) {

@@ -30,6 +30,12 @@ bool answers_directly(const Server& server) {
     return server.forward == "dr" || server.forward == "tun";
 }
 
+bool explains(const CheckedFile::Remark& warning, const Alert& alert) {
+    if (!warning.blocked_service.empty())
+        return alert.kind == AlertKind::no_answers && alert.service == warning.blocked_service;
+    return warning.host_fault != HostFault::none && alert.possible_cause == warning.host_fault;
+}
+
 class Doctor {
 public:
     explicit Doctor(const Facts& facts) : facts_(facts) {}
@@ -95,8 +101,7 @@ private:
         for (const auto& warning : file.warnings) {
             add(warning.message, warning.place,
                 warning.command.empty() ? fmt::format("edit {}, then: lvsctl apply", file.path) : warning.command);
-            if (facts_.now && warning.host_fault != HostFault::none)
-                take_rank([&warning](const Alert& alert) { return alert.possible_cause == warning.host_fault; });
+            if (facts_.now) take_rank([&warning](const Alert& alert) { return explains(warning, alert); });
         }
     }
 
@@ -238,6 +243,13 @@ std::string untested_text(const Snapshot& snapshot, const View& view) {
                       "To test that, add via = 'service' to the check.",
                       names.front(), more)},
          view.width, "Not tested: ");
+    return to_text(lines, view.color);
+}
+
+std::string notes_text(const Snapshot& snapshot, const View& view) {
+    Lines lines;
+    for (const auto& note : snapshot.daemon.notes)
+        wrap(lines, {note}, view.width, "Note: ");
     return to_text(lines, view.color);
 }
 

@@ -22,6 +22,7 @@ struct CheckedFile {
     struct Remark {
         std::string message, place, command;
         status::HostFault host_fault = status::HostFault::none;
+        std::string blocked_service{};
     };
     std::string path;
     std::vector<Remark> errors, warnings;
@@ -45,6 +46,9 @@ struct Facts {
 
 // Names the services whose responses pass neither this director nor a check. Empty: there is none.
 [[nodiscard]] std::string untested_text(const status::Snapshot& snapshot, const View& view);
+
+// Returns the notes of the status, each in a paragraph. They have the faults that lvsd only suspects.
+[[nodiscard]] std::string notes_text(const status::Snapshot& snapshot, const View& view);
 
 // Returns one line with a JSON array. Each finding has the members `summary`, `detail` and `command`.
 [[nodiscard]] std::string findings_json(const std::vector<Finding>& findings);

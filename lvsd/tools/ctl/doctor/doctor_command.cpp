@@ -7,7 +7,6 @@
 
 #include <array>
 #include <boost/json.hpp>
-#include <fstream>
 #include <thread>
 
 #include "lvsd/base/io/this_host.hpp"
@@ -40,6 +39,8 @@ std::vector<CheckedFile::Remark> remarks_of(const json::value& report, const cha
         if (const auto* fault = each.as_object().if_contains("host_fault"))
             remarks.back().host_fault = status::from_word<status::HostFault>(json::value_to<std::string>(*fault))
                                             .value_or(status::HostFault::none);
+        if (const auto* service = each.as_object().if_contains("blocked_service"))
+            remarks.back().blocked_service = json::value_to<std::string>(*service);
     }
     return remarks;
 }
@@ -72,6 +73,7 @@ public:
         const auto findings = diagnose(facts);
         if (::geteuid() != 0) fmt::print(stderr, "lvsctl: only root can read the firewall, so it was not checked\n");
         auto text = findings_text(findings, view_of_terminal());
+        if (facts.now) text += notes_text(*facts.now, view_of_terminal());
         if (facts.now) text += untested_text(*facts.now, view_of_terminal());
         const int printed = context.json ? report_json(findings_json(findings)) : print_paged(text, context.use_pager);
         if (printed != 0) return kFailed;
