@@ -388,9 +388,10 @@ def test_all_processes_together_stay_small(cluster):
         with open(f"/proc/{pid}/status") as file:
             text = file.read()
         if re.search(r"^Name:\s+lvsd", text, re.MULTILINE):
-            own = "RssAnon" if "lvsd-warden" in text else "VmRSS"  # the warden maps the same files as lvsd
+            maps_files_of_lvsd = "lvsd-warden" in text or "lvsd-sampler" in text
+            own = "RssAnon" if maps_files_of_lvsd else "VmRSS"
             total += int(re.search(rf"^{own}:\s+(\d+)", text, re.MULTILINE)[1])
-    print(f"lvsd, its worker and its warden: {total} KiB resident")
+    print(f"lvsd, its workers and its warden: {total} KiB resident")
     assert 0 < total <= 30 * 1024
 
 
