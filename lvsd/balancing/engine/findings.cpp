@@ -59,7 +59,8 @@ void note_role(const CheckSlot& slot, ServerStatus& status) {
 }
 
 // Whether `other` has shown that it works, since the spared server has failed. Servers that failed together recover one
-// after the other, so one that has just recovered must work for `fall` intervals first.
+// after the other, so one that has just recovered must work for `fall` intervals first. That also holds after
+// failures that were too few for a verdict.
 bool is_refuge(const Slots& slots, const Service& service, std::size_t other, Time failed) {
     const auto& status = service.status.servers[other];
     const auto& server = service.servers[other];
@@ -69,7 +70,9 @@ bool is_refuge(const Slots& slots, const Service& service, std::size_t other, Ti
         const auto& slot = slots.at(id);
         const auto& check = slot.wanted.check;
         if (check.kind == "file") return slot.state == Health::up;  // it is watched, and has no runs
-        const auto from = status.since > failed ? status.since + check.interval * check.fall : failed;
+
+        const auto recovered = status.since > failed ? status.since : slot.last_failure;
+        const auto from = std::max(failed, recovered + check.interval * check.fall);
         return slot.last_run && slot.last_run->passed && slot.last_run->began >= from;
     };
     return std::ranges::all_of(status.checks, has_passed) ||
@@ -296,6 +299,7 @@ void Engine::Impl::note_run(Time now, CheckId id, const Run& run, Changes& out) 
     if (slot.finding.condition == ServerCondition::donor) slot.state = run.passed ? Health::up : Health::down;
     slot.last_run = run;
     slot.failing_since = run.passed ? std::nullopt : std::optional(slot.failing_since.value_or(run.began));
+    if (!run.passed) slot.last_failure = now;
     slot.found = std::max(slot.found, run.began);
     if (contradicts_verdict(slot) != was_in_transition) ++transitions;
 

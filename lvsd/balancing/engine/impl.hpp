@@ -197,6 +197,7 @@ struct CheckSlot {
     Time position_read{}, position_received{};  // the server had `position` at some time between these
     std::optional<Run> last_run;
     std::optional<Time> failing_since;  // the start of the first run in the present series of failures
+    Time last_failure = Time::min();    // the end of the last failed run
     Duration fell_after{};              // see Engine::fell_after()
     bool wants_primary = false;
     bool is_ahead = false;  // `state` is up, while the checker still waits for `rise`

@@ -258,6 +258,28 @@ TEST_F(Found, ServersThatFailAndRecoverTogetherKeepTheirSessions) {
     EXPECT_EQ(table(), kOnSecond) << "the first one has not recovered";
 }
 
+// The common fault ends when the first server has just reached `fall`, and the second has not.
+TEST_F(Found, AServerThatHasFailedTooIsNoRefugeAtOnce) {
+    of.select = model::Select::all;
+    for (const int failed_runs : {1, 2})
+        for (const bool is_verdict_first : {false, true}) {
+            SCOPED_TRACE(testing::Message() << failed_runs << " failed runs, verdict first: " << is_verdict_first);
+            engine = {};
+            start();
+
+            if (is_verdict_first) finds(0, false, {Is::unfit});
+            for (int run = 0; run < failed_runs; ++run)
+                runs(1, false);
+            if (!is_verdict_first) finds(0, false, {Is::unfit});
+
+            runs(1, true);
+            runs(1, true);
+            EXPECT_EQ(table(), "10.0.0.1:80=0 10.0.0.2:80=1");
+            runs(1, true, 6);
+            EXPECT_EQ(table(), kOnSecond) << "the first one has not recovered";
+        }
+}
+
 TEST_F(Found, AServerThatFailsAloneLosesItsSessions) {
     of.select = model::Select::all;
     start();
