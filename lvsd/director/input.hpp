@@ -28,6 +28,7 @@
 #include "lvsd/failover/witness/witness.hpp"
 #include "lvsd/host/preflight/configured_paths.hpp"
 #include "lvsd/host/preflight/ipsec_drops.hpp"
+#include "lvsd/host/preflight/neighbor_table.hpp"
 #include "lvsd/proxy/move.hpp"
 #include "lvsd/proxy/services/proxied_services.hpp"
 #include "vrrp/event.hpp"
@@ -87,6 +88,7 @@ struct HostFacts {  // answers ReadHost
     bool forwards4 = true, forwards6 = true;
     LateBinding late{};
     FullNatFacts full_nat{};
+    preflight::NeighborTables neighbor_tables{};
     friend bool operator==(const HostFacts&, const HostFacts&) = default;
 };
 struct TableFound {  // answers ReadTable; the table is empty if it cannot be read

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/host/host_monitor.hpp"
 
+#include <fmt/core.h>
+
+#include "lvsd/status/snapshot/snapshot.hpp"
+
 namespace lvs::director {
 
 void HostMonitor::read() {
@@ -14,12 +18,41 @@ void HostMonitor::begin_probe(const model::Config& config) {
 
 void HostMonitor::on_facts(Time now, HostFacts next) {
     if (is_probing()) probe_ = Probe::answered;
+    update_overflows(now, next.neighbor_tables);
     if (next == facts()) return;
     network_.set(next.full_nat);
     facts_.replace(std::move(next));
     if (out_.desired().is_ending()) return;
     for (const auto family : {Family::ipv4, Family::ipv6})
         engine_.on_late_binding(now, family, facts().late.support(family), out_.changes());
+}
+
+// The first reading shows none, because the kernel has counted since it started.
+void HostMonitor::update_overflows(Time now, const preflight::NeighborTables& tables) {
+    constexpr Duration kShown = std::chrono::minutes(1);
+    std::map<Family, Time> overflows;
+    for (const auto& [family, before] : facts().neighbor_tables) {
+        if (!tables.contains(family) || tables.at(family).limit != before.limit) continue;
+
+        const auto last = overflows_.value.find(family);
+        if (tables.at(family).overflows > before.overflows)
+            overflows[family] = now;
+        else if (last != overflows_.value.end() && now - last->second < kShown)
+            overflows.insert(*last);
+    }
+    overflows_.set(std::move(overflows));
+}
+
+// Without a service nothing reads the facts, so no overflow would end.
+void HostMonitor::describe(Readings& readings) const {
+    if (engine_.config().services.empty()) return;
+
+    for (const auto& [family, time] : overflows_.value) {
+        const auto limit = facts().neighbor_tables.at(family).limit;
+        readings.problems.push_back({status::Cause::neighbors_full,
+                                     fmt::format("it has {} places for {}", limit, to_string(family)),
+                                     preflight::larger_limit(family, 2 * limit)});
+    }
 }
 
 }  // namespace lvs::director

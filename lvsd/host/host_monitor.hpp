@@ -29,15 +29,21 @@ public:
     // Rises when the facts that resolve_full_nat() takes have changed.
     [[nodiscard]] std::uint64_t network_generation() const { return network_.generation; }
 
-    [[nodiscard]] std::uint64_t generation() const override { return facts_.generation; }
+    // Adds a problem for each table of neighbors that has overflowed within the last minute, unless its limit has changed.
+    void describe(Readings& readings) const override;
+
+    [[nodiscard]] std::uint64_t generation() const override { return facts_.generation + overflows_.generation; }
 
 private:
     enum class Probe : std::uint8_t { none, asked, answered };
+
+    void update_overflows(Time now, const preflight::NeighborTables& tables);
 
     engine::Engine& engine_;
     Output& out_;
     Versioned<HostFacts> facts_;
     Versioned<FullNatFacts> network_;
+    Versioned<std::map<Family, Time>> overflows_;  // the last one of each table of neighbors
     Probe probe_ = Probe::none;
 };
 

@@ -39,7 +39,8 @@ constexpr std::array kAlertMeanings{
     AlertMeaning{AlertKind::table, "The kernel refuses the IPVS table, or a part of it."},
     AlertMeaning{
         AlertKind::full,
-        "In the last hour, new clients were refused because the connections had reached `net.ipv4.vs.conn_max`."},
+        "In the last hour, new clients were refused because the connections had reached `net.ipv4.vs.conn_max`. "
+        "Or, in the last minute, the kernel's table of neighbors has reached `gc_thresh3`."},
     AlertMeaning{AlertKind::checker, "Health checks cannot run, so their servers keep their last known health."},
     AlertMeaning{AlertKind::real_time,
                  "VRRP runs without real-time priority, so a busy machine can send its adverts too late."},

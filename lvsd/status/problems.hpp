@@ -15,6 +15,7 @@ enum class Cause : std::uint8_t {
     path_checks,      // subject: the service; detail: a server, and why it has failed
     max_connections,  // subject: the service
     ipsec,            // subject: the service; detail: a server
+    neighbors_full,   // subject: the argument of sysctl that helps
     starting,
     resuming,
     no_lease,  // subject: the addresses

@@ -57,6 +57,13 @@ void validate_checks(const model::Config& config, const std::string& path, std::
                 {path, 0, 0, fmt::format("check of {}: {}", to_string(wanted.target), to_string(valid.error()))});
 }
 
+std::vector<Prefix> own_networks() {
+    std::vector<Prefix> networks;
+    for (const auto& [address, interface] : preflight::read_addresses())
+        networks.push_back(address);
+    return networks;
+}
+
 // "[virtual_service.web]" if the text begins with that; otherwise empty.
 std::string_view header_of(std::string_view text) {
     return text.starts_with('[') ? text.substr(0, text.find(']') + 1) : std::string_view();
@@ -190,6 +197,8 @@ PreflightReport run_preflight(const config::Loaded& loaded, const Options& optio
         report.warnings.push_back(std::move(warning));
     if (const auto warning = preflight::ipsec_warning(here, facts)) report.warnings.push_back({path, 0, 0, *warning});
     for (auto& warning : preflight::host_warnings(here, facts, path))
+        report.warnings.push_back(std::move(warning));
+    for (auto& warning : preflight::neighbor_warnings(here, own_networks(), preflight::read_neighbor_tables(), path))
         report.warnings.push_back(std::move(warning));
     for (auto& warning : preflight::port_warnings(here, path))
         report.warnings.push_back(std::move(warning));

@@ -12,6 +12,7 @@
 #include "lvsd/config/model/late_binding.hpp"
 #include "lvsd/host/preflight/io/host_facts.hpp"
 #include "lvsd/host/preflight/io/ipsec.hpp"
+#include "lvsd/host/preflight/io/network.hpp"
 
 namespace lvs::director {
 namespace {
@@ -87,6 +88,7 @@ bool read_host(HostFacts& facts, const model::Config& config, bool has_entries, 
     const auto abilities = preflight::read_host_abilities();
     facts.forwards4 = abilities.forwards4;
     facts.forwards6 = abilities.forwards6;
+    facts.neighbor_tables = preflight::read_neighbor_tables();
     add_abilities(facts.full_nat.abilities, abilities);
     detect_module(facts.full_nat);
     read_paths(facts.full_nat.paths, full_nat_servers(config),

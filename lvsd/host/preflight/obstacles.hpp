@@ -6,6 +6,7 @@
 // for them. Pure; io/network.hpp reads the facts.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -44,9 +45,9 @@ struct Network {
     std::map<std::string, Interface> interfaces{};
     std::map<IpAddress, std::string> addresses{};  // with their interfaces
     Module module = Module::unknown;
-    bool conntrack = false;                            // net.ipv4.vs.conntrack
-    bool accepts_in_vrfs = false;                      // net.ipv4.tcp_l3mdev_accept
-    FoundRoute (*route)(const RouteQuery&) = nullptr;  // most servers need no lookup, so this is no table
+    bool conntrack = false;                                // net.ipv4.vs.conntrack
+    bool accepts_in_vrfs = false;                          // net.ipv4.tcp_l3mdev_accept
+    std::function<FoundRoute(const RouteQuery&)> route{};  // most servers need no lookup, so this is no table
 };
 
 // The part of a service that decides the way of its clients.

@@ -2,6 +2,7 @@
 """Directors with a life of their own (docs/hosts.md). test_bundled_hosts.py runs these tests on our module, and adds more."""
 
 import socket
+import subprocess
 from pathlib import Path
 
 import pytest
@@ -55,6 +56,31 @@ def check(director):
 def assert_unserved(client, port: int) -> None:
     with pytest.raises(OSError):
         client.in_namespace(lambda: socket.create_connection((VIP, port), 1))
+
+
+@pytest.fixture
+def few_neighbors():
+    limit = Path("/proc/sys/net/ipv4/neigh/default/gc_thresh3")
+    usual = limit.read_text()
+    limit.write_text("64")
+    yield
+    limit.write_text(usual)
+
+
+def test_a_full_table_of_neighbors_is_named_with_the_command_that_helps(site, few_neighbors):
+    servers = [f"10.0.0.{host}" for host in range(100, 180)]
+    ip(site["s1"], *(f"address add {server}/24 dev eth0" for server in servers))
+    service = f'[virtual_service.many]\naddress = "{VIP}:7"\nservers = {servers}\ncheck = "tcp"\n'
+    director = base.master(site["d1"], ROUTER + service)
+    assert "80 servers are on the networks of this director" in check(director).stderr
+
+    def commands() -> list[str]:
+        return [alert["command"] for alert in director.status()["daemon"]["alerts"] if alert["kind"] == "full"]
+
+    subprocess.run(wait_for(commands, 60, "the alert")[0], shell=True, check=True)
+    wait_states(director, "up")
+    assert commands() == []
+    assert "neighbors" not in check(director).stderr
 
 
 def test_dockers_rules(site):

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/host/preflight/io/network.hpp"
 
+#include <linux/neighbour.h>
 #include <linux/rtnetlink.h>
 #include <net/if.h>
 #include <netinet/in.h>
 #include <netlink/attr.h>
 #include <unistd.h>
 
-#include <array>
 #include <cerrno>
+#include <memory>
 
 #include "lvsd/base/io/interface.hpp"
 #include "lvsd/base/io/rtnetlink.hpp"
@@ -38,29 +39,6 @@ netlink::Message route_request(const RouteQuery& query) {
     return request;
 }
 
-FoundRoute read_route(const RouteQuery& query) {
-    using Kind = FoundRoute::Kind;
-    netlink::Socket socket;
-    if (!socket.open({.buffer = 4096})) return {};
-
-    netlink::Route route;
-    const auto take = [&route](nlmsghdr& answer) { route = netlink::parse_route(answer); };
-    const int error = socket.request(netlink::bytes_of(route_request(query)), take).error;
-    // The last two are routes of the types "prohibit" and "blackhole".
-    if (error == ENETUNREACH || error == EHOSTUNREACH || error == EACCES || error == EINVAL) return {Kind::none};
-    if (!route) return {};
-    if (rtnl_route_get_type(route.get()) == RTN_LOCAL) return {Kind::local};
-
-    FoundRoute found{nl_addr_get_prefixlen(rtnl_route_get_dst(route.get())) == 0 ? Kind::by_default : Kind::specific};
-    for (int i = 0; i < rtnl_route_get_nnexthops(route.get()); ++i) {
-        auto* hop = rtnl_route_nexthop_n(route.get(), i);
-        std::array<char, IF_NAMESIZE> name{};
-        if (if_indextoname(static_cast<unsigned>(rtnl_route_nh_get_ifindex(hop)), name.data()) == nullptr) return {};
-        found.hops.emplace(name.data(), netlink::ip_address_of(rtnl_route_nh_get_gateway(hop)));
-    }
-    return found.hops.empty() ? FoundRoute{} : found;
-}
-
 struct ListedLink {
     std::string name, kind;
     int master = 0, parent = 0;
@@ -84,6 +62,35 @@ std::map<int, ListedLink> read_links() {
     return links;
 }
 
+FoundRoute read_route(netlink::Socket& socket, const std::map<int, ListedLink>& links, const RouteQuery& query) {
+    using Kind = FoundRoute::Kind;
+    netlink::Route route;
+    const auto take = [&route](nlmsghdr& answer) { route = netlink::parse_route(answer); };
+    const int error = socket.request(netlink::bytes_of(route_request(query)), take).error;
+    // The last two are routes of the types "prohibit" and "blackhole".
+    if (error == ENETUNREACH || error == EHOSTUNREACH || error == EACCES || error == EINVAL) return {Kind::none};
+    if (!route) return {};
+    if (rtnl_route_get_type(route.get()) == RTN_LOCAL) return {Kind::local};
+
+    FoundRoute found{nl_addr_get_prefixlen(rtnl_route_get_dst(route.get())) == 0 ? Kind::by_default : Kind::specific};
+    for (int i = 0; i < rtnl_route_get_nnexthops(route.get()); ++i) {
+        auto* hop = rtnl_route_nexthop_n(route.get(), i);
+        const auto link = links.find(rtnl_route_nh_get_ifindex(hop));
+        if (link == links.end()) return {};
+        found.hops.emplace(link->second.name, netlink::ip_address_of(rtnl_route_nh_get_gateway(hop)));
+    }
+    return found.hops.empty() ? FoundRoute{} : found;
+}
+
+// All lookups share one socket, because there can be several for each server.
+std::function<FoundRoute(const RouteQuery&)> route_reader(std::map<int, ListedLink> links) {
+    const auto socket = std::make_shared<netlink::Socket>();
+    const bool is_open = socket->open({.buffer = 4096}).has_value();
+    return [socket, is_open, links = std::move(links)](const RouteQuery& query) {
+        return is_open ? read_route(*socket, links, query) : FoundRoute{};
+    };
+}
+
 bool is_set(const std::string& sysctl) {
     return !read_file("/proc/sys/net/ipv4/" + sysctl).value_or("0").starts_with('0');
 }
@@ -91,8 +98,10 @@ bool is_set(const std::string& sysctl) {
 }  // namespace
 
 Network read_network() {
-    Network network{
-        .conntrack = is_set("vs/conntrack"), .accepts_in_vrfs = is_set("tcp_l3mdev_accept"), .route = read_route};
+    const auto links = read_links();
+    Network network{.conntrack = is_set("vs/conntrack"),
+                    .accepts_in_vrfs = is_set("tcp_l3mdev_accept"),
+                    .route = route_reader(links)};
     if (::access("/proc/net/ip_vs", F_OK) == 0)
         network.module =
             ::access("/sys/module/ip_vs/version", F_OK) == 0 ? Network::Module::ours : Network::Module::stock;
@@ -104,7 +113,6 @@ Network read_network() {
         numbered.insert(name);
     }
 
-    const auto links = read_links();
     for (const auto& [index, link] : links) {
         auto& interface = network.interfaces[link.name];
         interface.index = static_cast<std::uint32_t>(index);
@@ -118,9 +126,30 @@ Network read_network() {
 
     // These addresses of RFC 5737 and RFC 3849 stand for the Internet. /proc/net/route may have a million lines.
     for (const auto* far : {"203.0.113.254", "2001:db8:ffff::1"})
-        for (const auto& hop : read_route({*IpAddress::parse(far)}).hops)
+        for (const auto& hop : network.route({*IpAddress::parse(far)}).hops)
             network.interfaces[hop.first].is_uplink = true;
     return network;
+}
+
+// The kernel also lists the settings of each interface. Such a message has neither a limit nor statistics.
+NeighborTables read_neighbor_tables() {
+    NeighborTables tables;
+    netlink::Socket socket;
+    if (!socket.open({})) return tables;
+
+    const auto take = [&tables](nlmsghdr& answer) {
+        auto* limit = nlmsg_find_attr(&answer, sizeof(ndtmsg), NDTA_THRESH3);
+        auto* statistics = nlmsg_find_attr(&answer, sizeof(ndtmsg), NDTA_STATS);
+        if (limit == nullptr || statistics == nullptr) return;
+
+        ndt_stats counters{};
+        nla_memcpy(&counters, statistics, sizeof counters);
+        const auto family = static_cast<const ndtmsg*>(nlmsg_data(&answer))->ndtm_family;
+        if (family == AF_INET || family == AF_INET6)
+            tables[family == AF_INET ? Family::ipv4 : Family::ipv6] = {nla_get_u32(limit), counters.ndts_table_fulls};
+    };
+    socket.request(netlink::bytes_of(netlink::make_message(RTM_GETNEIGHTBL, NLM_F_DUMP, ndtmsg{})), take);
+    return tables;
 }
 
 }  // namespace lvs::preflight
