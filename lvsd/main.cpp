@@ -281,14 +281,14 @@ int run_without_file(Arguments arguments) {
     });
 }
 
-// Reading a large table allocates and frees a hundred megabytes. With these limits malloc keeps freed memory, so the
-// kernel does not fault it in again.
+// With these limits malloc keeps a little free memory, so the kernel does not fault it in again and again. They are low,
+// because HeapTrimmer cannot return the top of another thread's heap.
 // Transparent huge pages would cost 2 MB for each thread; the children inherit their ban.
 void tune_memory() {
     constexpr int kMiB = 1024 * 1024;
     ::mallopt(M_MMAP_THRESHOLD, 32 * kMiB);
-    ::mallopt(M_TRIM_THRESHOLD, 64 * kMiB);
-    ::mallopt(M_TOP_PAD, 8 * kMiB);
+    ::mallopt(M_TRIM_THRESHOLD, 2 * kMiB);
+    ::mallopt(M_TOP_PAD, kMiB);
     ::prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
 }
 

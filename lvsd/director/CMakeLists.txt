@@ -39,7 +39,7 @@ set(drivers
     balancing/table/io/sessions.cpp balancing/table/io/table_driver.cpp
     certificates/io/acme_client.cpp certificates/io/certificate_reader.cpp
     cluster/heartbeat/io/peer_channel.cpp cluster/io/cluster_driver.cpp cluster/timeline/io/timeline_writer.cpp
-    director/handoff/io/handoff_driver.cpp director/handoff/io/state_file.cpp director/io/main_loop.cpp
+    director/handoff/io/handoff_driver.cpp director/handoff/io/state_file.cpp director/io/heap_trimmer.cpp director/io/main_loop.cpp
     director/io/run.cpp director/io/run_check.cpp director/io/watchdog.cpp director/reload/io/address_probe.cpp
     director/reload/io/cluster_files.cpp director/reload/io/config_driver.cpp director/reload/io/config_file_watch.cpp
     director/reload/io/config_loader.cpp director/reload/io/path_faults.cpp director/reload/io/port_probe.cpp

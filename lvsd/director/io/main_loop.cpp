@@ -398,6 +398,7 @@ StatusPublisher::Snapshot MainLoop::publish(StatusPublisher::Cause cause) {
     recent_rates_.fill(snapshot->daemon.ipvs.counted, snapshot->taken, snapshot->services);
     failing_since_.fill(*snapshot);
     operators_.show(snapshot);
+    heap_.poll();
     return snapshot;
 }
 

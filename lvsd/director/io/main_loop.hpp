@@ -18,6 +18,7 @@
 #include "lvsd/cluster/replication/io/store_files.hpp"
 #include "lvsd/director/director.hpp"
 #include "lvsd/director/handoff/io/handoff_driver.hpp"
+#include "lvsd/director/io/heap_trimmer.hpp"
 #include "lvsd/director/loop.hpp"
 #include "lvsd/director/reload/io/config_driver.hpp"
 #include "lvsd/failover/announce/io/export_driver.hpp"
@@ -73,6 +74,7 @@ private:
     std::optional<cluster::StateLockFile> state_lock_;  // `lvsctl restore` needs the state directory for itself
     Timer timer_;
     asio::signal_set signals_;
+    HeapTrimmer heap_{io_};
     bool is_awake_ = false;     // a turn is planned
     bool has_changed_ = false;  // the status may be different since the last turn
     HostFacts host_;
