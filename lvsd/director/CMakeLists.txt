@@ -30,6 +30,7 @@ set(parts
     proxy/services/hung_servers.cpp proxy/services/outliers.cpp proxy/services/proxied_services.cpp
     proxy/services/proxy_writer.cpp
     status/snapshot/event_of.cpp status/snapshot/failing_services.cpp status/snapshot/server_names.cpp
+    status/snapshot/service_parts.cpp status/snapshot/service_status.cpp
     status/snapshot/snapshot.cpp status/snapshot/transitions.cpp)
 set(drivers
     api/io/change_backlog.cpp api/io/notifier.cpp api/io/operator_driver.cpp api/io/status_publisher.cpp

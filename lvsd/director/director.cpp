@@ -251,11 +251,17 @@ std::optional<Time> Director::deadline() const {
     return due;
 }
 
-status::Snapshot Director::status(Readings readings) const {
+status::Snapshot Director::status(Readings readings, ServiceParts& services) const {
     for (const auto* part : parts_)
         part->describe(readings);
-    return build_snapshot(readings, engine_, host_.facts().late,
-                          routes_.announcer().shown(engine_, readings.export_failure));
+    readings.late_binding = &host_.facts().late;
+    readings.announced = routes_.announcer().shown(engine_, readings.export_failure);
+    return build_snapshot(readings, engine_, services);
+}
+
+status::Snapshot Director::status(Readings readings) const {
+    ServiceParts none;
+    return status(std::move(readings), none);
 }
 
 }  // namespace lvs::director

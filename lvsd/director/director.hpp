@@ -26,6 +26,7 @@
 #include "lvsd/failover/claims/claims.hpp"
 #include "lvsd/failover/ranking/mastership.hpp"
 #include "lvsd/proxy/services/proxy_writer.hpp"
+#include "lvsd/status/snapshot/service_parts.hpp"
 
 namespace lvs::director {
 
@@ -51,7 +52,9 @@ public:
 
     [[nodiscard]] const Desired& desired() const { return desired_; }  // only step() changes it
 
-    // Returns the status, made from the drivers' `readings` and the state of all parts.
+    // Returns the status, made from the drivers' `readings` and the state of all parts. It builds only the services that
+    // have changed since the last call with the same `services`. Without that argument it builds all.
+    [[nodiscard]] status::Snapshot status(Readings readings, ServiceParts& services) const;
     [[nodiscard]] status::Snapshot status(Readings readings) const;
 
 private:

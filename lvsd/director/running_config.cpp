@@ -228,6 +228,7 @@ Deadline RunningConfig::deadline() const {
 
 void RunningConfig::describe(Readings& readings) const {
     auto& daemon = readings.daemon;
+    readings.resolutions = resolutions();
     daemon.config.path = path_;
     daemon.config.generation = reloads();
     daemon.config.loaded = wall_time_in(readings, loaded_.value);

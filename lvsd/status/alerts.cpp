@@ -5,26 +5,12 @@
 
 #include <algorithm>
 #include <array>
-#include <map>
-#include <set>
 #include <utility>
 
-#include "lvsd/status/stalls.hpp"
+#include "lvsd/status/alert_list.hpp"
 
 namespace lvs::status {
 namespace {
-
-const AlertKindRow& row_of(AlertKind kind) {
-    const auto row = std::ranges::find(kAlertKinds, kind, &AlertKindRow::value);
-    LVS_ASSERT(row != kAlertKinds.end());
-    return *row;
-}
-
-// A shell command that repeats the failed check.
-std::string command_to_try(const Server& server) {
-    const auto failed = std::ranges::find_if(server.checks, [](const Check& check) { return !check.command.empty(); });
-    return failed == server.checks.end() ? "lvsctl servers --down" : failed->command;
-}
 
 std::string command_for(SelfCheckFault fault, const HostCommands& host) {
     switch (fault) {
@@ -43,26 +29,25 @@ std::string command_for(SelfCheckFault fault, const HostCommands& host) {
     return "lvsctl doctor";
 }
 
-// The first server that gets no clients, and why: "; web-1 10.0.0.11:80 is down: connection refused". A server that has
-// failed comes before one that an operator has taken out. `route`: only among its servers; null: among all.
-std::string first_unusable(const Service& service, const HttpRoute* route) {
-    std::string taken_out;
-    for (const auto& server : service.servers) {
-        if (server.is_sorry || (route != nullptr && std::ranges::count(route->servers, server.address) == 0)) continue;
-        if (server.state == ServerState::down) return fmt::format("; {} is down: {}", server.title(), server.reason);
-        for (const auto& each : server.pools)
-            if (route != nullptr && each.pool == route->pool && !each.down.empty())
-                return fmt::format("; {} is down: {}", server.title(), each.down);
+Totals totals_of(const Services& services) {
+    Totals sum;
+    for (const auto& service : services) {
+        sum.services += service.is_leaving ? 0 : 1;
+        sum.services_up += service.state == ServiceState::up ? 1 : 0;
+        sum.servers += service.servers_total;
+        sum.servers_up += service.servers_up;
+        sum.overrides += service.overrides;
 
-        if (!taken_out.empty() || server.overrides.empty() || server.effective_weight != 0) continue;
-        const auto& order = server.overrides.front();
-        taken_out = fmt::format("; an operator has taken {} out ({}{}{})", server.title(), to_string(order.kind),
-                                order.reason.empty() ? "" : ": ", order.reason);
+        sum.active_connections += service.active_connections;
+        if (service.mode != ServiceMode::ipvs) sum.proxied_connections += service.active_connections;
+        sum.connection_rate += service.traffic.connection_rate;
+        sum.in_byte_rate += service.traffic.in_byte_rate;
+        sum.out_byte_rate += service.traffic.out_byte_rate;
     }
-    return taken_out;
+    return sum;
 }
 
-class Search {
+class Search : private AlertList {
 public:
     Search(const Snapshot& snapshot, Problems problems, const HostCommands& host)
         : snapshot_(snapshot), host_(host), problems_(std::move(problems)) {
@@ -83,43 +68,39 @@ public:
         for (const auto& router : snapshot_.routers)
             for (const auto& instance : router.instances)
                 check_router(router, instance);
-        for (const auto& service : snapshot_.services) {
-            const auto first = out_.size();
-            if (!service.is_leaving) check_service(service);
-            for (auto i = first; i < out_.size(); ++i)
-                out_[i].service = service.name;
-        }
+        add_alerts_of_services();
         add_problems_up_to(kLastCause);
-
-        for (const auto& [kind, count] : counts_)
-            if (count > kMaxAlertsPerKind) {
-                add(kind, {}, fmt::format("{} more {}", count - kMaxAlertsPerKind, row_of(kind).rest), "",
-                    row_of(kind).list);
-                out_.back().more = count - kMaxAlertsPerKind;
-            }
-
-        for (auto& alert : out_)
-            alert.is_urgent = row_of(alert.kind).severity == Severity::urgent;
-        std::stable_partition(out_.begin(), out_.end(), [](const Alert& each) { return each.is_urgent; });
-        return std::move(out_);
+        return take();
     }
-
-    // After run(), by service: the first reason why its clients fail, also if the list had no room for that alert.
-    std::map<std::string, std::string> failures;
-    std::set<std::string> with_two_primaries;
 
 private:
-    void add(AlertKind kind, WallTime since, std::string_view summary, std::string_view detail,
-             std::string_view command, HostFault possible_cause = HostFault::none) {
-        out_.push_back({.summary = std::string(summary),
-                        .detail = std::string(detail),
-                        .command = std::string(command),
-                        .kind = kind,
-                        .since = since,
-                        .possible_cause = possible_cause});
+    void add_alerts_of_services() {
+        const auto* better = peer_with_more_servers();
+        for (const auto& service : snapshot_.services)
+            for (const auto& alert : service.alerts) {
+                if (better == nullptr || alert.kind != AlertKind::service_down) {
+                    merge(alert);
+                    continue;
+                }
+
+                auto with_advice = alert;
+                with_advice.command += fmt::format("  # {} sees more servers: lvsctl switchover", better->name);
+                merge(with_advice);
+            }
     }
-    // Counts one more. False: there are enough of this kind in the list.
-    bool count(AlertKind kind) { return ++counts_[kind] <= kMaxAlertsPerKind; }
+
+    // Returns null if there is none. Directors that rank each other move the addresses by themselves.
+    [[nodiscard]] const Peer* peer_with_more_servers() const {
+        const auto has_ranking = [](const Router& router) { return router.ranking.size() > 1; };
+        if (std::ranges::any_of(snapshot_.routers, has_ranking)) return nullptr;
+
+        for (const auto& peer : snapshot_.cluster.directors) {
+            const bool is_standby = peer.state != PeerState::unknown && peer.routers != 0 && peer.masters == 0;
+            if (is_standby && peer.ready && peer.same_config && peer.servers_up > snapshot_.daemon.totals.servers_up)
+                return &peer;
+        }
+        return nullptr;
+    }
 
     // Problems with the same cause and subject make one alert, unless their kind is counted.
     void add_problems_up_to(Cause last) {
@@ -127,7 +108,7 @@ private:
             const auto& first = problems_[next_++];
             auto alert = alert_of(first, snapshot_.cluster, host_);
             if (!row_of(alert.kind).rest.empty()) {
-                if (count(alert.kind)) out_.push_back(std::move(alert));
+                if (count(alert.kind)) add(std::move(alert));
                 continue;
             }
 
@@ -138,7 +119,7 @@ private:
             for (; next_ < problems_.size() && is_same(problems_[next_]); ++next_)
                 ++more;
             if (more != 0) alert.detail += fmt::format("; and {} more", more);
-            out_.push_back(std::move(alert));
+            add(std::move(alert));
         }
     }
 
@@ -340,237 +321,17 @@ private:
                 instance.fault == RouterFault::interface ? HostFault::missing_interface : HostFault::none);
     }
 
-    void check_service(const Service& service) {
-        if (service.unassigned_address) failures.emplace(service.name, "nobody has its address");
-        if (service.unassigned_address && count(AlertKind::address_unassigned))
-            add(AlertKind::address_unassigned, {},
-                fmt::format("no virtual router and no interface has {}, so no client reaches {}",
-                            to_string(*service.unassigned_address), service.name),
-                "", "add it to `addresses` of a virtual router, then: lvsctl apply", HostFault::unassigned_address);
-
-        bool is_starting = false;
-        for (const auto& server : service.servers) {
-            is_starting |= server.state == ServerState::starting;
-            check_server(service, server);
-            check_role(service, server);
-        }
-
-        check_primaries(service);
-        if (service.state != ServiceState::down) check_answers(service);  // else the servers are not to blame
-        if (service.state < ServiceState::sorry) check_connections(service);
-
-        if (is_starting) {  // it may be about to get servers, but its requests tell the truth already
-            for (const auto& route : service.routes)
-                check_responses(service, route);
-            return;
-        }
-        if (service.state >= ServiceState::sorry)
-            add_unserved(service, nullptr, service.reason);
-        else if (service.is_active)
-            check_weights(service);
-    }
-
-    void check_role(const Service& service, const Server& server) {
-        // A server with the wrong data gets its mark only when the clients need another one.
-        const bool is_refused = server.is_deposed || (server.has_wrong_data && service.state >= ServiceState::sorry);
-        if (is_refused && server.is_primary && count(AlertKind::deposed))
-            add(AlertKind::deposed, {},
-                fmt::format("server {} of {} is deposed, but says that it is the primary", server.title(),
-                            service.name),
-                server.has_wrong_data ? server.reason
-                                      : "it may lack the writes of its successor, so it gets no clients until it has "
-                                        "been a replica",
-                fmt::format("make it a replica; or, if its data is the right one: lvsctl enable --reinstate '{}/{}'",
-                            service.name, to_string(server.address)));
-
-        if (!server.data_loss.empty() && count(AlertKind::data_loss))
-            add(AlertKind::data_loss, {},
-                fmt::format("server {} of {} has the clients, but may have lost writes", server.title(), service.name),
-                server.data_loss,
-                fmt::format("lvsctl drain --now --force '{}/{}'  # if clients must not write to this data",
-                            service.name, to_string(server.address)));
-
-        if (!server.obstacle.empty() && server.state != ServerState::drained && count(AlertKind::check_refused))
-            add(AlertKind::check_refused, {},
-                fmt::format("server {} of {} lives, but cannot be checked", server.title(), service.name),
-                server.obstacle, command_to_try(server));
-    }
-
-    // The routes of a service can lead to different clusters.
-    void check_primaries(const Service& service) {
-        std::vector<std::string> primaries;
-        std::set<std::uint64_t> processes;
-        std::string doubt;
-        for (const auto& server : service.servers) {
-            if (!server.is_primary || server.is_sorry) continue;
-            const bool is_further_port = server.process != 0 && !processes.insert(server.process).second;
-            if (is_further_port) continue;
-
-            primaries.push_back(to_string(server.address));
-            if (!server.obstacle.empty())
-                doubt = fmt::format("; but {} cannot be checked, so it may have lost the role", primaries.back());
-        }
-        if (primaries.size() < 2 || !service.routes.empty()) return;
-
-        with_two_primaries.insert(service.name);
-        if (!count(AlertKind::two_primaries)) return;
-        add(AlertKind::two_primaries, {},
-            fmt::format("{} servers of {} say that they are the primary", primaries.size(), service.name),
-            fmt::format("{} and {} pass the check of the role{}", primaries[0], primaries[1], doubt),
-            fmt::format("lvsctl status {}  # then stop the wrong one, or make it a replica", service.name));
-    }
-
-    // A healthy server with weight 0 gets no clients, and a route cannot use the servers of another.
-    void check_weights(const Service& service) {
-        const auto has_weight = [](const Server& server) { return server.effective_weight != 0; };
-        if (!service.servers.empty() && std::ranges::none_of(service.servers, has_weight)) {
-            add_unserved(service, nullptr, "no server has a weight above 0");
-            return;
-        }
-        if (service.routes.empty()) return;
-
-        std::set<Endpoint> serving;
-        for (const auto& server : service.servers)
-            if (has_weight(server)) serving.insert(server.address);
-        const auto serves = [&serving](const Endpoint& server) { return serving.contains(server); };
-
-        for (const auto& route : service.routes) {
-            if (route.servers.empty()) continue;
-            if (std::ranges::count_if(route.servers, serves) == std::ssize(route.standby))
-                add_unserved(service, &route, "no server of this route is in use");
-            else
-                check_responses(service, route);
-        }
-    }
-
-    void check_responses(const Service& service, const HttpRoute& route) {
-        if (!route.is_failing) return;
-        failures.emplace(service.name, fmt::format("route {} fails: {}", route.name, route.failure));
-        if (count(AlertKind::route_failing))
-            add(AlertKind::route_failing, {},
-                fmt::format("route {} of {} fails many requests", route.name, service.name), route.failure,
-                fmt::format("lvsctl status {}  # shows the errors of each server", service.name));
-    }
-
-    void check_connections(const Service& service) {
-        if (service.failure.empty()) return;
-        failures.emplace(service.name, service.failure);
-        if (count(AlertKind::no_answers))
-            add(AlertKind::no_answers, {}, fmt::format("many clients of {} reach no server", service.name),
-                service.failure,
-                "lvsctl status " + service.name + "  # does a check try the port that the clients use?");
-    }
-
-    // `route`: null for the whole service.
-    void add_unserved(const Service& service, const HttpRoute* route, const std::string& why) {
-        failures.emplace(service.name, route == nullptr ? why : fmt::format("route {} has no server", route->name));
-        if (!count(AlertKind::service_down)) return;
-
-        auto command = "lvsctl status " + service.name;
-        const auto peers = snapshot_.cluster.peers();
-        std::uint64_t servers_up = 0;  // the totals come after the alerts
-        for (const auto& each : snapshot_.services)
-            servers_up += each.servers_up;
-        const auto better = std::ranges::find_if(peers, [servers_up](const Peer& peer) {
-            return peer.ready && peer.same_config && peer.routers != 0 && peer.masters == 0 &&
-                   peer.servers_up > servers_up;
-        });
-
-        // Directors that rank each other move the addresses by themselves.
-        const auto is_ranked = [](const Router& router) { return router.ranking.size() > 1; };
-        if (better != peers.end() && std::ranges::none_of(snapshot_.routers, is_ranked))
-            command += fmt::format("  # {} sees more servers: lvsctl switchover", better->name);
-
-        add(AlertKind::service_down, service.state >= ServiceState::sorry ? service.since : WallTime{},
-            fmt::format("service {} has no server for {} clients{}", service.name, route == nullptr ? "its" : "the",
-                        route == nullptr ? "" : " of " + route->name),
-            why + first_unusable(service, route), command);
-    }
-
-    void check_server(const Service& service, const Server& server) {
-        const auto name = [&] { return fmt::format("{} of {}", server.title(), service.name); };
-        if (server.state == ServerState::down && count(AlertKind::server_down))
-            add(AlertKind::server_down, server.since, fmt::format("server {} is down", name()), server.reason,
-                command_to_try(server));
-
-        for (const auto& each : server.pools) {
-            if (!each.down.empty() && count(AlertKind::server_down))
-                add(AlertKind::server_down, {}, fmt::format("server {} is down in pool {}", name(), each.pool),
-                    each.down, command_to_try(server));
-            if (!each.outlier.empty() && count(AlertKind::server_outlier))
-                add(AlertKind::server_outlier, {},
-                    fmt::format("server {} is {} pool {}", name(),
-                                each.is_ejected ? "ejected from" : "far worse than its neighbours in", each.pool),
-                    each.outlier, "lvsctl status " + service.name);
-        }
-
-        std::set<std::int32_t> days_left;
-        for (const auto& check : server.checks)
-            if (check.certificate_expires_soon) days_left.insert(check.certificate_days.value_or(0));
-        if (!days_left.empty() && count(AlertKind::certificate)) {
-            const auto days = *days_left.begin();
-            add(AlertKind::certificate, {},
-                fmt::format("the certificate of {} {}", name(), days < 0 ? "has expired" : "expires soon"),
-                days < 0 ? fmt::format("{} days ago", -days) : fmt::format("{} days are left", days),
-                "renew it on that server");
-        }
-
-        const bool has_lacked_ports = server.last_source_port_exhausted != WallTime{} &&
-                                      snapshot_.taken - server.last_source_port_exhausted <= std::chrono::hours(1);
-        if (has_lacked_ports && count(AlertKind::source_port_exhausted))
-            add(AlertKind::source_port_exhausted, server.last_source_port_exhausted,
-                fmt::format("clients of {} were refused, because full NAT had no source port left", name()),
-                fmt::format("{} were refused; a source address has at most 64,512 ports for each server",
-                            server.source_port_exhausted),
-                "name more virtual addresses in `source_addresses`, or shorten `idle_timeout` for UDP: see fullnat.md");
-    }
-
-    void check_answers(const Service& service) {
-        if (!service.stall || !service.stall->is_certain) return;
-        failures.emplace(service.name, "clients get no response");
-        if (!count(AlertKind::no_answers)) return;
-
-        const bool blames_all = service.stall->is_service_wide && service.servers_total > 1;
-        const auto server = blames_all ? std::nullopt : service.stall->server;
-        const auto mistake = likely_mistake(service);
-        add(AlertKind::no_answers, {},
-            fmt::format("clients get no response from {}{}", server ? to_string(*server) + " of " : "", service.name),
-            fmt::format("{}; {}", symptom_of(*service.stall), mistake.cause), mistake.command, mistake.host_fault);
-        out_.back().service = service.name;
-    }
-
     const Snapshot& snapshot_;
     const HostCommands& host_;
     Problems problems_;     // sorted by cause
     std::size_t next_ = 0;  // the first one without an alert
-    std::map<AlertKind, std::size_t> counts_;
-    std::vector<Alert> out_;
 };
 
 }  // namespace
 
-std::vector<Alert> alerts_of(const Snapshot& snapshot, const Problems& problems, const HostCommands& host) {
-    return Search(snapshot, problems, host).run();
-}
-
-void mark_as_failing(Service& service, std::string_view why) {
-    if (service.state >= ServiceState::failing || service.is_leaving) return;
-    service.state = ServiceState::failing;
-    service.reason += fmt::format("; but {}", why);
-}
-
-void find_alerts(Snapshot& snapshot, const Problems& problems, const HostCommands& host) {
-    Search search(snapshot, problems, host);
-    snapshot.daemon.alerts = search.run();
-
-    for (auto& service : snapshot.services) {
-        if (const auto found = search.failures.find(service.name); found != search.failures.end())
-            mark_as_failing(service, found->second);
-        if (service.state == ServiceState::up && search.with_two_primaries.contains(service.name)) {
-            service.state = ServiceState::degraded;
-            service.reason += "; but several say that they are the primary";
-        }
-    }
+void sum_up(Snapshot& snapshot, const Problems& problems, const HostCommands& host) {
+    snapshot.daemon.totals = totals_of(snapshot.services);
+    snapshot.daemon.alerts = Search(snapshot, problems, host).run();
 }
 
 std::string membership_text(Membership membership, std::string_view announces) {

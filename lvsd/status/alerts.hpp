@@ -14,18 +14,14 @@ namespace lvs::status {
 // the service is leaving.
 void mark_as_failing(Service& service, std::string_view why);
 
-// Computes `alerts` of the daemon. A service whose clients fail by one of them becomes `failing`.
-// A service that is up but has several primaries becomes `degraded`.
-void find_alerts(Snapshot& snapshot, const Problems& problems, const HostCommands& host = kWithSystemd);
+// Computes `alerts` and `overrides` of the service. If its clients fail by one of the alerts, it becomes `failing`.
+// If it is up but has several primaries, it becomes `degraded`.
+void sum_up(Service& service, WallTime now);
 
-// Calls find_alerts(), and computes `totals` of the daemon.
+// Computes `alerts` and `totals` of the daemon. Each service must be summed up already; no server is read again.
 void sum_up(Snapshot& snapshot, const Problems& problems = {}, const HostCommands& host = kWithSystemd);
 
 inline constexpr std::size_t kMaxAlertsPerKind = 8;  // further alerts of a kind are summed up in one
-
-// Returns the alerts for the snapshot and the problems, the urgent ones first.
-[[nodiscard]] std::vector<Alert> alerts_of(const Snapshot& snapshot, const Problems& problems,
-                                           const HostCommands& host = kWithSystemd);
 
 // Whether the other directors cannot see this alert themselves, so this director must tell them.
 [[nodiscard]] bool is_local(const Alert& alert);

@@ -53,6 +53,9 @@ struct FieldCollector {
         }
     }
 
+    // No handler can write the list of services, and it always has objects.
+    void operator()(std::string_view, const Services&, FieldOptions) {}
+
     Table& table;
     const std::byte* object;
     std::string prefix{};

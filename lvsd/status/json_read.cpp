@@ -47,6 +47,14 @@ private:
             if (!read(item, to.emplace_back())) return false;
         return true;
     }
+    bool read(const json::value& from, Services& to) {
+        std::vector<Service> services;
+        if (!read(from, services)) return false;
+        to.clear();
+        for (auto& service : services)
+            to.push_back(std::move(service));
+        return true;
+    }
     template <class T>
     bool read(const json::value& from, std::optional<T>& to) {
         to.reset();

@@ -46,14 +46,10 @@ public:
         }
     }
     template <class T>
-    void value(const std::vector<T>& list) {
-        open('[');
-        for (const auto& item : list) {
-            separate();
-            list_item(item);
-        }
-        close(']');
+    void value(const std::vector<T>& items) {
+        list(items);
     }
+    void value(const Services& items) { list(items); }
     template <class T>
     void value(const std::optional<T>& member) {
         if (member) {
@@ -78,6 +74,15 @@ public:
     void value(const Endpoint& member) { text(to_string(member)); }
 
 private:
+    template <class List>
+    void list(const List& items) {
+        open('[');
+        for (const auto& item : items) {
+            separate();
+            list_item(item);
+        }
+        close(']');
+    }
     template <class T>
     void list_item(const T& item) {
         if constexpr (std::same_as<T, Service> || std::same_as<T, Server>) {

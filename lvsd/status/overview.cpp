@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <tuple>
 
-#include "lvsd/status/alerts.hpp"
 #include "lvsd/status/status.hpp"
 
 namespace lvs::status {
@@ -42,49 +41,37 @@ std::vector<Member> Cluster::members() const {
     return out;
 }
 
-Overview overview_of(const Snapshot& snapshot, const Selection& selection) {
-    std::vector<const Service*> found;
-    for (const auto& service : snapshot.services)
-        if (is_selected(service, selection.pattern)) found.push_back(&service);
+Selected select_services(const Services& services, const Selection& selection) {
+    std::vector<std::size_t> found;
+    for (std::size_t position = 0; position < services.size(); ++position)
+        if (is_selected(services[position], selection.pattern)) found.push_back(position);
 
-    const auto end = std::min<std::uint64_t>(found.size(), std::uint64_t{selection.first} + selection.count);
     // Equal services keep the order of the configuration, so that rows do not jump.
-    std::partial_sort(found.begin(), found.begin() + static_cast<std::ptrdiff_t>(end), found.end(),
-                      [order = selection.order](const Service* a, const Service* b) {
-                          if (order == SortOrder::name) return a->name < b->name;
-                          return std::pair(rank_of(*b, order), a) < std::pair(rank_of(*a, order), b);
-                      });
+    const auto comes_first = [&services, order = selection.order](std::size_t a, std::size_t b) {
+        if (order == SortOrder::name) return services[a].name < services[b].name;
+        return std::pair(rank_of(services[b], order), a) < std::pair(rank_of(services[a], order), b);
+    };
+    const auto first = std::ranges::next(found.begin(), selection.first, found.end());
+    const auto last = std::ranges::next(first, selection.count, found.end());
+    std::partial_sort(found.begin(), last, found.end(), comes_first);
+    return {.positions = {first, last}, .matching = found.size()};
+}
 
-    Overview overview{{snapshot.taken, snapshot.daemon, snapshot.cluster, snapshot.routers, {}}, found.size()};
+Overview overview_of(const Snapshot& snapshot, const Selection& selection) {
+    const auto [positions, matching] = select_services(snapshot.services, selection);
+    Overview overview{{snapshot.taken, snapshot.daemon, snapshot.cluster, snapshot.routers, {}}, matching};
+
     overview.certificates.resize(std::min(snapshot.certificates.size(), kOverviewCertificates));
     const auto urgency = [](const Certificate& each) { return std::pair(each.error.empty(), each.expires); };
     std::ranges::partial_sort_copy(snapshot.certificates, overview.certificates, {}, urgency, urgency);
 
-    for (std::size_t i = selection.first; i < end; ++i) {
-        overview.services.push_back(*found[i]);
-        if (!selection.with_servers) overview.services.back().servers.clear();
+    for (const auto position : positions) {
+        if (selection.with_servers)
+            overview.services.share(snapshot.services, position);
+        else
+            overview.services.push_back(snapshot.services[position]).servers.clear();
     }
     return overview;
-}
-
-void sum_up(Snapshot& snapshot, const Problems& problems, const HostCommands& host) {
-    find_alerts(snapshot, problems, host);
-
-    Totals sum;
-    for (const auto& service : snapshot.services) {
-        sum.services += service.is_leaving ? 0 : 1;
-        sum.services_up += service.state == ServiceState::up ? 1 : 0;
-        sum.servers += service.servers_total;
-        sum.servers_up += service.servers_up;
-        sum.active_connections += service.active_connections;
-        if (service.mode != ServiceMode::ipvs) sum.proxied_connections += service.active_connections;
-        sum.connection_rate += service.traffic.connection_rate;
-        sum.in_byte_rate += service.traffic.in_byte_rate;
-        sum.out_byte_rate += service.traffic.out_byte_rate;
-        for (const auto& server : service.servers)
-            sum.overrides += server.overrides.size();
-    }
-    snapshot.daemon.totals = sum;
 }
 
 }  // namespace lvs::status

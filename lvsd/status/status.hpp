@@ -4,9 +4,9 @@
 //
 //   main (facts from VRRP, checks, IPVS) --> Snapshot --> D-Bus objects, private socket, lvsctl
 //
-// A Snapshot is a copy of the whole state at one moment. After a change, main makes a new one and hands it out as
-// shared_ptr<const Snapshot>. Nobody changes it afterwards, so readers need no lock. It uses only types from base and
-// model, so D-Bus, lvsctl and the metrics, which show it, depend on no other part.
+// A Snapshot is the whole state at one moment. After a change, main makes a new one, which shares the unchanged services
+// with the last, and hands it out as shared_ptr<const Snapshot>. Nobody changes it afterwards, so readers need no lock.
+// It uses only types from base and model, so D-Bus, lvsctl and the metrics, which show it, depend on no other part.
 //
 // fields.hpp lists the fields once. The JSON, the D-Bus properties and the plain metrics are made from that list.
 // parse_json(to_json(s)) is s again with times cut to microseconds. lvsd/api/dbus/api.md describes every field.
@@ -26,6 +26,7 @@
 
 #include "lvsd/base/base.hpp"
 #include "lvsd/base/histogram.hpp"
+#include "lvsd/base/shared_list.hpp"
 #include "lvsd/config/model/proxy.hpp"
 #include "lvsd/config/model/route_match.hpp"
 #include "lvsd/config/model/stall.hpp"
@@ -675,8 +676,9 @@ struct Service {
     Responses responses{};
     std::string failure{};         // in TCP and TLS mode: why many connections fail; not in the JSON
     std::optional<Stall> stall{};  // not in the JSON
+    std::vector<Alert> alerts{};   // Daemon::alerts has the first of all services; not in the JSON
+    std::uint64_t overrides = 0;   // the sum over `servers`; not in the JSON
 
-    // Whether the mode is tls or http. It does not read `routes`, which a summary leaves empty.
     [[nodiscard]] bool has_routes() const { return mode == ServiceMode::tls || mode == ServiceMode::http; }
 
     // Returns the first virtual address, or nothing for a service with a firewall mark.
@@ -686,6 +688,7 @@ struct Service {
     }
     friend bool operator==(const Service&, const Service&) = default;
 };
+using Services = SharedList<Service>;
 
 struct Certificate {     // one that lvsd-proxy uses, or that lvsd has yet to get by ACME
     std::string file{};  // empty: by ACME
@@ -705,9 +708,9 @@ struct Snapshot {
     WallTime taken;
     Daemon daemon;
     Cluster cluster;
-    std::vector<Router> routers;    // in the order of the configuration
-    std::vector<Service> services;  // in the order of the configuration
-    bool server_traffic = true;  // whether metrics and D-Bus objects show the traffic of each server; not in the JSON
+    std::vector<Router> routers;  // in the order of the configuration
+    Services services;            // in the order of the configuration
+    bool server_traffic = true;   // whether metrics and D-Bus objects show the traffic of each server; not in the JSON
     std::vector<Certificate> certificates{};
     friend bool operator==(const Snapshot&, const Snapshot&) = default;
 };
@@ -727,14 +730,21 @@ struct Selection {
     bool with_servers = false;
     friend bool operator==(const Selection&, const Selection&) = default;
 };
+inline const Selection kAllServices{.pattern = "", .count = UINT32_MAX, .with_servers = true};
+
+struct Selected {
+    std::vector<std::size_t> positions;  // at most `count` from position `first`, in the selected order
+    std::size_t matching = 0;            // services that match the pattern
+};
+[[nodiscard]] Selected select_services(const Services& services, const Selection& selection);
+
 inline constexpr std::size_t kOverviewCertificates = 10;  // certificates with errors come first, then by expiry
 struct Overview : Snapshot {                              // `services` has the selected ones
     std::uint64_t matching = 0;                           // services that match the pattern
 };
 
-// Returns the snapshot with one page of the matching services: at most `count` from position `first`, in the selected
-// order. A `count` of 0 gives none. They have servers only with `with_servers`. The result has at most
-// kOverviewCertificates certificates.
+// Returns the snapshot with only the selected services. They have servers only with `with_servers`. The result has at
+// most kOverviewCertificates certificates.
 [[nodiscard]] Overview overview_of(const Snapshot& snapshot, const Selection& selection);
 
 // Returns the text that follows the name of a director: "announces 192.0.2.10", "is leaving and announces 192.0.2.10",

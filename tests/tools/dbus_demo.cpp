@@ -44,7 +44,7 @@ private:
         std::fflush(stdout);
     }
     void show() {
-        status::sum_up(snapshot_);
+        status::sum_up_all(snapshot_);
         server.update(std::make_shared<const status::Snapshot>(snapshot_));
     }
 
@@ -83,7 +83,7 @@ private:
         } else if (verb == "generate" && words >> i) {
             snapshot_ = status::generated_sample(static_cast<unsigned>(i), i == 0);
         } else if (verb == "server" && words >> i >> j >> word) {
-            auto& to = snapshot_.services.at(i).servers.at(j);
+            auto& to = snapshot_.services.edit(i).servers.at(j);
             to.state = word == "up" ? status::ServerState::up : status::ServerState::down;
             to.reason = "told so";
         } else if (verb == "router" && words >> word) {

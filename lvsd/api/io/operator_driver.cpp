@@ -99,12 +99,11 @@ void OperatorDriver::on_command(const dbus::Command& command, const dbus::Caller
 }
 
 void OperatorDriver::reply(const Reply& reply) {
-    publisher_.expire();  // the caller's next request gets a new snapshot
     callers_.extract(reply.id).mapped()(reply.answer);
 }
 
 metrics::Exposition OperatorDriver::scrape(metrics::Format format) {
-    refresh_(false);
+    refresh_(status::kAllServices, false);
     ++stats_.scrapes;
     const auto& shown = publisher_.shown();
     return metrics::Exposition(shown ? shown : std::make_shared<const status::Snapshot>(), stats_, format);
@@ -112,7 +111,7 @@ metrics::Exposition OperatorDriver::scrape(metrics::Format format) {
 
 metrics::Client::Callbacks OperatorDriver::metrics_callbacks() {
     const auto read_page = [this](const metrics::PageQuery& query) {
-        refresh_(true);
+        refresh_(metrics::selection_of(query), true);
         const auto& shown = publisher_.shown();
         return shown ? metrics::page_json(query, *shown, trends_) : std::string();
     };
@@ -151,15 +150,7 @@ void OperatorDriver::emit_alerts(const std::vector<status::Alert>& alerts) {
         emit(std::move(event), now);
 
     alert_timer_.cancel();
-    if (const auto due = alerts_.deadline()) find_alerts_at(*due);
-}
-
-void OperatorDriver::find_alerts_later() {
-    if (!alert_timer_.is_pending()) find_alerts_at(monotonic_now() + std::chrono::seconds(5));
-}
-
-void OperatorDriver::find_alerts_at(Time time) {
-    alert_timer_.start(time - monotonic_now(), [this] { publisher_.show(StatusPublisher::Cause::request); });
+    if (const auto due = alerts_.deadline()) alert_timer_.start(*due - now, [this] { publisher_.show(std::nullopt); });
 }
 
 void OperatorDriver::inherit_alerts(const std::vector<events::AlertName>& alerts) {

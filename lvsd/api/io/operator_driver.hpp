@@ -34,8 +34,8 @@ namespace lvs::director {
 
 class OperatorDriver final : public DriverOf<OperatorEffect> {
 public:
-    // A caller is about to read the status. `is_screen`: it asks for Overview() or for the page.
-    using Refresh = std::function<void(bool is_screen)>;
+    // A caller is about to read the status, with the `wanted` services. `is_screen`: it asks for Overview() or the page.
+    using Refresh = std::function<void(const status::Selection& wanted, bool is_screen)>;
 
     OperatorDriver(asio::io_context& loop, const Options& options, runner::Runner& runner, metrics::Stats& stats,
                    StatusPublisher& publisher, const LoopCallbacks& callbacks, Refresh refresh);
@@ -80,15 +80,8 @@ public:
     // Takes all present alerts, and emits the events that are due for those that have begun or ended.
     void emit_alerts(const std::vector<status::Alert>& alerts);
 
-    // Schedules a full snapshot in 5 s, unless one is scheduled for the alerts already. Call it after a snapshot that
-    // was only a summary, because that lacks some alerts.
-    void find_alerts_later();
-
     // Records the snapshot for the trends, and publishes it on D-Bus. It must not be null.
     void show(StatusPublisher::Snapshot snapshot);
-
-    // Returns whether a D-Bus client wants signals about changes of the status.
-    [[nodiscard]] bool is_watched() const { return bus_->is_watched(); }
 
     // Sends the line for `systemctl status` to the service manager, unless it has not changed.
     void set_status_line(std::string line);
@@ -103,7 +96,6 @@ public:
 
 private:
     void reply(const Reply& reply);
-    void find_alerts_at(Time time);
     void inherit_alerts(const std::vector<events::AlertName>& alerts);
     void on_command(const dbus::Command& command, const dbus::Caller& caller, dbus::Reply reply);
     [[nodiscard]] metrics::Exposition scrape(metrics::Format format);

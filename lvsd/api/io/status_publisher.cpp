@@ -8,69 +8,48 @@
 
 namespace lvs::director {
 
-std::optional<Duration> PublishTimes::on_change(bool waits_for_kernel, bool is_applying) {
+std::optional<Duration> PublishTimes::on_change(Time now, bool waits_for_kernel, bool is_applying) {
     auto wanted = is_applying ? Planned::applying : Planned::soon;
     if (waits_for_kernel && !has_shown_) wanted = Planned::first;
     if (planned_ >= wanted) return std::nullopt;
 
     planned_ = wanted;
     if (wanted == Planned::first) return kFirst;
-    return wanted == Planned::applying ? kApplying : kSoon;
+    return std::max(wanted == Planned::applying ? kApplying : kSoon, rests_until_ - now);
 }
 
 void PublishTimes::on_shown(Time now, Duration took) {
     planned_ = Planned::no;
     has_shown_ = true;
-    fresh_until_ = now + 5 * took;
+    rests_until_ = now + kRest * took;
 }
 
 StatusPublisher::StatusPublisher(asio::io_context& loop, Show show) : timer_(loop), show_(std::move(show)) {}
 
 void StatusPublisher::on_change(bool waits_for_kernel, bool is_applying) {
-    const auto after = times_.on_change(waits_for_kernel, is_applying);
-    if (after) timer_.start(*after, [this] { show(Cause::change); });
+    const auto after = times_.on_change(monotonic_now(), waits_for_kernel, is_applying);
+    if (after) timer_.start(*after, [this] { show(std::nullopt); });
 }
 
-void StatusPublisher::show(Cause cause) {
-    built_ = monotonic_now();
+void StatusPublisher::show(const Wanted& wanted) {
     timer_.cancel();
 
     const auto before = thread_cpu_time();
-    auto snapshot = show_(cause);
-    if (!snapshot) {
-        times_.on_shown(monotonic_now());  // the last snapshot is stale at once
-        return;
-    }
-
-    shown_ = std::move(snapshot);
-    took_ = thread_cpu_time() - before;
-    times_.on_shown(monotonic_now(), took_);
-}
-
-bool StatusPublisher::is_old() const {
-    constexpr Duration kStep = std::chrono::seconds(10);
-    constexpr int kShare = 1000;  // such snapshots take at most one part in so many of the time
-    return monotonic_now() - built_ >= std::max(kStep, kShare * took_);
-}
-
-bool StatusPublisher::is_fresh() const {
-    return times_.is_fresh(monotonic_now());
+    shown_ = show_(wanted);
+    times_.on_shown(monotonic_now(), thread_cpu_time() - before);
 }
 
 std::string status_line(const status::Snapshot& snapshot) {
-    std::size_t masters = 0, instances = 0, up = 0, total = 0;
+    std::size_t masters = 0, instances = 0;
     for (const auto& router : snapshot.routers)
         for (const auto& instance : router.instances) {
             ++instances;
             masters += instance.state == status::RouterState::master ? 1 : 0;
         }
-    for (const auto& service : snapshot.services) {
-        up += service.servers_up;
-        total += service.servers_total;
-    }
 
-    auto text = fmt::format("Master of {}/{} virtual routers, {}/{} servers up in {} services", masters, instances, up,
-                            total, snapshot.services.size());
+    const auto& totals = snapshot.daemon.totals;
+    auto text = fmt::format("Master of {}/{} virtual routers, {}/{} servers up in {} services", masters, instances,
+                            totals.servers_up, totals.servers, snapshot.services.size());
 
     const auto& [ipvs, config] = std::tie(snapshot.daemon.ipvs, snapshot.daemon.config);
     if (const auto& why = snapshot.daemon.self_check_error; !why.empty())

@@ -11,18 +11,21 @@ bool PageQuery::is_valid() const {
     return name.size() <= kLongest && std::ranges::none_of(name, is_special);
 }
 
-std::string page_json(const PageQuery& query, const status::Snapshot& snapshot, const status::Trends& trends) {
-    if (query.view == PageView::trend) return to_json(trends.of(query.name));
-
+status::Selection selection_of(const PageQuery& query) {
     status::Selection selection{.pattern = query.name, .order = query.order, .first = query.first};
     if (query.view == PageView::service) {
         selection.count = 1;
         selection.with_servers = true;
-    } else {
+    } else if (query.view == PageView::overview) {
         selection.pattern = '*' + query.name + '*';
         selection.count = kPageServices;
     }
-    return to_json(overview_of(snapshot, selection));
+    return selection;
+}
+
+std::string page_json(const PageQuery& query, const status::Snapshot& snapshot, const status::Trends& trends) {
+    if (query.view == PageView::trend) return to_json(trends.of(query.name));
+    return to_json(overview_of(snapshot, selection_of(query)));
 }
 
 }  // namespace lvs::metrics

@@ -36,4 +36,7 @@ struct PageQuery {
 [[nodiscard]] std::string page_json(const PageQuery& query, const status::Snapshot& snapshot,
                                     const status::Trends& trends);
 
+// Returns the services that the answer to `query` shows. A trend shows none.
+[[nodiscard]] status::Selection selection_of(const PageQuery& query);
+
 }  // namespace lvs::metrics

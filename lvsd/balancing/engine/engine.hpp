@@ -396,6 +396,7 @@ struct ServiceStatus {
     std::vector<std::vector<std::size_t>> pool_servers;  // for each pool, the positions in `servers`
     std::set<std::size_t> sticky_pools;                  // a route with `sticky_cookie` uses them
     bool has_sorry_pools = false;                        // the sorry server takes the pools without a quorum
+    std::uint64_t generation = 0;  // rises when it or one of its servers may have changed; configure() can reset it
 
     // Returns whether IPVS forwards for this service, alone or by late binding. It need not be active.
     [[nodiscard]] bool uses_ipvs() const { return config->runs_on(model::Planes::ipvs) || late != Late::no; }

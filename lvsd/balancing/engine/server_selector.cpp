@@ -410,6 +410,7 @@ void ServerSelector::explain(Service& service, std::size_t index) {
     update_health(service, index);
     apply_findings(slots_, service, index);
     status.reason = shown(service, index).reason;
+    ++service.status.generation;
 }
 
 void ServerSelector::show_server(Time now, const Service& service, std::size_t index, Changes& out) {
@@ -558,6 +559,7 @@ void ServerSelector::update_service(Time now, Service& service, std::optional<st
     emit_changes(service, before, out);
     show_service(now, service, out);
     service.is_evaluated = true;
+    ++service.status.generation;
 }
 
 void ServerSelector::emit_changes(const Service& service, const Mode& before, Changes& out) const {

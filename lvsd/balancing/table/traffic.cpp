@@ -57,32 +57,33 @@ const char* fast_path_cause(ipvs::FastPath::Cause cause) {
 
 }  // namespace
 
-void RecentRates::fill(status::WallTime counted, status::WallTime now, std::vector<status::Service>& services) {
-    auto before = std::exchange(past_, {});
-    for (auto& service : services) {
-        const bool counts_requests = service.mode == status::ServiceMode::http;
-        const auto total = counts_requests ? service.responses.requests : service.traffic.connections;
-        if (total == 0) continue;
-
-        const auto read = service.mode == status::ServiceMode::ipvs ? counted : now;
-        past_.insert(before.extract(service.name));
-        auto& past = past_.try_emplace(service.name, Past{read, total, {}}).first->second;
-        auto& rates = past.rates;
-        rates.resize(status::kRecentRates);
-
-        past.read = std::min(past.read, read);  // the clock may have been set back
-        if (const std::int64_t steps = (read - past.read) / status::kRateStep; steps > 0) {
-            const auto milliseconds = static_cast<std::uint64_t>((read - past.read) / std::chrono::milliseconds(1));
-            const auto made = growth(past.total, total);
-            const auto fresh = std::min<std::int64_t>(steps, status::kRecentRates);
-            std::fill(std::shift_left(rates.begin(), rates.end(), fresh), rates.end(), 1000 * made / milliseconds);
-            past.read = read;
-            past.total = total;
-        }
-
-        if (!counts_requests) rates.back() = service.traffic.connection_rate;
-        if (std::ranges::max(rates) != 0) service.recent_rates = rates;
+void RecentRates::fill(status::WallTime counted, status::WallTime now, status::Service& service) {
+    const bool counts_requests = service.mode == status::ServiceMode::http;
+    const auto total = counts_requests ? service.responses.requests : service.traffic.connections;
+    const auto read = service.mode == status::ServiceMode::ipvs ? counted : now;
+    if (total == 0) {
+        *this = {};
+        return;
     }
+
+    if (rates_.empty()) {
+        rates_.resize(status::kRecentRates);
+        read_ = read;
+        total_ = total;
+    }
+
+    read_ = std::min(read_, read);  // the clock may have been set back
+    if (const std::int64_t steps = (read - read_) / status::kRateStep; steps > 0) {
+        const auto milliseconds = static_cast<std::uint64_t>((read - read_) / std::chrono::milliseconds(1));
+        const auto rate = 1000 * growth(total_, total) / milliseconds;
+        const auto fresh = std::min<std::int64_t>(steps, status::kRecentRates);
+        std::fill(std::shift_left(rates_.begin(), rates_.end(), fresh), rates_.end(), rate);
+        read_ = read;
+        total_ = total;
+    }
+
+    if (!counts_requests) rates_.back() = service.traffic.connection_rate;
+    if (std::ranges::max(rates_) != 0) service.recent_rates = rates_;
 }
 
 void FastShares::on_read(const ipvs::FastPaths& paths, const ipvs::Table& table) {

@@ -18,18 +18,14 @@ namespace lvs::director {
 // two readings get the mean rate.
 class RecentRates {
 public:
-    // Sets `recent_rates` of the services, whose counters were read at `counted` from the kernel, and `now` from
-    // lvsd-proxy.
-    // The rates are connections per second, or requests for HTTP. A service without recent traffic gets none.
-    void fill(status::WallTime counted, status::WallTime now, std::vector<status::Service>& services);
+    // Sets `recent_rates` of one service, whose counters were read at `counted` from the kernel, and `now` from
+    // lvsd-proxy. The rates are connections per second, or requests for HTTP. Without recent traffic it gets none.
+    void fill(status::WallTime counted, status::WallTime now, status::Service& service);
 
 private:
-    struct Past {
-        status::WallTime read{};
-        std::uint64_t total = 0;
-        std::vector<std::uint64_t> rates;
-    };
-    std::map<std::string, Past> past_;  // only services that ever had a connection
+    status::WallTime read_{};
+    std::uint64_t total_ = 0;
+    std::vector<std::uint64_t> rates_;  // empty until the service has had a connection
 };
 
 class FastShares {

@@ -57,14 +57,6 @@ Signal signal_of(int number) {
     return number == SIGUSR2 ? Signal::restart : Signal::stop;
 }
 
-bool has_many_routes(const model::Config& config) {
-    constexpr std::size_t kFewRoutes = 100;  // lvsd/api/dbus/api.md names this number
-    std::size_t routes = 0;
-    for (const auto& service : config.services)
-        routes += service.routes.size();
-    return routes > kFewRoutes;
-}
-
 }  // namespace
 
 MainLoop::MainLoop(asio::io_context& io, const Options& options)
@@ -72,7 +64,7 @@ MainLoop::MainLoop(asio::io_context& io, const Options& options)
       options_(options),
       timer_(io),
       signals_(io),
-      publisher_(io, [this](StatusPublisher::Cause cause) { return publish(cause); }),
+      publisher_(io, std::bind_front(&MainLoop::publish, this)),
       runner_(io, {.program = options.runner_path},
               [this](bool up, const std::string& reason) { callbacks().emit(runner_event(up, reason)); }),
       config_(io, places(), callbacks()),
@@ -81,8 +73,7 @@ MainLoop::MainLoop(asio::io_context& io, const Options& options)
       routers_(
           io, handoff_.store(), [this]() -> const auto& { return cluster_.channel().advert_members(); }, callbacks()),
       cluster_(io, options, callbacks(), [this] { return read_own_state(); }),
-      operators_(io, options, runner_, stats_, publisher_, callbacks(),
-                 [this](bool is_screen) { refresh(is_screen); }) {
+      operators_(io, options, runner_, stats_, publisher_, callbacks(), std::bind_front(&MainLoop::refresh, this)) {
     readings_.host = this_host();
     readings_.daemon.hostname = host_name();
     readings_.daemon.state_dir = options.state_dir;
@@ -197,10 +188,6 @@ void MainLoop::make_loop() {
 void MainLoop::watch_signals() {
     signals_.async_wait([this](error_code error, int signal) {
         if (error) return;
-
-        // Callers get the last full snapshot while lvsd stops. With many routes it can be of any age.
-        if (signal != SIGHUP && desired().is_running() && has_many_routes(*desired().config))
-            publisher_.show(StatusPublisher::Cause::request);
         handle(signal_of(signal));
         watch_signals();
     });
@@ -307,7 +294,7 @@ void MainLoop::perform(ProcessEffect effect, const Desired&) {
     if (!desired().is_running()) return;
     proxy_.poll(desired());
     routers_.poll();
-    if (readings_.problems != driver_problems() || publisher_.is_old()) on_change();
+    if (readings_.problems != driver_problems() || service_parts_.is_old(wall_now())) on_change();
 }
 
 void MainLoop::end_process() {
@@ -329,13 +316,12 @@ OwnState MainLoop::read_own_state() {
 
 // ---- the status -------------------------------------------------------------------------------------------
 
-// Counters change constantly and trigger no snapshot, so a caller's request triggers one.
-void MainLoop::refresh(bool is_screen) {
+// Counters change constantly and trigger no snapshot, so a reader triggers one.
+void MainLoop::refresh(const status::Selection& wanted, bool is_screen) {
     if (!desired().is_running()) return;
-    if (!publisher_.is_fresh()) {
-        table_->kernel().reconciler().want_counters();
-        publisher_.show(StatusPublisher::Cause::request);
-    }
+
+    table_->kernel().reconciler().want_counters();
+    publisher_.show(wanted);
     if (is_screen) table_->kernel().count_for_screen();
 }
 
@@ -354,12 +340,12 @@ status::Problems MainLoop::driver_problems() const {
     return out;
 }
 
-status::Snapshot MainLoop::read_status(Extent extent) {
+status::Snapshot MainLoop::read_status(const StatusPublisher::Wanted& wanted) {
     readings_.problems = driver_problems();
     readings_.wall_offset_ns = steady_offset(readings_.wall_offset_ns, wall_offset_ns());
 
     auto readings = readings_;
-    readings.extent = extent;
+    readings.wanted = wanted;
     readings.taken = wall_now();
     table_->add_readings(readings);
     config_.add_readings(readings);
@@ -377,26 +363,20 @@ status::Snapshot MainLoop::read_status(Extent extent) {
     readings.is_proxy_down = readings.without_listener.empty() && !proxy_.manager().error().empty();
     readings.has_former_proxy = proxy_.has_uncounted_former();
 
-    auto snapshot = director_->status(std::move(readings));
+    auto snapshot = director_->status(std::move(readings), service_parts_);
     if (!unicast.empty()) snapshot.daemon.notes.push_back(std::move(unicast));
     return snapshot;
 }
 
-// The bus does not say who listens to signals. So they are always made, unless that is expensive.
-StatusPublisher::Snapshot MainLoop::publish(StatusPublisher::Cause cause) {
-    const bool is_wanted = cause == StatusPublisher::Cause::request || operators_.is_watched();
-    const auto extent = is_wanted || !has_many_routes(*desired().config) ? Extent::full : Extent::summary;
-    auto snapshot = std::make_shared<status::Snapshot>(read_status(extent));
+StatusPublisher::Snapshot MainLoop::publish(const StatusPublisher::Wanted& wanted) {
+    auto snapshot = std::make_shared<const status::Snapshot>(read_status(wanted));
+    if (desired().is_serving()) {
+        operators_.set_status_line(status_line(*snapshot));
+        operators_.emit_alerts(snapshot->daemon.alerts);
+    }
 
-    if (desired().is_serving()) operators_.set_status_line(status_line(*snapshot));
-    if (desired().is_serving() && extent == Extent::full) operators_.emit_alerts(snapshot->daemon.alerts);
-    if (desired().is_serving() && extent == Extent::summary) operators_.find_alerts_later();
     cluster_.channel().show(*snapshot, readings_.wall_offset_ns);
-    if (extent == Extent::summary) return nullptr;
-
     stats_.certificates = desired().tls->expiries();
-    recent_rates_.fill(snapshot->daemon.ipvs.counted, snapshot->taken, snapshot->services);
-    failing_since_.fill(*snapshot);
     operators_.show(snapshot);
     heap_.poll();
     return snapshot;

@@ -26,7 +26,6 @@
 #include "lvsd/failover/routers/io/router_driver.hpp"
 #include "lvsd/failover/witness/io/witness_driver.hpp"
 #include "lvsd/proxy/services/io/proxy_driver.hpp"
-#include "lvsd/status/snapshot/failing_services.hpp"
 
 namespace lvs::director {
 
@@ -61,10 +60,10 @@ private:
 
     [[nodiscard]] std::optional<vrrp::Snapshot> read_routers() const;
     [[nodiscard]] OwnState read_own_state();
-    void refresh(bool is_screen);  // a caller asks: publish the status now
+    void refresh(const status::Selection& wanted, bool is_screen);
     [[nodiscard]] status::Problems driver_problems() const;
-    [[nodiscard]] StatusPublisher::Snapshot publish(StatusPublisher::Cause cause);
-    [[nodiscard]] status::Snapshot read_status(Extent extent);
+    [[nodiscard]] StatusPublisher::Snapshot publish(const StatusPublisher::Wanted& wanted);
+    [[nodiscard]] status::Snapshot read_status(const StatusPublisher::Wanted& wanted);
 
     [[nodiscard]] Places places() const { return {options_.config_path, options_.state_dir}; }
     [[nodiscard]] const Desired& desired() const { return director_->desired(); }
@@ -82,8 +81,7 @@ private:
 
     metrics::Stats stats_;
     Readings readings_;  // the parts that stay between two snapshots
-    RecentRates recent_rates_;
-    FailingSince failing_since_;
+    ServiceParts service_parts_;
     StatusPublisher publisher_;
 
     runner::Runner runner_;  // its processes start when they are needed

@@ -510,7 +510,7 @@ bool UnassignedAddresses::poll(bool (*is_local)(const IpAddress&)) {
         const auto& address = candidates_[next_++ % candidates_.size()];
         has_changed |= is_local(address) ? unassigned_.erase(address) != 0 : unassigned_.insert(address).second;
     }
-    return has_changed && unassigned_.size() <= kAtOnce;
+    return has_changed;
 }
 
 std::optional<IpAddress> UnassignedAddresses::of(const model::VirtualService& service) const {

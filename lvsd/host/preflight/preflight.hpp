@@ -55,8 +55,7 @@ public:
     // Takes the addresses that poll() checks from now on. Earlier results stay for the addresses that remain.
     void configure(const model::Config& config);
 
-    // Checks the next batch of addresses, so the cost per call is bounded. Returns true if the result has changed and
-    // deserves a new snapshot. With many unassigned addresses it returns false, to avoid a snapshot every second.
+    // Checks the next batch of addresses, so the cost per call is bounded. Returns true if the result has changed.
     bool poll(bool (*is_local)(const IpAddress&));
 
     // Returns the first address of the service that poll() has found unassigned, if there is one.

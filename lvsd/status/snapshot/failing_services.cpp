@@ -5,7 +5,6 @@
 #include <fnmatch.h>
 
 #include <algorithm>
-#include <utility>
 
 namespace lvs::director {
 namespace {
@@ -22,88 +21,98 @@ bool uses_certificate(const model::VirtualService& service, const status::Certif
 }
 
 // Null: the service has no expired certificate, or a valid one for each of its names.
-const status::Certificate* expired_certificate(const model::VirtualService& service, const status::Snapshot& snapshot) {
+const status::Certificate* expired_certificate(const model::VirtualService& service, const Readings& readings) {
     const auto is_covered = [&](const std::string& name) {
-        return std::ranges::any_of(snapshot.certificates, [&](const status::Certificate& other) {
-            return other.expires > snapshot.taken && std::ranges::count(other.names, name) != 0 &&
+        return std::ranges::any_of(readings.certificates, [&](const status::Certificate& other) {
+            return other.expires > readings.taken && std::ranges::count(other.names, name) != 0 &&
                    uses_certificate(service, other);
         });
     };
 
-    for (const auto& each : snapshot.certificates)
-        if (each.expires != status::WallTime{} && each.expires <= snapshot.taken && uses_certificate(service, each) &&
+    for (const auto& each : readings.certificates)
+        if (each.expires != status::WallTime{} && each.expires <= readings.taken && uses_certificate(service, each) &&
             !std::ranges::all_of(each.names, is_covered))
             return &each;
     return nullptr;
 }
 
-// A director without others has no self-check, but it can lack IPVS, too.
-void mark_if_kernel_fails(const Readings& readings, status::Service& service) {
-    if (readings.lacks_ipvs) status::mark_as_failing(service, "the kernel has no IPVS");
-    if (readings.daemon.self_check_fault == status::SelfCheckFault::forwarding && service.forward == "nat")
-        status::mark_as_failing(service, readings.daemon.self_check_error);
+using Failure = std::optional<std::string>;
+
+bool has_problem(const Readings& readings, status::Cause cause, const std::string& service) {
+    return std::ranges::any_of(readings.problems, [&](const status::Problem& problem) {
+        return problem.cause == cause && problem.subject == service;
+    });
 }
 
-void mark_if_path_checks_fail(const status::Problems& problems, status::Service& service) {
-    for (const auto& problem : problems)
-        if (problem.cause == status::Cause::path_checks && problem.subject == service.name)
-            status::mark_as_failing(service, "none passes a check through the service");
-}
+Failure failure_of_ipsec(const engine::ServiceStatus& service, const Readings& readings, status::Problems& problems) {
+    if (readings.failed_clients == nullptr) return std::nullopt;
 
-void mark_if_ipsec_drops(const Readings& readings, const engine::Engine& engine, status::Service& service,
-                         status::Problems& problems) {
-    if (readings.failed_clients == nullptr || service.is_leaving) return;
-
-    for (const auto& key : engine.service(service.name)->keys) {
+    for (const auto& key : service.keys) {
         const auto server = readings.failed_clients->stopped_by_ipsec(key);
         if (!server) continue;
-        problems.push_back({status::Cause::ipsec, to_string(*server), service.name});
-        status::mark_as_failing(service, "IPsec drops its packets");
-        return;
+        problems.push_back({status::Cause::ipsec, to_string(*server), service.config->name});
+        return "IPsec drops its packets";
     }
+    return std::nullopt;
+}
+
+Failure failure_of_certificates(const model::VirtualService& service, const Readings& readings,
+                                status::Problems& problems) {
+    const auto* expired = service.ends_tls() ? expired_certificate(service, readings) : nullptr;
+    if (expired == nullptr && !readings.without_certificate.contains(service.name)) return std::nullopt;
+
+    std::string why = "its certificates are missing, damaged or expired";
+    if (expired != nullptr)
+        why = fmt::format("the certificate for {} from {} has expired", expired->names.front(),
+                          expired->file.empty() ? "ACME" : expired->file);
+    problems.push_back({status::Cause::no_certificate, why, service.name});
+    return why;
+}
+
+// A director without others has no self-check, but it can lack IPVS, too.
+Failure failure_in_kernel(const model::VirtualService& service, const Readings& readings) {
+    if (readings.lacks_ipvs) return "the kernel has no IPVS";
+
+    const bool forwards = readings.daemon.self_check_fault != status::SelfCheckFault::forwarding;
+    if (!forwards && forward_of(service) == model::Forward::nat) return readings.daemon.self_check_error;
+    return std::nullopt;
+}
+
+Failure failure_in_proxy(const model::VirtualService& service, const Readings& readings) {
+    if (readings.is_proxy_down) return "lvsd-proxy does not run";
+    if (has_problem(readings, status::Cause::max_connections, service.name)) return "it is at `max_connections`";
+
+    for (const auto& address : addresses_of(service))
+        if (readings.without_listener.contains(address)) return "lvsd cannot listen on " + to_string(address);
+    return std::nullopt;
 }
 
 }  // namespace
 
-void mark_failing_services(const Readings& readings, const engine::Engine& engine, status::Snapshot& snapshot,
-                           status::Problems& problems) {
-    for (auto& service : snapshot.services) {
-        mark_if_ipsec_drops(readings, engine, service, problems);
-        mark_if_path_checks_fail(problems, service);
-        if (service.mode == status::ServiceMode::ipvs) mark_if_kernel_fails(readings, service);
-        if (service.mode == status::ServiceMode::ipvs || service.is_leaving) continue;
+std::optional<std::string> find_failure(const engine::ServiceStatus& service, const Readings& readings,
+                                        status::Problems& problems) {
+    if (service.is_leaving) return std::nullopt;
 
-        if (readings.is_proxy_down) status::mark_as_failing(service, "lvsd-proxy does not run");
-        if (std::ranges::count(problems, status::Problem{status::Cause::max_connections, "", service.name}) != 0)
-            status::mark_as_failing(service, "it is at `max_connections`");
-        for (const auto& address : service.addresses)
-            if (readings.without_listener.contains(address))
-                status::mark_as_failing(service, "lvsd cannot listen on " + to_string(address));
+    // These two also add their problems, so they always run.
+    const auto& config = *service.config;
+    const bool is_proxied = config.runs_on(model::Planes::proxy);
+    auto of_ipsec = failure_of_ipsec(service, readings, problems);
+    auto of_certificates = is_proxied ? failure_of_certificates(config, readings, problems) : std::nullopt;
 
-        const auto& config = *engine.service(service.name)->config;
-        const auto* expired = config.ends_tls() ? expired_certificate(config, snapshot) : nullptr;
-        if (expired == nullptr && !readings.without_certificate.contains(service.name)) continue;
-
-        std::string why = "its certificates are missing, damaged or expired";
-        if (expired != nullptr)
-            why = fmt::format("the certificate for {} from {} has expired", expired->names.front(),
-                              expired->file.empty() ? "ACME" : expired->file);
-        problems.push_back({status::Cause::no_certificate, why, service.name});
-        status::mark_as_failing(service, why);
-    }
+    if (of_ipsec) return of_ipsec;
+    if (has_problem(readings, status::Cause::path_checks, config.name))
+        return "none passes a check through the service";
+    if (!is_proxied) return failure_in_kernel(config, readings);
+    if (auto failure = failure_in_proxy(config, readings)) return failure;
+    return of_certificates;
 }
 
-void FailingSince::fill(status::Snapshot& snapshot) {
-    auto before = std::exchange(last_, {});
-    for (auto& service : snapshot.services) {
-        const bool is_failing = service.state == status::ServiceState::failing;
-        if (!is_failing && !before.contains(service.name)) continue;
+void FailingSince::fill(status::WallTime now, status::Service& service) {
+    const bool is_failing = service.state == status::ServiceState::failing;
+    if (is_failing != is_failing_) changed_ = now;
+    is_failing_ = is_failing;
 
-        auto& last = last_[service.name];
-        last = before[service.name];
-        if (last.is_failing != is_failing) last = {is_failing, snapshot.taken};
-        service.since = is_failing ? last.time : std::max(service.since, last.time);
-    }
+    service.since = is_failing ? changed_ : std::max(service.since, changed_);
 }
 
 }  // namespace lvs::director

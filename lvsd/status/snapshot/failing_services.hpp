@@ -4,31 +4,28 @@
 // of their servers. The state `failing` is only shown: it moves no address and withdraws no route. Pure.
 #pragma once
 
-#include <map>
+#include <optional>
 #include <string>
 
 #include "lvsd/status/snapshot/snapshot.hpp"
 
 namespace lvs::director {
 
-// Gives the state `failing` to the services whose clients fail because of this director. It also adds a problem for
-// each service that lacks a valid certificate, or whose packets IPsec drops.
-void mark_failing_services(const Readings& readings, const engine::Engine& engine, status::Snapshot& snapshot,
-                           status::Problems& problems);
+// Returns the first reason why the clients of the service fail because of this director, or nothing. It also adds a
+// problem if the service lacks a valid certificate, or if IPsec drops its packets.
+[[nodiscard]] std::optional<std::string> find_failure(const engine::ServiceStatus& service, const Readings& readings,
+                                                      status::Problems& problems);
 
 // The engine does not know the state `failing`, so it cannot say since when a service has had it.
 class FailingSince {
 public:
-    // Sets `since` of each failing service to the time of the first snapshot in which it failed. After a recovery,
-    // `since` is at least the time of that snapshot. Call it for each new snapshot.
-    void fill(status::Snapshot& snapshot);
+    // Sets `since` of a failing service to the first `now` at which it has failed. After a recovery, `since` is at least
+    // the time of that. Call it for each new status of one service.
+    void fill(status::WallTime now, status::Service& service);
 
 private:
-    struct Change {
-        bool is_failing = false;
-        status::WallTime time{};
-    };
-    std::map<std::string, Change> last_;  // only services that have ever failed
+    bool is_failing_ = false;
+    status::WallTime changed_{};
 };
 
 }  // namespace lvs::director

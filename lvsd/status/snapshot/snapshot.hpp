@@ -20,10 +20,15 @@
 
 namespace lvs::director {
 
-// A summary costs the same with 2 and with 5,000 routes. It has the facts for the other directors and for
-// `systemctl status`. It lacks the routes, their servers and traffic outside the kernel, and the alerts that other
-// directors find themselves.
-enum class Extent : std::uint8_t { full, summary };
+class ServiceParts;
+
+// Converts monotonic times to wall-clock times with a fixed offset.
+struct Wall {
+    std::int64_t offset = 0;  // nanoseconds
+    status::WallTime operator()(Time time) const {
+        return time == Time{} ? status::WallTime{} : status::WallTime(time.time_since_epoch() + Duration(offset));
+    }
+};
 
 // The facts that only the drivers know. A part that is null or absent does not run.
 struct Readings {
@@ -55,7 +60,10 @@ struct Readings {
     bool is_proxy_down = false;
     bool has_former_proxy = false;
     bool lacks_ipvs = false;  // the cause of daemon.ipvs.last_error
-    Extent extent = Extent::full;
+    const LateBinding* late_binding = nullptr;
+    std::map<std::string, std::string> announced{};  // by service: the state of its announcement
+    std::uint64_t resolutions = 0;                   // rises whenever the engine gets a configuration
+    std::optional<status::Selection> wanted{};       // a reader waits for the counters of these services
 };
 
 // Returns `before_ns`, or `measured_ns` if they differ by 100 ms or more, because then the wall clock was set. A newly
@@ -70,9 +78,8 @@ struct Readings {
 // interface that is missing or down. Absent: no router has such a fault.
 [[nodiscard]] std::optional<std::string> interface_fault(const vrrp::Snapshot& vrrp);
 
-// Returns the state with its alerts and totals. `announced` has, by service, the state of its announcement.
+// Returns the state with its alerts and totals. It shares the unchanged services with the last one that `parts` has served.
 [[nodiscard]] status::Snapshot build_snapshot(const Readings& readings, const engine::Engine& engine,
-                                              const LateBinding& late = {},
-                                              const std::map<std::string, std::string>& announced = {});
+                                              ServiceParts& parts);
 
 }  // namespace lvs::director

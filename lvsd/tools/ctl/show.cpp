@@ -25,9 +25,10 @@ void add_paragraph(std::string& text, const std::string& paragraph) {
 
 // Returns `overview` with only the servers that match `pattern`, and only the services that have one.
 status::Overview with_only_servers(status::Overview overview, const std::string& pattern) {
-    for (auto& service : overview.services)
+    for (auto service : std::exchange(overview.services, {})) {
         std::erase_if(service.servers, [&](const auto& server) { return !has_name(service, server, {pattern}); });
-    std::erase_if(overview.services, [](const auto& service) { return service.servers.empty(); });
+        if (!service.servers.empty()) overview.services.push_back(std::move(service));
+    }
     overview.matching = overview.services.size();
     return overview;
 }

@@ -226,7 +226,7 @@ void add_server(Table& table, const Server& server, const View& view) {
                {reason_text(server) + (server.is_added ? " [added at run time]" : ""), Style::dim}});
 }
 
-std::string services_text(const std::vector<Service>& services, const View& view) {
+std::string services_text(const status::Services& services, const View& view) {
     Table table({{"SERVICE"},
                  {"ADDRESS"},
                  {"STATE"},

@@ -223,8 +223,8 @@ def test_python_dbus_walks_the_object_manager(start_demo):
     assert done.stdout == f"{1 + 2 + 2 * (1 + 3 + 3)}\n"
 
 
-@pytest.mark.parametrize("routes, call", [(2, ""), (101, "call Subscribe"), (101, "get-property Version")])
-def test_a_verdict_is_signalled_however_many_routes_there_are(make_cluster, bus, monkeypatch, routes, call):
+@pytest.mark.parametrize("routes", [2, 1001])
+def test_a_verdict_is_signalled_however_many_routes_there_are(make_cluster, bus, monkeypatch, routes):
     monkeypatch.setenv("DBUS_SYSTEM_BUS_ADDRESS", bus.address)
     node = make_cluster(topology.dr(directors=1, servers=0, clients=1))["d1"]
     watcher = node.start("monitor", ["busctl", "--system", "--json=short", "monitor"])
@@ -243,9 +243,6 @@ routes = ["""
         DEADLINE,
         "both are on the bus",
     )
-    if call:
-        verb, member = call.split()
-        node.run(["busctl", "--system", verb, NAME, BASE, f"{NAME}.Manager", member])
     with node.in_namespace(lambda: socket.create_server(("127.0.0.1", 81))):
         wait_for(
             lambda: re.search(r'PropertiesChanged.*RealServer.*"State":{"type":"s","data":"up"}', watcher.output()),

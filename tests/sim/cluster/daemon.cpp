@@ -488,4 +488,14 @@ status::Snapshot Daemon::status() const {
     return director_->status(std::move(readings));
 }
 
+// The wall clock of these readings stands still, so no sweep hides a missed change.
+std::optional<std::string> Daemon::stale_part() {
+    const Readings readings{.table = &reconcile_->table()};
+    const auto kept = director_->status(readings, service_parts_).services;
+    const auto fresh = director_->status(readings).services;
+
+    const auto stale = std::ranges::mismatch(kept, fresh).in2;
+    return stale != fresh.end() ? std::optional(stale->name) : std::nullopt;
+}
+
 }  // namespace lvs::sim

@@ -264,6 +264,9 @@ void World::check_catch_up(Host& host, const Connection& connection) {
 void World::check_status(Host& host) {
     if (!host.daemon || !host.daemon->desired().is_running()) return;
     const auto& desired = host.daemon->desired();
+    if (const auto service = host.daemon->stale_part())
+        fail(host, "the status of " + *service + " has missed a change");
+
     const auto status = host.daemon->status();
     std::set<std::string> names;
     for (const auto& service : status.services) {

@@ -272,6 +272,9 @@ public:
     [[nodiscard]] bool has_routers() const { return routers_run_ && !desired().is_ending(); }
     [[nodiscard]] bool is_idle() const { return callers_.empty() && desired().is_ready(); }
     [[nodiscard]] status::Snapshot status() const;
+
+    // Returns the name of a service whose part of the status has missed a change since the last call, if there is one.
+    [[nodiscard]] std::optional<std::string> stale_part();
     [[nodiscard]] std::vector<std::string> secrets() const;  // that its replication link accepts
     [[nodiscard]] Time started() const { return started_; }
     [[nodiscard]] bool is_at_rest() const { return !is_awake_; }
@@ -405,6 +408,7 @@ private:
     World& world_;
     Host& host_;
     std::optional<director::Director> director_;
+    director::ServiceParts service_parts_;
     std::optional<ipvs::Reconcile> reconcile_;
     Proxy proxy_{world_, host_};
     director::ProxyTotals totals_;

@@ -9,34 +9,34 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr bool kWaits = true;
+constexpr Time kShown(10s);
 
 TEST(PublishTimes, ABurstOfChangesIsShownOnce) {
     PublishTimes times;
-    EXPECT_EQ(times.on_change(!kWaits), PublishTimes::kSoon);
-    EXPECT_EQ(times.on_change(!kWaits), std::nullopt);
-    EXPECT_EQ(times.on_change(kWaits), std::nullopt);
+    EXPECT_EQ(times.on_change(kShown, !kWaits), PublishTimes::kSoon);
+    EXPECT_EQ(times.on_change(kShown, !kWaits), std::nullopt);
+    EXPECT_EQ(times.on_change(kShown, kWaits), std::nullopt);
     times.on_shown(Time(1s));
-    EXPECT_EQ(times.on_change(!kWaits), PublishTimes::kSoon);
+    EXPECT_EQ(times.on_change(kShown, !kWaits), PublishTimes::kSoon);
 }
 
 TEST(PublishTimes, AtTheStartTheKernelComesFirst) {
     PublishTimes times;
-    EXPECT_EQ(times.on_change(kWaits), PublishTimes::kFirst);
-    EXPECT_EQ(times.on_change(kWaits), std::nullopt);
-    EXPECT_EQ(times.on_change(!kWaits), PublishTimes::kSoon) << "its table is written: no reason to wait any longer";
+    EXPECT_EQ(times.on_change(kShown, kWaits), PublishTimes::kFirst);
+    EXPECT_EQ(times.on_change(kShown, kWaits), std::nullopt);
+    EXPECT_EQ(times.on_change(kShown, !kWaits), PublishTimes::kSoon)
+        << "its table is written: no reason to wait any longer";
     times.on_shown(Time(1s));
-    EXPECT_EQ(times.on_change(kWaits), PublishTimes::kSoon) << "something is shown already, so it is kept up to date";
+    EXPECT_EQ(times.on_change(kShown, kWaits), PublishTimes::kSoon)
+        << "something is shown already, so it is kept up to date";
 }
 
-TEST(PublishTimes, WhoAsksSoonAgainGetsTheSame) {
+TEST(PublishTimes, AnExpensiveSnapshotLeavesTimeForOtherWork) {
     PublishTimes times;
-    EXPECT_FALSE(times.is_fresh(Time(10s)));
-    times.on_shown(Time(10s), 400ms);
-    EXPECT_TRUE(times.is_fresh(Time(12s) - 1ns));
-    EXPECT_FALSE(times.is_fresh(Time(12s)));
-    times.on_shown(Time(20s), 400ms);
-    times.expire();
-    EXPECT_FALSE(times.is_fresh(Time(20s)));
+    times.on_shown(kShown, 40ms);
+    EXPECT_EQ(times.on_change(kShown + 50ms, !kWaits), 150ms);
+    times.on_shown(kShown, 40ms);
+    EXPECT_EQ(times.on_change(kShown + 1s, !kWaits), PublishTimes::kSoon);
 }
 
 TEST(StatusLine, CountsMastersAndServersAndNamesAFailure) {
@@ -44,9 +44,8 @@ TEST(StatusLine, CountsMastersAndServersAndNamesAFailure) {
     snapshot.daemon.config.last_ok = true;
     snapshot.routers.emplace_back().instances.resize(2);
     snapshot.routers.front().instances.front().state = status::RouterState::master;
-    auto& service = snapshot.services.emplace_back();
-    service.servers_up = 2;
-    service.servers_total = 3;
+    snapshot.services.push_back({});
+    snapshot.daemon.totals = {.servers = 3, .servers_up = 2};
     EXPECT_EQ(status_line(snapshot), "Master of 1/2 virtual routers, 2/3 servers up in 1 services");
     snapshot.daemon.ipvs.last_error = "no module";
     snapshot.daemon.config.last_ok = false;

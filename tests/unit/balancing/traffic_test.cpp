@@ -10,10 +10,10 @@ namespace {
 TEST(RecentRates, GapsGetTheMeanAndAQuietMinuteIsEmpty) {
     RecentRates recent;
     const auto read = [&recent](int second, std::uint64_t connections, std::uint64_t rate) {
-        std::vector<status::Service> services(1);
-        services[0].traffic = {.connections = connections, .connection_rate = rate};
-        recent.fill(status::WallTime(std::chrono::seconds(1'000'000 + second)), {}, services);
-        return services[0].recent_rates;
+        status::Service service;
+        service.traffic = {.connections = connections, .connection_rate = rate};
+        recent.fill(status::WallTime(std::chrono::seconds(1'000'000 + second)), {}, service);
+        return service.recent_rates;
     };
     EXPECT_EQ(read(0, 100, 5).back(), 5U);
     const auto rates = read(6, 160, 20);
@@ -25,13 +25,13 @@ TEST(RecentRates, GapsGetTheMeanAndAQuietMinuteIsEmpty) {
 
 TEST(RecentRates, CountRequestsOnOpenConnectionsWithoutTheKernel) {
     RecentRates recent;
-    std::vector<status::Service> services(1);
-    services[0].mode = status::ServiceMode::http;
-    services[0].responses.requests = 1;
-    recent.fill({}, status::WallTime(std::chrono::seconds(1000)), services);
-    services[0].responses.requests = 23;
-    recent.fill({}, status::WallTime(std::chrono::seconds(1002)), services);
-    EXPECT_THAT(services[0].recent_rates, testing::Contains(11));
+    status::Service service;
+    service.mode = status::ServiceMode::http;
+    service.responses.requests = 1;
+    recent.fill({}, status::WallTime(std::chrono::seconds(1000)), service);
+    service.responses.requests = 23;
+    recent.fill({}, status::WallTime(std::chrono::seconds(1002)), service);
+    EXPECT_THAT(service.recent_rates, testing::Contains(11));
 }
 
 TEST(FastShares, CountBetweenTwoReadings) {

@@ -116,26 +116,6 @@ TEST(SharedPool, AVerdictChangesOneServerHoweverManyRoutesThereAre) {
               (proxy::ServerChanges{{0, {*parse_endpoint("10.0.0.1:1"), 0}}}));
 }
 
-TEST(SharedPool, ASummaryHasTheCountsAndTheLocalAlertsButNoRoute) {
-    Rig rig(
-        "[virtual_service.s]\naddress = '192.0.2.1:80'\ncheck = 'tcp'\n"
-        "routes = [{ servers = ['10.0.0.1:1', '10.0.0.1:2'] }]");
-    rig.wait(2s);
-    rig.director.handle(rig.now, CheckResult{rig.desired().checks.value.at(0).id, {false, "refused"}});
-    rig.wait(2s);
-    Readings readings;
-    readings.problems.push_back({status::Cause::metrics, "address in use"});
-    readings.proxy_totals = [](const std::string&, std::uint64_t) { return proxy::StatsTable::Total{}; };
-    auto full = rig.director.status(readings);
-    readings.extent = Extent::summary;
-    const auto summary = rig.director.status(readings);
-    EXPECT_EQ(full.services.at(0).routes.size(), 1U);
-    EXPECT_TRUE(summary.services.at(0).routes.empty() && summary.services.at(0).servers.empty());
-    EXPECT_EQ(std::erase_if(full.daemon.alerts, std::not_fn(status::is_local)), 1U) << "the server is down";
-    EXPECT_EQ(summary.daemon.alerts.size(), 1U);
-    EXPECT_TRUE(summary.daemon == full.daemon);
-}
-
 struct NewAddress : testing::TestWithParam<const char*> {
     NewAddress() {
         say("10.0.0.1", true);

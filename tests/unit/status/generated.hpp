@@ -66,6 +66,10 @@ private:
         for (auto& each : out)
             fill(each);
     }
+    void fill(Services& out) {
+        for (auto& service : make<std::vector<Service>>())
+            out.push_back(std::move(service));
+    }
     template <class T>
     void fill(std::optional<T>& out) {
         if (is_full_ || below(2) == 0) fill(out.emplace());
@@ -94,8 +98,8 @@ inline Snapshot generated_sample(unsigned seed, bool is_full) {
         router.instances[0].family = Family::ipv4;
         router.instances[1].family = Family::ipv6;
     }
-    for (auto& service : out.services)
-        if (!service.servers.empty()) service.servers.front().is_sorry = false;
+    for (std::size_t i = 0; i < out.services.size(); ++i)
+        if (!out.services[i].servers.empty()) out.services.edit(i).servers.front().is_sorry = false;
     return out;
 }
 

@@ -60,9 +60,9 @@ TEST(StateJson, ReadsAsDocumented) {
 TEST(StateJson, EveryEnumValueRoundTrips) {
     auto snapshot = sample();
     for (unsigned i = 0; i <= static_cast<unsigned>(ServerState::sorry); ++i) {
-        snapshot.services[0].servers[0].state = static_cast<ServerState>(i);
-        snapshot.services[0].state = static_cast<ServiceState>(i % 4);
-        snapshot.services[0].servers[0].checks[0].state = static_cast<CheckState>(i % 3);
+        snapshot.services.edit(0).servers[0].state = static_cast<ServerState>(i);
+        snapshot.services.edit(0).state = static_cast<ServiceState>(i % 4);
+        snapshot.services.edit(0).servers[0].checks[0].state = static_cast<CheckState>(i % 3);
         snapshot.routers[0].instances[0].state = static_cast<RouterState>(i % 5);
         snapshot.daemon.checker.state = static_cast<CheckerState>(i % 4);
         snapshot.cluster.directors[0].state = static_cast<PeerState>(i % 3);
@@ -75,7 +75,7 @@ TEST(StateJson, EveryEnumValueRoundTrips) {
 TEST(StateJson, HostileTextsStayInsideTheirString) {
     auto snapshot = sample();
     const std::string hostile("\"},\\ \x01\x1b[31m\n\xff\xc0\xaf \0 end", 22);
-    snapshot.services[0].servers[0].reason = hostile;
+    snapshot.services.edit(0).servers[0].reason = hostile;
     const auto back = parse_json(to_json(snapshot));
     ASSERT_TRUE(back) << to_string(back.error());
     EXPECT_EQ(back->services[0].servers[0].reason, to_utf8(hostile));

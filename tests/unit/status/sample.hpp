@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "lvsd/status/status.hpp"
+#include "lvsd/status/alerts.hpp"
 
 namespace lvs::status {
 
@@ -160,7 +160,7 @@ inline Snapshot sample() {
     snapshot.daemon = sample_daemon();
     snapshot.cluster = sample_cluster();
     snapshot.routers = {{"web", "eth0", 51, {sample_instance(Family::ipv4), sample_instance(Family::ipv6)}}};
-    snapshot.services = {sample_service("http")};
+    snapshot.services.push_back(sample_service("http"));
     auto mark = sample_service("mark");
     mark.addresses.clear();
     mark.fwmark = 7;
@@ -182,6 +182,20 @@ inline Snapshot large_sample(unsigned services, unsigned servers) {
         snapshot.services.push_back(std::move(service));
     }
     return snapshot;
+}
+
+template <class Change>
+void change_each_server(Snapshot& snapshot, Change change) {
+    for (std::size_t i = 0; i < snapshot.services.size(); ++i)
+        for (auto& server : snapshot.services.edit(i).servers)
+            change(server);
+}
+
+// Computes the alerts and the totals of a snapshot that a test has made.
+inline void sum_up_all(Snapshot& snapshot, const Problems& problems = {}) {
+    for (std::size_t i = 0; i < snapshot.services.size(); ++i)
+        sum_up(snapshot.services.edit(i), snapshot.taken);
+    sum_up(snapshot, problems);
 }
 
 }  // namespace lvs::status

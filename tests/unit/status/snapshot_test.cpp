@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "lvsd/status/snapshot/service_parts.hpp"
 #include "tests/unit/balancing/engine/builder.hpp"
 
 namespace lvs::director {
@@ -34,7 +35,8 @@ TEST(Snapshot, CountsOfAServiceAreThoseOfAllItsAddresses) {
         dest.inactive_connections = 7;
         dest.counters.in_bytes = 11;
     }
-    const auto service = build_snapshot({.table = &kernel}, engine).services.at(0);
+    ServiceParts parts;
+    const auto service = build_snapshot({.table = &kernel}, engine, parts).services.at(0);
     EXPECT_EQ(service.traffic.connections, 6U);
     EXPECT_EQ(service.active_connections, 10U);
     EXPECT_EQ(service.servers.at(0).inactive_connections, 14U);

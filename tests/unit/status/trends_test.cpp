@@ -11,7 +11,7 @@ Snapshot after_requests(int second, std::uint64_t requests, std::size_t services
     Snapshot out;
     out.taken = WallTime(std::chrono::seconds(1'000'000 + second));
     for (std::size_t i = 0; i < services; ++i) {
-        auto& service = out.services.emplace_back();
+        auto& service = out.services.push_back({});
         service.name = std::to_string(i);
         service.mode = ServiceMode::http;
         service.responses.requests = requests;

@@ -10,7 +10,7 @@ struct BusServer::Impl {
     explicit Impl(asio::io_context& loop) : bus(loop, published), listener(loop, published) {
         published.accounts = std::make_unique<Accounts>(loop);
         published.calls = std::make_unique<CallScheduler>(loop);
-        published.objects = std::make_unique<const Objects>(std::make_shared<const status::Snapshot>(), nullptr);
+        published.objects = std::make_unique<const Objects>(std::make_shared<const status::Snapshot>());
     }
     Published published;  // declared first: `bus` and `listener` refer to it
     BusLink bus;
@@ -31,15 +31,11 @@ Result<void> BusServer::listen(const std::string& path) {
 void BusServer::update(std::shared_ptr<const status::Snapshot> snapshot) {
     LVS_ASSERT(snapshot != nullptr);
     auto& published = impl_->published.objects;
-    const auto before = std::exchange(published, std::make_unique<const Objects>(std::move(snapshot), published.get()));
-    const auto changes = difference(*before, *published);
+    const auto before = std::exchange(published, std::make_unique<const Objects>(std::move(snapshot)));
+    const auto changes = difference(before->snapshot(), published->snapshot());
     if (changes.empty()) return;
     impl_->bus.notify(changes);
     impl_->listener.notify(changes);
-}
-
-bool BusServer::is_watched() const {
-    return impl_->published.subscribers.is_used() || impl_->published.is_watched_on_bus;
 }
 
 void BusServer::show_trends(const status::Trends& trends) {
@@ -59,7 +55,7 @@ void BusServer::on_event() {
     impl_->listener.on_event();
 }
 
-void BusServer::on_call(std::function<void(bool is_screen)> handler) {
+void BusServer::on_call(std::function<void(const status::Selection& wanted, bool is_screen)> handler) {
     impl_->published.before_answer = std::move(handler);
 }
 

@@ -59,13 +59,9 @@ public:
     // If another process (a second lvsd) listens on it, that is an error.
     [[nodiscard]] Result<void> listen(const std::string& path);
 
-    // Replaces the snapshot that clients see, and sends signals for the differences. It takes O(n), and asserts that
-    // `snapshot` is not null.
+    // Replaces the snapshot that clients see, and sends signals for the differences. It compares only the services that
+    // the two do not share. `snapshot` must not be null.
     void update(std::shared_ptr<const status::Snapshot> snapshot);
-
-    // Whether a client has shown that it wants the signals of update(): it has subscribed, or has read properties on
-    // the bus. The bus does not say when such a client leaves.
-    [[nodiscard]] bool is_watched() const;
 
     // Sets the source of Manager.Trend(). It must outlive this object.
     void show_trends(const status::Trends& trends);
@@ -79,9 +75,9 @@ public:
     // Sends the new events of the stream to the subscribers.
     void on_event();
 
-    // Sets the handler that runs before a client's call is answered, so that main can update the counters with
-    // update(). Its time counts as part of the call. `is_screen`: the call is Overview().
-    void on_call(std::function<void(bool is_screen)> handler);
+    // Sets the handler that runs before a call reads the status, so that main can update() it, with new counters for the
+    // `wanted` services. Its time counts as part of the call. `is_screen`: the call is Overview().
+    void on_call(std::function<void(const status::Selection& wanted, bool is_screen)> handler);
 
     // Sets the handler for authorized calls that plan or change something. Without one, callers get NotReady. It runs
     // on the loop, and may call update().

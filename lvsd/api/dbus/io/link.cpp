@@ -85,7 +85,6 @@ std::string Link::acting_for(sd_bus_message* call) const {
 }
 
 bool Link::subscribe() {
-    if (role_ == Role::bus) published_.is_watched_on_bus = true;
     if (subscribed_) return true;
     if (client_) subscription_ = published_.subscribers.take(*client_);
     if (!subscription_) return false;

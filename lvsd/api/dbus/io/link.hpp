@@ -42,9 +42,8 @@ struct Published {
     std::function<void(const events::Query&, Reply)> on_timeline;
     Places timeline_readers{{.all = 24, .reserved = 8, .per_user = 8}};
     Places subscribers{{.all = kSubscribersMax, .reserved = 4, .per_user = 8}};  // on the private socket
-    bool is_watched_on_bus = false;
     CommandHandler on_command;
-    std::function<void(bool)> before_answer;  // runs before a call is answered, to update `objects`
+    std::function<void(const status::Selection&, bool)> before_answer;  // see BusServer::on_call()
     Polkit polkit;
     std::unique_ptr<Accounts> accounts;    // never null
     std::unique_ptr<CallScheduler> calls;  // never null

@@ -19,6 +19,7 @@ namespace {
 constexpr std::size_t kBytesPerTurn = 4U << 20U;
 // An upper bound for an object in a GetManagedObjects reply, without its path and properties: four names of interfaces.
 constexpr std::size_t kObjectBytes = 224;
+constexpr std::size_t kLongestPattern = 255;
 
 int find_object(sd_bus* /*bus*/, const char* path, const char* interface, void* userdata, void** found,
                 sd_bus_error* /*error*/) {
@@ -28,14 +29,20 @@ int find_object(sd_bus* /*bus*/, const char* path, const char* interface, void* 
     return 1;
 }
 
-int list_objects(sd_bus* /*bus*/, const char* prefix, void* userdata, char*** nodes, sd_bus_error* /*error*/) {
-    const auto& objects = static_cast<Link*>(userdata)->objects();
-    const auto indices = objects.below(prefix);
-    auto** list = static_cast<char**>(std::calloc(indices.size() + 1, sizeof(char*)));  // sd-bus frees it
+bool is_call_of(sd_bus_message* call, const char* interface, const char* member = nullptr) {
+    return sd_bus_message_is_method_call(call, interface, member) > 0;
+}
+
+int list_objects(sd_bus* bus, const char* prefix, void* userdata, char*** nodes, sd_bus_error* /*error*/) {
+    auto* call = sd_bus_get_current_message(bus);
+    const bool is_recursive = call == nullptr || !is_call_of(call, nullptr, "Introspect");
+    const auto paths = static_cast<Link*>(userdata)->objects().below(prefix, is_recursive);
+
+    auto** list = static_cast<char**>(std::calloc(paths.size() + 1, sizeof(char*)));  // sd-bus frees it
     if (list == nullptr) return -ENOMEM;
     std::size_t filled = 0;
-    for (const auto index : indices)
-        list[filled++] = ::strdup(objects.path(index).c_str());
+    for (const auto& path : paths)
+        list[filled++] = ::strdup(path.c_str());
     *nodes = list;
     return 0;
 }
@@ -81,23 +88,30 @@ int describe(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
     return reply_in_slices(m, link_of(m).objects().shared_snapshot());
 }
 
-int overview(sd_bus_message* m, void* userdata, sd_bus_error* /*error*/) {
-    constexpr std::size_t kLongestPattern = 255;
+// Returns the arguments of Overview(), or nothing if they are not valid. They can be read again afterwards.
+std::optional<status::Selection> read_selection(sd_bus_message* call) {
     const char *pattern = nullptr, *word = nullptr;
     std::uint32_t first = 0, count = 0;
     int with_servers = 0;
-    if (const int r = sd_bus_message_read(m, "ssuub", &pattern, &word, &first, &count, &with_servers); r < 0) return r;
+    const int r = sd_bus_message_read(call, "ssuub", &pattern, &word, &first, &count, &with_servers);
+    sd_bus_message_rewind(call, 1);
+    if (r <= 0) return std::nullopt;
 
     const auto order = status::from_word<status::SortOrder>(word);
-    if (!order || std::strlen(pattern) > kLongestPattern)
+    if (!order || std::strlen(pattern) > kLongestPattern) return std::nullopt;
+    return status::Selection{pattern, *order, first, count, with_servers != 0};
+}
+
+int overview(sd_bus_message* m, void* userdata, sd_bus_error* /*error*/) {
+    const auto selection = read_selection(m);
+    if (!selection)
         return sd_bus_reply_method_errorf(
             m, SD_BUS_ERROR_INVALID_ARGS,
             "Expected a pattern of at most %zu bytes, and the order health, connections, bytes or name",
             kLongestPattern);
 
     const auto& snapshot = *static_cast<View*>(userdata)->snapshot;
-    const status::Selection selection{pattern, *order, first, count, with_servers != 0};
-    return reply_in_slices(m, std::make_shared<const status::Overview>(status::overview_of(snapshot, selection)));
+    return reply_in_slices(m, std::make_shared<const status::Overview>(status::overview_of(snapshot, *selection)));
 }
 
 int trend(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
@@ -158,33 +172,39 @@ const sd_bus_vtable* vtable_of(Kind kind, bool server_traffic = true) {
     return nullptr;
 }
 
-bool fit_into_one_answer(const Objects& objects) {
-    std::size_t size = kObjectBytes * objects.all().size();
-    for (const auto index : objects.all()) {
-        size += objects.path(index).size() + size_of_properties(objects.view(index));
+bool fit_into_one_answer(const std::vector<View>& objects) {
+    std::size_t size = kObjectBytes * objects.size();
+    for (const auto& object : objects) {
+        size += path_of(object).size() + size_of_properties(object);
         if (size > kBytesPerTurn) return false;
     }
     return true;
 }
 
+// Returns the services that the call reads, or nothing if it does not read the status at all.
+std::optional<status::Selection> services_read_by(sd_bus_message* call) {
+    if (is_call_of(call, "org.freedesktop.DBus.Peer")) return std::nullopt;
+    if (is_call_of(call, nullptr, "Overview")) return read_selection(call);
+    if (is_call_of(call, nullptr, "Describe") || is_call_of(call, nullptr, "GetManagedObjects"))
+        return status::kAllServices;
+    if (is_call_of(call, interface_name(Kind::manager))) return std::nullopt;
+
+    const auto service = service_in(sd_bus_message_get_path(call));
+    if (!service || service->size() > kLongestPattern) return status::Selection{};
+    return status::Selection{.pattern = *service, .count = UINT32_MAX};
+}
+
 // Updates the counters for a call whose turn has come, or refuses it. Returns 0 if the objects shall answer it.
 // A refusal sets `error`. Sending it would return 0 if the caller wants no reply, and sd-bus would build the answer.
 int prepare_answer(Link& link, sd_bus_message* call, sd_bus_error* error) {
-    const auto is = [call](const char* interface, const char* member = nullptr) {
-        return sd_bus_message_is_method_call(call, interface, member) > 0;
-    };
+    if (link.role() == Link::Role::bus && link.unsent() > Link::kQueueMax)
+        return sd_bus_error_set(error, kLimitsExceeded, "Too many answers are waiting to be read");
 
-    if (link.role() == Link::Role::bus) {
-        const bool may_be_cached = is("org.freedesktop.DBus.Properties") || is("org.freedesktop.DBus.ObjectManager");
-        if (may_be_cached) (void)link.subscribe();
-        if (link.unsent() > Link::kQueueMax)
-            return sd_bus_error_set(error, kLimitsExceeded, "Too many answers are waiting to be read");
-    }
+    const auto& refresh = link.published().before_answer;
+    const auto wanted = services_read_by(call);
+    if (wanted && refresh) refresh(*wanted, is_call_of(call, nullptr, "Overview"));
 
-    const bool needs_status = !is("org.freedesktop.DBus.Peer");
-    if (needs_status && link.published().before_answer) link.published().before_answer(is(nullptr, "Overview"));
-
-    if (is(nullptr, "GetManagedObjects") && !fit_into_one_answer(link.objects()))
+    if (is_call_of(call, nullptr, "GetManagedObjects") && !fit_into_one_answer(views_of(link.objects().snapshot())))
         return sd_bus_error_set(error, kLimitsExceeded,
                                 "Too many objects for one answer: call Describe() or Overview()");
     return 0;

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <numeric>
+#include <tuple>
 
 #include "lvsd/api/dbus/io/properties.hpp"
 
@@ -22,139 +22,164 @@ std::string encode(const std::string& prefix, const std::string& name) {
     return result;
 }
 
-bool same_identity(const status::Router& a, const status::Router& b) {
-    return a.name == b.name && std::ranges::equal(a.instances, b.instances, {}, &status::RouterInstance::family,
-                                                  &status::RouterInstance::family);
-}
-
-bool same_identity(const status::Service& a, const status::Service& b) {
-    return a.name == b.name &&
-           std::ranges::equal(a.servers, b.servers, [](const status::Server& x, const status::Server& y) {
-               return x.address == y.address && x.is_sorry == y.is_sorry && x.checks.size() == y.checks.size();
-           });
-}
-
-bool same_shape(const Snapshot& a, const Snapshot& b) {
-    return std::ranges::equal(a.routers, b.routers, [](const auto& x, const auto& y) { return same_identity(x, y); }) &&
-           std::ranges::equal(a.services, b.services, [](const auto& x, const auto& y) { return same_identity(x, y); });
-}
-
-// Views and paths have the same order: the manager, the routers, the services. Each service is followed by its servers,
-// and each server by its checks.
-std::vector<View> make_views(const Snapshot& s) {
-    std::vector<View> views{{.snapshot = &s}};
-    for (const auto& router : s.routers)
+std::vector<View> views_of_daemon(const Snapshot& snapshot) {
+    std::vector<View> views{{.snapshot = &snapshot}};
+    for (const auto& router : snapshot.routers)
         for (const auto& instance : router.instances)
-            views.push_back({.kind = Kind::router, .snapshot = &s, .router = &router, .instance = &instance});
+            views.push_back({.kind = Kind::router, .snapshot = &snapshot, .router = &router, .instance = &instance});
+    return views;
+}
 
-    for (const auto& service : s.services) {
-        views.push_back({.kind = Kind::service, .snapshot = &s, .service = &service});
-        for (const auto& server : service.servers) {
-            auto view =
-                views.emplace_back(View{.kind = Kind::server, .snapshot = &s, .service = &service, .server = &server});
-            view.kind = Kind::check;
-            for (const auto& check : server.checks) {
-                view.check = &check;
-                views.push_back(view);
-            }
+// The service comes first. A null `service` has no objects.
+std::vector<View> views_of_service(const Snapshot& snapshot, const status::Service* service, bool with_servers = true) {
+    if (service == nullptr) return {};
+
+    std::vector<View> views{{.kind = Kind::service, .snapshot = &snapshot, .service = service}};
+    if (!with_servers) return views;
+
+    for (const auto& server : service->servers) {
+        View view{.kind = Kind::server, .snapshot = &snapshot, .service = service, .server = &server};
+        views.push_back(view);
+
+        view.kind = Kind::check;
+        for (const auto& check : server.checks) {
+            view.check = &check;
+            views.push_back(view);
         }
     }
     return views;
 }
 
-void add_server_paths(const std::string& service, const status::Server& server, std::vector<std::string>& paths) {
-    const auto path = server.is_sorry ? service + "/sorry" : encode(service + "/server", to_string(server.address));
-    paths.push_back(path);
-    for (std::size_t i = 1; i <= server.checks.size(); ++i)
-        paths.push_back(path + "/check/" + std::to_string(i));
+std::size_t number_of_check(const View& view) {
+    return view.check == nullptr ? 0 : 1 + static_cast<std::size_t>(view.check - view.server->checks.data());
 }
 
-std::vector<std::string> make_paths(const Snapshot& s) {
-    const std::string root = kRoot;
-    std::vector<std::string> paths{root};
-    for (const auto& router : s.routers)
-        for (const auto& instance : router.instances)
-            paths.push_back(encode(root + "/router", router.name) +
-                            (instance.family == Family::ipv4 ? "/ipv4" : "/ipv6"));
+// Two objects of one service, or of none, have the same path if these are equal. It is far cheaper than the path.
+auto identity_of(const View& view) {
+    const bool is_router = view.kind == Kind::router;
+    const bool has_address = view.server != nullptr && !view.server->is_sorry;
+    return std::tuple(view.kind, is_router ? std::string_view(view.router->name) : std::string_view(),
+                      is_router ? view.instance->family : Family::ipv4,
+                      has_address ? std::optional(view.server->address) : std::nullopt, number_of_check(view));
+}
 
-    for (const auto& service : s.services) {
-        const auto path = encode(root + "/service", service.name);
-        paths.push_back(path);
-        for (const auto& server : service.servers)
-            add_server_paths(path, server, paths);
+// Calls `visit` with a pointer to each item of `before`, and to the item of `after` that has the same key. The pointer
+// to a missing item is null. It takes linear time while both have the same order.
+template <class List, class KeyOf, class Visit>
+void for_each_pair(const List& before, const List& after, KeyOf key_of, Visit visit) {
+    auto old_item = before.begin();
+    auto new_item = after.begin();
+    for (; old_item != before.end() && new_item != after.end(); ++old_item, ++new_item) {
+        if (&*old_item != &*new_item && key_of(*old_item) != key_of(*new_item)) break;
+        visit(&*old_item, &*new_item);
     }
-    return paths;
+
+    using Item = decltype(&*old_item);
+    std::map<decltype(key_of(*old_item)), std::pair<Item, Item>> rest;
+    for (; old_item != before.end(); ++old_item)
+        rest[key_of(*old_item)].first = &*old_item;
+    for (; new_item != after.end(); ++new_item)
+        rest[key_of(*new_item)].second = &*new_item;
+    for (const auto& [key, items] : rest)
+        visit(items.first, items.second);
 }
 
-std::shared_ptr<const Layout> make_layout(const Snapshot& snapshot) {
-    auto layout = std::make_shared<Layout>();
-    layout->paths = make_paths(snapshot);
-    auto& order = layout->by_path;
-    order.resize(layout->paths.size());
-    std::iota(order.begin(), order.end(), 0U);
-    const auto path_of = [&layout](std::uint32_t i) -> const std::string& { return layout->paths[i]; };
-    std::ranges::stable_sort(order, {}, path_of);
-    const auto doubles = std::ranges::unique(order, {}, path_of);
-    order.erase(doubles.begin(), doubles.end());
-    return layout;
-}
-
-// Appends a Change if two objects at the same path differ.
-void compare(const View& before, const View& after, std::string_view path, std::vector<Change>& changes) {
-    const auto properties = changed_properties(before, after);
-    if (properties.any()) changes.push_back({Event::changed, after.kind, path, properties});
-}
-
-// Returns the order of two paths, as std::string::compare() does. Null stands for the end of a list, and comes last.
-int compare_paths(const std::string* a, const std::string* b) {
-    if (a == nullptr) return 1;
-    if (b == nullptr) return -1;
-    return a == b ? 0 : a->compare(*b);  // a shared layout needs no comparison of texts
+void compare(const std::vector<View>& before, const std::vector<View>& after, std::vector<Change>& changes) {
+    for_each_pair(before, after, identity_of, [&changes](const View* old_view, const View* new_view) {
+        if (new_view == nullptr) {
+            changes.push_back({Event::removed, old_view->kind, path_of(*old_view)});
+        } else if (old_view == nullptr) {
+            changes.push_back({Event::added, new_view->kind, path_of(*new_view)});
+        } else if (const auto properties = changed_properties(*old_view, *new_view); properties.any()) {
+            changes.push_back({Event::changed, new_view->kind, path_of(*new_view), properties});
+        }
+    });
 }
 
 }  // namespace
 
-Objects::Objects(std::shared_ptr<const Snapshot> snapshot, const Objects* previous)
-    : snapshot_(std::move(snapshot)), views_(make_views(*snapshot_)) {
-    const bool same = previous != nullptr && same_shape(*snapshot_, *previous->snapshot_);
-    layout_ = same ? previous->layout_ : make_layout(*snapshot_);
+std::string path_of(const View& view) {
+    const std::string root = kRoot;
+    if (view.kind == Kind::manager) return root;
+    if (view.kind == Kind::router)
+        return encode(root + "/router", view.router->name) + '/' + std::string(status::word(view.instance->family));
+
+    auto path = encode(root + "/service", view.service->name);
+    if (view.server != nullptr)
+        path = view.server->is_sorry ? path + "/sorry" : encode(path + "/server", to_string(view.server->address));
+    if (view.check != nullptr) path += "/check/" + std::to_string(number_of_check(view));
+    return path;
 }
 
-const View* Objects::find(std::string_view path) const {
-    const auto& order = layout_->by_path;
-    const auto path_of = [this](std::uint32_t i) { return std::string_view(layout_->paths[i]); };
-    const auto found = std::ranges::lower_bound(order, path, {}, path_of);
-    return found != order.end() && path_of(*found) == path ? &views_[*found] : nullptr;
+std::optional<std::string> service_in(const std::string& path) {
+    const auto services = std::string(kRoot) + "/service";
+    const auto of_service = path.substr(0, path.find('/', services.size() + 1));
+
+    char* decoded = nullptr;
+    if (of_service == services || sd_bus_path_decode(of_service.c_str(), services.c_str(), &decoded) <= 0)
+        return std::nullopt;
+    std::string name(decoded);
+    std::free(decoded);
+    return name;
 }
 
-std::span<const std::uint32_t> Objects::below(std::string_view prefix) const {
-    const std::span order = layout_->by_path;
-    if (prefix == "/" || std::string_view(kRoot).starts_with(prefix)) return order;
-    const auto path_of = [this](std::uint32_t i) { return std::string_view(layout_->paths[i]); };
-    const auto first = std::ranges::lower_bound(order, prefix, {}, path_of);
-    const auto last = std::ranges::find_if_not(
-        first, order.end(), [&prefix](std::string_view path) { return path.starts_with(prefix); }, path_of);
-    return {first, last};
+std::vector<View> views_of(const Snapshot& snapshot, bool with_servers) {
+    auto views = views_of_daemon(snapshot);
+    for (const auto& service : snapshot.services)
+        std::ranges::copy(views_of_service(snapshot, &service, with_servers), std::back_inserter(views));
+    return views;
 }
 
-std::vector<Change> difference(const Objects& before, const Objects& after) {
-    std::vector<Change> changes;
-    const auto old_order = before.all();
-    const auto new_order = after.all();
-    std::size_t o = 0;
-    std::size_t n = 0;
-    while (o < old_order.size() || n < new_order.size()) {
-        const std::string* old_path = o < old_order.size() ? &before.path(old_order[o]) : nullptr;
-        const std::string* new_path = n < new_order.size() ? &after.path(new_order[n]) : nullptr;
-        const int order = compare_paths(old_path, new_path);
+// An unknown service gets no branch, so a caller cannot fill the memory.
+const Objects::Branch& Objects::branch_of(const std::string& path) const {
+    static const Branch kEmpty;
+    const auto name = service_in(path);
+    if (branches_.contains(name)) return branches_.at(name);
 
-        if (order < 0) changes.push_back({Event::removed, before.view(old_order[o]).kind, *old_path, 0});
-        if (order > 0) changes.push_back({Event::added, after.view(new_order[n]).kind, *new_path, 0});
-        if (order == 0) compare(before.view(old_order[o]), after.view(new_order[n]), *new_path, changes);
-
-        o += order <= 0 ? 1 : 0;
-        n += order >= 0 ? 1 : 0;
+    std::vector<View> views;
+    if (name) {
+        const auto service = std::ranges::find(snapshot_->services, *name, &status::Service::name);
+        if (service == snapshot_->services.end()) return kEmpty;
+        views = views_of_service(*snapshot_, &*service);
+    } else {
+        views = views_of_daemon(*snapshot_);
     }
+
+    auto& branch = branches_[name];
+    for (const auto& view : views)
+        branch.emplace(path_of(view), view);
+    return branch;
+}
+
+const View* Objects::find(const std::string& path) const {
+    const auto& branch = branch_of(path);
+    const auto found = branch.find(path);
+    return found != branch.end() ? &found->second : nullptr;
+}
+
+std::vector<std::string> Objects::below(const std::string& prefix, bool is_recursive) const {
+    std::vector<std::string> paths;
+    if (service_in(prefix)) {
+        for (const auto& [path, view] : branch_of(prefix))
+            paths.push_back(path);
+    } else {
+        for (const auto& view : views_of(*snapshot_, is_recursive))
+            paths.push_back(path_of(view));
+    }
+
+    std::erase_if(paths, [&prefix](const std::string& path) { return !path.starts_with(prefix); });
+    return paths;
+}
+
+std::vector<Change> difference(const Snapshot& before, const Snapshot& after) {
+    std::vector<Change> changes;
+    compare(views_of_daemon(before), views_of_daemon(after), changes);
+
+    const auto name_of = [](const status::Service& service) { return std::string_view(service.name); };
+    for_each_pair(before.services, after.services, name_of, [&](const auto* old_service, const auto* new_service) {
+        if (old_service == new_service) return;
+        compare(views_of_service(before, old_service), views_of_service(after, new_service), changes);
+    });
     return changes;
 }
 

@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The D-Bus objects of one snapshot: which paths exist and what each shows. Immutable. Private to lvs_dbus.
+// The D-Bus objects of one snapshot: which paths exist and what each shows. Private to lvs_dbus.
 //
-// Paths are made once per shape of the configuration (names and addresses) and shared by all snapshots of
-// that shape, so an ordinary update neither encodes nor sorts a path.
+// A path is made only when a caller asks for its service, or when its object changes. So an update costs nothing for a
+// service that two snapshots share.
 #pragma once
 
 #include <array>
 #include <bitset>
+#include <functional>
+#include <map>
 #include <memory>
-#include <span>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -35,39 +37,35 @@ struct View {
     const status::Check* check = nullptr;
 };
 
-struct Layout {
-    std::vector<std::string> paths;      // one for each view, in the order of the snapshot
-    std::vector<std::uint32_t> by_path;  // indices, sorted by path, without duplicates
-};
+[[nodiscard]] std::string path_of(const View& view);
+
+// Returns the name of the service at `path`, or of the one above it. Returns nothing for any other path.
+[[nodiscard]] std::optional<std::string> service_in(const std::string& path);
+
+// Returns all objects. `with_servers`: also the servers and their checks.
+[[nodiscard]] std::vector<View> views_of(const status::Snapshot& snapshot, bool with_servers = true);
 
 class Objects {
 public:
-    // `previous` may be null. Its paths are reused if the shape is the same.
-    Objects(std::shared_ptr<const status::Snapshot> snapshot, const Objects* previous);
+    explicit Objects(std::shared_ptr<const status::Snapshot> snapshot) : snapshot_(std::move(snapshot)) {}
 
-    // Returns the object at `path`, or null if there is none.
-    [[nodiscard]] const View* find(std::string_view path) const;
+    // Returns the object at `path`, or null if there is none. It lives as long as this.
+    [[nodiscard]] const View* find(const std::string& path) const;
 
-    // Returns the indices of all objects whose path begins with the text `prefix`, in the order of their paths. So
-    // ".../web" also finds ".../web2".
-    [[nodiscard]] std::span<const std::uint32_t> below(std::string_view prefix) const;
+    // Returns the paths that begin with the text `prefix`. Without `is_recursive` it may leave out those that are more
+    // than one step below it.
+    [[nodiscard]] std::vector<std::string> below(const std::string& prefix, bool is_recursive) const;
 
-    // Returns the indices of all objects, in the order of their paths.
-    [[nodiscard]] std::span<const std::uint32_t> all() const { return layout_->by_path; }
-
-    // These two take an index from all() or below(), and do not check it.
-    [[nodiscard]] const std::string& path(std::uint32_t index) const { return layout_->paths[index]; }
-    [[nodiscard]] const View& view(std::uint32_t index) const { return views_[index]; }
     [[nodiscard]] const status::Snapshot& snapshot() const { return *snapshot_; }
     [[nodiscard]] std::shared_ptr<const status::Snapshot> shared_snapshot() const { return snapshot_; }
 
-    // Returns whether both share one Layout, because it was reused from `previous`. Equal paths are not enough.
-    [[nodiscard]] bool same_layout(const Objects& other) const { return layout_ == other.layout_; }
-
 private:
+    // The objects of one service, or those of no service, by their paths.
+    using Branch = std::map<std::string, View>;
+    [[nodiscard]] const Branch& branch_of(const std::string& path) const;
+
     std::shared_ptr<const status::Snapshot> snapshot_;  // shared with main, which may hold it longer or shorter
-    std::shared_ptr<const Layout> layout_;              // shared with earlier and later Objects of the same shape
-    std::vector<View> views_;
+    mutable std::map<std::optional<std::string>, Branch> branches_;  // by service; only after a caller has asked
 };
 
 enum class Event : std::uint8_t { changed, added, removed };
@@ -77,11 +75,11 @@ using PropertySet = std::bitset<128>;  // bit i = property i of the kind's table
 struct Change {
     Event event = Event::changed;
     Kind kind = Kind::manager;
-    std::string_view path;     // lives as long as both Objects
+    std::string path;
     PropertySet properties{};  // for changed
 };
 
-// Returns the changes from `before` to `after`, in the order of paths. O(n).
-[[nodiscard]] std::vector<Change> difference(const Objects& before, const Objects& after);
+// Returns the changes from `before` to `after`, in any order.
+[[nodiscard]] std::vector<Change> difference(const status::Snapshot& before, const status::Snapshot& after);
 
 }  // namespace lvs::dbus

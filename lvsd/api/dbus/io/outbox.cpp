@@ -6,7 +6,7 @@ namespace lvs::dbus {
 void Outbox::put(const Change& change) {
     auto entry = pending_.find(change.path);
     const bool fresh = entry == pending_.end();
-    if (fresh) entry = pending_.emplace(change.path, Item{std::string(change.path), change.kind}).first;
+    if (fresh) entry = pending_.emplace(change.path, Item{change.path, change.kind}).first;
 
     auto& item = entry->second;
     switch (change.event) {

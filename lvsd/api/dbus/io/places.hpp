@@ -59,9 +59,6 @@ public:
         return place;
     }
 
-    // Returns whether anybody still holds a place.
-    [[nodiscard]] bool is_used() const { return !std::ranges::all_of(taken_, is_free); }
-
 private:
     struct Taken {
         uid_t user = 0;

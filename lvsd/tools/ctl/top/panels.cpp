@@ -42,7 +42,7 @@ Lines chart_panel(const status::Service& service, std::size_t width, bool is_utf
     return panel;
 }
 
-Lines routes_panel(std::span<const status::Service> services, std::size_t width) {
+Lines routes_panel(const status::Services& services, std::size_t width) {
     Table table({{"SERVICE"}, {"ROUTE"}, {"TO"}, {"REQUESTS", true}, {"5XX", true}, {"TIME", true}}, {"REQUESTS"});
     for (const auto& service : services) {
         if (!reads_http(service)) continue;

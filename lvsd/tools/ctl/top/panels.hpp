@@ -17,7 +17,7 @@ namespace lvs::ctl {
 [[nodiscard]] Lines chart_panel(const status::Service& service, std::size_t width, bool is_utf8);
 
 // Returns one row for each route of the HTTP services, with its requests, errors and response time.
-[[nodiscard]] Lines routes_panel(std::span<const status::Service> services, std::size_t width);
+[[nodiscard]] Lines routes_panel(const status::Services& services, std::size_t width);
 
 // The events of this service and its servers. An empty name means all events. The newest comes first. Events of checks
 // and debug events are left out.

@@ -174,9 +174,7 @@ TEST_F(DbusHostile, ASlowSubscriberGetsTheNewestStateNotTheHistory) {
     shrink_send_buffers();
     constexpr std::uint32_t kRounds = 5;
     for (std::uint32_t round = 1; round <= kRounds; ++round) {  // the client does not read
-        for (auto& service : snapshot.services)
-            for (auto& server : service.servers)
-                server.weight = 100 + round;
+        change_each_server(snapshot, [round](status::Server& server) { server.weight = 100 + round; });
         show(snapshot);
         loop_.restart();
         loop_.poll();
@@ -221,7 +219,7 @@ TEST(Places, NoUserTakesAllAndNoCrowdTakesThoseOfTheAdmins) {
     EXPECT_TRUE(held.emplace_back(places.take({.user = 0})));
     EXPECT_FALSE(places.take({.user = 0}));
     held.clear();
-    EXPECT_FALSE(places.is_used());
+    EXPECT_TRUE(places.take({.user = 3})) << "the places are free again";
 }
 
 TEST_F(DbusHostile, NumberOfSubscribersIsBounded) {

@@ -6,13 +6,13 @@
 namespace lvs::dbus {
 namespace {
 
-Change changed(std::string_view path, std::uint64_t properties) {
+Change changed(const std::string& path, std::uint64_t properties) {
     return {Event::changed, Kind::server, path, properties};
 }
-Change added(std::string_view path) {
+Change added(const std::string& path) {
     return {Event::added, Kind::server, path, 0};
 }
-Change removed(std::string_view path) {
+Change removed(const std::string& path) {
     return {Event::removed, Kind::server, path, 0};
 }
 

@@ -85,14 +85,13 @@ TEST_F(DbusServer, PropertiesHaveTheDocumentedTypes) {
 
 TEST_F(DbusServer, EveryPropertyOfEveryObjectCanBeReadWithItsType) {
     Client client(socket_);
-    const Objects objects(std::make_shared<const status::Snapshot>(snapshot_), nullptr);
-    for (const auto index : objects.all()) {
-        const auto kind = objects.view(index).kind;
+    for (const auto& view : views_of(snapshot_)) {
+        const auto kind = view.kind;
         for (const auto& property : properties(kind)) {
-            const auto answer = get(client, objects.path(index), interface_name(kind), property.name.c_str());
+            const auto answer = get(client, path_of(view), interface_name(kind), property.name.c_str());
             ASSERT_TRUE(answer) << property.name;
             EXPECT_GE(sd_bus_message_enter_container(answer.get(), 'v', property.signature), 0)
-                << objects.path(index) << " " << property.name;
+                << path_of(view) << " " << property.name;
         }
     }
 }
@@ -112,7 +111,7 @@ TEST_F(DbusServer, WhatDoesNotExistIsANamedError) {
 }
 
 TEST_F(DbusServer, HostileTextsDoNotBreakTheConnection) {
-    snapshot_.services[0].servers[0].reason = std::string("\xff\xfe\0\x01", 4);
+    snapshot_.services.edit(0).servers[0].reason = std::string("\xff\xfe\0\x01", 4);
     snapshot_.routers[0].instances[0].ignored = {{"bad \xc3", 1}};
     show(snapshot_);
     Client client(socket_);
@@ -131,11 +130,11 @@ TEST_F(DbusServer, SignalsTellOnlyWhatChangedAndOnlySubscribers) {
     subscriber.received.clear();
 
     auto next = snapshot_;
-    next.services[0].servers[0].state = status::ServerState::down;
-    next.services[0].servers[0].reason = "timed out";
-    next.services[0].servers[0].traffic.connections += 5;
-    next.services[1].servers.pop_back();
-    next.services[1].servers.push_back(status::sample_server("10.0.0.3:80"));
+    next.services.edit(0).servers[0].state = status::ServerState::down;
+    next.services.edit(0).servers[0].reason = "timed out";
+    next.services.edit(0).servers[0].traffic.connections += 5;
+    next.services.edit(1).servers.pop_back();
+    next.services.edit(1).servers.push_back(status::sample_server("10.0.0.3:80"));
     show(next);
     ASSERT_TRUE(until([&] { return subscriber.received.size() >= 5; }, [&] { subscriber.step(); }));
     EXPECT_EQ(signals(subscriber),
@@ -176,7 +175,7 @@ TEST_F(DbusServer, OtherWorkRunsWhileALargeStatusIsWritten) {
     ASSERT_TRUE(get(client, kBase, interface_name(Kind::manager), "Version"));
 
     // The state changes right after the first turn of the call.
-    server_.on_call([&](bool) {
+    server_.on_call([&](const status::Selection&, bool) {
         asio::post(loop_, [&] {
             pollfd input{.fd = sd_bus_get_fd(client.bus()), .events = POLLIN, .revents = 0};
             EXPECT_EQ(::poll(&input, 1, 0), 0) << "the answer was written in one piece";

@@ -131,8 +131,8 @@ TEST(Exposition, EverySampleOnceInItsFamily) {
     expect_well_formed(whole(status::sample(), busy()));
     expect_well_formed(whole(status::sample(), busy(), Format::open_metrics));
     auto twins = status::sample();  // a sorry server with a server's address, two checks of one kind and target
-    twins.services[0].servers[2].address = twins.services[0].servers[0].address;
-    auto& checks = twins.services[0].servers[0].checks;
+    twins.services.edit(0).servers[2].address = twins.services[0].servers[0].address;
+    auto& checks = twins.services.edit(0).servers[0].checks;
     checks.push_back(checks[0]);
     expect_well_formed(whole(std::move(twins)));
 }
@@ -164,7 +164,7 @@ TEST(Exposition, OpenMetricsEndsWithEofAndNamesCountersWithoutTotal) {
 
 TEST(Exposition, LabelsAreEscaped) {
     auto snapshot = status::sample();
-    snapshot.services[0].name = "a\"b\\c\nd\xff";
+    snapshot.services.edit(0).name = "a\"b\\c\nd\xff";
     EXPECT_THAT(whole(std::move(snapshot)), HasSubstr("{service=\"a\\\"b\\\\c\\nd\xEF\xBF\xBD\"} "));
 }
 

@@ -22,10 +22,10 @@ protected:
         well.taken = status::at(1000);
         well.daemon.vrrp.realtime = true;
         well.daemon.ipvs.available = true;
-        auto& server = well.services.emplace_back().servers.emplace_back();
-        well.services.front().name = "web";
-        well.services.front().protocol = "tcp";
-        well.services.front().state = status::ServiceState::up;
+        auto& server = well.services.push_back({}).servers.emplace_back();
+        well.services.edit(0).name = "web";
+        well.services.edit(0).protocol = "tcp";
+        well.services.edit(0).state = status::ServiceState::up;
         server.address = *parse_endpoint("10.0.0.1:80");
         server.state = status::ServerState::up;
         server.forward = "nat";
@@ -35,7 +35,7 @@ protected:
         facts_.file.path = "f";
     }
     std::vector<Finding> findings() {
-        if (facts_.now) sum_up(*facts_.now);
+        if (facts_.now) sum_up_all(*facts_.now);
         return diagnose(facts_);
     }
     std::vector<std::string> found() {
@@ -46,14 +46,14 @@ protected:
         }
         return out;
     }
-    status::Server& server() { return facts_.now->services.front().servers.front(); }
+    status::Server& server() { return facts_.now->services.edit(0).servers.front(); }
 
     Facts facts_;
 };
 
 TEST(Untested, NamesDirectRoutingWithoutACheckThroughTheService) {
     status::Snapshot snapshot;
-    auto& service = snapshot.services.emplace_back();
+    auto& service = snapshot.services.push_back({});
     service.name = "dns";
     service.addresses = {{*IpAddress::parse("192.0.2.10"), 53}};
     auto& server = service.servers.emplace_back();
@@ -82,7 +82,7 @@ TEST_F(Doctors, NameTheLikelyMistakeOfAServerWhoseClientsStall) {
     using enum status::Stall::Packet;
     const auto advice = [this](const char* forward, status::Stall::Packet packet) {
         server().forward = forward;
-        facts_.now->services.front().stall = {*parse_endpoint("192.0.2.10:80"), packet, 3, server().address};
+        facts_.now->services.edit(0).stall = {*parse_endpoint("192.0.2.10:80"), packet, 3, server().address};
         return findings().front().command;
     };
 
@@ -137,7 +137,7 @@ TEST_F(Doctors, SayAFaultOnce) {
 }
 
 TEST_F(Doctors, ListOnlyTheFirstOfManyServers) {
-    auto& servers = facts_.now->services.front().servers;
+    auto& servers = facts_.now->services.edit(0).servers;
     servers.front().state = status::ServerState::down;
     servers.resize(100, servers.front());
     const auto all = found();

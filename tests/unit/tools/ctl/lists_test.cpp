@@ -30,10 +30,10 @@ std::size_t rows(const std::string& json, std::string_view member) {
 
 TEST(CtlLists, AServerShowsWhatItsOperatorSaid) {
     auto snapshot = status::sample();
-    auto& server = snapshot.services[0].servers[0];
+    auto& server = snapshot.services.edit(0).servers[0];
     server.overrides = {{status::OverrideKind::draining, 0, "disk", status::at(400), status::at(160)},
                         {status::OverrideKind::weight, 7, "", {}, {}}};
-    snapshot.services[0].servers[1].overrides.clear();
+    snapshot.services.edit(0).servers[1].overrides.clear();
     const auto text = servers_table(snapshot, {.services = {"http"}}, kView);
     EXPECT_THAT(text, HasSubstr("  draining, 5m left; weight 7  "));
     EXPECT_THAT(text, HasSubstr("  -                            connection refused"));
@@ -61,7 +61,7 @@ TEST(CtlLists, ARouterThatLacksSomethingIsInFault) {
 
 TEST(CtlLists, AnIpv6ServerIsFoundByItsAddress) {
     auto snapshot = status::large_sample(2, 5);
-    snapshot.services[0].servers[0].address = parse_endpoint("[2001:db8::7]:80").value();
+    snapshot.services.edit(0).servers[0].address = parse_endpoint("[2001:db8::7]:80").value();
     EXPECT_EQ(lines(servers_table(snapshot, {.servers = {"[2001:db8::7]:80"}}, kView)), 2U);
 }
 
@@ -79,7 +79,7 @@ TEST(CtlLists, ALimitSaysHowMuchItLeftOut) {
 TEST(CtlLists, ACheckShowsItsLagItsAgeAndItsPast) {
     auto snapshot = status::sample();
     snapshot.services.pop_back();
-    snapshot.services[0].servers.resize(1);
+    snapshot.services.edit(0).servers.resize(1);
     const auto brief = checks_table(snapshot.services[0], CheckDetail::last_result, kView);
     EXPECT_EQ(brief,
               "SERVER       CHECK  TARGET                  STATE  SINCE   TOOK   LAG  LAST RUN  RUNS  FAILED  "
@@ -117,13 +117,12 @@ TEST(CtlLists, JsonRowsSayWhatTheyBelongTo) {
 
 TEST(CtlLists, NothingSteersTheTerminal) {
     auto snapshot = status::sample();
-    for (auto& service : snapshot.services)
-        for (auto& server : service.servers) {
-            server.reason = "\x1b[2J";
-            server.overrides[0].reason = "\x1b[2J";
-            server.checks[0].history[0].reason = "\x1b[2J";
-            server.checks[0].target = "\x1b[2J";
-        }
+    change_each_server(snapshot, [](status::Server& server) {
+        server.reason = "\x1b[2J";
+        server.overrides[0].reason = "\x1b[2J";
+        server.checks[0].history[0].reason = "\x1b[2J";
+        server.checks[0].target = "\x1b[2J";
+    });
     for (const auto& text :
          {servers_table(snapshot, {}, kView), checks_table(snapshot.services[0], CheckDetail::history, kView),
           render_status(snapshot, kView)})

@@ -13,6 +13,7 @@
 #include "lvsd/status/alerts.hpp"
 #include "lvsd/tools/ctl/doctor/doctor.hpp"
 #include "tests/unit/status/generated.hpp"
+#include "tests/unit/status/sample.hpp"
 
 namespace lvs::ctl {
 namespace {
@@ -39,14 +40,13 @@ std::vector<status::AlertKind> kinds_with(unsigned seed, const std::string& sent
     for (int i = 0; i <= static_cast<int>(status::kLastCause); ++i)
         if (random.below(2) == 0) problems.push_back({static_cast<status::Cause>(i), sentence, "subject"});
     facts.file.warnings = {{sentence, "", "fix it", random.make<status::HostFault>()}};
-    facts.now->daemon.config.path.clear();  // commands quote it
-    for (auto& service : facts.now->services)
-        for (auto& server : service.servers) {  // the JSON lacks these facts
-            server.is_primary = random.below(2) == 0;
-            if (random.below(2) == 0) server.obstacle = sentence;
-            if (random.below(4) == 0) server.data_loss = sentence;
-        }
-    sum_up(*facts.now, problems);
+    facts.now->daemon.config.path.clear();                        // commands quote it
+    change_each_server(*facts.now, [&](status::Server& server) {  // the JSON lacks these facts
+        server.is_primary = random.below(2) == 0;
+        if (random.below(2) == 0) server.obstacle = sentence;
+        if (random.below(4) == 0) server.data_loss = sentence;
+    });
+    sum_up_all(*facts.now, problems);
     std::vector<status::AlertKind> out;
     for (const auto& list : {facts.now->daemon.alerts, diagnose(facts)})
         for (const auto& alert : list) {

@@ -12,16 +12,16 @@ namespace lvs::ctl {
 namespace {
 
 std::string summed_up(status::Snapshot snapshot, const View& view) {
-    status::sum_up(snapshot);
+    status::sum_up_all(snapshot);
     return render_status(snapshot, view);
 }
 
 TEST(CtlStatus, ReadsAtAGlance) {
     auto snapshot = status::sample();
     snapshot.services.pop_back();
-    status::sum_up(snapshot,
-                   {status::Problem{status::Cause::other_config,
-                                    "lb-b has another configuration (12 minutes newer): weight of www differs"}});
+    status::sum_up_all(snapshot,
+                       {status::Problem{status::Cause::other_config,
+                                        "lb-b has another configuration (12 minutes newer): weight of www differs"}});
     for (const auto* alert :
          {"last reload refused: 3:1: unknown key \"prioritty\"", "add server 10.0.0.1:80: No such file or directory",
           "\nlb-b has another configuration (12 minutes newer): weight of www differs\n"})
@@ -70,11 +70,11 @@ TEST(CtlStatus, ColumnsAreAligned) {
 
 TEST(CtlStatus, ACertificateAboutToExpireIsMentioned) {
     auto snapshot = status::sample();
-    for (auto& service : snapshot.services)
-        for (auto& server : service.servers)
-            for (auto& check : server.checks)
-                check.certificate_days.reset();
-    auto& checks = snapshot.services[0].servers[0].checks;
+    change_each_server(snapshot, [](status::Server& server) {
+        for (auto& check : server.checks)
+            check.certificate_days.reset();
+    });
+    auto& checks = snapshot.services.edit(0).servers[0].checks;
     const auto text = [&snapshot] { return render_status(snapshot, {false, status::at(100)}); };
     checks[0].certificate_days = 30;
     EXPECT_EQ(text().find("certificate"), std::string::npos);
@@ -110,8 +110,8 @@ TEST(CtlStatus, NothingSteersTheTerminal) {
     const std::string hostile =
         "\x1b]0;owned\x07\r\n\x7f\xc2\x9b"
         "31m \xff";
-    snapshot.services[0].servers[0].reason = hostile;
-    snapshot.services[0].name = hostile;
+    snapshot.services.edit(0).servers[0].reason = hostile;
+    snapshot.services.edit(0).name = hostile;
     snapshot.daemon.hostname = hostile;
     snapshot.daemon.config.last_error = hostile;
     const auto text = summed_up(snapshot, {false, status::at(100)});

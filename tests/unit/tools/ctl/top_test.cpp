@@ -30,10 +30,10 @@ void answer(Top& top, const status::Snapshot& snapshot) {
 
 TEST(Screens, NoneIsWiderThanTheTerminal) {
     auto snapshot = status::sample();
-    snapshot.services[0].name = snapshot.routers[0].name = std::string(64, 'n');
+    snapshot.services.edit(0).name = snapshot.routers[0].name = std::string(64, 'n');
     for (int i = 0; i < 100; ++i)
-        snapshot.services[0].servers[1].reason += "ü";
-    sum_up(snapshot);
+        snapshot.services.edit(0).servers[1].reason += "ü";
+    sum_up_all(snapshot);
     const auto overview = overview_of(snapshot, {.pattern = {}, .count = 1});
     for (std::size_t width = 1; width < 200; width += 3) {
         const View view{false, status::at(100), width};
@@ -49,8 +49,8 @@ TEST(Screens, NoneIsWiderThanTheTerminal) {
 
 TEST(Screens, TheBusiestOrTheWorstServiceComesFirst) {
     auto snapshot = status::large_sample(100, 1);
-    snapshot.services[70].traffic.connection_rate = 1'000'000;
-    snapshot.services[80].state = status::ServiceState::down;
+    snapshot.services.edit(70).traffic.connection_rate = 1'000'000;
+    snapshot.services.edit(80).state = status::ServiceState::down;
     const auto name = [&](status::SortOrder order, std::uint32_t first) {
         return overview_of(snapshot, {"", order, first, 1}).services.at(0).name;
     };

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Collects alerts, and sums up those of a kind beyond kMaxAlertsPerKind. Private to lvs_status. Pure.
+#pragma once
+
+#include <map>
+#include <string_view>
+#include <vector>
+
+#include "lvsd/status/alerts.hpp"
+
+namespace lvs::status {
+
+[[nodiscard]] const AlertKindRow& row_of(AlertKind kind);
+
+class AlertList {
+public:
+    // Counts one more alert of this kind. Returns false if the list has no room for it.
+    bool count(AlertKind kind) { return ++counts_[kind] <= kMaxAlertsPerKind; }
+
+    // These two add an alert without counting it.
+    void add(Alert alert) { alerts_.push_back(std::move(alert)); }
+    void add(AlertKind kind, WallTime since, std::string_view summary, std::string_view detail,
+             std::string_view command, HostFault possible_cause = HostFault::none);
+
+    // Counts an alert that take() of another list has returned, and adds it if there is room.
+    void merge(const Alert& alert);
+
+    // Returns the alerts, the urgent ones first. For each kind that has lacked room, one alert stands for the rest.
+    [[nodiscard]] std::vector<Alert> take();
+
+private:
+    std::map<AlertKind, std::size_t> counts_;
+    std::vector<Alert> alerts_;
+};
+
+}  // namespace lvs::status
