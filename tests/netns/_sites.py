@@ -33,6 +33,7 @@ address = "{VIP}:80"
 check = {{ kind = "http", path = "/healthz", {SLOWLY} }}
 routes = [{{ name = "web", {servers("web-1", "web-2")} }}, {{ name = "api", path = "/api/", {servers("api-1")} }}]
 """
+EMPTY_INFO = b"$0\r\n\r\n"
 
 
 def response(status):
@@ -45,7 +46,7 @@ def spawn(function, *arguments):
 
 class Server:
     """`health` and `answer` are its responses to checks and to clients, as bytes or as a function; None: it hangs. It
-    also answers PING and ROLE of Redis."""
+    also answers PING, and INFO with ROLE, of Redis."""
 
     def __init__(self, node, port):
         self.health = self.answer = response(200)
@@ -64,8 +65,8 @@ class Server:
 
     def _serve(self, connection):
         with suppress(OSError), connection:
-            while (request := connection.recv(4096)).startswith((b"PING", b"ROLE")):
-                connection.sendall(self.pong if request.startswith(b"PING") else self.role)
+            while (request := connection.recv(4096)).startswith((b"PING", b"INFO")):
+                connection.sendall(self.pong if request.startswith(b"PING") else EMPTY_INFO + self.role)
             answer = self.health if b"/healthz" in request else self.answer
             if answer is None:
                 connection.recv(1)

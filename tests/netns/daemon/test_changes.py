@@ -241,7 +241,7 @@ def test_other_directors_have_a_say_and_learn_the_user(rig):
 def test_a_member_that_hangs_stops_no_drain_and_a_rollback_guards_the_witness(rig):
     first, second = rig.members()
     for text in (config(top='cluster.witness = { etcd = ["http://127.0.0.1:2379"] }'), config()):
-        as_alice(first, "apply", "-", input=text)
+        as_alice(first, "apply", "--force", "-", input=text)  # no etcd runs
     second.process.send(signal.SIGSTOP)
     assert "NOT YET on d2" in first.lvsctl("drain", S1).stdout
     second.die()

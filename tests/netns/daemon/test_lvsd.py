@@ -251,7 +251,8 @@ def resident_kib(node):
         with open(f"/proc/{pid}/status") as file:
             text = file.read()
         if re.search(r"^Name:\s+lvsd", text, re.MULTILINE):
-            total += int(re.search(r"^VmRSS:\s+(\d+)", text, re.MULTILINE)[1])
+            own = "RssAnon" if "lvsd-warden" in text else "VmRSS"  # the warden maps the same files as lvsd
+            total += int(re.search(rf"^{own}:\s+(\d+)", text, re.MULTILINE)[1])
     return total
 
 
@@ -281,7 +282,7 @@ def test_idle_means_idle(cluster):
     rounds = director.status()["routers"][0]["instances"][0]["adverts_sent"] - asked
     print(f"{used} wakeups in {rounds} s, {resident_kib(cluster['d1'])} KiB resident")
     assert used <= rounds * 4 + 12
-    assert resident_kib(cluster["d1"]) <= 34 * 1024
+    assert resident_kib(cluster["d1"]) <= 27 * 1024
 
 
 def test_no_process_takes_transparent_huge_pages(cluster):

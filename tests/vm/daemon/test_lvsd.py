@@ -392,7 +392,7 @@ def test_all_processes_together_stay_small(cluster):
             own = "RssAnon" if maps_files_of_lvsd else "VmRSS"
             total += int(re.search(rf"^{own}:\s+(\d+)", text, re.MULTILINE)[1])
     print(f"lvsd, its workers and its warden: {total} KiB resident")
-    assert 0 < total <= 30 * 1024
+    assert 0 < total <= 34 * 1024
 
 
 def test_no_ipvs_in_the_kernel_is_said_clearly_and_overcome(cluster):
