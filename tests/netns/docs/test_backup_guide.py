@@ -43,6 +43,10 @@ class Site(Reader):
     def json(self, name, command):
         return json.loads(self.lvsctl(name, command, "--json").stdout)
 
+    def has_connected_member(self, name):
+        directors = self.json(name, "status")["cluster"]["directors"]
+        return any(each["member"] and each["member"]["connected"] for each in directors)
+
     def state(self, name):
         status = self.json(name, "status")
         return (
@@ -91,6 +95,7 @@ def test_the_guide_works(site):
     assert 7 in state[2]
     site.lose("d1")
     site.wait_master("d2")
+    wait_for(lambda: not site.has_connected_member("d2"), 30, "the replication link has lost the former d1")
     with site.traffic():
         site.follow(text_of("backup", "Replace one director"))
         site.wait_master("d1")
