@@ -196,14 +196,15 @@ if(LVSD_PCH)
     lvs_precompile(lvs_asio_pch LIBS fmt::fmt Boost::headers HEADERS <lvsd/base/io/asio.hpp>)
     foreach(name lvsd lvsd-backup lvsd-link lvsd-metrics lvsd-runner lvs_checkers_client lvs_cluster_io lvs_dbus
             lvs_director_io lvs_firewall_io lvs_ipvs_io lvs_metrics_io lvs_heartbeat_io lvs_proxy_client lvs_runner_client
-            lvs_runtime lvs_warden lvs_witness_client check-bench dbus_demo ipvs_keeper witness_client)
+            lvs_runtime lvs_warden lvs_witness_client check-bench dbus_demo ipvs_keeper witness_client
+            lvsd-provider lvs_providers_client provider_client)
         target_precompile_headers(${name} REUSE_FROM lvs_asio_pch)
     endforeach()
 endif()
 if(LVSD_SANITIZE)
     # No test runs these under the sanitizers. They are built when they are named.
     set_target_properties(lvsd lvsctl lvsd-proxy lvsd-link lvsd-acme lvsd-witness lvsd-import lab-load
-        lvsd-backup lvsd-metrics lvsd-sampler PROPERTIES EXCLUDE_FROM_ALL ON)
+        lvsd-backup lvsd-metrics lvsd-provider lvsd-sampler PROPERTIES EXCLUDE_FROM_ALL ON)
 else()
     add_subdirectory(systemd)
     if(CMAKE_INSTALL_PREFIX STREQUAL "/usr")

@@ -19,7 +19,7 @@ set_target_properties(lvs_protobuf PROPERTIES CXX_CLANG_TIDY "")
 # tests/lint/includes.py says which folder may include which.
 foreach(part base base/io base/runner net config/model config status cluster/heartbeat cluster/replication cluster/timeline
         host/firewall host/preflight balancing/engine balancing/flows certificates/acme proxy failover/announce failover/warden failover/witness
-        api/dbus api/metrics director tools/backup tools/ctl tools/import tools/snmp)
+        providers api/dbus api/metrics director tools/backup tools/ctl tools/import tools/snmp)
     add_subdirectory(${part})
 endforeach()
 
@@ -33,7 +33,7 @@ install(TARGETS lvsd RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
 # The targets that the lab and a package need; no tests.
 add_custom_target(lvsd-all)
 add_dependencies(lvsd-all lvsd lvsctl lvsd-checker lvsd-dbchecker lvsd-runner lvsd-resolver lvsd-proxy lvsd-link lvsd-acme
-    lvsd-witness lvsd-metrics lvsd-sampler lvsd-import lvsd-backup)
+    lvsd-witness lvsd-metrics lvsd-sampler lvsd-import lvsd-backup lvsd-provider)
 if(TARGET lvsd-snmp)
     add_dependencies(lvsd-all lvsd-snmp)
 endif()

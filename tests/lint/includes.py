@@ -36,6 +36,7 @@ MAY_INCLUDE = {
     "host/preflight": {"config", "host/firewall", "ipvs", "vrrp"},
     "balancing/engine": {"config", "ipvs"},
     "balancing/flows": set(),
+    "providers": {"net"},
     "proxy": {"net"},
     "certificates/acme": {"net"},
     "failover/witness": {"base/runner", "cluster/heartbeat", "net"},

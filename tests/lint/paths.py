@@ -61,7 +61,7 @@ TRUSTED = {
         "lvsd/director/reload/io/config_file_watch.cpp",
         "lvsd/tools/import/*",
     ],
-    "a process without privileges": ["lvsd/certificates/acme/io/*"],
+    "a process without privileges": ["lvsd/certificates/acme/io/*", "lvsd/providers/io/changing_file.cpp"],
     "none: its read_file() opens nothing": ["lvsd/base/script.cpp"],
 }
 

@@ -85,6 +85,7 @@ CONTENTS = {
         "usr/bin/lvsctl",
         "usr/libexec/lvsd/lvsd-checker",
         "usr/libexec/lvsd/lvsd-runner",
+        "usr/libexec/lvsd/lvsd-provider",
         "usr/libexec/lvsd/lvsd-proxy",
         "usr/libexec/lvsd/lvsd-resolver",
         "usr/libexec/lvsd/lvsd-link",

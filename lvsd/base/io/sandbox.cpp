@@ -204,6 +204,12 @@ int add_dbchecker_rules(scmp_filter_ctx filter) {
     return failed;
 }
 
+// c-ares derives a search domain from the name of the host.
+int add_provider_rules(scmp_filter_ctx filter) {
+    return add_link_rules(filter) | add_dbchecker_rules(filter) |
+           seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(uname), 0);
+}
+
 int add_socket_rules(scmp_filter_ctx filter) {
     int failed = 0;
     for (const auto call : kSocketCalls)
@@ -228,6 +234,7 @@ int add_rules(scmp_filter_ctx filter, Sandbox sandbox) {
     if (sandbox == Sandbox::proxy) failed |= add_proxy_rules(filter);
     if (sandbox == Sandbox::link) failed |= add_link_rules(filter);
     if (sandbox == Sandbox::dbchecker) failed |= add_dbchecker_rules(filter);
+    if (sandbox == Sandbox::provider) failed |= add_provider_rules(filter);
     if (kSanitized && sandbox != Sandbox::proxy) failed |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(pipe2), 0);
 
     for (const auto call : kAllowed)
@@ -240,7 +247,8 @@ int add_rules(scmp_filter_ctx filter, Sandbox sandbox) {
 }  // namespace
 
 Result<void> install_seccomp(Sandbox sandbox) {
-    const std::uint32_t otherwise = sandbox == Sandbox::dbchecker ? SCMP_ACT_ERRNO(ENOSYS) : SCMP_ACT_KILL_PROCESS;
+    const bool is_lenient = sandbox == Sandbox::dbchecker || sandbox == Sandbox::provider;
+    const std::uint32_t otherwise = is_lenient ? SCMP_ACT_ERRNO(ENOSYS) : SCMP_ACT_KILL_PROCESS;
     const std::unique_ptr<void, Freer<seccomp_release>> filter(seccomp_init(otherwise));
     if (!filter) return fail(std::errc::not_enough_memory, "sandbox: seccomp_init");
     if (const int error = add_rules(filter.get(), sandbox); error != 0)

@@ -57,11 +57,12 @@ enum class Sandbox : std::uint8_t {
     // May also start threads, make files in memory, and open files to read them; see hide_files_except(). Any other
     // system call fails with ENOSYS, because the vendors' libraries try many things that they do not need.
     dbchecker,
-    sampler,  // may only read from a socket that it gets, and can make none. It sends to nobody but lvsd
+    provider,  // like dbchecker, and may run a loop of Asio that exists already
+    sampler,   // may only read from a socket that it gets, and can make none. It sends to nobody but lvsd
 };
 
 // Restricts all threads of the process to the system calls of this sandbox, for good. Any other call kills the process,
-// except in Sandbox::dbchecker. Fails if the filter cannot be built or loaded.
+// except in Sandbox::dbchecker and Sandbox::provider. Fails if the filter cannot be built or loaded.
 [[nodiscard]] Result<void> install_seccomp(Sandbox sandbox = Sandbox::checker);
 
 }  // namespace lvs

@@ -8,6 +8,7 @@
 #include <variant>
 
 #include "lvsd/base/codec.hpp"
+#include "lvsd/base/printable.hpp"
 #include "lvsd/config/model/witness.hpp"
 #include "lvsd/failover/witness/exchange.hpp"
 
@@ -20,10 +21,7 @@ inline constexpr std::chrono::seconds kLongestTtl{3600};  // in a record; a dire
 
 // Returns the first kMaxText bytes of `text`, with '?' for each byte that is not printable ASCII.
 [[nodiscard]] inline std::string printable(std::string_view text) {
-    std::string out(text.substr(0, kMaxText));
-    std::ranges::replace_if(
-        out, [](char c) { return c < ' ' || c > '~'; }, '?');
-    return out;
+    return lvs::printable(text, kMaxText);
 }
 
 struct Host {  // the result of a lookup
