@@ -2,6 +2,7 @@
 find_package(Boost 1.81 CONFIG REQUIRED)
 pkg_check_modules(SYSTEMD REQUIRED IMPORTED_TARGET libsystemd)
 lvs_apart(route.cpp)  # a program that asks for no route then needs no libnl
+lvs_apart(blocking_worker.cpp)  # lvsd-provider then gets nothing else of this library
 lvs_library(lvs_runtime blocking_worker.cpp clock.cpp line_queue.cpp processes.cpp processors.cpp program.cpp
     init.cpp neighbors.cpp route.cpp service_manager.cpp supervisor.cpp)
 target_link_libraries(lvs_runtime PUBLIC lvs_files Threads::Threads Boost::headers PRIVATE PkgConfig::SYSTEMD lvs_netlink)

@@ -15,6 +15,18 @@ namespace {
 constexpr Duration kHeartbeat = std::chrono::seconds(1);
 constexpr std::uint32_t kMaxFiles = 65'536;  // each question that waits for a name server has a socket
 
+Result<std::unique_ptr<Source>> make_source(Resolver& resolver, const model::Provider& provider,
+                                            const Publish& publish) {
+    using Kind = model::ProviderKind;
+    if (provider.kind == Kind::file) return make_file_source(resolver.loop(), provider.path, publish);
+
+    auto origin = Origin::of(provider);
+    if (!origin) return std::unexpected(origin.error());
+    if (provider.kind == Kind::http) return make_http_source(resolver, *std::move(origin), provider.interval, publish);
+    if (provider.kind == Kind::consul) return make_consul_source(resolver, *std::move(origin), publish);
+    return make_kubernetes_source(resolver, *std::move(origin), publish);
+}
+
 class Server {
 public:
     // Serves until lvsd ends.
@@ -99,7 +111,16 @@ private:
 
         auto& provider = found->second;
         if (auto valid = validate_name(provider.settings.kind, id.name); !valid) return valid;
-        return std::unexpected(Error{{}, "this kind of provider is not supported"});
+
+        if (!provider.source) {
+            auto source = make_source(resolver_, provider.settings, publish_);
+            if (!source) return std::unexpected(source.error());
+            provider.source = *std::move(source);
+        }
+
+        provider.lists.insert(id);
+        provider.source->watch(id);
+        return {};
     }
 
     void publish(const model::ListId& id, Listing listing) {
@@ -127,6 +148,7 @@ Result<void> confine_and_serve(const WorkerArguments& arguments) {
     static_cast<void>(raise_file_limit(kMaxFiles));
     if (auto dropped = drop_privileges(arguments.identity, arguments.parent); !dropped) return dropped;
 
+    tls::read_system_authorities();
     static Server server;  // Asio makes its descriptors here; the sandbox would forbid that
     if (auto installed = install_seccomp(Sandbox::provider); !installed) return installed;
     server.run();

@@ -7,7 +7,7 @@
 #include <functional>
 #include <memory>
 
-#include "lvsd/providers/io/resolver.hpp"
+#include "lvsd/providers/io/http_connection.hpp"
 #include "lvsd/providers/listing.hpp"
 
 namespace lvs::providers {
@@ -27,6 +27,13 @@ public:
     virtual void forget(const model::ListId& id) = 0;
 };
 
+// The resolver or the loop must outlive the source. Each source stops reading when it is destroyed.
 [[nodiscard]] std::unique_ptr<Source> make_dns_source(Resolver& resolver, Publish publish);
+[[nodiscard]] std::unique_ptr<Source> make_file_source(asio::io_context& loop, const std::string& path,
+                                                       Publish publish);
+[[nodiscard]] std::unique_ptr<Source> make_http_source(Resolver& resolver, Origin origin, Duration interval,
+                                                       Publish publish);
+[[nodiscard]] std::unique_ptr<Source> make_consul_source(Resolver& resolver, Origin origin, Publish publish);
+[[nodiscard]] std::unique_ptr<Source> make_kubernetes_source(Resolver& resolver, Origin origin, Publish publish);
 
 }  // namespace lvs::providers

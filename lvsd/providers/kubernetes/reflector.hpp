@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// Mirrors one resource of all namespaces into the Cache: it lists the objects in pages, and then watches them.
+//
+// A watch that has begun is resumed from its last resourceVersion, however it ends. After any other failure the
+// resource has a problem, and is listed again. The server ends each watch after a short time, so one that hangs
+// silently runs into its timeout.
+#pragma once
+
+#include "lvsd/providers/http.hpp"
+#include "lvsd/providers/kubernetes/cache.hpp"
+
+namespace lvs::providers::kubernetes {
+
+inline constexpr std::size_t kMaxObjects = 200'000;  // of one resource
+
+class Reflector {
+public:
+    // The cache must outlive this object.
+    Reflector(Resource resource, Cache& cache) : resource_(resource), cache_(cache) {}
+
+    [[nodiscard]] HttpRequest next_request() const;
+
+    // Takes the body of the response so far, and removes the whole events of a watch from it. Returns false if the
+    // caller must end the request. on_result() follows in any case.
+    [[nodiscard]] bool on_body(std::string& body);
+
+    // Takes the result of the request, and returns the pause before the next one.
+    [[nodiscard]] Duration on_result(const HttpResult& result);
+
+private:
+    struct Failure {
+        int status = 0;
+        std::string problem;
+    };
+
+    [[nodiscard]] bool is_watching() const { return !version_.empty(); }
+    void on_event(std::string_view line);
+    void on_page(std::string_view body);
+
+    Resource resource_;
+    Cache& cache_;
+    Page pages_;                      // the pages of the present list so far, joined
+    std::string version_;             // the cache has all changes up to it; empty: the resource must be listed
+    std::optional<Failure> failure_;  // of the present request
+};
+
+}  // namespace lvs::providers::kubernetes
