@@ -16,6 +16,7 @@ void Requests::configure(Time now, std::vector<model::Provider> providers,
         if (is_unwanted(entry)) commands_.emplace_back(wire::Forget{entry.first});
     std::erase_if(entries_, is_unwanted);
     std::erase_if(answers_, is_unwanted);
+    if (entries_.empty()) deadline_.reset();
 
     // lvsd applies `networks` itself, so a change of them is no reason to connect again.
     for (auto& provider : providers)

@@ -18,9 +18,14 @@ std::optional<Result<std::string>> ChangingFile::read_if_changed() {
     constexpr Duration kClockStep = std::chrono::milliseconds(20);
     const bool is_new = std::chrono::abs(Duration(read_clock_ns(CLOCK_REALTIME)) - changed_at) < kClockStep;
 
+    // Most errors can end without a change of the file, such as those of a network file system.
     auto text = read_file(path_, max_bytes_);
-    const bool may_pass = !text && is_shortage(text.error().code.value());
-    stamp_ = is_new || may_pass ? std::nullopt : std::optional(stamp);
+    const auto error = text ? std::error_code() : text.error().code;
+    const bool may_end = error && error != std::errc::file_too_large;
+    stamp_ = is_new || may_end ? std::nullopt : std::optional(stamp);
+
+    if (error && error == last_error_) return std::nullopt;
+    last_error_ = error;
     return text;
 }
 

@@ -26,6 +26,7 @@ private:
     std::string path_;
     std::size_t max_bytes_;
     std::optional<Stamp> stamp_;  // absent: the next call reads the file
+    std::error_code last_error_;
 };
 
 }  // namespace lvs::providers

@@ -61,6 +61,8 @@ private:
             timer_.start({}, [this] { deliver(); });
         else if (const auto deadline = requests_.deadline())
             timer_.start(*deadline - monotonic_now(), [this] { deliver(); });
+        else
+            timer_.cancel();
     }
 
     // Only the timer calls the owner, so the owner may end the worker there.

@@ -7,10 +7,11 @@ namespace lvs::providers::kubernetes {
 namespace {
 
 constexpr int kPageSize = 100;  // objects
+constexpr Duration kPageTimeout = std::chrono::seconds(10);
 constexpr std::chrono::seconds kWatchTime{15};
 constexpr Duration kLateness = std::chrono::seconds(5);  // of the beginning and of the end of a watch
 constexpr Duration kBetweenWatches = std::chrono::milliseconds(100);
-constexpr Duration kAfterExpiry = std::chrono::milliseconds(500);
+constexpr Duration kBeforeRelist = std::chrono::milliseconds(500);
 constexpr int kOk = 200;
 constexpr int kGone = 410;  // the server no longer has the changes since our version
 
@@ -35,7 +36,7 @@ HttpRequest Reflector::next_request() const {
 
     auto query = fmt::format("limit={}", kPageSize);
     if (!pages_.next.empty()) query += "&continue=" + escape_value(pages_.next);
-    return {.path = path_of(resource_), .query = query};
+    return {.path = path_of(resource_), .query = query, .head_timeout = kPageTimeout};
 }
 
 bool Reflector::on_body(std::string& body) {
@@ -55,7 +56,7 @@ void Reflector::on_event(std::string_view line) {
         return;
     }
     if (event->type == Event::Type::error) {
-        failure_ = {.status = event->status, .problem = describe_status(event->status)};
+        failure_ = {.problem = describe_status(event->status), .is_routine = event->status == kGone};
         return;
     }
 
@@ -84,18 +85,18 @@ void Reflector::on_page(std::string_view body) {
 
 Duration Reflector::on_result(const HttpResult& result) {
     const bool was_watching = is_watching();
-    const bool has_failed = was_watching ? result.status != kOk : !result.problem.empty();
-    if (has_failed)
-        failure_ = {.status = result.status, .problem = result.problem};
-    else if (!was_watching)
-        on_page(result.body);
+    if (!failure_ && !result.problem.empty()) {
+        const bool is_broken_watch = was_watching && result.status == kOk;
+        failure_ = {.problem = result.problem, .is_routine = is_broken_watch || result.status == kGone};
+    }
+    if (!failure_ && !was_watching) on_page(result.body);
 
     const auto failure = std::exchange(failure_, std::nullopt);
     if (!failure) return was_watching ? kBetweenWatches : Duration::zero();
 
     pages_ = {};
     version_.clear();
-    if (failure->status == kGone) return kAfterExpiry;  // that is routine, and the objects serve until the new list
+    if (failure->is_routine) return kBeforeRelist;
 
     const auto path = path_of(resource_);
     const auto name = path.substr(path.rfind('/') + 1);

@@ -2,9 +2,9 @@
 //
 // Mirrors one resource of all namespaces into the Cache: it lists the objects in pages, and then watches them.
 //
-// A watch that has begun is resumed from its last resourceVersion, however it ends. After any other failure the
-// resource has a problem, and is listed again. The server ends each watch after a short time, so one that hangs
-// silently runs into its timeout.
+// The server ends each watch after a short time, and the next one resumes from its last resourceVersion. So a watch that
+// hangs silently runs into its timeout. After any failure the resource is listed again, because a restored server would
+// accept the former version and report nothing (findings/kubernetes-future-version.sh).
 #pragma once
 
 #include "lvsd/providers/http.hpp"
@@ -30,8 +30,8 @@ public:
 
 private:
     struct Failure {
-        int status = 0;
         std::string problem;
+        bool is_routine = false;  // the objects serve on until the next list, and nobody gets the problem
     };
 
     [[nodiscard]] bool is_watching() const { return !version_.empty(); }

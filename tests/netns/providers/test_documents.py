@@ -177,6 +177,15 @@ def test_tls_needs_the_right_authority_and_name(node, client, tmp_path):
     client.follow(http("https://lists.example:8000", ca_file=authority.ca), "web").wait("web", targets)
 
 
+def test_the_host_of_a_url_is_looked_up_again(node, client):
+    Server(node, document(web=[A]))
+    client.follow(http("http://lists.example:8000"), "web").wait("web", None, "cannot look up the host of `url`")
+    client.hosts.write_text("::1 lists.example\n")
+    client.wait("web", None, "cannot connect")
+    client.hosts.write_text("127.0.0.1 lists.example\n")
+    client.wait("web", [A])
+
+
 def test_a_silent_server_delays_no_other_source(node, client):
     silent = node.in_namespace(lambda: ThreadingHTTPServer(("127.0.0.1", 8001), BaseHTTPRequestHandler))
     Server(node, document(web=[A]))

@@ -157,8 +157,14 @@ TEST_F(KubernetesTest, AWatchResumesFromItsLastWholeEvent) {
     std::string half = R"({"type": "BOOKMARK", "object": {"metadata": {"resourceVersion": "78")";
     EXPECT_TRUE(slices.on_body(half));
 
-    EXPECT_LT(slices.on_result({.status = 200, .problem = "the server gave no response in time"}), kRetryPause);
+    EXPECT_LT(slices.on_result({.status = 200}), kRetryPause);
     EXPECT_TRUE(slices.next_request().query.ends_with("&resourceVersion=77"));
+    EXPECT_EQ(watch("n/web"), "10.0.0.1:8080");
+}
+
+TEST_F(KubernetesTest, ABrokenWatchIsListedAgainWithoutAProblem) {
+    static_cast<void>(slices.on_result({.status = 200, .problem = "the server gave no response in time"}));
+    EXPECT_EQ(slices.next_request().query, "limit=100");
     EXPECT_EQ(watch("n/web"), "10.0.0.1:8080");
 }
 

@@ -101,6 +101,10 @@ TEST_F(RequestsTest, EachRoundIsAnsweredInTime) {
     requests.advance(requests.deadline().value());
     EXPECT_EQ(answer(), "mail: 10.0.0.1:80");
     EXPECT_FALSE(requests.deadline());
+
+    requests.configure(now + 20s, {}, {{.id = kWeb, .round = 1}});
+    requests.configure(now + 20s, {}, {});
+    EXPECT_FALSE(requests.deadline());
 }
 
 TEST_F(RequestsTest, TheLargestListArrivesInPieces) {
