@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 #include "lvsd/base/host.hpp"
 #include "lvsd/base/text.hpp"

@@ -79,7 +79,7 @@ struct Event {
     std::string version{};
     std::string key{};
     Object object{};
-    int status = 0;  // of an error, as in HTTP
+    int status = 0;  // the HTTP status of an error
 };
 
 // Returns nothing unless the line is such an event.

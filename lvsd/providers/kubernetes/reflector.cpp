@@ -3,13 +3,15 @@
 
 #include <fmt/core.h>
 
+#include <utility>
+
 namespace lvs::providers::kubernetes {
 namespace {
 
 constexpr int kPageSize = 100;  // objects
 constexpr Duration kPageTimeout = std::chrono::seconds(10);
 constexpr std::chrono::seconds kWatchTime{15};
-constexpr Duration kLateness = std::chrono::seconds(5);  // of the beginning and of the end of a watch
+constexpr Duration kLateness = std::chrono::seconds(5);  // a watch may begin and end so late
 constexpr Duration kBetweenWatches = std::chrono::milliseconds(100);
 constexpr Duration kBeforeRelist = std::chrono::milliseconds(500);
 constexpr int kOk = 200;

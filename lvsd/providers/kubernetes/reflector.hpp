@@ -12,7 +12,7 @@
 
 namespace lvs::providers::kubernetes {
 
-inline constexpr std::size_t kMaxObjects = 200'000;  // of one resource
+inline constexpr std::size_t kMaxObjects = 200'000;  // in one resource
 
 class Reflector {
 public:
@@ -42,7 +42,7 @@ private:
     Cache& cache_;
     Page pages_;                      // the pages of the present list so far, joined
     std::string version_;             // the cache has all changes up to it; empty: the resource must be listed
-    std::optional<Failure> failure_;  // of the present request
+    std::optional<Failure> failure_;  // the present request has failed
 };
 
 }  // namespace lvs::providers::kubernetes
