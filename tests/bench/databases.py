@@ -14,32 +14,21 @@ LVSD_BENCH_ONLY=REGEX chooses among the stories: postgres, patroni, sentinel, ga
 import json
 import os
 import re
-import shutil
-import subprocess
 import sys
 from pathlib import Path
 
 from labkit import packages
 from labkit.child import reading
-from labkit.paths import CACHE, TESTS
+from labkit.conda import from_conda
+from labkit.paths import TESTS
 from labkit.say import LabError
 
 HELP = "lost writes and cut sessions before Patroni, Sentinel, Galera and Group Replication, beside HAProxy"
 STORIES = ("postgres", "patroni", "sentinel", "galera", "group_replication", "kubernetes")
 FROM_CONDA = {
     "group_replication": ("mysql-server=9.6", "mysqld"),
-    "kubernetes": ("kubernetes-server=1.34", "kube-apiserver"),
+    "kubernetes": ("kubernetes-server=1.34.3", "kube-apiserver"),
 }
-
-
-def from_conda(package: str, name: str) -> Path | None:
-    prefix = CACHE / "conda" / package.replace("=", "-")
-    program = prefix / "bin" / name
-    if not program.exists() and shutil.which("micromamba"):
-        subprocess.run(
-            ["micromamba", "create", "-q", "-y", "-p", prefix, "-c", "conda-forge", package], stdout=sys.stderr
-        )
-    return program if program.exists() else None
 
 
 def run_story(name: str, programs: list[Path]) -> list[dict]:

@@ -10,6 +10,7 @@ It needs only Python's standard library, except for terminal.py and the client o
         locking.py, priority.py   one lab at a time, and whose work waits
         host.py, preflight.py what it may use here, and what it says before it begins
         packages.py, layer.py what it installs, and what it only unpacks
+        conda.py              programs that Debian lacks
         build.py, progress.py compiles the tree, and how long that will take
         repository.py         `tests/lab packages`
     Machines and roots
@@ -23,6 +24,7 @@ It needs only Python's standard library, except for terminal.py and the client o
         director.py, routers.py, dbus_peer.py   lvsd in it, and what it says
         keepalived.py         keepalived in it, and the import of its file
         etcd.py               Debian's etcd on a node
+        discovery.py          a real Kubernetes and a real Consul on a node, and the servers in them
         snmp.py               snmpd, a receiver of traps, and the comparison of two walks
         split_brain.py        cuts of the network, and a trace of who holds an address
         arp.py                counts the ARP requests and neighbour solicitations of a node
