@@ -3,6 +3,7 @@
 #
 #   release=trixie               another release of Debian than bookworm, for the calls that follow
 #   packages NAME=VERSION...     unpacks these packages, and what they depend on, into $root
+#   conda NAME=VERSION...        adds the programs of these packages of conda-forge; it needs micromamba
 #   inside <<'SCRIPT'            runs standard input there, in a network that has nothing but a loopback
 #   expect "BEHAVIOUR" PATTERN   fails unless a line that was printed matches the pattern
 #
@@ -60,10 +61,16 @@ packages() {
     echo "Debian packages: $*"
 }
 
+conda() {
+    MAMBA_ROOT_PREFIX=$work/mamba micromamba create -q -y -p "$root/conda" --override-channels -c conda-forge "$@" > /dev/null ||
+        missing "micromamba, or $* of conda-forge"
+    echo "conda-forge packages: $*"
+}
+
 inside() {
     cat > "$root/script"
     timeout --signal KILL 300 unshare --net --mount --pid --fork --kill-child sh -c 'mount --bind "$0" "$0"; exec chroot "$0" /bin/sh -c "
-        export PATH=/usr/sbin:/usr/bin:/applets
+        export PATH=/usr/sbin:/usr/bin:/applets:/conda/bin
         mount -t proc proc /proc; mount -t devtmpfs dev /dev; mount -t tmpfs run /run; ip link set lo up
         . /script"' "$root" < /dev/null 2>&1 | tee "$seen"
 }
