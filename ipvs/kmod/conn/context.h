@@ -18,6 +18,8 @@ struct lvs_ctx {
 	bool moved;		/* the connection needs another server; see lvs_retry_tried() */
 	u8 relays;		/* how often peers have relayed it: packet/relay.h */
 	u32 hash;		/* hash of the packet as a request; not set if quoted */
+	struct dst_entry *route;	/* the fast path has chosen these two for the packet, and checked them */
+	struct neighbour *neighbour;
 	struct lvs_pkt pkt;
 };
 

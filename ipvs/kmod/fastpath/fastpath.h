@@ -19,7 +19,7 @@
 
 #include "conn/conn_table.h"
 #include "conn/context.h"
-#include "table/objects.h"
+#include "table/route.h"
 
 enum {
 	LVS_WAY_BITS = 10,
@@ -150,10 +150,10 @@ static __always_inline u64 lvs_fast_version(const struct lvs_fast *f, u8 af)
 	return lvs_pair64(lvs_hook_seq(net) + (lvs_ipsec_policies(net) << 16), routes + (u32)atomic_read(&f->changes));
 }
 
-/* The setting of the host, if any, because of which only the stack can find a way. */
-static inline enum lvsd_ipvs_cause lvs_routing_doubt(const struct net *net, u8 af)
+/* The setting of the host, if any, because of which only the stack can find a way.  A realm can depend on the source, too. */
+static inline enum lvsd_ipvs_cause lvs_routing_doubt(struct net *net, u8 af)
 {
-	if (af == AF_INET ? fib4_has_custom_rules(net) : fib6_has_custom_rules(net) || fib6_routes_require_src(net))
+	if (lvs_has_policy_routing(net, af) || (af == AF_INET && fib_num_tclassid_users(net)))
 		return LVSD_IPVS_CAUSE_RULES;
 	return lvs_ipsec_policies(net) || lvs_ipsec_blocks(net) ? LVSD_IPVS_CAUSE_IPSEC : LVSD_IPVS_CAUSE_NONE;
 }

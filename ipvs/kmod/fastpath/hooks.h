@@ -11,11 +11,8 @@ void lvs_fast_start(struct lvs_netns *ns);
 void lvs_fast_stop(struct lvs_netns *ns);
 /* Ends all ways.  Call it after the change.  Any context. */
 void lvs_fast_changed(struct lvs_fast *f);
-/*
- * [packet] Sends a finished packet to the next hop of @dst, bypassing the IP layer.  Returns a verdict.
- * @cp may be NULL for a request.
- */
-unsigned int lvs_fast_output(struct sk_buff *skb, struct dst_entry *dst, u8 af, struct lvs_conn *cp, bool reply);
+/* [packet] Sends a finished packet to x->neighbour, bypassing the IP layer.  @cp may be NULL.  Returns a verdict. */
+unsigned int lvs_fast_output(const struct lvs_ctx *x, const struct lvs_conn *cp);
 /* [packet] A packet has passed the whole stack and leaves by @dst. */
 void lvs_fast_passed(struct lvs_ctx *x, struct lvs_conn *cp, enum lvs_dir dir, struct dst_entry *dst);
 /* [packet] Call these before and after the stack sends a packet with a tunnel header of @size octets. */

@@ -114,16 +114,19 @@ static noinline __flatten struct lvs_conn *lvs_fast_begin(struct lvs_fast *f, st
 	return cp || verdict == NF_ACCEPT ? cp : ERR_PTR(-ECONNREFUSED);
 }
 
-/* Tunnels, and full NAT whenever the connection changes.  @back: the route of a reply; NULL for a request. */
-static noinline unsigned int lvs_fast_hand_over(struct sk_buff *skb, struct lvs_conn *cp, struct dst_entry *back, bool begun)
+/* Tunnels, and full NAT whenever the connection changes.  The packet leaves by @dst and its neighbour @n. */
+static noinline unsigned int lvs_fast_hand_over(struct sk_buff *skb, struct lvs_conn *cp, struct dst_entry *dst,
+						struct neighbour *n, bool reply, bool begun)
 {
 	struct lvs_ctx x __uninitialized;
 
 	lvs_fast_ctx(&x, cp->ns, skb, cp->af);
 	x.begun = begun;
+	x.route = dst;
+	x.neighbour = n;
 	memset(skb->cb, 0, sizeof(skb->cb));
-	if (back)
-		return lvs_fullnat_reply_by(&x, cp, back);
+	if (reply)
+		return lvs_fullnat_reply_by(&x, cp, dst);
 	lvs_count_in(cp->dest, skb->len);
 	if (unlikely(READ_ONCE(cp->flags) & LVS_CONN_LATE) && !lvs_shift_skb(skb, x.pkt.l4, cp, false))
 		return lvs_drop_received(skb, SKB_DROP_REASON_PKT_TOO_SMALL);
@@ -136,9 +139,10 @@ static noinline unsigned int lvs_fast_hand_over(struct sk_buff *skb, struct lvs_
 
 /* -------------------------------------------------------------- forwarding -- */
 
-/* All checks have passed: rewrites the packet and sends it by @dst.  @flags are those of @cp. */
+/* All checks have passed: rewrites the packet and sends it by @dst to @n.  @flags are those of @cp. */
 static __always_inline unsigned int lvs_fast_forward(struct net *net, struct sk_buff *skb, const struct lvs_pkt *p,
-						     struct lvs_conn *cp, u32 flags, struct dst_entry *dst, bool reply)
+						     struct lvs_conn *cp, u32 flags, struct dst_entry *dst,
+						     struct neighbour *n, bool reply)
 {
 	const bool fullnat = flags & LVS_CONN_FULLNAT;
 	const u8 af = p->af;
@@ -162,7 +166,7 @@ static __always_inline unsigned int lvs_fast_forward(struct net *net, struct sk_
 	}
 	if (fullnat)
 		lvs_rewrite_client(skb, p, af, cp, reply);
-	return lvs_fast_send(skb, dst, af, cp, reply);
+	return lvs_fast_send(skb, dst, n, af, cp);
 }
 
 /* May a packet that begins or ends something take @way?  Retries and the reuse of a port are left to the slow path. */
@@ -175,17 +179,31 @@ static __always_inline bool lvs_fast_may_change(const struct lvs_way *way, u8 pr
 	return !(tcp & LVS_TCP_RST && flags & LVS_CONN_UNANSWERED);
 }
 
-/* The route to the server, if the request can leave by it; else NULL. */
-static __always_inline struct dst_entry *lvs_fast_to_server(const struct net *net, const struct sk_buff *skb,
-							    const struct lvs_dest *dest, u8 af, bool tunnel)
+/* The route of @way, if the reply can leave by it; else NULL. */
+static __always_inline struct dst_entry *lvs_fast_to_client(const struct sk_buff *skb, const struct lvs_way *way, u8 af)
 {
-	const struct lvs_route *rt = lvs_route_direct(net, dest, af);
+	return lvs_fast_fits(skb, min(way->hop.mtu, lvs_fast_mtu(way->dst, af, way->hop.mtu))) ? way->dst : NULL;
+}
+
+/* The route of @way or else that of @dest, if the request can leave by it; else NULL.  @af is the family of @dest. */
+static __always_inline struct dst_entry *lvs_fast_to_server(const struct net *net, const struct sk_buff *skb,
+							    const struct lvs_way *way, const struct lvs_dest *dest,
+							    u8 af, u32 fwd)
+{
+	struct dst_entry *dst = way->dst;
 	u32 mtu;
 
-	if (unlikely(!rt))
-		return NULL;
-	mtu = lvs_fast_mtu(rt->dst, af, rt->mtu);
-	return lvs_fast_fits(skb, tunnel ? lvs_tunnel_mtu(dest, mtu) : mtu) ? rt->dst : NULL;
+	if (likely(!dst)) {
+		const struct lvs_route *rt = lvs_route_shared(net, dest, af, fwd);
+
+		if (unlikely(!rt))
+			return NULL;
+		dst = rt->dst;
+		mtu = lvs_fast_mtu(dst, af, rt->mtu);
+	} else {
+		mtu = dst_mtu(dst);
+	}
+	return lvs_fast_fits(skb, fwd == IP_VS_CONN_F_TUNNEL ? lvs_tunnel_mtu(dest, mtu) : mtu) ? dst : NULL;
 }
 
 /* @begun: this packet has made @cp.  NF_ACCEPT: nothing has changed. */
@@ -201,6 +219,7 @@ static __always_inline unsigned int lvs_fast_try(struct lvs_fast *f, struct sk_b
 	struct dst_entry *dst = NULL;
 	const struct lvs_way *way;
 	bool is_steady, updates;
+	struct neighbour *n;
 
 	if (unlikely(flags & LVS_FAST_NOT || !dest || (READ_ONCE(dest->server.flags) & (WELL | UNWELL)) != WELL ||
 		     (reply && (fwd != IP_VS_CONN_F_MASQ || READ_ONCE(cp->is_narrow)))))
@@ -213,29 +232,35 @@ static __always_inline unsigned int lvs_fast_try(struct lvs_fast *f, struct sk_b
 			return NF_ACCEPT;
 	}
 	if (reply)
-		dst = lvs_fast_fits(skb, min(way->hop.mtu, lvs_fast_mtu(way->dst, af, way->hop.mtu))) ? way->dst : NULL;
+		dst = lvs_fast_to_client(skb, way, af);
 	else if (likely(fwd == IP_VS_CONN_F_MASQ || fwd == IP_VS_CONN_F_DROUTE))
-		dst = lvs_fast_to_server(net, skb, dest, af, false);
+		dst = lvs_fast_to_server(net, skb, way, dest, af, fwd);
 	else if (fwd == IP_VS_CONN_F_TUNNEL)
-		dst = lvs_fast_to_server(net, skb, dest, cp->daf, true);
+		dst = lvs_fast_to_server(net, skb, way, dest, cp->daf, fwd);
 	is_steady = !(flags & (reply ? looks | LVS_CONN_UNANSWERED : looks)) && lvs_fast_is_steady(skb, p, tcp, cp);
 	if (reply && p->proto == IPPROTO_UDP && lvs_relay_is_doubtful(cp, flags))
 		is_steady = false;
 	if (unlikely(!dst) || (!is_steady && !begun && !lvs_fast_may_change(way, p->proto, tcp, flags, reply)))
+		return NF_ACCEPT;
+	if (reply)
+		n = lvs_neighbour(dst, lvs_end_addr(cp, af, LVS_CLIENT), af);
+	else
+		n = lvs_neighbour(dst, dest->server.addr.ip6, fwd == IP_VS_CONN_F_TUNNEL ? cp->daf : af);
+	if (unlikely(!n))
 		return NF_ACCEPT;
 
 	this_cpu_inc(dest->stats->fast);
 	lvs_ip_received(net, skb, af);
 	updates = !is_steady || (u32)jiffies - READ_ONCE(cp->lastuse) >= LVS_LASTUSE_STEP;
 	if (fwd == IP_VS_CONN_F_TUNNEL || (updates && flags & LVS_CONN_FULLNAT))
-		return lvs_fast_hand_over(skb, cp, reply ? dst : NULL, begun);
+		return lvs_fast_hand_over(skb, cp, dst, n, reply, begun);
 	if (reply && p->proto == IPPROTO_TCP && flags & LVS_CONN_FULLNAT)
 		lvs_conn_follow(cp, (const struct tcphdr *)(skb->data + p->l4));
 	if (reply && p->proto == IPPROTO_UDP)
 		lvs_dest_datagram_received(dest);
 	if (!begun && updates)
 		lvs_fast_update(skb, cp, reply);
-	return lvs_fast_forward(net, skb, p, cp, flags, dst, reply);
+	return lvs_fast_forward(net, skb, p, cp, flags, dst, n, reply);
 }
 
 /* ---------------------------------------------------------------- the hook -- */

@@ -14,9 +14,15 @@
 #include "fastpath/way.h"
 #include "packet/output.h"
 
+/* Does a packet of @cp have a route that its way must name? */
+static bool lvs_fast_needs_route(const struct lvs_conn *cp, bool reply)
+{
+	return reply || !lvs_route_shared(cp->ns->net, cp->dest, cp->daf, lvs_conn_fwd(cp));
+}
+
 static enum lvsd_ipvs_cause lvs_fast_learn(struct lvs_conn *cp, struct lvs_way_key key, u32 dscp, struct dst_entry *dst)
 {
-	u32 number = lvs_way_get(cp->ns->fast, key, dst);
+	u32 number = lvs_way_get(cp->ns->fast, key, lvs_fast_needs_route(cp, key.reply) ? dst : NULL);
 
 	WRITE_ONCE(cp->way[key.reply], number | dscp);
 	return number ? LVSD_IPVS_CAUSE_NONE : LVSD_IPVS_CAUSE_NO_ROOM;
@@ -51,7 +57,7 @@ static void lvs_fast_set_candidate(struct lvs_ctx *x, struct lvs_way_key key, co
 	if (skb_copy_bits(x->skb, (int)x->pkt.l3, t->head, (int)t->size))
 		return;
 	t->skb = x->skb;
-	t->hop = lvs_next_hop_of(dst, (u8)dst->ops->family);
+	t->hop = lvs_next_hop_of(dst);
 	t->pkt = x->pkt;
 	t->key = key;
 	t->dscp = lvs_dscp(t->head, key.af);
@@ -88,7 +94,7 @@ static bool lvs_fast_has_arrived(const struct lvs_fast_candidate *t, const struc
 
 	if (!head || memcmp(head, t->head, t->size) || skb->mark || !skb_dst(skb) || !lvs_dst_is_direct(skb_dst(skb), af))
 		return false;
-	hop = lvs_next_hop_of(skb_dst(skb), af);
+	hop = lvs_next_hop_of(skb_dst(skb));
 	/* Our route to a server on the link has it as its gateway.  With conntrack, NAT looks the route up again. */
 	if (ipv6_addr_any(&hop.gateway) && !ipv6_addr_any(&t->hop.gateway)) {
 		if (af == AF_INET)
@@ -191,6 +197,8 @@ static enum lvsd_ipvs_cause lvs_fast_follow(struct lvs_ctx *x, const struct lvs_
 		cause = lvs_routing_doubt(x->ns->net, cp->af);
 	else if (x->idle > HZ || lvs_fast_is_query(x, cp, reply) || !lvs_fast_may_skip(x, svc, cp, &key.kind))
 		return cause;
+	if (!cause && !reply && lvs_fast_needs_route(cp, reply))
+		cause = LVSD_IPVS_CAUSE_CLIENT_ROUTE;
 	if (unlikely(!test_bit(end, f->ends)))
 		set_bit(end, f->ends);
 	d = xa_load(&f->devices, (u32)key.iif);

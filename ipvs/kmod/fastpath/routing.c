@@ -5,8 +5,6 @@
  */
 #include <linux/inetdevice.h>
 #include <net/addrconf.h>
-#include <net/ip_fib.h>
-#include <net/nexthop.h>
 
 #include "fastpath/routing.h"
 #include "fastpath/way.h"
@@ -55,7 +53,7 @@ static void lvs_lookup_client4(struct lvs_lookup *l, __be32 client)
 
 	if (unlikely(fib_lookup(l->net, &fl4, &res, 0) || res.type != RTN_UNICAST))
 		return;
-	l->is_only = fib_info_num_path(res.fi) == 1 && (res.prefixlen || res.table->tb_num_default <= 1);
+	l->is_only = lvs_prefix_of4(&res).has_one_path;
 	/* The next hop has a route for all its clients, except for those with a path MTU or a redirect. */
 	rt = rcu_dereference(*this_cpu_ptr(res.nhc->nhc_pcpu_rth_output));
 	if (unlikely(!rt || !lvs_dst_holds(l->net, &rt->dst, 0, AF_INET) || rcu_access_pointer(res.nhc->nhc_exceptions))) {
@@ -72,7 +70,7 @@ static void lvs_lookup_client6(struct lvs_lookup *l, const __be32 *client)
 	struct flowi6 fl6 = { .daddr = *(const struct in6_addr *)client };
 
 	l->back = ip6_route_output(l->net, NULL, &fl6);
-	l->is_only = lvs_dst6_has_one_path(l->back);
+	l->is_only = lvs_prefix_of6(l->back).has_one_path;
 	dst_release(l->back);
 }
 

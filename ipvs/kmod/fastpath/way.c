@@ -14,12 +14,16 @@ void lvs_fast_changed(struct lvs_fast *f)
 	atomic_inc(&f->changes);
 }
 
-struct lvs_next_hop lvs_next_hop_of(const struct dst_entry *dst, u8 af)
+struct lvs_next_hop lvs_next_hop_of(const struct dst_entry *dst)
 {
 	const struct rtable *rt = container_of(dst, struct rtable, dst);
 	const struct net_device *dev = dst->dev;
 	struct lvs_next_hop hop = { .oif = dev->ifindex, .mtu = READ_ONCE(dev->mtu) };
+	const u16 af = dst->ops->family;
 
+#ifdef CONFIG_IP_ROUTE_CLASSID
+	hop.realms = dst->tclassid;
+#endif
 	if (af == AF_INET6 || rt->rt_pmtu || dst_metric_raw(dst, RTAX_MTU) || ip_mtu_locked(dst))
 		hop.mtu = min(hop.mtu, dst_mtu(dst));
 	if (af == AF_INET6)
@@ -39,9 +43,14 @@ static const void *lvs_expiring_route(const struct dst_entry *dst)
 	return from && READ_ONCE(from->fib6_flags) & RTF_EXPIRES ? from : NULL;
 }
 
-static bool lvs_way_leads(const struct lvs_way *way, u8 af, const struct lvs_next_hop *hop, const struct dst_entry *dst)
+/* Does @way stand for @dst, whose next hop is @hop?  @dst may be NULL. */
+static bool lvs_way_leads(const struct lvs_way *way, const struct lvs_next_hop *hop, const struct dst_entry *dst)
 {
-	return lvs_next_hop_is(&way->hop, hop) && (af == AF_INET || lvs_expiring_route(way->dst) == lvs_expiring_route(dst));
+	if (!way->dst || !dst)
+		return way->dst == dst;
+	if (way->dst->ops != dst->ops || !lvs_next_hop_is(&way->hop, hop))
+		return false;
+	return dst->ops->family == AF_INET || lvs_expiring_route(way->dst) == lvs_expiring_route(dst);
 }
 
 static void lvs_way_free(struct rcu_head *head)
@@ -67,7 +76,7 @@ static noinline u32 lvs_way_add(struct lvs_fast *f, struct lvs_way_key key, stru
 	u32 serial = (u32)atomic_inc_return(&f->serials[slot % LVS_WAYS]) % U16_MAX + 1;
 	struct lvs_way *way = kzalloc(sizeof(*way), GFP_ATOMIC | __GFP_NOWARN);
 
-	if (!way || (key.reply && !dst_hold_safe(dst))) {
+	if (!way || (dst && !dst_hold_safe(dst))) {
 		kfree(way);
 		return 0;
 	}
@@ -75,10 +84,10 @@ static noinline u32 lvs_way_add(struct lvs_fast *f, struct lvs_way_key key, stru
 	way->key = key;
 	way->number = (serial << LVS_WAY_BITS | slot % LVS_WAYS) << LVS_DSCP_BITS;
 	way->tick = lvs_way_tick();
-	if (key.reply) {
+	if (dst) {
 		way->dst = dst;
-		way->hop = lvs_next_hop_of(dst, key.af);
-		way->cookie = lvs_dst_cookie(dst, key.af);
+		way->hop = lvs_next_hop_of(dst);
+		way->cookie = lvs_dst_cookie(dst, dst->ops->family);
 	}
 	if (lvs_way_replace(lvs_way_slot(f, key.af, key.reply, slot), old, way))
 		return way->number;
@@ -93,9 +102,9 @@ u32 lvs_way_get(struct lvs_fast *f, struct lvs_way_key key, struct dst_entry *ds
 	struct lvs_next_hop hop = {};
 	struct lvs_way *way;
 
-	if (key.reply) {
-		hop = lvs_next_hop_of(dst, key.af);
-		slot += ntohl(hop.gateway.s6_addr32[3]) + (u32)hop.oif + hop.mtu;
+	if (dst) {
+		hop = lvs_next_hop_of(dst);
+		slot += ntohl(hop.gateway.s6_addr32[3]) + (u32)hop.oif + hop.mtu + __hash_32(hop.realms);
 	}
 	slot = hash_32(slot, LVS_WAY_BITS);
 	for (i = 0; i < LVS_WAY_PROBES; i++, slot++) {
@@ -103,7 +112,7 @@ u32 lvs_way_get(struct lvs_fast *f, struct lvs_way_key key, struct dst_entry *ds
 		if (unlikely(!way || !lvs_way_holds(way, key.version, key.af, key.reply)))
 			return lvs_way_add(f, key, dst, slot, way);
 		if (likely(way->key.iif == key.iif && way->key.kind == key.kind && (!tick || way->tick == tick) &&
-			   (!key.reply || lvs_way_leads(way, key.af, &hop, dst))))
+			   lvs_way_leads(way, &hop, dst)))
 			return way->number;
 	}
 	return 0;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * A way says: the IP layer accepts these packets from this device, and sends replies to this next hop.  Requests leave by
- * the route of their server.  Connections share their ways, so a director has few.  A way never changes.
+ * A way says: the IP layer accepts these packets from this device, and sends them to this next hop.  A way for requests
+ * needs no next hop if all flows to their server have the same route.  Connections share their ways, so a director has
+ * few.  A way never changes.
  *
  * A connection holds no reference, only a number in cp->way[]: from the top a serial number of 16 bits that is never 0,
  * the slot, and the DSCP of its packets, by which routes can differ.  All functions are [packet], unless they say otherwise.
@@ -31,6 +32,7 @@ enum lvs_way_kind {
 struct lvs_next_hop {
 	int oif;
 	u32 mtu;
+	u32 realms;			/* tc can classify by them */
 	struct in6_addr gateway;	/* that of IPv4 is mapped; zero: none */
 };
 
@@ -46,21 +48,21 @@ struct lvs_way {
 	struct lvs_way_key key;
 	u32 number;			/* with the DSCP 0 */
 	u32 tick;			/* when it was made */
-	struct dst_entry *dst;		/* these three only for replies */
+	struct dst_entry *dst;		/* NULL: requests take lvs_route_shared(), and the next two are unused */
 	struct lvs_next_hop hop;
 	u32 cookie;
 	struct rcu_head rcu;
 };
 
-struct lvs_next_hop lvs_next_hop_of(const struct dst_entry *dst, u8 af);
-/* Finds or makes a way, and returns its number; 0: there is no room.  @dst counts only for replies. */
+struct lvs_next_hop lvs_next_hop_of(const struct dst_entry *dst);
+/* Finds or makes a way, and returns its number; 0: there is no room.  For requests @dst may be NULL. */
 u32 lvs_way_get(struct lvs_fast *f, struct lvs_way_key key, struct dst_entry *dst);
 /* Frees the ways that have ended, and so releases their devices.  Any context. */
 void lvs_ways_sweep(struct lvs_fast *f);
 
 static __always_inline bool lvs_next_hop_is(const struct lvs_next_hop *a, const struct lvs_next_hop *b)
 {
-	return a->oif == b->oif && a->mtu == b->mtu && ipv6_addr_equal(&a->gateway, &b->gateway);
+	return a->oif == b->oif && a->mtu == b->mtu && a->realms == b->realms && ipv6_addr_equal(&a->gateway, &b->gateway);
 }
 
 static __always_inline u32 lvs_dscp(const void *ip, u8 af)
@@ -87,7 +89,7 @@ static __always_inline bool lvs_way_holds(const struct lvs_way *way, u64 version
 	/* A new path MTU ends a route of IPv4 without a new version, and so does its lifetime one of IPv6. */
 	if (reply && af == AF_INET)
 		return likely(READ_ONCE(way->dst->obsolete) == DST_OBSOLETE_FORCE_CHK);
-	return !reply || dst_check(way->dst, way->cookie);
+	return (!reply && likely(!way->dst)) || dst_check(way->dst, way->cookie);
 }
 
 /* The way of @cp, if it holds for @skb; else NULL. */

@@ -14,7 +14,8 @@
 #include "packet/drop.h"
 #include "table/netns_ipvs.h"
 
-unsigned int lvs_fast_send_rare(struct sk_buff *skb, struct neighbour *n, u8 af, u32 *way);
+/* Lets @n make the link-layer header, and send the packet. */
+void lvs_fast_send_rare(struct sk_buff *skb, struct neighbour *n);
 
 /* Updates /proc/net/snmp as the IP layer would have. */
 static __always_inline void lvs_ip_received(struct net *net, const struct sk_buff *skb, u8 af)
@@ -53,28 +54,40 @@ static __always_inline void lvs_ip_sent(struct net *net, const struct sk_buff *s
 #endif
 }
 
-/* The neighbour of the next hop, if the kernel has one in the family of the packet. */
-static __always_inline struct neighbour *lvs_neighbour(struct dst_entry *dst, const struct sk_buff *skb, u8 af)
+/* The kernel's entry for the next hop of @dst, which leads to @daddr; or NULL. */
+static __always_inline struct neighbour *lvs_neighbour_lookup(struct dst_entry *dst, const __be32 *daddr, u8 af)
 {
 	const struct rtable *rt = container_of(dst, struct rtable, dst);
 
-	if (af == AF_INET && likely(rt->rt_gw_family != AF_INET6))
-		return __ipv4_neigh_lookup_noref(dst->dev, (__force u32)(rt->rt_gw_family ? rt->rt_gw4 :
-											 ip_hdr(skb)->daddr));
-#if IS_ENABLED(CONFIG_IPV6)
 	if (af == AF_INET6)
 		return __ipv6_neigh_lookup_noref(dst->dev, rt6_nexthop(container_of(dst, struct rt6_info, dst),
-								       &ipv6_hdr(skb)->daddr));
-#endif
-	return NULL;
+								       (const struct in6_addr *)daddr));
+	if (unlikely(rt->rt_gw_family == AF_INET6))
+		return __ipv6_neigh_lookup_noref(dst->dev, &rt->rt_gw6);
+	return __ipv4_neigh_lookup_noref(dst->dev, (__force u32)(rt->rt_gw_family ? rt->rt_gw4 : *daddr));
 }
 
-/* The packet is already modified, so an error drops it, as in the slow path.  @cp may be NULL for a request. */
-static inline __flatten unsigned int lvs_fast_send(struct sk_buff *skb, struct dst_entry *dst, u8 af,
-						   struct lvs_conn *cp, bool reply)
+/* The same, if its link-layer address is known.  Otherwise the IP layer must ask for it, or choose another gateway. */
+static __always_inline struct neighbour *lvs_neighbour(struct dst_entry *dst, const __be32 *daddr, u8 af)
+{
+	struct neighbour *n = lvs_neighbour_lookup(dst, daddr, af);
+
+	return likely(n && READ_ONCE(n->nud_state) & NUD_VALID) ? n : NULL;
+}
+
+/* Has @n a link-layer header ready for a packet of @af?  That of a gateway of IPv6 does not fit IPv4. */
+static __always_inline bool lvs_neighbour_has_header(const struct neighbour *n, const struct dst_entry *dst, u8 af)
+{
+	if (af == AF_INET && unlikely(container_of(dst, struct rtable, dst)->rt_gw_family == AF_INET6))
+		return false;
+	return READ_ONCE(n->nud_state) & NUD_CONNECTED && READ_ONCE(n->hh.hh_len);
+}
+
+/* Sends a finished packet by @dst to its neighbour @n.  An error drops it, as in the slow path.  @cp may be NULL. */
+static inline __flatten unsigned int lvs_fast_send(struct sk_buff *skb, struct dst_entry *dst, struct neighbour *n,
+						   u8 af, const struct lvs_conn *cp)
 {
 	struct net_device *dev = dst->dev;
-	struct neighbour *n;
 
 	if (unlikely(skb_headroom(skb) < LL_RESERVED_SPACE(dev)) &&
 	    skb_cow_head(skb, LL_RESERVED_SPACE(dev)))
@@ -87,10 +100,11 @@ static inline __flatten unsigned int lvs_fast_send(struct sk_buff *skb, struct d
 		__skb_set_sw_hash(skb, cp->node.hash, true);
 	skb->dev = dev;
 	skb_dst_set_noref(skb, dst);
-	n = lvs_neighbour(dst, skb, af);
-	if (unlikely(!n || !(READ_ONCE(n->nud_state) & NUD_CONNECTED) || !READ_ONCE(n->hh.hh_len)))
-		return lvs_fast_send_rare(skb, n, af, reply ? &cp->way[true] : NULL);
-	neigh_hh_output(&n->hh, skb);
+
+	if (likely(lvs_neighbour_has_header(n, dst, af)))
+		neigh_hh_output(&n->hh, skb);
+	else
+		lvs_fast_send_rare(skb, n);
 	return NF_STOLEN;
 }
 

@@ -282,16 +282,22 @@ static struct dst_entry *lvs_late_server_route(struct lvs_turn *t, const struct 
 {
 	const struct lvsd_ipvs_end source = lvs_waiter_source(w);
 	struct lvs_pkt flow = { .af = t->af, .proto = IPPROTO_TCP, .sport = source.port, .dport = w->server.port };
-	struct dst_entry *dst = w->wait.is_mine ? lvs_late_route(t, w, true) :
-				dest ? lvs_route_dest(dest, NULL) : NULL;
+	struct dst_entry *dst;
 
-	if (!dst || lvs_dst_is_local(dst, t->af) != w->wait.is_mine)
-		return NULL;
-	if (w->wait.is_mine)
+	if (w->wait.is_mine) {
+		dst = lvs_late_route(t, w, true);
+		if (!dst || !lvs_dst_is_local(dst, t->af))
+			return NULL;
 		return dst_xfrm(dst) ? dst_clone(dst) : dst;	/* the turn keeps its own reference */
+	}
+	if (!dest)
+		return NULL;
 
 	memcpy(&flow.saddr, source.addr, sizeof(flow.saddr));
 	flow.daddr = dest->server.addr;
+	dst = lvs_route_flow(dest, &flow);
+	if (!dst || lvs_dst_is_local(dst, t->af))
+		return NULL;
 	return lvs_ipsec_route(dest, dst, &flow, 0);
 }
 

@@ -50,7 +50,7 @@ static unsigned int lvs_fullnat_send(struct lvs_ctx *x, struct lvs_conn *cp, enu
 	struct sk_buff *skb = x->skb;
 
 	if (x->fast)
-		return lvs_fast_output(skb, dst, x->pkt.af, cp, dir == LVS_DIR_OUT);
+		return lvs_fast_output(x, cp);
 	/* Without an entry, tracking takes half of the handshake for invalid. */
 	if (!(READ_ONCE(cp->flags) & IP_VS_CONN_F_NFCT)) {
 		nf_reset_ct(skb);
@@ -229,7 +229,10 @@ unsigned int lvs_fullnat_request(struct lvs_ctx *x, struct lvs_conn *cp)
 	}
 	if (!x->begun)
 		lvs_conn_packet(x, cp, LVS_DIR_IN);
-	dst = lvs_route_dest(cp->dest, NULL);
+	if (x->fast)
+		return lvs_fullnat_request_by(x, cp, x->route, what, &s);
+
+	dst = lvs_request_route(cp);
 	if (unlikely(!dst))
 		return lvs_no_route(x);
 

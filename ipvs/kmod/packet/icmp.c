@@ -270,7 +270,7 @@ static unsigned int lvs_icmp_on(struct lvs_ctx *x, const struct lvs_quote *q,
 		lvs_update_pmtu(x, q->pkt.l3, lvs_quoted_mtu(x, q));
 		return lvs_drop(x, SKB_DROP_REASON_PKT_TOO_BIG);
 	}
-	dst = lvs_route_dest(cp->dest, NULL);
+	dst = lvs_request_route(cp);
 	if (!dst)
 		return lvs_drop(x, SKB_DROP_REASON_IP_OUTNOROUTES);
 	if (lvs_dst_is_local(dst, x->pkt.af)) {
@@ -297,12 +297,15 @@ static unsigned int lvs_icmp_on(struct lvs_ctx *x, const struct lvs_quote *q,
 static u32 lvs_learn_mtu(struct lvs_ctx *x, const struct lvs_quote *q, struct lvs_conn *cp,
 			 u32 mtu)
 {
+	struct lvs_pkt outer = { .af = q->tun_af, .proto = q->tun_proto, .daddr = q->tun_daddr, .dport = q->tun_port };
 	struct dst_entry *dst;
 
 	if (!lvs_update_pmtu(x, q->outer_l3, mtu))
 		return mtu;
-	lvs_dest_forget_route(cp->dest);
-	dst = lvs_route_dest(cp->dest, NULL);
+
+	WRITE_ONCE(cp->way[false], 0);
+	lvs_route_refresh(cp->dest, &outer.saddr);
+	dst = lvs_route_flow(cp->dest, &outer);
 	return dst ? dst_mtu(dst) : mtu;
 }
 

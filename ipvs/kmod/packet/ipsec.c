@@ -51,23 +51,6 @@ __be16 lvs_ipsec_icmp_selector(const struct lvs_ctx *x)
 	return selector.ports.dport;
 }
 
-static void lvs_ipsec_fill_key(struct flowi *key, const struct lvs_pkt *flow)
-{
-	memset(key, 0, sizeof(*key));
-	key->flowi_proto = flow->proto;
-	if (flow->af == AF_INET) {
-		key->u.ip4.saddr = flow->saddr.ip;
-		key->u.ip4.daddr = flow->daddr.ip;
-		key->u.ip4.fl4_sport = flow->sport;
-		key->u.ip4.fl4_dport = flow->dport;
-	} else {
-		key->u.ip6.saddr = flow->saddr.in6;
-		key->u.ip6.daddr = flow->daddr.in6;
-		key->u.ip6.fl6_sport = flow->sport;
-		key->u.ip6.fl6_dport = flow->dport;
-	}
-}
-
 noinline struct dst_entry *lvs_ipsec_route(struct lvs_dest *dest, struct dst_entry *dst, const struct lvs_pkt *flow, u32 mark)
 {
 	struct dst_entry *found;
@@ -76,7 +59,7 @@ noinline struct dst_entry *lvs_ipsec_route(struct lvs_dest *dest, struct dst_ent
 	if (!lvs_ipsec_is_on(dest->ns->net, XFRM_POLICY_OUT) || lvs_dst_is_local(dst, flow->af))
 		return dst;
 
-	lvs_ipsec_fill_key(&key, flow);
+	lvs_flow_key(&key, flow);
 	key.flowi_oif = dst->dev->ifindex;
 	key.flowi_mark = mark;
 
@@ -93,20 +76,6 @@ noinline struct dst_entry *lvs_ipsec_route(struct lvs_dest *dest, struct dst_ent
 	return found;
 }
 
-struct dst_entry *lvs_ipsec_route_packet(const struct lvs_ctx *x, struct lvs_conn *cp, struct dst_entry *dst,
-					 const struct lvs_pkt *flow)
-{
-	struct dst_entry *found = lvs_ipsec_route(cp->dest, dst, flow, x->skb->mark);
-
-	if (found == dst || !x->fast)
-		return found;
-
-	/* The fast path cannot encrypt.  The protection has just begun, so the next packet must take the whole stack. */
-	WRITE_ONCE(cp->way[false], 0);
-	lvs_ipsec_put(found);
-	return NULL;
-}
-
 noinline struct dst_entry *lvs_ipsec_route_nat_slow(const struct lvs_ctx *x, struct lvs_conn *cp, struct dst_entry *dst)
 {
 	struct lvs_pkt flow = x->pkt;
@@ -118,5 +87,5 @@ noinline struct dst_entry *lvs_ipsec_route_nat_slow(const struct lvs_ctx *x, str
 	lvs_conn_end(cp, LVS_REAL, &flow.daddr);
 	flow.dport = lvs_is_icmp(&flow) ? lvs_ipsec_icmp_selector(x) : cp->dport;
 
-	return lvs_ipsec_route_packet(x, cp, dst, &flow);
+	return lvs_ipsec_route(cp->dest, dst, &flow, x->skb->mark);
 }

@@ -46,10 +46,6 @@ __be16 lvs_ipsec_icmp_selector(const struct lvs_ctx *x);
  */
 struct dst_entry *lvs_ipsec_route(struct lvs_dest *dest, struct dst_entry *dst, const struct lvs_pkt *flow, u32 mark);
 
-/* lvs_ipsec_route() for the packet of @x, which may be on the fast path. */
-struct dst_entry *lvs_ipsec_route_packet(const struct lvs_ctx *x, struct lvs_conn *cp, struct dst_entry *dst,
-					 const struct lvs_pkt *flow);
-
 struct dst_entry *lvs_ipsec_route_nat_slow(const struct lvs_ctx *x, struct lvs_conn *cp, struct dst_entry *dst);
 /* lvs_ipsec_route() for a request or an ICMP error that NAT or full NAT is about to translate. */
 static __always_inline struct dst_entry *lvs_ipsec_route_nat(const struct lvs_ctx *x, struct lvs_conn *cp,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The steps that all forwarding methods share: hop limit, MTU, ICMP errors for the client, and sending. */
+/* The steps that all forwarding methods share: hop limit, MTU, ICMP errors for the client, route and sending. */
 #include <linux/icmpv6.h>
 #include <linux/netfilter_ipv4.h>
 #include <linux/netfilter_ipv6.h>
@@ -7,6 +7,7 @@
 #include <net/ip6_route.h>
 #include <net/route.h>
 
+#include "conn/listing.h"
 #include "packet/drop.h"
 #include "packet/output.h"
 #include "table/route.h"
@@ -95,6 +96,19 @@ bool lvs_too_big_slow(struct lvs_ctx *x, u32 mtu, bool df_matters)
 	lvs_icmp6(x, ICMPV6_PKT_TOOBIG, 0, mtu);
 #endif
 	return true;
+}
+
+noinline struct dst_entry *lvs_request_route_slow(const struct lvs_conn *cp)
+{
+	struct lvs_pkt flow = { .af = cp->af, .proto = cp->proto, .dport = cp->dport };
+
+	if (lvs_conn_fwd(cp) != IP_VS_CONN_F_MASQ)
+		return lvs_route_dest(cp->dest, NULL);
+
+	memcpy(&flow.saddr, lvs_conn_seen_addr(cp), lvs_addr_size(cp->af));
+	flow.sport = READ_ONCE(cp->flags) & LVS_CONN_FULLNAT ? cp->sport : cp->cport;
+	lvs_conn_end(cp, LVS_REAL, &flow.daddr);
+	return lvs_route_flow(cp->dest, &flow);
 }
 
 /* Sends the packet by @dst through the LOCAL_OUT hook.  ipvs_property makes our own hook skip it. */

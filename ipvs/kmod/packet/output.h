@@ -7,6 +7,7 @@
 
 #include "conn/context.h"
 #include "packet/mangle.h"
+#include "table/route.h"
 
 /* These three send an ICMP error to the sender of the packet.  lvs_no_route() returns a verdict. */
 void lvs_icmp_unreach(struct lvs_ctx *x);
@@ -32,6 +33,15 @@ static inline bool lvs_fullnat_hides_mtu(u32 mtu)
 static inline bool lvs_fullnat_is_narrow(const struct lvs_conn *cp, const struct dst_entry *dst)
 {
 	return cp->af == AF_INET && (READ_ONCE(cp->is_narrow) || lvs_fullnat_hides_mtu(dst_mtu(dst)));
+}
+
+struct dst_entry *lvs_request_route_slow(const struct lvs_conn *cp);
+/* The route of the requests of @cp, without IPsec and without a reference; NULL: none.  A tunnel has its own function. */
+static __always_inline struct dst_entry *lvs_request_route(const struct lvs_conn *cp)
+{
+	const struct lvs_route *rt = lvs_route_shared(cp->ns->net, cp->dest, cp->daf, lvs_conn_fwd(cp));
+
+	return likely(rt) ? rt->dst : lvs_request_route_slow(cp);
 }
 
 /* Returns a verdict. */

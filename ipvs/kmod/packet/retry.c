@@ -16,6 +16,7 @@
 #include "conn/listing.h"
 #include "conn/nfct.h"
 #include "packet/mangle.h"
+#include "packet/output.h"
 #include "packet/retry.h"
 #include "packet/retry_policy.h"
 #include "table/health.h"
@@ -404,7 +405,7 @@ static bool lvs_is_way_back(const struct lvs_ctx *x, const struct lvs_conn *cp, 
 static enum lvs_sender lvs_sender(const struct lvs_ctx *x, const struct lvs_conn *cp, bool is_addressee)
 {
 	const struct lvs_server *s = &cp->dest->server;
-	struct dst_entry *dst = lvs_route_dest(cp->dest, NULL);
+	struct dst_entry *dst = lvs_request_route(cp);
 	union nf_inet_addr client = {};
 	enum lvs_hop hop;
 

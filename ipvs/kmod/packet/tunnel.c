@@ -208,7 +208,7 @@ static unsigned int lvs_push_ip4(struct lvs_ctx *x, const struct lvs_outer *o, u
 		ip->tot_len = htons((u16)skb->len);
 		ip_send_check(ip);
 		if (x->fast)
-			return lvs_fast_output(skb, skb_dst(skb), AF_INET, NULL, false);
+			return lvs_fast_output(x, NULL);
 		lvs_fast_wrapped(skb, sizeof(*ip));
 	}
 	ip_local_out(net, NULL, skb);
@@ -237,7 +237,7 @@ static unsigned int lvs_push_ip6(struct lvs_ctx *x, const struct lvs_outer *o, u
 	ip->daddr = o->daddr.in6;
 	ip->payload_len = htons((u16)(skb->len - sizeof(*ip)));
 	if (x->fast)
-		return lvs_fast_output(skb, skb_dst(skb), AF_INET6, NULL, false);
+		return lvs_fast_output(x, NULL);
 	if (x->candidate)
 		lvs_fast_wrapped(skb, sizeof(*ip));
 	ip6_local_out(x->ns->net, NULL, skb);
@@ -330,9 +330,8 @@ static noinline unsigned int lvs_tunnel_segments(const struct lvs_ctx *merged, s
 	return NF_STOLEN;
 }
 
-/* lvs_ipsec_route() for the outer packet. */
-static struct dst_entry *lvs_tunnel_ipsec_route(const struct lvs_ctx *x, struct lvs_conn *cp, struct dst_entry *dst,
-						const struct lvs_outer *o)
+/* The outer packet, as routes and IPsec policies see it. */
+static struct lvs_pkt lvs_outer_flow(const struct lvs_outer *o)
 {
 	struct lvs_pkt flow = { .af = (u8)o->af, .proto = o->inner_proto, .saddr = o->saddr, .daddr = o->daddr };
 
@@ -343,11 +342,7 @@ static struct dst_entry *lvs_tunnel_ipsec_route(const struct lvs_ctx *x, struct 
 	} else if (o->type == IP_VS_CONN_F_TUNNEL_TYPE_GRE) {
 		flow.proto = IPPROTO_GRE;
 	}
-
-	/* IPsec segments a merged packet, which needs a device.  A packet of this host has none yet. */
-	if (!x->skb->dev)
-		x->skb->dev = dst->dev;
-	return lvs_ipsec_route_packet(x, cp, dst, &flow);
+	return flow;
 }
 
 static unsigned int lvs_tunnel_send(struct lvs_ctx *x, struct lvs_conn *cp, struct dst_entry *dst, struct lvs_outer *o)
@@ -379,10 +374,12 @@ unsigned int lvs_xmit_tunnel(struct lvs_ctx *x, struct lvs_conn *cp)
 	struct lvs_dest *dest = cp->dest;
 	struct lvs_outer o = {};
 	struct dst_entry *dst;
+	struct lvs_pkt flow;
 	unsigned int verdict;
 
 	if (!dest)
 		return lvs_drop(x, SKB_DROP_REASON_NO_SOCKET);
+	/* As for a socket, the route to the address gives the source, and the whole flow then gives the route. */
 	dst = lvs_route_dest(dest, &o.saddr);
 	if (!dst)
 		return lvs_no_route(x);
@@ -401,9 +398,18 @@ unsigned int lvs_xmit_tunnel(struct lvs_ctx *x, struct lvs_conn *cp)
 	o.inner_proto = x->pkt.af == AF_INET ? IPPROTO_IPIP : IPPROTO_IPV6;
 	if (o.type == IP_VS_CONN_F_TUNNEL_TYPE_GUE)
 		o.src_port = udp_flow_src_port(x->ns->net, x->skb, 0, 0, false);
+	if (x->fast)
+		return lvs_tunnel_send(x, cp, x->route, &o);
 
-	if (lvs_ipsec_is_on(x->ns->net, XFRM_POLICY_OUT))
-		dst = lvs_tunnel_ipsec_route(x, cp, dst, &o);
+	flow = lvs_outer_flow(&o);
+	dst = lvs_route_flow(dest, &flow);
+	if (unlikely(!dst))
+		return lvs_no_route(x);
+
+	/* IPsec segments a merged packet, which needs a device.  A packet of this host has none yet. */
+	if (!x->skb->dev && lvs_ipsec_is_on(x->ns->net, XFRM_POLICY_OUT))
+		x->skb->dev = dst->dev;
+	dst = lvs_ipsec_route(dest, dst, &flow, x->skb->mark);
 	if (unlikely(!dst))
 		return lvs_drop(x, SKB_DROP_REASON_XFRM_POLICY);
 	verdict = lvs_tunnel_send(x, cp, dst, &o);

@@ -141,7 +141,7 @@ unsigned int lvs_xmit(struct lvs_ctx *x, struct lvs_conn *cp)
 
 	if ((fwd != IP_VS_CONN_F_MASQ && fwd != IP_VS_CONN_F_DROUTE) || unlikely(!cp->dest))
 		return lvs_xmit_other(x, cp);
-	dst = lvs_route_dest(cp->dest, NULL);
+	dst = lvs_request_route(cp);
 	if (unlikely(!dst))
 		return lvs_no_route(x);
 
@@ -158,29 +158,25 @@ unsigned int lvs_xmit(struct lvs_ctx *x, struct lvs_conn *cp)
 /* ---------------------------------------------------------------- the reply -- */
 
 /*
- * The packet's source is now the virtual address.  Policy rules, multipath or IPsec may then choose
- * another route.  Without them the route does not depend on the source, so it is kept.
+ * The packet's source is now the virtual address.  Policy rules or IPsec may then choose another route.  Without them it
+ * keeps the route that the kernel has chosen for its flow, as after a DNAT rule.
  */
 bool lvs_reroute(struct lvs_ctx *x)
 {
 	struct net *net = x->ns->net;
 	bool always = x->hook == NF_INET_LOCAL_OUT || lvs_ipsec_is_on(net, XFRM_POLICY_OUT);
+	/* The record-route option takes its address from the route. */
+	bool has_options = x->pkt.af == AF_INET && x->pkt.flags & LVS_PKT_OPTIONS;
+	bool may_differ = has_options || lvs_has_policy_routing(net, x->pkt.af);
 
-	if (x->hook == NF_INET_LOCAL_IN || (!always && !READ_ONCE(x->ns->sysctl.snat_reroute)))
+	if (x->hook == NF_INET_LOCAL_IN)
 		return true;
-	if (x->pkt.af == AF_INET) {
-#ifdef CONFIG_IP_MULTIPLE_TABLES
-		/* The record-route option takes its address from the route. */
-		if (!always && !net->ipv4.fib_has_custom_rules &&
-		    !(x->pkt.flags & LVS_PKT_OPTIONS) &&
-		    lvs_has_one_path(net, x->skb, &x->pkt))
-			return true;
-#endif
+	if (!always && !(may_differ && READ_ONCE(x->ns->sysctl.snat_reroute)))
+		return true;
+
+	if (x->pkt.af == AF_INET)
 		return !ip_route_me_harder(net, x->skb->sk, x->skb, RTN_LOCAL);
-	}
 #if IS_ENABLED(CONFIG_IPV6)
-	if (!always && !fib6_has_custom_rules(net) && lvs_has_one_path(net, x->skb, &x->pkt))
-		return true;
 	return !ip6_route_me_harder(net, x->skb->sk, x->skb);
 #else
 	return false;

@@ -38,11 +38,15 @@ static struct neighbour *lvs_neigh_of(struct dst_entry *dst, const struct lvs_se
 
 struct neighbour *lvs_dest_neigh(const struct lvs_dest *dest, struct dst_entry *dst)
 {
+	const u8 af = (u8)dest->server.af;
 	struct neighbour *n;
 
 	lvs_assert_packet();
 
-	if (!dst || lvs_dst_is_local(dst, dest->server.af))
+	if (!dst || lvs_dst_is_local(dst, af))
+		return NULL;
+	/* One gateway says nothing about the flows that take another. */
+	if (lvs_dst_has_gateway(dst, af) && !lvs_route_is_only(dest->ns->net, rcu_dereference(dest->route), af))
 		return NULL;
 
 	n = lvs_neigh_of(dst, &dest->server);
@@ -70,7 +74,8 @@ static void lvs_dest_examine(struct lvs_dest *dest, bool is_overdue)
 {
 	struct dst_entry *dst = lvs_route_dest(dest, NULL);
 	struct neighbour *n = lvs_dest_neigh(dest, dst);
-	bool is_unreachable = !dst || (n && lvs_neigh_is_unresolved(n));
+	bool lacks_route = !dst && !lvs_has_policy_routing(dest->ns->net, (u8)dest->server.af);
+	bool is_unreachable = lacks_route || (n && lvs_neigh_is_unresolved(n));
 
 	lvs_server_flag(&dest->server, LVS_SERVER_SILENT, is_unreachable);
 	if (n && (is_overdue || is_unreachable)) {

@@ -46,7 +46,7 @@ static __always_inline void lvs_dest_datagram_received(struct lvs_dest *dest)
 
 /*
  * The next hop of @dst, the route to @dest, without a reference.  NULL: @dst is NULL, or has no next hop that
- * ARP or neighbour discovery can ask.
+ * ARP or neighbour discovery can ask, or its gateway may be one of several.
  */
 struct neighbour *lvs_dest_neigh(const struct lvs_dest *dest, struct dst_entry *dst);
 

@@ -28,12 +28,19 @@ struct lvs_service {
 	struct rcu_work free_work;
 };
 
-/* The route to a server, as of the last lookup. */
+/* The entry of the routing table from which a route comes. */
+struct lvs_prefix {
+	bool is_default;		/* it matches every destination */
+	bool has_one_path;		/* else the kernel chooses a next hop by the flow, or by the state of its neighbour */
+};
+
+/* The route to a server by its address alone, as of the last lookup. */
 struct lvs_route {
 	struct dst_entry *dst;
 	u32 cookie;
 	u32 mtu;			/* dst_mtu() when the route was cached */
 	bool is_direct;			/* lvs_dst_is_direct() */
+	struct lvs_prefix prefix;
 	union nf_inet_addr saddr;	/* our source address, for tunnels */
 	struct rcu_head rcu;
 };

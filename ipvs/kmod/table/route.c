@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Routes to servers.  Each dest caches its route.  Packets use it under RCU without a reference,
- * and look it up again when dst_check() says that it is stale.
+ * Routes to servers.  A route belongs to a flow, because policy rules and multipath choose by its source and ports.
+ *
+ * Without these, all flows to a server have the same route.  So each dest caches the route to its address.  Packets use
+ * it under RCU without a reference, and look it up again when dst_check() says that it is stale.
  */
 #include <linux/inetdevice.h>
 #include <net/addrconf.h>
 #include <net/ip6_route.h>
-#include <net/ip_fib.h>
-#include <net/nexthop.h>
 #include <net/route.h>
 
 #include "table/route.h"
@@ -151,26 +151,31 @@ bool lvs_addr_is_local(struct net *net, u8 af, const __be32 *addr)
 	return (af == AF_INET6 && ipv6_chk_addr(net, (const struct in6_addr *)addr, NULL, 0)) || lvs_route_is_local(net, af, addr);
 }
 
-bool lvs_dst6_has_one_path(const struct dst_entry *dst)
+struct lvs_prefix lvs_prefix_of6(const struct dst_entry *dst)
 {
 	const struct fib6_info *from = rcu_dereference(container_of(dst, struct rt6_info, dst)->from);
 
-	return from && !READ_ONCE(from->fib6_nsiblings) && !(from->nh && nexthop_is_multipath(from->nh));
+	if (!from)
+		return (struct lvs_prefix){};
+	return (struct lvs_prefix){
+		.is_default = !from->fib6_dst.plen,
+		.has_one_path = !READ_ONCE(from->fib6_nsiblings) && !(from->nh && nexthop_is_multipath(from->nh)),
+	};
 }
 
-/* If there are several paths, the choice depends on both addresses and perhaps the ports. */
-bool lvs_has_one_path(struct net *net, struct sk_buff *skb, const struct lvs_pkt *pkt)
+/* The entry from which @dst, the route of @flow, comes.  A route of IPv4 does not name it. */
+static struct lvs_prefix lvs_prefix_of(struct net *net, const struct lvs_pkt *flow, const struct dst_entry *dst)
 {
-#ifdef CONFIG_IP_ROUTE_MULTIPATH
-	struct flowi4 fl4 = {};
 	struct fib_result res;
+	struct flowi key;
 
-	if (pkt->af == AF_INET) {
-		fl4.daddr = pkt->daddr.ip;
-		return !fib_lookup(net, &fl4, &res, 0) && fib_info_num_path(res.fi) == 1;
-	}
-#endif
-	return pkt->af == AF_INET || lvs_dst6_has_one_path(skb_dst(skb));
+	if (flow->af == AF_INET6)
+		return lvs_prefix_of6(dst);
+
+	lvs_flow_key(&key, flow);
+	if (fib_lookup(net, &key.u.ip4, &res, 0))
+		return (struct lvs_prefix){};
+	return lvs_prefix_of4(&res);
 }
 
 /* ------------------------------------------------------------ cached routes -- */
@@ -187,6 +192,7 @@ u32 lvs_dst_cookie(struct dst_entry *dst, u16 af)
 /* Looks the route up, and caches it unless its device is going down. */
 struct dst_entry *lvs_route_refresh(struct lvs_dest *dest, union nf_inet_addr *saddr)
 {
+	const struct lvs_pkt anybody = { .af = (u8)dest->server.af, .daddr = dest->server.addr };
 	union nf_inet_addr own = {};
 	struct dst_entry *dst;
 	struct lvs_route *rt;
@@ -210,6 +216,7 @@ struct dst_entry *lvs_route_refresh(struct lvs_dest *dest, union nf_inet_addr *s
 	rt->cookie = lvs_dst_cookie(dst, dest->server.af);
 	rt->mtu = dst_mtu(dst);
 	rt->is_direct = lvs_dst_is_direct(dst, (u8)dest->server.af);
+	rt->prefix = lvs_prefix_of(dest->ns->net, &anybody, dst);
 	rt->saddr = own;
 	lvs_route_swap(dest, rt);
 	/* The device may have gone down, or the dest may have been removed, before the route was cached. */
@@ -217,5 +224,77 @@ struct dst_entry *lvs_route_refresh(struct lvs_dest *dest, union nf_inet_addr *s
 	if (unlikely(!netif_running(dst->dev) ||
 		     !(READ_ONCE(dest->server.flags) & LVS_SERVER_AVAILABLE)))
 		lvs_dest_forget_route(dest);
+	return dst;
+}
+
+/* ---------------------------------------------------------- routes of flows -- */
+
+void lvs_flow_key(struct flowi *key, const struct lvs_pkt *flow)
+{
+	memset(key, 0, sizeof(*key));
+	key->flowi_proto = flow->proto;
+	key->flowi_iif = LOOPBACK_IFINDEX;
+	if (flow->af == AF_INET) {
+		key->flowi_flags = FLOWI_FLAG_ANYSRC;
+		key->u.ip4.saddr = flow->saddr.ip;
+		key->u.ip4.daddr = flow->daddr.ip;
+		key->u.ip4.fl4_sport = flow->sport;
+		key->u.ip4.fl4_dport = flow->dport;
+	} else {
+		key->u.ip6.saddr = flow->saddr.in6;
+		key->u.ip6.daddr = flow->daddr.in6;
+		key->u.ip6.fl6_sport = flow->sport;
+		key->u.ip6.fl6_dport = flow->dport;
+	}
+}
+
+/* The kernel's route for @flow, without IPsec and without a reference; NULL: none. */
+static struct dst_entry *lvs_route_lookup(struct net *net, const struct lvs_pkt *flow)
+{
+	struct dst_entry *dst;
+	struct flowi key;
+
+	lvs_flow_key(&key, flow);
+	if (flow->af == AF_INET) {
+		struct rtable *rt = __ip_route_output_key(net, &key.u.ip4);
+
+		if (IS_ERR(rt))
+			return NULL;
+		dst = &rt->dst;
+	} else {
+		dst = ip6_route_output(net, NULL, &key.u.ip6);
+	}
+
+	dst_release(dst);	/* RCU keeps it */
+	return dst->error ? NULL : dst;
+}
+
+/*
+ * Has a policy rule for other traffic caught @flow, and given it @dst?  The table of such a rule has one route for all
+ * destinations.  It sends the packets from a virtual address to the clients' gateway, or delivers those of the clients to
+ * this host.  @own is the route to the server by its address; it may be NULL.
+ */
+static bool lvs_route_is_catch_all(struct net *net, const struct lvs_pkt *flow, const struct dst_entry *dst,
+				   const struct lvs_route *own)
+{
+	if (lvs_dst_is_local(dst, flow->af))
+		return true;
+	return own && !own->prefix.is_default && lvs_has_policy_routing(net, flow->af) && lvs_prefix_of(net, flow, dst).is_default;
+}
+
+struct dst_entry *lvs_route_flow(struct lvs_dest *dest, const struct lvs_pkt *flow)
+{
+	struct dst_entry *dst = lvs_route_dest(dest, NULL);
+	const struct lvs_route *own = rcu_dereference(dest->route);
+	struct net *net = dest->ns->net;
+
+	lvs_assert_packet();
+
+	if (dst && (lvs_dst_is_local(dst, flow->af) || lvs_route_is_only(net, own, flow->af)))
+		return dst;
+
+	dst = lvs_route_lookup(net, flow);
+	if (dst && lvs_route_is_catch_all(net, flow, dst, own))
+		return lvs_route_lookup(net, &(struct lvs_pkt){ .af = flow->af, .daddr = flow->daddr });
 	return dst;
 }

@@ -287,10 +287,10 @@ enum lvsd_ipvs_cause {
 	LVSD_IPVS_CAUSE_NONE,
 	/* These concern the first packet of a direction. */
 	LVSD_IPVS_CAUSE_FIREWALL,
-	LVSD_IPVS_CAUSE_RULES,		/* policy routing */
+	LVSD_IPVS_CAUSE_RULES,		/* policy routing, or realms */
 	LVSD_IPVS_CAUSE_IPSEC,		/* and all packets that IPsec protects */
 	LVSD_IPVS_CAUSE_RP_FILTER,
-	LVSD_IPVS_CAUSE_CLIENT_ROUTE,	/* there are several, or none */
+	LVSD_IPVS_CAUSE_CLIENT_ROUTE,	/* there are several, or none; or the server has several */
 	/* These concern all packets. */
 	LVSD_IPVS_CAUSE_CHANGED,	/* marked, or translated by the firewall */
 	LVSD_IPVS_CAUSE_INDIRECT,	/* a VRF, or a route that encapsulates */

@@ -40,7 +40,7 @@ const char* fast_path_cause(ipvs::FastPath::Cause cause) {
         case Cause::rp_filter:
             return "first packets take the whole stack, because rp_filter must check their interface";
         case Cause::client_route:
-            return "first packets take the whole stack, because clients have several routes or none";
+            return "first packets take the whole stack, because clients or servers have several routes or none";
         case Cause::changed:
             return "packets that are marked or translated take the whole stack";
         case Cause::indirect:

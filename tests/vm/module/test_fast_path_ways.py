@@ -198,7 +198,7 @@ CHANGES = {
         "ip address add {vip} dev sb nodad noprefixroute; {ip} route del local {vips} dev lo",
         "{ip} route del local {vip} dev sb",
     ),
-    "ipv6: a route by source": ("", "{ip} route add {client} from {server} via {other}"),
+    "ipv6: a route by source": ("", "{ip} route add {client} from {vip} via {other}"),
     "ipv6: no forwarding": ("", "echo 0 > /proc/sys/net/ipv6/conf/all/forwarding"),
 }
 

@@ -1,11 +1,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """IPVS among its neighbours: sysctls, hooks and their order, connection tracking, the ipvs match, real sockets."""
 
-import ipaddress
 import os
 
 from kmod.vm.case import CASES, DROUTE, MASQ, TUNNEL, VIP, VIP6, case
-from kmod.vm.stage import CLIENTS, CLIENTS6, SERVERS, SERVERS6, VNET_HEADER
+from kmod.vm.stage import CLIENTS, CLIENTS6, SERVERS, SERVERS6
 from kmod.vm.wire import ACK, FIN, RST, SYN, icmp, ip, tcp, udp
 
 PEERS = {4: (CLIENTS, VIP, SERVERS), 6: (CLIENTS6, VIP6, SERVERS6)}
@@ -292,44 +291,8 @@ def ignore_tunneled(t, clients, vip, servers):
 
 
 @_both
-def replies_among_several_paths(t, clients, vip, servers):
-    """Whatever server and port its connections have, a client is answered by one path: the one from the virtual address to
-    it. Which that is depends on a number made at boot."""
-    six = ":" in vip
-    who, network = ("2001:db8:cc::9", "2001:db8:cc::/64") if six else ("198.51.100.9", "198.51.100.0/24")
-    gateways = ("2001:db8:c::fe", "2001:db8:2::21") if six else ("10.0.0.254", "10.0.2.21")
-    t.command(
-        "ip",
-        "-6" if six else "-4",
-        "route",
-        "replace",
-        network,
-        *(word for each in gateways for word in ("nexthop", "via", each)),
-    )
-    t.cluster(("udp", vip, 80), servers)
-    source, target, ports = (slice(8, 24), slice(24, 40), 40) if six else (slice(12, 16), slice(16, 20), 20)
-    for policy in (0, 1):
-        t.sysctl("fib_multipath_hash_policy", policy, "ipv6" if six else "ipv4")
-        for number in range(32):
-            t.director.inject("cl", ip(who, vip, udp(4000 + 100 * policy + number, 80)))
-        requests = [_packet(data) for _, data in t.director.harvest()]
-        for request in requests:
-            server = str(ipaddress.ip_address(request[target]))
-            t.director.inject("sa", ip(server, who, udp(80, int.from_bytes(request[ports : ports + 2], "big"))))
-        links = [
-            link for link, data in t.director.harvest() if _packet(data)[source] == ipaddress.ip_address(vip).packed
-        ]
-        t.record(op="other", name=f"policy {policy}", value=[len(requests), len(links), len(set(links))])
-
-
-def _packet(data: str) -> bytes:
-    """The payload of the Ethernet frame."""
-    return bytes.fromhex(data)[VNET_HEADER + 14 :]
-
-
-@_both
 def policy_routing(t, clients, vip, servers):
-    """The route to a server is looked up by its address alone."""
+    """The mark of a request does not choose the route to its server."""
     six = ("-6",) if ":" in vip else ()
     bad = "2001:db8:2::21" if six else "10.0.2.21"
     t.command(
