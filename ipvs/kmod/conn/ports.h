@@ -52,19 +52,23 @@ struct lvs_port_pool {
 	struct lvs_node node;
 	struct lvs_port_key key;
 	u16 size;			/* it gives out so many ports; a record may claim any */
-	atomic_t n_lingering;		/* its jobs in conn/linger.c */
+	bool is_dead;			/* under @lock */
 	u64 was_local;			/* lvs_fast_version() when this host last had key.source */
+
+	/* Each connection writes these, while each of its packets reads key.source. */
+	atomic_t n_lingering;		/* its jobs in conn/linger.c */
 	spinlock_t lock;		/* protects the rest */
 	u32 seen;			/* jiffies of the last lvs_port_pool_get() */
 	u16 n_taken, n_resting;
 	u16 next, oldest;		/* indices: the searches for a free and for a spare port begin there */
-	bool is_dead;
 	u32 excess;			/* the ports that heavy clients have beyond their allowance */
 	struct lvs_port_quota *quota;	/* only with UDP */
 	struct rcu_head rcu;
 	unsigned long *spare;
 	unsigned long taken[LVS_PORT_WORDS];
 };
+
+lvs_assert_apart(struct lvs_port_pool, key, n_lingering);
 
 static inline u32 lvs_port_first(const struct lvs_port_pool *pool)
 {

@@ -33,6 +33,8 @@ struct lvs_conn_table {
 	unsigned long reply_ports[LVS_REPLY_PORTS / BITS_PER_LONG];
 };
 
+lvs_assert_apart(struct lvs_conn_table, tab.count, key);
+
 static inline union lvs_port_share lvs_port_share(const struct lvs_conn_table *t)
 {
 	return (union lvs_port_share){ .all = READ_ONCE(t->share.all) };

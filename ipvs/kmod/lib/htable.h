@@ -37,12 +37,14 @@ struct lvs_buckets {
 
 struct lvs_htable {
 	struct lvs_buckets __rcu *cur;
-	atomic_t count;
 	u32 expected;		/* the table is sized for at least this many entries */
 	unsigned long moved;	/* RCU state at the last replacement of @cur */
 	u8 min_bits, max_bits;
 	s8 lfactor;		/* see lvs_htable_set_lfactor() */
+	atomic_t count ____cacheline_aligned;	/* each insertion and removal writes it */
 };
+
+lvs_assert_apart(struct lvs_htable, cur, count);
 
 enum { LVS_HTABLE_LOCK_BIT = 0, LVS_HTABLE_LFACTOR = -2 };
 

@@ -58,6 +58,15 @@
 #define lvs_assert_rcu_or_config(ns) lockdep_assert(rcu_read_lock_held() || lockdep_is_held(&(ns)->lock))
 #define lvs_assert_packet() lockdep_assert(rcu_read_lock_held() && in_softirq())
 
+/*
+ * Checks that the member @first of @type ends in an earlier cache line than the one in which @second begins.  Then a CPU that
+ * writes one of them does not take the other away from its readers.  The layouts are made for 64-bit CPUs with lines of 64 bytes.
+ */
+#define lvs_assert_apart(type, first, second)						\
+	static_assert(BITS_PER_LONG != 64 || SMP_CACHE_BYTES != 64 ||			\
+		      (offsetofend(type, first) - 1) / 64 < offsetof(type, second) / 64,	\
+		      #first " shares a cache line with " #second)
+
 /* The buffer that a parser reads.  In user space it is a plain buffer with a length. */
 #define lvs_buf sk_buff
 

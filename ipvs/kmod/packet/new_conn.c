@@ -55,7 +55,7 @@ static bool lvs_drop_new(struct lvs_netns *ns)
 {
 	u32 rate = READ_ONCE(ns->defense.drop_rate);
 
-	return rate && (u32)(atomic_inc_return(&ns->defense.drop_count) - 1) % rate == 0;
+	return rate && (u32)(atomic_inc_return(&ns->drop_count) - 1) % rate == 0;
 }
 
 /* ------------------------------------------------------- without persistence -- */

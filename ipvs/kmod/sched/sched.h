@@ -40,12 +40,14 @@ struct lvs_server {
 	u32 id;				/* grows with every server added */
 	u32 flags;			/* LVS_SERVER_*; READ_ONCE */
 	int weight;			/* READ_ONCE; 0 = no new connections */
-	atomic_t active;		/* connections in an active state */
-	atomic_t total;			/* all connections but templates */
 	u16 af;
 	__be16 port;
 	union nf_inet_addr addr;
 	void *node[2];			/* zeroed ops->node_size bytes per slot */
+
+	/* Each connection writes these.  They come last, because each packet reads @flags and @addr. */
+	atomic_t active;		/* connections in an active state */
+	atomic_t total;			/* all connections but templates */
 	atomic_t active_unconfirmed;	/* the part of @active with LVS_CONN_UNCONFIRMED */
 };
 

@@ -406,8 +406,8 @@ static struct kmem_cache *lvs_dest_cache;
 
 int lvs_dest_cache_init(void)
 {
-	lvs_dest_cache = kmem_cache_create("ip_vs_dest", sizeof(struct lvs_dest), 0, SLAB_ACCOUNT,
-					   NULL);
+	lvs_dest_cache = kmem_cache_create("ip_vs_dest", sizeof(struct lvs_dest), __alignof__(struct lvs_dest),
+					   SLAB_ACCOUNT, NULL);
 	return lvs_dest_cache ? 0 : -ENOMEM;
 }
 

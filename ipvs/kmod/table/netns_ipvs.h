@@ -106,7 +106,6 @@ struct lvs_defense {
 	bool drop_entry;
 	u32 drop_rate;		/* drop one of that many new packets; 0 none */
 	bool secure_tcp;
-	atomic_t drop_count;
 };
 
 /* Counters of the limit and of floods, since the namespace began. */
@@ -171,21 +170,26 @@ struct lvs_netns {
 	struct lvs_peers __rcu *peers;	/* likewise; NULL: the daemons use multicast only */
 	const struct lvs_sync_ops *sync_ops;
 
-	/* conn/: timer.c, limit.c, expire.c and syn_filter.c */
-	atomic_t n_conns;		/* in the table or about to be; templates, too */
-	u32 next_victim;
+	/* Read by every new connection. */
 	bool expiring;			/* expire_work is queued or running */
 	u8 wheel_bits;
 	struct lvs_wheel *wheels;	/* 1 << wheel_bits of them, from the first service or daemon on */
 	struct lvs_wheel *lingering;	/* conn/linger.h; one more wheel in the same allocation */
 	struct lvs_syn_filter __rcu *syn_filter;	/* while there is a flood; conn/syn_filter.h */
+	struct lvs_syn_store *syn_store;	/* from the first service on */
+
+	/* Written by every new connection, or by every one in a flood. */
+	atomic_t n_conns ____cacheline_aligned;	/* in the table or about to be; templates, too */
+	atomic_t drop_count;		/* for defense.drop_rate */
+	u32 next_victim;
 	struct lvs_pressure pressure;
+
+	/* conn/expire.c and syn_filter.c */
 	u32 missing_before;		/* pressure.delayed and .cut_short, half a second ago */
 	u32 has_lost_address;		/* since the last lvs_conn_shut_gates() */
 	u32 pools_swept;		/* jiffies */
 	u32 flooded;			/* lvs_expire_now() when there was last a flood */
 	struct delayed_work expire_work;
-	struct lvs_syn_store *syn_store;	/* from the first service on */
 	struct lvs_health_limits health;
 
 	/* table/probe.c; only the work uses the last two */
@@ -223,6 +227,8 @@ struct lvs_netns {
 	atomic_t helped[LVS_HELPER_PORTS];	/* connections with a helper, by its port */
 	void *genl_priv, *sysctl_priv;	/* private to ctl/ext_events.c and ctl/sysctl.c */
 };
+
+lvs_assert_apart(struct lvs_netns, syn_store, n_conns);
 
 extern unsigned int lvs_netns_id;
 extern unsigned int lvs_conn_tab_bits;	/* log2 of the most buckets in a connection table */

@@ -89,10 +89,19 @@ static inline bool lvs_sources_have(const struct lvs_sources *s, u8 af, const __
 
 struct lvs_dest {
 	struct lvs_server server;	/* key, weight, counts: the scheduler's view */
-	struct lvs_cpu_stats __percpu *stats;
+	atomic_t persistent;		/* templates; with server.total, the reference count */
+	atomic_t unconfirmed;		/* connections in server.total with LVS_CONN_UNCONFIRMED */
+	spinlock_t route_lock;
+	struct lvs_node node;		/* ns->dests, or ns->trash_keys */
+	atomic_long_t no_port;		/* connections that it could not take for lack of a port */
+	atomic_long_t ipsec_drops;	/* packets to it or from it that an IPsec policy has stopped */
+
+	/* Packets read these, and connections write none of them. */
+	struct lvs_cpu_stats __percpu *stats ____cacheline_aligned;
 	struct lvs_route __rcu *route;
 	struct lvs_service __rcu *svc;	/* NULL in the trash */
 	struct lvs_netns *ns;
+	struct lvs_sources __rcu *sources;	/* NULL: no full NAT */
 	u32 conn_flags;			/* IP_VS_CONN_F_*: method, NOOUTPUT; READ_ONCE */
 	u32 idle_timeout;		/* jiffies; 0: the namespace's; READ_ONCE */
 	u32 u_threshold, l_threshold;
@@ -101,16 +110,10 @@ struct lvs_dest {
 	bool in_real;
 	__be16 tun_port;
 	u16 tun_flags;
-	atomic_t persistent;		/* templates; with server.total, the reference count */
-	atomic_t unconfirmed;		/* connections in server.total with LVS_CONN_UNCONFIRMED */
-	spinlock_t route_lock;
-	struct lvs_node node;		/* ns->dests, or ns->trash_keys */
+
+	struct lvs_health health;	/* each connection writes it */
 	struct lvs_node real;		/* ns->real */
-	struct lvs_sources __rcu *sources;	/* NULL: no full NAT */
-	atomic_long_t no_port;		/* connections that it could not take for lack of a port */
-	atomic_long_t ipsec_drops;	/* packets to it or from it that an IPsec policy has stopped */
 	struct lvs_counts zero;
-	struct lvs_health health;
 	struct lvs_stats_block *cells;	/* the block that contains @stats */
 	struct lvs_svc_key svc_key;	/* to recognise it in the trash */
 	u32 svc_id;
@@ -123,6 +126,10 @@ struct lvs_dest {
 		struct rcu_head rcu;	/* after it has left the trash */
 	};
 };
+
+lvs_assert_apart(struct lvs_dest, server.addr, server.active);
+lvs_assert_apart(struct lvs_dest, ipsec_drops, stats);
+lvs_assert_apart(struct lvs_dest, tun_flags, health);
 
 static inline struct lvs_dest *lvs_dest_of(struct lvs_server *s)
 {

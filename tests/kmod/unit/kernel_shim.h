@@ -194,6 +194,10 @@ static inline void *lvs_test_alloc(size_t n)
 #define module_param_named(name, value, type, perm)
 #define MODULE_PARM_DESC(name, text)
 
+/* Only the module's own build checks the cache lines. */
+#define ____cacheline_aligned
+#define lvs_assert_apart(type, first, second) _Static_assert(1, "")
+
 /* How much work was done, for tests that say how it may grow. */
 extern unsigned long lvs_steps;
 #define LVS_STEP() (void)(lvs_steps++)
