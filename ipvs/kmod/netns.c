@@ -85,6 +85,7 @@ static int __net_init lvs_net_init(struct net *net)
 	ns->failed = lvs_event_failed;
 	ns->health.burst = 1;
 	ns->health.pause = HZ;
+	ns->expire_cpu = lvs_expire_cpu_work;
 	ns->fast_hook = lvs_fast_hook;
 	ns->fast_post = lvs_fast_post;
 	lvs_hooks_init(ns);
@@ -131,7 +132,7 @@ static void __net_exit lvs_net_pre_exit(struct net *net)
  */
 static bool __net_exit lvs_net_stop(struct lvs_netns *ns)
 {
-	cancel_delayed_work_sync(&ns->expire_work);	/* it queues resize_work */
+	lvs_expire_stop(ns);	/* first, because its work queues resize_work */
 	cancel_delayed_work_sync(&ns->trash_work);
 	cancel_delayed_work_sync(&ns->resize_work);
 	cancel_delayed_work_sync(&ns->nodest_work);
@@ -139,7 +140,7 @@ static bool __net_exit lvs_net_stop(struct lvs_netns *ns)
 	lvs_fast_end(ns);
 	lvs_late_end(ns);
 	lvs_probe_net_exit(ns);
-	if (!ns->wheels)
+	if (!ns->timers)
 		return false;
 	lvs_conn_net_exit(ns);
 	mutex_lock(&ns->lock);

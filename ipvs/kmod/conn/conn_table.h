@@ -103,9 +103,9 @@ struct lvs_conn {
 		};
 	};
 	union {
-		struct lvs_wheel_node due;	/* lazy: lastuse is checked when the node is due */
+		struct lvs_wheel_node due;	/* lazy: lastuse is checked when it is due.  due.cpu never changes */
 		struct {			/* uses its padding */
-			u8 due_fields[offsetof(struct lvs_wheel_node, kind) + sizeof(u8)];
+			u8 due_fields[LVS_WHEEL_NODE_END];
 			bool is_narrow;		/* full NAT: its client has a path MTU that the server must not learn */
 			u32 way[2];		/* the ways of requests and replies: fastpath/way.h */
 			atomic_t n_control;	/* connections that this one controls */

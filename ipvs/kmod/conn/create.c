@@ -135,6 +135,7 @@ __flatten struct lvs_conn *lvs_conn_new(struct lvs_netns *ns, const struct lvs_c
 		return NULL;
 	}
 	cp->ns = ns;
+	cp->due.cpu = smp_processor_id() % (1U << LVS_WHEEL_CPU_BITS);
 	cp->af = s->af;
 	cp->proto = s->proto;
 	cp->cport = s->cport;

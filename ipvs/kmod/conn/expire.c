@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The work item that destroys expired connections, a few at a time.  It also enforces a lowered
- * conn_max, updates the SYN flood filter, and sweeps the port pools of full NAT.
+ * Each CPU has a work item that destroys its expired connections, a few at a time.  One for the whole namespace starts
+ * them at each tick.  That one also enforces a lowered conn_max, updates the SYN flood filter, and sweeps the port pools of
+ * full NAT.  It never waits for the others, because a flood may keep their CPUs busy.
  */
 #include "conn/conn.h"
 #include "conn/expire.h"
@@ -10,7 +11,10 @@
 #include "conn/syn_filter.h"
 #include "conn/timer.h"
 
-enum { LVS_EXPIRE_BATCH = 16 };		/* connections expired while bottom halves are off */
+enum {
+	LVS_EXPIRE_BATCH = 16,		/* connections expired while bottom halves are off */
+	LVS_EXPIRE_TURN = 64,		/* batches, before the CPU's other work items get their turn */
+};
 
 /* Ages one batch of due connections.  False: no more are due. */
 static bool lvs_expire_batch(struct lvs_wheel *d, u32 now)
@@ -29,6 +33,32 @@ static bool lvs_expire_batch(struct lvs_wheel *d, u32 now)
 	rcu_read_unlock();
 	local_bh_enable();
 	return n;
+}
+
+void lvs_expire_cpu_work(struct work_struct *work)
+{
+	struct lvs_cpu_timers *timers = container_of(work, struct lvs_cpu_timers, work);
+	u32 now = lvs_expire_now(), i;
+
+	for (i = 0; i < LVS_EXPIRE_TURN; i++) {
+		if (!lvs_expire_batch(&timers->wheel, now))
+			return;
+		cond_resched();
+	}
+	schedule_work(work);
+}
+
+/* Our own workqueue is not bound to CPUs, so these items use that of the system. */
+static void lvs_expire_start_cpus(struct lvs_netns *ns)
+{
+	u32 cpu;
+
+	for (cpu = 0; cpu < lvs_home_cpus(); cpu++) {
+		struct lvs_cpu_timers *timers = &ns->timers->of[cpu];
+
+		if (READ_ONCE(timers->wheel.count))
+			schedule_work_on(cpu_online(cpu) ? (int)cpu : WORK_CPU_UNBOUND, &timers->work);
+	}
 }
 
 /* The limit may have been lowered. */
@@ -59,11 +89,9 @@ static void lvs_expire_pools(struct lvs_netns *ns)
 void lvs_expire_work(struct work_struct *work)
 {
 	struct lvs_netns *ns = container_of(to_delayed_work(work), struct lvs_netns, expire_work);
-	u32 now = lvs_expire_now(), i;
+	u32 now = lvs_expire_now();
 
-	for (i = 0; i < 1U << ns->wheel_bits; i++)
-		while (lvs_expire_batch(&ns->wheels[i], now))
-			cond_resched();
+	lvs_expire_start_cpus(ns);
 	lvs_enforce_conn_max(ns);
 	lvs_syn_filter_update(ns);
 	/* Both need routes, and a namespace that is ending has none. */
@@ -87,8 +115,17 @@ void lvs_expire_work(struct work_struct *work)
 	queue_delayed_work(lvs_wq, &ns->expire_work, LVS_EXPIRE_TICK - jiffies % LVS_EXPIRE_TICK);
 }
 
+void lvs_expire_stop(struct lvs_netns *ns)
+{
+	u32 cpu;
+
+	cancel_delayed_work_sync(&ns->expire_work);
+	for (cpu = 0; ns->timers && cpu < lvs_home_cpus(); cpu++)
+		cancel_work_sync(&ns->timers->of[cpu].work);
+}
+
 void lvs_expire_net_exit(struct lvs_netns *ns)
 {
 	lvs_free_array(rcu_dereference_protected(ns->syn_filter, 1));
-	kvfree(ns->wheels);
+	kvfree(ns->timers);
 }

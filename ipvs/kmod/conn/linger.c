@@ -27,7 +27,7 @@ static bool lvs_linger_add(const struct lvs_conn *cp, const struct lvs_linger *d
 	l->sport = cp->sport;
 	l->dport = cp->dport;
 	atomic_inc(&l->pool->n_lingering);
-	lvs_wheel_add(cp->ns->lingering, &l->due, lvs_expire_now(), l->tick, LVS_WHEEL_CLOSED);
+	lvs_wheel_add(&cp->ns->timers->lingering, &l->due, lvs_expire_now(), l->tick, LVS_WHEEL_CLOSED);
 	return true;
 }
 
@@ -95,13 +95,13 @@ void lvs_linger_expire(struct lvs_netns *ns, u32 now)
 {
 	struct lvs_wheel_node *due;
 
-	while ((due = lvs_wheel_take(ns->lingering, now))) {
+	while ((due = lvs_wheel_take(&ns->timers->lingering, now))) {
 		struct lvs_linger *l = container_of(due, struct lvs_linger, due);
 
 		local_bh_disable();
 		rcu_read_lock();
 		if ((s32)(l->tick - now) > 0)
-			lvs_wheel_add(ns->lingering, due, now, l->tick, LVS_WHEEL_CLOSED);
+			lvs_wheel_add(&ns->timers->lingering, due, now, l->tick, LVS_WHEEL_CLOSED);
 		else
 			lvs_linger_end(ns, l);
 		rcu_read_unlock();
@@ -114,7 +114,7 @@ void lvs_linger_net_exit(struct lvs_netns *ns)
 {
 	struct lvs_wheel_node *due;
 
-	while ((due = lvs_wheel_take_kind(ns->lingering, LVS_WHEEL_CLOSED))) {
+	while ((due = lvs_wheel_take_kind(&ns->timers->lingering, LVS_WHEEL_CLOSED))) {
 		kfree(container_of(due, struct lvs_linger, due));
 		cond_resched();
 	}

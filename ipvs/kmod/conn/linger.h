@@ -5,7 +5,7 @@
  *   TCP   The server's end is reset, unless both ends have closed.
  *   UDP   The port rests (udp_ports.h).
  *
- * An entry can end under locks that forbid sending.  So both jobs wait in ns->lingering for the work item of expire.c.
+ * An entry can end under locks that forbid sending.  So both jobs wait in a wheel for the work item of expire.c.
  */
 #ifndef LVS_CONN_LINGER_H
 #define LVS_CONN_LINGER_H

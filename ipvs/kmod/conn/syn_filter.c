@@ -26,14 +26,11 @@ bool lvs_syn_filter_drops(struct lvs_netns *ns, u32 hash)
  */
 static u32 lvs_flood(struct lvs_netns *ns)
 {
-	u32 missing = (u32)atomic_long_read(&ns->pressure.delayed) +
-		      (u32)atomic_long_read(&ns->pressure.cut_short), n = 0, i;
+	u32 missing = (u32)atomic_long_read(&ns->pressure.delayed) + (u32)atomic_long_read(&ns->pressure.cut_short);
+	u32 recent = min(missing - ns->missing_before, 1U << 24);
 
-	for (i = 0; i < 1U << ns->wheel_bits; i++)
-		n += READ_ONCE(ns->wheels[i].of[LVS_WHEEL_HALF_OPEN].count);
-	i = min(missing - ns->missing_before, 1U << 24);
 	ns->missing_before = missing;
-	return n + i * (60 * HZ / LVS_EXPIRE_TICK);
+	return lvs_timers_count(ns, LVS_WHEEL_HALF_OPEN) + recent * (60 * HZ / LVS_EXPIRE_TICK);
 }
 
 /* A larger table can tell real clients from a larger flood. */

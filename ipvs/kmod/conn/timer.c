@@ -4,7 +4,7 @@
 
 static struct lvs_wheel *lvs_wheel_of(const struct lvs_conn *cp)
 {
-	return &cp->ns->wheels[cp->node.hash & ((1U << cp->ns->wheel_bits) - 1)];
+	return &cp->ns->timers->of[cp->due.cpu].wheel;
 }
 
 /* The first tick after the connection expires, if no further packet comes.  Beyond the wheel it is not exact. */
@@ -54,4 +54,13 @@ bool lvs_conn_expiry_is_stale(const struct lvs_conn *cp)
 void lvs_conn_clear_expiry(struct lvs_conn *cp)
 {
 	lvs_wheel_remove(lvs_wheel_of(cp), &cp->due);
+}
+
+u32 lvs_timers_count(const struct lvs_netns *ns, enum lvs_wheel_kind kind)
+{
+	u32 count = 0, cpu;
+
+	for (cpu = 0; ns->timers && cpu < lvs_home_cpus(); cpu++)
+		count += lvs_wheel_count(&ns->timers->of[cpu].wheel, kind);
+	return count;
 }

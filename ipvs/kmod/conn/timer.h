@@ -4,8 +4,7 @@
  *
  * Connections have no kernel timers.  A client could let thousands of timers end at once, and they would
  * run in one go with bottom halves off.  Instead, connections are in timer wheels (lib/timer_wheel.h).
- * Each wheel has its own lock.  The hash of a connection selects the wheel, so that CPUs seldom wait for
- * each other.
+ * Each CPU has a wheel with its own lock, and expires the connections that it has made.
  */
 #ifndef LVS_CONN_TIMER_H
 #define LVS_CONN_TIMER_H
@@ -36,5 +35,7 @@ void lvs_conn_update_expiry(struct lvs_conn *cp);
 bool lvs_conn_expiry_is_stale(const struct lvs_conn *cp);
 /* Must be called by the one that set LVS_CONN_DEAD. */
 void lvs_conn_clear_expiry(struct lvs_conn *cp);
+/* The number of connections of @kind, on all CPUs. */
+u32 lvs_timers_count(const struct lvs_netns *ns, enum lvs_wheel_kind kind);
 
 #endif

@@ -23,14 +23,21 @@ enum lvs_wheel_kind {
 	LVS_WHEEL_KINDS,
 };
 
-enum { LVS_WHEEL_SLOTS = 256 };		/* a power of two */
+enum {
+	LVS_WHEEL_SLOTS = 256,		/* a power of two */
+	LVS_WHEEL_CPU_BITS = 6,
+};
 
 /* Embedded in each of the owner's objects.  Must be zeroed before it is first filed. */
 struct lvs_wheel_node {
 	struct list_head list;
 	u16 at;				/* the low half of the tick it is filed under */
-	u8 kind;			/* the owner may use the padding behind it */
+	u8 kind : 2;
+	u8 cpu : LVS_WHEEL_CPU_BITS;	/* for an owner that has a wheel for each CPU */
 };
+
+/* The owner may use the padding of a node from this offset on. */
+enum { LVS_WHEEL_NODE_END = offsetof(struct lvs_wheel_node, at) + sizeof(u16) + sizeof(u8) };
 
 struct lvs_wheel_list {
 	u32 count;
@@ -44,6 +51,11 @@ struct lvs_wheel {
 	u32 count;
 	struct lvs_wheel_list of[LVS_WHEEL_KINDS];
 };
+
+static inline u32 lvs_wheel_count(const struct lvs_wheel *d, enum lvs_wheel_kind kind)
+{
+	return READ_ONCE(d->of[kind].count);
+}
 
 void lvs_wheel_init(struct lvs_wheel *d, u32 now);
 /* All of these may be called from any context.  Files or refiles @n to expire at @tick.  @now is the current tick. */

@@ -199,7 +199,7 @@ static int lvs_sync_count(struct lvs_netns *ns, int by)
 
 	mutex_lock(&ns->lock);
 	if (by > 0)
-		err = lvs_has_mixed_families(ns) ? -EINVAL : lvs_wheels_alloc(ns);
+		err = lvs_has_mixed_families(ns) ? -EINVAL : lvs_timers_alloc(ns);
 	if (!err)
 		ns->n_daemons += by;
 	mutex_unlock(&ns->lock);

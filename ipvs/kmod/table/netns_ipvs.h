@@ -147,6 +147,27 @@ struct lvs_sync_counters {
 	atomic_long_t forged, old;	/* datagrams: not from a peer; duplicate */
 };
 
+/*
+ * A connection belongs to the CPU that has made it: that CPU has its timer, and its records for the peers.  There are so
+ * many of these places, and further CPUs share them.
+ */
+static inline u32 lvs_home_cpus(void)
+{
+	return min_t(u32, nr_cpu_ids, 1U << LVS_WHEEL_CPU_BITS);
+}
+
+/* The connections of one CPU, by their expiry time: conn/timer.h. */
+struct lvs_cpu_timers {
+	struct lvs_wheel wheel;
+	struct work_struct work;	/* expires them */
+} ____cacheline_aligned;
+
+/* From the first service or daemon on. */
+struct lvs_timers {
+	struct lvs_wheel lingering;	/* conn/linger.h */
+	struct lvs_cpu_timers of[];	/* lvs_home_cpus() of them */
+};
+
 enum lvs_family { LVS_V4, LVS_V6, LVS_FAMILIES };
 
 enum { LVS_HOOKS = 3 };	/* per family */
@@ -172,16 +193,15 @@ struct lvs_netns {
 
 	/* Read by every new connection. */
 	bool expiring;			/* expire_work is queued or running */
-	u8 wheel_bits;
-	struct lvs_wheel *wheels;	/* 1 << wheel_bits of them, from the first service or daemon on */
-	struct lvs_wheel *lingering;	/* conn/linger.h; one more wheel in the same allocation */
+	struct lvs_timers *timers;
 	struct lvs_syn_filter __rcu *syn_filter;	/* while there is a flood; conn/syn_filter.h */
 	struct lvs_syn_store *syn_store;	/* from the first service on */
 
 	/* Written by every new connection, or by every one in a flood. */
 	atomic_t n_conns ____cacheline_aligned;	/* in the table or about to be; templates, too */
 	atomic_t drop_count;		/* for defense.drop_rate */
-	u32 next_victim;
+	u32 next_rival;			/* these two: lvs_fullest_wheel() */
+	u8 fullest[LVS_WHEEL_KINDS];
 	struct lvs_pressure pressure;
 
 	/* conn/expire.c and syn_filter.c */
@@ -190,6 +210,7 @@ struct lvs_netns {
 	u32 pools_swept;		/* jiffies */
 	u32 flooded;			/* lvs_expire_now() when there was last a flood */
 	struct delayed_work expire_work;
+	work_func_t expire_cpu;		/* lvs_expire_cpu_work */
 	struct lvs_health_limits health;
 
 	/* table/probe.c; only the work uses the last two */

@@ -227,25 +227,25 @@ static struct lvs_service *lvs_svc_alloc(struct lvs_netns *ns, const struct lvs_
 }
 
 /* lvs_expire_net_exit() frees them. */
-int lvs_wheels_alloc(struct lvs_netns *ns)
+int lvs_timers_alloc(struct lvs_netns *ns)
 {
-	enum { MAX_BITS = 4 };
-	u8 bits = (u8)min_t(u32, (u32)fls(nr_cpu_ids - 1), MAX_BITS);
-	struct lvs_wheel *due;
-	u32 i;
+	struct lvs_timers *timers;
+	u32 cpu;
 
 	lockdep_assert_held(&ns->lock);
 
-	if (ns->wheels)
+	if (ns->timers)
 		return 0;
-	due = kvcalloc((1U << bits) + 1, sizeof(*due), GFP_KERNEL_ACCOUNT);
-	if (!due)
+	timers = kvzalloc(struct_size(timers, of, lvs_home_cpus()), GFP_KERNEL_ACCOUNT);
+	if (!timers)
 		return -ENOMEM;
-	for (i = 0; i <= 1U << bits; i++)
-		lvs_wheel_init(&due[i], 0);
-	ns->wheel_bits = bits;
-	ns->lingering = &due[1U << bits];
-	ns->wheels = due;
+
+	lvs_wheel_init(&timers->lingering, 0);
+	for (cpu = 0; cpu < lvs_home_cpus(); cpu++) {
+		lvs_wheel_init(&timers->of[cpu].wheel, 0);
+		INIT_WORK(&timers->of[cpu].work, ns->expire_cpu);
+	}
+	ns->timers = timers;
 	return 0;
 }
 
@@ -279,7 +279,7 @@ static int lvs_svc_publish(struct lvs_netns *ns, struct lvs_service *svc)
 				  .addr = svc->key.addr.ip6 };
 	int err;
 
-	err = lvs_stats_alloc(ns) ?: lvs_wheels_alloc(ns) ?: lvs_syn_store_init(ns) ?:
+	err = lvs_stats_alloc(ns) ?: lvs_timers_alloc(ns) ?: lvs_syn_store_init(ns) ?:
 	      lvs_family_get(ns, lvs_family(svc->key.af));
 	if (err)
 		return err;

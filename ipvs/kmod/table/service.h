@@ -33,7 +33,7 @@ struct lvs_service *lvs_service_for(struct lvs_netns *ns, u16 af, u32 fwmark, u1
 				    const __be32 *addr, __be16 port);	/* [packet] */
 
 /* [config] Allocates the expiry lists; call it before the first connection. */
-int lvs_wheels_alloc(struct lvs_netns *ns);
+int lvs_timers_alloc(struct lvs_netns *ns);
 /* [config] Is there a server of another family than its service? */
 bool lvs_has_mixed_families(struct lvs_netns *ns);
 /* [config] Sizes the tables at once for this many services, dests and NAT dests.  All 0: no more are expected. */
