@@ -130,12 +130,18 @@ static void lvs_send_all(const struct lvs_peers *g, struct sk_buff_head *out)
 	rcu_read_unlock();
 }
 
-static void lvs_send_arm(struct lvs_peers *g, unsigned long ticks)
+/* All peers get the same batches, so one that lacks full NAT decides for all. */
+static void lvs_peers_update_fullnat(struct lvs_peers *g)
 {
+	bool lacks_fullnat = false;
+	u32 i;
+
 	lockdep_assert_held(&g->lock);
 
-	if (!g->closing)
-		timer_reduce(&g->timer, jiffies + ticks);
+	for (i = 0; i < g->n; i++)
+		lacks_fullnat |= g->of[i]->stream.in.lacks_fullnat;
+	if (lacks_fullnat != g->lacks_fullnat)
+		WRITE_ONCE(g->lacks_fullnat, lacks_fullnat);
 }
 
 void lvs_peers_unlock(struct lvs_peers *g)
@@ -154,8 +160,9 @@ void lvs_peers_unlock(struct lvs_peers *g)
 			lvs_send_queue(&out, g->of[i], head, p);
 		wait = min(wait, lvs_stream_wait(s, now));
 	}
-	if (g->n)
-		lvs_send_arm(g, msecs_to_jiffies(wait));
+	lvs_peers_update_fullnat(g);
+	if (g->n && !g->closing)
+		timer_reduce(&g->timer, jiffies + msecs_to_jiffies(wait));
 	spin_unlock(&g->lock);
 	lvs_send_all(g, &out);
 	local_bh_enable();
@@ -163,18 +170,14 @@ void lvs_peers_unlock(struct lvs_peers *g)
 
 /* --------------------------------------------------------------------- news -- */
 
-void lvs_peers_flush(struct lvs_peers *g)
+/* Queues the sealed batch @p for all peers, and drops the caller's reference. */
+static void lvs_peers_push(struct lvs_peers *g, struct lvs_sync_batch *p)
 {
-	struct lvs_sync_batch *p = g->filling;
 	u32 most = (u32)min_t(unsigned long, READ_ONCE(g->ns->sysctl.sync_qlen_max), LVS_STREAM_QUEUE), i;
 	bool sent = false;
 
 	lockdep_assert_held(&g->lock);
 
-	if (!p)
-		return;
-	g->filling = NULL;
-	lvs_stream_seal(&g->keys, p);
 	for (i = 0; i < g->n; i++) {
 		int err = lvs_stream_push(&g->of[i]->stream, p, most);
 
@@ -187,101 +190,180 @@ void lvs_peers_flush(struct lvs_peers *g)
 	lvs_sync_batch_put(p);
 }
 
+static void lvs_peers_push_collected(struct lvs_peers *g)
+{
+	lockdep_assert_held(&g->lock);
+
+	if (!g->collected)
+		return;
+	lvs_stream_seal(&g->keys, g->collected);
+	lvs_peers_push(g, g->collected);
+	g->collected = NULL;
+}
+
+/* Queues the full batch of a CPU.  It is sealed before the common lock is taken. */
+static void lvs_peers_push_full(struct lvs_peers *g, struct lvs_cpu_batch *own)
+{
+	lockdep_assert_held(&own->lock);
+
+	lvs_stream_seal(&g->keys, own->filling);
+	spin_lock(&g->lock);
+	/* It may have earlier records of this CPU. */
+	lvs_peers_push_collected(g);
+	lvs_peers_push(g, own->filling);
+	spin_unlock(&g->lock);
+	own->filling = NULL;
+}
+
+/* Moves the records of a CPU to g->collected. */
+static void lvs_peers_collect(struct lvs_peers *g, struct lvs_cpu_batch *own)
+{
+	lockdep_assert_held(&own->lock);
+
+	if (!own->filling)
+		return;
+	spin_lock(&g->lock);
+	if (g->collected && lvs_sync_batch_append(g->collected, own->filling)) {
+		lvs_sync_batch_put(own->filling);
+	} else {
+		lvs_peers_push_collected(g);
+		g->collected = own->filling;
+	}
+	spin_unlock(&g->lock);
+	own->filling = NULL;
+}
+
+void lvs_peers_flush(struct lvs_peers *g, u32 last)
+{
+	u32 i;
+
+	for (i = 1; i <= lvs_home_cpus(); i++) {
+		struct lvs_cpu_batch *own = &g->batches[(last + i) % lvs_home_cpus()];
+
+		spin_lock_bh(&own->lock);
+		lvs_peers_collect(g, own);
+		spin_unlock_bh(&own->lock);
+	}
+
+	spin_lock_bh(&g->lock);
+	lvs_peers_push_collected(g);
+	lvs_peers_unlock(g);
+}
+
 void lvs_peers_tick(struct timer_list *timer)
 {
 	struct lvs_peers *g = container_of(timer, struct lvs_peers, timer);
 	u32 now = lvs_peers_now(get_jiffies_64()), i;
 
 	spin_lock_bh(&g->lock);
-	lvs_peers_flush(g);
 	for (i = 0; i < g->n; i++) {
 		lvs_stream_request_bulk(&g->of[i]->stream, now, READ_ONCE(g->ns->servers_added));
 		if (lvs_stream_bulk_kind(&g->of[i]->stream) && !g->closing)
 			queue_work(lvs_wq, &g->work);
 	}
-	lvs_peers_unlock(g);
+	spin_unlock_bh(&g->lock);
+	lvs_peers_flush(g, 0);
 }
 
-/* Counts a new connection in @count: g->begun or g->opened.  True: there are few, so send its record at once. */
+static noinline bool lvs_send_count(struct lvs_peers *g, u32 *count)
+{
+	unsigned long passed;
+	bool hurries;
+
+	spin_lock(&g->lock);
+	passed = jiffies - g->hurry_since;
+	if (passed >= LVS_HURRY_SPAN) {
+		WRITE_ONCE(g->is_busy, g->begun > LVS_HURRY_MOST && passed < 2 * LVS_HURRY_SPAN);
+		WRITE_ONCE(g->hurry_since, jiffies);
+		WRITE_ONCE(g->begun, 0);
+		WRITE_ONCE(g->opened, 0);
+	}
+	WRITE_ONCE(*count, *count + 1);
+	hurries = *count <= LVS_HURRY_MOST && !g->is_busy;
+	spin_unlock(&g->lock);
+	return hurries;
+}
+
+/*
+ * Counts a new connection in @count: g->begun or g->opened.  True: there are few, so send its record at once.
+ * When there are many, it writes nothing for the rest of the interval.
+ */
 static __always_inline bool lvs_send_hurries(struct lvs_peers *g, u32 *count)
 {
-	unsigned long passed = jiffies - g->hurry_since;
-
-	lockdep_assert_held(&g->lock);
-
-	if (unlikely(passed >= LVS_HURRY_SPAN)) {
-		g->is_busy = g->begun > LVS_HURRY_MOST && passed < 2 * LVS_HURRY_SPAN;
-		g->hurry_since = jiffies;
-		g->begun = g->opened = 0;
-	}
-	return ++*count <= LVS_HURRY_MOST && !g->is_busy;
+	if (READ_ONCE(*count) > LVS_HURRY_MOST && jiffies - READ_ONCE(g->hurry_since) < LVS_HURRY_SPAN)
+		return false;
+	return lvs_send_count(g, count);
 }
 
-/* All peers get the same batches. */
-static bool lvs_peers_know_fullnat(const struct lvs_peers *g)
+/* A record could not be stored, so the peers need a bulk sync. */
+static void lvs_send_lost(struct lvs_peers *g)
 {
 	u32 i;
 
-	lockdep_assert_held(&g->lock);
-
-	for (i = 0; i < g->n; i++)
-		if (g->of[i]->stream.in.lacks_fullnat)
-			return false;
-	return true;
-}
-
-/* Adds a record of any kind, to a new batch if needed.  True: a batch was full. */
-static noinline bool lvs_send_add(struct lvs_peers *g, const struct lvs_conn *cp)
-{
-	bool was_full = g->filling;
-	struct lvs_sync_record r;
-	u32 i;
-
-	lockdep_assert_held(&g->lock);
-
-	lvs_record_fill(&r, cp);
-	if (r.has_source && !lvs_peers_know_fullnat(g))
-		return false;
-	if (g->filling && lvs_sync_batch_add(g->filling, &r))
-		return false;
-	lvs_peers_flush(g);
-	g->filling = lvs_sync_batch_new(lvs_peers_now(get_jiffies_64()));
-	if (g->filling) {
-		lvs_sync_batch_add(g->filling, &r);
-		/* A timer with no delay fires at the next tick. */
-		lvs_send_arm(g, 0);
-		return was_full;
-	}
 	atomic_long_inc(&g->ns->synced.lost);
+	spin_lock(&g->lock);
 	for (i = 0; i < g->n; i++)
 		lvs_stream_lost(&g->of[i]->stream);
+	spin_unlock(&g->lock);
+}
+
+/* Adds a record of any kind, to a new batch if needed.  True: a full batch waits in the streams. */
+static noinline bool lvs_send_add(struct lvs_peers *g, struct lvs_cpu_batch *own, const struct lvs_conn *cp)
+{
+	bool was_full = own->filling;
+	struct lvs_sync_record r;
+
+	lockdep_assert_held(&own->lock);
+
+	lvs_record_fill(&r, cp);
+	if (r.has_source && READ_ONCE(g->lacks_fullnat))
+		return false;
+	if (own->filling && lvs_sync_batch_add(own->filling, &r))
+		return false;
+
+	if (was_full)
+		lvs_peers_push_full(g, own);
+	own->filling = lvs_sync_batch_new(lvs_peers_now(get_jiffies_64()));
+	if (!own->filling) {
+		lvs_send_lost(g);
+		return was_full;
+	}
+	lvs_sync_batch_add(own->filling, &r);
+	/* A timer with no delay fires at the next tick.  No packet finds @g once it is closing. */
+	timer_reduce(&g->timer, jiffies);
 	return was_full;
 }
 
 /* The connection is read under the lock, so that its records are in the order of its changes. */
-void lvs_peers_send(struct lvs_peers *g, const struct lvs_conn *cp, bool is_new)
+static __always_inline bool lvs_send_record(struct lvs_peers *g, const struct lvs_conn *cp)
 {
 	enum { LONG = IP_VS_CONN_F_TEMPLATE | LVS_CONN_LATE | LVS_CONN_EXTRA | LVS_CONN_FULLNAT };
+	struct lvs_cpu_batch *own = &g->batches[cp->due.cpu];
 	struct lvs_sync_record r;
-	bool leaves = false;
+	bool was_full = false;
+
+	spin_lock(&own->lock);
+	lvs_record_fill_short(&r, cp);
+	if (unlikely(r.af != AF_INET || r.fwmark || READ_ONCE(cp->flags) & LONG || !own->filling ||
+		     !lvs_sync_batch_add_short(own->filling, &r)))
+		was_full = lvs_send_add(g, own, cp);
+	spin_unlock(&own->lock);
+	return was_full;
+}
+
+void lvs_peers_send(struct lvs_peers *g, const struct lvs_conn *cp, bool is_new)
+{
+	bool was_full;
 
 	lvs_assert_packet();
 
-	spin_lock(&g->lock);
-	lvs_record_fill_short(&r, cp);
-	if (unlikely(r.af != AF_INET || r.fwmark || READ_ONCE(cp->flags) & LONG || !g->filling ||
-		     !lvs_sync_batch_add_short(g->filling, &r)))
-		leaves = lvs_send_add(g, cp);
+	was_full = lvs_send_record(g, cp);
 	if (is_new && unlikely(lvs_send_hurries(g, &g->begun))) {
-		lvs_peers_flush(g);
-		leaves = true;
+		lvs_peers_flush(g, cp->due.cpu);
+	} else if (unlikely(was_full)) {
+		spin_lock_bh(&g->lock);
+		lvs_peers_unlock(g);
 	}
-	if (likely(!leaves)) {
-		spin_unlock(&g->lock);
-		return;
-	}
-	local_bh_disable();
-	lvs_peers_unlock(g);
 }
 
 /*
@@ -292,14 +374,10 @@ void lvs_peers_send_opening(struct lvs_peers *g, const struct lvs_conn *cp)
 {
 	lvs_assert_packet();
 
-	spin_lock_bh(&g->lock);
-	if (!lvs_send_hurries(g, &g->opened)) {
-		spin_unlock_bh(&g->lock);
+	if (!lvs_send_hurries(g, &g->opened))
 		return;
-	}
-	lvs_send_add(g, cp);
-	lvs_peers_flush(g);
-	lvs_peers_unlock(g);
+	lvs_send_record(g, cp);
+	lvs_peers_flush(g, cp->due.cpu);
 }
 
 /* ------------------------------------------------------------------- sweeps -- */
@@ -397,7 +475,6 @@ bool lvs_peers_bulk_sync(struct lvs_peers *g, struct lvs_peer *peer)
 		spin_unlock_bh(&g->lock);
 		return false;
 	}
-	lvs_peers_flush(g);
 	if (kind & LVS_SYNC_BATCH_FIRST)
 		memset(&peer->at, 0, sizeof(peer->at));
 	rcu_read_lock();

@@ -12,8 +12,11 @@ void lvs_peers_output(const struct lvs_peers *g, struct sk_buff *skb, const unio
 /* [packet] @is_new: the peers need this record for the next packet, as after the handshake. */
 void lvs_peers_send(struct lvs_peers *g, const struct lvs_conn *cp, bool is_new);
 void lvs_peers_send_opening(struct lvs_peers *g, const struct lvs_conn *cp);
-/* Must be called with g->lock held.  The streams get the batch that is being filled. */
-void lvs_peers_flush(struct lvs_peers *g);
+/*
+ * Sends the batches of all CPUs, in as few datagrams as possible.  That of the CPU @last comes last: its new connection may
+ * have the ports of one that another CPU has just ended.  No lock of @g may be held.
+ */
+void lvs_peers_flush(struct lvs_peers *g, u32 last);
 /* Replaces spin_unlock_bh(&g->lock), and also sends the datagrams that are due. */
 void lvs_peers_unlock(struct lvs_peers *g) __releases(&g->lock);
 void lvs_peers_tick(struct timer_list *timer);

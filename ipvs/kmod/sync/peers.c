@@ -160,8 +160,8 @@ static void lvs_peers_close(struct lvs_peers *g)
 		lvs_sync_listen(g->sock, NULL, NULL);
 	spin_lock_bh(&g->lock);
 	g->closing = true;
-	lvs_peers_flush(g);
-	lvs_peers_unlock(g);
+	spin_unlock_bh(&g->lock);
+	lvs_peers_flush(g, 0);
 	timer_delete_sync(&g->timer);
 	cancel_work_sync(&g->work);
 	if (g->sock)
@@ -217,7 +217,8 @@ static int lvs_peers_bind(struct lvs_peers *g)
 /* Without peers, and without a socket. */
 static struct lvs_peers *lvs_peers_new(struct lvs_netns *ns, const struct lvs_peers_cfg *cfg, int ifindex)
 {
-	struct lvs_peers *g = kzalloc(sizeof(*g), GFP_KERNEL_ACCOUNT);
+	struct lvs_peers *g = kzalloc(struct_size(g, batches, lvs_home_cpus()), GFP_KERNEL_ACCOUNT);
+	u32 cpu;
 
 	if (!g)
 		return NULL;
@@ -230,6 +231,8 @@ static struct lvs_peers *lvs_peers_new(struct lvs_netns *ns, const struct lvs_pe
 	memcpy(g->key, cfg->key, sizeof(g->key));
 	lvs_stream_keys(&g->keys, cfg->has_key ? cfg->key : NULL, &cfg->own, &cfg->own);
 	spin_lock_init(&g->lock);
+	for (cpu = 0; cpu < lvs_home_cpus(); cpu++)
+		spin_lock_init(&g->batches[cpu].lock);
 	mutex_init(&g->busy);
 	timer_setup(&g->timer, lvs_peers_tick, 0);
 	INIT_WORK(&g->work, lvs_peers_work);

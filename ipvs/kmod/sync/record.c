@@ -33,6 +33,19 @@ void lvs_sync_batch_put(struct lvs_sync_batch *p)
 		kfree(p);
 }
 
+bool lvs_sync_batch_append(struct lvs_sync_batch *p, const struct lvs_sync_batch *more)
+{
+	if (more->len > LVS_SYNC_BATCH_BODY - p->len)
+		return false;
+
+	memcpy(p->body + p->len, more->body, more->len);
+	p->len += more->len;
+	p->count += more->count;
+	if ((s32)(more->made - p->made) < 0)
+		p->made = more->made;
+	return true;
+}
+
 /* Up to the end of the addresses. */
 static __always_inline u32 lvs_record_ends(u8 kind)
 {

@@ -63,6 +63,8 @@ enum { LVS_RECORD_SHORT = 24, LVS_RECORD_SECONDS = 0xffffff };
 
 /* False: there is no room for it. */
 bool lvs_sync_batch_add(struct lvs_sync_batch *p, const struct lvs_sync_record *r);
+/* Adds the records of @more to @p, and makes @p as old as the older one.  False: there is no room for them. */
+bool lvs_sync_batch_append(struct lvs_sync_batch *p, const struct lvs_sync_batch *more);
 /*
  * The record at *@at, which begins as 0.  1: *@r is the next one, all of it checked.  0: there
  * are no more.  -EINVAL: the rest is broken.  The texts of *@r are in the batch.

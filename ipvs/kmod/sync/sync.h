@@ -17,6 +17,9 @@
  * and a timer send.  A work item receives, and sends all connections to a peer that needs them.  All
  * this continues without the program that has configured the peers.
  *
+ * Each CPU fills a batch of its own.  A record goes into the batch of the CPU that has made its connection, so the records
+ * of a connection stay in order.  At a tick the batches that are not full share datagrams.
+ *
  * Trust.  Every record must fit the configuration: its server, its ports and its timeout.  Anybody on the
  * network can send multicast, or pose as a peer that has no key.  Such a record does not change a
  * connection that this director forwards, and it makes only an unconfirmed one (LVS_CONN_UNCONFIRMED).
@@ -83,17 +86,26 @@ struct lvs_peer {
 	struct lvs_stream stream;
 };
 
+/* The records that the connections of one CPU have for the peers. */
+struct lvs_cpu_batch {
+	spinlock_t lock;		/* taken before that of struct lvs_peers */
+	struct lvs_sync_batch *filling;	/* or NULL */
+} ____cacheline_aligned;
+
 struct lvs_peers {
 	spinlock_t lock;		/* protects the streams, and the fields before @ns */
-	struct lvs_sync_batch *filling;	/* or NULL */
-	unsigned long hurry_since;	/* jiffies */
-	u32 begun, opened;		/* connections and SYNs since @hurry_since */
+	struct lvs_sync_batch *collected;	/* the batches that lvs_peers_flush() has joined so far; or NULL */
 	unsigned long onward_since;	/* jiffies */
 	u32 onward;			/* packets relayed onward since then */
-	bool is_busy;			/* the previous interval had many connections */
-	bool multicast, closing;
+	struct lvs_peer *of[LVS_PEERS_MAX];	/* these and @n are changed with @busy held, too */
+
+	/* Each record reads these without the lock, and they seldom change. */
 	u32 n;
-	struct lvs_peer *of[LVS_PEERS_MAX];	/* changed with @busy held, too */
+	unsigned long hurry_since;	/* jiffies */
+	u32 begun, opened;		/* connections and SYNs since @hurry_since, until there are too many */
+	bool is_busy;			/* the previous interval had many connections */
+	bool lacks_fullnat;		/* a peer cannot read the records of full NAT */
+	bool multicast, closing;
 
 	struct lvs_netns *ns;
 	u16 af;
@@ -106,7 +118,10 @@ struct lvs_peers {
 	u8 *datagram;			/* LVS_RELAY_LONGEST octets for the work item; NULL: it never had SHARES */
 	struct timer_list timer;
 	struct work_struct work;
+	struct lvs_cpu_batch batches[];	/* lvs_home_cpus() of them */
 };
+
+lvs_assert_apart(struct lvs_peers, onward, n);
 
 /* The clock of the streams. */
 static inline u32 lvs_peers_now(u64 ticks)

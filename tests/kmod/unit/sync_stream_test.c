@@ -534,11 +534,43 @@ static void test_siphash(void)
 	CHECK(siphash(&text, 8, &key) == 0x93f5f5799a932462ULL);
 }
 
+/* A batch made at @made, whose records have the client ports @first and the following ones. */
+static struct lvs_sync_batch *batch_of(u32 made, u16 first, u32 records)
+{
+	struct lvs_sync_record r = { .af = AF_INET, .proto = IPPROTO_TCP, .state = LVS_TCP_ESTABLISHED };
+	struct lvs_sync_batch *p = lvs_sync_batch_new(made);
+
+	for (r.cport = first; p->count < records; r.cport++)
+		CHECK(lvs_sync_batch_add(p, &r));
+	return p;
+}
+
+static void test_the_batches_of_two_cpus_are_joined(void)
+{
+	enum { FULL = LVS_SYNC_BATCH_BODY / LVS_RECORD_SHORT, OWN = 20 };
+	struct lvs_sync_batch *p = batch_of(2, 0, OWN);
+	struct lvs_sync_batch *too_large = batch_of(2, OWN, FULL - OWN + 1);
+	struct lvs_sync_batch *older = batch_of(U32_MAX, OWN, FULL - OWN);
+	struct lvs_sync_record r;
+	u32 at = 0, port;
+
+	CHECK(!lvs_sync_batch_append(p, too_large) && p->count == OWN);
+	CHECK(lvs_sync_batch_append(p, older) && p->count == FULL && p->made == U32_MAX);
+	for (port = 0; port < FULL; port++)
+		CHECK(lvs_sync_batch_next(p, &at, &r) == 1 && r.cport == port);
+	CHECK(!lvs_sync_batch_next(p, &at, &r));
+
+	lvs_sync_batch_put(p);
+	lvs_sync_batch_put(too_large);
+	lvs_sync_batch_put(older);
+}
+
 int main(int count, char **words)
 {
 	u64 many = count > 1 ? strtoull(words[1], NULL, 0) : 1000, first = count > 2 ? strtoull(words[2], NULL, 0) : 1;
 
 	test_siphash();
+	test_the_batches_of_two_cpus_are_joined();
 	test_a_slow_receiver(1);
 	test_a_slow_receiver(3);
 	for (seed = first; seed < first + many; seed++)

@@ -8,6 +8,7 @@ import os
 import socket
 import subprocess
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -167,6 +168,25 @@ def test_loss_duplication_reordering_and_a_step_of_the_clock(directors, version,
         time.clock_settime(time.CLOCK_REALTIME, time.time() - 3600)
     in_step(directors, {client: server for one, its in began.items() for client, server in one.chosen(its).items()})
     assert sum(peer["repeats"] for one in directors for peer in one.peers.get()["peers"].values()) > 0
+
+
+def test_connections_begin_on_one_cpu_and_end_on_the_other(directors):
+    """Both CPUs fill their batches at the same time."""
+    first, cpus = directors[0], (0, 1)
+
+    def on_cpu(cpu: int, its: list[str], *segments: int) -> None:
+        os.sched_setaffinity(0, {cpu})
+        for client in its:
+            first.gets(client, *segments)
+
+    began = {cpu: list(itertools.islice(clients, 300)) for cpu in cpus}
+    with ThreadPoolExecutor(len(cpus)) as threads:
+        list(threads.map(lambda cpu: on_cpu(cpu, began[cpu], SYN, ACK), cpus))
+        servers = first.chosen(began[0] + began[1])
+        list(threads.map(lambda cpu: on_cpu(cpu, began[1 - cpu][100:], RST), cpus))
+
+    left = {client: servers[client] for cpu in cpus for client in began[cpu][:100]}
+    wait_for(lambda: all(one.servers(servers) == left for one in directors), 60, "each director has only the open ones")
 
 
 def test_a_slow_link_is_not_filled_with_repeats(directors):
