@@ -90,6 +90,7 @@ def _add_machine_options(parser, timeout: float | None) -> None:
         action="store_true",
         help="the clock counts timer ticks of 4 ms, so it stops while the " "machine is paused",
     )
+    parser.add_argument("--selinux", action="store_true", help="the kernel has SELinux, without a policy")
     parser.add_argument(
         "--cards", action="store_true", help="three virtio-net cards: eth0 is wired to eth1, eth2 to nothing"
     )
@@ -312,6 +313,7 @@ def machine_options(options, terminal: bool = False) -> vm.Options:
         memory=options.memory,
         icount=options.icount,
         jiffies=options.jiffies,
+        selinux=options.selinux,
         timeout=options.timeout or 10 * 365 * 86400,
         systemd=options.systemd,
         cards=options.cards,

@@ -39,7 +39,7 @@ struct lvs_listener {
 	bool is_listening;
 };
 
-/* See firewall.c.  Known hooks are those of nftables, conntrack and NAT. */
+/* See firewall.c.  Known hooks are those of nftables, conntrack, NAT and SELinux. */
 struct lvs_firewall {
 	atomic_t serial;		/* permits with another number are void */
 	u32 hooks;			/* under ns->lock: how many known hooks there are */

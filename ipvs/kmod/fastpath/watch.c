@@ -41,10 +41,13 @@ static const char *const lvs_idle_hooks[] = {
 	"ipv4_conntrack_defrag", "ipv6_defrag", "ip_sabotage_in", "accept_all", "lvs_claim_reply",
 };
 
-/* The names of the hooks that a permit covers begin like this: nftables, conntrack and NAT. */
+/*
+ * The names of the hooks that a permit covers begin like this: nftables, conntrack, NAT and SELinux.  SELinux is not idle,
+ * because a module cannot see whether its policy judges packets.  But it treats all packets of a flow alike.
+ */
 static const char *const lvs_known_hooks[] = {
 	"nft_do_chain_", "nf_route_table_hook", "ipv4_conntrack_", "ipv6_conntrack_", "ipv4_confirm",
-	"ipv6_confirm", "nf_confirm", "nf_nat_ipv4_", "nf_nat_ipv6_",
+	"ipv6_confirm", "nf_confirm", "nf_nat_ipv4_", "nf_nat_ipv6_", "selinux_ip",
 };
 
 static const char *const lvs_hook_names[] = {

@@ -24,13 +24,15 @@ KVM_BOOT = 10  # seconds; a KVM that works needs about one
 
 # mitigations=off and nokaslr: nothing hostile runs here, and addresses in an oops stay comparable.
 # tsc=reliable: the emulated TSC is the host's; without it the kernel falls back to a clock that traps.
-# lsm: Landlock for the sandboxes of lvsd, but no SELinux, whose netfilter hooks see every packet, and no AppArmor.
 # loglevel=5: warnings, and with them what every CPU was doing when one of them is stuck.
 # oops=panic panic=-1: with QEMU's -no-reboot, a broken kernel ends the machine at once.
 KERNEL_COMMAND_LINE = (
     "loglevel=5 panic=-1 oops=panic mitigations=off nokaslr tsc=reliable no_timer_check "
-    "random.trust_cpu=on nowatchdog audit=0 lsm=landlock,yama fstab=no systemd.gpt_auto=no net.ifnames=0"
+    "random.trust_cpu=on nowatchdog audit=0 fstab=no systemd.gpt_auto=no net.ifnames=0"
 )
+
+# The sandboxes of lvsd need Landlock. SELinux is an option, because its netfilter hooks see every packet.
+SECURITY_MODULES = "landlock,yama"
 
 # norandmaps: QEMU translates a program again for each address it is loaded at; this makes a start twice as fast.
 # init_on_alloc=0: clearing every page is slow here. A machine that counts instructions keeps Debian's settings.
@@ -133,6 +135,8 @@ def command_line(options, kernel, ram_disk: int, ends: dict[str, int]) -> list[s
         "-append",
         ("console=ttyAMA0 " if kernel.is_arm64 else "console=ttyS0 ")
         + KERNEL_COMMAND_LINE
+        + f" lsm={SECURITY_MODULES}"
+        + (",selinux" if options.selinux else "")
         + ("" if options.icount else FAST_COMMAND_LINE)
         + (JIFFIES_COMMAND_LINE if options.jiffies else "")
         + (DEBUG_COMMAND_LINE if kernel.name == "debug" else ""),

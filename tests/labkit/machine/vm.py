@@ -58,6 +58,7 @@ class Options:
     memory: int = 1024
     icount: bool = False
     jiffies: bool = False
+    selinux: bool = False
     cards: bool = False
     cable: list[Path] | None = None  # the Unix sockets of this machine's end and of the other one's
     timeout: float = 600.0
