@@ -42,10 +42,8 @@ static void lvs_conn_unbind(struct lvs_conn *cp)
 	if (cp->flags & LVS_CONN_ACTIVE)
 		atomic_dec(&dest->server.active);
 	/* The order matters: a nonzero total keeps the dest from being freed. */
-	rcu_read_lock();
 	atomic_dec(&dest->server.total);
 	lvs_dest_counts(dest, cp->flags & LVS_CONN_ACTIVE, true);
-	rcu_read_unlock();
 }
 
 /* Drops the connection's references and removes it from all counts. */
@@ -88,6 +86,8 @@ static __always_inline void lvs_conn_update_port(const struct lvs_conn *cp)
 /* Must be called by the one that set LVS_CONN_DEAD. */
 static __flatten void lvs_conn_destroy(struct lvs_conn *cp)
 {
+	lvs_assert_packet();
+
 	lvs_conn_clear_expiry(cp);
 	lvs_conn_table_remove(&cp->ns->conns, cp);
 	lvs_nfct_forget(cp);
@@ -103,14 +103,14 @@ __flatten struct lvs_conn *lvs_conn_publish(struct lvs_conn *cp, u32 hash)
 	lvs_assert_packet();
 
 	/* The lock keeps other CPUs from changing the connection before it is known to be in the table. */
-	spin_lock_bh(&cp->lock);
+	spin_lock(&cp->lock);
 	other = lvs_conn_table_add(&ns->conns, cp, hash);
 	if (likely(!other)) {
 		WRITE_ONCE(cp->flags, cp->flags | IP_VS_CONN_F_HASHED);
 		lvs_conn_set_expiry(cp);
 		lvs_conn_update_port(cp);
 	}
-	spin_unlock_bh(&cp->lock);
+	spin_unlock(&cp->lock);
 	if (unlikely(other)) {
 		lvs_conn_discard(cp);
 		return other;
@@ -406,7 +406,7 @@ static noinline __flatten void lvs_conn_change(const struct lvs_ctx *x, struct l
 	/* A reply has no mark.  It comes here because the timeout of a record has a margin. */
 	if (unlikely(READ_ONCE(cp->flags) & LVS_CONN_UNCONFIRMED) && !lvs_conn_lacks_mark(cp, 0))
 		lvs_conn_confirm(cp);
-	spin_lock_bh(&cp->lock);
+	spin_lock(&cp->lock);
 	if (!(cp->flags & LVS_CONN_DEAD)) {
 		if (dir == LVS_DIR_OUT)
 			WRITE_ONCE(cp->flags, cp->flags & ~LVS_CONN_UNTIL_REPLY);
@@ -416,7 +416,7 @@ static noinline __flatten void lvs_conn_change(const struct lvs_ctx *x, struct l
 			state = old;
 		moved = lvs_conn_set_state(cp, state, lvs_state_timeout(x->ns, cp->dest, cp->proto, state), (u32)jiffies);
 	}
-	spin_unlock_bh(&cp->lock);
+	spin_unlock(&cp->lock);
 	if (moved)
 		lvs_dest_counts(cp->dest, true, false);
 	if (cp->dest && lvs_state_answers(cp->proto, old, state, dir))

@@ -176,7 +176,7 @@ struct lvs_conn *lvs_conn_table_add(struct lvs_conn_table *t, struct lvs_conn *c
 
 	if (unlikely(!lvs_conn_table_may_be_reply(t, port)))
 		set_bit((int)lvs_reply_port_bit(port), t->reply_ports);
-	n = lvs_htable_insert(&t->tab, &cp->node, hash, lvs_conn_same, &s);
+	n = __lvs_htable_insert(&t->tab, &cp->node, hash, lvs_conn_same, &s);
 	return n ? container_of(n, struct lvs_conn, node) : NULL;
 }
 
@@ -199,13 +199,13 @@ static struct lvs_conn *lvs_add_reply_entry(struct lvs_conn_table *t, struct lvs
 				       lvs_conn_addr(cp, LVS_REAL), cp->dport) | LVS_HASH_REPLY;
 	struct lvs_node *n = NULL;
 
-	spin_lock_bh(&cp->lock);
+	spin_lock(&cp->lock);
 	if ((cp->flags & (LVS_CONN_NO_REPLY_ENTRY | LVS_CONN_DEAD)) == LVS_CONN_NO_REPLY_ENTRY) {
-		n = lvs_htable_insert(&t->tab, &cp->answer, hash, lvs_same_reply, cp);
+		n = __lvs_htable_insert(&t->tab, &cp->answer, hash, lvs_same_reply, cp);
 		if (!n)
 			WRITE_ONCE(cp->flags, cp->flags & ~LVS_CONN_NO_REPLY_ENTRY);
 	}
-	spin_unlock_bh(&cp->lock);
+	spin_unlock(&cp->lock);
 	return n ? container_of(n, struct lvs_conn, answer) : NULL;
 }
 
@@ -281,9 +281,9 @@ void lvs_conn_table_remove(struct lvs_conn_table *t, struct lvs_conn *cp)
 {
 	lvs_assert_rcu();
 
-	lvs_htable_remove(&t->tab, cp->flags & LVS_CONN_INVALID ? &cp->answer : &cp->node);
+	__lvs_htable_remove(&t->tab, cp->flags & LVS_CONN_INVALID ? &cp->answer : &cp->node);
 	if (lvs_conn_fwd(cp) == IP_VS_CONN_F_MASQ && !(cp->flags & (LVS_CONN_NO_REPLY_ENTRY | IP_VS_CONN_F_TEMPLATE)))
-		lvs_htable_remove(&t->tab, &cp->answer);
+		__lvs_htable_remove(&t->tab, &cp->answer);
 }
 
 struct lvs_conn *lvs_conn_table_walk(const struct lvs_conn_table *t, struct lvs_htable_cursor *at)

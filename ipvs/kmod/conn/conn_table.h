@@ -288,8 +288,8 @@ struct lvs_conn_spec {
 };
 
 /*
- * All of these must be called under rcu_read_lock().  Finds the connection of a packet on its way
- * to the server, and stores its hash in *@hash.
+ * All of these must be called under rcu_read_lock(), and those that change the table with bottom halves off.
+ * Finds the connection of a packet on its way to the server, and stores its hash in *@hash.
  */
 struct lvs_conn *lvs_conn_table_in(const struct lvs_conn_table *t, u8 af, u8 proto, const __be32 *saddr,
 				   __be16 sport, const __be32 *daddr, __be16 dport, u32 *hash);

@@ -91,19 +91,30 @@ static void lvs_linger_end(struct lvs_netns *ns, struct lvs_linger *l)
 	kfree(l);
 }
 
+/* Ends or refiles one job that is due.  False: there is none. */
+static bool lvs_linger_expire_one(struct lvs_netns *ns, u32 now)
+{
+	struct lvs_wheel_node *due = lvs_wheel_take(&ns->timers->lingering, now);
+	struct lvs_linger *l;
+
+	if (!due)
+		return false;
+	l = container_of(due, struct lvs_linger, due);
+	if ((s32)(l->tick - now) > 0)
+		lvs_wheel_add(&ns->timers->lingering, due, now, l->tick, LVS_WHEEL_CLOSED);
+	else
+		lvs_linger_end(ns, l);
+	return true;
+}
+
 void lvs_linger_expire(struct lvs_netns *ns, u32 now)
 {
-	struct lvs_wheel_node *due;
+	bool more = true;
 
-	while ((due = lvs_wheel_take(&ns->timers->lingering, now))) {
-		struct lvs_linger *l = container_of(due, struct lvs_linger, due);
-
+	while (more) {
 		local_bh_disable();
 		rcu_read_lock();
-		if ((s32)(l->tick - now) > 0)
-			lvs_wheel_add(&ns->timers->lingering, due, now, l->tick, LVS_WHEEL_CLOSED);
-		else
-			lvs_linger_end(ns, l);
+		more = lvs_linger_expire_one(ns, now);
 		rcu_read_unlock();
 		local_bh_enable();
 		cond_resched();
@@ -114,7 +125,12 @@ void lvs_linger_net_exit(struct lvs_netns *ns)
 {
 	struct lvs_wheel_node *due;
 
-	while ((due = lvs_wheel_take_kind(&ns->timers->lingering, LVS_WHEEL_CLOSED))) {
+	for (;;) {
+		local_bh_disable();
+		due = lvs_wheel_take_kind(&ns->timers->lingering, LVS_WHEEL_CLOSED);
+		local_bh_enable();
+		if (!due)
+			return;
 		kfree(container_of(due, struct lvs_linger, due));
 		cond_resched();
 	}

@@ -77,17 +77,17 @@ static struct lvs_node *lvs_find_same(struct lvs_node *n, u32 hash,
 	return NULL;
 }
 
-struct lvs_node *lvs_htable_insert(struct lvs_htable *tab, struct lvs_node *node, u32 hash,
-				   bool (*same)(const struct lvs_node *, const void *),
-				   const void *arg)
+struct lvs_node *__lvs_htable_insert(struct lvs_htable *tab, struct lvs_node *node, u32 hash,
+				     bool (*same)(const struct lvs_node *, const void *),
+				     const void *arg)
 {
 	unsigned long *slot, *slot2 = NULL, *to;
 	struct lvs_buckets *b, *future;
 	struct lvs_node *found = NULL;
 
+	lvs_assert_packet();
+
 	node->hash = hash;
-	local_bh_disable();
-	rcu_read_lock();
 	b = rcu_dereference(tab->cur);
 	slot = to = &b->head[hash & b->mask];
 	lvs_lock_slot(slot);
@@ -110,6 +110,18 @@ struct lvs_node *lvs_htable_insert(struct lvs_htable *tab, struct lvs_node *node
 	if (slot2)
 		lvs_unlock_slot(slot2);
 	lvs_unlock_slot(slot);
+	return found;
+}
+
+struct lvs_node *lvs_htable_insert(struct lvs_htable *tab, struct lvs_node *node, u32 hash,
+				   bool (*same)(const struct lvs_node *, const void *),
+				   const void *arg)
+{
+	struct lvs_node *found;
+
+	local_bh_disable();
+	rcu_read_lock();
+	found = __lvs_htable_insert(tab, node, hash, same, arg);
 	rcu_read_unlock();
 	local_bh_enable();
 	return found;
@@ -134,14 +146,14 @@ static bool lvs_unlink(unsigned long *slot, struct lvs_node *node)
 	return false;
 }
 
-bool lvs_htable_remove(struct lvs_htable *tab, struct lvs_node *node)
+bool __lvs_htable_remove(struct lvs_htable *tab, struct lvs_node *node)
 {
 	struct lvs_buckets *b, *future;
 	unsigned long *slot, *slot2;
 	bool done;
 
-	local_bh_disable();
-	rcu_read_lock();
+	lvs_assert_packet();
+
 	b = rcu_dereference(tab->cur);
 	slot = &b->head[node->hash & b->mask];
 	lvs_lock_slot(slot);
@@ -154,10 +166,20 @@ bool lvs_htable_remove(struct lvs_htable *tab, struct lvs_node *node)
 		lvs_unlock_slot(slot2);
 	}
 	lvs_unlock_slot(slot);
-	rcu_read_unlock();
-	local_bh_enable();
 	if (done)
 		atomic_dec(&tab->count);
+	return done;
+}
+
+bool lvs_htable_remove(struct lvs_htable *tab, struct lvs_node *node)
+{
+	bool done;
+
+	local_bh_disable();
+	rcu_read_lock();
+	done = __lvs_htable_remove(tab, node);
+	rcu_read_unlock();
+	local_bh_enable();
 	return done;
 }
 

@@ -62,6 +62,11 @@ struct lvs_node *lvs_htable_insert(struct lvs_htable *tab, struct lvs_node *node
 				   const void *arg);
 /* False when @node was not in the table: exactly one caller gets true. */
 bool lvs_htable_remove(struct lvs_htable *tab, struct lvs_node *node);
+/* The same two for a caller that holds rcu_read_lock(), and has bottom halves off. */
+struct lvs_node *__lvs_htable_insert(struct lvs_htable *tab, struct lvs_node *node, u32 hash,
+				     bool (*same)(const struct lvs_node *, const void *),
+				     const void *arg);
+bool __lvs_htable_remove(struct lvs_htable *tab, struct lvs_node *node);
 
 /*
  * A new array has 2^-@lfactor buckets for each entry, rounded down to a power of two;

@@ -38,7 +38,7 @@ void lvs_wheel_add(struct lvs_wheel *d, struct lvs_wheel_node *n, u32 now, u32 t
 {
 	struct lvs_wheel_list *l = &d->of[kind];
 
-	spin_lock_bh(&d->lock);
+	spin_lock(&d->lock);
 	lvs_wheel_unlink(d, n);
 	if (!d->count++)
 		d->now = now;
@@ -51,14 +51,14 @@ void lvs_wheel_add(struct lvs_wheel *d, struct lvs_wheel_node *n, u32 now, u32 t
 	list_add_tail(&n->list, &l->slot[tick % LVS_WHEEL_SLOTS]);
 	if (!l->count++ || (s32)(tick - l->first) < 0)
 		l->first = tick;
-	spin_unlock_bh(&d->lock);
+	spin_unlock(&d->lock);
 }
 
 void lvs_wheel_remove(struct lvs_wheel *d, struct lvs_wheel_node *n)
 {
-	spin_lock_bh(&d->lock);
+	spin_lock(&d->lock);
 	lvs_wheel_unlink(d, n);
-	spin_unlock_bh(&d->lock);
+	spin_unlock(&d->lock);
 }
 
 static struct lvs_wheel_node *lvs_wheel_at(struct lvs_wheel *d, struct lvs_wheel_list *l, u32 tick)
@@ -81,7 +81,7 @@ struct lvs_wheel_node *lvs_wheel_take(struct lvs_wheel *d, u32 now)
 	struct lvs_wheel_node *n = NULL;
 	unsigned int kind;
 
-	spin_lock_bh(&d->lock);
+	spin_lock(&d->lock);
 	while (d->count && (s32)(d->now - now) <= 0) {
 		for (kind = 0; !n && kind < LVS_WHEEL_KINDS; kind++)
 			n = lvs_wheel_at(d, &d->of[kind], d->now);
@@ -89,7 +89,7 @@ struct lvs_wheel_node *lvs_wheel_take(struct lvs_wheel *d, u32 now)
 			break;
 		d->now++;
 	}
-	spin_unlock_bh(&d->lock);
+	spin_unlock(&d->lock);
 	return n;
 }
 
@@ -100,11 +100,11 @@ struct lvs_wheel_node *lvs_wheel_take_kind(struct lvs_wheel *d, enum lvs_wheel_k
 
 	if (!READ_ONCE(l->count))
 		return NULL;
-	spin_lock_bh(&d->lock);
+	spin_lock(&d->lock);
 	if ((s32)(l->first - d->now) < 0)
 		l->first = d->now;
 	while (l->count && !(n = lvs_wheel_at(d, l, l->first)))
 		l->first++;
-	spin_unlock_bh(&d->lock);
+	spin_unlock(&d->lock);
 	return n;
 }

@@ -58,7 +58,7 @@ static inline u32 lvs_wheel_count(const struct lvs_wheel *d, enum lvs_wheel_kind
 }
 
 void lvs_wheel_init(struct lvs_wheel *d, u32 now);
-/* All of these may be called from any context.  Files or refiles @n to expire at @tick.  @now is the current tick. */
+/* All of these must be called with bottom halves off.  Files or refiles @n to expire at @tick.  @now is the current tick. */
 void lvs_wheel_add(struct lvs_wheel *d, struct lvs_wheel_node *n, u32 now, u32 tick,
 		   enum lvs_wheel_kind kind);
 /* Nothing happens if it is not filed. */
