@@ -321,6 +321,24 @@ private:
             needs_responses(server)};
     }
 
+    // Returns the next hops that the clients can take to `server`. `plain` is the route by its address alone.
+    // With NAT and full NAT, lvsd's module also obeys the rules for the port and the source of the requests.
+    [[nodiscard]] decltype(FoundRoute::hops) hops_of_clients(const Way::Server& server, const FoundRoute& plain) const {
+        auto hops = plain.hops;
+        if (network_.module != Network::Module::ours || !is_ipvs() || !is_nat(server.forward)) return hops;
+
+        RouteQuery flow{.to = server.address.address};
+        if (way_.protocol == model::Protocol::tcp) flow.tcp_port = server.address.port;
+        hops.merge(network_.route(flow).hops);
+        if (server.forward != Forward::fullnat) return hops;
+
+        for (const auto& source : way_.sources) {
+            flow.from = source;
+            hops.merge(network_.route(flow).hops);
+        }
+        return hops;
+    }
+
     // The clients have `plain`, which is no route of the server's own. Does a rule or a VRF have one?
     [[nodiscard]] Found hidden_route(const Way::Server& server, const FoundRoute& plain) const {
         const auto& address = server.address.address;
@@ -332,7 +350,8 @@ private:
             if (!each.vrf.empty() && vrfs.insert(each.vrf).second)
                 queries.push_back({.to = address, .interface = each.vrf});
 
-        const auto is_shared = [&plain](const auto& hop) { return plain.hops.contains(hop); };
+        const auto hops = hops_of_clients(server, plain);
+        const auto is_shared = [&hops](const auto& hop) { return hops.contains(hop); };
         for (std::size_t i = 0; i < queries.size(); ++i) {
             const auto other = network_.route(queries[i]);
             const bool is_check = i < server.checks.size();

@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from kmod.vm import nl
+from labkit import topology
 from labkit.director import Director
 from labkit.loading import load
 from labkit.waiting import wait_for
@@ -23,6 +24,7 @@ globals().update(
     {name: value for name, value in vars(shared).items() if name.startswith("test_") or name in ("serve", "site")}
 )
 fast = load(Path(__file__).parents[1] / "module/test_fast_path.py")
+obstacles = load(Path(__file__).parents[2] / "netns/config/test_obstacles.py")
 base, ip, VIP, ROUTER = shared.base, shared.ip, shared.VIP, shared.ROUTER
 
 
@@ -182,3 +184,25 @@ def test_a_bridge_above_a_bond_announces_its_new_port(make_cluster, port):
             10,
             "an announcement",
         )
+
+
+@pytest.mark.parametrize(
+    "rule, forward, check_key, is_refused",
+    [
+        ("from 10.78.0.99", "fullnat", 'source = "10.78.0.99"', False),
+        ("ipproto tcp dport 80", "nat", "port = 80", False),
+        ("from 10.78.0.99", "nat", 'source = "10.78.0.99"', True),
+        ("fwmark 7", "fullnat", "fwmark = 7", True),
+    ],
+)
+def test_check_accepts_a_rule_that_the_clients_follow_too(make_cluster, rule, forward, check_key, is_refused):
+    cluster = make_cluster(topology.nat(directors=1, servers=0, clients=0))
+    ip(
+        cluster["d1"],
+        "address add 10.78.0.99/24 dev eth1",
+        f"rule add {rule} lookup 7",
+        "route add 10.9.0.0/24 via 10.78.0.11 table 7",
+    )
+    more = f'check = {{ kind = "tcp", {check_key} }}' + '\nsource_addresses = ["10.78.0.99"]' * (forward == "fullnat")
+    errors, _ = obstacles.check(cluster, servers=["10.9.0.11:80"], forward=forward, more=more)
+    assert ["only policy routing leads to" in error["message"] for error in errors] == [True] * is_refused, errors
