@@ -68,7 +68,11 @@ bool Channel::update_adverts(Effects& out) {
 
     if (members != advert_members_) out.notices.emplace_back();
     advert_members_ = std::move(members);
-    return std::exchange(sources_, sources) != sources;
+    if (sources == sources_) return false;
+
+    sources_ = std::move(sources);
+    on_other_tables();
+    return true;
 }
 
 void Channel::send_sources(std::uint64_t session, const Path& path, std::size_t parts, Effects& out) {

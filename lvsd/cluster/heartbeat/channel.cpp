@@ -64,6 +64,7 @@ Channel::~Channel() = default;
 void Channel::configure(Settings settings) {
     if (!settings_.key.empty() && settings.key != settings_.key) new_key_ticks_ = kNewKeyTicks;
     if (settings.key != settings_.key) wrong_key_.reset();
+    on_other_tables();
     settings_ = std::move(settings);
 
     std::erase_if(known_,
@@ -97,6 +98,7 @@ void Channel::set_report(Time now, Report report, std::vector<IpAddress> advert_
     report.config_age = {};
     if (report == report_) return;
 
+    if (report.roles != report_.roles) on_other_tables();
     report_ = std::move(report);
     mastered_.clear();
     for (const auto& role : report_.roles)
@@ -113,6 +115,7 @@ void Channel::set_report(Time now, Report report, std::vector<IpAddress> advert_
 void Channel::set_choices(Time now, std::vector<Choice> choices, Effects& out) {
     if (choices == choices_) return;
     choices_ = std::move(choices);
+    on_other_tables();
     send_reports_soon(now, out);
 }
 
@@ -380,6 +383,7 @@ void Channel::on_member(Time now, const Arrival& arrival, const Message& message
     if (message.kind == Kind::choices && is_newest && from.learn(now, message.choices))
         out.notices.push_back({Notice::Kind::changed, member});
     if (message.kind == Kind::election_states && !settings_.key.empty()) on_election_states(now, message, from, out);
+    if (message.kind == Kind::digests && is_newest) on_digests(now, message, from, out);
     if (message.kind == Kind::vote && !settings_.key.empty())
         out.ballots.push_back({member.last_report.id, message.vote});
 
@@ -537,7 +541,7 @@ void Channel::send_report(Time now, std::uint64_t session, std::uint64_t nonce, 
 
     send_choices(session, path, parts, out);
     send_sources(session, path, parts, out);
-    if (nonce == 0) send_election_states(election_states_, session, path, out);
+    if (nonce == 0) send_election_states(election_states_, session, path, parts, out);
 }
 
 void Channel::send_choices(std::uint64_t session, const Path& path, std::size_t parts, Effects& out) {
@@ -554,9 +558,9 @@ void Channel::send_choices(std::uint64_t session, const Path& path, std::size_t 
 
 void Channel::send_reports(Time now, Effects& out) {
     sent_ = now;
-    for (const auto& known : known_)
+    for (auto& known : known_)
         for (const auto& path : known.member.paths)
-            if (known.session != 0) send_report(now, known.session, 0, path, kMaxRoles, out);
+            if (known.session != 0) send_round(now, known, path, out);
 }
 
 void Channel::send_multicast_hellos(Effects& out) {

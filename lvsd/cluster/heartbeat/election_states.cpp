@@ -19,16 +19,17 @@ void Channel::set_election_states(std::vector<ElectionState> states, Effects& ou
         const auto before = std::ranges::lower_bound(election_states_, state.group, {}, &ElectionState::group);
         if (before == election_states_.end() || *before != state) changed.push_back(state);
     }
+    if (states != election_states_) on_other_tables();
     election_states_ = std::move(states);
 
     if (changed.empty()) return;
     for (const auto& known : known_)
         for (const auto& path : known.member.paths)
-            if (known.session != 0) send_election_states(changed, known.session, path, out);
+            if (known.session != 0) send_election_states(changed, known.session, path, kMaxRoles, out);
 }
 
 void Channel::send_election_states(std::span<const ElectionState> states, std::uint64_t session, const Path& path,
-                                   Effects& out) {
+                                   std::size_t parts, Effects& out) {
     if (settings_.key.empty() || (states.empty() && settings_.networks.empty())) return;
 
     Message message;
@@ -38,7 +39,9 @@ void Channel::send_election_states(std::span<const ElectionState> states, std::u
     for (const auto& network : settings_.networks)
         message.addresses.push_back(network.address.address);
 
-    for (auto& portion : in_portions(states)) {
+    auto portions = in_portions(states);
+    if (portions.size() > parts) portions.resize(parts);
+    for (auto& portion : portions) {
         message.election_states = std::move(portion);
         send(message, path.address, path.interface, out);
     }
@@ -50,8 +53,8 @@ void Channel::on_election_states(Time now, const Message& message, Known& from, 
 
     from.addresses = message.addresses;
     from.heard = message.heard;
-    from.election_states.learn(now, message.counter, message.election_states);
-    relay(message, from, out);
+    if (from.election_states.learn(now, message.counter, message.election_states)) from.held.reset();
+    relay(message.election_states, message.counter, from, out);
 }
 
 bool Channel::misses_adverts_of(const Known& known) const {
@@ -100,18 +103,22 @@ Peers Channel::peers() const {
 
 // ---- relays -----------------------------------------------------------------------------------------------
 
-// A relayed message is never relayed again.
-void Channel::relay(const Message& message, const Known& from, Effects& out) {
+bool Channel::needs_relay(const Known& to, const Known& from) const {
+    const bool is_third = &to != &from && to.member.state == PeerState::present;
+    return is_third && std::ranges::count(to.heard, from.member.last_report.id) == 0;
+}
+
+// A relayed message is never relayed again. `counter` is that of the sender's message.
+void Channel::relay(std::span<const ElectionState> states, std::uint64_t counter, const Known& from, Effects& out) {
     const auto& sender = from.member.last_report;
     for (const auto& to : known_) {
-        const bool is_third = &to != &from && to.member.state == PeerState::present;
-        if (!is_third || message.election_states.empty() || std::ranges::count(to.heard, sender.id) != 0) continue;
+        if (states.empty() || !needs_relay(to, from)) continue;
 
         Message copy;
         copy.kind = Kind::election_states;
         copy.to = to.session;
-        copy.election_states = message.election_states;
-        copy.origin = {sender.id, sender.name, message.from, message.counter};
+        copy.election_states.assign(states.begin(), states.end());
+        copy.origin = {sender.id, sender.name, from.session, counter};
         for (const auto& path : to.member.paths)
             send(copy, path.address, path.interface, out);
     }

@@ -21,6 +21,10 @@
 // Adverts by unicast. For each virtual router a director reports the source address of its adverts, and whether
 // multicast reaches it. From that, adverts.cpp decides which directors need a copy of the adverts.
 //
+// Many routers. The tables of a director (roles, choices, sources and election states) can need a hundred messages. Such
+// a director also sends digests: of its own tables, and of its copy of the receiver's. While the receiver keeps saying
+// that its copy is right, it gets only the first message of each table, and the digest counts as a repetition of the rest.
+//
 // One cluster. Hellos and reports name some of the sender's virtual routers and announced addresses. A director that
 // shares none with this one is ignored. That separates the clusters of one network; it stops no attacker.
 //
@@ -35,7 +39,8 @@
 //
 // Files: channel.cpp (the machine), member.cpp (what is known of one director), message.cpp (its bytes),
 // config_digest.cpp (finds the setting in which two configurations differ), bulk_sync.cpp (a director that joins gets
-// the connections), adverts.cpp (who needs adverts by unicast), election_states.cpp (all that needs a key).
+// the connections), adverts.cpp (who needs adverts by unicast), election_states.cpp (all that needs a key),
+// digests.cpp (the quiet of large tables).
 // The Channel is pure: no clock, no socket, no thread.
 // io/driver.hpp has the socket and the timer.
 #pragma once
@@ -370,14 +375,20 @@ private:
     void send_choices(std::uint64_t session, const Path& path, std::size_t parts, Effects& out);
     void send_sources(std::uint64_t session, const Path& path, std::size_t parts, Effects& out);
     void send_election_states(std::span<const ElectionState> states, std::uint64_t session, const Path& path,
-                              Effects& out);
+                              std::size_t parts, Effects& out);
     void on_election_states(Time now, const Message& message, Known& from, Effects& out);
-    void relay(const Message& message, const Known& from, Effects& out);
+    [[nodiscard]] bool needs_relay(const Known& to, const Known& from) const;
+    void relay(std::span<const ElectionState> states, std::uint64_t counter, const Known& from, Effects& out);
     void on_relayed(Time now, const Message& message);
     void update_relays(Time now);
     void find_networks(Effects& out);
     void update_networks(Known& known, Effects& out) const;
     [[nodiscard]] bool misses_adverts_of(const Known& known) const;
+    [[nodiscard]] bool has_large_tables() const;
+    [[nodiscard]] std::uint64_t own_digest();
+    void on_other_tables();
+    void send_round(Time now, Known& to, const Path& path, Effects& out);
+    void on_digests(Time now, const Message& message, Known& from, Effects& out);
     void send_reports(Time now, Effects& out);
     void send_reports_soon(Time now, Effects& out);
     void send_multicast_hellos(Effects& out);
@@ -394,6 +405,7 @@ private:
     std::vector<ElectionState> election_states_;  // sorted by group
     std::vector<OwnRouter> routers_;
     std::vector<AdvertSource> sources_;
+    std::optional<std::uint64_t> own_digest_;  // absent: the tables have changed since own_digest()
     std::vector<model::AdvertMember> advert_members_;
     Time config_since_{};
     std::vector<std::uint64_t> mastered_;    // routers of which this director is master, sorted

@@ -28,17 +28,31 @@ bool Window::accept(std::uint64_t counter) {
     return true;
 }
 
-void RemoteStates::learn(Time now, std::uint64_t counter, std::span<const ElectionState> states) {
+bool RemoteStates::learn(Time now, std::uint64_t counter, std::span<const ElectionState> states) {
     last_seen_ = now;
+
+    bool has_changed = false;
     for (const auto& state : states) {
         if (entries_.size() == kMaxRoles && !entries_.contains(state.group)) continue;
         auto& entry = entries_[state.group];
-        if (counter > entry.counter) entry = {state, now, counter};
+        if (counter <= entry.counter) continue;
+
+        has_changed |= entry.counter == 0 || entry.state != state;
+        entry = {state, now, counter};
+    }
+    return has_changed;
+}
+
+void RemoteStates::confirm(Time now, std::uint64_t counter) {
+    for (auto& [group, entry] : entries_) {
+        entry.last_seen = now;
+        entry.counter = counter;
     }
 }
 
-void RemoteStates::forget_old(Time last_word) {
-    std::erase_if(entries_, [last_word](const auto& each) { return last_word - each.second.last_seen > kSilence; });
+bool RemoteStates::forget_old(Time last_word) {
+    const auto is_old = [last_word](const auto& each) { return last_word - each.second.last_seen > kSilence; };
+    return std::erase_if(entries_, is_old) != 0;
 }
 
 const ElectionState* RemoteStates::find(std::uint64_t group) const {
@@ -61,6 +75,8 @@ void Known::begin(std::uint64_t with_session, std::uint64_t with_nonce) {
     choices.clear();
     sources.clear();
     election_states = {};
+    held.reset();
+    has_our_tables.reset();
     ours = 0;
     theirs = 0;
 }
@@ -85,6 +101,8 @@ bool Known::learn(Time now, const Report& report) {
     const auto number = [](const RemoteRole& known) { return known.role.router; };
     for (const auto& role : report.roles) {
         const auto place = std::ranges::lower_bound(roles, role.router, {}, number);
+        if (place == roles.end() || place->role != role) held.reset();
+
         if (place != roles.end() && place->role.router == role.router)
             *place = {role, now};
         else if (roles.size() < kMaxRoles)
@@ -108,6 +126,8 @@ bool Known::learn(Time now, std::span<const Choice> reported) {
         has_changed |= known == choices.end() || known->second.first != choice;
         choices[choice.service] = {choice, now};
     }
+
+    if (has_changed) held.reset();
     return has_changed;
 }
 
@@ -119,7 +139,37 @@ bool Known::learn(Time now, std::span<const AdvertSource> reported) {
         has_changed |= known == sources.end() || known->second.first != source;
         sources[source.router] = {source, now};
     }
+
+    if (has_changed) held.reset();
     return has_changed;
+}
+
+Tables Known::tables() const {
+    Tables tables;
+    for (const auto& each : roles)
+        tables.roles.push_back(each.role);
+    for (const auto& [service, entry] : choices)
+        tables.choices.push_back(entry.first);
+    for (const auto& [router, entry] : sources)
+        tables.sources.push_back(entry.first);
+    for (auto& [group, state] : election_states.all())
+        tables.election_states.push_back(std::move(state));
+    return tables;
+}
+
+std::uint64_t Known::held_digest() {
+    if (!held) held = digest_of(tables());
+    return *held;
+}
+
+void Known::confirm(Time now, std::uint64_t counter) {
+    for (auto& each : roles)
+        each.last_seen = now;
+    for (auto& [service, entry] : choices)
+        entry.second = now;
+    for (auto& [router, entry] : sources)
+        entry.second = now;
+    election_states.confirm(now, counter);
 }
 
 bool Known::lacks_hellos(const std::string& interface) const {
@@ -137,13 +187,16 @@ bool Known::is_second_master(std::uint64_t router) const {
 }
 
 bool Known::forget_choices(Time now) {
-    return std::erase_if(choices, [now](const auto& entry) { return now - entry.second.second > kSilence; }) != 0;
+    const auto count =
+        std::erase_if(choices, [now](const auto& entry) { return now - entry.second.second > kSilence; });
+    if (count != 0) held.reset();
+    return count != 0;
 }
 
 void Known::forget_old(Time now, std::span<const Network> networks) {
-    election_states.forget_old(member.last_seen);
-    std::erase_if(roles, [now](const RemoteRole& role) { return now - role.last_seen > kForget; });
-    std::erase_if(sources, [now](const auto& entry) { return now - entry.second.second > kSilence; });
+    auto count = std::erase_if(roles, [now](const RemoteRole& role) { return now - role.last_seen > kForget; });
+    count += std::erase_if(sources, [now](const auto& entry) { return now - entry.second.second > kSilence; });
+    if (election_states.forget_old(member.last_seen) || count != 0) held.reset();
 
     const auto newest = best_path();
     std::erase_if(member.paths, [&](const Path& path) {

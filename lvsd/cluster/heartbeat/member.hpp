@@ -33,10 +33,15 @@ private:
 class RemoteStates {
 public:
     // Records the election states of the message with this counter. A state from a later message stays.
-    void learn(Time now, std::uint64_t counter, std::span<const ElectionState> states);
+    // Returns true if one is new or has changed.
+    bool learn(Time now, std::uint64_t counter, std::span<const ElectionState> states);
+
+    // Has the effect of a message that repeats all states.
+    void confirm(Time now, std::uint64_t counter);
 
     // Removes the election states that the director has not repeated for kSilence before `last_word`.
-    void forget_old(Time last_word);
+    // Returns true if there was one.
+    bool forget_old(Time last_word);
 
     // Returns the election state of this group, or null.
     [[nodiscard]] const ElectionState* find(std::uint64_t group) const;
@@ -83,8 +88,10 @@ struct Known {
     std::map<std::uint64_t, std::pair<AdvertSource, Time>> sources;  // by router, with the time of the last message
     std::map<std::string, Time> hellos;  // by our interface: when the last one arrived by multicast
     RemoteStates election_states;
-    std::vector<IpAddress> addresses;  // as it last reported them
-    std::vector<std::uint64_t> heard;  // the same
+    std::vector<IpAddress> addresses;    // as it last reported them
+    std::vector<std::uint64_t> heard;    // the same
+    std::optional<std::uint64_t> held;   // the last held_digest(); absent: its tables have changed since
+    std::optional<Time> has_our_tables;  // when it last said so; absent: they have changed since
     std::vector<Contest> contests;
     bool is_contested = false;  // both are masters for longer than kContest, and the notice was sent
 
@@ -110,6 +117,15 @@ struct Known {
 
     // Records the sources, up to kMaxRoles, and removes none. Returns true if one is new or has changed.
     bool learn(Time now, std::span<const AdvertSource> reported);
+
+    // Returns its roles, choices, sources and election states, as far as this director has them.
+    [[nodiscard]] Tables tables() const;
+
+    // Returns the digest of tables().
+    [[nodiscard]] std::uint64_t held_digest();
+
+    // Has the effect of messages that repeat all its tables. `counter` is that of the message which confirms them.
+    void confirm(Time now, std::uint64_t counter);
 
     // Removes the choices that were not repeated for kSilence. Returns true if there was one.
     bool forget_choices(Time now);

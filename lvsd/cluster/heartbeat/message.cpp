@@ -28,6 +28,7 @@ struct Body {  // the members of a Message that follow its header, as far as its
     std::optional<Vote> vote;
     std::vector<std::uint64_t> heard;
     std::optional<Origin> origin;
+    std::optional<Digests> digests;
 };
 
 }  // namespace lvs::heartbeat
@@ -52,8 +53,9 @@ LVS_PROTO_FIELDS(heartbeat::ElectionState, group, vrid, is_master, may_hold, rea
                  is_missed, cuts, hints, is_isolated, default_routes, has_no_server);
 LVS_PROTO_FIELDS(heartbeat::Origin, id, name, session, counter);
 LVS_PROTO_FIELDS(heartbeat::Vote, kind, stamp, standing, addresses, directors, reaches_witness);
+LVS_PROTO_FIELDS(heartbeat::Digests, own, held);
 LVS_PROTO_FIELDS(heartbeat::Body, ids, is_mutual, report, branch, sums, choices, sources, is_final, election_states,
-                 addresses, vote, heard, origin);
+                 addresses, vote, heard, origin, digests);
 
 }  // namespace lvs::protobuf
 
@@ -210,6 +212,9 @@ std::string write_body(const Message& message) {
         case Kind::vote:
             body.vote = message.vote;
             break;
+        case Kind::digests:
+            body.digests = message.digests;
+            break;
         case Kind::election_states:
             body.election_states = message.election_states;
             body.addresses = message.addresses;
@@ -239,6 +244,7 @@ bool read_body(std::span<const std::uint8_t> bytes, Message& message) {
     message.heard = std::move(body->heard);
     message.origin = std::move(body->origin);
     if (body->vote) message.vote = std::move(*body->vote);
+    message.digests = body->digests.value_or(Digests{});
     message.is_final = body->is_final.value_or(false);
 
     message.branch = body->branch.value_or(Branch{});
@@ -262,6 +268,20 @@ std::vector<std::vector<ElectionState>> in_portions(std::span<const ElectionStat
         portions.back().push_back(state);
     }
     return portions;
+}
+
+std::uint64_t digest_of(Tables tables) {
+    std::ranges::sort(tables.roles, {}, &Role::router);
+    std::ranges::sort(tables.choices, {}, &Choice::service);
+    std::ranges::sort(tables.sources, {}, &AdvertSource::router);
+    std::ranges::sort(tables.election_states, {}, &ElectionState::group);
+
+    Body body;
+    body.report.emplace().roles = std::move(tables.roles);
+    body.choices = std::move(tables.choices);
+    body.sources = std::move(tables.sources);
+    body.election_states = std::move(tables.election_states);
+    return hash_of(protobuf::encode<pb::Body>(body));
 }
 
 void seal(std::span<std::uint8_t> bytes, std::string_view key) {

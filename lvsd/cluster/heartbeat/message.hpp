@@ -54,6 +54,7 @@ enum class Kind : std::uint8_t {
     sources = 8,          // follows a report, too
     election_states = 9,  // follows a report, and comes at once after a change; only with a key
     vote = 10,            // only with a key
+    digests = 11,         // follows a report whose tables need several messages
 };
 
 struct Origin {            // the message whose election states another director passes on
@@ -61,6 +62,23 @@ struct Origin {            // the message whose election states another director
     std::string name{};
     std::uint64_t session = 0, counter = 0;
     friend bool operator==(const Origin&, const Origin&) = default;
+};
+
+// The entries that a director repeats in every round of reports.
+struct Tables {
+    std::vector<Role> roles{};
+    std::vector<Choice> choices{};
+    std::vector<AdvertSource> sources{};
+    std::vector<ElectionState> election_states{};
+};
+
+// Returns a hash of all entries. Their order does not count.
+[[nodiscard]] std::uint64_t digest_of(Tables tables);
+
+struct Digests {
+    std::uint64_t own = 0;   // the digest of the sender's tables
+    std::uint64_t held = 0;  // the digest of the receiver's tables, as the sender has them
+    friend bool operator==(const Digests&, const Digests&) = default;
 };
 
 struct Message {
@@ -85,6 +103,7 @@ struct Message {
         heard{};  // with election states: Report::id of the directors that the sender hears itself
     std::optional<Origin>
         origin{};  // with the election states of another director, in place of `addresses` and `heard`
+    Digests digests{};
     friend bool operator==(const Message&, const Message&) = default;
 };
 

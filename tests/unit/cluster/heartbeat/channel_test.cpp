@@ -5,7 +5,10 @@
 #include <gtest/gtest.h>
 
 #include <deque>
+#include <functional>
 #include <numeric>
+#include <random>
+#include <ranges>
 
 #include "lvsd/cluster/heartbeat/heartbeat.hpp"
 #include "lvsd/cluster/heartbeat/message.hpp"
@@ -76,6 +79,7 @@ protected:
             for (auto& to : nodes_) {
                 const bool is_meant = datagram.to.is_multicast() || datagram.to == to.address;
                 if (&to == &from || !to.channel || !is_meant || cut_.contains(datagram.interface)) continue;
+                if (is_lost_(from, to)) continue;
                 under_way_.push_back({&to, {from.address, datagram.interface, 255}, datagram.bytes});
             }
         }
@@ -113,6 +117,7 @@ protected:
     bool is_delivering_ = false;
     std::deque<Node> nodes_;
     std::set<std::string> cut_;  // interfaces
+    std::function<bool(const Node&, const Node&)> is_lost_ = [](const Node&, const Node&) { return false; };
     std::uint64_t sessions_ = 100;
 };
 
@@ -462,6 +467,90 @@ TEST_F(Peers, ADifferenceThatCannotBeNamedIsToldAllTheSame) {
     run(3 * kSecond);
     EXPECT_EQ(a.count(NoticeKind::differs), 1);
     EXPECT_FALSE(only(a).difference);
+}
+
+// Three directors with hundreds of routers and choices.
+class LargeTables : public Peers {
+protected:
+    static constexpr std::uint64_t kEntries = 300;
+
+    // Each director leaves out the entry `missing`, and gives the entry `odd` other values.
+    void set_tables(Node& node, std::uint64_t odd, std::uint64_t missing) {
+        auto& own = tables_[node.report.id] = {};
+        for (std::uint64_t entry = 1; entry <= kEntries; ++entry) {
+            if (entry == missing) continue;
+            const auto id = 1000 * node.report.id + entry;
+            own.roles.push_back({id, entry == odd ? RouterRole::master : RouterRole::backup});
+            own.choices.push_back({.service = id, .server = entry == odd ? 2U : 1U});
+            own.election_states.push_back({.group = id, .is_master = entry == odd});
+        }
+
+        Effects effects;
+        node.channel->set_choices(now_, own.choices, effects);
+        node.channel->set_election_states(own.election_states, effects);
+        carry(node, effects);
+        node.report.roles = own.roles;
+        say(node);
+    }
+
+    void SetUp() override {
+        for (const auto* name : {"lb-a", "lb-b", "lb-c"})
+            set_tables(add(name), 0, 0);
+        run(2 * kSecond);
+    }
+
+    void expect_election_states(const Node& node) {
+        const auto peers = node.channel->peers().list;
+        ASSERT_EQ(peers.size(), 2U);
+        for (const auto& peer : peers)
+            EXPECT_TRUE(
+                std::ranges::equal(peer.election_states | std::views::values, tables_[peer.id].election_states));
+    }
+
+    void expect_choices(const Node& node) {
+        std::vector<Choice> expected;
+        for (const auto& [id, tables] : tables_)
+            if (id != node.report.id) expected.insert(expected.end(), tables.choices.begin(), tables.choices.end());
+        EXPECT_TRUE(std::ranges::equal(node.channel->choices(), expected, std::equal_to<Choice>()));
+    }
+
+    std::map<std::uint64_t, Tables> tables_;
+};
+
+TEST_F(LargeTables, AreNotRepeatedWhileNothingChangesAndYetStay) {
+    nodes_[0].sent.clear();
+    run(10 * kInterval);
+
+    // A hello; and for each of the two others a report, choices, election states and digests.
+    EXPECT_EQ(nodes_[0].sent.size(), 10 * (1 + 2 * 4U));
+    expect_election_states(nodes_[1]);
+    expect_choices(nodes_[1]);
+}
+
+TEST_F(LargeTables, AreRelayedWholeToADirectorThatHearsOnlyTheThird) {
+    is_lost_ = [](const Node& from, const Node& to) { return from.report.id + to.report.id == 3; };
+    run(5 * kSecond);
+    expect_election_states(nodes_[0]);
+    expect_election_states(nodes_[1]);
+}
+
+TEST_F(LargeTables, AgreeSoonAfterAnyChangesAndLosses) {
+    for (unsigned seed = 0; seed < 12 && !HasFailure(); ++seed) {
+        SCOPED_TRACE(seed);
+        std::minstd_rand random(seed + 1);
+        is_lost_ = [&random, percent = random() % 100](const Node&, const Node&) { return random() % 100 < percent; };
+        for (int change = 0; change < 4; ++change) {
+            set_tables(nodes_[random() % 3], kEntries - random() % 2, kEntries - 2 - random() % 2);
+            run(std::chrono::milliseconds(random() % 700));
+        }
+
+        is_lost_ = [](const Node&, const Node&) { return false; };
+        run(kSilence + 2 * kInterval);
+        for (const auto& node : nodes_) {
+            expect_election_states(node);
+            expect_choices(node);
+        }
+    }
 }
 
 TEST_F(Peers, ThousandsOfRoutersAndManyDirectorsFitIntoTheMemoryThatIsThereForThem) {
