@@ -188,7 +188,7 @@ endif()
 foreach(dir lvsd vrrp checkers ipvs tests)
     add_subdirectory(${dir})
 endforeach()
-lvs_use_pch(lvsctl lvsd-checker lvsd-resolver lvsd-proxy vrrp_node engine_bench lvsd-acme lvsd-witness lvsd-dbchecker
+lvs_use_pch(lvsctl lvsd-checker lvsd-proxy vrrp_node engine_bench lvsd-acme lvsd-witness lvsd-dbchecker
     lvsd-sampler)
 if(LVSD_PCH)
     # The targets that include Asio get it precompiled, too. That saves each of them another three seconds.

@@ -38,6 +38,7 @@ nav:
           - ACLs, rewrites and limits: routes.md
           - certificates.md
           - databases.md
+          - lists.md
           - kubernetes.md
           - dns.md
           - ftp.md

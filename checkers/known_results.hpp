@@ -25,12 +25,17 @@ template <class One, class Other>
 
 class KnownResults {
 public:
+    // Only a reload gives a server another kind of question. Otherwise such a check is for the next owner of the address.
+    explicit KnownResults(bool is_reload) : is_reload_(is_reload) {}
+
     // Adds an existing check. `goes`: the new configuration no longer has it.
     void add(const CheckSpec& spec, const Transition& last, bool goes) {
         const auto found_out = last.is_assumed ? Transition{} : last;
         note(by_question_, question_of(spec), found_out);
         if (goes) note(by_target_, target_of(spec), found_out);
     }
+
+    [[nodiscard]] bool empty() const { return by_question_.empty(); }
 
     // Returns the result that a new check starts with. Its state is `unknown` if there is none.
     [[nodiscard]] Transition find(const CheckSpec& spec) const {
@@ -48,7 +53,11 @@ private:
         out.via_server = spec.via_server;
         return out;
     }
-    static Datagram target_of(const CheckSpec& spec) { return wire::encode_spec(without_question(spec)); }
+    [[nodiscard]] Datagram target_of(const CheckSpec& spec) const {
+        auto out = without_question(spec);
+        if (!is_reload_) out.params = spec.params;
+        return wire::encode_spec(out);
+    }
     static Datagram question_of(const CheckSpec& spec) {
         auto out = without_question(spec);
         out.source = spec.source;
@@ -62,6 +71,7 @@ private:
         if (!is_new && !is_same_result(at->second, last)) at->second = {};
     }
 
+    bool is_reload_;
     Known by_question_;
     Known by_target_;
 };

@@ -76,11 +76,14 @@ bool Put::add(const CheckSpec& check) {
 
 void Put::link_files() {
     for (auto& check : checks)
-        for (auto& [key, value] : check.params)
+        for (auto& [key, value] : check.params.edit())
             if (auto* file = std::get_if<FileText>(&value)) {
                 const auto sent = std::ranges::find(files, file->path, &FileText::path);
                 if (sent != files.end()) *file = *sent;
             }
+
+    for (std::size_t i = 1; i < checks.size(); ++i)
+        if (checks[i].params == checks[i - 1].params) checks[i].params = checks[i - 1].params;
 }
 
 }  // namespace lvs::checkers::wire

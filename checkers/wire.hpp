@@ -95,7 +95,7 @@ struct Put {
     [[nodiscard]] bool add(const CheckSpec& check);
 
     // Gives the checks of a decoded message the texts of their files. A file that the message lacks stays without a
-    // text.
+    // text. Neighboring checks with equal keys then share them.
     void link_files();
 
     friend bool operator==(const Put&, const Put&) = default;

@@ -32,7 +32,7 @@ install(TARGETS lvsd RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
 
 # The targets that the lab and a package need; no tests.
 add_custom_target(lvsd-all)
-add_dependencies(lvsd-all lvsd lvsctl lvsd-checker lvsd-dbchecker lvsd-runner lvsd-resolver lvsd-proxy lvsd-link lvsd-acme
+add_dependencies(lvsd-all lvsd lvsctl lvsd-checker lvsd-dbchecker lvsd-runner lvsd-proxy lvsd-link lvsd-acme
     lvsd-witness lvsd-metrics lvsd-sampler lvsd-import lvsd-backup lvsd-provider)
 if(TARGET lvsd-snmp)
     add_dependencies(lvsd-all lvsd-snmp)

@@ -302,7 +302,7 @@ int main(int argc, char** argv) {
     Arguments arguments;
     arguments.options.checker_path = find_program("lvsd-checker");
     arguments.options.runner_path = find_program("lvsd-runner");
-    arguments.options.resolver_path = find_program("lvsd-resolver");
+    arguments.options.provider_path = find_program("lvsd-provider");
     arguments.options.link_path = find_program("lvsd-link");
     arguments.options.proxy_path = find_program("lvsd-proxy");
     arguments.options.acme_path = find_program("lvsd-acme");

@@ -130,8 +130,7 @@ void WorkerClient::start() {
 }
 
 void WorkerClient::reconcile_sql_worker() {
-    const bool is_needed =
-        std::ranges::any_of(slots_, [](const auto& slot) { return slot && is_sql(slot->spec.kind); });
+    const bool is_needed = sql_slots_ != 0;
     if (is_needed == needs_sql_) return;
     needs_sql_ = is_needed;
     if (!is_started_) return;
@@ -178,20 +177,33 @@ const CheckInfo* WorkerClient::find(CheckId id) const {
 // ---- configuring ------------------------------------------------------------------------------------------
 
 void WorkerClient::configure(const std::vector<CheckSpec>& specs) {
-    std::unordered_map<CheckId, std::uint32_t> wanted;
+    std::vector<CheckId> all;
+    for (const auto& [id, number] : slot_of_id_)
+        all.push_back(id);
+    update(specs, all, true);
+}
+
+void WorkerClient::update(const std::vector<CheckSpec>& specs, const std::vector<CheckId>& dropped, bool is_reload) {
+    std::map<CheckId, std::uint32_t> left;  // these ids have left their slots, and some come back
+    const auto leave = [&](CheckId id) {
+        const auto former = slot_of_id_.extract(id);
+        if (!former) return;
+        left.emplace(id, former.mapped());
+        std::erase(slots_[former.mapped()]->users, id);
+    };
+    std::ranges::for_each(dropped, leave);
+    std::ranges::for_each(specs, leave, &CheckSpec::id);
+
     std::vector<const CheckSpec*> missing;
     for (const auto& spec : specs) {
-        const auto found = slot_of_.find(&spec);
-        if (found == slot_of_.end())
-            missing.push_back(&spec);
+        if (const auto found = slot_of_.find(&spec); found != slot_of_.end())
+            assign(spec.id, found->second);
         else
-            wanted.emplace(spec.id, found->second);
+            missing.push_back(&spec);
     }
-    const auto fresh = missing.empty() ? Slots{} : add_slots(missing, wanted);
-    LVS_ASSERT(wanted.size() == specs.size());  // every id once
 
-    const auto before = std::exchange(slot_of_id_, wanted);
-    release_unused(wanted);
+    const auto fresh = add_slots(missing, is_reload);
+    release_unused(left);
     send_puts(fresh);
     reconcile_sql_worker();
 
@@ -200,31 +212,44 @@ void WorkerClient::configure(const std::vector<CheckSpec>& specs) {
         const auto slot = slot_of_id_.find(spec.id);
         if (slot == slot_of_id_.end()) return;  // a callback has called configure() again
 
-        const auto old = before.find(spec.id);
+        const auto old = left.find(spec.id);
         auto change = slots_[slot->second]->info.last;
         change.id = spec.id;
-        if ((old == before.end() || old->second != slot->second) && change.state != Health::unknown)
+        if ((old == left.end() || old->second != slot->second) && change.state != Health::unknown)
             callbacks_.on_transition(change);
     }
 }
 
-// Finds or creates slots for the missing checks and adds them to `wanted`, which has the slots of all other checks.
-WorkerClient::Slots WorkerClient::add_slots(const std::vector<const CheckSpec*>& missing,
-                                            std::unordered_map<CheckId, std::uint32_t>& wanted) {
-    std::vector<bool> stays(slots_.size());
-    for (const auto& [id, number] : wanted)
-        stays[number] = true;
+void WorkerClient::assign(CheckId id, std::uint32_t number) {
+    LVS_ASSERT(slot_of_id_.emplace(id, number).second);  // every id once
+    slots_[number]->users.push_back(id);
+}
 
-    KnownResults known;
-    for (std::size_t number = 0; number < slots_.size(); ++number)
-        if (const auto& slot = slots_[number]) known.add(slot->spec, slot->info.last, !stays[number]);
+// Gives slots to the checks that have none. A slot without users is about to go. Returns the new slots.
+WorkerClient::Slots WorkerClient::add_slots(const std::vector<const CheckSpec*>& missing, bool is_reload) {
+    std::set<Endpoint> targets;
+    for (const auto* spec : missing)
+        targets.insert(spec->target);
+
+    KnownResults known(is_reload);
+    for (const auto& target : targets)
+        for (auto each = by_target_.lower_bound({target, 0}); each != by_target_.end() && each->first == target;
+             ++each) {
+            const auto& slot = *slots_[each->second];
+            known.add(slot.spec, slot.info.last, slot.users.empty());
+        }
 
     Slots fresh;
     for (const auto* spec : missing) {
         const auto twin = slot_of_.find(spec);
-        const bool inherits = !spec->params.contains(model::kIsTracker);
-        if (twin == slot_of_.end()) fresh.push_back(take_slot(*spec, inherits ? known.find(*spec) : Transition{}));
-        wanted.emplace(spec->id, twin == slot_of_.end() ? fresh.back() : twin->second);
+        if (twin != slot_of_.end()) {
+            assign(spec->id, twin->second);
+            continue;
+        }
+
+        const bool inherits = !spec->params.contains(model::kIsTracker) && !known.empty();
+        fresh.push_back(take_slot(*spec, inherits ? known.find(*spec) : Transition{}));
+        assign(spec->id, fresh.back());
     }
     return fresh;
 }
@@ -269,22 +294,21 @@ std::uint32_t WorkerClient::take_slot(const CheckSpec& spec, const Transition& i
     save_result(*slot);
 
     slot_of_[&slot->spec] = number;
+    by_target_.emplace(spec.target, number);
+    if (is_sql(spec.kind)) ++sql_slots_;
     slots_[number] = std::move(slot);
     return number;
 }
 
-void WorkerClient::release_unused(const std::unordered_map<CheckId, std::uint32_t>& wanted) {
-    for (const auto& slot : slots_)
-        if (slot) slot->users.clear();
-    for (const auto& [id, number] : wanted)
-        slots_[number]->users.push_back(id);
-
+void WorkerClient::release_unused(const std::map<CheckId, std::uint32_t>& left) {
     std::vector<Place> dropped;
-    for (std::uint32_t number = 0; number < slots_.size(); ++number) {
+    for (const auto& [id, number] : left) {
         auto& slot = slots_[number];
         if (!slot || !slot->users.empty()) continue;
 
         slot_of_.erase(&slot->spec);
+        by_target_.erase({slot->spec.target, number});
+        if (is_sql(slot->spec.kind)) --sql_slots_;
         release_runner(*slot);
         if (slot->memory != nullptr) *slot->memory = {};
         dropped.push_back(place_of(number));

@@ -24,7 +24,9 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -102,6 +104,10 @@ public:
     // Sets the complete list of checks. Every spec must be valid (validate()). Asserts that every id is unique.
     void configure(const std::vector<CheckSpec>& specs);
 
+    // Adds or replaces the checks `specs`, and removes the checks `dropped`, under the same conditions. The work does
+    // not depend on the other checks. An unknown id in `dropped` is ignored. KnownResults explains `is_reload`.
+    void update(const std::vector<CheckSpec>& specs, const std::vector<CheckId>& dropped, bool is_reload);
+
     // Runs these checks at once, outside of their schedule. Unknown ids are ignored.
     void run_now(const std::vector<CheckId>& ids);
 
@@ -164,11 +170,11 @@ private:
     void confirm(Slot& slot, const Status& status);
     void on_status(std::size_t worker, Status status);
     [[nodiscard]] Slot* slot_from(std::size_t worker, CheckId wire_id, Time at);
-    [[nodiscard]] Slots add_slots(const std::vector<const CheckSpec*>& missing,
-                                  std::unordered_map<CheckId, std::uint32_t>& wanted);
+    [[nodiscard]] Slots add_slots(const std::vector<const CheckSpec*>& missing, bool is_reload);
     [[nodiscard]] std::uint32_t take_slot(const CheckSpec& spec, const Transition& inherited);
     void save_result(const Slot& slot);
-    void release_unused(const std::unordered_map<CheckId, std::uint32_t>& wanted);
+    void assign(CheckId id, std::uint32_t number);
+    void release_unused(const std::map<CheckId, std::uint32_t>& left);
     void send_puts(const Slots& numbers);
     void send_drops(const std::vector<Place>& places);
     [[nodiscard]] CheckSpec wire_spec(std::uint32_t slot) const;
@@ -178,6 +184,7 @@ private:
     Callbacks callbacks_;
     bool is_started_ = false;
     bool needs_sql_ = false;
+    std::size_t sql_slots_ = 0;
     runner::Runner* runner_ = nullptr;
     HostThreads host_threads_{io_};
     bool has_script_sandbox_ = true;
@@ -187,8 +194,9 @@ private:
     std::vector<std::unique_ptr<Worker<wire::Protocol>>> workers_;  // the last one is lvsd-dbchecker
     std::vector<std::unique_ptr<Slot>> slots_;
     std::vector<std::uint32_t> free_slots_;
-    SlotIndex slot_of_;                                      // keys point into the slots
-    std::unordered_map<CheckId, std::uint32_t> slot_of_id_;  // the ids callers know
+    SlotIndex slot_of_;                                       // keys point into the slots
+    std::unordered_map<CheckId, std::uint32_t> slot_of_id_;   // the ids callers know
+    std::set<std::pair<Endpoint, std::uint32_t>> by_target_;  // the numbers of all slots
 };
 
 }  // namespace lvs::checkers

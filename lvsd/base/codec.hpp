@@ -83,6 +83,8 @@ public:
         } else if constexpr (std::same_as<T, FileText>) {
             out.text(value.path);
             if (!value.path.empty()) out.long_text(*value.text);
+        } else if constexpr (std::same_as<T, Params>) {
+            write(out, value.entries());
         } else if constexpr (kIsInstanceOf<T, std::optional>) {
             out.boolean(value.has_value());
             if (value) write(out, *value);
@@ -119,6 +121,8 @@ public:
         } else if constexpr (std::same_as<T, FileText>) {
             value.path = in.text();
             if (!value.path.empty()) value.text = std::make_shared<const std::string>(in.long_text());
+        } else if constexpr (std::same_as<T, Params>) {
+            read(in, value.edit());
         } else if constexpr (kIsInstanceOf<T, std::optional>) {
             value.reset();
             if (in.boolean()) read(in, value.emplace());
@@ -149,6 +153,8 @@ public:
             return hash_of("address");
         } else if constexpr (std::same_as<T, FileText>) {
             return hash_of("file");
+        } else if constexpr (std::same_as<T, Params>) {
+            return layout<Params::Map>();
         } else if constexpr (kIsInstanceOf<T, std::optional> || kHasCount<T>) {
             return layout_of<typename T::value_type>(hash_of(kHasCount<T> ? "list" : "optional"));
         } else if constexpr (std::ranges::range<T>) {

@@ -56,6 +56,7 @@ inline constexpr EventId cluster{"cluster", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7ea1"};
 inline constexpr EventId override_lost{"override-lost", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e62"};
 inline constexpr EventId server_outlier{"server-outlier", "3e9a41c7d5b2489f9c60a7f21b84de53"};
 inline constexpr EventId host_name{"host-name", "5c0d2b8bb1a94d0f8f1d5c8e6a3b7e81"};
+inline constexpr EventId server_list{"server-list", "9b1f6e02c47d4a3eb85d20c9f7a613d4"};
 
 // Every event above. `lvsctl events --event` accepts only their names.
 // clang-format off
@@ -66,7 +67,7 @@ inline constexpr const EventId* kAll[] = {
     &server_failing, &ipvs_no_effect, &announcement, &announce_failed, &override_changed, &notify_failed,
     &notify_lost, &metrics_failed, &listen_failed, &certificate_failed, &certificate_renewed, &bus_lost, &bus_ready,
     &service_quorum, &service_panic, &alert, &check_accept_local, &log_lost, &peer_state, &two_masters, &peer_config,
-    &cluster, &override_lost, &server_outlier, &host_name};
+    &cluster, &override_lost, &server_outlier, &host_name, &server_list};
 // clang-format on
 
 }  // namespace lvs::ev

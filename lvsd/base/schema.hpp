@@ -103,7 +103,51 @@ using ParamValue = std::variant<std::string, bool, std::int64_t, Duration, IpAdd
                                 std::vector<std::string>, std::vector<Prefix>, std::vector<StatusRange>, FileText>;
 
 // The parsed values of one table, defaults filled in; keys without value and default are absent.
-using Params = std::map<std::string, ParamValue, std::less<>>;
+//
+// It works like a std::map, but its copies share their entries until one of them changes. So the thousands of servers
+// of a service cost the settings of only one check. A copy ends the right to write through an earlier reference.
+class Params {
+public:
+    using Map = std::map<std::string, ParamValue, std::less<>>;
+    using value_type = Map::value_type;
+
+    Params() = default;
+    Params(std::initializer_list<value_type> entries) : shared_(std::make_shared<Map>(entries)) {}
+
+    [[nodiscard]] const Map& entries() const {
+        static const Map none;
+        return shared_ ? *shared_ : none;
+    }
+
+    [[nodiscard]] Map::const_iterator begin() const { return entries().begin(); }
+    [[nodiscard]] Map::const_iterator end() const { return entries().end(); }
+    [[nodiscard]] Map::const_iterator find(std::string_view key) const { return entries().find(key); }
+    [[nodiscard]] const ParamValue& at(const std::string& key) const { return entries().at(key); }
+    [[nodiscard]] bool contains(std::string_view key) const { return entries().contains(key); }
+    [[nodiscard]] std::size_t size() const { return entries().size(); }
+    [[nodiscard]] bool empty() const { return entries().empty(); }
+
+    // Returns entries that no copy shares.
+    Map& edit() {
+        if (shared_.use_count() != 1) shared_ = std::make_shared<Map>(entries());
+        return *shared_;
+    }
+
+    ParamValue& operator[](const std::string& key) { return edit()[key]; }
+    void emplace(std::string_view key, ParamValue value) { edit().try_emplace(std::string(key), std::move(value)); }
+    void insert_or_assign(const std::string& key, ParamValue value) { edit()[key] = std::move(value); }
+    std::size_t erase(const std::string& key) { return edit().erase(key); }
+
+    friend bool operator==(const Params& a, const Params& b) {
+        return a.shared_ == b.shared_ || a.entries() == b.entries();
+    }
+    friend std::strong_ordering operator<=>(const Params& a, const Params& b) {
+        return a.shared_ == b.shared_ ? std::strong_ordering::equal : a.entries() <=> b.entries();
+    }
+
+private:
+    std::shared_ptr<Map> shared_;  // null: it has no entries
+};
 
 // Returns a pointer to the value of `key` in `params`. It is null if the key is absent, or if its value is no T.
 template <class T>

@@ -368,7 +368,7 @@ std::vector<std::string> ClusterAgent::unknown_directors(const Files& files) con
 }
 
 void ClusterAgent::describe(Readings& readings) const {
-    const auto wall = [&readings](Time time) { return wall_time_in(readings, time); };
+    const Wall wall{readings.wall_offset_ns};
     auto& cluster = readings.cluster;
     auto& problems = readings.problems;
 

@@ -4,6 +4,8 @@
 #include <lvsd/cluster/items.pb.h>
 
 #include "lvsd/balancing/clients/blocks.hpp"
+#include "lvsd/balancing/lists/added_servers.hpp"
+#include "lvsd/balancing/lists/server_lists.hpp"
 #include "lvsd/balancing/servers/primaries.hpp"
 #include "lvsd/balancing/servers/server_orders.hpp"
 #include "lvsd/certificates/acme_orders.hpp"
@@ -17,6 +19,9 @@ LVS_PROTO_FIELDS(director::ServerRef, service, address, server, host);
 LVS_PROTO_FIELDS(director::ServerOrder, id, target, action, reason, weight, timeout, expires, director, replaces,
                  former, user, is_limited);
 LVS_PROTO_FIELDS(director::AddedServer, target, weight, route);
+LVS_PROTO_FIELDS(model::ListId, name, family, is_srv, name_servers, provider);
+LVS_PROTO_FIELDS(model::ListedServer, address, priority, weight, host, is_terminating);
+LVS_PROTO_FIELDS(director::StoredList, id, servers, director);
 LVS_PROTO_FIELDS(director::DeposedServer, target, successor, is_distinguishable);
 LVS_PROTO_FIELDS(director::BlockedClient, network, expires, reason, user, director, is_forced);
 LVS_PROTO_FIELDS(tls::CertificateInfo, names, issuer, begins, expires);
@@ -35,6 +40,7 @@ namespace lvs::cluster {
 
 LVS_ENCODING(director, ServerOrder);
 LVS_ENCODING(director, AddedServer);
+LVS_ENCODING(director, StoredList);
 LVS_ENCODING(director, DeposedServer);
 LVS_ENCODING(director, BlockedClient);
 LVS_ENCODING(director, SharedFile);

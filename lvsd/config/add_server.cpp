@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Adds a server to a service of a valid configuration, by the rules of the file.
+// The servers that commands add to a service of a valid configuration.
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
+#include "lvsd/config/model/listed_servers.hpp"
 #include "lvsd/config/value.hpp"
 
 namespace lvs::config {
@@ -21,13 +23,15 @@ RealServer usual_server(const VirtualService& service) {
     return out;
 }
 
-// Runs the rules of the file on the service with only this server. Other parts of the service have no place here, so
+RealServer settings_for_added(const VirtualService& service) {
+    return service.added_servers ? *service.added_servers : usual_server(service);
+}
+
+// Runs the rules of the file on a service that has only this server. Other parts of the service have no place here, so
 // the errors that have one concern the server.
 Result<void> validate_added(VirtualService service, const RealServer& server, std::span<const KindSpec> kinds) {
     constexpr Place kServer{1, 1};
     const Table keys{{"late_binding", kServer, {kServer, {}}}};
-    service.servers.clear();
-    service.sorry_server.reset();
 
     Draft draft;
     auto& only = draft.services.emplace_back();
@@ -47,13 +51,13 @@ Result<void> validate_added(VirtualService service, const RealServer& server, st
     return {};
 }
 
-Result<std::vector<Pool*>> pools_for(VirtualService& service, std::string_view name) {
+Result<std::set<Pool*>> pools_for(VirtualService& service, std::string_view name) {
     if (service.runs_on(Planes::layer4)) {
         if (name.empty()) return {};
         return refuse_server(fmt::format("{} has no routes; leave out `--route`", service.name));
     }
 
-    std::vector<Pool*> pools;
+    std::set<Pool*> pools;
     std::string names;
     for (auto& route : service.routes) {
         if (!takes_servers(route)) continue;
@@ -61,7 +65,7 @@ Result<std::vector<Pool*>> pools_for(VirtualService& service, std::string_view n
         if (!name.empty() && name != name_of(route)) continue;
         if (!name.empty() && route.number != 0)  // after a reload, that number may mean another route
             return refuse_server(fmt::format("route {} has only a number; give it a `name` in the file", name));
-        pools.push_back(&service.pools[std::get<ToPool>(route.action).pool]);
+        pools.insert(&service.pools[std::get<ToPool>(route.action).pool]);
     }
 
     if (names.empty()) return refuse_server(fmt::format("no route of {} takes servers", service.name));
@@ -71,48 +75,11 @@ Result<std::vector<Pool*>> pools_for(VirtualService& service, std::string_view n
 
     const auto reference = [](const PoolServer& each) { return ServerReference(each.host, each); };
     const auto is_like_first = [&](const Pool* pool) {
-        return std::ranges::is_permutation(pool->servers, pools.front()->servers, {}, reference, reference);
+        return std::ranges::is_permutation(pool->servers, (*pools.begin())->servers, {}, reference, reference);
     };
     if (std::ranges::all_of(pools, is_like_first)) return pools;
     return refuse_server(
         fmt::format("the routes of {} have different servers; give `--route` with one of {}", service.name, names));
-}
-
-// The file has the servers in the order in which the routes first name them.
-void order_by_pools(VirtualService& service) {
-    std::map<ServerReference, std::size_t> places;
-    for (const auto& pool : service.pools)
-        for (const auto& server : pool.servers)
-            places.emplace(ServerReference{server.host, server}, places.size());
-    std::ranges::sort(service.servers, {}, [&places](const RealServer& server) {
-        return places.at({server.host, server.address});
-    });
-}
-
-// The server is in VirtualService::servers already. It then has the checks of all its pools, as if the file had it.
-void join_pools(VirtualService& service, std::span<Pool* const> pools, const Endpoint& address) {
-    const auto is_it = [&address](const auto& host, const Endpoint& at) { return host.empty() && at == address; };
-    auto& server =
-        *std::ranges::find_if(service.servers, [&](const auto& each) { return is_it(each.host, each.address); });
-    const auto former = std::exchange(server.checks, {});
-
-    std::vector<PoolServer*> uses;
-    for (auto& pool : service.pools) {
-        if (std::ranges::count(pools, &pool) != 0) pool.servers.emplace_back(address).checks = pool.checks;
-        for (auto& each : pool.servers)
-            if (is_it(each.host, each)) uses.push_back(&each);
-    }
-
-    for (auto* use : uses) {
-        if (!use->checks) use->checks = former;
-        for (const auto& check : *use->checks)
-            if (std::ranges::count(server.checks, check) == 0) server.checks.push_back(check);
-    }
-    for (auto* use : uses)
-        if (use->checks == server.checks) use->checks.reset();
-
-    settle_route_weights(service);
-    order_by_pools(service);
 }
 
 }  // namespace
@@ -132,46 +99,52 @@ void set_added_servers(VirtualService& service, RealServer settings) {
     if (settings != usual_server(service)) service.added_servers = std::move(settings);
 }
 
-Result<void> add_server(VirtualService& service, const Endpoint& address, std::optional<Weight> weight,
-                        std::string_view route, std::span<const KindSpec> kinds) {
-    auto settings = service.added_servers ? *service.added_servers : usual_server(service);
+Result<void> add_own_list(VirtualService& service, std::string_view route) {
     const auto pools = pools_for(service, route);
     if (!pools) return std::unexpected(pools.error());
 
-    const auto is_there = [&address](const RealServer& each) { return each.host.empty() && each.address == address; };
-    const auto known = std::ranges::find_if(service.servers, is_there);
-    const bool is_new = known == service.servers.end();
-    auto server = is_new ? settings : *known;
-    server.address = address;
-    server.weight = weight.value_or(server.weight);
+    const auto settings = settings_for_added(service);
+    auto entry = settings;
+    entry.host = model::own_list_name(route);
+    entry.source = model::ServerSource::command;
 
-    const auto& list_key = *std::ranges::find(model::service_members().keys(), "servers", &KeySpec::key);
-    const auto count = pools->empty() ? service.servers.size() : pools->front()->servers.size();
-    const bool is_listed =
-        pools->empty() ? !is_new : std::ranges::count(pools->front()->servers, address, &PoolServer::endpoint) != 0;
-    if (is_listed || (service.sorry_server && is_there(*service.sorry_server)))
-        return refuse_server(fmt::format("{} already has server {}", service.name, to_string(address)));
-    if (!is_new && *known != server)
-        return refuse_server(
-            fmt::format("another route of {} has server {} with another weight", service.name, to_string(address)));
-    if (count >= static_cast<std::size_t>(list_key.max))
-        return refuse_server(fmt::format("{} has {} servers, and cannot have more", service.name, count));
-    if (!pools->empty() && address.port == 0)
+    // As in the file, the entry has the checks of all its pools.
+    if (!pools->empty()) entry.checks.clear();
+    for (auto* pool : *pools) {
+        auto& member = pool->servers.emplace_back(entry.address, entry.host);
+        member.checks = pool->checks.value_or(settings.checks);
+        for (const auto& check : *member.checks)
+            if (std::ranges::count(entry.checks, check) == 0) entry.checks.push_back(check);
+    }
+
+    service.servers.push_back(std::move(entry));
+    set_added_servers(service, settings);
+    return {};
+}
+
+AddedServerRules::AddedServerRules(const VirtualService& service, std::span<const KindSpec> kinds)
+    : service_(service), settings_(settings_for_added(service)), kinds_(kinds) {
+    service_.servers.clear();
+    service_.sorry_server.reset();
+    for (auto& pool : service_.pools)
+        pool.servers.clear();
+}
+
+Result<void> AddedServerRules::validate(const Endpoint& address) const {
+    if (service_.runs_on(Planes::layer7) && address.port == 0)
         return refuse_server("a server of a route cannot have port 0, expected a port from 1 to 65535");
 
-    if (auto valid = validate_added(service, server, kinds); !valid) return valid;
-    const bool changes_plane = address.address.family() != service.family &&
-                               !service.runs_on(kind_of(resolve_plane(service, {.has_other_family = true})));
-    if (changes_plane)
-        return refuse_server(
-            fmt::format("a server of another IP version moves {} from IPVS to lvsd-proxy, which cuts its connections; "
-                        "add it in the file",
-                        service.name));
+    auto server = settings_;
+    server.address = address;
+    if (auto valid = validate_added(service_, server, kinds_); !valid) return valid;
 
-    if (is_new) service.servers.push_back(std::move(server));
-    if (!pools->empty()) join_pools(service, *pools, address);
-    set_added_servers(service, std::move(settings));
-    return {};
+    const bool changes_plane = address.address.family() != service_.family &&
+                               !service_.runs_on(kind_of(resolve_plane(service_, {.has_other_family = true})));
+    if (!changes_plane) return {};
+    return refuse_server(
+        fmt::format("a server of another IP version moves {} from IPVS to lvsd-proxy, which cuts its connections; "
+                    "add it in the file",
+                    service_.name));
 }
 
 }  // namespace lvs::config

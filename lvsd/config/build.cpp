@@ -7,6 +7,7 @@
 #include <algorithm>
 
 #include "lvsd/config/build_check.hpp"
+#include "lvsd/config/model/listed_servers.hpp"
 #include "lvsd/config/model/tcp_proxy.hpp"
 
 namespace lvs::config {
@@ -161,9 +162,9 @@ private:
 
         if (const auto* sorry = find(*out.fields.table, "sorry_server"))
             out.sorry_server = read_server(sorry->value, out);
-        if (out.sorry_server && out.sorry_server->server.is_srv)
+        if (out.sorry_server && out.sorry_server->server.source != model::ServerSource::file)
             report_.add(out.sorry_server->place,
-                        "`sorry_server` is one server, so it cannot have `srv`; write `address`");
+                        "`sorry_server` is one server, so it cannot have `srv` or `from`; write `address`");
 
         out.added_servers = read_added_servers(*out.fields.table);
         read_routes(out);
@@ -182,7 +183,7 @@ private:
 
         const auto* table = std::get_if<Table>(&entry->value.data);
         const auto has = [table](std::string_view key) { return find(*table, key) != nullptr; };
-        if (table == nullptr || has("address") || has("srv") || has("family")) {
+        if (table == nullptr || has("address") || has("srv") || has("from") || has("family")) {
             report_.add(
                 entry->value.place,
                 fmt::format("`added_servers` {}, expected {}", table ? "has an address" : "is " + show(entry->value),
@@ -251,8 +252,9 @@ private:
 
     std::optional<ServerDraft> read_server(const Value& value, const ServiceDraft& service) {
         ServerDraft draft;
-        if (const auto* table = std::get_if<Table>(&value.data); table != nullptr && find(*table, "srv") != nullptr)
-            return read_srv(value, service);
+        const auto* table = std::get_if<Table>(&value.data);
+        if (table != nullptr && find(*table, "srv") != nullptr) return read_srv(value, service);
+        if (table != nullptr && find(*table, "from") != nullptr) return read_from(value, service);
         if (const auto* named = name_in(value)) return read_named(value, *named, service);
 
         if (std::holds_alternative<std::string>(value.data)) {  // the short form: only the address
@@ -262,7 +264,7 @@ private:
                          service);
             return draft;
         }
-        if (!std::holds_alternative<Table>(value.data)) {
+        if (table == nullptr) {
             report_.add(value.place,
                         fmt::format("a server is {}, expected {}", show(value),
                                     expectation(spec_of(model::service_members().keys(), "sorry_server"))));
@@ -317,26 +319,58 @@ private:
         return draft;
     }
 
-    // Reads a server that has `srv`, with port 1 in place of those of the records.
-    std::optional<ServerDraft> read_srv(Value value, const ServiceDraft& service) {
+    // Reads a server whose `key` names a list, and that must not have the `excluded` keys. The key's value becomes
+    // RealServer::host. Port 1 stands for the ports in the list.
+    std::optional<ServerDraft> read_list_entry(Value value, std::string_view key, model::ServerSource source,
+                                               std::initializer_list<std::string_view> excluded,
+                                               const ServiceDraft& service) {
         auto& table = std::get<Table>(value.data);
-        auto& entry = *std::ranges::find(table, "srv", &Entry::key);
-        const auto name = read_value(spec_of(model::server_members().keys(), "srv"), entry.value, report_);
+        auto& entry = *std::ranges::find(table, key, &Entry::key);
+        const auto name = read_value(spec_of(model::server_members().keys(), key), entry.value, report_);
         if (!name) return std::nullopt;
 
-        for (const auto key : {"address", "weight", "cookie"})
-            if (const auto* other = find(table, key)) {
-                report_.add(other->place,
-                            fmt::format("`srv` and `{}` cannot be used together; remove one of them", key));
+        for (const auto other : excluded)
+            if (const auto* given = find(table, other)) {
+                report_.add(given->place,
+                            fmt::format("`{}` and `{}` cannot be used together; remove one of them", key, other));
                 return std::nullopt;
             }
 
         entry.key = "address";
-        entry.value.data = to_string(Endpoint{placeholder_for(value, service), 1});
+        entry.value.data = to_string(placeholder_for(value, service));
         auto draft = read_server(value, service);
+
         auto& server = draft.value().server;
         server.host = std::get<std::string>(*name);
-        server.is_srv = true;
+        server.source = source;
+        if (takes_listed_ports(server)) {
+            server.address.port = 1;
+            server.follows_port = false;
+        }
+        return draft;
+    }
+
+    std::optional<ServerDraft> read_srv(const Value& value, const ServiceDraft& service) {
+        return read_list_entry(value, "srv", model::ServerSource::srv, {"address", "from", "weight", "cookie"},
+                               service);
+    }
+
+    // validate_providers() judges the name of the list, because that depends on the kind of the provider.
+    std::optional<ServerDraft> read_from(Value value, const ServiceDraft& service) {
+        auto& table = std::get<Table>(value.data);
+        const auto* name = find(table, "name");
+        const auto* text = name != nullptr ? std::get_if<std::string>(&name->value.data) : nullptr;
+        if (text == nullptr) {
+            report_.add(name != nullptr ? name->value.place : value.place,
+                        "`from` needs the `name` of a list as a string, such as name = \"web\"");
+            return std::nullopt;
+        }
+
+        const auto list = *text;
+        std::erase_if(table, [](const Entry& each) { return each.key == "name"; });
+        auto draft =
+            read_list_entry(std::move(value), "from", model::ServerSource::provider, {"address", "cookie"}, service);
+        if (draft) draft->server.host += '/' + list;
         return draft;
     }
 
@@ -423,7 +457,7 @@ void build_singleton(const Entry& entry, Config& out, const ReadFile& read_file,
         settle_section(out.*member, fields, report);
     });
 
-    known.insert(known.end(), {"virtual_router", "virtual_service", "sync_group", "tracker", "server_group",
+    known.insert(known.end(), {"virtual_router", "virtual_service", "sync_group", "tracker", "provider", "server_group",
                                "service_defaults", "include", "director"});
     if (std::ranges::find(known, std::string_view(entry.key)) != known.end()) return;
     const auto hint = hint_for_key(entry.key, known);
@@ -495,6 +529,11 @@ Draft build(const Value& root, std::span<const KindSpec> kinds, const ReadFile& 
             build_named(entry, draft.trackers, report, [&](const std::string& name, const Value& value, Report&) {
                 return build_tracker(name, value, kinds, read_file, report);
             });
+        } else if (entry.key == "provider") {
+            build_named(entry, draft.config.providers, report,
+                        [&](const std::string& name, const Value& value, Report&) {
+                            return build_provider(name, value, read_file, report);
+                        });
         } else if (entry.key == "cluster") {
             build_cluster(entry, read_file, draft, report);
         } else if (entry.key == "unsafe_import") {

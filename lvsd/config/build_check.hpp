@@ -123,7 +123,7 @@ private:
     void follow_service(std::span<const KeySpec> keys, Params& params) const {
         for (const auto& key : keys)
             if (key.follows_service && std::ranges::find(key.choices, protocol_) != key.choices.end())
-                params.try_emplace(std::string(key.key), std::string(protocol_));
+                params.emplace(key.key, std::string(protocol_));
     }
 
     // The error from KindSpec::validate begins with the name of the key.

@@ -122,15 +122,28 @@ using Texts = std::map<std::string, std::string>;
 [[nodiscard]] Loaded load(const std::string& path, std::span<const KindSpec> kinds, std::string_view director = {},
                           const Texts* instead = nullptr);
 
-// Adds the server that the entry "ADDRESS:PORT" in the file would have become, if the file would be valid with it. An
-// error changes nothing, and its context is a sentence for the operator. `route` is a name_of(); empty: all routes
-// with servers, if they have the same ones. With `kinds` it also refuses a server without a port whose check needs one.
+// Gives a service, as the file has it, an entry for the servers that commands add to a route (model::own_list_name()).
+// `route` is a name_of(); empty: all routes with servers, if they have the same ones. An error changes nothing, and its
+// context is a sentence for the operator.
 //
-// The server has the settings of VirtualService::added_servers. That is absent if they are those of the service, with
-// the checks that all its servers share. So pass a service with all servers of the file: start from it again to remove
-// one. A server that another route has keeps its settings.
-[[nodiscard]] Result<void> add_server(VirtualService& service, const Endpoint& address, std::optional<Weight> weight,
-                                      std::string_view route, std::span<const KindSpec> kinds = {});
+// The entry has the settings of VirtualService::added_servers. That is absent if they are those of the service, with
+// the checks that all its servers share.
+[[nodiscard]] Result<void> add_own_list(model::VirtualService& service, std::string_view route);
+
+// Judges the servers that commands add to a service by the rules of the file.
+class AddedServerRules {
+public:
+    // `service` is as the file has it. With `kinds`, a server without a port is refused if its check needs one.
+    explicit AddedServerRules(const model::VirtualService& service, std::span<const KindSpec> kinds = {});
+
+    // Fails, with a sentence for the operator, if the file could not have a server with this address.
+    [[nodiscard]] Result<void> validate(const Endpoint& address) const;
+
+private:
+    model::VirtualService service_;  // without its servers
+    model::RealServer settings_;
+    std::span<const KindSpec> kinds_;
+};
 
 // The effective configuration as TOML, every default written out. parse(print_effective(c)) == c.
 [[nodiscard]] std::string print_effective(const Config& config, std::span<const KindSpec> kinds);
@@ -160,8 +173,10 @@ struct Changes {
     NameChanges services;
     NameChanges sync_groups;
     NameChanges trackers;
+    NameChanges providers{};
     [[nodiscard]] bool empty() const {
-        return !global && routers.empty() && services.empty() && sync_groups.empty() && trackers.empty();
+        return !global && routers.empty() && services.empty() && sync_groups.empty() && trackers.empty() &&
+               providers.empty();
     }
     friend bool operator==(const Changes&, const Changes&) = default;
 };

@@ -4,6 +4,7 @@
 #include <map>
 #include <unordered_map>
 
+#include "lvsd/config/model/listed_servers.hpp"
 #include "lvsd/config/value.hpp"
 
 namespace lvs::config {
@@ -120,7 +121,8 @@ void compare_files(std::vector<KeyChange>& out, const std::string& part, const M
         const auto& access = members.access(row);
         if (access.has_other_content == nullptr || !access.has_other_content(before, after)) continue;
         if (access.get(after) == access.get(inherited)) continue;
-        out.push_back({part, std::string(row.key), "the former file", "the changed file", access.impact.value()});
+        out.push_back({part, std::string(row.key), "the former file", "the changed file",
+                       access.impact.value_or(members.impact())});
     }
 }
 
@@ -171,12 +173,17 @@ std::vector<KeyChange> changed_keys(const VirtualService* before, const VirtualS
 }
 std::vector<KeyChange> changed_keys(const Config& before, const Config& after, Audience reader) {
     if (has_same_singletons(before, after) && before.sync_groups == after.sync_groups &&
-        before.trackers == after.trackers)
+        before.trackers == after.trackers && before.providers == after.providers)
         return {};
     auto out = compare_flat(&before, after, {}, reader);
     if (before.cluster.witness && after.cluster.witness)
         compare_files(out, "witness", witness_members(), &*before.cluster.witness, &*after.cluster.witness,
                       witness_members().defaults());
+
+    const auto& rows = model::provider_members();
+    for (const auto& provider : after.providers)
+        if (const auto* former = find_provider(before.providers, provider.name))
+            compare_files(out, "provider " + provider.name, rows, former, &provider, rows.defaults());
     return out;
 }
 
@@ -191,9 +198,9 @@ std::string to_string(const KeyChange& change) {
 }
 
 Changes diff(const Config& before, const Config& after) {
-    return {!has_same_singletons(before, after), diff_named(before.routers, after.routers),
+    return {!has_same_singletons(before, after),         diff_named(before.routers, after.routers),
             diff_named(before.services, after.services), diff_named(before.sync_groups, after.sync_groups),
-            diff_named(before.trackers, after.trackers)};
+            diff_named(before.trackers, after.trackers), diff_named(before.providers, after.providers)};
 }
 
 std::string to_string(const Changes& changes) {
@@ -202,6 +209,7 @@ std::string to_string(const Changes& changes) {
     append(out, "services", changes.services);
     append(out, "sync groups", changes.sync_groups);
     append(out, "trackers", changes.trackers);
+    append(out, "providers", changes.providers);
     return out.empty() ? "no change" : out;
 }
 

@@ -42,7 +42,7 @@ std::optional<std::string> as_ipv4_wildcard(std::string_view text) {
 
 std::string written_address(const RealServer& server) {
     if (server.host.empty()) return server.follows_port ? to_string(server.address.address) : to_string(server.address);
-    return server.follows_port || server.is_srv || server.address.port == 0
+    return server.follows_port || server.source != model::ServerSource::file || server.address.port == 0
                ? server.host
                : fmt::format("{}:{}", server.host, server.address.port);
 }

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "lvsd/base/hash.hpp"
+#include "lvsd/config/model/listed_servers.hpp"
 #include "lvsd/config/model/proxy_values.hpp"
 #include "lvsd/config/model/tcp_proxy.hpp"
 #include "lvsd/config/model/weight_zero.hpp"
@@ -274,6 +275,12 @@ std::string own_family(const VirtualService& service, const RealServer& server) 
     return family == Family::ipv4 ? R"("ipv4")" : R"("ipv6")";
 }
 
+// Returns the key that says where a server of the file is.
+std::string_view address_key(const RealServer& server) {
+    if (server.source == model::ServerSource::srv) return "srv";
+    return server.source == model::ServerSource::provider ? "from" : "address";
+}
+
 class Printer {
 public:
     Printer(std::span<const KindSpec> kinds, Style style, std::span<const Comment> comments)
@@ -297,6 +304,9 @@ public:
         for (const auto& tracker : config.trackers)
             section({"tracker", tracker.name}, model::tracker_members(), &tracker,
                     [this, &tracker](std::string_view key) { return part_of_tracker(tracker, key); });
+
+        for (const auto& provider : config.providers)
+            section({"provider", provider.name}, model::provider_members(), &provider);
 
         print_groups(config);
         for (const auto& service : config.services)
@@ -386,6 +396,8 @@ public:
             add_flat(parts, "sync group " + group.name, model::sync_group_members(), &group);
         for (const auto& tracker : config.trackers)
             add_flat(parts, tracker);
+        for (const auto& provider : config.providers)
+            add_flat(parts, "provider " + provider.name, model::provider_members(), &provider);
         return parts;
     }
 
@@ -412,6 +424,8 @@ public:
             each("tracker " + tracker.name, model::tracker_members(), &tracker,
                  [this, &tracker](std::string_view key) { return part_of_tracker(tracker, key); });
         }
+        for (const auto& provider : config.providers)
+            each("provider " + provider.name, model::provider_members(), &provider, none);
 
         for (const auto& service : config.services) {
             const auto name = "service " + service.name;
@@ -686,18 +700,24 @@ private:
     std::string server(const VirtualService& service, const RealServer& server, const std::vector<Check>* checks,
                        bool overrides = false) {
         const auto defaults = inherited_from(service);
+        const bool is_from = address_key(server) == "from";
         const auto plain = [&](std::string_view key) -> std::string {
             if (key == "address" && is_brief() && server.address.port == 0 && server.host.empty())
                 return toml_text_of(server.address.address);
-            if (key == (server.is_srv ? "srv" : "address")) return toml_text(written_address(server));
+            if (key == address_key(server))
+                return toml_text(is_from ? list_of(server).provider : written_address(server));
             if (key == "family") return own_family(service, server);
             return key.starts_with("check") && checks != nullptr ? checks_of(*checks, key, overrides) : "";
         };
 
         auto values = values_of(model::server_members(), &server, &defaults, plain, style_, false,
                                 is_shared_ ? nullptr : &service);
-        std::erase_if(values, [&server](const auto& each) { return server.is_srv && each.first == "weight"; });
-        return is_brief() && values.size() == 1 && !server.is_srv ? values.front().second : inline_table(values);
+        if (is_from) values.insert(values.begin() + 1, {"name", toml_text(list_of(server).name)});
+        if (address_key(server) == "srv")
+            std::erase_if(values, [](const auto& each) { return each.first == "weight"; });
+
+        const bool is_only_address = values.size() == 1 && address_key(server) == "address";
+        return is_brief() && is_only_address ? values.front().second : inline_table(values);
     }
 
     // In brief, one check is the value of `check`. Otherwise `checks` has all of them.

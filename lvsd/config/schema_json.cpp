@@ -165,15 +165,23 @@ Schema requiring(std::string_view key) {
 // A table with these keys and no others.
 Schema object(std::string_view doc, std::span<const KeySpec> keys) {
     Schema out{{"type", "object"}, {"description", doc}, {"additionalProperties", false}};
-    if (std::ranges::count(keys, "srv", &KeySpec::key) != 0) {
-        out["else"] = with_member(
-            "oneOf", boost::json::array{requiring("address"), requiring("srv")});  // text_or() adds the "if"
+    const bool is_server = std::ranges::count(keys, "srv", &KeySpec::key) != 0;
+    if (is_server) {
+        out["else"] = with_member("oneOf", boost::json::array{requiring("address"), requiring("srv"),
+                                                              requiring("from")});  // text_or() adds the "if"
     } else {
         auto& required = out["required"].emplace_array();
         for (const auto& key : keys)
             if (key.required) required.emplace_back(key.key);
     }
     out["properties"] = properties(keys);
+
+    // With `from`, the provider decides which names there are.
+    if (is_server) {
+        auto& name = out["properties"].at("name").as_object();
+        name.erase("pattern");
+        name.erase("maxLength");
+    }
     return out;
 }
 
@@ -242,8 +250,9 @@ Schema director_schema() {
 
 Schema server_settings_schema() {
     std::vector<KeySpec> keys(model::server_members().keys().begin(), model::server_members().keys().end());
-    std::erase_if(keys,
-                  [](const KeySpec& key) { return key.key == "address" || key.key == "srv" || key.key == "family"; });
+    std::erase_if(keys, [](const KeySpec& key) {
+        return key.key == "address" || key.key == "srv" || key.key == "from" || key.key == "family";
+    });
     return object("The keys of a server, without its address.", keys);
 }
 
@@ -267,6 +276,7 @@ Schema top_properties() {
     add("service_defaults", model::service_members().keys());
     add_named("sync_group", model::sync_group_members().keys());
     add_named("tracker", model::tracker_members().keys());
+    add_named("provider", model::provider_members().keys());
     tables["director"] = director_schema();
     return tables;
 }

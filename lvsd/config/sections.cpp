@@ -125,6 +125,10 @@ std::span<const Section> sections() {
                 "down until lvsd "
                 "knows its state.",
                 model::tracker_members().keys()},
+        Section{"provider.NAME",
+                "A source of lists of servers. A service names a list with `from` and `name` in its `servers`, and "
+                "follows it without a reload. While the source does not answer, the last list stays in force.",
+                model::provider_members().keys()},
         Section{"director.NAME", kDirectorDoc, director_keys()},
         Section{"address",
                 "A virtual address: a string (\"192.0.2.10/24\", \"192.0.2.10/24 dev eth1\"), or a table with "

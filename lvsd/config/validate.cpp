@@ -9,7 +9,7 @@
 #include <set>
 #include <tuple>
 
-#include "lvsd/config/model/host_addresses.hpp"
+#include "lvsd/config/model/listed_servers.hpp"
 #include "lvsd/config/model/tcp_proxy.hpp"
 #include "lvsd/config/model/weight_zero.hpp"
 #include "lvsd/config/value.hpp"
@@ -238,10 +238,12 @@ private:
         const auto* servers = draft.fields.table ? find(*draft.fields.table, "servers") : nullptr;
         const auto* list = servers ? std::get_if<List>(&servers->value.data) : nullptr;
         const bool has_no_servers = servers == nullptr || (list != nullptr && list->empty());
-        if (service.runs_on(Planes::layer4) && !draft.sorry_server && has_no_servers)
+        const bool expects_commands = service.networks.is_given() || service.added_servers.has_value();
+        if (service.runs_on(Planes::layer4) && !draft.sorry_server && has_no_servers && !expects_commands)
             report_.warn(
                 draft.fields.place,
-                fmt::format("[virtual_service.{}] has no servers, so its clients get no response; add `servers`",
+                fmt::format("[virtual_service.{}] has no servers, so its clients get no response; add `servers`, or "
+                            "`networks` for those of `lvsctl server`",
                             service.name));
 
         const auto has_nat = [](const ServerDraft& each) { return each.server.forward == Forward::nat; };
@@ -339,7 +341,7 @@ private:
             report_.add(place, "`forward = \"proxy\"` works only for a whole service; set it there, or remove it");
             return;
         }
-        if (server.is_srv && !is_nat(server.forward)) {
+        if (server.source == model::ServerSource::srv && !is_nat(server.forward)) {
             report_.add(
                 place,
                 fmt::format(
@@ -487,6 +489,7 @@ void validate(const Draft& draft, std::span<const KindSpec> kinds, Report& repor
     validate_select(draft, report);
     validate_acme(draft, report);
     validate_witness(draft, report);
+    validate_providers(draft, report);
     validate_check_headers(draft, kinds, report);
     check_metrics_port(draft, report);
     validate_full_nat(draft, report);

@@ -229,11 +229,7 @@ private:
         if (!server.host.empty() && server.host != "localhost") return;
         const auto loopback = IpAddress::parse(server.address.address.is_v4() ? "127.0.0.1" : "::1");
         const auto address = server.host.empty() ? server.address.address : *loopback;
-        const auto is_itself = [&](const Endpoint& own) {
-            return model::overlap(own, {address, server.follows_port ? own.port : server.address.port}) &&
-                   (own.address == address || address.is_loopback());
-        };
-        if (std::ranges::any_of(addresses_, is_itself))
+        if (model::leads_back(addresses_, {address, server.address.port}, server.follows_port))
             report_.add(draft.place, fmt::format("server {} is this service itself; give one of them another port",
                                                  written_address(server)));
     }

@@ -364,7 +364,7 @@ struct TrackerDraft {
     bool kind_known = false;
 };
 struct Draft {
-    Config config;  // only the sections of each_singleton(); finish() adds the lists below
+    Config config;  // only the providers and the sections of each_singleton(); finish() adds the lists below
     std::vector<RouterDraft> routers;
     std::vector<SyncGroupDraft> sync_groups;
     std::vector<TrackerDraft> trackers;
@@ -386,6 +386,11 @@ struct Draft {
 // draft points into it.
 [[nodiscard]] TrackerDraft build_tracker(const std::string& name, const Value& value, std::span<const KindSpec> kinds,
                                          const ReadFile& read_file, Report& report);
+
+// Reads [provider.NAME] and the files that it names. It returns a provider even after it has reported errors. Asserts
+// that `value` is a table.
+[[nodiscard]] model::Provider build_provider(const std::string& name, const Value& value, const ReadFile& read_file,
+                                             Report& report);
 
 // Reads [cluster.witness] and the files that it names into `out`, and reports their errors. A `value` that is no table
 // is an error, and leaves `out` without a witness.
@@ -440,6 +445,9 @@ void validate_routers(const Draft& draft, Report& report);
 
 // Reports the settings of routers and of [cluster] that do not work with a witness. It does nothing without one.
 void validate_witness(const Draft& draft, Report& report);
+
+// Reports each `from` that names no provider, or a list that its provider cannot understand.
+void validate_providers(const Draft& draft, Report& report);
 
 // Reports the errors in checks with `via = "service"`, and services whose firewall mark is reserved for such checks.
 void validate_via(const Draft& draft, std::span<const KindSpec> kinds, Report& report);

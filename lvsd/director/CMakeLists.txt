@@ -7,7 +7,8 @@ set(parts
     balancing/health/check_command.cpp balancing/health/health_monitor.cpp
     balancing/health/named_checks.cpp balancing/health/path_checks.cpp balancing/health/poller.cpp
     balancing/health/side_checks.cpp
-    balancing/servers/check_waits.cpp balancing/servers/choices.cpp balancing/servers/former_addresses.cpp
+    balancing/lists/added_servers.cpp balancing/lists/memberships.cpp balancing/lists/server_lists.cpp
+    balancing/servers/check_waits.cpp balancing/servers/choices.cpp
     balancing/servers/primaries.cpp balancing/servers/server_commands.cpp balancing/servers/server_guard.cpp
     balancing/servers/server_orders.cpp balancing/table/closing.cpp balancing/table/failed_clients.cpp
     balancing/table/full_nat.cpp balancing/table/kernel_status.cpp balancing/table/table_writer.cpp
@@ -26,7 +27,6 @@ set(parts
     failover/routers/router_groups.cpp failover/routers/virtual_routers.cpp failover/trackers/new_trackers.cpp
     failover/trackers/self_check.cpp failover/trackers/tracker_checks.cpp failover/witness/witness_agent.cpp
     host/host_monitor.cpp
-    net/names/host_names.cpp
     proxy/services/hung_servers.cpp proxy/services/outliers.cpp proxy/services/proxied_services.cpp
     proxy/services/proxy_writer.cpp
     status/snapshot/event_of.cpp status/snapshot/failing_services.cpp status/snapshot/server_names.cpp
@@ -59,10 +59,10 @@ lvs_apart(../director/handoff/handoff.cpp ../cluster/items.cpp)
 find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json)
 lvs_library(lvs_director ${parts})
 target_link_libraries(lvs_director PUBLIC lvs_acme lvs_config lvs_engine lvs_status lvs_metrics lvs_heartbeat
-    lvs_checkers lvs_proxy lvs_cluster lvs_vrrp lvs_runner lvs_names lvs_announce lvs_preflight lvs_warden lvs_witness
+    lvs_checkers lvs_proxy lvs_cluster lvs_vrrp lvs_runner lvs_announce lvs_preflight lvs_warden lvs_witness
     lvs_firewall lvs_flows PRIVATE lvs_protobuf Boost::json)
 
 lvs_library(lvs_director_io ${drivers})
 target_link_libraries(lvs_director_io PUBLIC lvs_director lvs_metrics_io lvs_timeline lvs_dbus lvs_runtime
     lvs_heartbeat_io lvs_checkers_client lvs_proxy_client lvs_proxy_tls lvs_vrrp_io lvs_ipvs_io lvs_firewall_io
-    lvs_cluster_io lvs_witness_client lvs_flows_io PRIVATE Boost::json)
+    lvs_cluster_io lvs_witness_client lvs_flows_io lvs_providers_client PRIVATE Boost::json)

@@ -11,6 +11,7 @@
 #include "lvsd/balancing/clients/desired.hpp"
 #include "lvsd/balancing/flows/desired.hpp"
 #include "lvsd/balancing/health/desired.hpp"
+#include "lvsd/balancing/lists/desired.hpp"
 #include "lvsd/balancing/table/desired.hpp"
 #include "lvsd/certificates/desired.hpp"
 #include "lvsd/cluster/desired.hpp"
@@ -30,6 +31,7 @@ struct Desired : DesiredPhase,
                  DesiredReload,
                  DesiredCluster,
                  DesiredCertificates,
+                 DesiredLists,
                  DesiredHealth,
                  DesiredTable,
                  DesiredClients,
@@ -59,7 +61,13 @@ struct ReadHost {
     const model::Config* config = nullptr;  // valid until the next step
     bool binds_late = false;
 };
-using ProcessEffect = std::variant<ReadHost>;
+
+// Reads how this machine reaches these servers. PathsRead answers.
+struct ReadPaths {
+    std::set<IpAddress> servers;
+};
+
+using ProcessEffect = std::variant<ReadHost, ReadPaths>;
 
 // One variant with the alternatives of all these.
 using Effect =

@@ -23,8 +23,8 @@ bool is_periodic(const Input& input) {
 
 // It needs a step, but the status shows only its consequences.
 bool is_internal(const Input& input) {
-    return is_input_of<Request, ConfigLoaded, Resolved, TrialRun, witness::Tried, Stored, ClusterStored, SessionsListed,
-                       cluster::LinkEvent, timeline::PeerMessage, ClientsCounted, RequestTraced>(input);
+    return is_input_of<Request, ConfigLoaded, ListRead, PathsRead, TrialRun, witness::Tried, Stored, ClusterStored,
+                       SessionsListed, cluster::LinkEvent, timeline::PeerMessage, ClientsCounted, RequestTraced>(input);
 }
 
 // These are dropped while lvsd starts or stops.
@@ -38,7 +38,7 @@ bool needs_running_config(const Input& input) {
 Director::Director(Time now, Start start)
     : start_(std::move(start)),
       cluster_(now, start_, files_),
-      config_(now, start_, engine_, files_, host_, cluster_, handoff_, out_, desired_),
+      config_(now, start_, engine_, files_, host_, lists_, cluster_, handoff_, out_, desired_),
       routes_(now, config_, health_.self_check(), lifecycle_, handoff_, out_, desired_) {
     desired_.handoff = &*handoff_;
     for (const auto& role : start_.roles)
@@ -70,16 +70,13 @@ void Director::route(Time now, Input& input) {
         [&](ConfigLoaded& loaded) { reloader_.on_loaded(std::move(loaded)); },
         [&](TrialRun& run) { reloader_.on_trial(run); },
         [&](FilesWritten& written) { reloader_.on_written(now, written); },
-        [&](Resolved& resolved) {
-            reloader_.on_resolved(resolved);
-            witness_.on_resolved(now, resolved);
-            if (!desired().is_ending()) config_.on_resolved(now, resolved.key, resolved.answer);
-        },
+        [&](ListRead& read) { route_list(now, std::move(read)); },
         [&](TableFound& found) {
             lifecycle_.on_table(found.table);
             reloader_.on_table(std::move(found.table));
         },
         [&](HostFacts& facts) { host_.on_facts(now, std::move(facts)); },
+        [&](PathsRead& read) { host_.on_paths(read); },
         [&](CertificatesRead& read) { tls_.on_read(std::move(read)); },
         [&](AcmeReported& reported) { tls_.on_report(std::move(reported)); },
         [&](CheckResult& result) { health_.on_result(now, result); },
@@ -127,6 +124,15 @@ void Director::route(Time now, Input& input) {
     std::visit(to_part, input);
 }
 
+void Director::route_list(Time now, ListRead read) {
+    if (read.purpose == ListRead::Purpose::plan)
+        reloader_.on_list(std::move(read.answer));
+    else if (read.purpose == ListRead::Purpose::witness)
+        witness_.on_list(read.answer);
+    else if (!desired().is_ending())
+        lists_.on_answer(now, std::move(read.answer));
+}
+
 // ---- the step ---------------------------------------------------------------------------------------------
 
 Outbox Director::step(Time now, const Observed& observed) {
@@ -147,7 +153,7 @@ Outbox Director::step(Time now, const Observed& observed) {
 
 // The parts act on the new facts.
 void Director::update(Time now, const Observed& observed) {
-    const auto resolutions = config_.resolutions();
+    const auto servers = config_.server_generation();
     if (has_come(engine_.deadline(), now)) engine_.advance(now, out_.changes());
 
     cluster_.update(now, observed.neighbors, out_.effects());
@@ -159,6 +165,7 @@ void Director::update(Time now, const Observed& observed) {
         commands_.on_message(now, envelope);
     }
 
+    lists_.update(now);
     config_.update(now);
     blocks_.update(now);
     routers_.finish_failovers(now, observed);
@@ -171,16 +178,15 @@ void Director::update(Time now, const Observed& observed) {
     witness_.update(now, observed);
 
     config_.update_orders(now);
-    config_.begin_lookups(now);
     poller_.update(now, observed);
     flows_.update(now);
     paths_.update(now);
     config_.update_choices(now, observed);
     tls_.update(now, observed, reloader_.has_rollout());
 
-    // After a new configuration the servers wait for one step. By then the checker has reported the health that it
+    // New servers wait for one step. By then the checker has reported the health that it
     // knows already, and the sync daemons that would refuse a server have been told to stop.
-    if (config_.resolutions() == resolutions) {
+    if (config_.server_generation() == servers) {
         proxy_.update();
         table_.update(now, observed, witness_.expiring());
     }

@@ -59,6 +59,7 @@ public:
 
 private:
     void route(Time now, Input& input);
+    void route_list(Time now, ListRead read);
     void update(Time now, const Observed& observed);
     void advance_phase(Time now, const Observed& observed);
     void enter(Time now, Phase phase, const Observed& observed);
@@ -76,6 +77,7 @@ private:
     TimelineLink timeline_{cluster_.replica(), out_};
     HandoffWriter handoff_{std::move(start_.former.handoff), start_.former.is_stored, cluster_.replica().overrides()};
     HostMonitor host_{engine_, out_};
+    ServerLists lists_{cluster_.replica(), out_, desired_};
     RunningConfig config_;
     Lifecycle lifecycle_{start_, config_, host_, handoff_, out_, desired_};
     TlsAgent tls_{std::exchange(start_.tls_seed, {}), files_.certificates, engine_, cluster_, out_, desired_};
@@ -94,9 +96,9 @@ private:
     Reloader reloader_{config_, host_, cluster_, tls_, health_.self_check(), witness_, lifecycle_, out_, desired_};
     Commands commands_{config_, cluster_, handoff_, reloader_, routers_, routes_, witness_, tls_, blocks_, out_};
     // In the order of their problems in the status.
-    const std::vector<Part*> parts_{&tls_,      &lifecycle_,  &handoff_, &health_, &config_, &routers_, &cluster_,
-                                    &host_,     &poller_,     &table_,   &proxy_,  &routes_, &witness_, &reloader_,
-                                    &commands_, &mastership_, &claims_,  &blocks_, &flows_,  &paths_};
+    const std::vector<Part*> parts_{&tls_,      &lifecycle_, &handoff_,    &health_, &lists_,  &config_, &routers_,
+                                    &cluster_,  &host_,      &poller_,     &table_,  &proxy_,  &routes_, &witness_,
+                                    &reloader_, &commands_,  &mastership_, &claims_, &blocks_, &flows_,  &paths_};
 
     std::uint64_t visible_inputs_ = 0, internal_inputs_ = 0;  // how many have come
     LastSeen stepped_;  // as the last step began, so a step that changes the status is followed by another one

@@ -49,6 +49,7 @@ struct Drivers {
     Driver& handoff;
     DriverOf<ClusterEffect>& cluster;
     Driver& certificates;
+    Driver& lists;
     DriverOf<CheckEffect>& checks;
     DriverOf<TableEffect>& table;
     DriverOf<ClientEffect>& clients;

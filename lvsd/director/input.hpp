@@ -12,6 +12,7 @@
 #include "lvsd/api/dbus/command.hpp"
 #include "lvsd/balancing/clients/client_counter.hpp"
 #include "lvsd/balancing/flows/desired.hpp"
+#include "lvsd/balancing/lists/desired.hpp"
 #include "lvsd/balancing/servers/choices.hpp"
 #include "lvsd/balancing/table/full_nat.hpp"
 #include "lvsd/base/runner/command.hpp"
@@ -80,16 +81,15 @@ struct CertificatesRead {
     CertificateFiles files;
     bool has_changed = false;
 };
-struct Resolved {  // answers LookUp
-    model::HostKey key;
-    runner::CommandEnd answer;
-};
 struct HostFacts {  // answers ReadHost
     bool forwards4 = true, forwards6 = true;
     LateBinding late{};
     FullNatFacts full_nat{};
     preflight::NeighborTables neighbor_tables{};
     friend bool operator==(const HostFacts&, const HostFacts&) = default;
+};
+struct PathsRead {  // answers ReadPaths; a server without a route has no entry
+    std::map<IpAddress, Path> paths;
 };
 struct TableFound {  // answers ReadTable; the table is empty if it cannot be read
     ipvs::Table table;
@@ -170,11 +170,11 @@ struct RequestTraced {     // answers TraceProxy
     dbus::Answer answer;
 };
 using Input =
-    std::variant<Signal, Request, ConfigLoaded, CertificatesRead, Resolved, HostFacts, TableFound, KernelRead,
-                 ConnectionsFailed, CheckResult, CheckRun, CheckSkipped, TrialRun, vrrp::Event, RoleRead, RoutersRead,
-                 ReachRead, heartbeat::Peers, Stored, ConnectionsSent, SessionsListed, cluster::LinkEvent, FilesWritten,
-                 ClusterStored, AcmeReported, model::GrantRequest, heartbeat::Ballot, witness::Progress, witness::Tried,
-                 ClaimEnded, timeline::PeerMessage, ClientsCounted, RequestTraced, FlowsSampled>;
+    std::variant<Signal, Request, ConfigLoaded, CertificatesRead, ListRead, HostFacts, PathsRead, TableFound,
+                 KernelRead, ConnectionsFailed, CheckResult, CheckRun, CheckSkipped, TrialRun, vrrp::Event, RoleRead,
+                 RoutersRead, ReachRead, heartbeat::Peers, Stored, ConnectionsSent, SessionsListed, cluster::LinkEvent,
+                 FilesWritten, ClusterStored, AcmeReported, model::GrantRequest, heartbeat::Ballot, witness::Progress,
+                 witness::Tried, ClaimEnded, timeline::PeerMessage, ClientsCounted, RequestTraced, FlowsSampled>;
 
 // The drivers have seen the Desired of the last step, and may still be working on it.
 struct Observed {

@@ -7,7 +7,8 @@
 namespace lvs::director {
 namespace {
 
-constexpr Duration kFirstLookups = std::chrono::seconds(3);
+constexpr Duration kUnknownListWait = std::chrono::seconds(3);
+constexpr Duration kStoredListWait = std::chrono::milliseconds(500);  // a stored list may be out of date
 constexpr Duration kWardenStart = std::chrono::seconds(2);
 // Together with kLongestLeave and the drain of lvsd-proxy, these stay below TimeoutStopSec= of the systemd unit.
 constexpr Duration kStopLimit = std::chrono::seconds(5);
@@ -15,24 +16,23 @@ constexpr Duration kScriptsLimit = std::chrono::seconds(3);
 
 }  // namespace
 
-// The first configuration needs the facts of this machine, the kernel's table and the addresses of host names.
+// The first configuration needs the facts of this machine, the kernel's table and the servers of the lists.
 // Otherwise it would remove servers and late-bound connections that the former lvsd has left.
 void Lifecycle::read_kernel(Time now, const model::Config& config) {
     if (reading_ == Reading::begin) {
         reading_ = Reading::host;
-        if (!handoff_->owned.empty()) phase_ends_ = now + kFirstLookups;  // otherwise there is no server to lose
+        const bool may_lose_servers = !handoff_->owned.empty() && config_.lists().is_waiting();
+        phase_ends_ = now + (may_lose_servers ? kUnknownListWait : kStoredListWait);
         host_.begin_probe(config);
-        for (const auto& [key, resolve] : host_names_in(config))
-            out_.add(LookUp{key});
     }
 
     if (host_.is_probe_answered()) {
         host_.end_probe();
-        reading_ = Reading::names;
+        reading_ = Reading::lists;
     }
 
-    if (reading_ == Reading::names) {
-        if (!handoff_->owned.empty() && now < phase_ends_ && config_.names().is_waiting_for_address()) return;
+    if (reading_ == Reading::lists) {
+        if (now < phase_ends_ && !config_.lists().has_all_answers()) return;
         phase_ends_ = Time::max();
 
         // A read would load the module, and the kernel may lack it.
@@ -57,7 +57,7 @@ bool Lifecycle::is_prepared(const Observed& observed, Progress progress) const {
     // The former warden stays until ours can replace it: the next restart may come at once.
     if (has_former_warden_ && (observed.is_warden_starting || observed.lacks_checker)) return false;
     if (!resumes_ && !progress.may_preempt) return false;
-    return progress.has_table && !engine_.is_waiting_for_verdicts() && !config_.names().is_waiting();
+    return progress.has_table && !engine_.is_waiting_for_verdicts() && !config_.lists().is_waiting();
 }
 
 bool Lifecycle::can_detach(const Observed& observed) const {

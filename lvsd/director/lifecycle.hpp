@@ -65,7 +65,7 @@ public:
     [[nodiscard]] std::uint64_t generation() const override { return static_cast<std::uint64_t>(desired_.phase); }
 
 private:
-    enum class Reading : std::uint8_t { begin, host, names, table, done };
+    enum class Reading : std::uint8_t { begin, host, lists, table, done };
     struct Stop {
         Signal signal = Signal::stop;
         Time warden_deadline{};  // a restart waits until then for a warden that is starting

@@ -58,6 +58,7 @@ void Loop::reconcile_running() {
     drivers_.config.reconcile(desired_);
     drivers_.certificates.reconcile(desired_);
 
+    drivers_.lists.reconcile(desired_);
     drivers_.table.reconcile(desired_);
     drivers_.clients.reconcile(desired_);
     drivers_.checks.reconcile(desired_);
@@ -71,11 +72,12 @@ void Loop::reconcile_running() {
     drivers_.process.reconcile(desired_);
 }
 
-// Before and after the running phases, lvsd only keeps its state, withdraws its routes, and ends.
+// Before and after the running phases, lvsd only reads its lists, keeps its state, withdraws its routes, and ends.
 void Loop::reconcile_resting() {
     drivers_.config.reconcile(desired_);
     drivers_.handoff.reconcile(desired_);
 
+    if (!desired_.is_ending()) drivers_.lists.reconcile(desired_);
     if (desired_.is_ending() && !has_stopped_) stop();
 
     drivers_.routes.reconcile(desired_);
@@ -99,6 +101,7 @@ void Loop::stop() {
     drivers_.operators.stop(desired_);
 
     drivers_.proxy.stop(desired_);
+    drivers_.lists.stop(desired_);
     drivers_.checks.stop(desired_);
     drivers_.table.stop(desired_);
     drivers_.clients.stop(desired_);

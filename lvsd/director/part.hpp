@@ -39,11 +39,6 @@ inline constexpr Time kAtOnce{};
     return deadline && *deadline <= now;
 }
 
-// Converts a monotonic time to the wall clock, with the offset in `readings`.
-[[nodiscard]] inline status::WallTime wall_time_in(const Readings& readings, Time time) {
-    return status::WallTime(time.time_since_epoch() + Duration(readings.wall_offset_ns));
-}
-
 class Part {
 public:
     Part() = default;

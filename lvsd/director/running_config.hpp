@@ -2,9 +2,10 @@
 //
 // The configuration in force. Only this part configures the engine. Pure. Owner: the director.
 //
-//   written ─► added servers ─► former addresses ─► host names ─► full NAT ─► the engine's copy
+//   written ─► the servers of its lists ─► full NAT ─► the engine's copy
 //
-// It resolves the written configuration again whenever one of these sources has changed.
+// When a list or a path changes, it resolves only the services that have those servers, and DesiredConfig::servers
+// names them. It resolves the whole configuration after a reload, and when a change shows outside of its service.
 #pragma once
 
 #include <map>
@@ -13,53 +14,43 @@
 #include <string>
 #include <vector>
 
-#include "lvsd/balancing/servers/former_addresses.hpp"
+#include "lvsd/balancing/lists/memberships.hpp"
 #include "lvsd/balancing/servers/primaries.hpp"
 #include "lvsd/balancing/servers/server_orders.hpp"
 #include "lvsd/cluster/cluster_agent.hpp"
 #include "lvsd/director/handoff/handoff_writer.hpp"
 #include "lvsd/host/host_monitor.hpp"
-#include "lvsd/net/names/host_names.hpp"
 
 namespace lvs::director {
 
-using LookupAnswers = std::map<model::HostKey, std::optional<runner::CommandEnd>>;  // absent: the lookup still runs
+using ListAnswers = std::map<model::ListId, model::ListAnswer>;
 
 class RunningConfig final : public Part {
 public:
     struct Resolution {  // describes the engine's copy
-        Additions additions{};
-        std::vector<std::string> name_conflicts{};
         FullNat full_nat{};
         bool needs_ipvs = false, needs_proxy = false;
     };
 
     // Restores the engine from the handoff. The engine has no configuration until the first commit().
-    RunningConfig(Time now, const Start& start, engine::Engine& engine, Files& files, const HostMonitor& host,
-                  ClusterAgent& cluster, HandoffWriter& handoff, Output& out, DesiredConfig& own);
+    RunningConfig(Time now, const Start& start, engine::Engine& engine, Files& files, HostMonitor& host,
+                  ServerLists& lists, ClusterAgent& cluster, HandoffWriter& handoff, Output& out, DesiredConfig& own);
 
     // Puts `candidate` into force, and takes the configuration and the files out of it. It must be valid. `answers` are
-    // the lookups of its host names.
-    void commit(Time now, ConfigLoaded& candidate, const LookupAnswers& answers);
+    // those that its plan has got.
+    void commit(Time now, ConfigLoaded& candidate, const ListAnswers& answers);
 
     // Returns the copy that the engine would get for `config`; absent if that is `config` itself.
     [[nodiscard]] std::optional<model::Config> preview(Time now, const model::Config& config,
-                                                       const model::HostAddresses& addresses) const;
+                                                       const ListAnswers& answers) const;
 
     // Returns true if this host would give at least one service of `config`, as it is written, to IPVS.
     [[nodiscard]] bool would_use_ipvs(const model::Config& config) const;
 
-    // Records the answer of a lookup, and emits its events. The engine gets new addresses with the next update().
-    void on_resolved(Time now, const model::HostKey& key, const runner::CommandEnd& answer);
-
     // Reads added() from the replicated set, if that has changed. The engine gets them with the next update().
     void read_added_servers();
 
-    // Gives the engine a new copy if one of its sources has changed.
-    void resolve_if_outdated(Time now);
-
-    // Does the work of resolve_if_outdated(), and drops the former addresses that are no longer needed. It does nothing
-    // while the host is being probed.
+    // Gives the engine the services that are out of date. It does nothing while the host is being probed.
     void update(Time now);
 
     // Applies the operators' orders for servers to the engine. It does nothing while the engine's copy is outdated.
@@ -68,13 +59,10 @@ public:
     // Chooses the server of each service with `select = "one"`, and sets DesiredConfig::choices.
     void update_choices(Time now, const Observed& observed);
 
-    // Adds a LookUp effect for each host name that is due.
-    void begin_lookups(Time now);
-
     // Updates the generation, the written configuration and the warden's configuration in DesiredConfig.
     void derive();
 
-    // Copies its share into the handoff: overrides, choices, services, timers and the addresses of host names.
+    // Copies its share into the handoff: overrides, choices, services, timers and departed servers.
     void record();
 
     // Returns the path of the main file with which lvsd has started.
@@ -82,13 +70,14 @@ public:
 
     [[nodiscard]] const Files& files() const { return files_; }
 
-    // Returns the configuration in force as its files have it: with host names, and without added servers.
+    // Returns the configuration in force as its files have it: with entries for lists, and without added servers.
     [[nodiscard]] const model::Config& written() const { return written_ ? *written_ : engine_.config(); }
 
     [[nodiscard]] engine::Engine& engine() { return engine_; }
     [[nodiscard]] const engine::Engine& engine() const { return engine_; }
     [[nodiscard]] const Resolution& resolution() const { return resolution_.value; }
-    [[nodiscard]] const HostNames& names() const { return names_; }
+    [[nodiscard]] const ServerLists& lists() const { return lists_; }
+    [[nodiscard]] const Memberships& memberships() const { return memberships_; }
 
     // Returns the servers that operators have added by command, as of the last read_added_servers().
     [[nodiscard]] const std::vector<cluster::Item<AddedServer>>& added() const { return added_; }
@@ -100,8 +89,15 @@ public:
     // Returns the number of commits: 0 before the first configuration, and 1 after the start.
     [[nodiscard]] std::uint64_t reloads() const { return loaded_.generation; }
 
-    // Returns the number of copies that the engine has got. It can rise without reloads(), and the reverse.
+    // Returns the number of whole copies that the engine has got. It can rise without reloads(), and the reverse.
     [[nodiscard]] std::uint64_t resolutions() const { return resolution_.generation; }
+
+    // Rises with resolutions(), and when a single service gets other servers.
+    [[nodiscard]] std::uint64_t server_generation() const { return resolutions() + own_.servers.generation(); }
+
+    // Returns the services that have got other servers since `reader` last asked, and since the last whole copy. They
+    // still have the same kinds of servers, by forwarding method, address family, checks and limit.
+    [[nodiscard]] std::vector<const engine::ServiceStatus*> take_updated_services(LastSeen& reader) const;
 
     [[nodiscard]] Deadline deadline() const override;
     void describe(Readings& readings) const override;
@@ -110,14 +106,19 @@ public:
 private:
     [[nodiscard]] bool needs_resolution(const model::Config& config) const;
     [[nodiscard]] const std::set<Endpoint>& proxied() const;
-    [[nodiscard]] std::uint64_t sources() const;
-    [[nodiscard]] bool is_outdated() const { return resolved_.is_behind(sources()); }
+    [[nodiscard]] bool is_outdated() const;
+    [[nodiscard]] std::uint64_t host_generation() const { return written_ ? host_.network_generation() : 0; }
+    void find_outdated(Time now);
     void resolve(Time now, model::Config config, bool is_reload = false);
-    void follow_added_servers();
+    [[nodiscard]] bool resolve_service(Time now, const std::string& name);
+    [[nodiscard]] bool is_firm() const;
+    void end_own_lists(Time now);
+    void forget_timers(const engine::ServiceStatus& service);
 
     engine::Engine& engine_;
     Files& files_;
-    const HostMonitor& host_;
+    HostMonitor& host_;
+    ServerLists& lists_;
     ClusterAgent& cluster_;
     HandoffWriter& handoff_;
     Output& out_;
@@ -127,14 +128,14 @@ private:
     Versioned<Time> loaded_;
     std::optional<model::Config> written_;  // only if the engine's copy differs
     Versioned<Resolution> resolution_;
-    HostNames names_{handoff_->hosts};
-    FormerAddresses former_addresses_{handoff_->former_addresses, handoff_->hosts};
+    Memberships memberships_;
     std::vector<cluster::Item<AddedServer>> added_;
-    Versioned<std::vector<AddedServer>> added_values_;  // an item can be written again with the same value
+    std::set<std::string> outdated_;          // the names of services
+    std::set<std::string> removed_services_;  // their own lists wait until the configuration is firm
     ServerOrders orders_{cluster_.replica(), engine_, out_.changes()};
     Choices choices_;
     Primaries primaries_{cluster_.replica(), engine_, out_.changes()};
-    LastSeen added_read_, resolved_, derived_, recorded_, recorded_resolution_;
+    LastSeen added_read_, resolved_, derived_, recorded_, recorded_resolution_, recorded_departures_;
 };
 
 }  // namespace lvs::director

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <utility>
+#include <vector>
 
 namespace lvs::director {
 
@@ -43,8 +44,34 @@ public:
 
     [[nodiscard]] bool has_seen_any() const { return seen_ != 0; }
 
+    [[nodiscard]] bool has_missed(std::uint64_t generation) const { return generation > seen_; }
+
 private:
     std::uint64_t seen_ = 0;
+};
+
+// Counts the changes of each item of a list, so that a reader acts only on the changed ones.
+class ItemGenerations {
+public:
+    // Begins a new list, none of whose items has changed.
+    void reset(std::size_t items) { by_position_.assign(items, 0); }
+
+    void note_change(std::size_t position) { by_position_.at(position) = ++generation_; }
+
+    [[nodiscard]] std::uint64_t generation() const { return generation_; }  // rises with every change
+
+    // Returns the positions of the items that have changed since `reader` last came here.
+    [[nodiscard]] std::vector<std::size_t> take_changed(LastSeen& reader) const {
+        std::vector<std::size_t> positions;
+        for (std::size_t i = 0; reader.is_behind(generation_) && i < by_position_.size(); ++i)
+            if (reader.has_missed(by_position_[i])) positions.push_back(i);
+        reader.catch_up(generation_);
+        return positions;
+    }
+
+private:
+    std::vector<std::uint64_t> by_position_;
+    std::uint64_t generation_ = 0;
 };
 
 // Tells a driver which desired values it has not applied yet. It knows a value by its address, so that must not change.

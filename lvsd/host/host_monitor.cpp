@@ -11,6 +11,25 @@ void HostMonitor::read() {
     if (!is_probing()) out_.add(ReadHost{&engine_.config(), engine_.binds_late()});
 }
 
+void HostMonitor::read_paths(const model::VirtualService& service) {
+    auto servers = full_nat_servers(service);
+    std::erase_if(servers, [this](const IpAddress& each) { return facts().full_nat.paths.contains(each); });
+    if (!servers.empty()) out_.add(ReadPaths{std::move(servers)});
+}
+
+void HostMonitor::on_paths(const PathsRead& read) {
+    note_rerouted(read.paths);
+    for (const auto& [server, path] : read.paths)
+        facts_.edit().full_nat.paths[server] = path;
+}
+
+void HostMonitor::note_rerouted(const std::map<IpAddress, Path>& paths) {
+    const auto& known = facts().full_nat.paths;
+    for (const auto& [server, path] : paths)
+        if (const auto found = known.find(server); found == known.end() || found->second != path)
+            rerouted_.insert(server);
+}
+
 void HostMonitor::begin_probe(const model::Config& config) {
     probe_ = Probe::asked;
     out_.add(ReadHost{&config, engine_.binds_late()});
@@ -20,7 +39,10 @@ void HostMonitor::on_facts(Time now, HostFacts next) {
     if (is_probing()) probe_ = Probe::answered;
     update_overflows(now, next.neighbor_tables);
     if (next == facts()) return;
-    network_.set(next.full_nat);
+
+    const auto& [module, paths, has_idle_timeout, abilities] = next.full_nat;
+    network_.set({module, {}, has_idle_timeout, abilities});
+    note_rerouted(paths);
     facts_.replace(std::move(next));
     if (out_.desired().is_ending()) return;
     for (const auto family : {Family::ipv4, Family::ipv6})
@@ -51,7 +73,7 @@ void HostMonitor::describe(Readings& readings) const {
         const auto limit = facts().neighbor_tables.at(family).limit;
         readings.problems.push_back({status::Cause::neighbors_full,
                                      fmt::format("it has {} places for {}", limit, to_string(family)),
-                                     preflight::larger_limit(family, 2 * limit)});
+                                     preflight::larger_limit(family, limit)});
     }
 }
 

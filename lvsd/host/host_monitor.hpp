@@ -18,6 +18,11 @@ public:
     // engine learns which services can use late binding.
     void on_facts(Time now, HostFacts next);
 
+    // Asks the driver for the paths that full NAT needs for this service, and that the facts lack.
+    void read_paths(const model::VirtualService& service);
+
+    void on_paths(const PathsRead& read);
+
     // A probe reads the facts for a configuration that is about to run. `config` must be valid until the next step.
     void begin_probe(const model::Config& config);
     void end_probe() { probe_ = Probe::none; }
@@ -26,8 +31,11 @@ public:
 
     [[nodiscard]] const HostFacts& facts() const { return facts_.value; }
 
-    // Rises when the facts that resolve_full_nat() takes have changed.
+    // Rises when the facts that resolve_full_nat() takes have changed, apart from the paths.
     [[nodiscard]] std::uint64_t network_generation() const { return network_.generation; }
+
+    // Returns the servers that have got a path, or another one, since the last call.
+    [[nodiscard]] std::set<IpAddress> take_rerouted() { return std::exchange(rerouted_, {}); }
 
     // Adds a problem for each table of neighbors that has overflowed within the last minute, unless its limit has changed.
     void describe(Readings& readings) const override;
@@ -37,12 +45,14 @@ public:
 private:
     enum class Probe : std::uint8_t { none, asked, answered };
 
+    void note_rerouted(const std::map<IpAddress, Path>& paths);
     void update_overflows(Time now, const preflight::NeighborTables& tables);
 
     engine::Engine& engine_;
     Output& out_;
     Versioned<HostFacts> facts_;
-    Versioned<FullNatFacts> network_;
+    Versioned<FullNatFacts> network_;  // without paths
+    std::set<IpAddress> rerouted_;
     Versioned<std::map<Family, Time>> overflows_;  // the last one of each table of neighbors
     Probe probe_ = Probe::none;
 };

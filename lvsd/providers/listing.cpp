@@ -41,13 +41,6 @@ Listing listing_of(model::ListedServers servers, Family family) {
     return {.servers = std::move(servers)};
 }
 
-bool is_server_address(const IpAddress& address) {
-    constexpr std::array<std::uint8_t, 12> kMapped{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};  // RFC 4291 2.5.5.2
-    if (address.is_v6() && std::ranges::equal(address.bytes().first(kMapped.size()), kMapped)) return false;
-    if (address.is_v4() && address.v4() == UINT32_MAX) return false;
-    return !address.is_unspecified() && !address.is_multicast();
-}
-
 void tidy(model::ListedServers& servers, Family family) {
     std::erase_if(servers, [family](const auto& server) { return !is_usable(server, family); });
     for (auto& server : servers)

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "lvsd/config/model/server_address.hpp"
 #include "lvsd/config/model/server_list.hpp"
 
 namespace lvs::providers {
@@ -30,8 +31,7 @@ struct Listing {
 // more than model::kMaxListedServers.
 [[nodiscard]] Listing listing_of(model::ListedServers servers, Family family);
 
-// Returns whether a server can have this address: it is not unspecified, multicast, broadcast or IPv4-mapped.
-[[nodiscard]] bool is_server_address(const IpAddress& address);
+using model::is_server_address;
 
 // Sorts the servers, and removes those that have no server's address of this family. If an address and a port come
 // twice, the entry stays that serves first. A `host` is normalised, or cleared if it is no host name.

@@ -83,6 +83,16 @@ SentServices::Messages SentServices::configure(std::vector<Service> services, co
     return messages;
 }
 
+SentServices::Messages SentServices::replace_servers(Service service) {
+    const auto known = entries_.find(service.name);
+    if (known == entries_.end() || !known->second.put) return {};
+
+    Messages messages;
+    service.addresses = known->second.addresses;
+    update(known->second, std::move(service), messages);
+    return messages;
+}
+
 SentServices::Messages SentServices::update_pools(const Service& service, const std::set<std::size_t>& pools,
                                                   const SlotTable& slots) {
     const auto known = entries_.find(service.name);

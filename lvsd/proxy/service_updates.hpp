@@ -38,6 +38,10 @@ public:
     // new service gets no Put while it is starting.
     [[nodiscard]] Messages configure(std::vector<Service> services, const std::set<Endpoint>& listening);
 
+    // Returns the messages for a service of the latest configure() that has other servers, with their slots. The list is
+    // empty if the workers do not have the service.
+    [[nodiscard]] Messages replace_servers(Service service);
+
     // Returns the messages for a service of the latest configure() that has other weights in `pools`. The work does not
     // depend on its other pools.
     // The list is empty if no server differs, or if the workers do not have the service.

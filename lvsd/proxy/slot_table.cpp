@@ -179,7 +179,15 @@ bool SlotTable::update(Time now, std::vector<Service>& services) {
     return has_room;
 }
 
-// With routes, only a new configuration changes the deadlines.
+bool SlotTable::replace_servers(Time now, Service& service) {
+    const bool has_room = update_owner(now, service.name, service.deadlines);
+    if (!service.is_starting) set_uses(owners_[by_name_.at(service.name)], service.pools);
+    for (auto& pool : service.pools)
+        assign(service, pool);
+    return has_room;
+}
+
+// With routes, only other servers change the deadlines.
 bool SlotTable::update_deadlines(Time now, const Service& service) {
     const bool has_room = service.mode != Mode::tcp || update_owner(now, service.name, service.deadlines);
     if (!service.is_starting) set_uses(owners_[by_name_.at(service.name)], service.pools);

@@ -29,6 +29,9 @@ public:
     // Takes the complete list of services, and sets the slots of each Member. Returns false if some server got none.
     bool update(Time now, std::vector<Service>& services);
 
+    // Does so for one service of the latest list that has other servers, and no pool with a group.
+    bool replace_servers(Time now, Service& service);
+
     // Takes the new `deadlines` and weights of a service of the latest list. Returns false if some server got no slot.
     // It throws std::out_of_range for another service, unless that has routes and is starting.
     bool update_deadlines(Time now, const Service& service);

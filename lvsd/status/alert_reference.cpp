@@ -107,6 +107,9 @@ constexpr std::array kAlertMeanings{
     AlertMeaning{AlertKind::host_name,
                  "A host name cannot be looked up, so its servers may be out of date. Or routes want different weights "
                  "for one of its addresses."},
+    AlertMeaning{AlertKind::server_list,
+                 "A provider does not answer or has bad data, so lvsd keeps its last lists. Or a list has a server "
+                 "outside the `networks` that the file allows."},
     AlertMeaning{AlertKind::no_answers,
                  "A service has servers, but its clients get no response. Usual causes are the servers' route back, a "
                  "firewall, and `max_connections`."},

@@ -58,6 +58,8 @@ enum class Cause : std::uint8_t {
     kube_proxy,  // a drift; subject: the flag that stops it
     lookup,
     name_conflict,
+    provider,        // subject: its name
+    server_refused,  // subject: the service
     sync,
     sync_exposed,
     certificate,

@@ -155,7 +155,7 @@ private:
         const auto serves = [&serving](const Endpoint& server) { return serving.contains(server); };
 
         for (const auto& route : service.routes) {
-            if (route.servers.empty()) continue;
+            if (route.pool.empty() && route.servers.empty()) continue;
             if (std::ranges::count_if(route.servers, serves) == std::ssize(route.standby))
                 add_unserved(service, &route, "no server of this route is in use");
             else

@@ -32,6 +32,7 @@ It needs only Python's standard library, except for terminal.py and the client o
         health.py             asserts that it has no alert
         sync_wire.py          what directors tell each other of their connections
         sessions.py           TCP connections that stay open, and a stand-in for a database
+        fleet.py              applications whose pods come and go, and their clients
         late.py               a site with late binding
         fullnat.py            a site with full NAT in our module, programmed by netlink
         ipsec.py              IPsec between two nodes, and a tap for packets that bypass it

@@ -27,7 +27,7 @@ MAY_INCLUDE = {
     "base/runner": set(),
     "config/model": set(),
     "net": set(),
-    "config": set(),
+    "config": {"providers"},
     "status": set(),
     "cluster/heartbeat": set(),
     "cluster/replication": {"config", "cluster/heartbeat", "net"},

@@ -86,6 +86,10 @@ def tables_with(number: int, place: str, setting: dict) -> dict:
         return service({"path": "/", **needs, **setting})
     if place == "server":
         return service({"sticky_cookie": "server", "servers": [{"address": ECHO, **setting}]})
+    if place == "provider":
+        keys = {"kind": "http", "url": f"https://{ECHO}", "networks": ["127.0.0.0/8"], **setting}
+        route = {"servers": [ECHO, {"from": f"n{number}", "name": "web"}]}
+        return {f"provider.n{number}": keys, **service(route)}
     if place == "server_settings":
         return service(added_servers=setting)
     if place == "virtual_service":

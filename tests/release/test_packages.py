@@ -87,7 +87,6 @@ CONTENTS = {
         "usr/libexec/lvsd/lvsd-runner",
         "usr/libexec/lvsd/lvsd-provider",
         "usr/libexec/lvsd/lvsd-proxy",
-        "usr/libexec/lvsd/lvsd-resolver",
         "usr/libexec/lvsd/lvsd-link",
         "usr/libexec/lvsd/keepalived-notify",
         "usr/libexec/lvsd/lvsd-acme",

@@ -12,7 +12,7 @@
 #include "lvsd/base/io/runtime.hpp"
 #include "lvsd/config/config.hpp"
 #include "lvsd/failover/witness/io/client.hpp"
-#include "lvsd/net/names/resolver.hpp"
+#include "lvsd/providers/dns.hpp"
 
 namespace {
 
@@ -46,7 +46,7 @@ witness::HostAddresses hosts_of(const model::Witness& settings) {
     witness::HostAddresses hosts;
     for (const auto& url : settings.etcd) {
         const auto name = model::parse_etcd_url(url).value().host;
-        if (!IpAddress::parse(name)) hosts[name] = resolver::addresses_in_hosts(read_file("/etc/hosts").value(), name);
+        if (!IpAddress::parse(name)) hosts[name] = providers::dns::parse_hosts(read_file("/etc/hosts").value())[name];
     }
     return hosts;
 }

@@ -99,6 +99,12 @@ struct AddServer {
     std::string route{};                    // empty: all routes
     bool is_dry_run = false;
 };
+struct SetServers {
+    std::string service{};
+    std::string servers{};  // one on each line: "ADDRESS:PORT [WEIGHT]"
+    std::string route{};    // empty: all routes
+    bool force = false, is_dry_run = false;
+};
 struct RemoveServer {
     std::string target{};
     bool force = false, is_dry_run = false;
@@ -184,7 +190,7 @@ struct ClusterRemove {
 struct ClusterRekey {};
 
 using Command =
-    std::variant<Plan, Apply, Rollback, ReadRevision, Confirm, OverrideServer, AddServer, RemoveServer,
+    std::variant<Plan, Apply, Rollback, ReadRevision, Confirm, OverrideServer, AddServer, SetServers, RemoveServer,
                  CountConnections, OverrideRouter, Takeover, Leave, Join, ClusterInit, ClusterJoin, ClusterRemove,
                  ClusterRekey, RenewCertificates, BlockClient, UnblockClient, ListClients, TraceRequest>;
 

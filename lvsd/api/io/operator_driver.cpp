@@ -60,8 +60,9 @@ void OperatorDriver::close() {
 // A metrics address that cannot be bound does not fail the reload, because no client traffic depends on it.
 void OperatorDriver::reconcile(const Desired& desired) {
     const auto& config = *desired.config;
-    if (applied_.is_due(desired.checks))
-        server_names_.configure(config);  // the checks are new with every list of servers
+    if (applied_.is_due(desired.resolutions)) server_names_.configure(config);
+    for (const auto position : desired.servers.take_changed(named_servers_))
+        server_names_.configure(config.services[position]);
     if (!applied_.is_due(desired.config_generation)) return;
 
     metrics_.configure(config.metrics);

@@ -118,6 +118,7 @@ private:
     Timer alert_timer_{loop_};
     std::string host_name_;
     ServerNames server_names_;
+    LastSeen named_servers_;
     TimelineWriter timeline_;
     ChangeBacklog backlog_;
     status::Trends trends_;

@@ -63,6 +63,10 @@ void Engine::configure(Time now, model::Config config, Changes& out) {
     ++impl_->generation;
     impl_->configure(now, std::move(config), out);
 }
+void Engine::set_servers(Time now, model::VirtualService service, Changes& out) {
+    ++impl_->generation;
+    impl_->set_servers(now, std::move(service), out);
+}
 void Engine::restore(std::vector<KnownService> services, OverrideMap overrides, ipvs::Owned owned) {
     impl_->former_services = std::move(services);
     impl_->overrides = std::move(overrides);
@@ -182,6 +186,10 @@ std::vector<CheckWanted> Engine::checks() const {
     return out;
 }
 
+std::set<CheckId> Engine::take_changed_checks() {
+    return std::exchange(impl_->changed_checks, {});
+}
+
 const CheckWanted* Engine::check(CheckId id) const {
     const auto found = impl_->slots.find(id);
     return found == impl_->slots.end() ? nullptr : &found->second.wanted;
@@ -238,8 +246,16 @@ const ServiceStatus* Engine::service(std::string_view name) const {
 }
 
 bool Engine::has_server(const ServerId& server) const {
-    const auto found = impl_->by_name.find(server.first);
-    return found != impl_->by_name.end() && found->second->index.contains(server.second);
+    return this->server(server) != nullptr;
+}
+
+const ServerStatus* Engine::server(const ServerId& server) const {
+    const auto [service, index] = impl_->find_server(server);
+    return service != nullptr ? &service->status.servers[index] : nullptr;
+}
+
+std::size_t Engine::service_position(const std::string& service) const {
+    return static_cast<std::size_t>(impl_->by_name.at(service)->status.config - impl_->config.services.data());
 }
 
 std::vector<KnownService> Engine::known_services() const {

@@ -134,6 +134,7 @@ struct CheckWanted {
     model::Check check;  // address and port are already in `target`
     Endpoint target;
     std::optional<ViaMark> via_mark = std::nullopt;
+    friend bool operator==(const CheckWanted&, const CheckWanted&) = default;
 };
 
 // A check through the service that lvsd adds by itself (lvsd/balancing/health/path_checks.hpp).
@@ -396,7 +397,7 @@ struct ServiceStatus {
     std::vector<std::vector<std::size_t>> pool_servers;  // for each pool, the positions in `servers`
     std::set<std::size_t> sticky_pools;                  // a route with `sticky_cookie` uses them
     bool has_sorry_pools = false;                        // the sorry server takes the pools without a quorum
-    std::uint64_t generation = 0;  // rises when it or one of its servers may have changed; configure() can reset it
+    std::uint64_t generation = 0;                        // rises when it or one of its servers may have changed
 
     // Returns whether IPVS forwards for this service, alone or by late binding. It need not be active.
     [[nodiscard]] bool uses_ipvs() const { return config->runs_on(model::Planes::ipvs) || late != Late::no; }
@@ -477,6 +478,10 @@ public:
 
     // Replaces the configuration. Servers and checks that stay keep their health.
     void configure(Time now, model::Config config, Changes& out);
+
+    // Replaces one service by one that differs only in its servers, as configure() would. The work does not depend on
+    // the other services. It throws std::out_of_range if no service has that name.
+    void set_servers(Time now, model::VirtualService service, Changes& out);
 
     // Returns the changes that configure() would make to the desired table. `trials` become verdicts of Preview::after.
     [[nodiscard]] Preview preview(Time now, const model::Config& config, const std::vector<Trial>& trials = {}) const;
@@ -616,6 +621,9 @@ public:
     // Returns the checks that should run, sorted by id.
     [[nodiscard]] std::vector<CheckWanted> checks() const;
 
+    // Returns the ids of the checks that have come, changed or gone since the last call.
+    [[nodiscard]] std::set<CheckId> take_changed_checks();
+
     // Returns the check with this id, or null if there is none.
     [[nodiscard]] const CheckWanted* check(CheckId id) const;
 
@@ -661,6 +669,12 @@ public:
     // Returns whether the configuration has this server, also as a sorry server. A removed one that drains does not
     // count.
     [[nodiscard]] bool has_server(const ServerId& server) const;
+
+    // Returns the status of such a server, or null.
+    [[nodiscard]] const ServerStatus* server(const ServerId& server) const;
+
+    // Returns the position of a service in config(). It throws std::out_of_range if it is not configured.
+    [[nodiscard]] std::size_t service_position(const std::string& service) const;
 
     // Returns all services, including removed ones that drain, for restore() in the next lvsd.
     [[nodiscard]] std::vector<KnownService> known_services() const;

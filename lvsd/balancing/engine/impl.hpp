@@ -440,6 +440,7 @@ struct EngineState {
     bool is_first = true;
     ipvs::Table desired;
     Keys dirty;
+    std::set<CheckId> changed_checks;
     std::uint64_t generation = 0;
     std::uint64_t transitions = 0;  // how often a run has changed Engine::is_in_transition()
     // From the former lvsd, until the first configuration.
@@ -476,6 +477,7 @@ struct Engine::Impl : EngineState {
     // comment says otherwise.
     void configure(Time now, model::Config config, Changes& out);
 
+    void set_servers(Time now, model::VirtualService next, Changes& out);
     void on_verdict(Time now, CheckId id, const Verdict& verdict, Changes& out);
 
     // Follows up a verdict about the server at `index`, whose evidence was `before`. It hurries the checks of other
@@ -522,7 +524,7 @@ struct Engine::Impl : EngineState {
     void advance(Time now, Changes& out);
 
     // Returns a new service for `config`, which must outlive it. It is never null, and has neither checks nor entries
-    // until replace(). It takes over the state of its predecessor `before`, which is null for a new service.
+    // yet. It takes over the state of its predecessor `before`, which is null for a new service.
     [[nodiscard]] std::unique_ptr<Service> build(Time now, const model::VirtualService& config,
                                                  const Service* before) const;
 
@@ -565,9 +567,10 @@ struct Engine::Impl : EngineState {
     // table, and the checks that no server uses any more go.
     void leave_all(Time now, const Services& gone, const Keys& live, Changes& out);
 
-    // Completes a service from build(): it registers its checks, writes its entries, and appends it to `services`. It
-    // does not remove the predecessor `before`, which may be null.
-    void replace(Time now, std::unique_ptr<Service> service, const Service* before, Changes& out);
+    // Returns a service from build() that has its checks and its entries. It does not remove the predecessor `before`,
+    // which may be null.
+    [[nodiscard]] std::unique_ptr<Service> start(Time now, const model::VirtualService& config, const Service* before,
+                                                 Changes& out);
 
     // Returns whether the service has `active = "always"`, or this director is master of its router for its family.
     [[nodiscard]] bool is_active(const model::VirtualService& config) const;
@@ -609,11 +612,9 @@ struct Engine::Impl : EngineState {
     // Gives the servers of a new service the ids of their checks, also by pool, and registers them as users.
     void intern_checks(Service& service);
 
-    // Unregisters the service's servers from their slots. The slots stay until purge_checks().
-    void drop_checks(Service& service);
-
-    // Removes the slots that no server uses, and the via entries that no check needs any more.
-    void purge_checks(const Keys& live);
+    // Unregisters the service's servers from their slots. It removes the slots that no other server uses, and the via
+    // entries that no check needs any more.
+    void drop_checks(Service& service, const Keys& live);
 
     void settle(Time now, Service& service);  // updates `timers` and `draining`; call it after a service has changed
 
@@ -641,11 +642,12 @@ struct Engine::Impl : EngineState {
     // Stores `value` in `overrides` and `expiries`, but does not apply it. An empty `value` erases the server's entry.
     void note_overrides(const ServerId& server, Overrides value);
 
+    // The new services by their former names. Null: that service is gone, and another one has taken its name.
+    using Successors = std::map<std::string_view, const model::VirtualService*>;
+
     // Lets the overrides follow their services to new names, and their host names to new addresses. It appends an
-    // OverrideMoved or OverrideEnded for each that changes. `predecessors` maps each new service to its position in
-    // `before`. Call it before the new services are built.
-    void move_overrides(const std::vector<ServiceIdentity>& before, const model::Predecessors& predecessors,
-                        Changes& out);
+    // OverrideMoved or OverrideEnded for each that changes. Call it before the new services are built.
+    void move_overrides(const Successors& successors, Changes& out);
 
     // Gives the server its stored overrides, and updates its service. It does nothing if the server is not configured.
     void apply_overrides(Time now, const ServerId& id, Changes& out);

@@ -171,6 +171,11 @@ void Engine::Impl::shrink_leaving(const Keys& live) {
 // Keeps a service that was removed from the configuration while its servers drain, for the keys no other service uses.
 std::unique_ptr<Service> Engine::Impl::leave(Time now, const Service& before, const Keys& live) const {
     auto service = std::make_unique<Service>();
+    for (const auto& key : before.status.keys)
+        if (!live.contains(key) && vias.label(key) == nullptr) service->status.keys.push_back(key);
+    if (service->status.keys.empty()) return nullptr;
+    service->status.key = service->status.keys.front();
+
     auto was = std::make_unique<model::VirtualService>(*before.status.config);
     was->servers.clear();
     was->sorry_server.reset();
@@ -180,11 +185,6 @@ std::unique_ptr<Service> Engine::Impl::leave(Time now, const Service& before, co
     service->status.since = now;
     service->status.is_active = before.status.is_active;
     service->status.late = before.status.late == Late::no ? Late::no : Late::closed;
-
-    for (const auto& key : before.status.keys)
-        if (!live.contains(key) && vias.label(key) == nullptr) service->status.keys.push_back(key);
-    if (service->status.keys.empty()) return nullptr;
-    service->status.key = service->status.keys.front();
 
     const auto timeout = drain_time(before.status, service->status);
     if (timeout > Duration{} && before.status.is_active && outlives_removal(*before.status.config))
@@ -197,10 +197,9 @@ std::unique_ptr<Service> Engine::Impl::leave(Time now, const Service& before, co
 void Engine::Impl::leave_all(Time now, const Services& gone, const Keys& live, Changes& out) {
     for (const auto& service : gone) {
         forget(*service);
-        drop_checks(*service);
+        drop_checks(*service, live);
         if (auto left = leave(now, *service, live)) add_to_leaving(now, std::move(left), out);
     }
-    if (!gone.empty()) purge_checks(live);
 }
 
 // Drains the entries that the former lvsd has left and the configuration lacks. An entry with a firewall mark drains

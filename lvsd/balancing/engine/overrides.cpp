@@ -79,16 +79,7 @@ void Engine::Impl::set_overrides(Time now, const ServerId& server, Overrides val
 }
 
 // Call this before the new services are built: their servers then take their overrides.
-void Engine::Impl::move_overrides(const std::vector<ServiceIdentity>& before, const model::Predecessors& predecessors,
-                                  Changes& out) {
-    if (overrides.empty()) return;
-
-    std::map<std::string_view, const model::VirtualService*> successors;  // by former name; null: another has the name
-    for (std::size_t i = 0; i < predecessors.size(); ++i) {
-        successors.emplace(config.services[i].name, predecessors[i] ? nullptr : &config.services[i]);
-        if (predecessors[i]) successors.insert_or_assign(before[*predecessors[i]].name, &config.services[i]);
-    }
-
+void Engine::Impl::move_overrides(const Successors& successors, Changes& out) {
     OverrideMap moved, stayed;
     for (auto [id, value] : std::exchange(overrides, {})) {
         const auto successor = successors.find(id.first);

@@ -158,6 +158,7 @@ void Engine::Impl::take_over(Time now, Service& service, const Service& before) 
     const auto timeout = drain_time(before.status, service.status);
     service.status.state = before.status.state;
     service.status.since = before.status.since;
+    service.status.generation = before.status.generation;
     service.mode = before.mode;
     service.best_evidence = before.best_evidence;
     service.has_positions = before.has_positions;
@@ -236,15 +237,19 @@ CheckId Engine::Impl::intern(const model::VirtualService& of, const model::RealS
     const auto via_mark = slot.wanted.via_mark;
 
     const auto known = by_check.find(&slot);
-    const auto id = known != by_check.end() ? (*known)->wanted.id : CheckId{next_id};
-    if (known == by_check.end()) {
+    const bool is_new = known == by_check.end();
+    const auto id = is_new ? CheckId{next_id} : (*known)->wanted.id;
+    if (is_new) {
         ++next_id;
         slot.wanted.id = id;
         ++unknown_checks;
         if (slot.via) vias.use(*slot.via);
         by_check.insert(&slots.emplace(id, std::move(slot)).first->second);
     }
-    slots.at(id).wanted.via_mark = via_mark;
+
+    auto& wanted = slots.at(id).wanted;
+    if (is_new || wanted.via_mark != via_mark) changed_checks.insert(id);
+    wanted.via_mark = via_mark;
     return id;
 }
 
@@ -298,26 +303,35 @@ void Engine::Impl::intern_checks(Service& service) {
     }
 }
 
-void Engine::Impl::drop_checks(Service& service) {
+void Engine::Impl::drop_checks(Service& service, const Keys& live) {
     for (std::size_t i = 0; i < service.servers.size(); ++i)
-        for (const auto id : service.status.servers[i].checks)
-            slots.at(id).users.erase({service.serial, i});
-}
+        for (const auto id : service.status.servers[i].checks) {
+            auto& slot = slots.at(id);
+            slot.users.erase({service.serial, i});
+            if (!slot.users.empty()) continue;
 
-// Removes the checks that no server uses. The others keep their id and state.
-void Engine::Impl::purge_checks(const Keys& live) {
-    std::erase_if(by_check, [](const auto* slot) { return slot->users.empty(); });
-    std::erase_if(slots, [this, &live](const auto& entry) {
-        const bool goes = entry.second.users.empty();
-        if (goes && entry.second.state == Health::unknown) --unknown_checks;
-        if (goes && entry.second.via) leave_via(*entry.second.via, live);
-        return goes;
-    });
+            if (slot.state == Health::unknown) --unknown_checks;
+            if (slot.via) leave_via(*slot.via, live);
+            by_check.erase(&slot);
+            slots.erase(id);
+            changed_checks.insert(id);
+        }
 }
 
 // ---- the reload -------------------------------------------------------------------------------------------
 
 namespace {
+
+std::map<std::string_view, const model::VirtualService*> successors_of(
+    const std::vector<ServiceIdentity>& before, const model::Predecessors& predecessors,
+    const std::vector<model::VirtualService>& after) {
+    std::map<std::string_view, const model::VirtualService*> successors;
+    for (std::size_t i = 0; i < predecessors.size(); ++i) {
+        successors.emplace(after[i].name, predecessors[i] ? nullptr : &after[i]);
+        if (predecessors[i]) successors.insert_or_assign(before[*predecessors[i]].name, &after[i]);
+    }
+    return successors;
+}
 
 // An ejection outlasts a reload if a check has proved it, and the checks that can end it are still there.
 void end_stale_ejections(Service& service) {
@@ -333,14 +347,35 @@ void end_stale_ejections(Service& service) {
 
 }  // namespace
 
-void Engine::Impl::replace(Time now, std::unique_ptr<Service> service, const Service* before, Changes& out) {
+std::unique_ptr<Service> Engine::Impl::start(Time now, const model::VirtualService& of, const Service* before,
+                                             Changes& out) {
+    auto service = build(now, of, before);
     service->serial = next_serial++;
     intern_checks(*service);
     end_stale_ejections(*service);
     settle_pool_checks(*service, before);
     selector().update_all(now, *service, out);
     settle(now, *service);
-    services.push_back(std::move(service));
+    return service;
+}
+
+void Engine::Impl::set_servers(Time now, model::VirtualService next, Changes& out) {
+    auto& named = by_name.at(next.name);
+    const auto position = static_cast<std::size_t>(named->status.config - config.services.data());
+    auto& of = config.services[position];
+
+    const auto before = std::exchange(of, std::move(next));
+    Services gone;
+    auto& predecessor = *gone.emplace_back(std::move(services[position]));
+    predecessor.status.config = &before;
+
+    move_overrides({{of.name, &of}}, out);
+    services[position] = start(now, of, &predecessor, out);
+    named = services[position].get();
+    by_key.clear();
+
+    leave_all(now, gone, Keys(named->status.keys.begin(), named->status.keys.end()), out);
+    update_returns(now, out);
 }
 
 void Engine::Impl::configure(Time now, model::Config next, Changes& out) {
@@ -356,7 +391,7 @@ void Engine::Impl::configure(Time now, model::Config next, Changes& out) {
         live.insert(service.keys.begin(), service.keys.end());
 
     yield_path_marks(now, live, out);
-    move_overrides(former, predecessors, out);
+    if (!overrides.empty()) move_overrides(successors_of(former, predecessors, config.services), out);
     move_roles(before.routers);
     shrink_leaving(live);
 
@@ -372,7 +407,7 @@ void Engine::Impl::configure(Time now, model::Config next, Changes& out) {
             status->config = &of;
             services.push_back(std::move(old[*predecessors[i]]));
         } else {
-            replace(now, build(now, of, predecessor), predecessor, out);
+            services.push_back(start(now, of, predecessor, out));
         }
     }
 

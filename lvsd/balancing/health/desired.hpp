@@ -13,13 +13,9 @@ namespace lvs::director {
 using TrackerResults = std::map<std::string, model::TrackerResult>;  // by the tracker's name
 
 struct DesiredHealth {
-    Versioned<std::vector<engine::CheckWanted>> checks;
-    Versioned<TrackerResults> trackers;  // without interface trackers, which the VRRP thread watches itself
-};
-
-// Looks up a host name, in place of a lookup of this name that still runs. Resolved answers.
-struct LookUp {
-    model::HostKey key;
+    Versioned<std::map<model::CheckId, engine::CheckWanted>> checks;  // it also rises whenever a server comes or goes
+    std::set<model::CheckId> changed_checks;  // they have come, changed or gone with the last generation of `checks`
+    Versioned<TrackerResults> trackers;       // without interface trackers, which the VRRP thread watches itself
 };
 
 // Runs these checks now, out of their turn.
@@ -27,6 +23,6 @@ struct RunChecks {
     std::vector<model::CheckId> ids;
 };
 
-using CheckEffect = std::variant<LookUp, RunChecks>;
+using CheckEffect = std::variant<RunChecks>;
 
 }  // namespace lvs::director

@@ -37,17 +37,46 @@ void HealthMonitor::on_failures(Time now, const ConnectionsFailed& failed) {
     if (!urgent.ids.empty()) out_.add(std::move(urgent));
 }
 
-void HealthMonitor::derive(Time now, const Observed& observed) {
-    if (checks_.catch_up(config_.resolutions() + paths_.checks().generation)) {
-        auto checks = side_.configure(engine_, config_.resolution().full_nat.source_nat);
-        tracked_.configure(engine_.config(), checks);
-        std::ranges::copy(paths_.checks().value, std::back_inserter(checks));
-        own_.checks.replace(std::move(checks));
+// Each source reports the checks that it has changed, so one new server costs one check.
+void HealthMonitor::derive_checks() {
+    const auto updated = config_.take_updated_services(servers_);
+    const auto has_side_checks = [this](const auto* service) { return SideChecks::apply_to(engine_, *service); };
+    if (resolution_.is_behind(config_.resolutions()) || std::ranges::any_of(updated, has_side_checks)) {
+        side_and_tracker_checks_ = side_.configure(engine_, config_.resolution().full_nat.source_nat);
+        tracked_.configure(engine_.config(), side_and_tracker_checks_);
     }
-    if (resolution_.catch_up(config_.resolutions())) {
-        self_check_.configure(engine_.config(), host_.facts().full_nat.is_stock());
+
+    auto& checks = own_.checks.edit();
+    own_.changed_checks = engine_.take_changed_checks();
+    for (const auto id : own_.changed_checks) {
+        if (const auto* wanted = engine_.check(id))
+            checks.insert_or_assign(id, *wanted);
+        else
+            checks.erase(id);
+    }
+
+    // These sources have few checks, and give them all.
+    auto gone = std::exchange(other_checks_, {});
+    for (const auto* source : {&std::as_const(side_and_tracker_checks_), &paths_.checks().value})
+        for (const auto& wanted : *source) {
+            other_checks_.insert(wanted.id);
+            if (gone.erase(wanted.id) != 0 && checks.at(wanted.id) == wanted) continue;
+            checks.insert_or_assign(wanted.id, wanted);
+            own_.changed_checks.insert(wanted.id);
+        }
+    for (const auto id : gone) {
+        checks.erase(id);
+        own_.changed_checks.insert(id);
+    }
+}
+
+void HealthMonitor::derive(Time now, const Observed& observed) {
+    if (checks_.catch_up(config_.server_generation() + paths_.checks().generation)) {
+        derive_checks();
         skipped_.forget_removed(engine_);
     }
+    if (resolution_.catch_up(config_.resolutions()))
+        self_check_.configure(engine_.config(), host_.facts().full_nat.is_stock());
 
     if (auto urgent = engine_.take_urgent_checks(); !urgent.empty()) out_.add(RunChecks{std::move(urgent)});
     if (certificates_.catch_up(config_.generation() + tls_.generation()))
@@ -69,7 +98,7 @@ void HealthMonitor::update_self_check(Time now, const Observed& observed) {
 }
 
 // Only the quorum counts: a sorry server is no reason to keep an address. While a service without quorum waits for
-// lookups or first checks, its tracker keeps its last result.
+// lists or first checks, its tracker keeps its last result.
 void HealthMonitor::derive_trackers() {
     const auto& before = own_.trackers.value;
     std::map<std::string, model::TrackerResult> results;
@@ -82,7 +111,7 @@ void HealthMonitor::derive_trackers() {
 
         const auto is_starting = [](const auto& server) { return server.state == engine::ServerState::starting; };
         if (service->has_quorum ||
-            !(config_.names().is_waiting() || std::ranges::any_of(service->servers, is_starting)))
+            !(config_.lists().is_waiting() || std::ranges::any_of(service->servers, is_starting)))
             results[tracker.name] = {.good = service->has_quorum,
                                      .why = service->has_quorum ? "" : "the service has no quorum"};
         else if (const auto last = before.find(tracker.name); last != before.end())

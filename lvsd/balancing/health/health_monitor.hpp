@@ -49,6 +49,7 @@ public:
 
 private:
     void update_self_check(Time now, const Observed& observed);
+    void derive_checks();
     void derive_trackers();
 
     RunningConfig& config_;
@@ -65,7 +66,9 @@ private:
     SideChecks side_;
     TrackerChecks tracked_;
     std::string certificate_error_;
-    LastSeen resolution_, checks_, certificates_;
+    std::vector<engine::CheckWanted> side_and_tracker_checks_;
+    std::set<model::CheckId> other_checks_;  // the desired ones that the engine does not have
+    LastSeen resolution_, servers_, checks_, certificates_;
 };
 
 }  // namespace lvs::director

@@ -5,16 +5,10 @@
 
 namespace lvs::director {
 
-void NamedChecks::configure(const std::vector<engine::CheckWanted>& checks) {
-    decltype(checks_) next;
-    next.reserve(checks.size());
-    for (const auto& wanted : checks) {
-        const auto id = checkers::CheckId{static_cast<std::uint32_t>(wanted.id)};
-        const auto known = checks_.find(id);
-        next[id] = {wanted.check.kind, to_string(wanted.target),
-                    known == checks_.end() ? model::Health::unknown : known->second.state};
-    }
-    checks_ = std::move(next);
+void NamedChecks::put(const engine::CheckWanted& wanted) {
+    auto& check = checks_[wanted.id];
+    check.kind = wanted.check.kind;
+    check.target = wanted.target;
 }
 
 const std::string* NamedChecks::kind(checkers::CheckId id) const {
@@ -28,7 +22,7 @@ std::optional<events::Event> NamedChecks::on_transition(const checkers::Transiti
     auto& check = found->second;
     const auto from = check.state == model::Health::unknown ? "" : to_string(check.state);
     check.state = transition.state;
-    return check_event(check.kind, check.target, from, to_string(transition.state), transition.reason);
+    return check_event(check.kind, to_string(check.target), from, to_string(transition.state), transition.reason);
 }
 
 checkers::CheckSpec check_spec(const engine::CheckWanted& wanted) {

@@ -17,8 +17,10 @@ namespace lvs::director {
 
 class NamedChecks {
 public:
-    // Replaces the set of checks. A check that existed before keeps its state.
-    void configure(const std::vector<engine::CheckWanted>& checks);
+    // Adds or replaces a check. A check that existed before keeps its state.
+    void put(const engine::CheckWanted& wanted);
+
+    void drop(model::CheckId id) { checks_.erase(id); }
 
     // Returns the kind of a check, such as "tcp", or null if there is no such check.
     [[nodiscard]] const std::string* kind(checkers::CheckId id) const;
@@ -28,7 +30,8 @@ public:
 
 private:
     struct Check {
-        std::string kind, target;
+        std::string kind;
+        Endpoint target;
         model::Health state = model::Health::unknown;  // as last reported
     };
     std::unordered_map<checkers::CheckId, Check> checks_;

@@ -138,20 +138,41 @@ bool PathChecks::on_result(const CheckResult& result) {
 }
 
 // At a start no server is new. The samples find those that have broken meanwhile.
-void PathChecks::follow_config() {
+void PathChecks::follow_service(const model::VirtualService& service, const std::set<DirectPath>& known) {
     const bool is_start = !resolution_.has_seen_any();
-    const auto known = std::exchange(direct_paths_, {});
+    for (const auto& server : service.servers) {
+        if (model::is_nat(server.forward) || has_own_check_via_service(server)) continue;
+        if (!path_check_of(service, server)) continue;
 
-    for (const auto& service : engine_.config().services)
-        for (const auto& server : service.servers) {
-            if (model::is_nat(server.forward) || has_own_check_via_service(server)) continue;
-            if (!path_check_of(service, server)) continue;
+        const DirectPath path{server.address, std::get<Endpoint>(service.match), server.forward};
+        direct_paths_[service.name].insert(path);
+        if (is_permanent(service) || (!is_start && !known.contains(path)))
+            comparisons_[{service.name, server.forward}].waiting.insert(server.address);
+    }
+}
 
-            const DirectPath path{{service.name, server.address}, std::get<Endpoint>(service.match), server.forward};
-            direct_paths_.insert(path);
-            if (is_permanent(service) || (!is_start && !known.contains(path)))
-                comparisons_[{service.name, server.forward}].waiting.insert(server.address);
-        }
+// Returns true if a service that has path checks, or needs some, has other servers.
+bool PathChecks::follow_config(Time now) {
+    const auto updated = config_.take_updated_services(servers_);
+    if (resolution_.is_behind(config_.resolutions())) {
+        if (!resolution_.has_seen_any()) restore(now);
+        auto known = std::exchange(direct_paths_, {});
+        for (const auto& service : engine_.config().services)
+            follow_service(service, known[service.name]);
+
+        resolution_.catch_up(config_.resolutions());
+        return true;
+    }
+
+    bool is_concerned = false;
+    for (const auto* service : updated) {
+        const auto& name = service->config->name;
+        follow_service(*service->config, std::exchange(direct_paths_[name], {}));
+
+        const auto next = comparisons_.lower_bound({name, model::Forward{}});
+        is_concerned |= next != comparisons_.end() && next->first.first == name;
+    }
+    return is_concerned;
 }
 
 void PathChecks::restore(Time now) {
@@ -294,12 +315,8 @@ void PathChecks::advance(Time now, const Key& key, Comparison& comparison, Round
 // ---- all comparisons --------------------------------------------------------------------------------------
 
 void PathChecks::update(Time now) {
-    const bool has_new_config = resolution_.is_behind(config_.resolutions());
+    const bool has_new_config = follow_config(now);
     if (!has_new_config && !has_come(deadline(), now)) return;
-
-    if (has_new_config && !resolution_.has_seen_any()) restore(now);
-    if (has_new_config) follow_config();
-    resolution_.catch_up(config_.resolutions());
 
     Round round{.places = kMaxNewProbes};
     for (auto& [key, comparison] : comparisons_)

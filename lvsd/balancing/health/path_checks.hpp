@@ -101,9 +101,10 @@ private:
     };
 
     // A server whose clients take another way than its checks. It counts as new if any of these changes.
-    using DirectPath = std::tuple<engine::ServerId, Endpoint, model::Forward>;
+    using DirectPath = std::tuple<Endpoint, Endpoint, model::Forward>;  // with the address of its service
 
-    void follow_config();
+    [[nodiscard]] bool follow_config(Time now);
+    void follow_service(const model::VirtualService& service, const std::set<DirectPath>& known);
     void restore(Time now);
     [[nodiscard]] Comparison* comparison_of(const engine::ServerId& server);
     [[nodiscard]] Candidates candidates_of(const Key& key) const;
@@ -123,14 +124,14 @@ private:
     engine::Engine& engine_ = config_.engine();
 
     std::map<Key, Comparison> comparisons_;
-    std::set<DirectPath> direct_paths_;
+    std::map<std::string, std::set<DirectPath>> direct_paths_;  // by service
     std::map<engine::ServerId, engine::PathCheck> published_;
     Versioned<std::vector<engine::CheckWanted>> checks_;
     Versioned<std::map<std::string, Failure>> failures_;  // by service
     std::uint32_t next_id_ = kFirstId;
     bool is_settled_ = true;  // only permanent probes are left, and they all pass
     Time next_update_{};
-    LastSeen resolution_;
+    LastSeen resolution_, servers_;
 };
 
 }  // namespace lvs::director

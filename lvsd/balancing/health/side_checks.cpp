@@ -29,23 +29,29 @@ const engine::CheckWanted* mysql_check_of(const engine::Engine& engine, const en
 
 }  // namespace
 
-void SideChecks::add_logins(const engine::Engine& engine, const ipvs::SourceNat& stock, Wanted& out) {
-    for (const auto* service : engine.service_list()) {
-        if (service->is_leaving) continue;
-        const auto& servers = service->config->servers;
-        for (std::size_t index = 0; index < servers.size(); ++index) {
-            const auto* check = mysql_check_of(engine, service->servers.at(index));
-            if (check == nullptr) continue;
+bool SideChecks::apply_to(const engine::Engine& engine, const engine::ServiceStatus& service) {
+    const auto is_of_database = [&engine](model::CheckId id) {
+        const auto& kind = engine.check(id)->check.kind;
+        return kind == "mysql" || kind == "redis";
+    };
+    return std::ranges::any_of(service.servers,
+                               [&](const auto& server) { return std::ranges::any_of(server.checks, is_of_database); });
+}
 
-            const auto by_nftables = stock.sources.find({service->key, check->target.address});
-            for (const auto& source :
-                 by_nftables != stock.sources.end() ? by_nftables->second : servers[index].sources) {
-                if (source.family() != check->target.address.family()) continue;
-                const auto detail =
-                    fmt::format("{} has blocked {} (error 1129)", to_string(check->target), to_string(source));
-                out.try_emplace({check->target, model::ServerCondition::blocked, status::Cause::source_blocked, detail},
-                                login_from(source, *check));
-            }
+void SideChecks::add_logins(const engine::Engine& engine, const engine::ServiceStatus& service,
+                            const ipvs::SourceNat& stock, Wanted& out) {
+    const auto& servers = service.config->servers;
+    for (std::size_t index = 0; index < servers.size(); ++index) {
+        const auto* check = mysql_check_of(engine, service.servers.at(index));
+        if (check == nullptr) continue;
+
+        const auto by_nftables = stock.sources.find({service.key, check->target.address});
+        for (const auto& source : by_nftables != stock.sources.end() ? by_nftables->second : servers[index].sources) {
+            if (source.family() != check->target.address.family()) continue;
+            const auto detail =
+                fmt::format("{} has blocked {} (error 1129)", to_string(check->target), to_string(source));
+            out.try_emplace({check->target, model::ServerCondition::blocked, status::Cause::source_blocked, detail},
+                            login_from(source, *check));
         }
     }
 }
@@ -64,12 +70,17 @@ void SideChecks::add_sentinels(const engine::CheckWanted& of_server, Wanted& out
 }
 
 std::vector<engine::CheckWanted> SideChecks::configure(const engine::Engine& engine, const ipvs::SourceNat& stock) {
-    auto checks = engine.checks();
     Wanted all;
-    add_logins(engine, stock, all);
-    for (const auto& each : checks)
-        add_sentinels(each, all);
+    for (const auto* service : engine.service_list()) {
+        if (!apply_to(engine, *service)) continue;
 
+        add_logins(engine, *service, stock, all);
+        for (const auto& server : service->servers)
+            for (const auto id : server.checks)
+                add_sentinels(*engine.check(id), all);
+    }
+
+    std::vector<engine::CheckWanted> checks;
     const auto before = std::exchange(ids_, {});
     std::map<model::CheckId, model::ServerCondition> found;
     for (auto& [purpose, wanted] : all) {

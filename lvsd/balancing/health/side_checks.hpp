@@ -24,8 +24,11 @@ namespace lvs::director {
 
 class SideChecks {
 public:
-    // Returns the checks of the engine, followed by the side checks. `stock` has the source addresses of full NAT with
-    // the kernel's module.
+    // Returns whether a server of this service has a check of a kind that can have side checks.
+    [[nodiscard]] static bool apply_to(const engine::Engine& engine, const engine::ServiceStatus& service);
+
+    // Returns the side checks for the checks of the engine. `stock` has the source addresses of full NAT with the
+    // kernel's module.
     [[nodiscard]] std::vector<engine::CheckWanted> configure(const engine::Engine& engine,
                                                              const ipvs::SourceNat& stock);
 
@@ -47,7 +50,8 @@ private:
         friend auto operator<=>(const Purpose&, const Purpose&) = default;
     };
     using Wanted = std::map<Purpose, engine::CheckWanted>;
-    static void add_logins(const engine::Engine& engine, const ipvs::SourceNat& stock, Wanted& out);
+    static void add_logins(const engine::Engine& engine, const engine::ServiceStatus& service,
+                           const ipvs::SourceNat& stock, Wanted& out);
     static void add_sentinels(const engine::CheckWanted& of_server, Wanted& out);
 
     std::map<Purpose, model::CheckId> ids_;

@@ -7,7 +7,6 @@
 #include <iterator>
 #include <utility>
 
-#include "checkers/checkers.hpp"
 #include "lvsd/balancing/servers/server_guard.hpp"
 #include "lvsd/status/snapshot/event_of.hpp"
 
@@ -34,7 +33,11 @@ auto added_as(const model::Config& config, const engine::ServerId& server) {
 }
 
 bool file_has_server(const RunningConfig& config, const engine::ServerId& server) {
-    return config.engine().has_server(server) && !config.resolution().additions.servers.contains(server);
+    return config.engine().has_server(server) && !is_added(config.engine(), server);
+}
+
+std::string change_line(char sign, const engine::ServerId& server) {
+    return fmt::format("{} server {} of {}", sign, to_string(server.second), server.first);
 }
 
 bool brings_back(dbus::ServerAction action) {
@@ -248,11 +251,33 @@ void ServerCommands::give_orders(Time now, const Proposal& proposal, const std::
 void ServerCommands::remove(Time now, const Proposal& proposal, const engine::ServerId& server) {
     const bool is_in_file = file_has_server(config_, server);
     cluster_.replica().overrides().erase_if<AddedServer>(added_as(engine_.config(), server));
+    follow_own_lists(now);
+    if (!is_in_file) end_overrides(now, server, proposal.caller);
+}
+
+void ServerCommands::follow_own_lists(Time now) {
     config_.read_added_servers();
-    config_.resolve_if_outdated(now);
-    // The next server with this address is another one.
+    config_.update(now);
+}
+
+// The next server with this address is another one.
+void ServerCommands::end_overrides(Time now, const engine::ServerId& server, const dbus::Caller& caller) {
     for (const auto action : {dbus::ServerAction::enable, dbus::ServerAction::reset_weight})
-        if (!is_in_file) config_.orders().give(now, {.action = action}, {server}, proposal.caller);
+        config_.orders().give(now, {.action = action}, {server}, caller);
+}
+
+// Returns false, and replies, unless these servers can join the route.
+bool ServerCommands::accept_additions(RequestId id, const std::string& service, const std::string& route,
+                                      const model::ListedServers& servers) {
+    if (engine_.service(service) == nullptr) {
+        out_.refuse(id, ErrorName::no_such_server, no_such_service_text(config_.written(), service));
+        return false;
+    }
+
+    const auto& written = config_.written().services[engine_.service_position(service)];
+    const auto valid = validate_additions(written, config_.memberships().own_lists(service), route, servers);
+    if (!valid) out_.refuse(id, ErrorName::invalid_argument, valid.error().context);
+    return valid.has_value();
 }
 
 void ServerCommands::run(Time now, const Call& call, const dbus::AddServer& command) {
@@ -262,54 +287,82 @@ void ServerCommands::run(Time now, const Call& call, const dbus::AddServer& comm
         return;
     }
 
-    const auto& server = *parsed;
-    const auto is_it = added_as(engine_.config(), server);
-    const bool is_in_file = file_has_server(config_, server);
-    const auto is_replaced = [&](const cluster::Item<AddedServer>& item) {
-        return is_it(item) && (command.route.empty() || item.value.route == command.route);
-    };
-    if (is_in_file && command.route.empty()) {
-        out_.refuse(call.id, ErrorName::invalid_argument, command.target + kServerInFile);
-        return;
-    }
-
-    const auto& services = config_.written().services;
-    const auto found = std::ranges::find(services, server.first, &model::VirtualService::name);
-    if (found == services.end()) {
-        out_.refuse(call.id, ErrorName::no_such_server, no_such_service_text(config_.written(), server.first));
-        return;
-    }
-
-    model::Config trial;
-    trial.services = {*found};
-    auto others = config_.added();
-    std::erase_if(others, [&](const auto& item) { return !is_it(item) || is_replaced(item); });
-    (void)add_servers(trial, std::move(others));
-
-    const auto weight = command.weight ? Weight::make(*command.weight) : std::nullopt;
-    if (command.weight && !weight) {
+    if (command.weight > Weight::kMax) {
         out_.refuse(call.id, ErrorName::invalid_argument, "a weight is from 0 to 65535");
         return;
     }
-    const auto fits =
-        config::add_server(trial.services.front(), server.second, weight, command.route, checkers::kinds());
-    if (!fits) {
-        out_.refuse(call.id, ErrorName::invalid_argument, fits.error().context);
+
+    const auto& server = *parsed;
+    if (!accept_additions(call.id, server.first, command.route, {{.address = server.second, .weight = command.weight}}))
         return;
-    }
 
     if (command.is_dry_run) {
-        const auto line = fmt::format("+ server {} of {}", to_string(server.second), server.first);
-        out_.add(Reply{call.id, dry_run_answer(lines_answer({line}, {server}), {})});
+        out_.add(Reply{call.id, dry_run_answer(lines_answer({change_line('+', server)}, {server}), {})});
         return;
     }
 
-    cluster_.replica().overrides().erase_if<AddedServer>(is_replaced);
-    cluster_.replica().overrides().add(now, AddedServer{ref_of(engine_, server), command.weight, command.route});
-    out_.emit(now, override_event(server, "add", ""));
-    config_.read_added_servers();
-    config_.resolve_if_outdated(now);
+    const auto is_it = added_as(engine_.config(), server);
+    auto& items = cluster_.replica().overrides();
+    items.erase_if<AddedServer>([&](const cluster::Item<AddedServer>& item) {
+        return is_it(item) && (command.route.empty() || item.value.route == command.route);
+    });
+    items.add(now, AddedServer{ref_of(engine_, server), command.weight, command.route});
+
+    out_.emit(now, by_user(override_event(server, "add", ""), call.caller.user));
+    follow_own_lists(now);
     reply_when_arrived(now, call.id, {server});
+}
+
+void ServerCommands::run(Time now, const Call& call, const dbus::SetServers& command) {
+    const auto wanted = parse_own_list(command.servers);
+    if (!wanted) {
+        out_.refuse(call.id, ErrorName::invalid_argument, wanted.error().context);
+        return;
+    }
+    if (!accept_additions(call.id, command.service, command.route, *wanted)) return;
+
+    const auto& own = config_.memberships().own_lists(command.service);
+    const auto present = own.contains(command.route) ? own.at(command.route) : model::ListedServers();
+    const auto changes = changes_between(command.service, present, *wanted);
+
+    std::vector<engine::ServerId> servers;
+    std::vector<std::string> lines;
+    for (const auto& [server, change] : changes) {
+        servers.push_back(server);
+        lines.push_back(change_line(change.sign(), server));
+    }
+
+    // A script that has failed prints nothing.
+    std::vector<Refusal> refusals;
+    if (wanted->empty() && !present.empty() && !command.force)
+        refusals.push_back(
+            {cluster_.replica().name(), "the new list is empty; to remove all its servers, add --force"});
+
+    if (command.is_dry_run) {
+        out_.add(Reply{call.id, dry_run_answer(lines_answer(lines, servers), refusals)});
+    } else if (!refusals.empty()) {
+        out_.refuse(call.id, ErrorName::guarded, command.service + " stays as it is: " + refusals.front().text);
+    } else {
+        replace_own_list(now, call.caller, command.route, changes);
+        reply_when_arrived(now, call.id, servers);
+    }
+}
+
+void ServerCommands::replace_own_list(Time now, const dbus::Caller& caller, const std::string& route,
+                                      const ListChanges& changes) {
+    auto& items = cluster_.replica().overrides();
+    for (const auto& item : config_.added())
+        if (item.value.route == route && changes.contains({item.value.target.service, item.value.target.server}))
+            items.erase(item.id);
+
+    for (const auto& [server, change] : changes) {
+        if (change.after) items.add(now, AddedServer{ref_of(engine_, server), change.after->weight, route});
+        out_.emit(now, by_user(override_event(server, change.after ? "add" : "remove", ""), caller.user));
+    }
+    follow_own_lists(now);
+
+    for (const auto& [server, change] : changes)
+        if (engine_.overrides().contains(server) && !engine_.has_server(server)) end_overrides(now, server, caller);
 }
 
 cluster::Counted ServerCommands::count_connections(const cluster::CountConnections& question) const {

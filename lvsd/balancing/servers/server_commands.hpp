@@ -40,6 +40,10 @@ public:
     // server does not fit or is in the file already.
     void run(Time now, const Call& call, const dbus::AddServer& command);
 
+    // Replaces the own list of a service or a route on all members, without a vote. A Reply effect answers. It has the
+    // errors of AddServer, and refuses an empty list with Guarded unless it is forced.
+    void run(Time now, const Call& call, const dbus::SetServers& command);
+
     // Removes a server that AddServer has added, with the guard and the votes of a drain. A Reply effect answers. It
     // refuses a server of the file with InvalidArgument, and an unknown one with NoSuchServer.
     void run(Time now, const Call& call, const dbus::RemoveServer& command);
@@ -78,6 +82,11 @@ private:
     void conclude(Time now, const Proposal& proposal);
     void give_orders(Time now, const Proposal& proposal, const std::vector<engine::ServerId>& servers);
     void remove(Time now, const Proposal& proposal, const engine::ServerId& server);
+    [[nodiscard]] bool accept_additions(RequestId id, const std::string& service, const std::string& route,
+                                        const model::ListedServers& servers);
+    void replace_own_list(Time now, const dbus::Caller& caller, const std::string& route, const ListChanges& changes);
+    void follow_own_lists(Time now);
+    void end_overrides(Time now, const engine::ServerId& server, const dbus::Caller& caller);
     [[nodiscard]] cluster::Counted count_connections(const cluster::CountConnections& question) const;
     void reply_when_arrived(Time now, RequestId id, const std::vector<engine::ServerId>& servers,
                             bool is_local = false);

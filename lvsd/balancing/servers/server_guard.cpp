@@ -23,7 +23,7 @@ void add_overrides(engine::OverrideMap& out, const RunningConfig& config, const 
 
     for (const auto& server : servers_named(config.engine(), change.target)) {
         if (!config.engine().has_server(server)) continue;
-        if (removes && !config.resolution().additions.servers.contains(server)) continue;
+        if (removes && !is_added(config.engine(), server)) continue;
 
         const auto& status = *std::ranges::find(config.engine().service(server.first)->servers, server.second,
                                                 &engine::ServerStatus::address);

@@ -7,7 +7,6 @@
 
 #include "lvsd/api/commands/replies.hpp"
 #include "lvsd/balancing/engine/convert.hpp"
-#include "lvsd/config/model/pools.hpp"
 #include "lvsd/director/output.hpp"
 #include "lvsd/status/snapshot/event_of.hpp"
 
@@ -104,37 +103,6 @@ ServerRef ref_of(const engine::Engine& engine, const engine::ServerId& server, c
     if (const auto& sorry = service->config->sorry_server; sorry && sorry->address == server.second && out.host.empty())
         out.host = sorry->own_host();
     return out;
-}
-
-Additions add_servers(model::Config& config, std::vector<cluster::Item<AddedServer>> added) {
-    Additions additions;
-    // A server without a route needs routes that still have the same servers.
-    std::ranges::stable_partition(added, [](const auto& item) { return item.value.route.empty(); });
-
-    for (const auto& item : added) {
-        const auto& [target, weight, route, unknown] = item.value;
-        const auto* found = service_of(config, target);
-        const bool is_known =
-            found != nullptr && std::ranges::count(found->servers, target.server, &model::RealServer::address) != 0;
-        const auto has_it = [&item, found](const model::HttpRoute& each) {
-            return name_of(each) == item.value.route &&
-                   std::ranges::count(route_servers(*found, each), item.value.target.server,
-                                      &model::PoolServer::endpoint) != 0;
-        };
-        if (is_known && (route.empty() || std::ranges::any_of(found->routes, has_it))) continue;
-
-        auto* service =
-            found == nullptr ? nullptr : &config.services[static_cast<std::size_t>(found - config.services.data())];
-        const auto done =
-            service == nullptr
-                ? Result<void>(fail(std::errc::invalid_argument, "its service is not configured"))
-                : config::add_server(*service, target.server, weight ? Weight::make(*weight) : std::nullopt, route);
-        if (done && !is_known) additions.servers.emplace(service->name, target.server);
-        if (!done)
-            additions.notes.push_back(fmt::format("{}/{} was added at run time, and is not used: {}", target.service,
-                                                  to_string(target.server), done.error().context));
-    }
-    return additions;
 }
 
 // ---- orders -----------------------------------------------------------------------------------------------

@@ -48,24 +48,6 @@ struct ServerOrder {
     cluster::UnknownFields unknown{};
 };
 
-struct AddedServer {  // `lvsctl server add`; a server has one for each route
-    static constexpr cluster::Kind kKind = cluster::Kind::added_server;
-    ServerRef target;
-    std::optional<std::uint32_t> weight;
-    std::string route;
-    cluster::UnknownFields unknown{};
-    friend bool operator==(const AddedServer&, const AddedServer&) = default;
-};
-
-struct Additions {
-    std::set<engine::ServerId> servers;
-    std::vector<std::string> notes;  // sentences about the ones that `config` has no place for
-};
-
-// Gives `config` the servers that it does not have already, and returns them. A server that does not fit is no error:
-// it is left out, and gets a note.
-Additions add_servers(model::Config& config, std::vector<cluster::Item<AddedServer>> added);
-
 // Returns the service that has the address of `target`, or else the one with its name. Returns null if there is none.
 [[nodiscard]] const model::VirtualService* service_of(const model::Config& config, const ServerRef& target);
 

@@ -63,9 +63,26 @@ std::optional<IpAddress> choose_source(const model::VirtualService& service, con
 
 class Resolver {
 public:
-    Resolver(model::Config& config, const FullNatFacts& facts) : config_(config), facts_(facts), moving_(config) {}
+    Resolver(const model::Config& config, const FullNatFacts& facts)
+        : config_(config), facts_(facts), moving_(config) {}
 
-    void resolve(model::VirtualService& service) {
+    void resolve(model::VirtualService& service, const std::set<Endpoint>& proxied) {
+        choose_plane(service, proxied);
+        resolve_fallback(service);
+        if (may_use_full_nat(service)) resolve_sources(service);
+        resolve_idle_timeout(service);
+    }
+
+    FullNat finish() {
+        for (const auto& [note, services] : notes_) {
+            const auto more = services.size() == 1 ? "" : fmt::format(" and {} more", services.size() - 1);
+            out_.notes.push_back(fmt::format("{} of {}{}: {}", note.first, services.front(), more, note.second));
+        }
+        return std::move(out_);
+    }
+
+private:
+    void resolve_sources(model::VirtualService& service) {
         const bool is_late = service.runs_on(model::Planes::layer7);
         if (is_late && facts_.module != Module::ours) return;
 
@@ -139,15 +156,6 @@ public:
         notes_[{"`idle_timeout`", text}].push_back(service.name);
     }
 
-    FullNat finish() {
-        for (const auto& [note, services] : notes_) {
-            const auto more = services.size() == 1 ? "" : fmt::format(" and {} more", services.size() - 1);
-            out_.notes.push_back(fmt::format("{} of {}{}: {}", note.first, services.front(), more, note.second));
-        }
-        return std::move(out_);
-    }
-
-private:
     [[nodiscard]] bool can_fail_over(const model::VirtualService& service) const {
         return !config_.routers.empty() || service.announce != model::Announce::never;
     }
@@ -270,23 +278,47 @@ bool depends_on_module(const model::VirtualService& service) {
            fallback_of(service.plane) != model::Fallback::none || model::ipvs_idle_timeout(service);
 }
 
+std::set<IpAddress> full_nat_servers(const model::VirtualService& service) {
+    std::set<IpAddress> servers;
+    if (may_use_full_nat(service))
+        with_each_server(service, [&servers](const auto& server) { servers.insert(server.address.address); });
+    return servers;
+}
+
 std::set<IpAddress> full_nat_servers(const model::Config& config) {
-    std::set<IpAddress> out;
+    std::set<IpAddress> servers;
     for (const auto& service : config.services)
-        if (may_use_full_nat(service))
-            with_each_server(service, [&out](const auto& server) { out.insert(server.address.address); });
-    return out;
+        servers.merge(full_nat_servers(service));
+    return servers;
 }
 
 FullNat resolve_full_nat(model::Config& config, const FullNatFacts& facts, const std::set<Endpoint>& proxied) {
     Resolver resolver(config, facts);
-    for (auto& service : config.services) {
-        resolver.choose_plane(service, proxied);
-        resolver.resolve_fallback(service);
-        if (may_use_full_nat(service)) resolver.resolve(service);
-        resolver.resolve_idle_timeout(service);
-    }
+    for (auto& service : config.services)
+        resolver.resolve(service, proxied);
     return resolver.finish();
+}
+
+FullNat resolve_full_nat(model::VirtualService& service, const model::Config& config, const FullNatFacts& facts,
+                         const std::set<Endpoint>& proxied) {
+    Resolver resolver(config, facts);
+    resolver.resolve(service, proxied);
+    return resolver.finish();
+}
+
+bool has_share(const FullNat& whole, const FullNat& share, const model::VirtualService& service) {
+    const auto summary_in = [&service](const FullNat& each) {
+        const auto found = each.shown.find(service.name);
+        return found != each.shown.end() ? std::optional(found->second) : std::nullopt;
+    };
+    if (summary_in(whole) != summary_in(share)) return false;
+
+    const auto& all = whole.source_nat.sources;
+    decltype(ipvs::SourceNat::sources) own;
+    for (const auto& key : engine::service_keys(service))
+        for (auto each = all.lower_bound({key, IpAddress()}); each != all.end() && each->first.first == key; ++each)
+            own.insert(*each);
+    return own == share.source_nat.sources;
 }
 
 }  // namespace lvs::director

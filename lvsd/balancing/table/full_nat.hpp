@@ -59,13 +59,21 @@ struct FullNat {
 // Whether resolve_full_nat() may change the service.
 [[nodiscard]] bool depends_on_module(const model::VirtualService& service);
 
-// The servers whose paths resolve_full_nat() needs. A host name without an address appears as 0.0.0.0 or ::.
+// The servers whose paths resolve_full_nat() needs. An entry for a list appears as 0.0.0.0 or ::.
+[[nodiscard]] std::set<IpAddress> full_nat_servers(const model::VirtualService& service);
 [[nodiscard]] std::set<IpAddress> full_nat_servers(const model::Config& config);
 
-// Changes `config`, which has addresses in place of host names, into what this machine can do.
+// Changes `config`, which has servers in place of lists, into what this machine can do.
 //
 // `proxied`: FullNat::proxied of the previous call. A service without `forward` that has one of these addresses stays
 // in lvsd-proxy even if the kernel could serve it by now, because a move would cut its connections.
 FullNat resolve_full_nat(model::Config& config, const FullNatFacts& facts, const std::set<Endpoint>& proxied);
+
+// Does so for one service, and returns only its share. `config` has the rest of its configuration.
+FullNat resolve_full_nat(model::VirtualService& service, const model::Config& config, const FullNatFacts& facts,
+                         const std::set<Endpoint>& proxied);
+
+// Returns whether `whole` has exactly `share` for this service. `share` is a result of the function above.
+[[nodiscard]] bool has_share(const FullNat& whole, const FullNat& share, const model::VirtualService& service);
 
 }  // namespace lvs::director

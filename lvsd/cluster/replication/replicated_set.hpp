@@ -56,6 +56,7 @@ enum class Kind : std::uint8_t {
     own_files,
     deposed_server,
     blocked_client,
+    server_list,
 };
 
 struct Payload {

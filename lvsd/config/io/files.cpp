@@ -104,11 +104,12 @@ void NamedFiles::read(Fields& fields, Report& report) {
     const auto limit_for = [](std::string_view key) {
         return key.ends_with("password_file") ? kMaxNamedFile : kMaxPemFile;
     };
-    for (auto value = fields.values.begin(); value != fields.values.end();) {
+    auto& values = fields.values.edit();
+    for (auto value = values.begin(); value != values.end();) {
         auto* file = std::get_if<FileText>(&value->second);
         if (file != nullptr)
             file->text = read(value->first, file->path, fields.place_of(value->first), report, limit_for(value->first));
-        value = file != nullptr && !file->text ? fields.values.erase(value) : std::next(value);
+        value = file != nullptr && !file->text ? values.erase(value) : std::next(value);
     }
 }
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-lvs_library(lvs_model data_plane.cpp host_addresses.cpp late_binding.cpp keys.cpp keys_global.cpp keys_http.cpp
+lvs_library(lvs_model data_plane.cpp listed_servers.cpp late_binding.cpp keys.cpp keys_global.cpp keys_http.cpp
     keys_router.cpp keys_list.cpp keys_route.cpp moving_addresses.cpp networks.cpp pools.cpp position.cpp
     lag_meter.cpp proxied_check.cpp
     proxy_values.cpp route_match.cpp router.cpp tracker_check.cpp weight_zero.cpp wanted_role.cpp witness.cpp)

@@ -35,8 +35,8 @@ constexpr KeySpec kResolve{
     .key = "resolve",
     .doc =
         "When lvsd looks up the host name of a server. `start`: when it reads the configuration. `follow`: also when "
-        "the TTL has passed, but every 2 to 30 seconds. An address that goes away drains. After an error or an empty "
-        "answer the last addresses stay, and lvsd raises an alert. lvsd asks /etc/hosts and then DNS, but no other "
+        "the TTL has passed, but every 2 to 30 seconds. An address that goes away drains. After an error "
+        "the last addresses stay, and lvsd raises an alert. lvsd asks /etc/hosts and then DNS, but no other "
         "source, for addresses of the service's IP version.",
     .example = R"("start")"};
 constexpr KeySpec kNameServers{
@@ -76,7 +76,7 @@ bool is_persistent(const VirtualService& service) {
 bool lacks_our_module(const VirtualService& service) {
     return fallback_of(service.plane) == Fallback::stock_module;
 }
-// Bound connections, the sessions of a cookie, and the former addresses of a host name drain.
+// Bound connections, the sessions of a cookie, and the servers that leave a list drain.
 bool drains_pools(const VirtualService& service) {
     for (const auto& pool : service.pools)
         for (const auto& server : pool.servers)
@@ -371,6 +371,16 @@ constexpr std::array kService{
            brief(member<&VirtualService::resolve>(kResolve))),
     KeyRow(used_on(Planes::any), Audience::everybody, Impact::visible,
            brief(member<&VirtualService::name_servers>(kNameServers))),
+    KeyRow(used_on(Planes::any), Audience::everybody, Impact::computed,
+           brief(member<&VirtualService::networks>(
+               {.key = "networks",
+                .min = 1,
+                .max = 1024,
+                .doc = "The networks in which servers may lie whose address is not in the file: those of host names, "
+                       "`srv`, providers and `lvsctl server`. Any other such server gets neither clients nor checks.",
+                .example = R"(["10.0.0.0/16"])",
+                .otherwise = "all; but `srv` and `lvsctl server` cannot give a loopback or link-local address, unless "
+                             "the file gives the service one"}))),
     KeyRow(used_on(Planes::ipvs), Audience::everybody, Impact::visible,
            member<&VirtualService::tunnel, &Tunnel::type>(kTunnel)),
     KeyRow(used_on(Planes::ipvs), Audience::everybody, Impact::visible,
@@ -436,7 +446,7 @@ constexpr std::array kService{
                {.key = "servers",
                 .type = ValueType::servers,
                 .min = 0,
-                .max = 16384,
+                .max = kMaxServers,
                 .doc = "The real servers. Beside `routes`, they are the default route, which gets the requests that no "
                        "other route takes. Servers from [service_defaults] do not become a route.",
                 .example = R"(["10.0.0.11:80", { address = "10.0.0.12:80", weight = 2 }])"})),
@@ -451,7 +461,7 @@ constexpr std::array kService{
     KeyRow(used_on(Planes::any), Audience::everybody, Impact::visible,
            plain_key({.key = "added_servers",
                       .type = ValueType::server_settings,
-                      .doc = "The settings of servers that `lvsctl server add` adds while lvsd runs.",
+                      .doc = "The settings of servers that `lvsctl server add` and `set` add while lvsd runs.",
                       .example = "{ weight = 2 }",
                       .otherwise = "those of a server in `servers` that has only an address"})),
 };
@@ -468,31 +478,43 @@ constexpr std::array kServer{
                  "Without a port it uses the port of the service. The server and the "
                  "service must have the same address family, except with `forward` \"tun\", \"fullnat\" and \"proxy\".",
              .example = R"("10.0.0.12:80")"})),
+    KeyRow(used_on(Planes::any), Audience::everybody, Impact::computed,
+           plain_key(
+               {.key = "srv",
+                .type = ValueType::string,
+                .min = 1,
+                .max = 253,
+                .doc = "Instead of `address`: the name of SRV records. Each address of their targets is a server, "
+                       "with the port and the weight of its record. Each further priority is a further `tier`, and so "
+                       "is weight 0 beside a higher one. lvsd follows the records, unless `resolve` is `start`.",
+                .example = R"("_http._tcp.app.example.org")",
+                .chars = kNameChars})),
     KeyRow(
         used_on(Planes::any), Audience::everybody, Impact::computed,
-        plain_key({.key = "srv",
+        plain_key({.key = "from",
                    .type = ValueType::string,
                    .min = 1,
-                   .max = 253,
-                   .doc = "Instead of `address`: the name of SRV records. Each address of their targets is a server, "
-                          "with the port and the weight of its record. Weight 0 counts as 1, and each further priority "
-                          "is a further `tier`. lvsd follows the records, unless `resolve` is `start`.",
-                   .example = R"("_http._tcp.app.example.org")",
+                   .max = kMaxName,
+                   .doc = "Instead of `address`: a [provider.NAME]. Then `name` is the name of one of its lists, and "
+                          "each server in that list gets the other keys. With `forward` \"dr\" or \"tun\", lvsd "
+                          "ignores the ports in the list.",
+                   .example = R"("cluster")",
                    .chars = kNameChars})),
     KeyRow(used_on(Planes::any), Audience::everybody, Impact::computed,
            plain_key({.key = "family",
                       .type = ValueType::choice,
                       .choices = kIpFamilies,
-                      .doc = "With a host name or `srv`: lvsd looks up the addresses of this family.",
+                      .doc = "With a host name, `srv` or `from`: lvsd takes the addresses of this family.",
                       .example = R"("ipv4")",
                       .otherwise = "the family of the service"})),
     KeyRow(used_on(Planes::any), Audience::everybody, Impact::none,
-           brief(member<&RealServer::name>({.key = "name",
-                                            .min = 1,
-                                            .max = kMaxName,
-                                            .doc = "A name for screens, metrics and commands.",
-                                            .example = R"("web-1")",
-                                            .chars = kNameChars}))),
+           brief(member<&RealServer::name>(
+               {.key = "name",
+                .min = 1,
+                .max = kMaxName,
+                .doc = "A name for screens, metrics and commands. With `from`, it names the list.",
+                .example = R"("web-1")",
+                .chars = kNameChars}))),
     KeyRow(used_on(Planes::http), Audience::admins, Impact::visible,
            brief(member<&RealServer::cookie>({.key = "cookie",
                                               .min = 1,

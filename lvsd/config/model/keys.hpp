@@ -370,6 +370,7 @@ template <class S, const auto& Rows, Impact Usual = Impact::visible>
 [[nodiscard]] const Members& router_members();
 [[nodiscard]] const Members& sync_group_members();
 [[nodiscard]] const Members& tracker_members();
+[[nodiscard]] const Members& provider_members();
 
 // Returns the rows of a virtual router's address. Their object is a VirtualAddress.
 [[nodiscard]] const Members& address_members();

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// The keys of [global], [notify], [metrics], [acme] and [cluster.witness].
+// The keys of [global], [notify], [metrics], [acme], [cluster.witness] and [provider.NAME].
 #include "lvsd/config/model/keys.hpp"
 
 namespace lvs::model {
@@ -86,8 +86,7 @@ constexpr std::array kGlobal{
          .max = 4'000'000'000,
          .doc = "The first of 1048576 firewall marks that are reserved for checks with `via = \"service\"`. Each "
                 "server that is checked this way needs a mark of its own. lvsd also adds such checks by itself, so no "
-                "other "
-                "program may use these marks.",
+                "other program may use these marks.",
          .example = "33554432"}),
     with_impact(
         Impact::none,
@@ -369,6 +368,62 @@ constexpr std::array kWitness{
              .step = kSecond})),
 };
 
+bool reads_file(const Provider& provider) {
+    return provider.kind == ProviderKind::file;
+}
+bool reads_url(const Provider& provider) {
+    return !reads_file(provider);
+}
+bool polls(const Provider& provider) {
+    return provider.kind == ProviderKind::http;
+}
+
+constexpr std::array kProvider{
+    member<&Provider::kind>(
+        {.key = "kind",
+         .required = true,
+         .doc = "The source of the lists. `file` and `http` have the JSON of Prometheus's service discovery.",
+         .example = R"("kubernetes")"}),
+    only_where<Provider, reads_file>(member<&Provider::path>(
+        {.key = "path",
+         .shown_to = Audience::everybody,
+         .min = 2,
+         .max = 4096,
+         .doc = "With `file`: its absolute path. The user `checker_user` must be able to read it.",
+         .example = R"("/var/lib/deploy/targets.json")"})),
+    only_where<Provider, reads_url>(member<&Provider::url>(
+        {.key = "url",
+         .shown_to = Audience::admins,
+         .min = 8,
+         .max = 2048,
+         .doc =
+             "With `http`: the URL of the JSON. With `consul` and `kubernetes`: that of the agent or the API server.",
+         .example = R"("https://192.0.2.20:6443")"})),
+    with_impact(Impact::none,
+                brief(member<&Provider::token_file>({.key = "token_file",
+                                                     .doc = "With `url`: a file whose only line is a bearer token.",
+                                                     .example = R"("/etc/lvsd/cluster.token")"}))),
+    with_impact(Impact::none, brief(member<&Provider::ca_file>(
+                                  {.key = "ca_file",
+                                   .doc = "With an https `url`: the authorities that lvsd trusts, in PEM.",
+                                   .example = R"("/etc/lvsd/cluster-ca.pem")",
+                                   .otherwise = "those of the system"}))),
+    with_impact(Impact::none, only_where<Provider, polls>(
+                                  member<&Provider::interval>({.key = "interval",
+                                                               .min = 100 * kMs,
+                                                               .max = kHour,
+                                                               .doc = "With `http`: the pause between two requests.",
+                                                               .example = R"("1s")"}))),
+    member<&Provider::networks>(
+        {.key = "networks",
+         .shown_to = Audience::everybody,
+         .required = true,
+         .min = 1,
+         .max = 1024,
+         .doc = "The networks in which its servers may lie. Any other server gets neither clients nor checks.",
+         .example = R"(["10.244.0.0/16"])"}),
+};
+
 }  // namespace
 
 const Members& acme_members() {
@@ -376,6 +431,9 @@ const Members& acme_members() {
 }
 const Members& witness_members() {
     return members_of<Witness, kWitness, Impact::moves_addresses>();
+}
+const Members& provider_members() {
+    return members_of<Provider, kProvider>();
 }
 const Members& global_members() {
     return members_of<Global, kGlobal>();

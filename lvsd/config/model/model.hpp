@@ -22,6 +22,7 @@
 #include "lvsd/config/model/proxy.hpp"
 #include "lvsd/config/model/route_match.hpp"
 #include "lvsd/config/model/router.hpp"
+#include "lvsd/config/model/server_list.hpp"
 #include "lvsd/config/model/words.hpp"
 
 namespace lvs::model {
@@ -42,12 +43,24 @@ struct Tunnel {  // the encapsulation, with forward "tun"
     friend bool operator==(const Tunnel&, const Tunnel&) = default;
 };
 
+inline constexpr std::size_t kMaxServers = 16384;  // in one service
+
+// Says who has chosen the address of a server.
+enum class ServerSource : std::uint8_t {
+    file,  // it has the address, or a host name
+    srv,
+    provider,
+    command,  // `lvsctl server add` or `lvsctl server set`
+};
+
+// A server, or an entry that stands for a list of servers. with_servers() replaces the entries (listed_servers.hpp).
 struct RealServer {
-    Endpoint address;           // with `host`: 0.0.0.0 or :: until the name was looked up, and the port
-    std::string host;           // the host name, if the file has one instead of an address
-    bool is_srv = false;        // `host` names SRV records, which also give the port, the weight and the tier
-    std::string srv;            // after with_addresses(): the name of the SRV records that gave it; empty: none
-    bool has_siblings = false;  // after with_addresses(): the same entry of the file may give other servers, too
+    Endpoint address;  // an entry has 0.0.0.0 or ::, and the port
+    // A server's host name; empty: it has none. An entry always names its list here: by the host name, by the name of
+    // the SRV records, as "PROVIDER/NAME", or as own_list_name() does.
+    std::string host;
+    ServerSource source = ServerSource::file;
+    bool has_siblings = false;  // the entry that gave this server may give others, too
     std::string name;           // for screens, metrics and commands; empty: none
     std::string cookie;         // its value of `sticky_cookie`; empty: a hash of its address
     Resolve resolve = Resolve::follow;
@@ -157,6 +170,7 @@ struct VirtualService {
     Require require = Require::all;            // default of its servers
     Resolve resolve = Resolve::follow;         // default of its servers
     std::vector<std::string> name_servers;     // default of its servers
+    Networks networks;                         // its lists may have servers only there; see may_use()
     Active active = Active::always;            // master: in the kernel only while `router` is master here
     std::string router;                        // the virtual router for Active::master
     Announce announce = Announce::never;       // when a routing daemon announces its addresses
@@ -177,7 +191,7 @@ struct VirtualService {
     ServerGroup group;                                    // on Planes::tcp: its only group
     std::vector<RealServer> servers;                      // with routes: the servers of all pools, each once
     std::optional<RealServer> sorry_server;               // serves while the service has no quorum
-    std::optional<RealServer> added_servers;              // absent: see config::add_server()
+    std::optional<RealServer> added_servers;              // absent: see config::add_own_list()
     std::vector<std::string> notify;                      // argv of a program run for its events; empty: none
     DataPlane plane = IpvsPlane{};                        // from resolve_plane(); no other member says who serves it
 
@@ -296,6 +310,7 @@ struct Config {
     std::vector<VirtualRouter> routers;
     std::vector<SyncGroup> sync_groups;
     std::vector<Tracker> trackers;
+    std::vector<Provider> providers;
     std::vector<VirtualService> services;
 
     // Whether any service runs on one of `planes`.

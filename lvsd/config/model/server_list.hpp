@@ -13,10 +13,9 @@
 #include "lvsd/base/base.hpp"
 #include "lvsd/base/schema.hpp"
 #include "lvsd/config/model/networks.hpp"
+#include "lvsd/config/model/words.hpp"
 
 namespace lvs::model {
-
-enum class ProviderKind : std::uint8_t { file, http, consul, kubernetes };
 
 // A [provider.NAME]: a source of lists. DNS needs none.
 struct Provider {

@@ -28,4 +28,13 @@ namespace lvs::model {
     return a.port == b.port && (listens_on(a, b.address) || listens_on(b, a.address));
 }
 
+// Whether a connection to `server` would reach one of these listeners. With `follows_port`, it takes the listener's port.
+[[nodiscard]] inline bool leads_back(const std::vector<Endpoint>& listeners, const Endpoint& server,
+                                     bool follows_port) {
+    return std::ranges::any_of(listeners, [&](const Endpoint& own) {
+        return overlap(own, {server.address, follows_port ? own.port : server.port}) &&
+               (own.address == server.address || server.address.is_loopback());
+    });
+}
+
 }  // namespace lvs::model

@@ -44,6 +44,14 @@ constexpr auto& words(Resolve) {
     return kResolves;
 }
 
+enum class ProviderKind : std::uint8_t { file, http, consul, kubernetes };
+inline constexpr std::array kProviderKinds{Word{ProviderKind::file, "file"}, Word{ProviderKind::http, "http"},
+                                           Word{ProviderKind::consul, "consul"},
+                                           Word{ProviderKind::kubernetes, "kubernetes"}};
+constexpr auto& words(ProviderKind) {
+    return kProviderKinds;
+}
+
 enum class Require : std::uint8_t { all, any };
 inline constexpr std::array kRequires{Word{Require::all, "all"}, Word{Require::any, "any"}};
 constexpr auto& words(Require) {

@@ -12,7 +12,6 @@
 #include "lvsd/base/wire_bytes.hpp"
 #include "lvsd/cluster/replication/encoding.hpp"
 #include "lvsd/cluster/replication/replicated_set.hpp"
-#include "lvsd/net/names/resolver.hpp"
 
 namespace lvs::protobuf {
 
@@ -72,16 +71,14 @@ LVS_PROTO_FIELDS(engine::Choice, server, host);
 LVS_PROTO_FIELDS(engine::Holder, server, position, distinct_predecessor, has_only_inherited);
 LVS_PROTO_FIELDS(engine::KnownChoice, service, key, choice, is_healthy, primary, is_in_doubt, holder);
 LVS_PROTO_FIELDS(engine::ServerTimer, service, server, is_drain, time);
-LVS_PROTO_FIELDS(director::FormerAddress, service, name, port, server, target, weight, tier, had_siblings, deadline,
-                 successors);
+LVS_PROTO_FIELDS(model::ListedServer, address, priority, weight, host, is_terminating);
+LVS_PROTO_FIELDS(director::DepartedServer, service, entry, entry_address, server, deadline);
 LVS_PROTO_FIELDS(ipvs::SyncDaemon, interface, id, group);
 LVS_PROTO_FIELDS(director::Process, pid, started);
-LVS_PROTO_FIELDS(model::HostKey, name, family, is_srv, name_servers);
-LVS_PROTO_FIELDS(model::HostRecord, address, port, priority, weight, target);
 LVS_PROTO_FIELDS(director::SavedElectionState, group, default_routes, claim_fails);
 LVS_PROTO_FIELDS(director::Handoff, serial, overrides, orders, orders_taken, passed_over, held, has_left, services,
-                 routers, choices, owned, timers, former_addresses, sync_daemons, sysctls, proxies, notified, is_forced,
-                 filters_clients, hosts, proxied, witness_hosts, groups, failed_paths);
+                 routers, choices, owned, timers, departed, sync_daemons, sysctls, proxies, notified, is_forced,
+                 filters_clients, proxied, witness_hosts, groups, failed_paths);
 
 }  // namespace lvs::protobuf
 
@@ -131,32 +128,16 @@ std::vector<std::string_view> fields_of(std::string_view message) {
 
 // ---- values -----------------------------------------------------------------------------------------------
 
-bool has_valid_records(const model::HostAddresses::value_type& host) {
-    const auto& [key, records] = host;
-    const auto is_valid = [&wanted = key](const model::HostRecord& record) {
-        return resolver::is_server_address(record.address) && record.address.family() == wanted.family &&
-               (!wanted.is_srv || record.port != 0);
-    };
-    return !records.empty() && std::ranges::all_of(records, is_valid);
-}
-
 // The checksum finds accidents. These rules are for a file that somebody has made, such as that of a backup.
 bool is_valid(const Handoff& part) {
-    constexpr std::uint8_t kHighestTier = 15;
     const auto names_a_sysctl = [](const auto& sysctl) { return !sysctl.first.contains('/'); };
     const auto has_a_role = [](const auto& daemon) {
         return daemon.first == ipvs::SyncRole::master || daemon.first == ipvs::SyncRole::backup;
     };
     const auto drains_in_time = [](const auto& service) { return service.drain_timeout <= std::chrono::years(1); };
-    const auto was_a_server = [](const FormerAddress& former) {
-        return resolver::is_server_address(former.server.address) && former.tier <= kHighestTier;
-    };
 
     return std::ranges::all_of(part.sysctls, names_a_sysctl) && std::ranges::all_of(part.sync_daemons, has_a_role) &&
            std::ranges::all_of(part.services, drains_in_time) &&
-           std::ranges::all_of(part.former_addresses, was_a_server) &&
-           std::ranges::all_of(part.hosts, has_valid_records) &&
-           std::ranges::all_of(part.witness_hosts, has_valid_records) &&
            (part.orders.empty() || cluster::decode<cluster::SetState>(part.orders));
 }
 
@@ -192,7 +173,7 @@ void convert_times(Handoff& handoff, std::int64_t writer_offset_ns, std::int64_t
 void forget_former_boot(Handoff& handoff) {
     handoff.owned.clear();
     handoff.timers.clear();
-    handoff.former_addresses.clear();
+    handoff.departed.clear();
     handoff.sync_daemons.clear();
     handoff.sysctls.clear();
     handoff.proxies.clear();
@@ -272,12 +253,10 @@ Recovered recover(const Copies& copies, const Machine& machine) {
         out.is_stored = false;
     }
 
-    // These two count only in the warden's copy, even if that is older.
-    out.handoff.hosts.clear();
+    // This counts only in the warden's copy, even if that is older.
     out.handoff.proxied.clear();
     if (!copies.warden) return out;
     auto wardens = parse_handoff(*copies.warden, machine).handoff;
-    out.handoff.hosts = wardens.hosts;
     out.handoff.proxied = wardens.proxied;
 
     if (wardens.serial < out.handoff.serial) return out;

@@ -21,8 +21,7 @@
 #include "ipvs/event.hpp"
 #include "ipvs/sync.hpp"
 #include "lvsd/balancing/engine/engine.hpp"
-#include "lvsd/balancing/servers/former_addresses.hpp"
-#include "lvsd/config/model/host_addresses.hpp"
+#include "lvsd/balancing/lists/departed_server.hpp"
 
 namespace lvs::director {
 
@@ -57,19 +56,18 @@ struct Handoff {
     // The changes that lvsd has made to this machine since its boot.
     ipvs::Owned owned;
     std::vector<engine::ServerTimer> timers;  // as of the last reload or stop; a crash can end a slow start
-    std::vector<FormerAddress> former_addresses;
+    std::vector<DepartedServer> departed;
     ipvs::SyncDaemons sync_daemons;
     ipvs::SysctlValues sysctls;    // the values that lvsd found, and restores when it stops
     std::vector<Process> proxies;  // lvsd-proxy processes; those of a former lvsd finish their connections
     std::map<std::string, std::string> notified;  // Transitions::notified()
 
-    bool is_forced = false;                  // by lvsctl takeover --force
-    bool filters_clients = false;            // nftables may have the table for `allow` and `deny`
-    model::HostAddresses hosts;              // the addresses of host names; they count only in the warden's copy
-    std::set<Endpoint> proxied;              // FullNat::proxied; it counts only in the warden's copy, so a stop ends it
-    model::HostAddresses witness_hosts;      // the addresses of the host names of etcd; they count in every copy
-    std::vector<SavedElectionState> groups;  // without those that have only defaults
-    std::set<engine::ServerId> failed_paths;  // the servers that a path check has taken out
+    bool is_forced = false;        // by lvsctl takeover --force
+    bool filters_clients = false;  // nftables may have the table for `allow` and `deny`
+    std::set<Endpoint> proxied;    // FullNat::proxied; it counts only in the warden's copy, so a stop ends it
+    std::map<std::string, std::set<IpAddress>> witness_hosts;  // the addresses of the host names of etcd
+    std::vector<SavedElectionState> groups;                    // without those that have only defaults
+    std::set<engine::ServerId> failed_paths;                   // the servers that a path check has taken out
 
     // Undoes all of the operator's commands. The record of the changes to this machine stays.
     void forget_commands();
@@ -99,7 +97,7 @@ struct Copies {
     std::optional<std::string> file, spare, warden;
 };
 
-// Returns the copy with the highest serial number; an empty handoff if there is none. `hosts` and `proxied` come only
+// Returns the copy with the highest serial number; an empty handoff if there is none. `proxied` comes only
 // from the warden's copy. It never fails: Recovered::damage names the first fault of `file`.
 [[nodiscard]] Recovered recover(const Copies& copies, const Machine& machine);
 

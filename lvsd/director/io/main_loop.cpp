@@ -173,6 +173,7 @@ void MainLoop::make_loop() {
                           .handoff = handoff_,
                           .cluster = cluster_,
                           .certificates = certificates_,
+                          .lists = lists_,
                           .checks = *checks_,
                           .table = *table_,
                           .clients = clients_,
@@ -284,9 +285,18 @@ void MainLoop::stop(const Desired&) {
     operators_.report_stop();
 }
 
-// The drivers that have no timer of their own poll, too.
 void MainLoop::perform(ProcessEffect effect, const Desired&) {
-    const auto& read = std::get<ReadHost>(effect);
+    std::visit([this](const auto& each) { carry_out(each); }, effect);
+}
+
+void MainLoop::carry_out(const ReadPaths& read) {
+    PathsRead answer{read_paths(read.servers)};
+    host_.full_nat.paths.insert(answer.paths.begin(), answer.paths.end());
+    handle(std::move(answer));
+}
+
+// The drivers that have no timer of their own poll, too.
+void MainLoop::carry_out(const ReadHost& read) {
     const bool needs_sockets = read_host(host_, *read.config, read.binds_late, table_->kernel().sysctls());
     if (needs_sockets) proxy_.manager().join_late_binding();
     handle(host_);

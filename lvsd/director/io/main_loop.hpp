@@ -11,6 +11,7 @@
 #include "lvsd/balancing/clients/io/client_driver.hpp"
 #include "lvsd/balancing/flows/io/flow_driver.hpp"
 #include "lvsd/balancing/health/io/check_driver.hpp"
+#include "lvsd/balancing/lists/io/list_driver.hpp"
 #include "lvsd/balancing/table/io/table_driver.hpp"
 #include "lvsd/base/io/timer.hpp"
 #include "lvsd/certificates/io/certificate_driver.hpp"
@@ -56,6 +57,8 @@ private:
     void reconcile(const Desired& desired) override;
     void perform(ProcessEffect effect, const Desired& desired) override;
     void stop(const Desired& desired) override;
+    void carry_out(const ReadHost& read);
+    void carry_out(const ReadPaths& read);
     void end_process();
 
     [[nodiscard]] std::optional<vrrp::Snapshot> read_routers() const;
@@ -89,6 +92,7 @@ private:
     CertificateDriver certificates_{io_, options_.acme_path, callbacks()};
     ProxyDriver proxy_;
     ClientDriver clients_{io_, proxy_.manager(), callbacks()};
+    ListDriver lists_{io_, options_.provider_path, callbacks().handle};
     FlowDriver flows_{io_, options_.sampler_path, callbacks()};
     HandoffDriver handoff_;  // has the shared memory of the routers and the checks
     RouterDriver routers_;

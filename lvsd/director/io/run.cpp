@@ -38,23 +38,32 @@ namespace {
 
 // Validates each check together with its target. The parser has already validated the keys alone.
 void validate_checks(const model::Config& config, const std::string& path, std::vector<config::Diagnostic>& out) {
-    if (!has_checks(config)) return;
+    const auto validate = [&](const model::Check& check, const Endpoint& target, const std::string& host) {
+        const auto valid = checkers::validate_settings({check, {}, target});
+        if (valid) return;
 
-    engine::Engine engine;
-    engine::Changes changes;
-    model::HostAddresses some;  // placeholders: host names are looked up later
-    for (const auto& [key, resolve] : host_names_in(config))
-        some.emplace(
-            key, std::vector{model::HostRecord{
-                     *IpAddress::parse(key.family == Family::ipv4 ? "192.0.2.1" : "2001:db8::1"), 1, 0, 0, key.name}});
-    engine.configure(Time{}, with_addresses(config, some), changes);
+        const auto name = host.empty() ? to_string(target) : host;
+        out.push_back({path, 0, 0, fmt::format("check of {}: {}", name, to_string(valid.error()))});
+    };
 
-    auto checks = engine.checks();
-    TrackerChecks().configure(config, checks);
-    for (const auto& wanted : checks)
-        if (const auto valid = checkers::validate_settings(check_spec(wanted)); !valid)
-            out.push_back(
-                {path, 0, 0, fmt::format("check of {}: {}", to_string(wanted.target), to_string(valid.error()))});
+    const auto validate_server = [&](const model::VirtualService& service, const model::RealServer& server) {
+        const auto* vip = std::get_if<Endpoint>(&service.match);
+        for (const auto& check : server.checks) {
+            const Endpoint direct{check.address.value_or(server.address.address), server.address.port};
+            validate(check, check.via == model::Via::service && vip != nullptr ? *vip : direct, server.host);
+        }
+    };
+
+    for (const auto& service : config.services) {
+        for (const auto& server : service.servers)
+            validate_server(service, server);
+        if (service.sorry_server) validate_server(service, *service.sorry_server);
+    }
+
+    std::vector<engine::CheckWanted> of_trackers;
+    TrackerChecks().configure(config, of_trackers);
+    for (const auto& wanted : of_trackers)
+        validate(wanted.check, wanted.target, "");
 }
 
 std::vector<Prefix> own_networks() {

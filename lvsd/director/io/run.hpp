@@ -21,7 +21,7 @@ struct Options {
     std::string name;     // the director's, unless [cluster] has `name`; main() defaults to the host name
     std::string checker_path;
     std::string runner_path;    // the program that runs scripts
-    std::string resolver_path;  // the program that looks up host names
+    std::string provider_path;  // the program that reads the lists of servers
     std::string link_path;      // the program that speaks TLS with the other directors
     std::string proxy_path;     // the program that serves services with routes
     std::string acme_path;      // the program that orders certificates

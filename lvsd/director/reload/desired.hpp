@@ -14,7 +14,9 @@ namespace lvs::director {
 struct DesiredConfig {
     std::uint64_t config_generation = 0;     // rises with every reload
     const model::Config* written = nullptr;  // as the files have it
-    const model::Config* config = nullptr;   // with addresses in place of host names
+    const model::Config* config = nullptr;   // with servers in place of lists
+    std::uint64_t resolutions = 0;           // rises whenever `config` is replaced as a whole
+    ItemGenerations servers;                 // counts the other changes: those of the servers of one service
     const Files* files = nullptr;
     Versioned<std::optional<warden::WardenConfig>> warden;  // absent: this configuration needs none
     Versioned<std::vector<heartbeat::Choice>> choices;      // for the cluster link
@@ -29,6 +31,7 @@ struct DesiredReload {
     bool is_reloading = false;         // one of them is not done
     Versioned<std::vector<engine::CheckWanted>> trials;
     Versioned<InterfaceTrials> interface_trials;
+    Versioned<ListsWanted> list_trials;                      // ListRead answers them
     Versioned<std::optional<model::Witness>> witness_trial;  // witness::Tried answers it
 };
 

@@ -56,4 +56,12 @@ bool DryRunPolicy::allows(const model::Witness& witness) const {
     return !has_credentials || (witness_ && use_of(*witness_) == use_of(witness));
 }
 
+bool DryRunPolicy::allows(const model::Provider& provider, const model::Config& running) {
+    const auto has_same_use = [&provider](const model::Provider& each) {
+        return each.url == provider.url && each.ca_file == provider.ca_file &&
+               each.token_file.path == provider.token_file.path;
+    };
+    return provider.token_file.path.empty() || std::ranges::any_of(running.providers, has_same_use);
+}
+
 }  // namespace lvs::director

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Says which checks, trackers and witness a dry run may try. Nobody may have reviewed its configuration yet. So it
+// Says which checks, trackers, providers and witness a dry run may try. Nobody may have reviewed its configuration yet. So it
 // starts a program, or logs in with a password or key from a file, only as the running configuration does anyway. Pure.
 #pragma once
 
@@ -29,6 +29,9 @@ public:
     // Returns true if a dry run may try this witness. Credentials may only go from the running files to the running
     // URLs, under the running authority.
     [[nodiscard]] bool allows(const model::Witness& witness) const;
+
+    // Returns true if a dry run may try this provider, by the same rule for its token.
+    [[nodiscard]] static bool allows(const model::Provider& provider, const model::Config& running);
 
 private:
     const std::optional<model::Witness>& witness_;                   // the running one

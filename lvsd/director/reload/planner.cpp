@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::size_t kMaxTrials = 1000;
 constexpr Duration kTrialsLast = std::chrono::minutes(1);
-constexpr Duration kKnownNameWait = std::chrono::seconds(1);
+constexpr Duration kKnownListWait = std::chrono::seconds(1);
 constexpr Duration kTrialStart = std::chrono::seconds(3);     // for the checker to start on a busy machine
 constexpr Duration kLongestTrial = std::chrono::seconds(10);  // with the lookups, less than callers of D-Bus wait
 static_assert(kLongestTrial == std::chrono::seconds(10), "NewTrackers::faults() names this limit");
@@ -54,22 +54,43 @@ std::vector<config::Diagnostic> Planner::errors_of(const Reload& reload) const {
                              reload.command.path);
 }
 
+// The running configuration has the present servers of a list that it follows at the same source.
+bool Planner::needs_trial(const Reload& reload, const model::ListId& list, model::Resolve resolve) const {
+    if (!config_.lists().follows(list) || resolve == model::Resolve::start) return true;
+    if (list.provider.empty()) return false;
+    return *find_provider(reload.next(config_).providers, list.provider) !=
+           *find_provider(config_.written().providers, list.provider);
+}
+
+// A user who may not apply must not make lvsd send requests, and a dry run sends no new credentials.
+std::set<std::string> Planner::forbidden_providers(const Reload& reload) const {
+    std::set<std::string> names;
+    for (const auto& provider : reload.next(config_).providers) {
+        const bool may_try = reload.applies() || DryRunPolicy::allows(provider, config_.written());
+        if (!may_try || reload.reader != Audience::admins) names.insert(provider.name);
+    }
+    return names;
+}
+
 void Planner::begin(Time now, Reload& reload) {
     const auto& next = reload.next(config_);
-    for (const auto& [key, resolve] : host_names_in(next)) {
-        reload.answers[key];
-        out_.add(LookUp{key});
-    }
+    const auto forbidden = forbidden_providers(reload);
+    reload.list_trials = {next.global.checker_user, next.providers};
+    ++round_;
+    for (const auto& [list, resolve] : lists_in(next))
+        if (needs_trial(reload, list, resolve) && !forbidden.contains(list.provider))
+            reload.list_trials.requests.push_back({list, false, round_});
+
     reload.needs_table = !desired_.kernel.value.is_used && reload.candidate->has_ipvs && config_.would_use_ipvs(next);
     if (reload.needs_table) out_.add(ReadTable{});
-    reload.deadline = now + kKnownNameWait;
+    reload.deadline = now + kKnownListWait;
 }
 
 bool Planner::advance(Time now, Reload& reload, const Observed& observed) {
     using enum Reload::Stage;
     const auto has_result = [](const auto& trial) { return trial.second.has_value(); };
 
-    if (reload.stage == resolving && has_addresses(now, reload) && (reload.table || !reload.needs_table)) {
+    if (reload.stage == resolving && has_lists(now, reload) && (reload.table || !reload.needs_table)) {
         const bool may_try = reload.reader == Audience::admins;
         if (may_try && reload.role != Reload::Role::follower) reload.trackers = {engine_, reload.next(config_)};
         if (may_try && !reload.applies()) reload.trackers.restrict_to(DryRunPolicy(engine_));
@@ -115,15 +136,39 @@ bool Planner::advance(Time now, Reload& reload, const Observed& observed) {
     return false;
 }
 
-// A name server that is down delays a reload only briefly if every name has an address already.
-bool Planner::has_addresses(Time now, Reload& reload) const {
-    const auto is_open = [](const auto& entry) { return !entry.second; };
-    const auto is_new = [this](const auto& entry) {
-        return !entry.second && !config_.names().known().contains(entry.first);
+// A source that is down delays a reload only briefly if all its lists are known already.
+bool Planner::has_lists(Time now, Reload& reload) const {
+    const auto is_open = [&reload](const model::ListRequest& each) { return !reload.answers.contains(each.id); };
+    const auto is_unknown = [&](const model::ListRequest& each) {
+        return is_open(each) && config_.lists().find(each.id) == nullptr;
     };
-    if (std::ranges::any_of(reload.answers, is_open) && reload.deadline > now) return false;
-    reload.deadline.reset();  // every lookup ends within kLookupTimeout
-    return std::ranges::none_of(reload.answers, is_new);
+
+    const auto& requests = reload.list_trials.requests;
+    if (std::ranges::any_of(requests, is_open) && reload.deadline > now) return false;
+    reload.deadline.reset();  // the driver answers every request within 10 s
+    return std::ranges::none_of(requests, is_unknown);
+}
+
+// A source that fails has its alert, and must not stop a change. The guard counts the servers that would be lost.
+void Planner::add_list_faults(engine::PlanFacts& facts, const Reload& reload) const {
+    const auto forbidden = forbidden_providers(reload);
+    std::map<std::string, std::string> failures;  // the first of each provider
+    for (const auto& [list, resolve] : lists_in(reload.next(config_))) {
+        const auto answer = reload.answers.find(list);
+        const bool is_tried = answer != reload.answers.end();
+        const auto* servers =
+            is_tried && answer->second.servers ? &*answer->second.servers : config_.lists().find(list);
+
+        if (forbidden.contains(list.provider) && needs_trial(reload, list, resolve))
+            failures.emplace(list.provider, fmt::format("was not tried: {}", DryRunPolicy::kReason));
+        else if (is_tried && !list.provider.empty() && !answer->second.problem.empty())
+            failures.emplace(list.provider, fmt::format("fails for {}: {}", list.name, answer->second.problem));
+        else if (servers == nullptr || (is_tried && servers->empty()))
+            facts.unresolved.push_back(to_string(list));
+    }
+
+    for (const auto& [provider, failure] : failures)
+        facts.faults.push_back({.sentence = fmt::format("[provider.{}] {}", provider, failure), .needs_force = false});
 }
 
 std::vector<std::string> Planner::port_faults(const Reload& reload, const model::Config& next) const {
@@ -202,13 +247,8 @@ void Planner::make_plan(Time now, Reload& reload, const Observed& observed, std:
     if (reload.reader == Audience::admins) add_path_faults(facts.faults, *reload.candidate, engine_.config());
     if (!reload.knows_certificates()) facts.uncertified.clear();
 
-    auto addresses = config_.names().known_for(host_names_in(reload.next(config_)));
-    for (const auto& [key, answer] : reload.answers) {
-        if (auto records = records_in(answer.value_or(runner::CommandEnd{}), key); !records.empty())
-            addresses.insert_or_assign(key, std::move(records));
-        if (!addresses.contains(key)) facts.unresolved.push_back(key.name);
-    }
-    const auto resolved = config_.preview(now, reload.next(config_), addresses);
+    add_list_faults(facts, reload);
+    const auto resolved = config_.preview(now, reload.next(config_), reload.answers);
     const auto& next = resolved ? *resolved : reload.next(config_);
 
     add_witness_fault(facts.faults, reload);

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Makes the plan of a reload: it looks up the host names, and tries the new checks, the new trackers and the witness.
+// Makes the plan of a reload: it reads the new lists, and tries the new checks, the new trackers and the witness.
 // It changes nothing that runs. Pure. Owner: the Reloader.
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -30,14 +31,17 @@ public:
     // it can be planned.
     [[nodiscard]] std::vector<config::Diagnostic> errors_of(const Reload& reload) const;
 
-    // Asks for the lookups and the kernel's table that the plan needs. The reload must have its candidate.
+    // Asks for the lists and the kernel's table that the plan needs. The reload must have its candidate.
     void begin(Time now, Reload& reload);
 
     // Takes the reload through `resolving` and `trying`. Returns true once, when Reload::plan is complete.
     [[nodiscard]] bool advance(Time now, Reload& reload, const Observed& observed);
 
 private:
-    [[nodiscard]] bool has_addresses(Time now, Reload& reload) const;
+    [[nodiscard]] bool needs_trial(const Reload& reload, const model::ListId& list, model::Resolve resolve) const;
+    [[nodiscard]] std::set<std::string> forbidden_providers(const Reload& reload) const;
+    [[nodiscard]] bool has_lists(Time now, Reload& reload) const;
+    void add_list_faults(engine::PlanFacts& facts, const Reload& reload) const;
     [[nodiscard]] CertificateFiles certificates_after(const Reload& reload) const;
     [[nodiscard]] std::vector<std::string> port_faults(const Reload& reload, const model::Config& next) const;
     [[nodiscard]] std::string self_check_error_after(Time now, const Reload& reload, const model::Config& next,
@@ -61,6 +65,7 @@ private:
 
     std::vector<engine::Trial> planned_trials_;  // the last that have run; the next reload reports them, too
     Time planned_{};
+    std::uint32_t round_ = 0;  // the last ListRequest::round
 };
 
 }  // namespace lvs::director

@@ -3,7 +3,7 @@
 // One request for a plan, an apply or a rollback. It goes through these stages, and a dry run ends after `trying`. The
 // stages in brackets are those of a rollout.
 //
-//   waiting ─► loading ─► [distributing] ─► resolving (host names) ─► trying (checks, trackers, witness)
+//   waiting ─► loading ─► [distributing] ─► resolving (lists) ─► trying (checks, trackers, witness)
 //   ─► [planned ─► accepted] ─► probing (this machine) ─► commit ─► [switched]
 //
 // Files: reloader.cpp (the queue and the stages), planner.cpp (`resolving` and `trying`), rollouts.cpp (the other
@@ -55,7 +55,8 @@ struct Reload {
     Participation part{};
     Stage stage = Stage::waiting;
     std::optional<ConfigLoaded> candidate{};
-    LookupAnswers answers{};
+    ListsWanted list_trials{};  // the lists whose present servers only a new answer can give
+    ListAnswers answers{};      // the answers so far
     std::map<model::CheckId, std::optional<engine::Trial>> trials{};
     NewTrackers trackers{};
     bool tries_witness = false;

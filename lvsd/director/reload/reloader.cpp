@@ -124,10 +124,12 @@ void Reloader::on_loaded(ConfigLoaded loaded) {
     if (!reloads_.empty()) reloads_.front().candidate = std::move(loaded);
 }
 
-void Reloader::on_resolved(const Resolved& resolved) {
+void Reloader::on_list(model::ListAnswer answer) {
     if (reloads_.empty() || reloads_.front().stage > Reload::Stage::resolving) return;
-    auto& answers = reloads_.front().answers;
-    if (const auto found = answers.find(resolved.key); found != answers.end()) found->second = resolved.answer;
+
+    auto& reload = reloads_.front();
+    const auto& requests = reload.list_trials.requests;
+    if (!requests.empty() && requests.front().round == answer.round) reload.answers[answer.id] = answer;
 }
 
 void Reloader::on_table(ipvs::Table table) {
@@ -355,6 +357,9 @@ void Reloader::take_trials(Time now, const Reload& reload) {
 
 void Reloader::derive() {
     own_.is_reloading = std::ranges::any_of(reloads_, &Reload::is_signal);
+    const bool reads_lists = !reloads_.empty() && reloads_.front().stage <= Reload::Stage::resolving;
+    own_.list_trials.set(reads_lists ? reloads_.front().list_trials : ListsWanted());
+
     const bool tries = !reloads_.empty() && reloads_.front().stage == Reload::Stage::trying;
     const bool tries_witness = tries && reloads_.front().awaits_witness();
     own_.witness_trial.set(tries_witness ? reloads_.front().next(config_).cluster.witness : std::nullopt);
@@ -381,7 +386,7 @@ Deadline Reloader::deadline() const {
 
 void Reloader::describe(Readings& readings) const {
     auto& shown = readings.daemon.config;
-    shown.last_attempt = wall_time_in(readings, last_attempt_.value.time);
+    shown.last_attempt = Wall{readings.wall_offset_ns}(last_attempt_.value.time);
     shown.last_ok = last_attempt_.value.error.empty();
     shown.last_error = last_attempt_.value.error;
 }

@@ -44,7 +44,7 @@ public:
 
     // Each of these five gives an answer to the request that runs, and drops it if none waits. update() acts on it.
     void on_loaded(ConfigLoaded loaded);
-    void on_resolved(const Resolved& resolved);
+    void on_list(model::ListAnswer answer);
     void on_table(ipvs::Table table);
     void on_trial(const TrialRun& run);
     void on_witness_tried(std::string failure);

@@ -4,8 +4,6 @@
 #include <algorithm>
 #include <sstream>
 
-#include "lvsd/config/model/host_addresses.hpp"
-
 namespace lvs::warden {
 namespace {
 
@@ -15,7 +13,7 @@ constexpr Duration kShortestHang = std::chrono::seconds(5);  // a busy lvsd must
 
 std::optional<WardenConfig> warden_config_of(const model::Config& config) {
     const bool has_proxy = config.uses(model::Planes::proxy);
-    const bool has_results = has_checks(config) || !host_names_in(config).empty();  // the next lvsd needs them
+    const bool has_results = has_checks(config);  // the next lvsd needs them
     if (config.routers.empty() && !config.announcing.table && !has_proxy && !has_results) return std::nullopt;
     return WardenConfig{.lease = config.global.restart_lease, .table = config.announcing.table.value_or(0)};
 }

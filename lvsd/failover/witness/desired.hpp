@@ -13,6 +13,7 @@ namespace lvs::director {
 struct DesiredWitness {
     Versioned<std::optional<witness::Settings>> arbiter;  // absent: there is no witness
     Versioned<std::optional<model::Grants>> grants;       // the Arbiter's, for a former warden
+    Versioned<ListsWanted> witness_lists;                 // the host names of the members of etcd
     Versioned<witness::HostAddresses> witness_hosts;      // the addresses of the members of etcd that have host names
     Versioned<std::optional<model::Witness>> routine_trial;  // witness::Tried answers each value
     Versioned<bool> can_get_grants{true};                    // also true if this director needs none

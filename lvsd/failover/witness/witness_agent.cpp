@@ -21,15 +21,15 @@ constexpr Duration kTrialInterval = std::chrono::seconds(30), kTrialRetry = std:
 constexpr std::size_t kMaxPortions =
     32;  // about 200 election states, and at most a third of what lvsd-witness can report
 
-HostNames::Wanted host_names_of(const std::optional<model::Witness>& settings) {
-    HostNames::Wanted names;
+std::set<model::ListId> host_names_of(const std::optional<model::Witness>& settings) {
+    std::set<model::ListId> names;
     if (!settings) return names;
 
     for (const auto& url : settings->etcd) {
         const auto host = model::parse_etcd_url(url).value_or(model::EtcdUrl{}).host;
         if (host.empty() || IpAddress::parse(host)) continue;
         for (const auto family : {Family::ipv4, Family::ipv6})
-            names.emplace(model::HostKey{host, family}, model::Resolve::follow);
+            names.insert({host, family});
     }
     return names;
 }
@@ -121,39 +121,44 @@ std::uint64_t WitnessAgent::sources() const {
 Deadline WitnessAgent::deadline() const {
     const bool is_behind = request_ && updated_.is_behind(sources());
     if (is_behind) return kAtOnce;
-    return earliest({next_expiry_, next_trial_, names_.deadline()});
+    return earliest({next_expiry_, next_trial_});
 }
 
-// A name often lacks one family, and that is no fault. lvsd-witness reports a name that has no address at all.
-void WitnessAgent::on_resolved(Time now, const Resolved& resolved) {
-    std::vector<events::Event> unreported;
-    names_.on_answer(now, resolved.key, resolved.answer, unreported);
+// A name keeps its last addresses, because etcd proves its identity itself. A name often lacks one family, and that is
+// no fault. lvsd-witness reports a name that has no address at all.
+void WitnessAgent::on_list(const model::ListAnswer& answer) {
+    constexpr std::size_t kMaxAddresses = 16;  // for each family
+    if (!answer.servers || answer.servers->empty()) return;
+
+    auto hosts = handoff_->witness_hosts;
+    auto& addresses = hosts[answer.id.name];
+    std::erase_if(addresses, [&answer](const IpAddress& each) { return each.family() == answer.id.family; });
+    for (const auto& server : *answer.servers | std::views::take(kMaxAddresses))
+        addresses.insert(server.address.address);
+    handoff_.set(&Handoff::witness_hosts, hosts);
 }
 
-void WitnessAgent::update_names(Time now) {
+void WitnessAgent::update_names() {
     const auto& trial = out_.desired().witness_trial;
     if (named_.catch_up(config_.reloads() + trial.generation)) {
-        auto wanted = host_names_of(settings());
-        wanted.merge(host_names_of(trial.value));
-        names_.configure(wanted);
-        for (const auto& [key, resolve] : wanted)
-            out_.add(LookUp{key});
-    }
-    for (auto& key : names_.take_due(now))
-        out_.add(LookUp{key});
+        auto names = host_names_of(settings());
+        names.merge(host_names_of(trial.value));
 
-    constexpr std::size_t kMaxAddresses = 16;  // for each family
-    witness::HostAddresses hosts;
-    for (const auto& [key, records] : names_.known())
-        for (const auto& record : records | std::views::take(kMaxAddresses))
-            hosts[key.name].insert(record.address);
-    own_.witness_hosts.set(std::move(hosts));
-    handoff_.set(&Handoff::witness_hosts, names_.known());
+        ListsWanted wanted{config_.written().global.checker_user};
+        for (const auto& name : names)
+            wanted.requests.push_back({name, true, static_cast<std::uint32_t>(config_.reloads())});
+        own_.witness_lists.set(std::move(wanted));
+
+        auto hosts = handoff_->witness_hosts;
+        std::erase_if(hosts, [&names](const auto& entry) { return !names.contains({entry.first}); });
+        handoff_.set(&Handoff::witness_hosts, hosts);
+    }
+    own_.witness_hosts.set(handoff_->witness_hosts);
 }
 
 void WitnessAgent::update(Time now, const Observed& observed) {
     if (config_.reloads() == 0) return;
-    update_names(now);
+    update_names();
 
     if (!settings()) request_.reset();
     if (!arbiter_) begun_ = now;

@@ -38,7 +38,7 @@ public:
     void on_tried(Time now, std::string failure);
 
     // Records the addresses of a host name of etcd. A failed lookup causes no event.
-    void on_resolved(Time now, const Resolved& resolved);
+    void on_list(const model::ListAnswer& answer);
 
     // Forces grants for the addresses that this director waits for and nobody serves, until the outage ends. Refuses
     // without a witness, without such an address, and without `force`.
@@ -101,7 +101,7 @@ private:
     [[nodiscard]] witness::Settings settings_of_arbiter() const;
     [[nodiscard]] std::vector<std::string> sealed_election_states() const;
     void read_election_states(Time now);
-    void update_names(Time now);
+    void update_names();
     void update_routine_trial(Time now);
     void find_expiring(Time now);
     [[nodiscard]] bool has_select_one(const IpAddress& address) const;
@@ -115,7 +115,6 @@ private:
     Output& out_;
     DesiredWitness& own_;
 
-    HostNames names_{handoff_->witness_hosts};
     LastSeen named_;       // the reloads and the trials of plans
     LastSeen identified_;  // the cluster's key and members
     std::vector<std::uint64_t> cluster_numbers_;

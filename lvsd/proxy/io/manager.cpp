@@ -243,6 +243,18 @@ void ProxyManager::update_pools(const std::vector<Service>& services, const Pool
     }
 }
 
+void ProxyManager::replace_servers(Service service) {
+    if (!slots_) return;
+    lacks_slots_ |= !slots_->replace_servers(monotonic_now(), service);
+
+    const auto known = sent_.by_name().find(service.name);
+    if (known == sent_.by_name().end()) return;
+
+    stats_[known->second.id].retain(monotonic_now(), service.parts);
+    use_log_dir(service.settings, options_.log_dir);
+    send(sent_.replace_servers(std::move(service)), workers_);
+}
+
 void ProxyManager::set_ticket_secrets(std::vector<std::string> secrets) {
     tickets_.secrets = std::move(secrets);
     for (const auto& worker : workers_)

@@ -79,6 +79,9 @@ public:
     // `services` is the list of the latest configure() with these changes. Sends only the servers that differ.
     void update_pools(const std::vector<Service>& services, const PoolChanges& changes);
 
+    // Takes a service of the latest configure() that has other servers, and no pool with a group.
+    void replace_servers(Service service);
+
     // Sends the secrets for TLS session tickets to all workers, also to later ones. The first secret encrypts.
     void set_ticket_secrets(std::vector<std::string> secrets);
 

@@ -10,7 +10,13 @@
 namespace lvs::director {
 
 struct DesiredProxy {
-    Versioned<std::vector<proxy::Service>> proxy;  // Outbox::pools has its changes within a generation
+    Versioned<std::vector<proxy::Service>>
+        proxy;  // Outbox::pools and ReplaceServers have its changes within a generation
+};
+
+// The service at this position of Desired::proxy has other servers. None of its pools has a group.
+struct ReplaceServers {
+    std::size_t position = 0;
 };
 
 // Kills the lvsd-proxy processes of a former lvsd that share no memory with this one.
@@ -22,6 +28,6 @@ struct TraceProxy {
     dbus::TraceRequest request;
 };
 
-using ProxyEffect = std::variant<proxy::PoolChanges, KillOrphanedProxies, TraceProxy>;
+using ProxyEffect = std::variant<proxy::PoolChanges, ReplaceServers, KillOrphanedProxies, TraceProxy>;
 
 }  // namespace lvs::director

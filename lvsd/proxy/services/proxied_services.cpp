@@ -237,6 +237,20 @@ void add_tcp_pool(proxy::Service& out, const engine::ServiceStatus& status) {
     set_tcp_servers(out, status);
 }
 
+void set_pools_and_routes(proxy::Service& out, const engine::ServiceStatus& status, const Outliers& outliers) {
+    out.routes.clear();
+    out.pools.clear();
+    out.deadlines.clear();
+    out.parts = {proxy::kWholeService};
+    for (const auto& server : status.servers)
+        out.parts.insert(proxy::stats_key(server.address));
+
+    if (status.config->runs_on(model::Planes::layer7))
+        add_routes(out, status, outliers);
+    else
+        add_tcp_pool(out, status);
+}
+
 bool is_for_workers(const engine::ServiceStatus& status) {
     const auto& config = *status.config;
     return config.runs_on(status.is_leaving ? model::Planes::tcp : model::Planes::proxy);
@@ -347,16 +361,29 @@ std::vector<proxy::Service> proxied_services(const engine::Engine& engine, const
         // server sees.
         service.settings.transparent |= service.binds_late && forward_of(config) != model::Forward::fullnat;
 
-        for (const auto& server : status->servers)
-            service.parts.insert(proxy::stats_key(server.address));
         service.is_encrypted = config.ends_tls();
         service.tls = {config.tls, certificates.texts(config)};
-        if (config.runs_on(model::Planes::layer7))
-            add_routes(service, *status, outliers);
-        else
-            add_tcp_pool(service, *status);
+        set_pools_and_routes(service, *status, outliers);
     }
     return services;
+}
+
+std::optional<std::vector<std::size_t>> replace_servers(std::vector<proxy::Service>& services,
+                                                        const std::vector<const engine::ServiceStatus*>& updated,
+                                                        const Outliers& outliers) {
+    const auto has_group = [](const proxy::PoolConfig& pool) { return !pool.group.empty(); };
+    std::vector<std::size_t> positions;
+    for (const auto* status : updated) {
+        if (!is_for_workers(*status)) continue;
+
+        const auto service = std::ranges::find(services, status->config->name, &proxy::Service::name);
+        const bool had_group = std::ranges::any_of(service->pools, has_group);
+        set_pools_and_routes(*service, *status, outliers);
+        if (had_group || std::ranges::any_of(service->pools, has_group)) return std::nullopt;
+        if (service->is_starting != awaits_first_server(*status)) return std::nullopt;
+        positions.push_back(static_cast<std::size_t>(service - services.begin()));
+    }
+    return positions;
 }
 
 std::optional<proxy::PoolChanges> update_pools(std::vector<proxy::Service>& services,

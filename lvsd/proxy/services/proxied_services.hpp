@@ -19,6 +19,13 @@ namespace lvs::director {
                                                            const CertificateFiles& certificates,
                                                            const Outliers& outliers = {});
 
+// Gives the `updated` services their new servers in `services`, a result of proxied_services() for the same
+// configuration, and returns their positions. It skips those in IPVS. Returns nullopt if one of them has a pool with a
+// group, because other services share the counts of its servers; then make the list anew.
+[[nodiscard]] std::optional<std::vector<std::size_t>> replace_servers(
+    std::vector<proxy::Service>& services, const std::vector<const engine::ServiceStatus*>& updated,
+    const Outliers& outliers = {});
+
 // Updates the changed pools in `services`, a result of proxied_services() for the same configuration, and returns their
 // positions. The work does not depend on the number of other pools. Returns nullopt if more than servers has changed;
 // then make the list anew.

@@ -27,11 +27,19 @@ void ProxyWriter::update() {
     if (!config_.resolution().needs_proxy && desired.value.empty() && desired.generation != 0) return;
 
     const auto changed = engine_.take_changed_pools();
-    auto pools = has_other_services ? std::nullopt : update_pools(desired.value, changed, outliers_);
-    if (pools)
-        out_.set_pools(*std::move(pools));
-    else
+    const auto updated = config_.take_updated_services(servers_);
+    const auto replaced = has_other_services ? std::nullopt : replace_servers(desired.value, updated, outliers_);
+    auto pools = replaced ? update_pools(desired.value, changed, outliers_) : std::nullopt;
+    if (!pools) {
         desired.replace(tls_.complete(proxied_services(engine_, tls_.files(), outliers_), engine_.config()));
+        return;
+    }
+
+    for (const auto position : *replaced) {
+        pools->erase(position);
+        out_.add(ReplaceServers{position});
+    }
+    out_.set_pools(*std::move(pools));
 }
 
 }  // namespace lvs::director

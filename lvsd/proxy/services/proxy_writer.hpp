@@ -16,7 +16,7 @@ public:
     // Emits KillOrphanedProxies in Phase::taking_over, if a service of lvsd-proxy has Select::one.
     void on_phase(Time now, Phase phase) override;
 
-    // Emits the changed pools if only servers have changed, and otherwise replaces Desired::proxy. It does nothing if
+    // Emits the changed pools and services if only servers have changed, and otherwise replaces Desired::proxy. It does nothing if
     // the configuration, the certificates, the outliers and the engine are as before.
     void update();
 
@@ -27,7 +27,7 @@ private:
     Output& out_;
     DesiredProxy& own_;
     engine::Engine& engine_ = config_.engine();
-    LastSeen services_, weights_;
+    LastSeen services_, servers_, weights_;
 };
 
 }  // namespace lvs::director

@@ -5,7 +5,6 @@
 
 #include <map>
 #include <string>
-#include <utility>
 
 #include "lvsd/config/model/model.hpp"
 #include "lvsd/status/events.hpp"
@@ -14,17 +13,21 @@ namespace lvs::director {
 
 class ServerNames {
 public:
-    // Learns the name, or else the host name, of each server. The names of removed servers stay until the next call.
+    // Learns the name, or else the host name, of each server. A removed server keeps its name until its service
+    // changes again.
     void configure(const model::Config& config);
+    void configure(const model::VirtualService& service);
 
     // If the details `service` and `server` are those of a server with a name: adds the detail `server_name`, and puts
     // the name before the address in the message.
     void add_to(events::Event& event) const;
 
 private:
-    using Names = std::map<std::pair<std::string, std::string>, std::string>;  // by service and address
-    Names names_;
-    Names removed_;  // by the last configuration; they may still drain
+    struct Names {  // by address
+        std::map<Endpoint, std::string> present{};
+        std::map<Endpoint, std::string> removed{};  // by the last change; they may still drain
+    };
+    std::map<std::string, Names> services_;
 };
 
 }  // namespace lvs::director

@@ -229,6 +229,7 @@ private:
         for (std::size_t i = 0; i < service.servers.size() && !status_.servers[i].is_leaving; ++i) {
             const auto& server = status_.servers[i].is_sorry ? *config_.sorry_server : config_.servers.at(i);
             service.servers[i].name = server.name.empty() ? server.host : server.name;
+            service.servers[i].is_added = server.source == model::ServerSource::command;
         }
     }
 
@@ -248,8 +249,6 @@ private:
         server.effective_weight = static_cast<std::uint32_t>(status.effective_weight);
         server.forward = service.forward == "proxy" ? service.forward : std::string(model::to_string(status.forward));
         server.overrides = overrides(status.overrides, wall_, facts_.has_members);
-        server.is_added = readings_.added != nullptr && !readings_.added->empty() && !status.is_sorry &&
-                          readings_.added->contains({service.name, status.address});
         server.is_deposed = status.deposed_by && !status.is_leaving;
         if (!status.is_leaving) server.obstacle = status.obstacle;
         server.is_primary = status.role == engine::Role::primary && !status.is_leaving;

@@ -51,7 +51,6 @@ struct Readings {
     const std::map<std::string, status::Stall>* stalls = nullptr;  // by service
     const FailedClients* failed_clients = nullptr;
     const std::map<std::string, status::FullNatStatus>* full_nat = nullptr;  // FullNat::shown
-    const std::set<engine::ServerId>* added = nullptr;                       // at run time
     std::function<const checkers::CheckInfo*(model::CheckId)> check_info{};
     ProxyTotals proxy_totals{};
     const Outliers* outliers = nullptr;

@@ -32,14 +32,31 @@ void Transitions::configure(const model::Config& config) {
         if (service.notify.empty()) continue;
         services_.insert(service.name);
         next["quorum " + service.name] = last_word(notified_.value, "quorum " + service.name);
-        for (const auto& server : service.servers) {
-            const bool starts_down = std::ranges::count(server.checks, model::Health::down, &model::Check::start) != 0;
-            const auto object = server_object(service.name, server.address);
-            next[object] = last_word(notified_.value, object, starts_down ? "DOWN" : "UP");
-        }
+        next.merge(words_of_servers(service));
     }
 
     notified_.set(std::move(next));
+}
+
+void Transitions::configure(const model::VirtualService& service) {
+    if (service.notify.empty()) return;
+
+    auto words = words_of_servers(service);
+    auto& notified = notified_.edit();
+    const auto prefix = fmt::format("server {} ", service.name);
+    for (auto each = notified.lower_bound(prefix); each != notified.end() && each->first.starts_with(prefix);)
+        each = notified.erase(each);
+    notified.merge(words);
+}
+
+Transitions::Notified Transitions::words_of_servers(const model::VirtualService& service) const {
+    Notified words;
+    for (const auto& server : service.servers) {
+        const bool starts_down = std::ranges::count(server.checks, model::Health::down, &model::Check::start) != 0;
+        const auto object = server_object(service.name, server.address);
+        words[object] = last_word(notified_.value, object, starts_down ? "DOWN" : "UP");
+    }
+    return words;
 }
 
 // A router with a new name keeps its state.

@@ -36,6 +36,9 @@ public:
     // A new server counts as UP, or as DOWN if one of its checks starts down.
     void configure(const model::Config& config);
 
+    // Does so for one service of the last configuration that has other servers.
+    void configure(const model::VirtualService& service);
+
     // Returns the last word of each object with a program, for restore() in the next lvsd.
     [[nodiscard]] const Versioned<Notified>& notified() const { return notified_; }
 
@@ -74,6 +77,7 @@ private:
         [[nodiscard]] GroupState state() const;
     };
     void set_standing(Router& router, Family family, Standing standing);
+    [[nodiscard]] Notified words_of_servers(const model::VirtualService& service) const;
     void configure_routers(const model::Config& config, Notified& next);
     [[nodiscard]] bool has(const std::string& name, Standing standing) const;
     [[nodiscard]] std::string_view word_for(const std::string& name) const;  // empty: not known yet

@@ -374,6 +374,33 @@ private:
     std::optional<std::uint32_t> weight_;
 };
 
+class SetServers : public GuardedCommand {
+public:
+    void declare(CLI::App& app) override {
+        app.add_option("SERVICE", service_, "the name of a service")->required();
+        app.add_option("FILE", path_, "ADDRESS:PORT and perhaps a weight on each line; - is the standard input")
+            ->required();
+        app.add_option("--route", route_, "in a service with several routes: the one that uses them")
+            ->type_name("HOST/PATH");
+        app.add_flag("--force", force_, "even if the list is empty");
+        declare_guard(app, false);
+        app.footer(
+            "The list replaces all servers that `server add` and `server set` have added. The servers of the\n"
+            "configuration file stay. While no new server is up yet, the former ones go on serving.");
+    }
+
+    [[nodiscard]] std::string draft_path() const override { return path_; }
+    [[nodiscard]] bool has_configuration() const override { return false; }
+
+    int run(const Context& context) override {
+        return send(context, {"SetServers", {service_, context.draft.at(0).text, CallOptions{{"route", route_}}}},
+                    "change");
+    }
+
+private:
+    std::string service_, path_, route_;
+};
+
 class RemoveServer : public GuardedCommand {
 public:
     void declare(CLI::App& app) override {
@@ -496,7 +523,9 @@ constexpr std::array kChange{
                "lvsctl server add web/10.0.0.13:80", nullptr},
     CommandRow{"server add", "add a server to a service without changing the configuration file",
                "lvsctl server add web/10.0.0.13:80 --weight 2", make_command<AddServer>},
-    CommandRow{"server remove", "drain and remove a server that `server add` has added",
+    CommandRow{"server set", "replace the added servers of a service with a list, as a script does",
+               "lvsctl server set web - < servers.txt", make_command<SetServers>},
+    CommandRow{"server remove", "drain and remove a server that `server add` or `server set` has added",
                "lvsctl server remove web/10.0.0.13:80", make_command<RemoveServer>},
 };
 

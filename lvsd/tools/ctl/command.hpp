@@ -48,6 +48,9 @@ public:
 
     // Returns the path of a configuration that main.cpp reads on the caller's machine. Empty: there is none.
     [[nodiscard]] virtual std::string draft_path() const { return {}; }
+
+    // Returns false if that file is no configuration, and so goes to lvsd as it is.
+    [[nodiscard]] virtual bool has_configuration() const { return true; }
 };
 
 struct CommandRow {

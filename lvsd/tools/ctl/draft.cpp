@@ -28,19 +28,32 @@ Result<std::string> read_input(std::size_t limit) {
     return out;
 }
 
+bool is_input(const std::string& path) {
+    return path == model::kStandardInput || path == "/dev/stdin";
+}
+
+Result<std::string> read_text(const std::string& path) {
+    return is_input(path) ? read_input(config::kMaxFileSize) : config::read_main_file(path);
+}
+
 std::unexpected<Error> unreadable_draft(const std::string& path, const Error& error) {
     return std::unexpected(Error{error.code, fmt::format("{}: cannot be read: {}", path, reason_of(error))});
 }
 
 }  // namespace
 
+Result<model::DraftFiles> read_plain_draft(const std::string& path) {
+    const auto text = read_text(path);
+    if (!text) return unreadable_draft(path, text.error());
+    return model::DraftFiles{{path, *text}};
+}
+
 Result<model::DraftFiles> read_draft(const std::string& path) {
     namespace fs = std::filesystem;
-    const bool is_input = path == model::kStandardInput || path == "/dev/stdin";
-    const auto text = is_input ? read_input(config::kMaxFileSize) : config::read_main_file(path);
+    const auto text = read_text(path);
     if (!text) return unreadable_draft(path, text.error());
 
-    if (is_input || !fs::is_regular_file(path)) {
+    if (is_input(path) || !fs::is_regular_file(path)) {
         if (text->empty()) return fail(std::errc::invalid_argument, "the input is empty; expected a configuration");
         return model::DraftFiles{{model::kStandardInput, *text}};
     }

@@ -16,6 +16,9 @@ namespace lvs::ctl {
 // failed. It also fails if a file cannot be read, or if all have more than 30 MiB together.
 [[nodiscard]] Result<model::DraftFiles> read_draft(const std::string& path);
 
+// Reads one file, or the standard input for "-", as the only file of a draft. It may be empty.
+[[nodiscard]] Result<model::DraftFiles> read_plain_draft(const std::string& path);
+
 // Encodes a draft for the standard input of the lvsctl on another host.
 [[nodiscard]] std::string encode_draft(const model::DraftFiles& draft);
 

@@ -143,7 +143,8 @@ int run(Frame& frame, std::span<char*> words) {
     source.person = status::to_utf8(is_by_ssh ? frame.ssh_person : ctl::person_of_session());
 
     if (const auto path = frame.chosen->draft_path(); !path.empty()) {
-        auto draft = is_by_ssh ? ctl::receive_draft() : ctl::read_draft(path);
+        const auto read = frame.chosen->has_configuration() ? ctl::read_draft : ctl::read_plain_draft;
+        auto draft = is_by_ssh ? ctl::receive_draft() : read(path);
         if (!draft) return ctl::report_failure(draft.error().context);
         frame.context.draft = *std::move(draft);
     }

@@ -171,7 +171,7 @@ public:
                 auto& check = checks.emplace_back(host.check);
                 check.kind = defaults_.kind;
                 check.params = url;
-                check.params.insert(params_.begin(), params_.end());
+                check.params.edit().insert(params_.begin(), params_.end());
                 set_times(check, host.timeout);
             }
         return checks;
@@ -227,7 +227,7 @@ private:
         if (is("dns"))
             return {{"name",
                      [this](const Statement& s) {
-                         if (!params_.emplace("name", s.take()).second) scope_.ignore(s, "the first one counts");
+                         if (!params_.edit().emplace("name", s.take()).second) scope_.ignore(s, "the first one counts");
                      }},
                     {"type", [this](const Statement& s) { set_record_type(s); }}};
 
@@ -274,7 +274,7 @@ private:
         if (is_http && !times_.host.empty()) params_.emplace("host", times_.host);
         if (is("https")) params_.emplace("verify", false);
         if (is("dns"))
-            params_.insert(
+            params_.edit().insert(
                 {{"name", std::string(".")}, {"type", std::string("SOA")}, {"protocol", std::string("udp")}});
         if (is("icmp") && own_.check.port) {
             own_.check.port.reset();

@@ -2,6 +2,7 @@
 //
 // The parsers of lvsd/cluster/replication. The input is in turn a message of a member, whose items a director then uses, a datagram of
 // lvsd-link, a journal, a bundle, and the index of the store.
+#include "lvsd/balancing/lists/added_servers.hpp"
 #include "lvsd/balancing/servers/server_orders.hpp"
 #include "lvsd/cluster/replication/branches.hpp"
 #include "lvsd/cluster/replication/io/link_wire.hpp"
@@ -29,7 +30,7 @@ void receive(const std::string& bytes) {
     engine::Changes changes;
     model::Config config;
     config.services.emplace_back().name = "web";
-    (void)director::add_servers(config, replica.overrides().all<director::AddedServer>());
+    (void)director::added_lists(config, replica.overrides().all<director::AddedServer>());
     engine.configure(kNow, std::move(config), changes);
     (void)director::ServerOrders(replica, engine, changes).update(kNow);
     (void)replica.members();

@@ -102,7 +102,7 @@ def test_a_port_and_localhost_are_enough(node, tmp_path, routes):
 
 
 def test_hundreds_of_rotating_records_give_servers_that_stay(node):
-    """The responses do not fit into a datagram. `short` changes with each reload, which shows that the lookups have ended."""
+    """The responses do not fit into a datagram. Each reload asks for all names again, and `short` changes with it."""
     four, six = [f"10.1.{n // 250}.{n % 250 + 1}" for n in range(600)], [
         f"2001:db8::{n:x}" for n in range(0x1001, 0x1001 + 300)
     ]
@@ -121,7 +121,6 @@ def test_hundreds_of_rotating_records_give_servers_that_stay(node):
         director.resolv_conf.write_text(f"nameserver 127.0.0.1\nsearch {domain}.example\n")
         director.accept(text)
         wait_for(lambda: answers_for(director, "short")[-1] == address, 20, "the new resolv.conf counts")
-        wait_for(lambda: not resolvers(node), 20, "all lookups have ended")
     assert len(answers_for(director, "pool.example.org")) == 2
 
 
@@ -131,13 +130,13 @@ def test_an_ipv6_service_takes_no_ipv4_server(node):
     director = Director(node, service("s", *names, "none.example.org", address=f"[{DIRECTOR.vip6}]:80"))
     director.start(hosts="192.0.2.7 in-hosts\n", resolv_conf="nameserver 127.0.0.1\nsearch one.example\n")
     for name in names:
-        wait_log(director, f"{name} has no IPv6 address; the server is not used")
-    wait_log(director, "none.example.org cannot be looked up, the server is not used: the name does not exist")
+        wait_log(director, f"{name} is empty: it has no IPv6 address")
+    wait_log(director, "none.example.org is empty: the name does not exist")
     assert director.servers("s") == {}
 
 
-def resolvers(node):
-    return set(node.pids()) & set(map(int, node.run(["pgrep", "-x", "lvsd-resolver"], check=False).stdout.split()))
+def providers(node):
+    return set(node.pids()) & set(map(int, node.run(["pgrep", "-x", "lvsd-provider"], check=False).stdout.split()))
 
 
 def answer(query, numbers):
@@ -183,7 +182,8 @@ def test_a_service_asks_its_own_name_servers(node):
     failure = "app.consul cannot be looked up at 127.0.0.1:8609, keeping 192.0.2.12"
     wait_log(director, failure)
     director.restart()
-    wait_for(lambda: failure in str(director.status()), 30, "the next lvsd has the address, and the alert")
+    wait_for(lambda: failure in director.log().partition("stopping for")[2], 30, "the next lvsd has the address")
+    wait_for(lambda: director.evidence("host-name"), 30, "it has the alert")
     director.accept(text.format(["127.0.0.2"]))
     wait_addresses(director, "own", ["192.0.2.13"])
     wait_addresses(director, "usual", ["192.0.2.11"])
@@ -203,7 +203,7 @@ def test_a_silent_name_server_is_passed_over_by_a_process_without_privileges(nod
         director = Director(node, service("s", "web.example.org"))
         director.start(hosts="", resolv_conf="nameserver 127.0.0.2\nnameserver 127.0.0.3\n")
         silent.recv(512)
-        (pid,) = resolvers(node)
+        (pid,) = providers(node)
         status = dict(line.split(":", 1) for line in Path(f"/proc/{pid}/status").read_text().splitlines())
         assert status["Uid"].split() == ["65534"] * 4 and status["Groups"].split() == []
         assert (int(status["CapPrm"], 16), int(status["NoNewPrivs"])) == (0, 1)
@@ -238,6 +238,4 @@ def test_a_server_that_sends_a_few_addresses_by_udp_is_asked_by_tcp(node):
 def test_a_lookup_without_any_answer_ends(node):
     with udp_socket(node, "127.0.0.1"):
         director = Director(node, service("s", "web.example.org")).start(hosts="", resolv_conf="nameserver 127.0.0.1\n")
-        wait_log(
-            director, "web.example.org cannot be looked up, the server is not used: no name server gave a response"
-        )
+        wait_log(director, "web.example.org cannot be looked up, so it gives no server: no name server gave a response")

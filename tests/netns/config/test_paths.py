@@ -28,7 +28,7 @@ REPEATING = {"service_defaults", "director"}
 
 
 def file_keys() -> list[tuple[str, str, dict]]:
-    """(table, key, schema). `dns_hook` is left out, because root never uses it."""
+    """(table, key, schema). `dns_hook` and the file of a provider are left out, because root never uses them."""
     schema = json.loads(subprocess.check_output(["lvsd", "--print-schema"]))
     witness = schema["properties"]["cluster"]["properties"]["witness"]["properties"]
     keys = [*text_keys(), *(("cluster.witness", key, about) for key, about in witness.items())]
@@ -39,7 +39,10 @@ def file_keys() -> list[tuple[str, str, dict]]:
     return [
         (table, key, about)
         for table, key, about in keys
-        if names_file(key, about) and table not in REPEATING and key != "dns_hook"
+        if names_file(key, about)
+        and table not in REPEATING
+        and key != "dns_hook"
+        and (table, key) != ("provider", "path")
     ]
 
 

@@ -133,7 +133,7 @@ def test_a_server_can_be_added_to_several_routes(rig):
         alone.lvsctl("server", "add", f"web/{address}", "--route", route)
     assert in_routes() == [{S1, S3}, {S1, S2, S3}]
     assert [server(alone, each)["added"] for each in (S1, S3)] == [False, True] and weights(alone) == [3]
-    assert "already has server" in alone.refusal("server", "add", f"web/{S2}", "--route", "b.test")
+    assert "is in the configuration file" in alone.refusal("server", "add", f"web/{S2}", "--route", "b.test")
     assert "with another weight" in alone.refusal("server", "add", f"web/{S2}", "--route", "a.test", "--weight", "9")
     for address in (S1, S3):
         alone.lvsctl("server", "remove", f"web/{address}")

@@ -216,7 +216,6 @@ NAMED = f'[virtual_service.site]\naddress = "{SITE.vip}:80"\nforward = "nat"\nre
 
 
 def restart_without_the_name(director, end, address: str) -> None:
-    wait_for(lambda: director.children("lvsd-warden"), 10, "there is a warden")
     director.wait_servers("site", {f"{address}:80": "up"})
     end(director)
     director.start(hosts="")
@@ -232,11 +231,12 @@ def test_a_server_with_a_host_name_keeps_its_address_and_health(site, end):
     director = Director(site["d1"], NAMED + check).start(hosts=f"{S1} web.invalid\n")
     director.wait_servers("site", {f"{S1}:80": "up"})
     site["s1"].kill_all()  # only the inherited result says "up"
+    wait_for(lambda: director.children("lvsd-warden"), 10, "there is a warden")
     restart_without_the_name(director, end, S1)
 
 
 def test_the_next_lvsd_gets_the_latest_address_of_a_host_name(site):
-    """Without checks and routers, only the name needs a warden."""
+    """Without checks and routers there is no warden, so the address comes from the stored list."""
     director = Director(site["d1"], NAMED).start(hosts=f"{S1} web.invalid\n")
     director.wait_servers("site", {f"{S1}:80": "up"})
     director.hosts.write_text(f"{S2} web.invalid\n")

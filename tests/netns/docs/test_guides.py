@@ -10,7 +10,7 @@ from labkit.guides.reader import Reader
 LAB = {"size": "full"}
 
 
-@pytest.mark.parametrize("guide", ["address-only", "layer7", "routes", "tcp-proxy"])
+@pytest.mark.parametrize("guide", ["address-only", "layer7", "lists", "routes", "tcp-proxy"])
 def test_the_guide_works(make_cluster, guide):
     reader = Reader(make_cluster(ONE_NETWORK))
     reader.follow(text_of(guide))

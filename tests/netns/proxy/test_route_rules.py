@@ -367,7 +367,7 @@ def test_routes_follow_addresses_and_srv_records_and_keep_them_through_an_outage
         f"web.lab. 0 A {site.s1}",
         f"web.lab. 0 A {site.s2}",
         "_http._tcp.lab. 0 SRV 10 3 8081 s1.lab.",
-        "_http._tcp.lab. 0 SRV 10 0 8008 s1.lab.",
+        "_http._tcp.lab. 0 SRV 10 1 8008 s1.lab.",
         "_http._tcp.lab. 0 SRV 20 1 8081 s3.lab.",
     )
     director = site.run(
@@ -386,9 +386,7 @@ def test_routes_follow_addresses_and_srv_records_and_keep_them_through_an_outage
     director.lvsctl("drain", "--now", f"site/{site.s1}:8080")
     wait_for(lambda: (reached("/"), reached("/srv")) == ({("s2", 8080)}, {("s3", 8081)}), 20, "the next tier serves")
     started[-1].stop(signal.SIGKILL)
-    wait_for(
-        lambda: sum(each.startswith("host-name") for each in director.alerts()) == 2, 30, "both names have an alert"
-    )
+    wait_for(lambda: "; and 1 more" in str(director.status()["daemon"]["alerts"]), 30, "both names share an alert")
     assert director.process.stop(signal.SIGUSR2) == 0
     director.start(hosts="", resolv_conf="nameserver 127.0.0.1\n")
     assert reached("/") == {("s2", 8080)}

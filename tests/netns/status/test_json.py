@@ -61,6 +61,7 @@ CHANGES = {
     "enable": SERVER,
     "weight": f"{SERVER} 5",
     "server add": ADDED,
+    "server set": ADDED.partition("/")[0] + " -",
     "server remove": ADDED,
     "failover": "",
     "hold": "",

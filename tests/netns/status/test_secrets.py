@@ -32,6 +32,7 @@ FORMS = {
     "redirect": "https://example.org/@",
     "rewrite": "/@/",
     "error_pages": "503: @",
+    "url": "http://127.0.0.1:8001/@?token=@",
     "proxy": "http://@.example.org:3128",
     "basic_auth_users": "@:$6$@$" + 86 * "x",
     **dict.fromkeys(["replace_headers", "replace_response_headers"], "X-Key ~ @ => @"),

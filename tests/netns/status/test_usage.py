@@ -53,7 +53,7 @@ def test_each_help_has_an_example_that_parses():
     assert not is_accepted("drain") and not is_accepted("status", "--wrong")
     for command, text in helps():
         assert lvsctl("help", *command).stdout == text
-        examples = re.findall(r"^    lvsctl ([^>\n]*)", text, re.MULTILINE)
+        examples = re.findall(r"^    lvsctl ([^<>\n]*)", text, re.MULTILINE)
         assert examples, command
         for words in map(shlex.split, examples):
             assert words[: len(command)] == command and is_accepted(*words), (command, words)

@@ -214,7 +214,7 @@ private:
     void schedule_verdicts() {
         for (auto& host : world_.hosts) {
             if (!host.daemon) continue;
-            for (const auto& check : host.daemon->desired().checks.value) {
+            for (const auto& [id, check] : host.daemon->desired().checks.value) {
                 const bool is_up = passes(host, check);
                 auto& [verdict, number] =
                     verdicts_.try_emplace({&host, host.starts, check.id}, !is_up, 0).first->second;

@@ -245,7 +245,11 @@ void World::disturb(Kind kind, Host& host, Random& random) {
         address = server_address(address == server_address(number) ? number + 10 : number);
         disturbed_.insert(address);
     }
-    if (kind == Kind::dns_fails) had_dns_fault_ |= dns_fails = !dns_fails;
+    if (kind == Kind::dns_fails) {
+        dns_fails = !dns_fails;
+        denies_names = number % 3 == 0;
+        had_dns_fault_ |= dns_fails;
+    }
     if (kind == Kind::connect) connect(host, random);
     if (kind == Kind::disconnect) {
         host.connections.clear();

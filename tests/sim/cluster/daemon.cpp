@@ -6,7 +6,6 @@
 
 #include "lvsd/balancing/engine/convert.hpp"
 #include "lvsd/cluster/cluster_status.hpp"
-#include "lvsd/net/names/resolver.hpp"
 #include "tests/sim/cluster/world.hpp"
 
 namespace lvs::sim {
@@ -148,8 +147,10 @@ void Daemon::on_step(Time, const Outbox&) {
 }
 
 void Daemon::perform(ProcessEffect effect, const Desired&) {
-    const auto& read = std::get<ReadHost>(effect);
-    handle(HostFacts{.full_nat = full_nat_facts(host_, *read.config)});
+    if (const auto* read = std::get_if<ReadHost>(&effect))
+        handle(HostFacts{.full_nat = full_nat_facts(host_, *read->config)});
+    else
+        handle(PathsRead{full_nat_facts(host_, *desired().config).paths});
 }
 
 void Daemon::reconcile(const Desired& desired) {
@@ -188,7 +189,13 @@ void Daemon::reconcile_trials(const std::vector<engine::CheckWanted>& trials, co
         });
 }
 
-void Daemon::reconcile_checks(const std::vector<engine::CheckWanted>&, const model::Global&) {
+void Daemon::reconcile_checks() {
+    for (const auto id : desired().changed_checks) {
+        checks_.erase(id);
+        if (desired().checks.value.contains(id)) checks_.emplace(id, desired().checks.value.at(id));
+    }
+    if (checks_ != desired().checks.value) world_.fail(host_, "the checker misses a change of the checks");
+
     world_.on_config(host_);
     recheck(world_.delay(300ms));
 }
@@ -199,7 +206,7 @@ void Daemon::recheck(Duration delay) {
 
 // Empty: all.
 void Daemon::run_checks(const std::vector<model::CheckId>& ids) {
-    for (const auto& check : desired().checks.value) {
+    for (const auto& [id, check] : desired().checks.value) {
         if (!ids.empty() && std::ranges::count(ids, check.id) == 0) continue;
         if (world_.run_check) {
             world_.run_check(host_, check);
@@ -220,19 +227,6 @@ void Daemon::carry_out(const RunChecks& run) {
             for (const auto id : ids)
                 handle(CheckRun{id, {world_.now, false}, {}});
         after(world_.delay(2s), [this, ids] { run_checks(ids); });
-    });
-}
-
-void Daemon::carry_out(const LookUp& lookup) {
-    const auto delay = world_.dns_fails ? world_.delay(kLookupTimeout) : world_.delay(100ms);
-    after(delay, [this, key = lookup.key, number = ++lookups_[lookup.key]] {
-        if (lookups_[key] != number) return;
-        const auto found = world_.dns.find(key.name);
-        runner::CommandEnd end{.number = static_cast<int>(resolver::LookupStatus::no_answer)};
-        const bool asks_right_server = is_private_name(key.name) == (key.name_servers == kOwnNameServer);
-        if (!world_.dns_fails && asks_right_server && found != world_.dns.end())
-            end = {.output = resolver::print_answer({{{found->second}}, 30})};
-        handle(Resolved{key, end});
     });
 }
 

@@ -154,7 +154,9 @@ void Database::tick(Host& host) {
     for (std::size_t number = 0; number < servers_.size(); ++number)
         world_.at(world_.now + world_.delay(900ms), [this, &host, number] {
             if (host.daemon && number < host.daemon->desired().checks.value.size())
-                run_check(host, host.daemon->desired().checks.value[number]);
+                run_check(host,
+                          std::next(host.daemon->desired().checks.value.begin(), static_cast<std::ptrdiff_t>(number))
+                              ->second);
         });
     world_.at(world_.now + 1s, [this, &host] { tick(host); });
 }

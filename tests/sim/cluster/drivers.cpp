@@ -23,9 +23,9 @@ Drivers Daemon::connect_drivers() {
     connect_proxy();
     connect_failover();
 
-    return {*this,           operator_driver_, config_driver_, handoff_driver_, cluster_driver_, certificate_driver_,
-            check_driver_,   table_driver_,    client_driver_, flow_driver_,    proxy_driver_,   router_driver_,
-            witness_driver_, claim_driver_,    route_driver_};
+    return {*this,          operator_driver_, config_driver_, handoff_driver_, cluster_driver_, certificate_driver_,
+            list_driver_,   check_driver_,    table_driver_,  client_driver_,  flow_driver_,    proxy_driver_,
+            router_driver_, witness_driver_,  claim_driver_,  route_driver_};
 }
 
 void Daemon::connect_files() {
@@ -79,10 +79,15 @@ void Daemon::connect_cluster() {
 }
 
 void Daemon::connect_balancing() {
+    list_driver_.on_reconcile = [this] {
+        reconcile_lists(ListRead::Purpose::servers, desired().lists);
+        reconcile_lists(ListRead::Purpose::plan, desired().list_trials);
+    };
+
     check_driver_.on_reconcile = [this] {
         const auto& global = desired().config->global;
         if (check_driver_.applied.is_due(desired().trials)) reconcile_trials(desired().trials.value, global);
-        if (check_driver_.applied.is_due(desired().checks)) reconcile_checks(desired().checks.value, global);
+        if (check_driver_.applied.is_due(desired().checks)) reconcile_checks();
     };
     check_driver_.on_effect = [this](CheckEffect& effect) {
         std::visit([this](auto& each) { this->carry_out(each); }, effect);
@@ -120,6 +125,8 @@ void Daemon::connect_proxy() {
     proxy_driver_.on_effect = [this](ProxyEffect& effect) {
         if (const auto* changes = std::get_if<proxy::PoolChanges>(&effect))
             proxy_.update_pools(desired().proxy.value, *changes);
+        if (const auto* replace = std::get_if<ReplaceServers>(&effect))
+            proxy_.replace_servers(desired().proxy.value.at(replace->position));
     };
     proxy_driver_.on_stop = [this] {
         if (desired().ending.detaches) proxy_.detach_proxy();

@@ -388,9 +388,9 @@ void World::check_routes(Host& host) {
 void World::check_settled(Host& host) {
     const auto& desired = host.daemon->desired();
     if (!desired.moves.value.empty()) fail(host, "a move does not end");
-    model::HostAddresses addresses;
+    model::ListContents lists;
     for (const auto& [name, address] : dns)
-        addresses[{name, Family::ipv4, false, is_private_name(name) ? kOwnNameServer : ""}] = {{address}};
+        lists[{name, Family::ipv4, false, is_private_name(name) ? kOwnNameServer : ""}] = {{{address, 0}}};
     engine::Engine fresh;
     engine::Changes changes;
     fresh.restore({}, desired.handoff->overrides, {});
@@ -398,8 +398,19 @@ void World::check_settled(Host& host) {
     for (const auto& [election, router] : host.routers)
         fresh.on_role(now, router.name, Family::ipv4, router.machine.state() == vrrp::State::master, changes);
     auto config = config_;
-    (void)director::add_servers(config, added_servers(host));
-    config = with_addresses(std::move(config), addresses);
+    auto added = director::added_lists(config, added_servers(host)).by_service;
+    for (auto& service : config.services) {
+        auto& own = added[service.name][""];
+        const config::AddedServerRules rules(service);
+        std::erase_if(own, [&rules](const auto& server) { return !rules.validate(server.address); });
+        if (!own.empty()) (void)config::add_own_list(service, "");
+
+        const auto servers_of = [&](const model::RealServer& entry) {
+            return entry.source == model::ServerSource::command ? own : lists[list_of(entry)];
+        };
+        model::ListFaults ignored;
+        service = with_servers(service, {}, servers_of, ignored);
+    }
 
     // Unlike after a fresh start, an address that lvsd-proxy has served stays there.
     const auto full_nat = director::resolve_full_nat(config, full_nat_facts(host, config), desired.handoff->proxied);

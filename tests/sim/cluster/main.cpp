@@ -36,7 +36,7 @@ void refuse_watch(World& world) {
         for (const bool refuses : {true, false}) {
             world.dead.clear();
             if (refuses) world.dead.insert(victim.address);
-            for (const auto& check : checks)
+            for (const auto& [id, check] : checks)
                 if (check.target == victim)
                     host.daemon->handle(director::CheckRun{check.id, {world.now, !refuses, refuses}, {}});
             world.wait(2s);

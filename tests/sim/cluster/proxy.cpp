@@ -68,6 +68,15 @@ void Proxy::update_pools(const std::vector<proxy::Service>& desired, const proxy
     world_.check_sessions(host_);
 }
 
+void Proxy::replace_servers(proxy::Service service) {
+    configured_ = world_.now;
+    world_.end_sessions(host_);
+    slots_->replace_servers(world_.now, service);
+    deliver(sent_.replace_servers(std::move(service)));
+    world_.end_sessions(host_);
+    world_.check_sessions(host_);
+}
+
 void Proxy::reconcile_acme(const std::vector<director::AcmeJob>& jobs) {
     world_.certificates.run_orders(host_, jobs);
 }

@@ -26,6 +26,7 @@ public:
     Proxy(World& world, Host& host) : world_(world), host_(host) {}
 
     void reconcile_proxy(const std::vector<proxy::Service>& desired);
+    void replace_servers(proxy::Service service);
     void update_pools(const std::vector<proxy::Service>& desired, const proxy::PoolChanges& changes);
     void reconcile_acme(const std::vector<director::AcmeJob>& jobs);
     void detach_proxy() { is_detached_ = true; }

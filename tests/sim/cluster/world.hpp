@@ -310,7 +310,7 @@ private:
     FakeDriver<director::ProxyEffect> proxy_driver_;
     FakeDriver<director::RouterEffect> router_driver_;
     FakeDriver<director::WitnessEffect> witness_driver_;
-    FakeDriver<> handoff_driver_, certificate_driver_, claim_driver_, route_driver_;
+    FakeDriver<> list_driver_, handoff_driver_, certificate_driver_, claim_driver_, route_driver_;
     std::uint64_t written_serial_ = 0;
     bool has_stopped_ = false;
 
@@ -326,9 +326,8 @@ private:
     void read_kernel(const ipvs::Scope& scope);  // also sets the sysctls and the sync daemons
     void apply(const std::vector<ipvs::Command>& commands);
 
-    void reconcile_checks(const std::vector<engine::CheckWanted>& checks, const model::Global& global);
+    void reconcile_checks();
     void reconcile_trials(const std::vector<engine::CheckWanted>& trials, const model::Global& global);
-    void carry_out(const director::LookUp& lookup);
     void carry_out(const director::RunChecks& run);
     void run_checks(const std::vector<model::CheckId>& ids);
 
@@ -347,6 +346,12 @@ private:
 
     void carry_out(director::Emit& one);
     void carry_out(const director::Reply& reply);
+
+    // lists.cpp
+    void reconcile_lists(director::ListRead::Purpose purpose, const director::Versioned<director::ListsWanted>& wanted);
+    void read_list(director::ListRead::Purpose purpose, const director::Versioned<director::ListsWanted>& wanted,
+                   const model::ListRequest& request, const std::optional<model::ListAnswer>& last);
+    std::map<model::CheckId, engine::CheckWanted> checks_;  // as the changes so far have made them
 
     // replication.cpp
     void carry_out(const director::ReadConfig& read, const director::Files& in_force);
@@ -416,7 +421,6 @@ private:
     director::Phase phase_ = director::Phase::reading;  // after the last step
     std::map<model::CheckId, std::optional<bool>> results_;
     std::map<director::RequestId, OnReply> callers_;
-    std::map<model::HostKey, std::uint64_t> lookups_;
     std::optional<director::Signal> first_stop_;
     std::optional<heartbeat::Channel> channel_;
     heartbeat::BulkSync bulk_sync_;
@@ -577,6 +581,7 @@ public:
     Certificates certificates;
     std::set<IpAddress> dead;
     std::map<std::string, IpAddress> dns;
+    bool denies_names = false;  // while `dns_fails`, the name server answers that no name exists
     bool dns_fails = false, is_partitioned = false, is_over = false;
     bool with_transcript = false;
     bool is_replicated = false, uses_rollouts = false;  // with rollouts, no operator reloads one director alone

@@ -238,7 +238,7 @@ private:
     }
 
     void run_checks_via_service() {
-        for (const auto& check : rig_.desired().checks.value) {
+        for (const auto& check : rig_.checks()) {
             const auto fault = fault_at({check.via_mark.value().server, vip_.port});
             const bool times_out = fault == Fault::all_packets || drops_path_checks_;
             const bool passes = !times_out && fault != Fault::refusal;

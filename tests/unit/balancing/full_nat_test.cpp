@@ -130,7 +130,7 @@ TEST_F(FullNatTest, AFallbackIsValidatedAsTheProxy) {
     EXPECT_THAT(parsed(file(kVip, kInKernel + "\ncheck = { kind = 'tcp', via = 'service' }")).warnings.at(0).message,
                 HasSubstr("without lvsd's IPVS module; remove `via`"));
     auto service = parsed(file(kVip)).config.value().services.at(0);
-    const auto added = config::add_server(service, *parse_endpoint("[2001:db8::1]:80"), {}, "");
+    const auto added = config::AddedServerRules(service).validate(*parse_endpoint("[2001:db8::1]:80"));
     ASSERT_FALSE(added);
     EXPECT_THAT(added.error().context, HasSubstr("from IPVS to lvsd-proxy"));
 }

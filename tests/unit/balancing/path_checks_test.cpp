@@ -34,7 +34,7 @@ public:
 
     void pass(Duration time) {
         for (const auto end = rig_->now + time; rig_->now < end; rig_->wait(1s))
-            for (const auto& check : std::vector(rig_->desired().checks.value))
+            for (const auto& check : rig_->checks())
                 run(check);
     }
 

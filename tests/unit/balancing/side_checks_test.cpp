@@ -25,16 +25,16 @@ TEST(SideChecks, ABlockOfTheClientsAddressIsAProblemUntilItEnds) {
     };
 
     const auto checks = sources.configure(engine, {});
-    ASSERT_EQ(checks.size(), 2U);
-    EXPECT_EQ(checks[1].check.source, source);
-    EXPECT_TRUE(checkers::validate({checks[1].check, checks[1].id, checks[1].target}));
-    engine.on_verdict(Time{}, checks[1].id, {false, "blocked"}, changes);
+    ASSERT_EQ(checks.size(), 1U);
+    EXPECT_EQ(checks[0].check.source, source);
+    EXPECT_TRUE(checkers::validate({checks[0].check, checks[0].id, checks[0].target}));
+    engine.on_verdict(Time{}, checks[0].id, {false, "blocked"}, changes);
     EXPECT_EQ(engine.service("db")->servers[0].state, engine::ServerState::starting);
-    EXPECT_FALSE(sources.on_run(checks[0].id, model::ServerCondition::blocked));
-    EXPECT_TRUE(sources.on_run(checks[1].id, model::ServerCondition::blocked));
-    EXPECT_EQ(sources.configure(engine, {}).at(1).id, checks[1].id);
+    EXPECT_FALSE(sources.on_run(engine.checks().at(0).id, model::ServerCondition::blocked));
+    EXPECT_TRUE(sources.on_run(checks[0].id, model::ServerCondition::blocked));
+    EXPECT_EQ(sources.configure(engine, {}).at(0).id, checks[0].id);
     EXPECT_EQ(details(), "192.0.2.11:3306 has blocked 192.0.2.10 (error 1129)");
-    sources.on_run(checks[1].id, model::ServerCondition::fine);
+    sources.on_run(checks[0].id, model::ServerCondition::fine);
     EXPECT_EQ(details(), "");
 }
 

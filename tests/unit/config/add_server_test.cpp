@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// add_server() makes the configuration that the file would have made.
+// The own list of a service makes the configuration that the file would have made.
 #include <fmt/core.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "lvsd/config/model/listed_servers.hpp"
 #include "tests/unit/config/kinds.hpp"
 
 namespace lvs::config {
@@ -21,6 +22,31 @@ Config with_entry(std::string keys, std::string_view entry) {
     const auto config = loaded.config.value();
     EXPECT_EQ(parse(print_effective(config, test::kKinds), "f", test::kKinds).config, config) << keys;
     EXPECT_EQ(parse(print_brief(config, test::kKinds), "f", test::kKinds).config, config) << keys;
+    return config;
+}
+
+Result<void> add_servers(VirtualService& service, const model::ListedServers& servers, std::string_view route) {
+    const AddedServerRules rules(service, test::kKinds);
+    auto next = service;
+    if (auto added = add_own_list(next, route); !added) return added;
+    for (const auto& server : servers)
+        if (auto valid = rules.validate(server.address); !valid) return valid;
+
+    model::ListFaults faults;
+    service = with_servers(
+        next, {}, [&servers](const RealServer&) { return servers; }, faults);
+    return {};
+}
+
+// Forgets where the servers have come from, and so their order.
+Config without_sources(Config config) {
+    auto& servers = config.services.at(0).servers;
+    for (auto& server : servers) {
+        server.source = model::ServerSource::file;
+        server.has_siblings = false;
+    }
+    config.services.at(0).added_servers.reset();
+    std::ranges::sort(servers, {}, &RealServer::address);
     return config;
 }
 
@@ -41,17 +67,17 @@ TEST(AddServer, IsTheSameAsAnEntryInTheFile) {
     };
     for (const auto& [keys, route] : cases) {
         auto config = with_entry(keys, "");
-        const auto added = add_server(config.services.at(0), *parse_endpoint("10.0.0.7:80"), std::nullopt, route);
+        const auto added = add_servers(config.services.at(0), {{*parse_endpoint("10.0.0.7:80")}}, route);
         ASSERT_TRUE(added) << keys << ": " << added.error().context;
-        EXPECT_EQ(config, with_entry(keys, "'10.0.0.7:80'")) << keys;
+        EXPECT_EQ(without_sources(config), without_sources(with_entry(keys, "'10.0.0.7:80'"))) << keys;
     }
 }
 
 TEST(AddServer, TakesTheWeightAndTheSettingsOfAddedServers) {
     auto service = with_entry("check = 'tcp'\nservers = ['10.0.0.1:80']\nadded_servers = { weight = 2, tier = 1 }", "")
                        .services.at(0);
-    ASSERT_TRUE(add_server(service, *parse_endpoint("10.0.0.2:80"), Weight::of(5), ""));
-    ASSERT_TRUE(add_server(service, *parse_endpoint("10.0.0.3:80"), std::nullopt, ""));
+    ASSERT_TRUE(add_servers(
+        service, {{.address = *parse_endpoint("10.0.0.2:80"), .weight = 5}, {*parse_endpoint("10.0.0.3:80")}}, ""));
     EXPECT_EQ(service.servers.at(0).weight, Weight::of(1));
     EXPECT_EQ(service.servers.at(1).weight, Weight::of(5));
     EXPECT_EQ(service.servers.at(2).weight, Weight::of(2));
@@ -62,8 +88,6 @@ TEST(AddServer, TakesTheWeightAndTheSettingsOfAddedServers) {
 TEST(AddServer, RefusesWhatTheFileRefuses) {
     const std::string routes = "routes = [{ host = 'a', servers = ['10.0.0.1:80'] }, { path = '/b/', servers = [] }]";
     const std::array<std::string, 4> cases[] = {
-        {"servers = ['10.0.0.1:80']", "10.0.0.1:80", "", "s already has server 10.0.0.1:80"},
-        {"sorry_server = '10.0.0.1:80'", "10.0.0.1:80", "", "s already has server 10.0.0.1:80"},
         {"", "[2001:db8::1]:80", "", "from IPVS to lvsd-proxy"},
         {"forward = 'nat'", "[2001:db8::1]:80", "", "is IPv6, but its service is IPv4"},
         {"forward = 'dr'", "10.0.0.1:81", "", "cannot change the port to 81"},
@@ -75,23 +99,16 @@ TEST(AddServer, RefusesWhatTheFileRefuses) {
         {"", "10.0.0.1:80", "a", "s has no routes"},
         {routes, "10.0.0.2:80", "", "have different servers; give `--route` with one of a, */b/"},
         {routes, "10.0.0.2:80", "c", "s has no route c"},
-        {routes, "10.0.0.1:80", "a", "s already has server"},
         {routes, "10.0.0.2:0", "a", "cannot have port 0"},
     };
     for (const auto& [keys, address, route, error] : cases) {
         const auto before = with_entry(keys, "").services.at(0);
         auto service = before;
-        const auto added = add_server(service, *parse_endpoint(address), std::nullopt, route, test::kKinds);
+        const auto added = add_servers(service, {{*parse_endpoint(address)}}, route);
         ASSERT_FALSE(added) << keys << " " << address;
         EXPECT_THAT(added.error().context, testing::HasSubstr(error));
         EXPECT_EQ(service, before);
     }
-}
-
-TEST(AddServer, StopsAtTheLimitOfTheFile) {
-    auto service = with_entry("servers = ['10.0.0.1:80']", "").services.at(0);
-    service.servers.resize(16384, service.servers.front());
-    EXPECT_FALSE(add_server(service, *parse_endpoint("10.0.0.2:80"), std::nullopt, ""));
 }
 
 }  // namespace

@@ -119,6 +119,14 @@ TEST(Example, OfEveryKeyInTheTables) {
         tried("virtual_router", key, text);
     }
     for (const auto& key : sections()[3].keys) {
+        if (key.key == "from") {
+            tried("server", key,
+                  fmt::format(
+                      "[provider.cluster]\nkind = 'file'\npath = '/t'\nnetworks = ['10.0.0.0/8']\n[virtual_service.s]\n"
+                      "address = '192.0.2.1:80'\nservers = [{{ from = {}, name = 'web' }}]\n",
+                      key.example));
+            continue;
+        }
         const std::string address = key.key == "address" || key.key == "srv" ? "" : "address = '10.0.0.1:80', ";
         tried("server", key,
               fmt::format("[virtual_service.s]\naddress = '192.0.2.1:80'\nservers = [{{ {}{} = {} }}]\n", address,

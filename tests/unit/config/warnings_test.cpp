@@ -37,7 +37,9 @@ std::string of_address(std::string_view address) {
 }
 
 TEST(Warnings, AServiceWithoutServers) {
-    const auto text = "1:1: [virtual_service.s] has no servers, so its clients get no response; add `servers`\n";
+    const auto text =
+        "1:1: [virtual_service.s] has no servers, so its clients get no response; add `servers`, or "
+        "`networks` for those of `lvsctl server`\n";
     EXPECT_EQ(of_service(""), text);
     EXPECT_EQ(of_service("servers = []"), text);
     EXPECT_EQ(of_service("sorry_server = '10.0.0.1'"), "");

@@ -82,7 +82,7 @@ TEST(Director, ADrainNeedsForceOnlyIfClientsLoseTheirLastServerOrTheQuorum) {
             "[virtual_service.web]\naddress = '192.0.2.1:80'\nforward = 'nat'\ncheck = { kind = 'tcp' }\nservers = "
             "['10.0.0.1:80', " +
             other + "]\n" + keys);
-        for (const auto& check : std::vector(rig.desired().checks.value))
+        for (const auto& check : rig.checks())
             if (is_other_down && to_string(check.target) == "10.0.0.2:80")
                 rig.director.handle(rig.now, CheckResult{check.id, {false, "refused"}});
         return rig.command(dbus::OverrideServer{"web/10.0.0.1:80", dbus::ServerAction::drain}).error_text;
@@ -182,7 +182,7 @@ TEST(Director, WhileNothingChangesItOnlyPollsAndReportsNoNewStatus) {
     Rig rig(router("r", 1) + service("web", 80, "'web.example:80'"));
     rig.wait(kRouterHold);
     ASSERT_TRUE(rig.desired().is_serving());
-    rig.director.handle(rig.now, CheckRun{rig.desired().checks.value.at(0).id, {rig.now, true}, {}});
+    rig.director.handle(rig.now, CheckRun{rig.checks().at(0).id, {rig.now, true}, {}});
     rig.director.handle(rig.now, rig.host);
     rig.director.handle(rig.now, CertificatesRead{});
     EXPECT_FALSE(rig.director.is_due());
@@ -195,7 +195,7 @@ TEST(Director, WhileNothingChangesItOnlyPollsAndReportsNoNewStatus) {
 TEST(Director, APeriodicInputWithANewFactCausesAStepAndANewStatus) {
     Rig rig(service("web", 80, "'10.0.0.1:80'"));
     rig.wait(kRouterHold);
-    const auto id = rig.desired().checks.value.at(0).id;
+    const auto id = rig.checks().at(0).id;
     const CheckSkipped skipped{id, "no such program"};
     rig.director.handle(rig.now, skipped);
     rig.host.forwards6 = false;
@@ -218,7 +218,7 @@ TEST(Director, AVerdictTakesOneStepAndRenewsNoLargeField) {
     };
     const auto before = generations();
     rig.steps = rig.status_changes = 0;
-    rig.director.handle(rig.now, CheckResult{desired.checks.value.at(0).id, {false, "refused"}});
+    rig.director.handle(rig.now, CheckResult{rig.checks().at(0).id, {false, "refused"}});
     rig.wait({});
     EXPECT_EQ(rig.steps, 1);
     EXPECT_EQ(rig.status_changes, 1);
@@ -227,7 +227,7 @@ TEST(Director, AVerdictTakesOneStepAndRenewsNoLargeField) {
 
 TEST(Director, ACheckThatCannotRunRaisesAnAlertAndThenGivesWay) {
     Rig rig(router("r", 1) + service("web", 80, "'10.0.0.1:80'"), false);
-    const auto id = rig.desired().checks.value.at(0).id;
+    const auto id = rig.checks().at(0).id;
     rig.wait(kRouterHold);
     rig.director.handle(rig.now, CheckSkipped{id, "no such program"});
     EXPECT_THAT(rig.director.status({}).daemon.alerts, testing::IsEmpty()) << "once may be chance";

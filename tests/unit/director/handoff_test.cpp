@@ -28,8 +28,8 @@ Handoff full_handoff() {
     out.sync_daemons[ipvs::SyncRole::backup] = {.interface = "eth1", .id = 51};
     out.sysctls["sloppy_tcp"] = "0";
     out.proxies = {{1234, 99}};
-    out.hosts[{"s1.example", Family::ipv4}] = {{kServer.second.address}, {*IpAddress::parse("10.9.9.9")}};
-    out.hosts[{"_http._tcp.example", Family::ipv4, true}] = {{kServer.second.address, 8080, 10, 5, "s1.example"}};
+    out.witness_hosts["s1.example"] = {kServer.second.address, *IpAddress::parse("10.9.9.9")};
+    out.proxied = {kServer.second};
     out.filters_clients = true;
     return out;
 }
@@ -80,7 +80,7 @@ TEST(Handoff, EveryChangedByteIsNoticed) {
 TEST(Handoff, InvalidValuesAreDamage) {
     std::vector<Handoff> invalid(3);
     invalid[0].sysctls["../ip_forward"] = "0";
-    invalid[1].hosts[{"a", Family::ipv6}] = {{*IpAddress::parse("::ffff:192.0.2.9")}};
+    invalid[1].orders = "no set";
     invalid[2].services = {{{"web", {}}, std::chrono::years(2)}};
 
     for (const auto& handoff : invalid) {
@@ -111,7 +111,7 @@ TEST(Handoff, TheNewerCopyCounts) {
     std::swap(copies.file, copies.warden);
     EXPECT_TRUE(recover(copies, kMachine).handoff == full_handoff());
     copies.warden.reset();
-    EXPECT_TRUE(recover(copies, kMachine).handoff.hosts.empty());
+    EXPECT_TRUE(recover(copies, kMachine).handoff.proxied.empty());
 }
 
 }  // namespace

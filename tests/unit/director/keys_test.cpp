@@ -42,9 +42,11 @@ const std::set<std::string> kOfSituations{
     "service.drain_timeout", "global.check_mark",      "server.resolve",
     "service.resolve",       "service.late_binding",   "service.passive_check",
     "announce.hold_down",    "service.added_servers",  "server.name_servers",
-    "service.name_servers",  "service.may_drain",      "service.check_paths"};
+    "service.name_servers",  "service.may_drain",      "service.check_paths",
+    "service.networks"};
 // These cannot change alone: they name other sections, or need other servers.
-const std::set<std::string> kNotAlone{"route.group", "server.family", "server.srv", "service.family", "service.groups"};
+const std::set<std::string> kNotAlone{"route.group", "server.family",  "server.srv",
+                                      "server.from", "service.family", "service.groups"};
 
 const std::string kWithNat = "[service_defaults]\nforward = 'nat'\n";
 
@@ -148,7 +150,7 @@ auto derived(const Desired& desired) {
     for (const auto& each : desired.proxy.value)
         deadlines.push_back(each.deadlines);
     std::vector<model::CheckId> checks;  // a check with other settings has another id
-    for (const auto& check : desired.checks.value)
+    for (const auto& [id, check] : desired.checks.value)
         checks.push_back(check.id);
     return std::tuple(table, checks, desired.kernel.value, proxied, deadlines, desired.routers.value.config.routers,
                       desired.exports.value, desired.warden.value);
@@ -160,7 +162,7 @@ auto history(Rig& rig) {
     rig.wait(std::chrono::minutes(1));
     std::vector out{derived(rig.desired())};
     for (const bool up : {false, true})
-        for (const auto& check : std::vector(rig.desired().checks.value)) {
+        for (const auto& check : rig.checks()) {
             rig.director.handle(rig.now, CheckResult{check.id, {up, "as the test says"}});
             for (const auto seconds : {1, 40}) {
                 rig.wait(std::chrono::seconds(seconds));

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// A director whose drivers do at once what it desires. Every check passes. sim/cluster has delays and faults.
+// A director whose drivers do at once what it desires. Checks pass unless the test says otherwise. sim/cluster has delays and faults.
 #pragma once
 
 #include <gtest/gtest.h>
 
 #include "checkers/checkers.hpp"
 #include "lvsd/director/director.hpp"
-#include "lvsd/net/names/resolver.hpp"
 
 namespace lvs::director {
 
@@ -18,15 +17,23 @@ inline config::Loaded parsed(const std::string& text) {
 
 class Rig {
 public:
-    // With `former`, it is the next lvsd after a crash of that one.
-    explicit Rig(const std::string& text, bool runs_checks = true, const Rig* former = nullptr)
+    // With `former`, it is the next lvsd after a crash of that one. Without `has_warden` that was long ago.
+    explicit Rig(const std::string& text, bool runs_checks = true, const Rig* former = nullptr, bool has_warden = false)
         : now(former != nullptr ? former->now : Time(std::chrono::hours(1))),
           director(now, {.config_path = "lvsd.toml",
                          .config = {.loaded = parsed(text)},
                          .former = former != nullptr ? parse_handoff(print_handoff(*former->desired().handoff, {}), {})
-                                                     : Recovered{}}),
+                                                     : Recovered{},
+                         .has_warden = has_warden,
+                         .store = former != nullptr ? former->store_ : cluster::Store{}}),
           runs_checks_(runs_checks) {
-        if (former != nullptr) looked_up = former->looked_up;
+        if (former != nullptr) {
+            looked_up = former->looked_up;
+            lists = former->lists;
+            failing = former->failing;
+            host = former->host;
+            store_ = former->store_;
+        }
         wait({});
     }
 
@@ -50,7 +57,10 @@ public:
 
     void wait(Duration time) {
         const auto end = now + time;
+        int steps_at_once = 0;
         for (auto due = std::optional(now); due && *due <= end; due = director.deadline()) {
+            steps_at_once = *due <= now ? steps_at_once + 1 : 0;
+            ASSERT_LT(steps_at_once, 1000) << "the director never rests";
             now = std::max(now, *due);
             turn();
         }
@@ -58,6 +68,14 @@ public:
     }
 
     [[nodiscard]] const Desired& desired() const { return director.desired(); }
+
+    // Returns a copy of the desired checks, sorted by id.
+    [[nodiscard]] std::vector<engine::CheckWanted> checks() const {
+        std::vector<engine::CheckWanted> all;
+        for (const auto& [id, check] : desired().checks.value)
+            all.push_back(check);
+        return all;
+    }
 
     Time now;
     Director director;
@@ -67,6 +85,10 @@ public:
     std::string looked_up = "10.0.0.1";        // the address of every host name
     proxy::PoolChanges pools;                  // the latest changes
     std::map<std::string, std::string> hosts;  // exceptions to `looked_up`
+    // Further exceptions, by the list's name. An absent value is a source without an answer.
+    std::map<std::string, std::optional<model::ListedServers>> lists;
+    std::set<Endpoint> failing;       // the checks of these servers fail
+    std::set<std::string> requested;  // the names of all lists that a provider was asked for
     bool runs_trials = true;
     std::optional<flows::Request> wanted_sample;  // the test answers it, if it wants to
     int steps = 0, status_changes = 0;
@@ -91,21 +113,41 @@ private:
             carry_out(effect);
         if (std::exchange(stored_, desired().handoff->serial) != desired().handoff->serial)
             director.handle(now, Stored{stored_, ""});
-        for (const auto& check : desired().checks.value)
-            if (runs_checks_ && checked_.insert(check.id).second)
-                director.handle(now, CheckResult{check.id, {true, "fine"}});
+        if (applied_.is_due(desired().store)) store_ = desired().store.value;
+        answer(ListRead::Purpose::servers, desired().lists.value);
+        answer(ListRead::Purpose::plan, desired().list_trials.value);
+        for (const auto& [id, check] : desired().checks.value) {
+            const bool passes = !failing.contains(check.target);
+            if (runs_checks_ && std::exchange(checked_[id], passes) != passes)
+                director.handle(now, CheckResult{id, {passes, passes ? "fine" : "refused"}});
+        }
         for (const auto& check : desired().trials.value)
             if (runs_trials) director.handle(now, TrialRun{check.id, {true, "fine"}});
+    }
+
+    void answer(ListRead::Purpose purpose, const ListsWanted& wanted) {
+        for (const auto& [id, follows, round] : wanted.requests) {
+            requested.insert(id.name);
+            const auto address = IpAddress::parse(hosts.contains(id.name) ? hosts.at(id.name) : looked_up);
+            model::ListAnswer next{id, round, model::ListedServers{{{*address, 0}}}};
+            if (lists.contains(id.name)) next.servers = lists.at(id.name);
+            if (!next.servers) next.problem = "no response";
+
+            auto& last = answered_[{purpose, id}];
+            if (next == last || (!follows && last.round == round)) continue;
+            last = next;
+            director.handle(now, ListRead{purpose, next});
+        }
     }
 
     void carry_out(const Effect& effect) {
         if (std::holds_alternative<ReadConfig>(effect)) director.handle(now, ConfigLoaded{.loaded = file_});
         if (std::holds_alternative<ReadHost>(effect)) director.handle(now, host);
         if (std::holds_alternative<ReadTable>(effect)) director.handle(now, TableFound{foreign});
-        if (const auto* lookup = std::get_if<LookUp>(&effect)) {
-            const auto& name = lookup->key.name;
-            const auto address = IpAddress::parse(hosts.contains(name) ? hosts.at(name) : looked_up);
-            director.handle(now, Resolved{lookup->key, {.output = resolver::print_answer({{{*address}}, 30})}});
+        if (const auto* read = std::get_if<ReadPaths>(&effect)) {
+            auto paths = host.full_nat.paths;
+            std::erase_if(paths, [read](const auto& entry) { return !read->servers.contains(entry.first); });
+            director.handle(now, PathsRead{paths});
         }
         if (const auto* sample = std::get_if<SampleFlows>(&effect)) wanted_sample = sample->request;
         if (const auto* line = std::get_if<LogWarning>(&effect)) warnings.push_back(line->warning.message);
@@ -116,7 +158,10 @@ private:
     config::Loaded file_;
     std::optional<dbus::Answer> answer_;
     std::uint64_t stored_ = 0;
-    std::set<model::CheckId> checked_;
+    std::map<model::CheckId, std::optional<bool>> checked_;
+    std::map<std::pair<ListRead::Purpose, model::ListId>, model::ListAnswer> answered_;
+    cluster::Store store_;
+    Applied applied_;
 };
 
 }  // namespace lvs::director

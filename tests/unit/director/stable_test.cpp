@@ -224,8 +224,6 @@ TEST(Stable, TheHandoff) {
     handoff.sync_daemons[ipvs::SyncRole::backup] = {.interface = "eth1", .id = 12};
     handoff.sysctls["sloppy_tcp"] = "0";
     handoff.proxies = {{13, 14}};
-    handoff.hosts[{"host", Family::ipv4}] = {{kEnd.address}};
-    handoff.hosts[{"_http._tcp.example", Family::ipv4, true}] = {{kEnd.address, 15, 16, 17, "host"}};
     auto read = parse_handoff(recorded("handoff", print_handoff(handoff, machine)), machine);
     // The same orders have other bytes once a field is added.
     read.handoff.orders = cluster::encode(cluster::decode<cluster::SetState>(read.handoff.orders).value());
@@ -233,14 +231,17 @@ TEST(Stable, TheHandoff) {
     EXPECT_TRUE(read.handoff == handoff);
 }
 
-TEST(Stable, AFormerAddressInTheHandoff) {
+TEST(Stable, TheListsOfServers) {
+    const model::ListedServer server{kEnd, 1, 2, "host", true};
+    expect_stable("stored-list", StoredList{{"web", Family::ipv6, true, "192.0.2.1:53", "cluster"}, {server}, "d1"});
+
     const director::Machine machine{"boot", 0};
     Handoff handoff;
-    handoff.former_addresses = {
-        {"web", "_http._tcp.example", 1, kEnd, "host", Weight::of(2), 3, true, Time(4s), {{kEnd.address, 5}}}};
-    const auto text = recorded("handoff-former-address", print_handoff(handoff, machine));
+    handoff.departed = {{"web", "cluster/web", {IpAddress(), 3}, server, Time(4s)}};
+    handoff.witness_hosts["etcd"] = {kEnd.address, kSix};
+    const auto text = recorded("handoff-lists", print_handoff(handoff, machine));
     EXPECT_TRUE(parse_handoff(text, machine).handoff == handoff);
-    EXPECT_TRUE(parse_handoff(text, {"next boot", 0}).handoff.former_addresses.empty());
+    EXPECT_TRUE(parse_handoff(text, {"next boot", 0}).handoff.departed.empty());
 }
 
 TEST(Stable, TheStoreOfTheCluster) {

@@ -107,7 +107,7 @@ TEST(SharedPool, AVerdictChangesOneServerHoweverManyRoutesThereAre) {
     Rig rig(text + "]");
     rig.wait(2s);
     const auto before = rig.desired().proxy;
-    rig.director.handle(rig.now, CheckResult{rig.desired().checks.value.at(0).id, {false, "refused"}});
+    rig.director.handle(rig.now, CheckResult{rig.checks().at(0).id, {false, "refused"}});
     rig.wait(2s);
     const auto& after = rig.desired().proxy;
     EXPECT_EQ(after.generation, before.generation);
@@ -120,10 +120,10 @@ struct NewAddress : testing::TestWithParam<const char*> {
     NewAddress() {
         say("10.0.0.1", true);
         rig.looked_up = "10.0.0.2";
-        rig.wait(31s);
+        rig.wait(1s);
     }
     void say(const std::string& address, bool is_up) {
-        for (const auto& check : rig.desired().checks.value)
+        for (const auto& check : rig.checks())
             if (to_string(check.target.address) == address)
                 rig.director.handle(rig.now, CheckResult{check.id, {is_up, ""}});
         rig.wait(1s);
@@ -177,7 +177,7 @@ TEST_P(NewAddress, IsAwaitedAcrossReloadsUntilTheFirstDeadline) {
 
 TEST_P(NewAddress, IsAwaitedAcrossARestartUntilTheFirstDeadline) {
     rig.wait(30s);
-    Rig next(file(), false, &rig);
+    Rig next(file(), false, &rig, true);
     next.wait(20s);
     EXPECT_EQ(to_string(next.desired().config->services.at(0).servers.at(1).address), "10.0.0.1:80");
     next.wait(11s);
@@ -202,7 +202,7 @@ struct TwoNames : testing::Test {
         rig.wait(31s);
     }
     void pass_checks() {
-        for (const auto& check : rig.desired().checks.value)
+        for (const auto& check : rig.checks())
             rig.director.handle(rig.now, CheckResult{check.id, {true, ""}});
         rig.wait(1s);
     }

@@ -55,17 +55,18 @@ engine::CheckWanted wanted(std::uint32_t id, const char* kind) {
 
 TEST(NamedChecks, ATransitionIsToldOnceAndAReloadForgetsNothing) {
     NamedChecks checks;
-    checks.configure({wanted(7, "http")});
+    checks.put(wanted(7, "http"));
     checkers::Transition down;
     down.id = checkers::CheckId{7};
     down.state = model::Health::down;
     EXPECT_TRUE(checks.on_transition(down));
     EXPECT_FALSE(checks.on_transition(down));
-    checks.configure({wanted(7, "http"), wanted(8, "tcp")});
+    checks.put(wanted(7, "http"));
+    checks.put(wanted(8, "tcp"));
     EXPECT_FALSE(checks.on_transition(down)) << "the check stayed";
     ASSERT_NE(checks.kind(checkers::CheckId{8}), nullptr);
     EXPECT_EQ(*checks.kind(checkers::CheckId{8}), "tcp");
-    checks.configure({});
+    checks.drop(checkers::CheckId{7});
     EXPECT_EQ(checks.kind(checkers::CheckId{7}), nullptr);
     down.state = model::Health::up;
     EXPECT_FALSE(checks.on_transition(down)) << "a result may cross a reload";

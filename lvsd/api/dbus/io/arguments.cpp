@@ -55,8 +55,12 @@ bool Arguments::check(int result) {
 }
 
 std::string Arguments::text() {
+    return bounded(long_text());
+}
+
+std::string Arguments::long_text() {
     const char* value = nullptr;
-    return check(sd_bus_message_read(call_, "s", &value)) ? bounded(value) : "";
+    return check(sd_bus_message_read(call_, "s", &value)) ? value : "";
 }
 
 // Errors and the questions to polkit repeat a text, and a bus drops the sender of a message that is too large.

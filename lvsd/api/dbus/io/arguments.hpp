@@ -28,6 +28,9 @@ public:
     // returns an empty text.
     [[nodiscard]] std::string text();
 
+    // Does the same for a text of any length. No error and no question to polkit may repeat it.
+    [[nodiscard]] std::string long_text();
+
     // Reads the next argument as a `u`. If that fails, it sets error() and returns 0.
     [[nodiscard]] std::uint32_t number();
 

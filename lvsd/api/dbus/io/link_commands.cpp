@@ -54,6 +54,7 @@ struct Permission {
         return {kMayOverride, std::string(to_string(c.action)), c.target};
     }
     Request operator()(const AddServer& c) const { return {kMayOverride, "add", c.target}; }
+    Request operator()(const SetServers& c) const { return {kMayOverride, "set", c.service}; }
     Request operator()(const RemoveServer& c) const { return {kMayOverride, "remove", c.target}; }
     Request operator()(const CountConnections& c) const { return {kMayOverride, "drain", c.target}; }
     Request operator()(const BlockClient& c) const { return {kMayOverride, "block", c.network}; }
@@ -247,6 +248,12 @@ Command read_add_server(Arguments& in, const View&) {
     return out;
 }
 
+Command read_set_servers(Arguments& in, const View&) {
+    SetServers out{in.text(), in.long_text()};
+    in.read_options({{"route", &out.route}, {"force", &out.force}, {"dry_run", &out.is_dry_run}});
+    return out;
+}
+
 Command read_remove_server(Arguments& in, const View&) {
     RemoveServer out{in.text()};
     in.read_options({{"force", &out.force}, {"dry_run", &out.is_dry_run}});
@@ -377,6 +384,7 @@ std::vector<sd_bus_vtable> manager_commands() {
             command_row<read_reload>("Reload", "", "json\0"),
             command_row<read_override_server>("OverrideServer", "ssa{sv}", "target\0action\0options\0json\0"),
             command_row<read_add_server>("AddServer", "sa{sv}", "target\0options\0json\0"),
+            command_row<read_set_servers>("SetServers", "ssa{sv}", "service\0servers\0options\0json\0"),
             command_row<read_remove_server>("RemoveServer", "sa{sv}", "target\0options\0json\0"),
             command_row<read_count>("CountConnections", "sa{sv}", "target\0options\0json\0"),
             method_row("Timeline", "tttu", "s", "since\0until\0until_id\0max\0json\0", read_timeline),

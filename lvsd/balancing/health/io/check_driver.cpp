@@ -1,15 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/balancing/health/io/check_driver.hpp"
 
-#include <fmt/core.h>
+#include <ranges>
 
 #include "lvsd/base/io/capabilities.hpp"
 #include "lvsd/base/io/runtime.hpp"
 #include "lvsd/base/io/sandbox.hpp"
-#include "lvsd/base/overloaded.hpp"
 #include "lvsd/director/io/wall_time.hpp"
-#include "lvsd/net/names/host_names.hpp"
-#include "lvsd/net/names/resolver.hpp"
 #include "lvsd/status/snapshot/event_of.hpp"
 
 namespace lvs::director {
@@ -31,7 +28,7 @@ bool has_socket(const engine::CheckWanted& wanted) {
 
 // A container for VRRP alone may lack the right to change the user, and its trackers must still run. Without a socket
 // the worker gets no byte from the network.
-std::string user_for(const std::vector<engine::CheckWanted>& checks, const model::Global& global) {
+std::string user_for(const std::ranges::range auto& checks, const model::Global& global) {
     const bool must_stay_root = ::geteuid() == 0 && !may_change_user();
     return must_stay_root && std::ranges::none_of(checks, has_socket) ? kSameUser : global.checker_user;
 }
@@ -56,7 +53,8 @@ CheckDriver::CheckDriver(asio::io_context& loop, const Options& options, runner:
                     },
                 .refuse_socket =
                     [this](const checkers::CheckSpec& spec) {
-                        const bool is_nat = spec.fwmark && nat_marks_.contains(spec.fwmark->value());
+                        const auto via = spec.fwmark ? via_marks_.find(spec.fwmark->value()) : via_marks_.end();
+                        const bool is_nat = via != via_marks_.end() && model::is_nat(via->second);
                         return via_sockets_.refuse(monotonic_now(), spec, table_, is_nat);
                     }}),
       via_sockets_(callbacks_.emit) {
@@ -66,35 +64,44 @@ CheckDriver::CheckDriver(asio::io_context& loop, const Options& options, runner:
 void CheckDriver::reconcile(const Desired& desired) {
     const auto& global = desired.config->global;
     if (applied_.is_due(desired.trials)) reconcile_trials(desired.trials.value, global);
-    if (applied_.is_due(desired.checks)) reconcile_checks(desired.checks.value, global);
+    const bool is_reload = applied_.is_due(desired.config_generation);
+    if (applied_.is_due(desired.checks)) reconcile_checks(desired, is_reload);
 
     // Once the routers run, all checks of this start have got the results that the former lvsd has left.
     if (desired.is_serving() && applied_.is_due(desired.routers)) workers_.forget_former();
 }
 
 void CheckDriver::perform(CheckEffect effect, const Desired&) {
-    std::visit(Overloaded{[this](const LookUp& lookup) { resolve(lookup.key); },
-                          [this](const RunChecks& run) { workers_.run_now(run.ids); }},
-               effect);
+    workers_.run_now(std::get<RunChecks>(effect).ids);
 }
 
-void CheckDriver::reconcile_checks(const std::vector<engine::CheckWanted>& checks, const model::Global& global) {
+void CheckDriver::reconcile_checks(const Desired& desired, bool is_reload) {
+    const auto& checks = desired.checks.value;
     std::vector<checkers::CheckSpec> specs;
-    nat_marks_.clear();
-    for (const auto& wanted : checks) {
-        specs.push_back(check_spec(wanted));
-        if (wanted.via_mark && is_nat(wanted.via_mark->forward)) nat_marks_.insert(wanted.via_mark->mark);
-    }
-    names_.configure(checks);
+    std::vector<model::CheckId> dropped;
+    for (const auto id : desired.changed_checks) {
+        const auto found = checks.find(id);
+        if (found == checks.end()) {
+            dropped.push_back(id);
+            names_.drop(id);
+            continue;
+        }
 
-    workers_.set_user(user_for(checks, global));
+        const auto& wanted = found->second;
+        specs.push_back(check_spec(wanted));
+        names_.put(wanted);
+        if (wanted.via_mark) via_marks_[wanted.via_mark->mark] = wanted.via_mark->forward;
+    }
+
+    const auto& global = desired.config->global;
+    workers_.set_user(user_for(checks | std::views::values, global));
     workers_.set_script_sandbox(global.script_sandbox);
     workers_.set_workers(global.checker_workers);
     if (!status_.is_started() && !specs.empty()) {
         status_.on_start(wall_now());
         workers_.start();
     }
-    workers_.configure(specs);
+    workers_.update(specs, dropped, is_reload);
 }
 
 void CheckDriver::reconcile_trials(const std::vector<engine::CheckWanted>& trials, const model::Global& global) {
@@ -128,22 +135,6 @@ void CheckDriver::reconcile_trials(const std::vector<engine::CheckWanted>& trial
     trials_->set_script_sandbox(global.script_sandbox);
     trials_->start();
     trials_->configure(specs);
-}
-
-void CheckDriver::resolve(const model::HostKey& key) {
-    const auto& [name, family, is_srv, name_servers] = key;
-    const auto* version = family == Family::ipv4 ? "4" : "6";
-    const runner::Key task{runner::Purpose::lookup, fmt::format("{} {} {} {}", name, version, is_srv, name_servers)};
-
-    // lvsd-resolver drops its privileges itself.
-    runner::Command command{
-        .argv = {options_.resolver_path, name, version}, .timeout = kLookupTimeout, .max_output = resolver::kMaxAnswer};
-    if (is_srv) command.argv.emplace_back("srv");
-    if (!name_servers.empty()) command.argv.push_back('@' + name_servers);
-    runner_.cancel(task);
-    runner_.run(task, std::move(command), [this, key](const runner::CommandEnd& end) {
-        callbacks_.handle(Resolved{key, end});
-    });
 }
 
 void CheckDriver::on_transition(const checkers::Transition& transition) {
@@ -196,7 +187,7 @@ void CheckDriver::stop(const Desired&) {
     is_stopped_ = true;
     trials_.reset();
     workers_.stop();
-    for (const auto purpose : {runner::Purpose::check, runner::Purpose::tracker, runner::Purpose::lookup})
+    for (const auto purpose : {runner::Purpose::check, runner::Purpose::tracker})
         runner_.cancel(purpose);
 }
 

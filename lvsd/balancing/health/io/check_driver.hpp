@@ -5,8 +5,8 @@
 // Owner: the main loop. Thread: the loop.
 #pragma once
 
+#include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -31,16 +31,12 @@ public:
     void reconcile(const Desired& desired) override;
     void perform(CheckEffect effect, const Desired& desired) override;
 
-    // Ends the workers and the trials, and cancels scripts and lookups. No verdict is reported afterwards.
+    // Ends the workers and the trials, and cancels scripts. No verdict is reported afterwards.
     void stop(const Desired& desired) override;
 
     // Runs these checks once, in place of the former trials. A TrialRun answers each.
     // A check that cannot run here fails. An empty list only ends the former trials.
     void reconcile_trials(const std::vector<engine::CheckWanted>& trials, const model::Global& global);
-
-    // Looks up a host name, in place of a lookup of this name that still runs. Resolved answers.
-    // It does so later, also after a failure or a timeout.
-    void resolve(const model::HostKey& key);
 
     // Returns whether no lvsd-checker runs, or lvsd-dbchecker is needed and keeps failing.
     // It returns false until the first check has started the workers.
@@ -52,7 +48,7 @@ public:
     [[nodiscard]] checkers::WorkerClient& workers() { return workers_; }
 
 private:
-    void reconcile_checks(const std::vector<engine::CheckWanted>& checks, const model::Global& global);
+    void reconcile_checks(const Desired& desired, bool is_reload);
 
     void on_transition(const checkers::Transition& transition);
     void on_status(const checkers::Status& status);
@@ -71,7 +67,7 @@ private:
     CheckerStatus status_;
     NamedChecks names_;
     ViaSockets via_sockets_;
-    std::set<std::uint32_t> nat_marks_;  // for the checks through a service that forwards by NAT
+    std::map<std::uint32_t, model::Forward> via_marks_;  // the last method of each mark for checks through a service
 };
 
 }  // namespace lvs::director

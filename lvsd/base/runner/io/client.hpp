@@ -45,7 +45,7 @@
 
 namespace lvs::runner {
 
-enum class Purpose : std::uint8_t { check, tracker, lookup, claim, notify };
+enum class Purpose : std::uint8_t { check, tracker, claim, notify };
 
 struct Key {
     Purpose purpose = Purpose::check;

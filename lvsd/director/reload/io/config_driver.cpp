@@ -23,6 +23,7 @@ void ConfigDriver::reconcile(const Desired& desired) {
 }
 
 void ConfigDriver::perform(ConfigEffect effect, const Desired& desired) {
+    if (std::holds_alternative<ReadConfig>(effect)) watch_.postpone();
     std::visit(Overloaded{[&](const ReadConfig& read) { reader_.read(read, *desired.files); },
                           [&](WriteFiles& write) { writer_.write(std::move(write)); }},
                effect);

@@ -17,6 +17,7 @@ namespace lvs::director {
 namespace {
 
 constexpr Duration kSettle = std::chrono::milliseconds(200);
+constexpr Duration kUsualReload = std::chrono::seconds(3);
 
 std::int64_t time_of_change(const struct stat& about) {
     return about.st_mtim.tv_sec * 1'000'000'000 + about.st_mtim.tv_nsec;
@@ -64,11 +65,16 @@ ConfigFileWatch::ConfigFileWatch(asio::io_context& loop, std::string path, OnCha
 void ConfigFileWatch::configure(Sources in_force) {
     in_force_ = std::move(in_force);
     seen_ = {};
+    timer_.cancel();
     if (found_ != OnDisk{}) {
         found_ = {};
         on_change_(found_);
     }
     start_read();
+}
+
+void ConfigFileWatch::postpone() {
+    if (timer_.is_pending()) timer_.start(kUsualReload, [this] { start_read(); });
 }
 
 void ConfigFileWatch::stop() {

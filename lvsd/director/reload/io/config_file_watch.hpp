@@ -48,6 +48,9 @@ public:
     // difference. `on_change` gets each result that differs from the last one.
     void configure(Sources in_force);
 
+    // Delays a pending comparison, because a reload reads the same files now and will probably call configure().
+    void postpone();
+
     // Stops watching for good. A comparison that runs can still call `on_change`.
     void stop();
 

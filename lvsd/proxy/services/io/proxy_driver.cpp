@@ -81,6 +81,7 @@ void ProxyDriver::perform(ProxyEffect effect, const Desired& desired) {
 
     std::visit(
         Overloaded{[&](const proxy::PoolChanges& changes) { manager_.update_pools(desired.proxy.value, changes); },
+                   [&](ReplaceServers replace) { manager_.replace_servers(desired.proxy.value.at(replace.position)); },
                    [&](const TraceProxy& trace) {
                        callbacks_.handle(RequestTraced{trace.id, trace_request(trace.request, desired)});
                    },

@@ -36,7 +36,7 @@ void add_check_header(const std::string& name, const std::string& value, Params&
     if (lower(name) == "host")
         params["host"] = value;
     else if (!is_among(lower(name), "connection content-length"))
-        std::get<Words>(params.try_emplace("headers", Words()).first->second).push_back(name + ": " + value);
+        std::get<Words>(params.edit().try_emplace("headers", Words()).first->second).push_back(name + ": " + value);
 }
 
 // Old versions had headers in the version: "HTTP/1.1\r\nHost: example.org".
@@ -134,7 +134,7 @@ std::string read_expectation(const Statement& line, Params& params) {
         key = kind == "string" && !is_negated ? "body" : "body_regex";
         params[key] =
             is_negated ? fmt::format("\\A(?!(?s:.*?)(?:{}))", kind == "string" ? regex_for(text) : text) : text;
-        params.try_emplace("status", std::vector<StatusRange>{{200, 599}});
+        params.emplace("status", std::vector<StatusRange>{{200, 599}});
     } else {
         const auto statuses = parse_statuses(kind == "rstatus", text, is_negated);
         if (!is_among(kind, "status rstatus") || statuses.empty()) return {};
@@ -271,7 +271,7 @@ void settle_request(Params& params, bool speaks_http2) {
         path = slash == path.size() ? "/" : path.substr(slash);
     }
     if (speaks_http2) params["http"] = std::string("2");
-    if (std::get<std::string>(params["http"]) == "1.1") params.try_emplace("host", std::string());
+    if (std::get<std::string>(params["http"]) == "1.1") params.emplace("host", std::string());
 }
 
 // Without `timeout check`, a check may take as long as its interval.
@@ -293,7 +293,8 @@ model::Check check_of(const Server& server, const Proxy& backend, const CheckSte
     check.kind = backend.check_option == "tcp-check" && !is_last ? "tcp" : backend.check.kind;
     if (check.kind == "http") {
         check.params = steps.params;
-        check.params.merge(is_first ? Params(backend.check.params) : default_request());
+        const auto request = is_first ? backend.check.params : default_request();
+        check.params.edit().insert(request.begin(), request.end());
         settle_request(check.params, steps.speaks_http2 ||
                                          (steps.follows_server && server.checks_http2.value_or(server.forces_http2)));
     } else if (is_last) {

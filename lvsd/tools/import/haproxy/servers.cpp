@@ -245,8 +245,9 @@ bool read_server_address(const std::string& text, model::RealServer& server) {
 
     server.address = {address.value_or(IpAddress()), static_cast<std::uint16_t>(*number)};
     server.host = address ? "" : host;
-    server.is_srv = host.starts_with('_') && port.empty();
-    if (!server.is_srv) return true;
+    if (!host.starts_with('_') || !port.empty()) return true;
+
+    server.source = model::ServerSource::srv;
     server.address.port = 1;
     server.weight = Weight::of(1);
     return true;
@@ -396,7 +397,7 @@ void read_server(const Statement& line, Proxy& proxy, File& file) {
     if (!server.server.host.empty()) server.server.name_servers = name_servers_of(server.resolvers, file);
 
     // Without `resolvers`, HAProxy looks a host name up only when it starts.
-    const bool has_host_name = !server.server.host.empty() && !server.server.is_srv;
+    const bool has_host_name = !server.server.host.empty() && server.server.source == model::ServerSource::file;
     if (has_host_name && server.resolvers.empty()) server.server.resolve = model::Resolve::start;
     proxy.servers.push_back(std::move(server));
 }
