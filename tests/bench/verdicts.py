@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The instructions of lvsd, with its system calls, from a check result that changes one weight until lvsd has seen that
-weight in the kernel. The size of the table must hardly matter. The machine counts instructions."""
+weight in the kernel and is idle again. The size of the table must hardly matter. The machine counts instructions."""
 
 import json
 import os
@@ -89,6 +89,7 @@ def measure(services: int, folder: Path) -> int:
                     print(f"{services} services: a check timed out while lvsd started", file=sys.stderr)
             if is_round:
                 next(line for line in lvsd.stderr if b"table written to the kernel" in line)
+                time.sleep(0.1)  # the snapshot of the status follows within 20 ms
                 found.append(instructions(lvsd.pid) - before)
         lvsd.terminate()
         lvsd.communicate()

@@ -31,6 +31,7 @@ SHORT = {
     "kernel": {"LVSD_BENCH_SCALE": "50"},
     "reloads": {"LVSD_RELOADS": "10"},
     "layer7": {"LVSD_BENCH_SCALE": "10"},
+    "scale": {"LVSD_BENCH_SERVERS": "200", "LVSD_BENCH_PARTS": "servers"},
     "screens": {},
     "sessions": {},
     "soak": {"LVSD_SOAK_SECONDS": "60"},
