@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <ranges>
 
+#include "lvsd/base/mapped_address.hpp"
 #include "lvsd/net/http/http1_codec.hpp"
 #include "lvsd/net/http/http2_codec.hpp"
 #include "lvsd/proxy/http/tunnel_codec.hpp"

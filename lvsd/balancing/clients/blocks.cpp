@@ -6,9 +6,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "lvsd/base/mapped_address.hpp"
 #include "lvsd/base/messages.hpp"
 #include "lvsd/config/model/late_binding.hpp"
-#include "lvsd/proxy/http/forwarded.hpp"
 
 namespace lvs::director {
 namespace {
@@ -23,7 +23,7 @@ events::Event block_event(const BlockedClient& block, const std::string& action,
 std::optional<Prefix> parse_client_network(std::string_view text) {
     auto out = parse_prefix(text);
     if (!out) return std::nullopt;
-    if (const auto plain = proxy::unmapped(out->address); plain != out->address && out->length >= 96)
+    if (const auto plain = unmapped(out->address); plain != out->address && out->length >= 96)
         out = Prefix{plain, static_cast<std::uint8_t>(out->length - 96)};
     out->address = model::network_of(out->address, out->length);
     return out;

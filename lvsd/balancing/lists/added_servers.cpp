@@ -7,6 +7,7 @@
 #include <set>
 
 #include "checkers/checkers.hpp"
+#include "lvsd/base/text.hpp"
 #include "lvsd/config/config.hpp"
 #include "lvsd/config/model/pools.hpp"
 
@@ -17,19 +18,13 @@ auto invalid_addition(std::string sentence) {
     return fail(std::errc::invalid_argument, std::move(sentence));
 }
 
-std::string_view without_blanks(std::string_view text) {
-    constexpr std::string_view kBlanks = " \t\r";
-    text.remove_prefix(std::min(text.find_first_not_of(kBlanks), text.size()));
-    return text.substr(0, text.find_last_not_of(kBlanks) + 1);
-}
-
 std::optional<model::ListedServer> parse_listed_server(std::string_view line) {
     const auto blank = std::min(line.find_first_of(" \t"), line.size());
     const auto address = parse_endpoint(line.substr(0, blank));
     if (!address) return std::nullopt;
     if (blank == line.size()) return model::ListedServer{*address};
 
-    const auto weight = parse_number(without_blanks(line.substr(blank)));
+    const auto weight = parse_number(trimmed<'\r'>(line.substr(blank)));
     if (!weight || *weight > Weight::kMax) return std::nullopt;
     return model::ListedServer{.address = *address, .weight = static_cast<std::uint16_t>(*weight)};
 }
@@ -83,7 +78,7 @@ Result<model::ListedServers> parse_own_list(std::string_view text) {
     std::size_t number = 0;
     for (const auto whole : lines_of(text)) {
         ++number;
-        const auto line = without_blanks(whole.substr(0, whole.find('#')));
+        const auto line = trimmed<'\r'>(whole.substr(0, whole.find('#')));
         if (line.empty()) continue;
 
         const auto server = parse_listed_server(line);

@@ -22,15 +22,14 @@ void add_overrides(engine::OverrideMap& out, const RunningConfig& config, const 
     if (!wanted) return;
 
     for (const auto& server : servers_named(config.engine(), change.target)) {
-        if (!config.engine().has_server(server)) continue;
+        const auto* status = config.engine().server(server);
+        if (status == nullptr) continue;
         if (removes && !is_added(config.engine(), server)) continue;
 
-        const auto& status = *std::ranges::find(config.engine().service(server.first)->servers, server.second,
-                                                &engine::ServerStatus::address);
-        const auto weight_with = [&status](const std::optional<engine::WeightOverride>& given) {
-            return given ? std::int32_t{given->weight.value()} : status.weight;
+        const auto weight_with = [status](const std::optional<engine::WeightOverride>& given) {
+            return given ? std::int32_t{given->weight.value()} : status->weight;
         };
-        auto& value = out.try_emplace(server, status.overrides).first->second;
+        auto& value = out.try_emplace(server, status->overrides).first->second;
         const bool is_loss =
             wanted->is_weight ? weight_with(wanted->weight) < weight_with(value.weight) : wanted->admin.has_value();
         if (only_losses && !is_loss) continue;

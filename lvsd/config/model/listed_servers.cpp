@@ -102,9 +102,7 @@ private:
             return may_use(service_, entry.source, address) &&
                    (provider == nullptr || provider->networks.contains(address));
         };
-        const auto forbidden = std::ranges::stable_partition(list, is_allowed);
-        refuse(entry, forbidden, "outside the `networks` that the file allows");
-        list.erase(forbidden.begin(), forbidden.end());
+        retain_if(list, is_allowed, entry, "outside the `networks` that the file allows");
 
         // IPVS can deliver to this host, but a proxy would connect to itself without end.
         const bool may_be_proxy = service_.runs_on(Planes::proxy) || is_ipvs_optional(service_.plane);
@@ -112,9 +110,7 @@ private:
         const auto is_elsewhere = [&](const ListedServer& listed) {
             return !may_be_proxy || !leads_back(own_addresses, address_of(entry, listed), entry.follows_port);
         };
-        const auto looping = std::ranges::stable_partition(list, is_elsewhere);
-        refuse(entry, looping, "it is the service itself");
-        list.erase(looping.begin(), looping.end());
+        retain_if(list, is_elsewhere, entry, "it is the service itself");
 
         const auto count = std::min(list.size(), room_);
         refuse(entry, std::span(list).subspan(count), fmt::format("beyond the limit of {} servers", kMaxServers));
@@ -122,6 +118,13 @@ private:
         room_ -= count;
 
         return servers_of_entry(entry, list);
+    }
+
+    // Removes the other servers from the entry's list, and notes them as refused.
+    void retain_if(ListedServers& list, const auto& is_usable, const RealServer& entry, std::string_view why) {
+        const auto others = std::ranges::stable_partition(list, is_usable);
+        refuse(entry, others, why);
+        list.erase(others.begin(), others.end());
     }
 
     void refuse(const RealServer& entry, std::span<const ListedServer> servers, std::string_view why) {

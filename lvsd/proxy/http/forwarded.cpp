@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <array>
 
+#include "lvsd/base/mapped_address.hpp"
+
 namespace lvs::proxy {
 namespace {
 
@@ -23,12 +25,6 @@ std::optional<IpAddress> forwarded_address(std::string_view text) {
 }
 
 }  // namespace
-
-IpAddress unmapped(const IpAddress& address) {
-    constexpr std::array<std::uint8_t, 12> kMapped{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};  // RFC 4291 2.5.5.2
-    const bool is_mapped = address.is_v6() && std::ranges::equal(address.bytes().first(kMapped.size()), kMapped);
-    return is_mapped ? IpAddress::from_bytes(address.bytes().last(4)) : address;
-}
 
 // Each trusted proxy has appended the address of its own client. Anything before that may be made up.
 std::optional<Relayed> relayed_by(const model::Networks& trusted, const IpAddress& peer, const http::Fields& fields) {

@@ -10,9 +10,6 @@
 
 namespace lvs::proxy {
 
-// The IPv4 address in an IPv4-mapped IPv6 address, or else the address itself.
-[[nodiscard]] IpAddress unmapped(const IpAddress& address);
-
 // The client of a request, as trusted proxies report it.
 struct Relayed {
     IpAddress client;
