@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/base/runner/wire.hpp"
 
+#include <algorithm>
+
 #include "lvsd/base/codec.hpp"
 
 namespace lvs::runner::wire {

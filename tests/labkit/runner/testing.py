@@ -28,7 +28,8 @@ from .tally import Result, Tally, read_durations, write_durations
 
 TIMEOUT = 300  # seconds, of a file that does not say
 PROGRAMS = (*build.WHAT_RUNS, "lvsd-test-tools")  # the tests of pytest run these
-PLAIN_PROGRAMS = (*build.WHAT_RUNS, "dbus_demo", "vrrp_node")  # the tests of the plain command run only these
+# The tests of the plain command run only these.
+PLAIN_PROGRAMS = (*build.WHAT_RUNS, "dbus_demo", "vrrp_node", "provider_client")
 REPORT_INTERVAL = 30  # seconds
 
 
