@@ -22,7 +22,7 @@ Result<void> write_all(const Fd& file, std::string_view content) {
 
 Result<std::string> read_up_to(const Fd& file, std::size_t max_bytes) {
     std::string content;
-    std::array<char, 65536> chunk;
+    std::array<char, 4096> chunk;  // a larger one makes a sysctl slower to read (findings/sysctl-read-buffer.sh)
     while (content.size() < max_bytes) {
         const auto wanted = std::min(chunk.size(), max_bytes - content.size());
         const auto got = TEMP_FAILURE_RETRY(::read(file.get(), chunk.data(), wanted));

@@ -200,8 +200,8 @@ bool remove_neighbors(const std::set<IpAddress>& addresses) {
 }
 
 bool is_local_address(const IpAddress& address) {
-    const auto route = ask_for_route(address);
-    return route && route->is_local;
+    const auto entry = find_route(address, RTM_F_FIB_MATCH);
+    return entry && rtnl_route_get_type(entry.get()) == RTN_LOCAL;
 }
 
 Accepting accept_local(const std::string& interface) {
