@@ -79,6 +79,7 @@ def check_cluster_api(make_cluster, config):
     assert {tuple(ask(cluster, "c1", 80)[:2]) for _ in range(10)} in ({("s1", "8080")}, {("s2", "8080")})
     (cluster["s1"].directory / "unready").touch()
     director.wait_servers("api", {"192.0.2.11:6443": "down", "192.0.2.12:6443": "up"})
+    wait_for(lambda: {ask(cluster, "c1", 6443)[0] for _ in range(2)} == {"s2"}, 20, "the verdict reaches the proxy")
     assert [ask(cluster, "c1", 6443)[0] for _ in range(4)] == ["s2"] * 4
 
 

@@ -293,6 +293,7 @@ def test_a_switch_is_a_delay_for_new_clients(rig):
 @pytest.mark.parametrize("outage", ["refuses", "is_down"])
 def test_a_reset_ends_the_wait_and_a_half_close_does_not(rig, outage):
     rig.start(service('queue_timeout = "10m"', (S1,)))
+    rig.session()  # a worker that has never had a server lets nobody wait
     if outage == "refuses":
         rig.listeners.pop(("s1", 5432)).close()
     else:
