@@ -6,6 +6,7 @@
 #include <lvsd/director/handoff/handoff.pb.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "lvsd/base/overloaded.hpp"
 #include "lvsd/base/protobuf.hpp"
@@ -191,23 +192,45 @@ void Handoff::forget_commands() {
     is_forced = false;
 }
 
-// The operator's commands have the lowest field numbers, so a file that is cut short loses them last.
-std::string print_handoff(const Handoff& handoff, const Machine& machine) {
-    const auto message = protobuf::encode<pb::Handoff>(handoff);
-    const auto fields = fields_of(message);
+HandoffPrinter::Records HandoffPrinter::records_of(std::string_view message) {
+    Records records;
+    for (const auto field : fields_of(message)) {
+        append_record(records.bytes, RecordType::field, field);
+        ++records.count;
+    }
+    return records;
+}
+
+// The records of the operator's commands come first, so a file that is cut short loses them last.
+std::string HandoffPrinter::print(Handoff handoff, const Machine& machine) {
+    auto services = std::exchange(handoff.services, {});
+    auto owned = std::exchange(handoff.owned, {});
+    if (services != services_ || owned != owned_) {
+        services_ = std::move(services);
+        owned_ = std::move(owned);
+
+        pb::Handoff site;
+        protobuf::write(services_, *site.mutable_services());
+        protobuf::write(owned_, *site.mutable_owned());
+        site_ = records_of(site.SerializeAsString());
+    }
+    const auto rest = records_of(protobuf::encode<pb::Handoff>(handoff));
 
     pb::Frame frame;
     frame.set_serial(handoff.serial);
     frame.set_boot_id(machine.boot_id);
     frame.set_wall_offset_ns(machine.wall_offset_ns);
-    frame.set_records(fields.size());
+    frame.set_records(rest.count + site_.count);
 
     std::string file(kFormat);
     append_record(file, RecordType::frame, frame.SerializeAsString());
-    for (const auto field : fields)
-        append_record(file, RecordType::field, field);
+    file.append(rest.bytes).append(site_.bytes);
     append_record(file, RecordType::frame, frame.SerializeAsString());
     return file;
+}
+
+std::string print_handoff(const Handoff& handoff, const Machine& machine) {
+    return HandoffPrinter().print(handoff, machine);
 }
 
 Recovered parse_handoff(std::string_view file, const Machine& machine) {

@@ -82,6 +82,25 @@ struct Machine {
 // Returns the bytes of the file. They name the boot and the clock of `machine`, so that a reader can convert the times.
 [[nodiscard]] std::string print_handoff(const Handoff& handoff, const Machine& machine);
 
+// Prints one handoff after the other. On a large site nearly all records name its services, which seldom change. So it
+// prints those records again only if they have changed.
+class HandoffPrinter {
+public:
+    // Returns the same as print_handoff().
+    [[nodiscard]] std::string print(Handoff handoff, const Machine& machine);
+
+private:
+    struct Records {
+        std::string bytes;
+        std::size_t count = 0;
+    };
+    [[nodiscard]] static Records records_of(std::string_view message);
+
+    std::vector<engine::KnownService> services_;
+    ipvs::Owned owned_;
+    Records site_;  // the records of `services_` and `owned_`
+};
+
 struct Recovered {
     Handoff handoff;
     std::string damage;      // the first fault of the state directory's copy; empty: none

@@ -57,6 +57,22 @@ TEST(Handoff, EveryCutIsNoticed) {
     EXPECT_TRUE(parse_handoff(text.substr(0, text.size() - 3), kMachine).handoff == full_handoff());
 }
 
+TEST(Handoff, APrinterFollowsEveryChange) {
+    HandoffPrinter printer;
+    auto handoff = full_handoff();
+    const auto expect_same = [&] {
+        EXPECT_TRUE(parse_handoff(printer.print(handoff, kMachine), kMachine).handoff == handoff);
+    };
+
+    expect_same();
+    handoff.held.clear();
+    expect_same();
+    handoff.services.at(0).is_leaving ^= true;
+    expect_same();
+    handoff.owned.clear();
+    expect_same();
+}
+
 TEST(Handoff, ADamagedRecordCostsOnlyItself) {
     auto file = print_handoff(full_handoff(), kMachine);
     file[file.find("inside")] = '?';

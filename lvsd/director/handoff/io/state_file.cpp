@@ -87,8 +87,8 @@ void StateFile::watch(std::uint64_t serial, Stamp stamp) {
     });
 }
 
-std::string StateFile::print(const Handoff& handoff) const {
-    return print_handoff(handoff, {boot_id_, wall_offset_ns()});
+std::string StateFile::print(const Handoff& handoff) {
+    return printer_.print(handoff, {boot_id_, wall_offset_ns()});
 }
 
 void StateFile::write(Write next) {

@@ -29,7 +29,7 @@ public:
     [[nodiscard]] Recovered recover_with(Copies copies);
 
     // Returns the bytes for Write::text, with this machine's boot and clock. It writes nothing.
-    [[nodiscard]] std::string print(const Handoff& handoff) const;
+    [[nodiscard]] std::string print(const Handoff& handoff);
 
     struct Write {
         std::uint64_t serial = 0;
@@ -48,6 +48,7 @@ private:
 
     std::string directory_, boot_id_, spare_;
     std::function<void(Stored)> on_stored_;
+    HandoffPrinter printer_;
     BlockingWorker blocking_worker_;
     Timer timer_;
     bool is_writing_ = false;
