@@ -4,6 +4,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 namespace lvs::ipvs {
@@ -21,6 +22,14 @@ std::set<ServiceKey> services_of(const std::vector<Command>& commands) {
         last = &command.service;
     }
     return out;
+}
+
+bool changes_only_weight(const Table& table, const Command& command) {
+    if (command.verb != Verb::set_dest) return false;
+
+    auto settings = table.at(command.service).dests.at(command.dest).settings;
+    settings.weight = command.dest_settings.weight;
+    return settings == command.dest_settings;
 }
 
 Owned keys_of(const Table& table) {
@@ -357,6 +366,7 @@ void Reconcile::decide(Time now, Effects& out) {
 
     own_desired(out);
     commands_ = commands.size();
+    has_only_weights_ = std::ranges::all_of(commands, std::bind_front(changes_only_weight, std::cref(known_)));
     scope_ = services_of(commands);
     state_ = State::applying;
     auto services = services_for(commands);
@@ -384,7 +394,7 @@ void Reconcile::verify(Time now, Effects& out) {
     for (const auto& error : errors_)
         if (!renewed_.contains(error.command.service)) refused_.insert(error.command.service);
     if (dirty_ && errors_.empty()) {
-        out.emplace_back(Applied{std::exchange(commands_, 0), now - began_});
+        out.emplace_back(Applied{std::exchange(commands_, 0), now - began_, has_only_weights_});
         finish_cycle(now, out);
         return;
     }
@@ -408,7 +418,7 @@ void Reconcile::verify(Time now, Effects& out) {
 }
 
 void Reconcile::settle(Time now, Effects& out) {
-    if (commands_ > 0) out.emplace_back(Applied{commands_, now - began_});
+    if (commands_ > 0) out.emplace_back(Applied{commands_, now - began_, has_only_weights_});
     stale_ = 0;
     settled_ = true;
     if (!refused_.empty()) {

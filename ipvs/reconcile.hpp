@@ -115,6 +115,7 @@ struct Stopped {};
 struct Applied {  // commands were carried out and seen in the kernel
     std::size_t commands = 0;
     Duration took{};
+    bool has_only_weights = false;  // they have changed nothing but the weights of servers
 };
 struct Drifted {  // another program changed our services; `repairs` undo the change
     std::vector<Command> repairs;
@@ -254,6 +255,7 @@ private:
     Scope scope_;                       // the scope of the running read
     Time began_{};                      // when the running cycle began
     std::size_t commands_ = 0;          // how many commands it sent
+    bool has_only_weights_ = false;     // they change nothing but weights
     std::vector<CommandError> errors_;  // the commands that the kernel refused in it
     Duration retry_{};                  // the last back-off; 0 = none
     std::set<ServiceKey> refused_;

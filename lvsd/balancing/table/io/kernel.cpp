@@ -137,9 +137,13 @@ void KernelDriver::on_event(const ipvs::ReconcileEvent& event) {
         kube_proxy_ =
             interface_index(preflight::kKubeProxyDevice) != 0 ? preflight::kube_proxy_flag(*desired_.config) : "";
     }
-    if (std::holds_alternative<ipvs::Applied>(event)) read_maglev();
-    if (shows_ipvs(event) && status().module == "lvsd" && !desired_.is_ending())
-        permits_.on_table(!is_read_only(event));
+
+    const auto* applied = std::get_if<ipvs::Applied>(&event);
+    if (applied != nullptr) read_maglev();
+
+    // A round of permits costs as much as the whole table, and no permit depends on a weight.
+    const bool may_need_permits = shows_ipvs(event) && (applied == nullptr || !applied->has_only_weights);
+    if (may_need_permits && status().module == "lvsd" && !desired_.is_ending()) permits_.on_table(!is_read_only(event));
     if (status_.wants_version(event)) read_version();
 
     if (is_read_only(event))
