@@ -210,8 +210,16 @@ Answer lines_answer(const std::vector<std::string>& lines, const std::vector<eng
         {"changes", !lines.empty()}, {"notice", ""}, {"lines", names(lines)}, {"servers", json_of(servers)}})};
 }
 
-Answer override_answer(const std::vector<engine::ServerId>& servers, bool is_stored) {
-    return {json::serialize(json::object{{"servers", json_of(servers)}, {"stored", is_stored}})};
+Answer override_answer(const engine::Engine& engine, const std::vector<engine::ServerId>& servers, bool is_stored) {
+    std::set<std::string> without_servers;
+    for (const auto& [name, server] : servers)
+        if (const auto* service = engine.service(name); service != nullptr && service->servers_up == 0)
+            without_servers.insert(name);
+
+    return {json::serialize(
+        json::object{{"servers", json_of(servers)},
+                     {"services_without_servers", json::array(without_servers.begin(), without_servers.end())},
+                     {"stored", is_stored}})};
 }
 
 Answer router_answer(const std::string& router, const std::string& action, bool is_stored) {

@@ -50,8 +50,10 @@ struct Refusal {
 [[nodiscard]] dbus::Answer lines_answer(const std::vector<std::string>& lines,
                                         const std::vector<engine::ServerId>& servers = {});
 
-// Returns the JSON {"servers", "stored"} for a command that has changed these servers.
-[[nodiscard]] dbus::Answer override_answer(const std::vector<engine::ServerId>& servers, bool is_stored);
+// Returns the JSON {"servers", "services_without_servers", "stored"} for a command that has changed these servers. The
+// second member names those of their services in which no server is up.
+[[nodiscard]] dbus::Answer override_answer(const engine::Engine& engine, const std::vector<engine::ServerId>& servers,
+                                           bool is_stored);
 
 // Returns the JSON {"router", "action", "stored"} for a command to a virtual router.
 [[nodiscard]] dbus::Answer router_answer(const std::string& router, const std::string& action, bool is_stored);

@@ -34,7 +34,7 @@ namespace lvs::director {
 
 class OperatorDriver final : public DriverOf<OperatorEffect> {
 public:
-    // A caller is about to read the status, with the `wanted` services. `is_screen`: it asks for Overview() or the page.
+    // A caller is about to read the status, with the `wanted` services. `is_screen`: it shows services, as `lvsctl top` and the page do.
     using Refresh = std::function<void(const status::Selection& wanted, bool is_screen)>;
 
     OperatorDriver(asio::io_context& loop, const Options& options, runner::Runner& runner, metrics::Stats& stats,

@@ -416,10 +416,11 @@ void ServerCommands::on_message(Time now, const cluster::Envelope& envelope) {
 
 void ServerCommands::reply_when_arrived(Time now, RequestId id, const std::vector<engine::ServerId>& servers,
                                         bool is_local) {
+    const auto answer = [&](bool is_stored) { return override_answer(config_.engine(), servers, is_stored); };
     if (is_local || cluster_.replica().members().empty())
-        handoff_.reply_when_stored(now, id, override_answer(servers, true), override_answer(servers, false));
+        handoff_.reply_when_stored(now, id, answer(true), answer(false));
     else
-        cluster_requests_.await_overrides(now, id, override_answer(servers, true).text);
+        cluster_requests_.await_overrides(now, id, answer(true).text);
 }
 
 }  // namespace lvs::director

@@ -30,17 +30,14 @@ void warn_unless_stored(const json::value& answer) {
                    "its log has the reason\n");
 }
 
-// Names the services of these servers that have none left.
-void warn_of_empty_services(const Context& context, const std::string& pattern, const json::array& servers) {
-    constexpr std::uint32_t kWorstServices = 20;
-    const auto state = fetch_overview(context.source, {pattern, status::SortOrder::health, 0, kWorstServices});
-    if (!state) return;
-    for (const auto& service : state->services) {
-        const auto is_its = [&](const json::value& each) { return each.at("service").as_string() == service.name; };
-        if (service.servers_up == 0 && std::ranges::any_of(servers, is_its))
-            fmt::print(stderr, "lvsctl: warning: no server of {} is up now; lvsctl enable brings this one back\n",
-                       printable(service.name));
-    }
+// An older lvsd does not name them.
+void warn_of_empty_services(const json::object& answer) {
+    const auto* services = answer.if_contains("services_without_servers");
+    if (services == nullptr) return;
+
+    for (const auto& service : services->as_array())
+        fmt::print(stderr, "lvsctl: warning: no server of {} is up now; lvsctl enable brings this one back\n",
+                   text_of(service));
 }
 
 // Sends a command whose first argument names servers.
@@ -62,7 +59,7 @@ int change_servers(const Context& context, const MethodCall& call, const std::st
         return report_json(*answer);
     }
 
-    if (action == "drain") warn_of_empty_services(context, services.pattern, whole.at("servers").as_array());
+    if (action == "drain") warn_of_empty_services(whole.as_object());
     std::string text;
     for (const auto& server : whole.at("servers").as_array())
         text += fmt::format("{}: {}/{}\n", action, text_of(server.at("service")), text_of(server.at("server")));

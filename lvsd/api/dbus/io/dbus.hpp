@@ -76,7 +76,7 @@ public:
     void on_event();
 
     // Sets the handler that runs before a call reads the status, so that main can update() it, with new counters for the
-    // `wanted` services. Its time counts as part of the call. `is_screen`: the call is Overview().
+    // `wanted` services. Its time counts as part of the call. `is_screen`: the call is Overview(), and asks for a service.
     void on_call(std::function<void(const status::Selection& wanted, bool is_screen)> handler);
 
     // Sets the handler for authorized calls that plan or change something. Without one, callers get NotReady. It runs

@@ -202,7 +202,7 @@ int prepare_answer(Link& link, sd_bus_message* call, sd_bus_error* error) {
 
     const auto& refresh = link.published().before_answer;
     const auto wanted = services_read_by(call);
-    if (wanted && refresh) refresh(*wanted, is_call_of(call, nullptr, "Overview"));
+    if (wanted && refresh) refresh(*wanted, is_call_of(call, nullptr, "Overview") && wanted->count != 0);
 
     if (is_call_of(call, nullptr, "GetManagedObjects") && !fit_into_one_answer(views_of(link.objects().snapshot())))
         return sd_bus_error_set(error, kLimitsExceeded,
