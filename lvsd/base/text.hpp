@@ -33,6 +33,11 @@ template <class Word = std::string_view>
     return out;
 }
 
+// Returns the end of an enumeration that leaves out `count` items: " and 3 more", or nothing for 0.
+[[nodiscard]] inline std::string and_more(std::size_t count) {
+    return count == 0 ? "" : " and " + std::to_string(count) + " more";
+}
+
 // Quotes the word for sh(1) if necessary.
 [[nodiscard]] inline std::string shell_word(std::string_view word) {
     const auto is_plain = [](char c) {

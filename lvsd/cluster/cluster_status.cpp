@@ -9,6 +9,7 @@
 #include "checkers/checkers.hpp"
 #include "lvsd/base/hash.hpp"
 #include "lvsd/base/messages.hpp"
+#include "lvsd/base/text.hpp"
 #include "lvsd/config/config.hpp"
 #include "lvsd/config/model/keys.hpp"
 #include "lvsd/director/desired.hpp"
@@ -306,8 +307,7 @@ std::string unicast_note(const vrrp::Snapshot& vrrp) {
 
     if (names.empty()) return {};
     return fmt::format("adverts of {}{} go by unicast, because multicast does not arrive on {}", names.front(),
-                       names.size() == 1 ? "" : fmt::format(" and {} more", names.size() - 1),
-                       joined(interfaces, std::identity()));
+                       and_more(names.size() - 1), joined(interfaces, std::identity()));
 }
 
 std::vector<heartbeat::Link> links_of(const model::Config& config) {

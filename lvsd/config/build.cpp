@@ -551,7 +551,7 @@ Draft build(const Value& root, std::span<const KindSpec> kinds, const ReadFile& 
 
 namespace {
 
-RealServer plain(ServerDraft&& draft, const std::vector<Check>& of_service) {
+RealServer plain(ServerDraft&& draft, const Checks& of_service) {
     draft.server.checks = draft.checks ? checks_in(*draft.checks) : of_service;
     return std::move(draft.server);
 }

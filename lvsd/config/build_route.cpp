@@ -123,9 +123,8 @@ void RouteValues::read(VirtualService& service) {
 
 // ---- the servers of routes --------------------------------------------------------------------------------
 
-std::vector<Check> checks_in(const std::vector<CheckDraft>& drafts) {
-    std::vector<Check> out;
-    out.reserve(drafts.size());
+Checks checks_in(const std::vector<CheckDraft>& drafts) {
+    Checks out;
     for (const auto& draft : drafts)
         out.push_back(draft.check);
     return out;
@@ -194,7 +193,7 @@ void number_routes(std::vector<HttpRoute>& routes) {
         if (route.number != 0 && by_name.at(name_of(route.match)).size() == 1) route.number = 0;
 }
 
-void settle_route_checks(VirtualService& service, const std::vector<Check>& of_service) {
+void settle_route_checks(VirtualService& service, const Checks& of_service) {
     const auto servers = servers_by_reference(service);
     for (auto& pool : service.pools)
         for (auto& each : pool.servers) {

@@ -4,6 +4,7 @@
 #include <map>
 #include <unordered_map>
 
+#include "lvsd/base/text.hpp"
 #include "lvsd/config/model/listed_servers.hpp"
 #include "lvsd/config/value.hpp"
 
@@ -51,7 +52,7 @@ void append(std::string& out, std::string_view what, const NameChanges& changes)
     append_names('+', changes.added);
     append_names('-', changes.removed);
     append_names('~', changes.changed);
-    if (count > kMaxNamed) out += fmt::format(" and {} more", count - kMaxNamed);
+    if (count > kMaxNamed) out += and_more(count - kMaxNamed);
 }
 
 void compare_part(std::vector<KeyChange>& out, const std::string& part, const std::map<std::string, Setting>& before,

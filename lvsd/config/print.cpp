@@ -21,8 +21,8 @@
 namespace lvs::config {
 namespace {
 
-template <class T, class Print>
-std::string toml_list(const std::vector<T>& items, Print print) {
+template <class Items, class Print>
+std::string toml_list(const Items& items, Print print) {
     std::string out = "[";
     for (const auto& item : items)
         out += (out.size() > 1 ? ", " : "") + print(item);
@@ -461,7 +461,7 @@ private:
         }
     }
 
-    void add_flat(FlatSettings& out, const std::string& whose, const std::vector<Check>& checks) {
+    void add_flat(FlatSettings& out, const std::string& whose, const Checks& checks) {
         for (std::size_t i = 0; i < checks.size(); ++i) {
             const auto part = (i == 0 ? "check" : fmt::format("check {}", i + 1)) + whose;
             add_flat(out, part, model::check_members(), &checks[i]);
@@ -697,7 +697,7 @@ private:
     }
 
     // `checks` is null if the server inherits them. `overrides`: it would inherit others.
-    std::string server(const VirtualService& service, const RealServer& server, const std::vector<Check>* checks,
+    std::string server(const VirtualService& service, const RealServer& server, const Checks* checks,
                        bool overrides = false) {
         const auto defaults = inherited_from(service);
         const bool is_from = address_key(server) == "from";
@@ -721,7 +721,7 @@ private:
     }
 
     // In brief, one check is the value of `check`. Otherwise `checks` has all of them.
-    std::string checks_of(const std::vector<Check>& checks, std::string_view key, bool overrides = false) {
+    std::string checks_of(const Checks& checks, std::string_view key, bool overrides = false) {
         const bool is_single = is_brief() && checks.size() == 1;
         if (key == "check") return is_single ? print(checks.front()) : "";
         if (key != "checks" || is_single || (is_brief() && checks.empty() && !overrides)) return {};

@@ -408,7 +408,7 @@ void add_server(ServiceDraft& service, Pool& pool, ServerDraft&& server, Report&
 void number_routes(std::vector<HttpRoute>& routes);
 
 // Leaves PoolServer::checks only where they differ from those of the server. Call it when the servers are complete.
-void settle_route_checks(VirtualService& service, const std::vector<Check>& of_service);
+void settle_route_checks(VirtualService& service, const Checks& of_service);
 
 // Sets PoolServer::weight in all pools of a server if it differs from the server's in one, and clears it otherwise.
 // It does the same with PoolServer::upper_threshold and PoolServer::tier.
@@ -419,7 +419,7 @@ void settle_route_weights(VirtualService& service);
 void inherit_proxy_protocol(std::vector<CheckDraft>& checks, ProxyProtocol version, std::span<const KindSpec> kinds);
 
 // Returns copies of the checks without their places, in the same order.
-[[nodiscard]] std::vector<Check> checks_in(const std::vector<CheckDraft>& drafts);
+[[nodiscard]] Checks checks_in(const std::vector<CheckDraft>& drafts);
 
 // Maps the host name and address of each server to its entry in `service.servers`. The result is empty for a service
 // without routes.

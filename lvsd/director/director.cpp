@@ -17,14 +17,15 @@ bool is_input_of(const Input& input) {
 
 // It usually repeats known facts. Otherwise the generation or the deadline of its part shows the change.
 bool is_periodic(const Input& input) {
-    return is_input_of<CheckRun, CheckSkipped, HostFacts, CertificatesRead, RoutersRead, ReachRead, heartbeat::Peers,
-                       model::GrantRequest, heartbeat::Ballot, witness::Progress, FlowsSampled>(input);
+    return is_input_of<CheckRun, CheckSkipped, HostFacts, PathsRead, CertificatesRead, RoutersRead, ReachRead,
+                       heartbeat::Peers, model::GrantRequest, heartbeat::Ballot, witness::Progress, FlowsSampled>(
+        input);
 }
 
 // It needs a step, but the status shows only its consequences.
 bool is_internal(const Input& input) {
-    return is_input_of<Request, ConfigLoaded, ListRead, PathsRead, TrialRun, witness::Tried, Stored, ClusterStored,
-                       SessionsListed, cluster::LinkEvent, timeline::PeerMessage, ClientsCounted, RequestTraced>(input);
+    return is_input_of<Request, ConfigLoaded, ListRead, TrialRun, witness::Tried, Stored, ClusterStored, SessionsListed,
+                       cluster::LinkEvent, timeline::PeerMessage, ClientsCounted, RequestTraced>(input);
 }
 
 // These are dropped while lvsd starts or stops.

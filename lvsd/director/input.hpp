@@ -89,7 +89,7 @@ struct HostFacts {  // answers ReadHost
     friend bool operator==(const HostFacts&, const HostFacts&) = default;
 };
 struct PathsRead {  // answers ReadPaths; a server without a route has no entry
-    std::map<IpAddress, Path> paths;
+    Paths paths;
 };
 struct TableFound {  // answers ReadTable; the table is empty if it cannot be read
     ipvs::Table table;

@@ -124,7 +124,7 @@ std::optional<model::Config> RunningConfig::preview(Time now, const model::Confi
 
     auto resolved = config;
     memberships_.preview(now, resolved, added_lists(config, added_), contents_of(answers));
-    (void)resolve_full_nat(resolved, host_.facts().full_nat, proxied());
+    (void)resolve_full_nat(resolved, host_.facts().full_nat, host_.paths(), proxied());
     return resolved;
 }
 
@@ -135,7 +135,7 @@ void RunningConfig::resolve(Time now, model::Config config, bool is_reload) {
 
     Resolution next;
     memberships_.configure(now, config, added_lists(config, added_));
-    next.full_nat = resolve_full_nat(config, host_.facts().full_nat, proxied());
+    next.full_nat = resolve_full_nat(config, host_.facts().full_nat, host_.paths(), proxied());
     cluster_.set_shares_ports(std::ranges::any_of(config.services, &model::VirtualService::shares_sources));
 
     if (!engine_.overrides().empty())
@@ -147,7 +147,7 @@ void RunningConfig::resolve(Time now, model::Config config, bool is_reload) {
     choices_.configure(engine_.config());
 
     // The table waits a step, and by then servers with a new address have their paths.
-    if (!next.full_nat.shown.empty()) out_.add(ReadHost{&engine_.config(), engine_.binds_late()});
+    host_.read_missing_paths(full_nat_servers(engine_.config()));
 
     next.needs_ipvs = engine_.config().uses(model::Planes::ipvs);
     next.needs_proxy = engine_.config().uses(model::Planes::proxy);
@@ -164,7 +164,7 @@ bool RunningConfig::resolve_service(Time now, const std::string& name) {
 
     auto service = written().services[position];
     memberships_.update(now, service, written().providers);
-    const auto full_nat = resolve_full_nat(service, engine_.config(), host_.facts().full_nat, proxied());
+    const auto full_nat = resolve_full_nat(service, engine_.config(), host_.facts().full_nat, host_.paths(), proxied());
 
     // With the kernel's module, nftables has one set of rules for all services.
     if (!has_share(resolution().full_nat, full_nat, service) || !has_same_shape(running, service)) return false;
@@ -176,7 +176,7 @@ bool RunningConfig::resolve_service(Time now, const std::string& name) {
     orders_.after_configure();
     if (running.select == model::Select::one) primaries_.after_configure(now, false);
 
-    host_.read_paths(running);
+    host_.read_missing_paths(full_nat_servers(running));
     forget_timers(*engine_.service(name));
     own_.servers.note_change(position);
     return true;

@@ -8,30 +8,50 @@
 namespace lvs::director {
 
 void HostMonitor::read() {
-    if (!is_probing()) out_.add(ReadHost{&engine_.config(), engine_.binds_late()});
+    constexpr std::size_t kPathsAtOnce = 32;
+    if (is_probing()) return;
+
+    const bool needs_paths = !paths().empty() || !unrouted_.empty();
+    if (needs_paths && round_.empty()) begin_round();
+
+    auto servers = unrouted_;
+    for (std::size_t i = 0; i < kPathsAtOnce && !round_.empty(); ++i)
+        servers.insert(round_.extract(round_.begin()));
+
+    if (!servers.empty()) out_.add(ReadPaths{std::move(servers)});
+    out_.add(ReadHost{&engine_.config(), engine_.binds_late()});
 }
 
-void HostMonitor::read_paths(const model::VirtualService& service) {
-    auto servers = full_nat_servers(service);
-    std::erase_if(servers, [this](const IpAddress& each) { return facts().full_nat.paths.contains(each); });
-    if (!servers.empty()) out_.add(ReadPaths{std::move(servers)});
+// It also forgets the servers that have gone.
+void HostMonitor::begin_round() {
+    round_ = full_nat_servers(engine_.config());
+    std::erase_if(unrouted_, [this](const IpAddress& server) { return !round_.contains(server); });
+    std::erase_if(paths_.value, [this](const auto& path) { return !round_.contains(path.first); });
+}
+
+void HostMonitor::read_missing_paths(std::set<IpAddress> servers) {
+    std::erase_if(servers, [this](const IpAddress& server) { return paths().contains(server); });
+    if (servers.empty()) return;
+
+    unrouted_.insert(servers.begin(), servers.end());
+    out_.add(ReadPaths{std::move(servers)});
 }
 
 void HostMonitor::on_paths(const PathsRead& read) {
-    note_rerouted(read.paths);
-    for (const auto& [server, path] : read.paths)
-        facts_.edit().full_nat.paths[server] = path;
+    for (const auto& [server, path] : read.paths) {
+        const auto known = paths().find(server);
+        if (known != paths().end() && known->second == path) continue;
+
+        paths_.edit()[server] = path;
+        unrouted_.erase(server);
+        rerouted_.insert(server);
+    }
 }
 
-void HostMonitor::note_rerouted(const std::map<IpAddress, Path>& paths) {
-    const auto& known = facts().full_nat.paths;
-    for (const auto& [server, path] : paths)
-        if (const auto found = known.find(server); found == known.end() || found->second != path)
-            rerouted_.insert(server);
-}
-
+// The driver answers in order, so the paths are known when the facts arrive.
 void HostMonitor::begin_probe(const model::Config& config) {
     probe_ = Probe::asked;
+    read_missing_paths(full_nat_servers(config));
     out_.add(ReadHost{&config, engine_.binds_late()});
 }
 
@@ -40,9 +60,7 @@ void HostMonitor::on_facts(Time now, HostFacts next) {
     update_overflows(now, next.neighbor_tables);
     if (next == facts()) return;
 
-    const auto& [module, paths, has_idle_timeout, abilities] = next.full_nat;
-    network_.set({module, {}, has_idle_timeout, abilities});
-    note_rerouted(paths);
+    if (next.full_nat != facts().full_nat) ++network_generation_;
     facts_.replace(std::move(next));
     if (out_.desired().is_ending()) return;
     for (const auto family : {Family::ipv4, Family::ipv6})

@@ -26,7 +26,7 @@
 
 #include "lvsd/base/base.hpp"
 #include "lvsd/base/histogram.hpp"
-#include "lvsd/base/shared_list.hpp"
+#include "lvsd/base/shared.hpp"
 #include "lvsd/config/model/proxy.hpp"
 #include "lvsd/config/model/route_match.hpp"
 #include "lvsd/config/model/stall.hpp"

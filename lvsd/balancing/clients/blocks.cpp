@@ -8,6 +8,7 @@
 
 #include "lvsd/base/mapped_address.hpp"
 #include "lvsd/base/messages.hpp"
+#include "lvsd/base/text.hpp"
 #include "lvsd/config/model/late_binding.hpp"
 
 namespace lvs::director {
@@ -130,7 +131,7 @@ void Blocks::derive(Time now) {
 
 void Blocks::describe(Readings& readings) const {
     if (in_force().empty()) return;
-    const auto more = in_force().size() > 1 ? fmt::format(" and {} more", in_force().size() - 1) : "";
+    const auto more = and_more(in_force().size() - 1);
     readings.daemon.notes.push_back(
         fmt::format("blocked: {}{}; see lvsctl clients", client_text(in_force().begin()->first), more));
 }

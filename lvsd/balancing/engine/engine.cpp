@@ -61,7 +61,8 @@ Engine& Engine::operator=(Engine&&) noexcept = default;
 
 void Engine::configure(Time now, model::Config config, Changes& out) {
     ++impl_->generation;
-    impl_->configure(now, std::move(config), out);
+    const auto before = std::move(impl_->config);
+    impl_->configure(now, before, std::move(config), out);
 }
 void Engine::set_servers(Time now, model::VirtualService service, Changes& out) {
     ++impl_->generation;

@@ -131,7 +131,7 @@ struct ViaMark {
 // A check that should run. All servers that have an equal check of the same target share it.
 struct CheckWanted {
     CheckId id{};
-    model::Check check;  // address and port are already in `target`
+    Shared<model::Check> check;  // address and port are already in `target`
     Endpoint target;
     std::optional<ViaMark> via_mark = std::nullopt;
     friend bool operator==(const CheckWanted&, const CheckWanted&) = default;

@@ -68,7 +68,7 @@ bool is_refuge(const Slots& slots, const Service& service, std::size_t other, Ti
 
     const auto has_passed = [&](CheckId id) {
         const auto& slot = slots.at(id);
-        const auto& check = slot.wanted.check;
+        const auto& check = *slot.wanted.check;
         if (check.kind == "file") return slot.state == Health::up;  // it is watched, and has no runs
 
         const auto recovered = status.since > failed ? status.since : slot.last_failure;
@@ -115,7 +115,7 @@ void take_verdict(Time now, CheckSlot& slot, const Verdict& verdict) {
     const bool has_obstacle = is_obstacle(finding.condition);
     if (!is_first && finding != before) slot.found = now;  // a first verdict may be one that the former lvsd has left
     take_position(now, slot, verdict.position);
-    slot.wants_primary = verdict.role == Role::primary || model::asks_for_primary(slot.wanted.check);
+    slot.wants_primary = verdict.role == Role::primary || model::asks_for_primary(*slot.wanted.check);
 
     const auto evidence = evidence_of(slot);
     const bool is_alive = verdict.role == Role::other || has_obstacle;
@@ -125,7 +125,7 @@ void take_verdict(Time now, CheckSlot& slot, const Verdict& verdict) {
         !verdict.up && !verdict.is_assumed && (stays_ahead || (was_alive && evidence >= PrimaryEvidence::own));
     slot.is_donor = has_obstacle ? slot.is_donor : finding.condition == ServerCondition::donor;
     // A server that refuses the check is back after a failure. But a `query` that has failed may still fail.
-    const bool may_hide_failure = !is_first && !slot.is_unanswered && slot.wanted.check.params.contains("query");
+    const bool may_hide_failure = !is_first && !slot.is_unanswered && slot.wanted.check->params.contains("query");
     slot.is_unanswered = has_obstacle && !may_hide_failure && evidence != PrimaryEvidence::denied;
 
     const bool is_up = verdict.up || slot.is_ahead;

@@ -428,10 +428,8 @@ void drain_sorry(Time now, Service& service, Duration timeout);
 struct EngineState {
     using Keys = std::set<ipvs::ServiceKey>;
 
-    model::Config config;
     std::map<std::string, Service*, std::less<>> by_name;
     Slots slots;
-    std::set<const CheckSlot*, ByCheck> by_check;  // points into `slots`
     ViaEntries vias;
     std::map<ServerId, PathEntry> path_entries;
     std::uint32_t next_id = 1;
@@ -460,22 +458,21 @@ struct EngineState {
 
 struct Engine::Impl : EngineState {
     Impl() = default;
-    // A deep copy, for preview().
+    // A deep copy for preview(), but without `config`. Call configure() next, with the `config` of `other` as `before`.
     Impl(const Impl& other);
     Impl& operator=(const Impl&) = delete;
 
-    // Makes a slot without an id, to look a check up or to add it.
-    [[nodiscard]] static CheckSlot slot_for(const model::RealServer& server, const model::Check& check,
-                                            const std::optional<ViaEntry>& via);
-
     using Services = std::vector<std::unique_ptr<Service>>;
+
+    model::Config config;
+    std::set<const CheckSlot*, ByCheck> by_check;  // points into `slots`
 
     // Returns a ServerSelector that writes to `desired`, and notes the changed keys in `dirty`.
     [[nodiscard]] ServerSelector selector() { return {slots, desired, &dirty}; }
 
-    // Implements Engine::configure(). The other functions with a namesake in Engine have its contract, too, unless a
-    // comment says otherwise.
-    void configure(Time now, model::Config config, Changes& out);
+    // Implements Engine::configure(). `before` is the configuration into which the present services point. The other
+    // functions with a namesake in Engine have its contract, too, unless a comment says otherwise.
+    void configure(Time now, const model::Config& before, model::Config next, Changes& out);
 
     void set_servers(Time now, model::VirtualService next, Changes& out);
     void on_verdict(Time now, CheckId id, const Verdict& verdict, Changes& out);
@@ -596,10 +593,9 @@ struct Engine::Impl : EngineState {
     // Ends the path checks whose firewall mark is in `live`, because a service of the new configuration needs it.
     void yield_path_marks(Time now, const Keys& live, Changes& out);
 
-    // Returns the id of the slot that has an equal check of the same target, and adds the slot if there is none. It
-    // also adds the via entry that the check needs. It does not register the server as a user.
-    [[nodiscard]] CheckId intern(const model::VirtualService& service, const model::RealServer& server,
-                                 const model::Check& check);
+    // Returns the id of the slot that has an equal check of the same target, and adds `slot` if there is none. That
+    // must come from prepare(). It does not register the server as a user.
+    [[nodiscard]] CheckId intern(CheckSlot slot);
 
     // Adds the via entry to `desired`, or updates it there. Returns its mark, with the server and its forwarding
     // method.

@@ -7,6 +7,7 @@
 #include <array>
 
 #include "lvsd/balancing/engine/plan.hpp"
+#include "lvsd/base/text.hpp"
 #include "lvsd/config/model/pools.hpp"
 #include "lvsd/config/model/weight_zero.hpp"
 
@@ -19,7 +20,7 @@ std::string enumerate(const std::vector<std::string>& names) {
     std::string text;
     for (std::size_t i = 0; i < names.size(); ++i) {
         const bool is_last = i + 1 == names.size();
-        if (i + 1 >= kMax && !is_last) return text + fmt::format(" and {} more", names.size() - i);
+        if (i + 1 >= kMax && !is_last) return text + and_more(names.size() - i);
         if (i != 0) text += is_last ? " and " : ", ";
         text += names[i];
     }

@@ -219,7 +219,7 @@ bool update_lag(const Slots& slots, Service& service) {
     for (std::size_t i = 0; i < service.configured; ++i) {
         auto& server = service.servers[i];
         const auto* check = positioned_check(slots, service.status.servers[i]);
-        const auto* max_lag = is_replica(check) ? param<Duration>(check->wanted.check.params, "max_lag") : nullptr;
+        const auto* max_lag = is_replica(check) ? param<Duration>(check->wanted.check->params, "max_lag") : nullptr;
 
         if (max_lag != nullptr && (!server.lag || server.lag->max_lag() != *max_lag)) server.lag.emplace(*max_lag);
         if (server.lag && primary != nullptr) server.lag->add(primary->position_received, *primary->position);

@@ -41,14 +41,10 @@ Engine::Impl::Impl(const Impl& other) : EngineState(other) {
         for (const auto& service : *from) {
             auto& twin = to->emplace_back(std::make_unique<Service>(*service));
             twins.emplace(service.get(), twin.get());
-            if (!service->leaving)  // status.config must point into the copied Config
-                twin->status.config =
-                    &config.services[static_cast<std::size_t>(service->status.config - other.config.services.data())];
         }
 
     for (auto& [name, service] : by_name)
         service = twins.at(service);
-    by_check.clear();
     for (auto& [id, slot] : slots) {
         by_check.insert(&slot);
         for (auto& [user, service] : slot.users)
@@ -84,9 +80,9 @@ Preview Engine::preview(Time now, const model::Config& next, const std::vector<T
 
     auto after = std::make_shared<Engine>();
     after->impl_ = std::make_unique<Impl>(*impl_);
-    (void)after->take_dirty();
+    after->impl_->dirty.clear();
     Changes changes;
-    after->configure(now, next, changes);
+    after->impl_->configure(now, before, next, changes);
     result.revived = revived_overrides(*this, *after, changes);
 
     for (const auto& key : after->take_dirty()) {

@@ -12,10 +12,6 @@
 namespace lvs::engine {
 namespace {
 
-Endpoint check_target(const model::Check& check, const Endpoint& server) {
-    return {check.address.value_or(server.address), check.port.value_or(server.port)};
-}
-
 // As in HAProxy, a check of another address or port does not take the header of the service. With `via`, IPVS adds it.
 std::optional<model::ProxyProtocol> header_of(const model::VirtualService& service, const model::Check& check) {
     const bool inherits = !check.address && !check.port && check.via == model::Via::server;
@@ -207,33 +203,30 @@ void Engine::Impl::take_over(Time now, Service& service, const Service& before) 
 // ---- checks -----------------------------------------------------------------------------------------------
 
 // Moves address and port into `target`, so checks compare equal whether they set these or take them from the server.
-CheckSlot Engine::Impl::slot_for(const model::RealServer& server, const model::Check& check,
-                                 const std::optional<ViaEntry>& via) {
-    CheckSlot out;
-    out.wanted.check = check;
-    out.wanted.check.address.reset();
-    out.wanted.check.port.reset();
-    out.wanted.target = via ? via->target : check_target(check, server.address);
-    if (via) out.via = via->key;
-    return out;
-}
-
 CheckSlot Engine::Impl::prepare(const model::VirtualService& of, const model::RealServer& server,
                                 const model::Check& check) {
     const auto via = via_of(config.global.check_mark, of, server, check);
-    auto slot = slot_for(server, check, via);
-    slot.wanted.check.proxy_protocol = header_of(of, check);
-    if (via) slot.wanted.via_mark = enter(*via);
+
+    CheckSlot slot;
+    slot.wanted.target = via ? via->target : model::target_of(check, server.address);
+    if (via) {
+        slot.via = via->key;
+        slot.wanted.via_mark = enter(*via);
+    }
+
+    auto& settings = slot.wanted.check.edit();
+    settings = check;
+    settings.address.reset();
+    settings.port.reset();
+    settings.proxy_protocol = header_of(of, check);
 
     // A connection with a PROXY header ends in order. The checker cannot know of a header that the service adds.
     if (via && check.kind == "tcp" && of.proxy.proxy_protocol != model::ProxyProtocol::off)
-        slot.wanted.check.params.emplace("close", std::string("fin"));
+        settings.params.emplace("close", std::string("fin"));
     return slot;
 }
 
-CheckId Engine::Impl::intern(const model::VirtualService& of, const model::RealServer& server,
-                             const model::Check& check) {
-    auto slot = prepare(of, server, check);
+CheckId Engine::Impl::intern(CheckSlot slot) {
     const auto via_mark = slot.wanted.via_mark;
 
     const auto known = by_check.find(&slot);
@@ -275,10 +268,14 @@ void Engine::Impl::leave_via(const ViaKey& key, const Keys& live) {
 void Engine::Impl::intern_checks(Service& service) {
     const auto& of = *service.status.config;
     const model::ProxiedConnections proxied(of);
+    std::set<Shared<model::Check>> settings;  // the slots of a service share those that are equal
 
     const auto add_check = [&](std::size_t index, const model::Check& check, std::optional<std::size_t> pool) {
         const auto& server = server_at(of, index);
-        const auto id = intern(of, server, proxied.adapt(check, server, pool));
+        auto slot = prepare(of, server, proxied.adapt(check, server, pool));
+        slot.wanted.check = *settings.insert(slot.wanted.check).first;
+
+        const auto id = intern(std::move(slot));
         const bool is_new = slots.at(id).users.emplace(std::pair(service.serial, index), &service).second;
         if (is_new) service.status.servers[index].checks.push_back(id);
         return id;
@@ -378,8 +375,8 @@ void Engine::Impl::set_servers(Time now, model::VirtualService next, Changes& ou
     update_returns(now, out);
 }
 
-void Engine::Impl::configure(Time now, model::Config next, Changes& out) {
-    const auto before = std::exchange(config, std::move(next));  // kept until the end: old services point into it
+void Engine::Impl::configure(Time now, const model::Config& before, model::Config next, Changes& out) {
+    config = std::move(next);
     const bool same_marks = before.global.check_mark == config.global.check_mark;
     auto former = identities_of(before.services);
     for (const auto& service : former_services)

@@ -24,7 +24,7 @@ std::optional<Unconfirmed> find_unconfirmed(const Slots& slots, const Service& s
     std::optional<Unconfirmed> found;
     for (const auto id : service.status.servers[index].checks) {
         const auto& slot = slots.at(id);
-        const auto& kind = slot.wanted.check.kind;
+        const auto& kind = slot.wanted.check->kind;
         const auto& run = slot.last_run;
 
         if (!run || run->began < since) {

@@ -265,7 +265,7 @@ Shown shown(const Service& service, std::size_t index) {
 std::string reason_of(const CheckSlot& slot) {
     const auto& via_mark = slot.wanted.via_mark;
     const auto how = via_mark ? fmt::format(" through the service ({})", model::to_string(via_mark->forward)) : "";
-    return fmt::format("{}{}: {}", slot.wanted.check.kind, how, slot.reason);
+    return fmt::format("{}{}: {}", slot.wanted.check->kind, how, slot.reason);
 }
 
 bool is_sorry_ready(const Service& service) {

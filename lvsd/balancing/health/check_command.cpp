@@ -12,7 +12,7 @@ namespace {
 
 // Whether the check has an ordinary socket, and no other keys of its kind than these.
 bool has_only(const engine::CheckWanted& wanted, std::initializer_list<std::string_view> keys) {
-    const auto& check = wanted.check;
+    const auto& check = *wanted.check;
     return !wanted.via_mark && !check.source && check.interface.empty() && !check.fwmark && !check.proxy_protocol &&
            std::ranges::all_of(check.params,
                                [keys](const auto& entry) { return std::ranges::count(keys, entry.first) != 0; });
@@ -22,7 +22,7 @@ bool has_only(const engine::CheckWanted& wanted, std::initializer_list<std::stri
 
 std::string check_command(const engine::CheckWanted& wanted, const engine::ServerId& server, std::size_t nth,
                           const std::string& config_path) {
-    const auto& check = wanted.check;
+    const auto& check = *wanted.check;
     const auto text = [&check](std::string_view key) {
         const auto* value = param<std::string>(check.params, key);
         return value == nullptr ? std::string() : *value;

@@ -7,7 +7,7 @@ namespace lvs::director {
 
 void NamedChecks::put(const engine::CheckWanted& wanted) {
     auto& check = checks_[wanted.id];
-    check.kind = wanted.check.kind;
+    check.kind = wanted.check->kind;
     check.target = wanted.target;
 }
 
@@ -26,7 +26,7 @@ std::optional<events::Event> NamedChecks::on_transition(const checkers::Transiti
 }
 
 checkers::CheckSpec check_spec(const engine::CheckWanted& wanted) {
-    checkers::CheckSpec spec{wanted.check, wanted.id, wanted.target};
+    checkers::CheckSpec spec{*wanted.check, wanted.id, wanted.target};
     if (wanted.via_mark) {
         spec.fwmark = Fwmark::make(wanted.via_mark->mark);
         spec.via_server = wanted.via_mark->server;

@@ -11,7 +11,7 @@ constexpr Duration kPollInterval = std::chrono::seconds(1);
 }  // namespace
 
 void Poller::on_kernel(Time now, const KernelRead& read) {
-    failed_clients_.on_read(now, *read.table, read.scope, {read.ipsec_drops, &host_.facts().full_nat.paths});
+    failed_clients_.on_read(now, *read.table, read.scope, {read.ipsec_drops, &host_.paths()});
     if (desired_.is_serving() && engine_.has_drains()) engine_.on_kernel(now, *read.table, out_.changes(), read.scope);
 }
 

@@ -11,7 +11,7 @@ namespace {
 
 // The same account, without a question. The connection is short, because IPVS does not know that its port is in use.
 engine::CheckWanted login_from(const IpAddress& source, engine::CheckWanted wanted) {
-    auto& check = wanted.check;
+    auto& check = wanted.check.edit();
     check.source = source;
     for (const auto* key : {"role", "galera", "group_replication", "max_lag", "require_replication", "query", "expect"})
         check.params.erase(key);
@@ -22,7 +22,7 @@ engine::CheckWanted login_from(const IpAddress& source, engine::CheckWanted want
 const engine::CheckWanted* mysql_check_of(const engine::Engine& engine, const engine::ServerStatus& server) {
     for (const auto id : server.checks) {
         const auto* wanted = engine.check(id);
-        if (wanted->check.kind == "mysql" && wanted->target == server.address) return wanted;
+        if (wanted->check->kind == "mysql" && wanted->target == server.address) return wanted;
     }
     return nullptr;
 }
@@ -31,7 +31,7 @@ const engine::CheckWanted* mysql_check_of(const engine::Engine& engine, const en
 
 bool SideChecks::apply_to(const engine::Engine& engine, const engine::ServiceStatus& service) {
     const auto is_of_database = [&engine](model::CheckId id) {
-        const auto& kind = engine.check(id)->check.kind;
+        const auto& kind = engine.check(id)->check->kind;
         return kind == "mysql" || kind == "redis";
     };
     return std::ranges::any_of(service.servers,
@@ -58,12 +58,12 @@ void SideChecks::add_logins(const engine::Engine& engine, const engine::ServiceS
 
 // Only the check of the primary waits for the Sentinel, and any server can become the primary.
 void SideChecks::add_sentinels(const engine::CheckWanted& of_server, Wanted& out) {
-    const auto& params = of_server.check.params;
+    const auto& params = of_server.check->params;
     if (!params.contains("sentinels")) return;
     const auto& name = std::get<std::string>(params.at("master_name"));
     for (const auto& sentinel : std::get<std::vector<std::string>>(params.at("sentinels"))) {
         auto alone = of_server;
-        alone.check.params.insert_or_assign("sentinels", std::vector{sentinel});
+        alone.check.edit().params.insert_or_assign("sentinels", std::vector{sentinel});
         const auto detail = fmt::format("{} names no primary of {}", sentinel, name);
         out.try_emplace({alone.target, model::ServerCondition::no_majority, status::Cause::sentinel, detail}, alone);
     }
@@ -88,8 +88,10 @@ std::vector<engine::CheckWanted> SideChecks::configure(const engine::Engine& eng
         wanted.id = is_new ? model::CheckId{next_id_--} : before.at(purpose);
         ids_[purpose] = wanted.id;
         found[wanted.id] = is_new ? model::ServerCondition::fine : found_.value.at(wanted.id);
-        wanted.check.interval = std::max<Duration>(wanted.check.interval, std::chrono::seconds(5));
-        wanted.check.fast_interval = {};
+
+        auto& check = wanted.check.edit();
+        check.interval = std::max<Duration>(check.interval, std::chrono::seconds(5));
+        check.fast_interval = {};
         checks.push_back(std::move(wanted));
     }
     found_.set(std::move(found));

@@ -105,7 +105,7 @@ void Primaries::inherit_marks(Time now, const engine::ServiceStatus& service) {
     const auto& name = service.config->name;
     if (service.primary) return;
 
-    const auto wants_primary = [this](model::CheckId id) { return model::asks_for_primary(engine_.check(id)->check); };
+    const auto wants_primary = [this](model::CheckId id) { return model::asks_for_primary(*engine_.check(id)->check); };
     for (const auto& [deposed, mark] : marks_) {
         const auto& primary = engine_.service(deposed.first)->primary;
         const auto* server = status_at(service, deposed.second);

@@ -34,8 +34,10 @@ void FailedClients::read_service(Time now, const ipvs::ServiceKey& key, const ip
         if (before && before.mapped().contains(at)) entry = before.mapped().at(at);
         const auto last = std::exchange(entry.last, dest);
         if (has_read_) entry.ipsec.update(now, last, dest, drops_on_path(host, at.address.address));
-        if (dest.source_port_exhausted > last.source_port_exhausted && has_read_)
+        if (dest.source_port_exhausted > last.source_port_exhausted && has_read_) {
             entry.last_source_port_exhausted = now;
+            ++exhaustions_;
+        }
     }
 }
 

@@ -33,6 +33,9 @@ public:
     // Returns nothing if there is none. Fewer than three drops do not count.
     [[nodiscard]] std::optional<Endpoint> stopped_by_ipsec(const ipvs::ServiceKey& service) const;
 
+    // Rises whenever last_source_port_exhausted() changes for any server.
+    [[nodiscard]] std::uint64_t exhaustions() const { return exhaustions_; }
+
 private:
     struct PathDrops {  // the counters of HostIpsec that may have the packets of one server
         std::string interface;
@@ -54,6 +57,7 @@ private:
     void read_service(Time now, const ipvs::ServiceKey& key, const ipvs::Service& service, const HostIpsec& host);
 
     std::map<ipvs::ServiceKey, std::map<ipvs::DestKey, Entry>> entries_;  // only servers that have had clients
+    std::uint64_t exhaustions_ = 0;
     bool has_read_ = false;
 };
 

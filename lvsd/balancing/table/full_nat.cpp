@@ -2,9 +2,11 @@
 #include "lvsd/balancing/table/full_nat.hpp"
 
 #include <fmt/format.h>
+#include <functional>
 #include <utility>
 
 #include "lvsd/balancing/engine/convert.hpp"
+#include "lvsd/base/text.hpp"
 #include "lvsd/config/model/late_binding.hpp"
 #include "lvsd/config/model/moving_addresses.hpp"
 
@@ -63,8 +65,8 @@ std::optional<IpAddress> choose_source(const model::VirtualService& service, con
 
 class Resolver {
 public:
-    Resolver(const model::Config& config, const FullNatFacts& facts)
-        : config_(config), facts_(facts), moving_(config) {}
+    Resolver(const model::Config& config, const FullNatFacts& facts, const Paths& paths)
+        : config_(config), facts_(facts), paths_(paths), moving_(config) {}
 
     void resolve(model::VirtualService& service, const std::set<Endpoint>& proxied) {
         choose_plane(service, proxied);
@@ -75,7 +77,7 @@ public:
 
     FullNat finish() {
         for (const auto& [note, services] : notes_) {
-            const auto more = services.size() == 1 ? "" : fmt::format(" and {} more", services.size() - 1);
+            const auto more = and_more(services.size() - 1);
             out_.notes.push_back(fmt::format("{} of {}{}: {}", note.first, services.front(), more, note.second));
         }
         return std::move(out_);
@@ -88,11 +90,16 @@ private:
 
         const auto moving = moving_.of(service);
         const auto candidates = facts_.is_stock() ? std::vector<model::VirtualAddress>() : moving;
+        const auto keys = facts_.is_stock() ? engine::service_keys(service) : std::vector<ipvs::ServiceKey>();
         std::set<IpAddress> used;
         with_each_server(service, [&](model::RealServer& server) {
             if (server.forward != Forward::fullnat) return;
             const auto sources = resolve_server(service, server, candidates);
+            if (sources.empty()) return;
+
             used.insert(sources.begin(), sources.end());
+            for (const auto& key : keys)
+                out_.source_nat.sources[{key, server.address.address}] = sources;
         });
 
         if (facts_.is_stock()) add_rule_for_any_server(service);
@@ -128,8 +135,7 @@ private:
         auto& settings = service.proxy;
         if (settings.idle_timeout) settings.stream_timeout = *settings.idle_timeout;
         with_each_server(service, [](model::RealServer& server) {
-            for (auto& check : server.checks)
-                check.via = model::Via::server;
+            server.checks.edit_each([](model::Check& check) { check.via = model::Via::server; });
         });
     }
 
@@ -177,7 +183,7 @@ private:
     [[nodiscard]] bool shares_sources(const model::VirtualService& service) const {
         const auto is_on_one = [this](const IpAddress& source) {
             const auto is_from_it = [&source](const auto& path) { return path.second.source == source; };
-            return moving_.is_virtual(source) || std::ranges::any_of(facts_.paths, is_from_it);
+            return moving_.is_virtual(source) || std::ranges::any_of(paths_, is_from_it);
         };
         const bool is_synchronised =
             config_.sync.connections && !config_.sync.interface.empty() && config_.cluster.channel;
@@ -189,20 +195,20 @@ private:
     std::vector<IpAddress> resolve_server(const model::VirtualService& service, model::RealServer& server,
                                           const std::vector<model::VirtualAddress>& moving) {
         const auto& address = server.address.address;
-        const auto found = facts_.paths.find(address);
-        const auto* path = found == facts_.paths.end() ? nullptr : &found->second;
+        const auto found = paths_.find(address);
+        const auto* path = found == paths_.end() ? nullptr : &found->second;
         auto sources = service.source_addresses;
         if (const auto chosen = choose_source(service, address, path, moving); chosen && sources.empty())
             sources = {*chosen};
 
         // A backup checks, too, and the answers to a virtual address would go to the master.
-        for (auto& check : server.checks)
-            if (check.via == model::Via::service && !check.source && path != nullptr) check.source = path->source;
+        for (std::size_t i = 0; i < server.checks.size(); ++i) {
+            const auto& check = server.checks[i];
+            const bool needs_source = check.via == model::Via::service && !check.source;
+            if (needs_source && path != nullptr) server.checks.edit(i).source = path->source;
+        }
 
         if (facts_.module == Module::ours) server.sources = sources;
-        if (facts_.module != Module::stock || sources.empty()) return sources;
-        for (const auto& key : engine::service_keys(service))
-            out_.source_nat.sources[{key, address}] = sources;
         return sources;
     }
 
@@ -266,6 +272,7 @@ private:
 
     const model::Config& config_;
     const FullNatFacts& facts_;
+    const Paths& paths_;
     const model::MovingAddresses moving_;
     FullNat out_;
     std::map<std::pair<std::string, std::string>, std::vector<std::string>> notes_;  // services by subject and text
@@ -282,6 +289,7 @@ std::set<IpAddress> full_nat_servers(const model::VirtualService& service) {
     std::set<IpAddress> servers;
     if (may_use_full_nat(service))
         with_each_server(service, [&servers](const auto& server) { servers.insert(server.address.address); });
+    std::erase_if(servers, std::mem_fn(&IpAddress::is_unspecified));
     return servers;
 }
 
@@ -292,16 +300,17 @@ std::set<IpAddress> full_nat_servers(const model::Config& config) {
     return servers;
 }
 
-FullNat resolve_full_nat(model::Config& config, const FullNatFacts& facts, const std::set<Endpoint>& proxied) {
-    Resolver resolver(config, facts);
+FullNat resolve_full_nat(model::Config& config, const FullNatFacts& facts, const Paths& paths,
+                         const std::set<Endpoint>& proxied) {
+    Resolver resolver(config, facts, paths);
     for (auto& service : config.services)
         resolver.resolve(service, proxied);
     return resolver.finish();
 }
 
 FullNat resolve_full_nat(model::VirtualService& service, const model::Config& config, const FullNatFacts& facts,
-                         const std::set<Endpoint>& proxied) {
-    Resolver resolver(config, facts);
+                         const Paths& paths, const std::set<Endpoint>& proxied) {
+    Resolver resolver(config, facts, paths);
     resolver.resolve(service, proxied);
     return resolver.finish();
 }

@@ -39,11 +39,12 @@ struct Path {  // how the director reaches a server
     friend bool operator==(const Path&, const Path&) = default;
 };
 
+using Paths = std::map<IpAddress, Path>;  // by server
+
 struct FullNatFacts {
-    using Module = model::IpvsModule;   // an old module of ours counts as stock
-    Module module = Module::unknown;    // the last one that was loaded
-    std::map<IpAddress, Path> paths{};  // by server; the last known one while it has no route
-    bool has_idle_timeout = false;      // that module takes a timeout for each server
+    using Module = model::IpvsModule;  // an old module of ours counts as stock
+    Module module = Module::unknown;   // the last one that was loaded
+    bool has_idle_timeout = false;     // that module takes a timeout for each server
     model::HostAbilities abilities{};
     [[nodiscard]] bool is_stock() const { return module == Module::stock; }
     friend bool operator==(const FullNatFacts&, const FullNatFacts&) = default;
@@ -59,7 +60,7 @@ struct FullNat {
 // Whether resolve_full_nat() may change the service.
 [[nodiscard]] bool depends_on_module(const model::VirtualService& service);
 
-// The servers whose paths resolve_full_nat() needs. An entry for a list appears as 0.0.0.0 or ::.
+// Returns the servers whose paths resolve_full_nat() needs. It leaves out the entries for lists.
 [[nodiscard]] std::set<IpAddress> full_nat_servers(const model::VirtualService& service);
 [[nodiscard]] std::set<IpAddress> full_nat_servers(const model::Config& config);
 
@@ -67,11 +68,12 @@ struct FullNat {
 //
 // `proxied`: FullNat::proxied of the previous call. A service without `forward` that has one of these addresses stays
 // in lvsd-proxy even if the kernel could serve it by now, because a move would cut its connections.
-FullNat resolve_full_nat(model::Config& config, const FullNatFacts& facts, const std::set<Endpoint>& proxied);
+FullNat resolve_full_nat(model::Config& config, const FullNatFacts& facts, const Paths& paths,
+                         const std::set<Endpoint>& proxied);
 
 // Does so for one service, and returns only its share. `config` has the rest of its configuration.
 FullNat resolve_full_nat(model::VirtualService& service, const model::Config& config, const FullNatFacts& facts,
-                         const std::set<Endpoint>& proxied);
+                         const Paths& paths, const std::set<Endpoint>& proxied);
 
 // Returns whether `whole` has exactly `share` for this service. `share` is a result of the function above.
 [[nodiscard]] bool has_share(const FullNat& whole, const FullNat& share, const model::VirtualService& service);

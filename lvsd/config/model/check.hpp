@@ -10,6 +10,7 @@
 
 #include "lvsd/base/base.hpp"
 #include "lvsd/base/schema.hpp"
+#include "lvsd/base/shared.hpp"
 #include "lvsd/config/model/proxy.hpp"
 #include "lvsd/config/model/words.hpp"
 
@@ -36,5 +37,13 @@ struct Check {
     Params params{};                                // the kind's own keys
     friend std::strong_ordering operator<=>(const Check&, const Check&) = default;
 };
+
+// Returns the address and the port to which this check of `server` connects, unless it goes through the service.
+[[nodiscard]] inline Endpoint target_of(const Check& check, const Endpoint& server) {
+    return {check.address.value_or(server.address), check.port.value_or(server.port)};
+}
+
+// The servers of a service usually have the same checks, and a check can hold the text of a file.
+using Checks = SharedList<Check>;
 
 }  // namespace lvs::model

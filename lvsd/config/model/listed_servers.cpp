@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "lvsd/base/text.hpp"
 #include "lvsd/config/model/server_address.hpp"
 #include "lvsd/config/model/tcp_proxy.hpp"
 
@@ -131,7 +132,7 @@ private:
         if (servers.empty()) return;
 
         const auto list = entry.source == ServerSource::command ? "`lvsctl server`" : entry.host;
-        const auto more = servers.size() == 1 ? "" : fmt::format(" and {} more", servers.size() - 1);
+        const auto more = and_more(servers.size() - 1);
         faults_.refused.push_back(fmt::format("{} does not use {}{} of {}: {}", service_.name,
                                               to_string(address_of(entry, servers.front())), more, list, why));
     }

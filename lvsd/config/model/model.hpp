@@ -74,7 +74,7 @@ struct RealServer {
     std::uint32_t lower_threshold = 0;  // new ones again below this; 0 = three quarters of the upper
     std::uint8_t tier = 0;              // serves while the tiers below it do not reach the quorum
     bool follows_port = false;          // uses the port that the client connected to
-    std::vector<Check> checks;          // empty = always up
+    Checks checks;                      // empty = always up
     Require require = Require::all;     // how many of them must pass
 
     // Returns the host name that overrides and choices follow to another address. It is empty if the server has no host
@@ -89,7 +89,7 @@ struct PoolServer : Endpoint {
     PoolServer(const Endpoint& at, std::string name = {}) : Endpoint(at), host(std::move(name)) {}
     std::string host;
     // Pools may check a server differently. That entry then has all their checks, and these count for this pool.
-    std::optional<std::vector<Check>> checks;
+    std::optional<Checks> checks;
     // Absent unless the pools differ in them. That entry then has the highest weight and limit, and the lowest tier.
     std::optional<Weight> weight;
     std::optional<std::uint32_t> upper_threshold;
@@ -112,7 +112,7 @@ struct Pool {
     std::string name{};  // public, and unique in its service; merge_pools() sets it
     ServerGroup group{};
     std::string scheduler = "wrr";
-    std::optional<std::vector<Check>> checks{};  // default of its servers; absent: that of the service
+    std::optional<Checks> checks{};  // default of its servers; absent: that of the service
     std::vector<PoolServer> servers{};
     friend bool operator==(const Pool&, const Pool&) = default;
 };

@@ -290,9 +290,7 @@ void MainLoop::perform(ProcessEffect effect, const Desired&) {
 }
 
 void MainLoop::carry_out(const ReadPaths& read) {
-    PathsRead answer{read_paths(read.servers)};
-    host_.full_nat.paths.insert(answer.paths.begin(), answer.paths.end());
-    handle(std::move(answer));
+    handle(PathsRead{read_paths(read.servers)});
 }
 
 // The drivers that have no timer of their own poll, too.

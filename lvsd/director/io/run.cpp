@@ -49,8 +49,8 @@ void validate_checks(const model::Config& config, const std::string& path, std::
     const auto validate_server = [&](const model::VirtualService& service, const model::RealServer& server) {
         const auto* vip = std::get_if<Endpoint>(&service.match);
         for (const auto& check : server.checks) {
-            const Endpoint direct{check.address.value_or(server.address.address), server.address.port};
-            validate(check, check.via == model::Via::service && vip != nullptr ? *vip : direct, server.host);
+            const bool goes_to_vip = check.via == model::Via::service && vip != nullptr;
+            validate(check, goes_to_vip ? *vip : target_of(check, server.address), server.host);
         }
     };
 
@@ -63,7 +63,7 @@ void validate_checks(const model::Config& config, const std::string& path, std::
     std::vector<engine::CheckWanted> of_trackers;
     TrackerChecks().configure(config, of_trackers);
     for (const auto& wanted : of_trackers)
-        validate(wanted.check, wanted.target, "");
+        validate(*wanted.check, wanted.target, "");
 }
 
 std::vector<Prefix> own_networks() {

@@ -83,9 +83,9 @@ int run_check(const Options& options, model::Config config, const CheckToRun& wh
     if (wanted) {
         checks.reconcile_trials({*wanted}, config.global);
         run_until(
-            loop, [&result] { return result.has_value(); }, wanted->check.timeout);
+            loop, [&result] { return result.has_value(); }, wanted->check->timeout);
         const auto [passed, reason] = result.value_or(std::pair(false, "lvsd-checker gave no result"));
-        fmt::print("{} check of {} {}: {}\n", wanted->check.kind, to_string(wanted->target),
+        fmt::print("{} check of {} {}: {}\n", wanted->check->kind, to_string(wanted->target),
                    passed ? "passed" : "failed", reason);
     } else {
         fmt::print(stderr, "{}: {}\n", options.config_path, wanted.error());

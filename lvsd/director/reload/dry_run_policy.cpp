@@ -40,12 +40,12 @@ DryRunPolicy::DryRunPolicy(const engine::Engine& running) : witness_(running.con
         if (tracker.is_check()) checks.push_back(TrackerChecks::check_of(tracker, running.config().global, {}));
 
     for (const auto& wanted : checks)
-        if (is_privileged(wanted.check)) privileged_checks_.emplace(wanted.target, without_timing(wanted.check));
+        if (is_privileged(*wanted.check)) privileged_checks_.emplace(wanted.target, without_timing(*wanted.check));
 }
 
 // A tracker's check names its sandbox, and the trial of any other check uses that of the running configuration.
 bool DryRunPolicy::allows(const engine::CheckWanted& wanted) const {
-    return !is_privileged(wanted.check) || privileged_checks_.contains({wanted.target, without_timing(wanted.check)});
+    return !is_privileged(*wanted.check) || privileged_checks_.contains({wanted.target, without_timing(*wanted.check)});
 }
 
 bool DryRunPolicy::allows(const model::Witness& witness) const {

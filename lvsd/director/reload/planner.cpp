@@ -113,7 +113,7 @@ bool Planner::advance(Time now, Reload& reload, const Observed& observed) {
         auto longest = must_wait ? kLongestTrial : Duration{};
         for (const auto& wanted : checks) {
             reload.trials[wanted.id];
-            longest = std::max(longest, wanted.check.timeout);
+            longest = std::max(longest, wanted.check->timeout);
         }
         reload.stage = trying;
         reload.deadline = now + std::min(longest + kTrialStart, kLongestTrial);
@@ -127,7 +127,7 @@ bool Planner::advance(Time now, Reload& reload, const Observed& observed) {
         for (const auto& wanted : reload.plan.new_checks) {
             if (const auto& trial = reload.trials.at(wanted.id))
                 planned_trials_.push_back(*trial);
-            else if (wanted.check.timeout + kTrialStart > kLongestTrial)  // any other one has not begun yet
+            else if (wanted.check->timeout + kTrialStart > kLongestTrial)  // any other one has not begun yet
                 planned_trials_.push_back({wanted, false, "no result within " + lvs::to_string(kLongestTrial)});
         }
         make_plan(now, reload, observed, planned_trials_);

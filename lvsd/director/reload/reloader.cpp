@@ -348,7 +348,7 @@ void Reloader::take_trials(Time now, const Reload& reload) {
 
     for (const auto& [id, trial] : reload.trials) {
         const bool has_passed = trial && trial->passed && awaited.contains(id);
-        if (has_passed && trial->check.check.start == model::Health::unknown && engine_.has_check(trial->check))
+        if (has_passed && trial->check.check->start == model::Health::unknown && engine_.has_check(trial->check))
             engine_.on_verdict(now, id, {true, trial->reason, trial->weight_percent}, out_.changes());
     }
 }

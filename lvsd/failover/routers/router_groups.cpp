@@ -79,7 +79,7 @@ Lag lag_of(const engine::ServerStatus& server, const engine::Engine& engine) {
     auto out = kShortestLag;
     for (const auto id : server.checks)
         if (const auto* wanted = engine.check(id)) {
-            const auto& check = wanted->check;
+            const auto& check = *wanted->check;
             const auto lag = std::max(check.interval, check.timeout) + check.jitter + 2 * check.timeout;
             const auto failed_for = engine.is_in_transition(id) ? Duration{} : engine.fell_after(id);
             out.usual = std::max(out.usual, lag);

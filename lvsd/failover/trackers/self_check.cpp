@@ -91,9 +91,9 @@ bool SelfCheck::update(Time now, const Inputs& inputs) {
 void SkippedChecks::on_skipped(const engine::Engine& engine, model::CheckId id, const std::string& reason) {
     const auto* wanted = engine.check(id);
     // With `missing = "unchecked"`, the configuration asks that a file check keeps the last health.
-    if (wanted == nullptr || (wanted->check.kind == "file" && engine.has_verdict(id))) return;
+    if (wanted == nullptr || (wanted->check->kind == "file" && engine.has_verdict(id))) return;
     if (once_.insert(id).second) return;
-    const auto text = fmt::format("{} check of {}: {}", wanted->check.kind, to_string(wanted->target), reason);
+    const auto text = fmt::format("{} check of {}: {}", wanted->check->kind, to_string(wanted->target), reason);
     const auto known = lasting_.value.find(id);
     if (known == lasting_.value.end() || known->second != text) lasting_.edit()[id] = text;
 }

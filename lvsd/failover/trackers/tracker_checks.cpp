@@ -12,7 +12,7 @@ namespace lvs::director {
 engine::CheckWanted TrackerChecks::check_of(const model::Tracker& tracker, const model::Global& global,
                                             model::CheckId id) {
     auto check = model::check_of(tracker, global).value();
-    const Endpoint target{check.address.value_or(IpAddress::from_v4(0x7f000001)), check.port.value_or(0)};
+    const auto target = target_of(check, {IpAddress::from_v4(0x7f000001), 0});
     check.address.reset();
     check.port.reset();
     return {id, std::move(check), target};

@@ -9,6 +9,7 @@
 #include "lvsd/api/commands/replies.hpp"
 #include "lvsd/base/hash.hpp"
 #include "lvsd/base/messages.hpp"
+#include "lvsd/base/text.hpp"
 #include "lvsd/cluster/heartbeat/message.hpp"
 #include "lvsd/config/model/tcp_proxy.hpp"
 
@@ -35,8 +36,7 @@ std::set<model::ListId> host_names_of(const std::optional<model::Witness>& setti
 }
 
 std::string first_of(const std::vector<IpAddress>& addresses) {
-    const auto first = to_string(addresses.front());
-    return addresses.size() == 1 ? first : fmt::format("{} and {} more", first, addresses.size() - 1);
+    return to_string(addresses.front()) + and_more(addresses.size() - 1);
 }
 
 }  // namespace

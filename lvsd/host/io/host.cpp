@@ -66,29 +66,13 @@ std::optional<Path> read_path_to(const IpAddress& server, std::span<const prefli
     return path;
 }
 
-// Asks for the servers without a path, and for a few of the others in turn.
-void update_paths(std::map<IpAddress, Path>& paths, const std::set<IpAddress>& servers, std::size_t round) {
-    constexpr std::size_t kAtOnce = 32;
-    const auto rounds = servers.size() / kAtOnce + 1;
-    if (std::ranges::none_of(servers, &IpAddress::is_unspecified))  // a list may stand for any of them
-        std::erase_if(paths, [&servers](const auto& entry) { return !servers.contains(entry.first); });
-
-    std::set<IpAddress> due;
-    for (std::size_t i = 0; const auto& server : servers) {
-        const bool has_turn = i++ % rounds == round % rounds;
-        if (!server.is_unspecified() && (has_turn || !paths.contains(server))) due.insert(server);
-    }
-    for (auto& [server, path] : read_paths(due))
-        paths[server] = std::move(path);
-}
-
 }  // namespace
 
-std::map<IpAddress, Path> read_paths(const std::set<IpAddress>& servers) {
+Paths read_paths(const std::set<IpAddress>& servers) {
     if (servers.empty()) return {};
 
     const auto protected_traffic = preflight::read_protected_traffic();
-    std::map<IpAddress, Path> paths;
+    Paths paths;
     for (const auto& server : servers)
         if (auto path = read_path_to(server, protected_traffic)) paths.emplace(server, std::move(*path));
     return paths;
@@ -101,8 +85,6 @@ bool read_host(HostFacts& facts, const model::Config& config, bool has_entries, 
     facts.neighbor_tables = preflight::read_neighbor_tables();
     add_abilities(facts.full_nat.abilities, abilities);
     detect_module(facts.full_nat);
-    update_paths(facts.full_nat.paths, full_nat_servers(config),
-                 static_cast<std::size_t>(monotonic_now().time_since_epoch() / std::chrono::seconds(1)));
     return detect_late_binding(facts.late, config, has_entries, sysctls);
 }
 

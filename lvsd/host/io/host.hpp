@@ -19,6 +19,6 @@ namespace lvs::director {
 bool read_host(HostFacts& facts, const model::Config& config, bool has_entries, ipvs::Sysctls& sysctls);
 
 // Returns how this machine reaches each of the servers. A server without a route has no entry.
-[[nodiscard]] std::map<IpAddress, Path> read_paths(const std::set<IpAddress>& servers);
+[[nodiscard]] Paths read_paths(const std::set<IpAddress>& servers);
 
 }  // namespace lvs::director

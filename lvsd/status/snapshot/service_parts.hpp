@@ -2,9 +2,9 @@
 //
 // The status of each service, from one snapshot to the next. Pure.
 //
-// A part is replaced when the facts of its service change. The counters of checks and of lvsd-proxy change all the time,
-// so they are no facts. A reader gets them for the services that it selects. The others get them in a sweep, which goes
-// round a few parts at a time: for each reader, and when the counters grow old.
+// A part is replaced when the facts of its service change. Counters change all the time, so they are no facts.
+// A reader gets them for the services that it selects. The others get them in a sweep, which goes round a few parts at
+// a time: for each reader, and when the counters grow old.
 //
 // A part has one row for itself, and one for each server and route. The times below grow with the rows of all parts, so
 // the counters take the same share of the processor on every site.

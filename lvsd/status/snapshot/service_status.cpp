@@ -3,10 +3,7 @@
 
 #include <fmt/format.h>
 
-#include <array>
-
 #include "lvsd/balancing/health/check_command.hpp"
-#include "lvsd/base/hash.hpp"
 #include "lvsd/status/snapshot/failing_services.hpp"
 
 namespace lvs::director {
@@ -54,7 +51,7 @@ status::CheckState check_state(model::Health value) {
 
 status::Check check(const engine::CheckWanted& wanted, const checkers::CheckInfo* info, Wall wall) {
     status::Check shown;
-    shown.kind = wanted.check.kind;
+    shown.kind = wanted.check->kind;
     shown.target = to_string(wanted.target);
     if (wanted.via_mark)
         shown.target += fmt::format(" to {}, mark {}", to_string(wanted.via_mark->server), wanted.via_mark->mark);
@@ -109,30 +106,6 @@ Entries kernel_entries(const ipvs::Table* table, const engine::ServiceStatus& st
     return entries;
 }
 
-std::uint64_t extended(std::uint64_t checksum, const ipvs::Dest& dest) {
-    const std::array<std::uint64_t, 5> numbers{dest.active_connections, dest.inactive_connections,
-                                               dest.settings.upper_threshold, dest.settings.lower_threshold,
-                                               dest.source_port_exhausted};
-    for (const auto number : numbers)
-        checksum = mixed(checksum + number);
-    return checksum;
-}
-
-KernelCounts counts_of(const Entries& entries) {
-    KernelCounts counts;
-    ipvs::Counters counters;
-    for (const auto* entry : entries) {
-        add(counters, entry->second.counters);
-        for (const auto& [key, dest] : entry->second.dests) {
-            counts.active_connections += dest.active_connections;
-            counts.inactive_connections += dest.inactive_connections;
-            counts.checksum = extended(counts.checksum, dest);
-        }
-    }
-    counts.traffic = traffic(counters);
-    return counts;
-}
-
 // Returns the value that a part has for the service, or nothing. `by_service` may be null.
 template <class T>
 std::optional<T> value_in(const std::map<std::string, T>* by_service, const std::string& service) {
@@ -150,6 +123,7 @@ public:
         status::Service service;
         add_settings(service);
         add_state(service);
+        add_kernel_counters(service);
         add_facts(service);
         add_servers(service);
 
@@ -200,14 +174,23 @@ private:
         service.has_quorum = status_.has_quorum;
     }
 
-    void add_facts(status::Service& service) const {
-        service.traffic = facts_.kernel.traffic;
-        service.active_connections = facts_.kernel.active_connections;
-        service.inactive_connections = facts_.kernel.inactive_connections;
+    void add_kernel_counters(status::Service& service) const {
+        ipvs::Counters counters;
+        for (const auto* entry : entries_) {
+            add(counters, entry->second.counters);
+            for (const auto& [key, dest] : entry->second.dests) {
+                service.active_connections += dest.active_connections;
+                service.inactive_connections += dest.inactive_connections;
+            }
+        }
 
+        service.traffic = traffic(counters);
+        if (readings_.fast_shares != nullptr) service.fast_path = readings_.fast_shares->of(status_.keys);
+    }
+
+    void add_facts(status::Service& service) const {
         service.stall = facts_.stall;
         service.unassigned_address = facts_.unassigned_address;
-        service.fast_path = facts_.fast_path;
         service.maglev = facts_.maglev;
         service.late_binding = facts_.late_binding;
         service.announced = facts_.announced.value_or("");
@@ -303,7 +286,6 @@ ServiceFacts facts_of(const engine::ServiceStatus& status, const Readings& readi
     const auto& config = *status.config;
     ServiceFacts facts{.resolution = readings.resolutions,
                        .generation = status.generation,
-                       .kernel = counts_of(kernel_entries(readings.table, status)),
                        .stall = value_in(readings.stalls, config.name),
                        .announced = value_in(&readings.announced, config.name),
                        .failure = find_failure(status, readings, problems),
@@ -315,7 +297,7 @@ ServiceFacts facts_of(const engine::ServiceStatus& status, const Readings& readi
     facts.has_members = std::ranges::any_of(readings.cluster.directors, is_member);
 
     if (readings.unassigned_address != nullptr) facts.unassigned_address = readings.unassigned_address->of(config);
-    if (readings.fast_shares != nullptr) facts.fast_path = readings.fast_shares->of(status.keys);
+    if (readings.failed_clients != nullptr) facts.exhaustions = readings.failed_clients->exhaustions();
     if (readings.maglev != nullptr) facts.maglev = readings.maglev->of(status.keys);
     if (readings.late_binding != nullptr) facts.late_binding = readings.late_binding->shown(status);
     if (readings.outliers != nullptr && config.runs_on(model::Planes::proxy))

@@ -10,23 +10,16 @@
 
 namespace lvs::director {
 
-struct KernelCounts {  // the sums over the entries of a service in IPVS, and over their servers
-    status::Traffic traffic{};
-    std::uint64_t active_connections = 0, inactive_connections = 0;
-    std::uint64_t checksum = 0;  // changes with the connections, the thresholds or the refusals of any server
-    friend bool operator==(const KernelCounts&, const KernelCounts&) = default;
-};
-
-// While these stay equal, the status of a service changes only in the counters of its checks and of lvsd-proxy.
+// While these stay equal, the status of a service changes only in its counters: those of its checks, of IPVS and of
+// lvsd-proxy.
 struct ServiceFacts {
-    std::uint64_t resolution = 0;  // Readings::resolutions
-    std::uint64_t generation = 0;  // that of the engine's service
-    std::uint64_t outliers = 0;    // Outliers::generation(); 0 outside lvsd-proxy
-    KernelCounts kernel{};
+    std::uint64_t resolution = 0;   // Readings::resolutions
+    std::uint64_t generation = 0;   // that of the engine's service
+    std::uint64_t outliers = 0;     // Outliers::generation(); 0 outside lvsd-proxy
+    std::uint64_t exhaustions = 0;  // FailedClients::exhaustions(); an alert must not wait for the counters
 
     std::optional<status::Stall> stall{};
     std::optional<IpAddress> unassigned_address{};
-    std::optional<status::FastPath> fast_path{};
     std::optional<std::uint32_t> maglev{};
     std::optional<status::LateBindingStatus> late_binding{};
     std::optional<std::string> announced{};

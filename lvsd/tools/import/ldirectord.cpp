@@ -366,10 +366,10 @@ private:
             scope_.at("servers").note(
                 line.place, "only NAT changes the port of a packet; the port of a server counts for its check");
 
-        for (auto& check : server.checks) {
-            const auto port = written != 0 ? written : usual_port_;
+        const auto port = written != 0 ? written : usual_port_;
+        server.checks.edit_each([&](model::Check& check) {
             if (!check.port && port != 0 && port != server.address.port && check.kind != "icmp") check.port = port;
-        }
+        });
 
         const bool is_new = std::ranges::count(service_.servers, server.address, &model::RealServer::address) == 0;
         if (!is_new)

@@ -371,8 +371,9 @@ private:
         server.upper_threshold = block.upper_threshold;
         server.lower_threshold = block.lower_threshold;
         server.checks = block.checks;
-        for (auto& check : server.checks)
+        server.checks.edit_each([&server](model::Check& check) {
             if (check.port == server.address.port) check.port.reset();
+        });
         return server;
     }
 

@@ -220,7 +220,7 @@ private:
                     verdicts_.try_emplace({&host, host.starts, check.id}, !is_up, 0).first->second;
                 if (std::exchange(verdict, is_up) == is_up) continue;
 
-                const bool is_tracker = check.check.kind == "icmp";
+                const bool is_tracker = check.check->kind == "icmp";
                 const auto first_run = is_tracker ? 0s : world_.delay(2s) + (is_up ? 0s : kTimeout);
                 const auto delay = is_tracker ? 0s : first_run + (is_up ? kRise : kFall);
                 const auto is_current = [&host, start = host.starts, &number, mine = ++number] {

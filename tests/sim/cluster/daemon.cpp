@@ -147,10 +147,10 @@ void Daemon::on_step(Time, const Outbox&) {
 }
 
 void Daemon::perform(ProcessEffect effect, const Desired&) {
-    if (const auto* read = std::get_if<ReadHost>(&effect))
-        handle(HostFacts{.full_nat = full_nat_facts(host_, *read->config)});
+    if (const auto* read = std::get_if<ReadPaths>(&effect))
+        handle(PathsRead{paths_to(host_, read->servers)});
     else
-        handle(PathsRead{full_nat_facts(host_, *desired().config).paths});
+        handle(HostFacts{.full_nat = full_nat_facts(host_)});
 }
 
 void Daemon::reconcile(const Desired& desired) {
@@ -179,7 +179,7 @@ proxy::StatsTable::Total Daemon::count_requests(const std::string& service, std:
 // In the simulated world only the drafts of dry runs have scripts, and routers track only services and checks.
 void Daemon::reconcile_trials(const std::vector<engine::CheckWanted>& trials, const model::Global&) {
     for (const auto& wanted : trials)
-        if (wanted.check.kind == "script")
+        if (wanted.check->kind == "script")
             world_.fail(host_, "a dry run has started the new program of a check or a tracker");
 
     for (const auto& check : trials)

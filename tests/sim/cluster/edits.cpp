@@ -283,7 +283,7 @@ std::string edit(model::Config& config, Random& random, std::int64_t focus) {
     auto& server = pick(random, service.servers);
     if (choice < 94 || server.checks.empty())
         return change_key(&server, model::server_members(), random) + " of a server in " + name;
-    return change_key(&server.checks.front(), model::check_members(), random) + " of a check in " + name;
+    return change_key(&server.checks.edit(0), model::check_members(), random) + " of a check in " + name;
 }
 
 }  // namespace lvs::sim

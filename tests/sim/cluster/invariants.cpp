@@ -413,7 +413,8 @@ void World::check_settled(Host& host) {
     }
 
     // Unlike after a fresh start, an address that lvsd-proxy has served stays there.
-    const auto full_nat = director::resolve_full_nat(config, full_nat_facts(host, config), desired.handoff->proxied);
+    const auto paths = paths_to(host, director::full_nat_servers(config));
+    const auto full_nat = director::resolve_full_nat(config, full_nat_facts(host), paths, desired.handoff->proxied);
     if (desired.kernel.value.source_nat.value_or(ipvs::SourceNat{}) != full_nat.source_nat)
         fail(host, "a fresh start would have other rules for full NAT");
     for (std::size_t i = 0; i < config_.services.size(); ++i)

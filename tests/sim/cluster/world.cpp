@@ -17,17 +17,20 @@ IpAddress address_of(const Host& host) {
     return IpAddress::from_v4(0xc0000201U + static_cast<std::uint32_t>(host.number));
 }
 
-// A router leads to the servers with odd numbers. The others are on a link that has no virtual address.
-director::FullNatFacts full_nat_facts(const Host& host, const model::Config& config) {
+director::FullNatFacts full_nat_facts(const Host& host) {
     using enum model::IpvsModule;
-    director::FullNatFacts out{host.has_our_module ? ours : stock};
-    out.has_idle_timeout = host.has_our_module;
-    out.abilities = {.may_use_ipvs = true, .has_nftables = true, .forwards4 = host.forwards};
-    for (const auto& server : director::full_nat_servers(config))
-        if (!server.is_unspecified())
-            out.paths[server] = {"eth1", server.v4() % 2 != 0 ? std::optional(server_address(254)) : std::nullopt,
-                                 server_address(200 + static_cast<std::int64_t>(host.number)), 24};
-    return out;
+    return {.module = host.has_our_module ? ours : stock,
+            .has_idle_timeout = host.has_our_module,
+            .abilities = {.may_use_ipvs = true, .has_nftables = true, .forwards4 = host.forwards}};
+}
+
+// A router leads to the servers with odd numbers. The others are on a link that has no virtual address.
+director::Paths paths_to(const Host& host, const std::set<IpAddress>& servers) {
+    director::Paths paths;
+    for (const auto& server : servers)
+        paths[server] = {"eth1", server.v4() % 2 != 0 ? std::optional(server_address(254)) : std::nullopt,
+                         server_address(200 + static_cast<std::int64_t>(host.number)), 24};
+    return paths;
 }
 
 World::World(std::uint64_t seed, bool transcribes)

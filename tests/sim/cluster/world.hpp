@@ -698,7 +698,8 @@ private:
 [[nodiscard]] IpAddress address_of(const Host& host);
 [[nodiscard]] IpAddress client_address();
 [[nodiscard]] IpAddress address_on(const Host& host, std::size_t network);
-[[nodiscard]] director::FullNatFacts full_nat_facts(const Host& host, const model::Config& config);
+[[nodiscard]] director::FullNatFacts full_nat_facts(const Host& host);
+[[nodiscard]] director::Paths paths_to(const Host& host, const std::set<IpAddress>& servers);
 // With `dns`, host names count with their true addresses.
 [[nodiscard]] std::pair<const model::VirtualService*, const model::RealServer*> find_server(
     const model::Config& config, const ipvs::ServiceKey& key, const Endpoint& address,

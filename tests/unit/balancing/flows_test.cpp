@@ -242,7 +242,7 @@ private:
             const auto fault = fault_at({check.via_mark.value().server, vip_.port});
             const bool times_out = fault == Fault::all_packets || drops_path_checks_;
             const bool passes = !times_out && fault != Fault::refusal;
-            const auto took = times_out ? check.check.timeout : 1ms;
+            const auto took = times_out ? check.check->timeout : 1ms;
             rig_.director.handle(rig_.now, CheckResult{.id = check.id, .verdict = {passes, "tried"}, .took = took});
         }
     }

@@ -35,16 +35,16 @@ protected:
     std::string resolve(const std::string& text) {
         EXPECT_EQ(errors(text), "");
         config_ = parsed(text).config.value();
-        result_ = resolve_full_nat(config_, facts_, {});
+        result_ = resolve_full_nat(config_, facts_, paths_, {});
         return result_.shown["web"].summary;
     }
 
     const std::string kVip = "'192.0.2.10/24'";
     const std::string kInKernel = "proxy_protocol = 'v1'\nproxy_protocol_in_kernel = true";
-    FullNatFacts facts_{Module::ours,
-                        {{ip("10.0.0.11"), {"eth1", {}, ip("10.0.0.2"), 24}},
-                         {ip("192.0.2.11"), {"eth0", {}, ip("192.0.2.2"), 24}},
-                         {ip("198.51.100.11"), {"eth1", ip("10.0.0.254"), ip("10.0.0.2"), 24}}}};
+    FullNatFacts facts_{Module::ours};
+    Paths paths_{{ip("10.0.0.11"), {"eth1", {}, ip("10.0.0.2"), 24}},
+                 {ip("192.0.2.11"), {"eth0", {}, ip("192.0.2.2"), 24}},
+                 {ip("198.51.100.11"), {"eth1", ip("10.0.0.254"), ip("10.0.0.2"), 24}}};
     model::Config config_;
     FullNat result_;
 };
@@ -151,6 +151,7 @@ TEST_F(FullNatTest, OnlyAModuleThatKnowsTheIdleTimeoutGetsIt) {
         (void)resolve(text);
         Rig rig(text);
         rig.host.full_nat = facts_;
+        rig.paths = paths_;
         rig.wait(std::chrono::seconds(2));
         EXPECT_THAT(rig.plan(text).text, testing::HasSubstr(R"("changes":false)"));
         return rig.desired().table->begin()->second.dests.begin()->second.settings.idle_seconds;
@@ -210,20 +211,43 @@ TEST_F(FullNatTest, TheTableFollowsTheFacts) {
     Rig rig(file(kVip, kInKernel));
     const auto settings = [&rig] { return rig.desired().table->begin()->second.dests.begin()->second.settings; };
     rig.host.full_nat = facts_;
+    rig.paths = paths_;
     rig.wait(std::chrono::seconds(2));
     EXPECT_EQ(settings().sources, std::vector{ip("10.0.0.2")});
     EXPECT_EQ(settings().proxy_protocol, model::ProxyProtocol::v1);
     EXPECT_EQ(settings().forward, model::Forward::nat);
-    rig.host.full_nat.paths.at(ip("10.0.0.11")).source = ip("10.0.0.7");
+    rig.paths.at(ip("10.0.0.11")).source = ip("10.0.0.7");
     rig.wait(std::chrono::seconds(2));
     EXPECT_EQ(settings().sources, std::vector{ip("10.0.0.7")});
     EXPECT_THAT(rig.plan(file(kVip, kInKernel)).text, testing::HasSubstr(R"("changes":false)"));
+}
+
+TEST_F(FullNatTest, ALargeSiteHasItsPathsReadInTurn) {
+    std::string servers;
+    Rig rig("");
+    rig.host.full_nat = facts_;
+    for (int number = 1; number <= 200; ++number) {
+        servers += fmt::format("'10.0.1.{}:80',", number);
+        rig.paths[ip(fmt::format("10.0.1.{}", number).c_str())] = {"eth1", {}, ip("10.0.0.2"), 16};
+    }
+    rig.apply("[virtual_service.s]\naddress = '192.0.2.10:80'\nforward = 'fullnat'\nservers = [" + servers + "]");
+
+    for (auto& [server, path] : rig.paths)
+        path.source = ip("10.0.0.7");
+    rig.paths_asked = 0;
+    rig.wait(std::chrono::seconds(8));
+
+    EXPECT_LE(rig.paths_asked, 8U * 32);
+    ASSERT_EQ(rig.desired().table->begin()->second.dests.size(), 200U);
+    for (const auto& [key, dest] : rig.desired().table->begin()->second.dests)
+        EXPECT_EQ(dest.settings.sources, std::vector{ip("10.0.0.7")});
 }
 
 TEST_F(FullNatTest, ThePlanSeesASourceAddressGo) {
     const std::string keys = "source_addresses = ['10.0.0.1']";
     Rig rig(file(kVip + ", '10.0.0.1/24 dev eth1'", keys));
     rig.host.full_nat = facts_;
+    rig.paths = paths_;
     rig.director.handle(rig.now, RoleRead{"r", Family::ipv4, true});
     rig.wait(std::chrono::seconds(2));
     const auto plan = rig.plan(file(kVip, keys)).text;
@@ -291,6 +315,7 @@ TEST_F(WithoutForward, AFileThatCannotServeIsRefused) {
 TEST_F(WithoutForward, OnlyTheFileMovesARunningServiceOutOfTheProxy) {
     Rig rig(web());
     rig.host.full_nat = facts_;
+    rig.paths = paths_;
     rig.wait(std::chrono::seconds(2));
     rig.apply(web("scheduler = 'rr'"));
     EXPECT_FALSE(rig.desired().kernel.value.is_used);

@@ -268,7 +268,7 @@ public:
         rig_ = std::make_unique<Rig>(kFixed);
         rig_->host.full_nat.module = seed % 2 == 0 ? model::IpvsModule::stock : model::IpvsModule::ours;
         for (int number = 1; number <= kPods; ++number)
-            rig_->host.full_nat.paths[pod(number).address] = {"eth0", std::nullopt, pod(200).address};
+            rig_->paths[pod(number).address] = {"eth0", std::nullopt, pod(200).address};
         for (const auto* name : kNames)
             rig_->lists[name] = model::ListedServers();
         rig_->apply(text());

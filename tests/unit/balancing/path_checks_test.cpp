@@ -74,7 +74,7 @@ private:
     void run(const engine::CheckWanted& check) {
         const unsigned server = check.via_mark ? check.via_mark->server.bytes().back() : 0;
         const bool passes = !refusing.contains(server) && !silent.contains(server);
-        const auto took = silent.contains(server) ? check.check.timeout : 1ms;
+        const auto took = silent.contains(server) ? check.check->timeout : 1ms;
         rig_->director.handle(rig_->now, CheckResult{.id = check.id, .verdict = {passes, "tried"}, .took = took});
     }
 

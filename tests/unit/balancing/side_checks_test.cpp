@@ -26,8 +26,8 @@ TEST(SideChecks, ABlockOfTheClientsAddressIsAProblemUntilItEnds) {
 
     const auto checks = sources.configure(engine, {});
     ASSERT_EQ(checks.size(), 1U);
-    EXPECT_EQ(checks[0].check.source, source);
-    EXPECT_TRUE(checkers::validate({checks[0].check, checks[0].id, checks[0].target}));
+    EXPECT_EQ(checks[0].check->source, source);
+    EXPECT_TRUE(checkers::validate({*checks[0].check, checks[0].id, checks[0].target}));
     engine.on_verdict(Time{}, checks[0].id, {false, "blocked"}, changes);
     EXPECT_EQ(engine.service("db")->servers[0].state, engine::ServerState::starting);
     EXPECT_FALSE(sources.on_run(engine.checks().at(0).id, model::ServerCondition::blocked));

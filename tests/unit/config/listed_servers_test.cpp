@@ -59,7 +59,7 @@ TEST(ListedServers, GiveARouteOneServerForEachAddress) {
     ASSERT_EQ(out.servers.size(), 2U);
     ASSERT_EQ(out.pools[1].servers.size(), 2U);
     EXPECT_EQ(out.pools[1].servers[1].endpoint(), out.pools[0].servers.at(0).endpoint());
-    EXPECT_EQ(out.pools[0].servers[0].checks, std::vector<Check>()) << "the check of the name counts only in its route";
+    EXPECT_EQ(out.pools[0].servers[0].checks, Checks()) << "the check of the name counts only in its route";
     EXPECT_EQ(out.servers[0].checks.size(), 1U);
     EXPECT_EQ(out.servers[1].own_host(), "") << "a drain must not move to a sibling";
     EXPECT_TRUE(with_servers(config, {}).services[0].pools[1].servers.empty());

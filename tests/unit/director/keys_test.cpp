@@ -176,7 +176,7 @@ const std::string kOnStockModule = "# the host has the kernel's own module\n";
 
 void warm_up(Rig& rig, const std::string& text) {
     rig.host.full_nat.module = text.contains(kOnStockModule) ? FullNatFacts::Module::stock : FullNatFacts::Module::ours;
-    rig.host.full_nat.paths[*IpAddress::parse("10.0.0.1")] = {"eth1", {}, *IpAddress::parse("10.0.0.254"), 24};
+    rig.paths[*IpAddress::parse("10.0.0.1")] = {"eth1", {}, *IpAddress::parse("10.0.0.254"), 24};
     rig.host.full_nat.has_idle_timeout = true;
     rig.wait(std::chrono::seconds(2));
 }

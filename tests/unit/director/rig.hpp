@@ -82,6 +82,7 @@ public:
     std::vector<std::string> warnings;
     ipvs::Table foreign;  // the entries of other programs
     HostFacts host;
+    Paths paths;
     std::string looked_up = "10.0.0.1";        // the address of every host name
     proxy::PoolChanges pools;                  // the latest changes
     std::map<std::string, std::string> hosts;  // exceptions to `looked_up`
@@ -92,6 +93,7 @@ public:
     bool runs_trials = true;
     std::optional<flows::Request> wanted_sample;  // the test answers it, if it wants to
     int steps = 0, status_changes = 0;
+    std::size_t paths_asked = 0;
 
 private:
     void turn() {
@@ -145,9 +147,10 @@ private:
         if (std::holds_alternative<ReadHost>(effect)) director.handle(now, host);
         if (std::holds_alternative<ReadTable>(effect)) director.handle(now, TableFound{foreign});
         if (const auto* read = std::get_if<ReadPaths>(&effect)) {
-            auto paths = host.full_nat.paths;
-            std::erase_if(paths, [read](const auto& entry) { return !read->servers.contains(entry.first); });
-            director.handle(now, PathsRead{paths});
+            auto found = paths;
+            std::erase_if(found, [read](const auto& entry) { return !read->servers.contains(entry.first); });
+            paths_asked += read->servers.size();
+            director.handle(now, PathsRead{found});
         }
         if (const auto* sample = std::get_if<SampleFlows>(&effect)) wanted_sample = sample->request;
         if (const auto* line = std::get_if<LogWarning>(&effect)) warnings.push_back(line->warning.message);

@@ -71,7 +71,7 @@ TEST(SelfCheck, ChecksThatCannotRunCountWhereThereAreChecks) {
     SelfCheck without, with;
     without.configure(checked);
     EXPECT_FALSE(without.update(at(0s), inputs));
-    checked.services.front().servers.front().checks.emplace_back();
+    checked.services.front().servers.front().checks.push_back({});
     with.configure(checked);
     EXPECT_TRUE(with.update(at(0s), inputs));
     EXPECT_THAT(with.why(), HasSubstr("the health checks cannot run"));

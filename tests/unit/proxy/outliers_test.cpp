@@ -26,7 +26,7 @@ struct RoutedSite : testing::Test {
     }
     void say(const std::string& path, int port, bool is_up) {
         for (const auto& check : engine.checks())
-            if (*param<std::string>(check.check.params, "path") == path && check.target.port == port)
+            if (*param<std::string>(check.check->params, "path") == path && check.target.port == port)
                 engine.on_verdict(now, check.id, is_up, "500", changes);
     }
     Ports serving(std::size_t route = 0) {

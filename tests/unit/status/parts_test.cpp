@@ -48,7 +48,7 @@ TEST(CheckerStatus, RunsWhenAllWorkersDo) {
 engine::CheckWanted wanted(std::uint32_t id, const char* kind) {
     engine::CheckWanted out;
     out.id = engine::CheckId{id};
-    out.check.kind = kind;
+    out.check.edit().kind = kind;
     out.target = *parse_endpoint("10.0.0.1:80");
     return out;
 }

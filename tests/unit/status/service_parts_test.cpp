@@ -60,7 +60,8 @@ TEST(ServiceParts, AChangeReplacesOnlyItsService) {
     EXPECT_EQ(site.snapshot.daemon.totals.overrides, 1U);
 
     site.table.at(site.engine.service("s2")->key).dests.begin()->second.active_connections = 7;
-    EXPECT_THAT(site.update(1s), ElementsAre("s2"));
+    EXPECT_THAT(site.update(1s), IsEmpty()) << "a counter is no change";
+    site.update(1s, status::Selection{});
     EXPECT_EQ(site.snapshot.daemon.totals.active_connections, 7U);
 
     site.readings.problems.push_back({status::Cause::path_checks, "refused", "s0"});

@@ -22,7 +22,7 @@ bool may_change_user() {
 // The kinds that only trackers have are not listed, and have no socket.
 bool has_socket(const engine::CheckWanted& wanted) {
     return std::ranges::any_of(checkers::kinds(), [&wanted](const KindSpec& kind) {
-        return kind.kind == wanted.check.kind && kind.has_socket;
+        return kind.kind == wanted.check->kind && kind.has_socket;
     });
 }
 

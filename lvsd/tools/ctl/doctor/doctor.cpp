@@ -10,6 +10,7 @@
 #include <utility>
 
 #include <boost/json/serialize.hpp>
+#include "lvsd/base/text.hpp"
 #include "lvsd/tools/ctl/cells.hpp"
 
 namespace lvs::ctl {
@@ -236,7 +237,7 @@ std::string untested_text(const Snapshot& snapshot, const View& view) {
     }
     if (names.empty()) return {};
 
-    const auto more = names.size() == 1 ? "" : fmt::format(" and {} more", names.size() - 1);
+    const auto more = and_more(names.size() - 1);
     Lines lines;
     wrap(lines,
          {fmt::format("whether the servers of {}{} answer on the VIP. Their responses bypass the director. "

@@ -188,12 +188,12 @@ TEST_F(OneServer, AFormerAddressKeepsNoSession) {
 TEST_F(OneServer, ChecksOfTheServersOwnPortInheritTheProxyHeader) {
     of.proxy.proxy_protocol = model::ProxyProtocol::v2;
     of.servers = {server("10.0.0.1:80", 1, {tcp_check(), tcp_check(81), tcp_check(), tcp_check(82)})};
-    of.servers[0].checks[2].via = model::Via::service;
-    of.servers[0].checks[3].proxy_protocol = model::ProxyProtocol::v1;
+    of.servers[0].checks.edit(2).via = model::Via::service;
+    of.servers[0].checks.edit(3).proxy_protocol = model::ProxyProtocol::v1;
     configure();
     std::string headers;
     for (const auto& each : engine.checks())
-        headers.append(to_string(each.check.proxy_protocol.value_or(model::ProxyProtocol::off))).append(" ");
+        headers.append(to_string(each.check->proxy_protocol.value_or(model::ProxyProtocol::off))).append(" ");
     EXPECT_EQ(headers, "v2 off off v1 ");
 }
 

@@ -21,7 +21,7 @@ protected:
     }
     void configure(const std::string& role = "") {
         for (auto& each : of.servers)
-            if (!role.empty()) each.checks.front().params["role"] = role;
+            if (!role.empty()) each.checks.edit(0).params["role"] = role;
         engine.configure(now, config_of({of}), changes);
     }
     void start() {
@@ -135,8 +135,8 @@ TEST_F(Found, ThePanicThresholdTakesTheLeastSickServerAndNeverAWrongOne) {
 }
 
 TEST_F(Found, ATcpCheckCanAskForThePrimaryButGaleraHasNone) {
-    of.servers[0].checks[0].params["expect"] = std::string("role:master");
-    of.servers[1].checks[0].params = {{"role", std::string("primary")}, {"galera", true}};
+    of.servers[0].checks.edit(0).params["expect"] = std::string("role:master");
+    of.servers[1].checks.edit(0).params = {{"role", std::string("primary")}, {"galera", true}};
     start();
     finds(0, false, {Is::fine, Says::replica}, Role::other);
     EXPECT_TRUE(status().servers[0].seen_as_replica);
@@ -186,7 +186,7 @@ TEST_F(Found, AnOldChoiceServesOnceNoOtherServerCanBeThePrimary) {
 TEST_F(Found, ANamedPrimaryReturnsBehindAnObstacleUnlessAQueryHasFailed) {
     for (const bool has_query : {false, true}) {
         of.servers[0].checks = {tcp_check(8008), tcp_check(80)};
-        if (has_query) of.servers[0].checks[1].params["query"] = std::string("select 1");
+        if (has_query) of.servers[0].checks.edit(1).params["query"] = std::string("select 1");
         configure("primary");
         finds(0, true, {Is::fine, Says::primary, model::RoleSource::manager}, Role::primary);
         const auto login = status().servers[0].checks[1];

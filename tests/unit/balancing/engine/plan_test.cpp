@@ -227,7 +227,7 @@ TEST_F(AddressPlan, TheLastServerNeedsForce) {
     auto zero = before, checked = before;
     zero.services.front().servers.front().weight = Weight::of(0);
     EXPECT_EQ(planned(zero).guard, "web would have no server for its clients");
-    checked.services.front().servers.front().checks.front().port = 81;
+    checked.services.front().servers.front().checks.edit(0).port = 81;
     const auto untried = planned(checked);
     ASSERT_EQ(untried.new_checks.size(), 1U);
     EXPECT_TRUE(untried.depends_on_trials && !untried.needs_force());

@@ -33,7 +33,7 @@ protected:
 
     void start(const Position& position, const Params& params = {{"role", std::string("primary")}}) {
         for (auto& each : of.servers)
-            each.checks.front().params = params;
+            each.checks.edit(0).params = params;
         engine.configure(now, config_of({of}), changes);
         stops(B);
         stops(C);
@@ -375,7 +375,7 @@ TEST_F(Positions, AReplicaIsLateOnlyWhileItLacksAnOldPositionOfThePrimary) {
 TEST_F(Positions, ThePositionOfAFirstVerdictIsAsOldAsThatVerdict) {
     of.select = model::Select::all;
     for (auto& each : of.servers)
-        each.checks.front().params = {{"role", std::string("replica")}, {"max_lag", Duration(10s)}};
+        each.checks.edit(0).params = {{"role", std::string("replica")}, {"max_lag", Duration(10s)}};
     engine.configure(now, config_of({of}), changes);
     is_replica(B, kStandby);
 
