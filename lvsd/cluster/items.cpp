@@ -17,7 +17,7 @@ namespace lvs::protobuf {
 
 LVS_PROTO_FIELDS(director::ServerRef, service, address, server, host);
 LVS_PROTO_FIELDS(director::ServerOrder, id, target, action, reason, weight, timeout, expires, director, replaces,
-                 former, user, is_limited);
+                 former, user, is_limited, listed_name);
 LVS_PROTO_FIELDS(director::AddedServer, target, weight, route);
 LVS_PROTO_FIELDS(model::ListId, name, family, is_srv, name_servers, provider);
 LVS_PROTO_FIELDS(model::ListedServer, address, priority, weight, host, is_terminating);

@@ -142,7 +142,7 @@ void RunningConfig::resolve(Time now, model::Config config, bool is_reload) {
         orders_.before_configure(reloads() == 0 ? handoff_->services : engine_.known_services());
     engine_.configure(now, std::move(config), out_.changes());
     out_.transitions().configure(engine_.config());
-    orders_.after_configure();
+    follow_servers_with_orders(now);
     primaries_.after_configure(now, is_reload);
     choices_.configure(engine_.config());
 
@@ -173,13 +173,21 @@ bool RunningConfig::resolve_service(Time now, const std::string& name) {
     if (!engine_.overrides().empty()) orders_.before_configure({{{name, engine_.service(name)->keys}}});
     engine_.set_servers(now, std::move(service), out_.changes());
     out_.transitions().configure(running);
-    orders_.after_configure();
+    follow_servers_with_orders(now);
     if (running.select == model::Select::one) primaries_.after_configure(now, false);
 
     host_.read_missing_paths(full_nat_servers(running));
     forget_timers(*engine_.service(name));
     own_.servers.note_change(position);
     return true;
+}
+
+void RunningConfig::follow_servers_with_orders(Time now) {
+    const auto listed = [this](const std::string& service) {
+        return lists_.last_change(written().services[engine_.service_position(service)]);
+    };
+    out_.emit(now, orders_.end_orders_for_former_servers(listed));
+    orders_.after_configure();
 }
 
 void RunningConfig::find_outdated(Time now) {

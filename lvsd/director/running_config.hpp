@@ -111,6 +111,7 @@ private:
     void find_outdated(Time now);
     void resolve(Time now, model::Config config, bool is_reload = false);
     [[nodiscard]] bool resolve_service(Time now, const std::string& name);
+    void follow_servers_with_orders(Time now);
     [[nodiscard]] bool is_firm() const;
     void end_own_lists(Time now);
     void forget_timers(const engine::ServiceStatus& service);

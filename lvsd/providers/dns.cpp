@@ -75,7 +75,7 @@ struct Found {
     enum class Transport : std::uint8_t { any, tcp, tcp_failed };
     Response response{};
     Transport transport = Transport::any;
-    std::string problem{};  // a fault beside the records
+    std::set<std::string> unresolved_targets{};
 };
 
 // Evaluates the responses so far. A question without a response counts as failed, and is noted as missing.
@@ -97,14 +97,15 @@ public:
         return found;
     }
 
-    // Returns a record for each address of each target. A target whose lookup fails has its `former` addresses.
-    Found find_services(const std::string& name, const Hosts& former) {
+    // Returns a record for each address of each target. A target whose lookup fails has none.
+    Found find_services(const std::string& name) {
         auto found = find_records(name, RecordType::srv);
         auto& servers = found.response.records;
 
+        Hosts targets;
         for (auto record : std::exchange(servers, {})) {
             if (record.address.port == 0 || record.host.empty() || servers.size() > model::kMaxListedServers) continue;
-            if (!targets.contains(record.host)) targets[record.host] = find_target(record.host, former, found);
+            if (!targets.contains(record.host)) targets[record.host] = find_target(record.host, found);
 
             for (const auto& address : targets[record.host]) {
                 record.address.address = address;
@@ -115,7 +116,6 @@ public:
     }
 
     std::set<Question> missing;
-    Hosts targets;
 
 private:
     // Some name servers, such as Consul, send a few of many records by UDP, and do not mark the response as truncated.
@@ -132,16 +132,14 @@ private:
     }
 
     // Returns the addresses of a target, and adds its TTL and its failure to `services`.
-    std::set<IpAddress> find_target(const std::string& target, const Hosts& former, Found& services) {
+    std::set<IpAddress> find_target(const std::string& target, Found& services) {
         auto addresses = addresses_of(services.response.additional, target, family_);
         if (!addresses.empty()) return addresses;
 
         const auto response = find_addresses(target + '.').response;
         if (response.status == Status::failed) {
-            // Name servers rotate their records, and the problem should not change with their order.
-            const auto problem = fmt::format("{} for the target {}", kNoResponse, target);
-            services.problem = std::max(services.problem, problem);
-            return addresses_of(former, target, family_);
+            services.unresolved_targets.insert(target);
+            return {};
         }
 
         services.response.ttl = std::min(services.response.ttl, response.ttl);
@@ -167,10 +165,16 @@ Listing listing_from(const Found& found, Family family) {
     const auto& response = found.response;
     if (response.status == Status::failed) return no_answer(kNoResponse);
     if (response.status == Status::no_name) return no_servers("the name does not exist");
-    if (response.records.empty()) return found.problem.empty() ? no_address(family) : no_answer(found.problem);
+
+    const auto& unresolved = found.unresolved_targets;
+    if (unresolved.empty()) return response.records.empty() ? no_address(family) : listing_of(response.records, family);
+
+    const auto problem = fmt::format("{} for the target {}", kNoResponse, *unresolved.rbegin());
+    if (unresolved.size() > kMaxUnresolvedHosts) return no_answer(problem);
 
     auto listing = listing_of(response.records, family);
-    if (listing.problem.empty()) listing.problem = found.problem;
+    if (listing.problem.empty()) listing.problem = problem;
+    listing.unresolved_hosts.assign(unresolved.begin(), unresolved.end());
     return listing;
 }
 
@@ -207,17 +211,14 @@ Response parse_response(std::span<const std::uint8_t> message, RecordType type) 
 
 Step Name::advance(const Hosts& hosts, const Responses& responses) {
     Evaluation evaluation(hosts, responses, id_.family);
-    auto found = id_.is_srv ? evaluation.find_services(id_.name, targets_) : evaluation.find_addresses(id_.name);
+    auto found = id_.is_srv ? evaluation.find_services(id_.name) : evaluation.find_addresses(id_.name);
     if (!evaluation.missing.empty()) return {.questions = std::move(evaluation.missing)};
 
     if (needs_tcp_ && found.transport == Found::Transport::tcp_failed)
         return {.listing = no_answer("the name server no longer answers by TCP"), .pause = kPauseAfterProblem};
 
     auto listing = listing_from(found, id_.family);
-    if (listing.servers) {
-        needs_tcp_ = found.transport == Found::Transport::tcp;
-        targets_ = std::move(evaluation.targets);
-    }
+    if (listing.servers) needs_tcp_ = found.transport == Found::Transport::tcp;
 
     auto pause = std::clamp<Duration>(std::chrono::seconds(found.response.ttl), kShortestPause, kLongestPause);
     if (!listing.servers) pause = kPauseAfterProblem;

@@ -69,7 +69,6 @@ public:
 private:
     model::ListId id_;
     bool needs_tcp_ = false;  // its last records came by TCP, so a response by UDP may lack some
-    Hosts targets_;           // the last addresses of the targets of its SRV records
 };
 
 }  // namespace lvs::providers::dns

@@ -11,10 +11,13 @@
 
 namespace lvs::providers {
 
+inline constexpr std::size_t kMaxUnresolvedHosts = 32;
+
 // The members have the same meaning as in model::ListAnswer.
 struct Listing {
     std::optional<model::ListedServers> servers{};
     std::string problem{};
+    std::vector<std::string> unresolved_hosts{};  // at most kMaxUnresolvedHosts
     friend bool operator==(const Listing&, const Listing&) = default;
 };
 

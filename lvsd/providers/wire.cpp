@@ -10,6 +10,7 @@ std::vector<Piece> pieces_of(const Watch& watch, const Listing& listing) {
     model::ListAnswer answer{.id = watch.id, .round = watch.round, .problem = printable(listing.problem, kMaxProblem)};
     if (!listing.servers) return {Piece{answer}};
 
+    answer.unresolved_hosts = listing.unresolved_hosts;
     std::vector<Piece> pieces;
     std::span rest = *listing.servers;
     do {

@@ -44,9 +44,13 @@ struct Rules {
     static bool validate(Family family) { return family == Family::ipv4 || family == Family::ipv6; }
     static bool validate(model::ProviderKind kind) { return kind <= model::ProviderKind::kubernetes; }
 
-    // Returns whether the problem is printable ASCII of at most kMaxProblem bytes, and explains absent servers.
+    // Returns whether the problem is printable ASCII of at most kMaxProblem bytes, and explains what is missing. The
+    // unresolved hosts must be few, and those of SRV records.
     static bool validate(const model::ListAnswer& answer) {
-        return answer.problem == printable(answer.problem, kMaxProblem) && (answer.servers || !answer.problem.empty());
+        if (answer.unresolved_hosts.size() > (answer.id.is_srv ? kMaxUnresolvedHosts : 0)) return false;
+
+        const bool is_complete = answer.servers && answer.unresolved_hosts.empty();
+        return answer.problem == printable(answer.problem, kMaxProblem) && (is_complete || !answer.problem.empty());
     }
 };
 using Protocol = WorkerProtocol<Command, Report, Rules>;

@@ -109,7 +109,7 @@ constexpr std::array kAlertMeanings{
                  "for one of its addresses."},
     AlertMeaning{AlertKind::server_list,
                  "A provider does not answer or has bad data, so lvsd keeps its last lists. Or a list has a server "
-                 "outside the `networks` that the file allows."},
+                 "outside the `networks` that the file allows. Or a provider gives the directors different lists."},
     AlertMeaning{AlertKind::no_answers,
                  "A service has servers, but its clients get no response. Usual causes are the servers' route back, a "
                  "firewall, and `max_connections`."},

@@ -82,6 +82,7 @@ void print(const model::ListAnswer& answer) {
                       {"family", static_cast<int>(answer.id.family)},
                       {"round", answer.round},
                       {"problem", answer.problem},
+                      {"unresolved", json::array(answer.unresolved_hosts.begin(), answer.unresolved_hosts.end())},
                       {"time", std::chrono::duration<double>(monotonic_now().time_since_epoch()).count()},
                       {"servers", nullptr}};
     if (answer.servers) {

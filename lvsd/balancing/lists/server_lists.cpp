@@ -9,12 +9,14 @@
 #include <utility>
 
 #include "lvsd/base/messages.hpp"
+#include "lvsd/base/text.hpp"
 
 namespace lvs::director {
 namespace {
 
 constexpr Duration kShortestStorePause = std::chrono::milliseconds(100);
 constexpr Duration kUnnoticedFailure = std::chrono::seconds(45);
+constexpr Duration kComparisonPause = std::chrono::seconds(5);
 
 // "192.0.2.11, 192.0.2.12 and 3 more"
 std::string servers_text(const model::ListedServers& servers) {
@@ -24,8 +26,20 @@ std::string servers_text(const model::ListedServers& servers) {
     std::vector<std::string> shown;
     for (const auto& each : std::span(servers).first(std::min(servers.size(), kShown)))
         shown.push_back(each.address.port == 0 ? to_string(each.address.address) : to_string(each.address));
-    const auto more = servers.size() > kShown ? fmt::format(" and {} more", servers.size() - kShown) : "";
-    return fmt::format("{}{}", fmt::join(shown, ", "), more);
+    return fmt::format("{}{}", fmt::join(shown, ", "), and_more(servers.size() - shown.size()));
+}
+
+model::ListedServers without(const model::ListedServers& servers, const model::ListedServers& others) {
+    model::ListedServers rest;
+    std::ranges::set_difference(servers, others, std::back_inserter(rest));
+    return rest;
+}
+
+// A server is on both sides of the sentence if it differs in its weight, its priority or its name.
+std::string difference_text(const model::ListedServers& own, const StoredList& theirs) {
+    const auto text = [](const model::ListedServers& only) { return only.empty() ? "nothing" : servers_text(only); };
+    return fmt::format("{} differs between the directors: this one has {} where {} has {}", to_string(theirs.id),
+                       text(without(own, theirs.servers)), theirs.director, text(without(theirs.servers, own)));
 }
 
 // "cannot be looked up at 192.0.2.1:53"
@@ -64,6 +78,7 @@ void ServerLists::configure(Time now, const model::Config& written) {
         next.insert(lists_.extract(request.id));
     lists_ = std::move(next);
     own_.lists.replace(std::move(wanted));
+    next_comparison_ = written.providers.empty() ? std::nullopt : Deadline(next_comparison_.value_or(now));
 
     const auto is_gone = [this](const model::ListId& id) { return !lists_.contains(id); };
     std::erase_if(unanswered_, is_gone);
@@ -85,6 +100,13 @@ const model::ListedServers* ServerLists::find(const model::ListId& id) const {
     return find_twin(lists_, id, {});
 }
 
+Time ServerLists::last_change(const model::VirtualService& written) const {
+    auto last = Time::min();
+    for (const auto& [id, resolve] : lists_in(written))
+        last = std::max(last, lists_.at(id).changed);
+    return last;
+}
+
 bool ServerLists::follows(const model::ListId& id) const {
     const auto& requests = own_.lists.value.requests;
     const auto found = std::ranges::lower_bound(requests, id, {}, &model::ListRequest::id);
@@ -97,12 +119,31 @@ bool ServerLists::is_waiting() const {
 
 // ---- answers ----------------------------------------------------------------------------------------------
 
+void ServerLists::retain_unresolved_hosts(model::ListAnswer& answer) const {
+    if (!answer.servers || answer.unresolved_hosts.empty()) return;
+
+    auto& servers = *answer.servers;
+    const auto is_unresolved = [&answer](const model::ListedServer& server) {
+        return std::ranges::count(answer.unresolved_hosts, server.host) != 0;
+    };
+    if (const auto* before = find(answer.id)) std::ranges::copy_if(*before, std::back_inserter(servers), is_unresolved);
+
+    // The new holder of an address comes first, and stays.
+    std::ranges::stable_sort(servers, {}, &model::ListedServer::address);
+    const auto repeated = std::ranges::unique(servers, {}, &model::ListedServer::address);
+    servers.erase(repeated.begin(), repeated.end());
+
+    if (servers.empty() || servers.size() > model::kMaxListedServers) answer.servers.reset();
+}
+
 void ServerLists::on_answer(Time now, model::ListAnswer answer) {
     const auto found = lists_.find(answer.id);
     if (found == lists_.end()) return;
 
     auto& [id, list] = *found;
     unanswered_.erase(id);
+    retain_unresolved_hosts(answer);
+
     const bool has_other_problem = list.problem != answer.problem;
     const bool has_other_servers = answer.servers && answer.servers != list.servers;
     if (list.has_answer && !answer.servers) list.confirmed = now - longest_silence(id);
@@ -140,18 +181,20 @@ Duration ServerLists::longest_silence(const model::ListId& id) const {
 
 void ServerLists::set_servers(const model::ListId& id, List& list, model::ListedServers servers) {
     list.servers = std::move(servers);
+    list.differs_since.reset();
+    list.difference.clear();
     changed_.insert(id);
 }
 
 // Consul and CoreDNS deny the name of a service that has no ready instance. That is no fault of the list.
 void ServerLists::set_problem(Time now, const model::ListId& id, const List& list) {
     const bool is_scaled_to_zero = id.is_srv && list.has_answer && list.servers->empty();
-    if (list.problem.empty() || is_scaled_to_zero) {
+    if ((list.problem.empty() && list.difference.empty()) || is_scaled_to_zero) {
         if (problems_.value.contains(id)) problems_.edit().erase(id);
         return;
     }
 
-    auto sentence = fmt::format("{}: {}", to_string(id), list.problem);
+    auto sentence = list.problem.empty() ? list.difference : fmt::format("{}: {}", to_string(id), list.problem);
     if (!list.has_answer) {
         const bool has_servers = list.servers && !list.servers->empty();
         const auto result = has_servers ? "keeping " + servers_text(*list.servers) : "so it gives no server";
@@ -176,7 +219,8 @@ void ServerLists::update(Time now) {
     if (read_stored())
         for (auto& [id, list] : lists_)
             take_stored(now, id, list);
-    if (has_come(deadline(), now)) store(now);
+    if (has_unstored_ && now >= next_store_) store(now);
+    if (has_come(next_comparison_, now)) compare_with_members(now);
 }
 
 void ServerLists::on_phase(Time now, Phase phase) {
@@ -186,7 +230,7 @@ void ServerLists::on_phase(Time now, Phase phase) {
 }
 
 Deadline ServerLists::deadline() const {
-    return has_unstored_ ? Deadline(next_store_) : std::nullopt;
+    return earliest({has_unstored_ ? Deadline(next_store_) : std::nullopt, next_comparison_});
 }
 
 // Returns true if the items have changed.
@@ -233,11 +277,8 @@ void ServerLists::take_stored(Time now, const model::ListId& id, List& list) {
 }
 
 void ServerLists::store(Time now) {
-    std::size_t servers = 0;
     for (auto& [id, list] : lists_) {
-        if (!list.servers) continue;
-        servers += list.servers->size();
-        if (list.is_stored) continue;
+        if (!list.servers || list.is_stored) continue;
         list.is_stored = true;
 
         const auto* newest = newest_stored(id);
@@ -251,7 +292,50 @@ void ServerLists::store(Time now) {
 
     has_unstored_ = false;
     read_.catch_up(replica_.shared().generation<StoredList>());
-    next_store_ = now + std::max(kShortestStorePause, kStorePausePerServer * static_cast<std::int64_t>(servers));
+    next_store_ = now + store_pause();
+}
+
+Duration ServerLists::store_pause() const {
+    std::size_t servers = 0;
+    for (const auto& [id, list] : lists_)
+        if (list.servers) servers += list.servers->size();
+    return std::max(kShortestStorePause, kStorePausePerServer * static_cast<std::int64_t>(servers));
+}
+
+// ---- the lists of the members -----------------------------------------------------------------------------
+
+void ServerLists::compare_with_members(Time now) {
+    next_comparison_ = now + kComparisonPause;
+
+    // An absent member could not store that its list has changed back.
+    std::set<std::string> connected;
+    for (const auto& member : replica_.members())
+        if (member.is_connected) connected.insert(member.name);
+
+    const auto until_stored = store_pause();
+    for (auto& [id, list] : lists_) {
+        const auto* provider = find_provider(own_.lists.value.providers, id.provider);
+        if (provider == nullptr) continue;
+
+        const bool is_current = list.has_answer && list.is_stored && follows(id);
+        const auto* theirs = is_current ? newest_stored(id) : nullptr;
+        const bool differs =
+            theirs != nullptr && connected.contains(theirs->value.director) && theirs->value.servers != list.servers;
+        list.differs_since = differs ? Deadline(list.differs_since.value_or(now)) : std::nullopt;
+
+        const auto until_read = provider->kind == model::ProviderKind::http ? provider->interval : Duration::zero();
+        const auto patience = longest_silence(id) + until_read + until_stored + kComparisonPause;
+        const bool has_lasted = differs && now - *list.differs_since > patience;
+        set_difference(now, id, list, has_lasted ? difference_text(*list.servers, theirs->value) : "");
+    }
+}
+
+void ServerLists::set_difference(Time now, const model::ListId& id, List& list, std::string difference) {
+    if (difference == list.difference) return;
+
+    if (!difference.empty()) emit(now, id, Level::warning, difference);
+    list.difference = std::move(difference);
+    set_problem(now, id, list);
 }
 
 // ---- the status -------------------------------------------------------------------------------------------

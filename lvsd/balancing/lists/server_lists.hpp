@@ -5,6 +5,9 @@
 // Each director uses the answers of its own provider, so no director leads. It stores each change in the cluster's
 // replicated set. While it has no answer, it uses the newest list: its own, or one that it or a member has stored.
 //
+// The directors should have the same source. One whose provider stays with a list that a member has replaced raises the
+// alert. Name servers may answer each director differently, so their lists are not compared.
+//
 // A write costs as much as all lists together. So the pause between two writes grows with their servers, and only a
 // failed source or a stop ends it early.
 #pragma once
@@ -39,10 +42,14 @@ public:
     // Follows the lists that `written` names, and asks for each of them anew. It forgets all others, also on the members.
     void configure(Time now, const model::Config& written);
 
+    // Adds the known servers of the answer's unresolved hosts. If that gives no usable list, it becomes no answer.
+    void retain_unresolved_hosts(model::ListAnswer& answer) const;
+
     // Takes an answer, and emits an event if the list or its problem has changed. It ignores an unknown list.
     void on_answer(Time now, model::ListAnswer answer);
 
-    // Takes the stored lists that are newer than an unanswered one, and stores its own changes. Call it in every step.
+    // Takes the stored lists that are newer than an unanswered one, stores its own changes, and compares the
+    // lists of providers with those of the members. Call it in every step.
     void update(Time now);
 
     void on_phase(Time now, Phase phase) override;
@@ -50,6 +57,9 @@ public:
     // Returns the servers of a list, or null if nobody has ever got an answer. A list that differs from a known one only
     // in its name servers has that one's servers.
     [[nodiscard]] const model::ListedServers* find(const model::ListId& id) const;
+
+    // Returns when an answer last changed one of the lists of a written service, or Time::min().
+    [[nodiscard]] Time last_change(const model::VirtualService& written) const;
 
     // Returns whether the running configuration names this list, with Resolve::follow.
     [[nodiscard]] bool follows(const model::ListId& id) const;
@@ -79,6 +89,8 @@ private:
         bool has_answer = false;                        // the last answer had servers, or said that there are none
         bool is_stored = true;                          // false: its last change is not in the set yet
         std::string problem{};                          // ListAnswer::problem of the last answer
+        std::optional<Time> differs_since{};            // the stored list of a member has differed since then
+        std::string difference{};                       // a sentence, once that has lasted; empty: none
     };
 
     [[nodiscard]] Duration longest_silence(const model::ListId& id) const;
@@ -90,6 +102,9 @@ private:
     void erase_stored(const model::ListId& id);
     void take_stored(Time now, const model::ListId& id, List& list);
     void store(Time now);
+    [[nodiscard]] Duration store_pause() const;
+    void compare_with_members(Time now);
+    void set_difference(Time now, const model::ListId& id, List& list, std::string difference);
 
     cluster::Replica& replica_;
     Output& out_;
@@ -102,6 +117,7 @@ private:
     LastSeen read_;                                                   // their generation
     bool has_unstored_ = false;
     Time next_store_{};
+    Deadline next_comparison_;  // absent: there is no provider
 };
 
 }  // namespace lvs::director

@@ -83,6 +83,16 @@ bool is_same_server(ServerRef a, const ServerRef& b) {
     return a == b;
 }
 
+// Returns the name that a provider has for the server. It is empty for any other server.
+std::string listed_name_of(const engine::Engine& engine, const engine::ServerId& id) {
+    const auto* service = engine.service(id.first);
+    if (service == nullptr || service->is_leaving) return {};
+
+    const auto& servers = service->config->servers;
+    const auto server = std::ranges::find(servers, id.second, &model::RealServer::address);
+    return server != servers.end() && server->source == model::ServerSource::provider ? server->name : "";
+}
+
 }  // namespace
 
 const model::VirtualService* service_of(const model::Config& config, const ServerRef& target) {
@@ -170,9 +180,11 @@ void ServerOrders::give(Time now, const dbus::OverrideServer& command, const std
             nullptr};
         order.value.user = caller.user;
         order.value.is_limited = caller.is_limited;
+        order.value.listed_name = listed_name_of(engine_, server);
 
         for (auto [each, end] = known.equal_range(slot); each != end; ++each) {
             order.value.replaces.push_back(each->second.value.id);
+            if (!engine_.has_server(server)) order.value.listed_name = each->second.value.listed_name;
             if (is_local)
                 passed_over_.insert(each->second.value.id);
             else
@@ -283,6 +295,27 @@ void ServerOrders::before_configure(const std::vector<engine::KnownService>& ser
         if (service == item.value.target.service && addresses[service] == item.value.target.address)
             followed_.insert(item.value.id);
     }
+}
+
+// A list that lags may still have the server before the one that the order means. So a list counts only if it is newer
+// than the order, and only the director that gave the order erases it for all.
+std::vector<events::Event> ServerOrders::end_orders_for_former_servers(
+    const std::function<Time(const std::string&)>& listed) {
+    std::vector<events::Event> ended;
+    for (const auto& [id, added, order, blob] : replica_.overrides().all<ServerOrder>()) {
+        if (order.listed_name.empty() || is_end(order) || passed_over_.contains(order.id)) continue;
+
+        const auto server = place_of(engine_, order);
+        const auto name = listed_name_of(engine_, server);
+        if (name.empty() || name == order.listed_name || listed(server.first) < added) continue;
+
+        passed_over_.insert(order.id);
+        if (order.director == replica_.name()) replica_.overrides().erase(id);
+
+        const auto reason = fmt::format("{} has taken the address of {}", name, order.listed_name);
+        ended.push_back(override_event(server, is_of_weight(action_of(order)) ? "reset-weight" : "enable", reason));
+    }
+    return ended;
 }
 
 void ServerOrders::after_configure() {

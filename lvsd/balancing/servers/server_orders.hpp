@@ -12,6 +12,7 @@
 // Pure. Owner: the director.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -45,6 +46,7 @@ struct ServerOrder {
     ServerRef former{};       // the target before its last change, for the directors that still have that configuration
     std::string user{};       // the user that gave it, for events: "alice", "deploy (for alice)"
     bool is_limited = false;  // the user has only the rights of `may_drain`
+    std::string listed_name{};  // a provider had this name for the server, such as that of a pod; empty: none
     cluster::UnknownFields unknown{};
 };
 
@@ -80,10 +82,16 @@ public:
     // Call it after Engine::configure().
     void after_configure();
 
+    // Ends the orders for servers whose address a provider has since given to another name, such as the next pod, and
+    // returns an event for each. `listed` returns when the lists of a service last changed. Call it before
+    // after_configure().
+    [[nodiscard]] std::vector<events::Event> end_orders_for_former_servers(
+        const std::function<Time(const std::string& service)>& listed);
+
     // Returns when the next order expires, or nothing if none does.
     [[nodiscard]] std::optional<Time> deadline() const { return expiry_; }
 
-    // Returns the ids of the orders that a local command has replaced on this director.
+    // Returns the ids of the orders that have ended only on this director, such as by a local command.
     [[nodiscard]] const std::set<std::uint64_t>& passed_over() const { return passed_over_; }
 
 private:

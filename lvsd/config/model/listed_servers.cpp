@@ -43,6 +43,7 @@ std::vector<RealServer> servers_of_entry(const RealServer& entry, const ListedSe
         auto& server = servers.emplace_back(entry);
         server.address = address_of(entry, listed);
         server.has_siblings = entry.source != ServerSource::file || lasting > (listed.is_terminating ? 0 : 1);
+        server.is_terminating = listed.is_terminating;
         if (entry.source != ServerSource::file || lasting > 1) server.cookie.clear();
 
         if (entry.source != ServerSource::file) server.host = entry.source == ServerSource::srv ? listed.host : "";

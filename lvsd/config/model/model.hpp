@@ -60,9 +60,10 @@ struct RealServer {
     // the SRV records, as "PROVIDER/NAME", or as own_list_name() does.
     std::string host;
     ServerSource source = ServerSource::file;
-    bool has_siblings = false;  // the entry that gave this server may give others, too
-    std::string name;           // for screens, metrics and commands; empty: none
-    std::string cookie;         // its value of `sticky_cookie`; empty: a hash of its address
+    bool has_siblings = false;    // the entry that gave this server may give others, too
+    bool is_terminating = false;  // it is leaving its list; see ListedServer
+    std::string name;             // for screens, metrics and commands; empty: none
+    std::string cookie;           // its value of `sticky_cookie`; empty: a hash of its address
     Resolve resolve = Resolve::follow;
     std::vector<std::string> name_servers;  // see parse_name_server(); empty: those of /etc/resolv.conf
     Weight weight = Weight::of(1);

@@ -73,6 +73,9 @@ struct ListAnswer {
     // The reason why `servers` is absent, such as "no name server gave a response". Beside servers it is a fault that
     // the operator should know, such as "the name does not exist". Empty: there is none. It has no secret.
     std::string problem{};
+
+    // The targets of SRV records that could not be looked up. `servers` lacks them, and lvsd retains what it had for them.
+    std::vector<std::string> unresolved_hosts{};
     friend bool operator==(const ListAnswer&, const ListAnswer&) = default;
 };
 

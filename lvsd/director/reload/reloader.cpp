@@ -129,7 +129,10 @@ void Reloader::on_list(model::ListAnswer answer) {
 
     auto& reload = reloads_.front();
     const auto& requests = reload.list_trials.requests;
-    if (!requests.empty() && requests.front().round == answer.round) reload.answers[answer.id] = answer;
+    if (requests.empty() || requests.front().round != answer.round) return;
+
+    config_.lists().retain_unresolved_hosts(answer);
+    reload.answers[answer.id] = answer;
 }
 
 void Reloader::on_table(ipvs::Table table) {

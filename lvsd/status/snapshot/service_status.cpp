@@ -213,6 +213,7 @@ private:
             const auto& server = status_.servers[i].is_sorry ? *config_.sorry_server : config_.servers.at(i);
             service.servers[i].name = server.name.empty() ? server.host : server.name;
             service.servers[i].is_added = server.source == model::ServerSource::command;
+            if (server.is_terminating) service.servers[i].reason += "; it is leaving its list";
         }
     }
 

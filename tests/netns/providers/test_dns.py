@@ -129,7 +129,8 @@ def test_one_target_fails_and_the_rest_follows(node, client):
 
     zone |= {"a.consul": SERVFAIL, "b.consul": [address("192.0.2.3")]}
     client.configure(request | {"round": 1})
-    client.wait("web.consul", ["192.0.2.1:81", "192.0.2.3:82"], "for the target a.consul", round_=1)
+    answer = client.wait("web.consul", ["192.0.2.3:82"], "for the target a.consul", round_=1)
+    assert answer["unresolved"] == ["a.consul"]
 
 
 def test_the_worker_has_no_privileges_and_is_replaced(client):

@@ -72,6 +72,19 @@ networks = ["10.1.0.0/24"]
                 f"{member.node.name} has {addresses}",
             )
 
+    def give_own_file(self, member) -> Path:
+        """Starts the member again. It sees the returned file under the provider's path, and that has no server."""
+        assert member.stop() == 0
+        own_file = member.node.directory / "targets.json"
+        own_file.write_text("[]")
+        own_file.chmod(0o644)
+
+        mount = ["unshare", "--mount", "sh", "-c", f'mount --bind {own_file} {self.file} && exec "$@"', "sh"]
+        options = ["--config", member.config, "--socket", member.socket, "--state-dir", member.state]
+        member.process = member.node.start("lvsd", [*mount, "lvsd", *options, "--name", member.node.name])
+        wait_for(lambda: member.evidence("server-list") and member.connected(), 30, "it has an empty list")
+        return own_file
+
     def set_servers(self, text: str, *options):
         first = self.members[0]
         command = ["lvsctl", "--socket", first.socket, "server", "set", "batch", "-", *options]
@@ -201,22 +214,27 @@ check = { kind = "tcp", expect = "api", interval = "1h" }
     first.wait_servers("api", {f"{A}:{POD_PORT}": "down"})
 
 
-def test_a_director_whose_source_fails_does_not_take_an_older_answer_of_its_partner(site):
-    """Each director has a file of its own here, under the same path."""
+def test_directors_whose_sources_differ_raise_an_alert_until_they_agree(site):
     first, second = site.members
-    assert second.stop() == 0
-    own_file = second.node.directory / "targets.json"
-    own_file.write_text("[]")
-    own_file.chmod(0o644)
-    lvsd = ["lvsd", "--config", second.config, "--socket", second.socket, "--state-dir", second.state, "--name", "d2"]
-    second.process = second.node.start(
-        "lvsd", ["unshare", "--mount", "sh", "-c", f'mount --bind {own_file} {site.file} && exec "$@"', "sh", *lvsd]
+    own_file = site.give_own_file(second)
+
+    assert f"this one has {A}:{POD_PORT} where d2 has nothing" in wait_for(
+        lambda: first.evidence("server-list"), 60, "d1 notices the difference"
     )
-    wait_for(lambda: second.evidence("server-list") and second.connected(), 30, "d2 has an empty list")
+    site.wait_reply(Reply("web", A), port=81)
+
+    own_file.write_text(site.file.read_text())
+    wait_for(lambda: not first.evidence("server-list") and not second.evidence("server-list"), 30, "the alerts end")
+
+
+def test_a_director_whose_source_fails_does_not_take_an_older_answer_of_its_partner(site):
+    first, second = site.members
+    site.give_own_file(second)
     first.lvsctl("weight", f"batch/{A}:{POD_PORT}", "2")  # it returns when the directors have exchanged their items
 
     site.file.write_text("nonsense")
-    assert f"keeping {A}" in wait_for(lambda: first.evidence("server-list"), 30, "the source of d1 fails")
+    wait_for(lambda: "cannot be read" in first.evidence("server-list"), 30, "the source of d1 fails")
+    assert f"keeping {A}" in first.evidence("server-list")
 
 
 def test_a_route_with_an_empty_list_has_an_alert(site):

@@ -168,9 +168,35 @@ TEST_F(Lists, UseATerminatingServerOnlyWhileNoOtherServesAndNeverAfterItsEnd) {
     rig.failing = {pod(2)};
     rig.wait(1s);
     EXPECT_THAT(serving(rig), ElementsAre(1));
+    EXPECT_THAT(rig.director.status({}).services[0].servers.back().reason, HasSubstr("leaving its list"));
 
     set_list(rig, pods({2}));
     EXPECT_THAT(serving(rig), IsEmpty());
+}
+
+TEST_F(Lists, RetainAnUnresolvedTargetAlsoAcrossARestart) {
+    const auto text = service("web", 80, "forward = 'nat'\nservers = [{ srv = '_web._tcp.example.org' }]");
+    const auto target = [](int number, const char* host) {
+        return model::ListedServer{.address = pod(number), .host = host};
+    };
+    rig.lists["_web._tcp.example.org"] = {target(1, "a"), target(2, "b"), target(3, "c")};
+    rig.apply(text);
+    rig.wait(5s);
+
+    rig.unresolved_hosts = {"a"};
+    rig.lists["_web._tcp.example.org"] = {target(4, "b")};
+    Rig next(text, true, &rig);
+    next.wait(5s);
+    EXPECT_THAT(serving(next), ElementsAre(1, 4));
+
+    next.lists["_web._tcp.example.org"] = model::ListedServers();
+    next.wait(2s);
+    EXPECT_THAT(serving(next), ElementsAre(1)) << "the records have lost b";
+
+    next.unresolved_hosts.clear();
+    next.lists["_web._tcp.example.org"] = {target(4, "b")};
+    next.wait(2s);
+    EXPECT_THAT(serving(next), ElementsAre(4));
 }
 
 TEST_F(Lists, GiveAServerOutsideTheNetworksNeitherClientsNorChecks) {
@@ -277,7 +303,7 @@ public:
     void act() {
         const auto number = below(kPods) + 1;
         auto& chosen = pods_[number];
-        switch (below(12)) {
+        switch (below(13)) {
             case 0:
                 is_source_down_ = !is_source_down_;
                 break;
@@ -300,8 +326,12 @@ public:
                 chosen.runs = false;
                 chosen.listing = Listing::absent;
                 break;
+            case 8:
+                if (chosen.listing == Listing::ready && !is_source_down_) drain(number);
+                break;
             default:
-                if (!chosen.runs && !is_source_down_) chosen = {true, below(std::ssize(kNames)), Listing::ready};
+                if (!chosen.runs && !is_source_down_)
+                    chosen = {true, below(std::ssize(kNames)), Listing::ready, fmt::format("pod-{}", ++started_)};
         }
         show_world();
     }
@@ -311,11 +341,13 @@ public:
             const auto served = serving(*rig_, static_cast<std::uint16_t>(80 + service));
             std::set<int> ready;
             for (const auto& [number, each] : pods_)
-                if (each.runs && each.service == service && each.listing == Listing::ready) ready.insert(number);
+                if (each.runs && each.service == service && each.listing == Listing::ready && !each.is_drained)
+                    ready.insert(number);
 
             for (const auto number : served) {
                 EXPECT_TRUE(pods_.at(number).runs) << "a client reaches the dead pod " << number;
                 EXPECT_EQ(pods_.at(number).service, service) << "a client reaches another service at " << number;
+                EXPECT_FALSE(pods_.at(number).is_drained) << "a client reaches the drained pod " << number;
             }
             if (ready.empty()) continue;
             EXPECT_TRUE(std::ranges::includes(served, ready)) << "a ready pod gets no clients";
@@ -331,9 +363,20 @@ private:
         bool runs = false;
         int service = 0;
         Listing listing = Listing::absent;
+        std::string name{};
+        bool is_drained = false;
     };
 
     int below(int limit) { return static_cast<int>(random_() % static_cast<unsigned>(limit)); }
+
+    void drain(int number) {
+        auto& chosen = pods_.at(number);
+        const auto target = fmt::format("{}/{}", kNames.at(static_cast<std::size_t>(chosen.service)), chosen.name);
+        dbus::OverrideServer command{target, dbus::ServerAction::drain};
+        command.force = true;
+        chosen.is_drained = !rig_->command(command).error;
+        EXPECT_TRUE(chosen.is_drained);
+    }
 
     [[nodiscard]] std::string text() const {
         return kProvider + fmt::format("[service_defaults]\ndrain_timeout = '{}'\n", drain_timeout_) +
@@ -352,8 +395,16 @@ private:
             if (!each.runs) rig_->failing.insert(pod(number));
             auto& list = rig_->lists[kNames.at(static_cast<std::size_t>(each.service))];
             if (list && each.listing != Listing::absent)
-                list->push_back({.address = pod(number), .is_terminating = each.listing == Listing::terminating});
+                list->push_back({.address = pod(number),
+                                 .host = each.name,
+                                 .is_terminating = each.listing == Listing::terminating});
         }
+        rig_->wait(1s);
+
+        // The end of a drain waits for a new run.
+        for (const auto& check : rig_->checks())
+            rig_->director.handle(rig_->now,
+                                  CheckRun{check.id, {rig_->now, !rig_->failing.contains(check.target)}, {}});
         rig_->wait(1s);
     }
 
@@ -362,6 +413,7 @@ private:
     std::map<int, Pod> pods_;
     std::string drain_timeout_ = "60s";
     bool is_source_down_ = false;
+    int started_ = 0;
 };
 
 TEST(GeneratedFleet, ServesEachClientByItsOwnServiceWhileAddressesAreReused) {

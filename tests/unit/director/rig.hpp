@@ -25,6 +25,7 @@ public:
                          .former = former != nullptr ? parse_handoff(print_handoff(*former->desired().handoff, {}), {})
                                                      : Recovered{},
                          .has_warden = has_warden,
+                         .seed = former != nullptr ? std::to_string(now.time_since_epoch().count()) : "",
                          .store = former != nullptr ? former->store_ : cluster::Store{}}),
           runs_checks_(runs_checks) {
         if (former != nullptr) {
@@ -32,6 +33,8 @@ public:
             lists = former->lists;
             failing = former->failing;
             host = former->host;
+            paths = former->paths;
+            unresolved_hosts = former->unresolved_hosts;
             store_ = former->store_;
         }
         wait({});
@@ -88,8 +91,9 @@ public:
     std::map<std::string, std::string> hosts;  // exceptions to `looked_up`
     // Further exceptions, by the list's name. An absent value is a source without an answer.
     std::map<std::string, std::optional<model::ListedServers>> lists;
-    std::set<Endpoint> failing;       // the checks of these servers fail
-    std::set<std::string> requested;  // the names of all lists that a provider was asked for
+    std::vector<std::string> unresolved_hosts;  // in every answer
+    std::set<Endpoint> failing;                 // the checks of these servers fail
+    std::set<std::string> requested;            // the names of all lists that a provider was asked for
     bool runs_trials = true;
     std::optional<flows::Request> wanted_sample;  // the test answers it, if it wants to
     int steps = 0, status_changes = 0;
@@ -133,7 +137,8 @@ private:
             const auto address = IpAddress::parse(hosts.contains(id.name) ? hosts.at(id.name) : looked_up);
             model::ListAnswer next{id, round, model::ListedServers{{{*address, 0}}}};
             if (lists.contains(id.name)) next.servers = lists.at(id.name);
-            if (!next.servers) next.problem = "no response";
+            if (!next.servers || !unresolved_hosts.empty()) next.problem = "no response";
+            next.unresolved_hosts = unresolved_hosts;
 
             auto& last = answered_[{purpose, id}];
             if (next == last || (!follows && last.round == round)) continue;

@@ -78,10 +78,10 @@ TEST(Dns, AShortResponseByUdpDoesNotReplaceOneByTcp) {
     EXPECT_EQ(text_of(resolve(name, only_udp).listing), "10.0.0.1:0, 10.0.0.2:0");
 }
 
-TEST(Dns, ATargetThatFailsRetainsItsAddressesWhileTheRestFollows) {
+TEST(Dns, ATargetThatFailsIsNamedWhileTheRestFollows) {
     Name name({.name = "web", .is_srv = true});
     Responses zone{{{.name = "web", .type = RecordType::srv}, services({"a", "b", ""})}};
-    EXPECT_EQ(text_of(resolve(name, zone).listing), "no answer; no name server gave a response for the target b");
+    EXPECT_EQ(text_of(resolve(name, zone).listing), "empty; no name server gave a response for the target b");
 
     zone[{.name = "a."}] = addresses({"10.0.0.1"});
     zone[{.name = "b."}] = addresses({"10.0.0.2"}, 3);
@@ -89,10 +89,10 @@ TEST(Dns, ATargetThatFailsRetainsItsAddressesWhileTheRestFollows) {
 
     zone.erase({.name = "a."});
     zone[{.name = "b."}] = addresses({"10.0.0.3"});
-    for (int lookups = 0; lookups < 2; ++lookups)
-        EXPECT_EQ(text_of(resolve(name, zone).listing),
-                  "10.0.0.1:80 priority=1 weight=0 host=a, 10.0.0.3:80 priority=1 weight=0 host=b; "
-                  "no name server gave a response for the target a");
+    const auto listing = resolve(name, zone).listing;
+    EXPECT_EQ(text_of(listing),
+              "10.0.0.3:80 priority=1 weight=0 host=b; no name server gave a response for the target a");
+    EXPECT_EQ(listing.unresolved_hosts, std::vector<std::string>{"a"});
 
     zone[{.name = "a."}] = {.status = State::no_name};
     EXPECT_EQ(text_of(resolve(name, zone).listing), "10.0.0.3:80 priority=1 weight=0 host=b");
