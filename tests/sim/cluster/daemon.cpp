@@ -482,9 +482,10 @@ status::Snapshot Daemon::status() const {
     return director_->status(std::move(readings));
 }
 
-// The wall clock of these readings stands still, so no sweep hides a missed change.
+// The wall clock of these readings stands still, so no sweep hides a missed change. They lack the kernel's table, whose
+// counters only a sweep brings.
 std::optional<std::string> Daemon::stale_part() {
-    const Readings readings{.table = &reconcile_->table()};
+    const Readings readings;
     const auto kept = director_->status(readings, service_parts_).services;
     const auto fresh = director_->status(readings).services;
 
