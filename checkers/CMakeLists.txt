@@ -8,7 +8,8 @@ lvs_apart(kinds/dns_message.cpp)  # arpa/nameser.h has macros such as STATUS
 lvs_library(lvs_checkers health.cpp schedule.cpp reason.cpp probe.cpp kinds.cpp kinds/tcp.cpp
     http/http.cpp http/http_request.cpp http/http_exchange.cpp http/grpc.cpp http/grpc_message.cpp
     kinds/udp.cpp kinds/icmp.cpp kinds/icmp_message.cpp kinds/dns.cpp kinds/dns_message.cpp kinds/smtp.cpp
-    kinds/dialog.cpp kinds/dialog_messages.cpp kinds/dialog_kinds.cpp kinds/agent.cpp kinds/agent_reply.cpp
+    kinds/dialog.cpp kinds/dialog_messages.cpp kinds/dialog_kinds.cpp kinds/media_messages.cpp kinds/media_kinds.cpp
+    kinds/agent.cpp kinds/agent_reply.cpp
     kinds/script.cpp kinds/file.cpp kinds/host.cpp kinds/database.cpp kinds/redis.cpp kinds/sentinel.cpp
     http/patroni.cpp sql/sql.cpp sql/gtid.cpp sql/mysql.cpp sql/postgres.cpp sql/session.cpp
     tls/tls.cpp tls/starttls.cpp tls/tls_sessions.cpp tls/handshake.cpp tls/digests.cpp

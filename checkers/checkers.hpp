@@ -135,6 +135,7 @@ struct Progress {
     bool connected = false;
     std::uint64_t received = 0;  // bytes
     Duration timeout{};
+    bool is_datagram = false;  // the run uses UDP
 };
 
 // The last bytes of a TCP connection. io/closer.hpp sends them after the verdict.
@@ -165,6 +166,10 @@ public:
     // Judges a failure of the transport; `error_number` is an errno. By default the run fails, but it is unchecked if
     // this host lacks a resource.
     virtual Verdict on_error(int error_number, const Progress& progress);
+
+    // Returns how much longer than its timeout the run may last, because the server has announced a pause. The plan
+    // limits that time, whatever the server sends. By default it is 0.
+    [[nodiscard]] virtual Duration extra_time() const { return {}; }
 
     // Judges a run whose time is over. By default the run fails, with "no connection in" or "no response in".
     virtual Verdict on_deadline(const Progress& progress);

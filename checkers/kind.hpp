@@ -3,6 +3,7 @@
 // Declares every kind of check for the list in kinds.cpp, and has helpers that read the keys of a check.
 #pragma once
 
+#include <array>
 #include <initializer_list>
 #include <string>
 #include <string_view>
@@ -28,9 +29,9 @@ struct StartTls {
 // The lowest layer is the PROXY header, which the driver sends.
 struct Layers {
     enum class Tls : std::uint8_t {
-        optional,    // with `tls = true`
-        always,      // there is no such key
-        in_library,  // the vendor's library speaks it, and the kind has its own keys
+        optional,  // with `tls = true`
+        always,    // there is no such key
+        never,     // the kind speaks only UDP, or the vendor's library has TLS with keys of its own
     };
     Tls tls = Tls::optional;
     TlsUse (*tls_use)(const Params& params) = nullptr;     // null: no name and no ALPN
@@ -59,16 +60,36 @@ extern const Kind kFile;
 extern const Kind kProcess;
 extern const Kind kRoute;
 
-// These return static descriptions. dialog_kinds() has the kinds whose protocol is a table (kinds/dialog.hpp).
+// These return static descriptions. The last two have the kinds whose protocol is a table (kinds/dialog.hpp).
 [[nodiscard]] const Kind& mysql_kind();
 [[nodiscard]] const Kind& postgres_kind();
 [[nodiscard]] const Kind& redis_kind();
 [[nodiscard]] std::span<const Kind> dialog_kinds();  // dialog_kinds.cpp
+[[nodiscard]] std::span<const Kind> media_kinds();   // media_kinds.cpp
 
 // The KindSpec::speaks of a kind that always uses TCP.
 [[nodiscard]] inline std::string_view speaks_tcp(const Params& /*params*/) {
     return "tcp";
 }
+
+// The KindSpec::speaks of a kind that always uses UDP.
+[[nodiscard]] inline std::string_view speaks_udp(const Params& /*params*/) {
+    return "udp";
+}
+
+// The key of a kind that can use both, and its KindSpec::speaks.
+inline constexpr std::array<std::string_view, 2> kTransports{"udp", "tcp"};
+inline constexpr KeySpec kProtocolKey{.key = "protocol",
+                                      .type = ValueType::choice,
+                                      .choices = kTransports,
+                                      .doc = "The transport protocol of the check.",
+                                      .example = "\"tcp\"",
+                                      .otherwise = "the protocol of the service; with a firewall mark, udp",
+                                      .follows_service = true};
+[[nodiscard]] std::string_view speaks_protocol(const Params& params);
+
+// Returns the transport that kProtocolKey names. Fails if that is UDP, and the check has `tls = true`.
+[[nodiscard]] Result<Transport> transport_in(const Params& params);
 
 // Fails if one of `keys` is set; `why` follows its name. For this purpose KindSpec::validate also gets the general keys
 // `source`, `interface`, `fwmark` and `via`, if the check uses them.

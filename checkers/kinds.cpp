@@ -16,8 +16,9 @@ std::span<const Kind* const> all() {
     static const std::vector<const Kind*> all = [] {
         std::vector<const Kind*> out{&kTcp,  &kHttp, &kHttps, &kTls,         &kGrpc,           &kUdp,
                                      &kIcmp, &kDns,  &kSmtp,  &mysql_kind(), &postgres_kind(), &redis_kind()};
-        for (const auto& kind : dialog_kinds())
-            out.push_back(&kind);
+        for (const auto tables : {dialog_kinds(), media_kinds()})
+            for (const auto& kind : tables)
+                out.push_back(&kind);
         out.insert(out.end(), {&kAgent, &kScript, &kFile});
         return out;
     }();
@@ -32,9 +33,8 @@ const Kind* find_kind(std::string_view name) {
     return nullptr;
 }
 
-// The kind udp can check through a service, too, so `speaks` alone does not tell.
 bool has_layers(const Kind& kind) {
-    return kind.spec.speaks != nullptr && &kind != &kUdp && kind.layers.tls != Layers::Tls::in_library;
+    return kind.spec.speaks != nullptr && kind.layers.tls != Layers::Tls::never;
 }
 
 std::vector<KeySpec> keys_of(const Kind& kind) {
@@ -105,6 +105,16 @@ Result<void> refuse_keys(const Params& params, std::initializer_list<std::string
     for (const auto key : keys)
         if (params.contains(key)) return fail(std::errc::invalid_argument, std::string(key).append(" ").append(why));
     return {};
+}
+
+std::string_view speaks_protocol(const Params& params) {
+    return value_or<std::string>(params, "protocol", "udp") == "tcp" ? "tcp" : "udp";
+}
+
+Result<Transport> transport_in(const Params& params) {
+    if (speaks_protocol(params) == "tcp") return Transport::tcp;
+    if (uses_tls(params)) return fail(std::errc::invalid_argument, "tls needs protocol = \"tcp\"");
+    return Transport::udp;
 }
 
 bool is_sql(std::string_view kind) {

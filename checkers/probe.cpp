@@ -33,6 +33,7 @@ Verdict Probe::on_eof(const Progress& progress) {
 
 Verdict Probe::on_error(int error_number, const Progress& progress) {
     if (is_shortage(error_number)) return Verdict::skipped(connect_error(error_number));
+    if (progress.is_datagram) return Verdict::bad(datagram_error(error_number));
     if (!progress.connected) return Verdict::bad(connect_error(error_number));
     return Verdict::bad(stream_error(error_number) + after_bytes(progress.received));
 }

@@ -11,6 +11,11 @@
 
 namespace lvs::checkers {
 
+// Returns the text before its first CR or LF.
+[[nodiscard]] inline std::string_view first_line(std::string_view text) {
+    return text.substr(0, text.find_first_of("\r\n"));
+}
+
 // Quotes the first line of a server's text, as printable ASCII. If the line is longer than `limit`, it is cut and "..."
 // follows the quote.
 [[nodiscard]] std::string excerpt(std::string_view text, std::size_t limit = 40);

@@ -119,6 +119,9 @@ struct Driver::Check {
         if (!privileged && value_or(spec.params, kWatchKey.key, false)) idle = std::make_unique<Idle>();
     }
 
+    // Only while it is running.
+    [[nodiscard]] Duration time_limit() const { return timeout + run->extra_time(); }
+
     CheckId id;
     Endpoint target;
     PlanPtr plan;
@@ -446,7 +449,7 @@ void Driver::record_poll(Time now) {
 // server gets time to answer again.
 Time Driver::deadline_of(Check& check, Time now) const {
     const auto since_poll = missed_in(now - polled_);  // the processor can be taken away in the middle of poll()
-    const auto deadline = check.started + check.timeout + missed_ + since_poll - check.missed_before;
+    const auto deadline = check.started + check.time_limit() + missed_ + since_poll - check.missed_before;
     const bool is_missed = deadline <= now;
     if (!is_missed || !is_behind_ || check.last_event != polled_ || check.graces == kMaxGraces) return deadline;
     ++check.graces;
@@ -488,8 +491,8 @@ void Driver::on_timer(std::uint32_t slot, Time now) {
     } else if (check.run) {
         const auto deadline = deadline_of(check, now);
         if (deadline <= now)
-            finish(check, check.run->on_deadline(check.timeout), now);
-        else if (now - check.started < kMaxExtensions * check.timeout)
+            finish(check, check.run->on_deadline(check.time_limit()), now);
+        else if (now - check.started < kMaxExtensions * check.time_limit())
             timers_.set(slot, deadline);
         else
             finish(check, Verdict::skipped("not checked: this host has too little processor time"), now);

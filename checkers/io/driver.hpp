@@ -8,7 +8,8 @@
 //   Closer    (closer.hpp) ends the connections in order
 //   Checker    (worker.hpp) the driver's link with the daemon
 //
-// A run has one absolute deadline, set when it starts. The deadline moves only if this process could not poll its
+// A run has one absolute deadline, set when it starts. Probe::extra_time() can add a fixed time. Otherwise the
+// deadline moves only if this process could not poll its
 // sockets, because it got no processor time or was overloaded: a late check is better than a wrong one. If a run takes
 // longer than the interval, the starts it missed are skipped. If this host cannot run a check (no file descriptor
 // left), the health does not change, and the check runs again at its next time.

@@ -49,6 +49,9 @@ public:
     // nothing.
     [[nodiscard]] virtual std::optional<Verdict> on_event(std::uint8_t part, std::uint32_t epoll_events) = 0;
 
+    // Returns Probe::extra_time() of the target's probe.
+    [[nodiscard]] virtual Duration extra_time() const { return {}; }
+
     // Returns the verdict on a run whose time is over. The reason can name `timeout`.
     [[nodiscard]] virtual Verdict on_deadline(Duration timeout) = 0;
 };
@@ -80,12 +83,18 @@ public:
     [[nodiscard]] std::optional<Verdict> open(const Endpoint& target, const Binding* binding, Fd made) override;
     [[nodiscard]] int descriptor(std::uint8_t /*part*/) const override { return fd(); }
     [[nodiscard]] std::optional<Verdict> on_event(std::uint8_t part, std::uint32_t epoll_events) override;
+    [[nodiscard]] Duration extra_time() const override { return probe_->extra_time(); }
     [[nodiscard]] Verdict on_deadline(Duration timeout) override;
 
 private:
     [[nodiscard]] int fd() const { return fd_.get(); }
     [[nodiscard]] Verdict with_condition(Verdict verdict, ServerCondition if_present) const;
-    [[nodiscard]] Progress progress(Duration timeout = {}) const { return {connected_, received_, timeout}; }
+    [[nodiscard]] Progress progress(Duration timeout = {}) const {
+        return {.connected = connected_,
+                .received = received_,
+                .timeout = timeout,
+                .is_datagram = plan_->transport() == Transport::udp};
+    }
     [[nodiscard]] std::optional<Verdict> failed(int error_number);
     [[nodiscard]] std::span<const std::uint8_t> payload(std::span<const std::uint8_t> received) const;
     [[nodiscard]] std::optional<Verdict> take(Step step);

@@ -2,9 +2,12 @@
 #include "checkers/kinds/dialog.hpp"
 
 #include <algorithm>
+#include <array>
+#include <bit>
 
 #include "checkers/kind.hpp"
 #include "checkers/reason.hpp"
+#include "lvsd/base/hash.hpp"
 
 namespace lvs::checkers {
 
@@ -14,11 +17,18 @@ constexpr std::uint64_t kMaxAnswers = std::uint64_t{64} * 1024;
 
 class DialogProbe final : public Conversation {
 public:
-    explicit DialogProbe(const Dialog& dialog) : Conversation(dialog.read, dialog.goodbye), dialog_(dialog) {
-        send(dialog.opening);
+    DialogProbe(const Dialog& dialog, DialogRun run)
+        : Conversation(run.transport == Transport::udp ? read_datagram : dialog.read, dialog.goodbye),
+          dialog_(dialog),
+          run_(std::move(run)) {
+        send(dialog.write != nullptr ? dialog.write(run_) : std::string(dialog.opening));
     }
 
 private:
+    [[nodiscard]] std::optional<std::string> describe(std::string message) const override {
+        return dialog_.describe != nullptr ? dialog_.describe(message, run_) : std::move(message);
+    }
+
     void on_message(const std::string& message) override {
         line_ = message;
         const auto rule = std::ranges::find_if(
@@ -42,16 +52,32 @@ private:
     }
 
     const Dialog& dialog_;
+    DialogRun run_;
     std::string line_;  // the last one
     std::uint8_t step_ = 0;
 };
 
-struct DialogPlan final : Plan {
-    explicit DialogPlan(const Dialog& of) : dialog(of) {}
-    const Dialog& dialog;
-    [[nodiscard]] std::unique_ptr<Probe> start(const Endpoint& /*target*/, std::uint64_t /*seed*/) const override {
-        return std::make_unique<DialogProbe>(dialog);
+std::string nonce_of(std::uint64_t seed) {
+    const auto bytes = std::bit_cast<std::array<char, 16>>(std::array{mixed(seed), mixed(~seed)});
+    return {bytes.begin(), bytes.end()};
+}
+
+class DialogPlan final : public Plan {
+public:
+    DialogPlan(const Dialog& dialog, Transport transport, Params params)
+        : dialog_(dialog), transport_(transport), params_(std::move(params)) {}
+
+    [[nodiscard]] Transport transport() const override { return transport_; }
+
+    [[nodiscard]] std::unique_ptr<Probe> start(const Endpoint& target, std::uint64_t seed) const override {
+        return std::make_unique<DialogProbe>(
+            dialog_, DialogRun{.target = target, .transport = transport_, .nonce = nonce_of(seed), .params = params_});
     }
+
+private:
+    const Dialog& dialog_;
+    Transport transport_;
+    Params params_;
 };
 
 }  // namespace
@@ -61,9 +87,12 @@ Step Conversation::on_data(std::span<const std::uint8_t> bytes) {
     pending_ += as_text(bytes);
     output_.clear();
 
-    while (const auto message = read_(pending_)) {
+    while (auto message = read_(pending_)) {
+        const auto line = describe(*std::move(message));
+        if (!line) continue;
+
         has_message_ = true;
-        on_message(*message);
+        on_message(*line);
         if (verdict_) return Step::done(*verdict_);
     }
 
@@ -85,8 +114,8 @@ Verdict Conversation::on_deadline(const Progress& progress) {
     return has_message_ ? Verdict::bad(mismatch() + " in " + in_words(progress.timeout)) : Probe::on_deadline(progress);
 }
 
-PlanPtr make_dialog_plan(const Dialog& dialog) {
-    return std::make_shared<DialogPlan>(dialog);
+PlanPtr make_dialog_plan(const Dialog& dialog, Transport transport, Params params) {
+    return std::make_shared<DialogPlan>(dialog, transport, std::move(params));
 }
 
 }  // namespace lvs::checkers

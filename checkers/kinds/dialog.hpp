@@ -7,6 +7,9 @@
 //            message in words, as in "result 52 busy".
 //   Rule     says at which step a line is expected, what it means, and what the check sends then.
 //
+// Over UDP each datagram is a message. A protocol whose requests must differ from each other writes its request from a
+// DialogRun, and uses that to recognise the response (media_kinds.cpp).
+//
 // A protocol with a login needs code, and derives its probe from Conversation (redis.hpp).
 #pragma once
 
@@ -35,6 +38,9 @@ using Reader = std::optional<std::string> (*)(std::string& pending);
 
 // The Reader for MQTT. A CONNACK gives "connack CODE".
 [[nodiscard]] std::optional<std::string> read_mqtt(std::string& pending);
+
+// The Reader for UDP. It takes all that is pending, which is one datagram.
+[[nodiscard]] std::optional<std::string> read_datagram(std::string& pending);
 
 // The helpers of these readers.
 inline constexpr std::size_t kMaxDialogMessage = 16384;  // a longer message does not belong to the protocol
@@ -69,7 +75,10 @@ protected:
     // `goodbye` is a literal that makes the server close the connection. It is empty if the protocol has none.
     Conversation(Reader read, std::string_view goodbye) : read_(read), goodbye_(goodbye) {}
 
-    // Takes one line of the Reader. It answers with send(), or ends the run with conclude().
+    // Returns the line for a message of the Reader, or nothing to ignore it. By default it is the message itself.
+    [[nodiscard]] virtual std::optional<std::string> describe(std::string message) const { return message; }
+
+    // Takes one line. It answers with send(), or ends the run with conclude().
     virtual void on_message(const std::string& message) = 0;
 
     // Compares the last message with the expected one: "expected 'ok', got 'error 1045'".
@@ -102,6 +111,14 @@ struct Rule {
     std::string_view says = {};  // the reason for the verdict; empty: Dialog::healthy
 };
 
+// The facts of one run.
+struct DialogRun {
+    Endpoint target;
+    Transport transport = Transport::tcp;
+    std::string nonce;  // 16 bytes that no other run has
+    Params params;
+};
+
 // A line that no rule fits fails the check.
 struct Dialog {
     Reader read = read_line;
@@ -109,9 +126,14 @@ struct Dialog {
     std::span<const Rule> rules;
     std::string_view healthy;       // the reason of a good verdict
     std::string_view goodbye = {};  // sent last, whatever the verdict
+
+    // Returns the opening of one run. Null: it is `opening`.
+    std::string (*write)(const DialogRun& run) = nullptr;
+    // Returns the line for a message of the Reader, or nothing if that answers another run. Null: it is a line already.
+    std::optional<std::string> (*describe)(std::string_view message, const DialogRun& run) = nullptr;
 };
 
 // Returns a plan whose probes follow `dialog`. It is never null. `dialog` must outlive the plan.
-[[nodiscard]] PlanPtr make_dialog_plan(const Dialog& dialog);
+[[nodiscard]] PlanPtr make_dialog_plan(const Dialog& dialog, Transport transport = Transport::tcp, Params params = {});
 
 }  // namespace lvs::checkers

@@ -49,7 +49,9 @@ constexpr Dialog kMqtt{.read = read_mqtt,
                        .healthy = "accepted the connection",
                        .goodbye = "\xe0\x00"sv};
 
-constexpr std::array kImapRules{Rule{0, "* OK", is_healthy}, Rule{0, "* PREAUTH", is_healthy}};
+// Dovecot says this in place of its greeting while nobody can log in.
+constexpr Rule kImapCannotLogIn{0, "* OK Waiting for authentication", wait};
+constexpr std::array kImapRules{kImapCannotLogIn, Rule{0, "* OK", is_healthy}, Rule{0, "* PREAUTH", is_healthy}};
 constexpr Dialog kImap{.rules = kImapRules, .healthy = "greeted", .goodbye = "a LOGOUT\r\n"};
 
 constexpr std::array kPop3Rules{Rule{0, "+OK", is_healthy}};
@@ -63,8 +65,8 @@ constexpr Dialog kFtp{.rules = kFtpRules, .healthy = "greeted", .goodbye = "QUIT
 // ---- their STARTTLS: one dialog asks for it, and the next shows that the server answers inside it ---------
 
 // RFC 2595 3.1
-constexpr std::array kImapAskRules{Rule{0, "* OK", go_on, "t STARTTLS\r\n"}, Rule{1, "t OK", is_healthy},
-                                   Rule{1, "* ", wait}};
+constexpr std::array kImapAskRules{kImapCannotLogIn, Rule{0, "* OK", go_on, "t STARTTLS\r\n"},
+                                   Rule{1, "t OK", is_healthy}, Rule{1, "* ", wait}};
 constexpr Dialog kImapAsks{.rules = kImapAskRules, .healthy = "accepted STARTTLS", .goodbye = kImap.goodbye};
 constexpr std::array kImapInsideRules{Rule{0, "n OK", is_healthy}, Rule{0, "* ", wait}};
 constexpr Dialog kImapInside{

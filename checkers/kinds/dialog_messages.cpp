@@ -59,6 +59,11 @@ std::optional<std::string> read_line(std::string& pending) {
     return line;
 }
 
+std::optional<std::string> read_datagram(std::string& pending) {
+    if (pending.empty()) return std::nullopt;
+    return take(pending, pending.size());
+}
+
 // After the lines come packets, which begin with their length. It is below 2^24, so the first byte is 0.
 std::optional<std::string> read_ssh(std::string& pending) {
     if (!pending.starts_with('\0')) return read_line(pending);

@@ -10,6 +10,7 @@
 #include "checkers/kind.hpp"
 #include "checkers/kinds/dns_message.hpp"
 #include "checkers/reason.hpp"
+#include "lvsd/base/text.hpp"
 
 namespace lvs::checkers {
 
@@ -17,7 +18,6 @@ namespace {
 
 constexpr std::array<std::string_view, 9> kTypes{"A", "AAAA", "CNAME", "MX", "NS", "PTR", "SOA", "SRV", "TXT"};
 constexpr std::array<std::string_view, 6> kRcodes{"NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP", "REFUSED"};
-constexpr std::array<std::string_view, 2> kProtocols{"udp", "tcp"};
 
 constexpr std::array kDnsKeys{
     KeySpec{.key = "name",
@@ -31,13 +31,7 @@ constexpr std::array kDnsKeys{
             .choices = kTypes,
             .doc = "The record type to query.",
             .example = "\"AAAA\""},
-    KeySpec{.key = "protocol",
-            .type = ValueType::choice,
-            .choices = kProtocols,
-            .doc = "The transport protocol of the query.",
-            .example = "\"tcp\"",
-            .otherwise = "the protocol of the service; with a firewall mark, udp",
-            .follows_service = true},
+    kProtocolKey,
     KeySpec{.key = "rcode",
             .type = ValueType::choice,
             .fallback = "NOERROR",
@@ -84,11 +78,6 @@ public:
             stream_.erase(stream_.begin(), stream_.begin() + static_cast<std::ptrdiff_t>(size + 2));
         }
         return Step::wait();
-    }
-
-    Verdict on_error(int error_number, const Progress& progress) override {
-        if (plan_.over_tcp || is_shortage(error_number)) return Probe::on_error(error_number, progress);
-        return Verdict::bad(datagram_error(error_number));
     }
 
     Verdict on_deadline(const Progress& progress) override {
@@ -142,8 +131,7 @@ std::unique_ptr<Probe> DnsPlan::start(const Endpoint& /*target*/, std::uint64_t 
 std::string usual_form(std::string text, dns::RecordType type) {
     if (type == dns::RecordType::txt) return text;
     if (const auto address = IpAddress::parse(text)) return to_string(*address);
-    std::transform(text.begin(), text.end(), text.begin(),
-                   [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; });
+    text = lower_case(std::move(text));
     if (text.ends_with('.')) text.pop_back();
     return text;
 }
@@ -157,8 +145,9 @@ Result<PlanPtr> make_dns(const Params& params) {
     plan->type = *type;
     plan->rcode = *rcode;
 
-    plan->over_tcp = value_or<std::string>(params, "protocol", "udp") == "tcp";
-    if (uses_tls(params) && !plan->over_tcp) return fail(std::errc::invalid_argument, "tls needs protocol = \"tcp\"");
+    const auto transport = transport_in(params);
+    if (!transport) return std::unexpected(transport.error());
+    plan->over_tcp = *transport == Transport::tcp;
 
     plan->answer = usual_form(value_or<std::string>(params, "answer", ""), *type);
     if (plan->name.empty() || !dns::encode_query(0, plan->name, plan->type))
@@ -173,10 +162,7 @@ const Kind kDns{{.kind = "dns",
                  .doc = "Sends a DNS query. The server must answer with the expected response code and, with `answer`, "
                         "the expected record. The check ignores responses to other questions or with another id.",
                  .keys = kDnsKeys,
-                 .speaks = [](const Params& params) -> std::string_view {
-                     const auto* protocol = param<std::string>(params, "protocol");
-                     return protocol != nullptr && *protocol == "tcp" ? "tcp" : "udp";
-                 }},
+                 .speaks = speaks_protocol},
                 make_dns};
 
 }  // namespace lvs::checkers

@@ -60,10 +60,6 @@ struct ScriptPlan final : Plan {
     [[nodiscard]] std::unique_ptr<Probe> start(const Endpoint& target, std::uint64_t seed) const override;
 };
 
-std::string_view first_line(std::string_view text) {
-    return text.substr(0, text.find_first_of("\r\n"));
-}
-
 std::string_view last_line(std::string_view text) {
     while (text.ends_with('\n'))
         text.remove_suffix(1);

@@ -33,7 +33,8 @@ SmtpReplies::Result SmtpReplies::add(std::string_view bytes) {
     while (const auto line = lines_.next()) {
         if (!has_code(*line)) return refuse("expected an SMTP reply, got " + excerpt(*line));
         if (line->size() > 4 && ::strncasecmp(line->c_str() + 4, "STARTTLS", 8) == 0) offers_tls_ = true;
-        if (line->size() > 3 && (*line)[3] == '-') continue;
+        is_begun_ = line->size() > 3 && (*line)[3] == '-';
+        if (is_begun_) continue;
         last_ = *line;
         return Result::complete;
     }
@@ -55,10 +56,19 @@ constexpr std::array kSmtpKeys{
             .fallback = "lvsd",
             .doc = "The host name to send with EHLO.",
             .example = "\"director.example.org\""},
+    KeySpec{.key = "greeting_wait",
+            .type = ValueType::duration,
+            .fallback = "10s",
+            .min = 0,
+            .max = std::chrono::nanoseconds(std::chrono::minutes(5)).count(),
+            .doc = "If the server pauses within its greeting, the run may last this much longer than `timeout`. "
+                   "Postfix's postscreen tests new clients with a pause of 6 seconds.",
+            .example = "\"0s\""},
 };
 
 struct SmtpPlan final : Plan {
     std::string name;
+    Duration greeting_wait{};
     bool asks_for_tls = false;  // the probe passes when the server has accepted STARTTLS
     bool greeted = false;       // true inside TLS: the greeting came before, so the probe begins with EHLO
     [[nodiscard]] std::unique_ptr<Probe> start(const Endpoint& target, std::uint64_t seed) const override;
@@ -72,6 +82,9 @@ public:
 
     Step on_data(std::span<const std::uint8_t> bytes) override {
         auto result = replies_.add(as_text(bytes));
+        if (state_ == State::connected && result == SmtpReplies::Result::incomplete && replies_.is_begun())
+            extra_time_ = plan_.greeting_wait;
+
         Step step;
         while (result == SmtpReplies::Result::complete && !step.verdict) {
             step = on_reply();
@@ -80,6 +93,8 @@ public:
         if (result == SmtpReplies::Result::broken && !step.verdict) return Step::done(Verdict::bad(replies_.error()));
         return step;
     }
+
+    [[nodiscard]] Duration extra_time() const override { return extra_time_; }
 
     // A client must not speak before the greeting, nor in plain text after a STARTTLS that the server may accept.
     Goodbye goodbye() override {
@@ -145,6 +160,7 @@ private:
     State state_ = State::connected;
     SmtpReplies replies_;
     std::string output_;
+    Duration extra_time_{};
 };
 
 std::unique_ptr<Probe> SmtpPlan::start(const Endpoint& /*target*/, std::uint64_t /*seed*/) const {
@@ -154,6 +170,7 @@ std::unique_ptr<Probe> SmtpPlan::start(const Endpoint& /*target*/, std::uint64_t
 std::shared_ptr<SmtpPlan> smtp_plan(const Params& params) {
     auto plan = std::make_shared<SmtpPlan>();
     plan->name = value_or<std::string>(params, "helo", "lvsd");
+    plan->greeting_wait = value_or<Duration>(params, "greeting_wait", std::chrono::seconds(10));
     return plan;
 }
 

@@ -25,6 +25,9 @@ public:
     // Returns why add() has returned `broken`. Empty: it has not.
     [[nodiscard]] const std::string& error() const { return error_; }
 
+    // Returns true if the latest line has announced a further line of its reply.
+    [[nodiscard]] bool is_begun() const { return is_begun_; }
+
     // Returns true if any reply so far has named STARTTLS.
     [[nodiscard]] bool offers_tls() const { return offers_tls_; }
 
@@ -37,6 +40,7 @@ private:
     std::string last_;
     std::string error_;
     std::size_t received_ = 0;
+    bool is_begun_ = false;
     bool offers_tls_ = false;
 };
 

@@ -264,7 +264,7 @@ const Kind& mysql_kind() {
          .port = 3306,
          .not_tcp = "MariaDB and MySQL block a client after 100 connections without a login; use the kind \"mysql\""},
         make_mysql,
-        {.tls = Layers::Tls::in_library}};
+        {.tls = Layers::Tls::never}};
     return kind;
 }
 

@@ -168,7 +168,7 @@ const Kind& postgres_kind() {
          .speaks = speaks_tcp,
          .servers = kPostgresServers},
         make_postgres,
-        {.tls = Layers::Tls::in_library}};
+        {.tls = Layers::Tls::never}};
     return kind;
 }
 

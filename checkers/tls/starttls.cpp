@@ -19,6 +19,7 @@ public:
 
     Step on_data(std::span<const std::uint8_t> bytes) override {
         auto step = current_->on_data(bytes);
+        if (next_) extra_time_ = current_->extra_time();
         const bool server_agrees = next_ && step.verdict && step.verdict->outcome == Outcome::ok;
         if (!server_agrees) return step;
 
@@ -30,12 +31,14 @@ public:
     Verdict on_error(int error_number, const Progress& progress) override {
         return current_->on_error(error_number, progress);
     }
+    [[nodiscard]] Duration extra_time() const override { return extra_time_; }
     Verdict on_deadline(const Progress& progress) override { return current_->on_deadline(progress); }
     Goodbye goodbye() override { return current_->goodbye(); }
 
 private:
     std::unique_ptr<Probe> current_;
     std::unique_ptr<Probe> next_;  // null once TLS has begun
+    Duration extra_time_{};        // the first probe has asked for it
 };
 
 struct StartTlsPlan final : Plan {

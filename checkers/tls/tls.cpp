@@ -173,6 +173,8 @@ public:
         if (!shaken_) return Verdict::bad(stream_error(error_number) + " during the TLS handshake");
         return with_days(inner_->on_error(error_number, inside(progress)));
     }
+    [[nodiscard]] Duration extra_time() const override { return inner_ ? inner_->extra_time() : Duration{}; }
+
     Verdict on_deadline(const Progress& progress) override {
         if (!progress.connected) return Probe::on_deadline(progress);
         if (!shaken_) return Verdict::bad("no TLS handshake in " + in_words(progress.timeout));

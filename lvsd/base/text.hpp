@@ -4,6 +4,8 @@
 #pragma once
 
 #include <algorithm>
+#include <charconv>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -51,6 +53,13 @@ template <class Word = std::string_view>
     return out + "'";
 }
 
+// Returns the text with its ASCII letters in lower case.
+[[nodiscard]] inline std::string lower_case(std::string text) {
+    for (char& c : text)
+        if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+    return text;
+}
+
 // Two digits in lower case for each byte.
 [[nodiscard]] inline std::string to_hex(std::string_view bytes) {
     constexpr std::string_view kHexDigits = "0123456789abcdef";
@@ -60,6 +69,18 @@ template <class Word = std::string_view>
         out += kHexDigits[static_cast<unsigned char>(byte) % 16U];
     }
     return out;
+}
+
+// Returns the bytes that pairs of hexadecimal digits stand for, in either case. Returns nothing for any other text.
+[[nodiscard]] inline std::optional<std::string> from_hex(std::string_view digits) {
+    if (digits.size() % 2 != 0) return std::nullopt;
+    std::string bytes;
+    for (const auto* pair = digits.data(); pair != digits.data() + digits.size(); pair += 2) {
+        unsigned char byte = 0;
+        if (std::from_chars(pair, pair + 2, byte, 16).ptr != pair + 2) return std::nullopt;
+        bytes += static_cast<char>(byte);
+    }
+    return bytes;
 }
 
 }  // namespace lvs

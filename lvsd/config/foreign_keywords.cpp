@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 
+#include "lvsd/base/text.hpp"
 #include "lvsd/config/value.hpp"
 
 namespace lvs::config {
@@ -183,9 +184,7 @@ std::string translate(std::string_view word) {
 }
 
 std::string suggest_value(std::string_view word, std::span<const std::string_view> choices) {
-    std::string small(word);
-    std::ranges::transform(small, small.begin(),
-                           [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; });
+    const auto small = lower_case(std::string(word));
 
     const auto known = std::ranges::find(kValues, small, &Word::first);
     for (const auto candidate : {std::string_view(small), known == kValues.end() ? std::string_view() : known->second})

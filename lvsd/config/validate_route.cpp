@@ -8,6 +8,7 @@
 #include "lvsd/base/host.hpp"
 #include "lvsd/base/path.hpp"
 #include "lvsd/base/regex.hpp"
+#include "lvsd/base/text.hpp"
 #include "lvsd/config/model/proxy_values.hpp"
 #include "lvsd/config/value.hpp"
 
@@ -30,9 +31,7 @@ bool is_visible(std::string_view text) {
 // The error in one item of a header rule; empty: the item is valid.
 std::string_view header_fault(std::string_view text, bool has_value, bool may_be_host) {
     constexpr std::size_t kMaxHeader = 2048;
-    std::string name(text.substr(0, text.find(':')));
-    for (char& c : name)
-        c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+    auto name = lower_case(std::string(text.substr(0, text.find(':'))));
 
     if (!is_header_name(name) || text.contains(':') != has_value)
         return has_value ? "expected \"Name: value\"" : "expected the name of a header";

@@ -169,6 +169,14 @@ GROUPS = {
         "socat",
     ),  # bench/databases.py
     "host-programs": ("radvd", "dnsmasq-base", "ntpsec"),  # netns/vrrp/test_host_programs.py, test_gateways.py
+    "media": (  # netns/checks/test_check_media.py
+        "kamailio",
+        "coturn",
+        "freeradius",
+        "caddy",
+        "gir1.2-gst-rtsp-server-1.0",
+        "python3-gi",
+    ),
     "proftpd": ("proftpd-core",),  # it conflicts with vsftpd
     "postfix": (
         "postfix",

@@ -129,7 +129,7 @@ def mqtt(node, folder):
     return node.start("mqtt", ["/usr/sbin/mosquitto", "-c", config])
 
 
-def mail(node, folder):
+def mail(node, folder, more=""):
     """Dovecot: IMAP and POP3."""
     is_new = releases.here() != "bookworm"  # 2.4 has another syntax
     versions = "dovecot_config_version = 2.4.0\ndovecot_storage_version = 2.4.0" if is_new else ""
@@ -144,6 +144,7 @@ listen = 0.0.0.0
 passdb {"static" if is_new else ""} {{
   driver = static
 }}
+{more}
 """,
     )
     return node.start("mail", ["/usr/sbin/dovecot", "-F", "-c", config])
@@ -159,8 +160,8 @@ def ftp(node, folder):
     return node.start("ftp", ["/usr/sbin/vsftpd", config])
 
 
-def smtp(node, folder):
-    """Postfix, which keeps a queue."""
+def postfix_config(folder):
+    """Returns the folder with a configuration of Postfix, which keeps a queue."""
     config = folder / "postfix"
     shutil.copytree("/etc/postfix", config, ignore=shutil.ignore_patterns("makedefs.out"))
     own(folder / "postfix-data", "postfix")
@@ -178,7 +179,11 @@ inet_protocols = ipv4
 myhostname = mail.example.org
 """,
     )
-    return node.start("smtp", ["/usr/sbin/postfix", "-c", config, "start-fg"])
+    return config
+
+
+def smtp(node, folder):
+    return node.start("smtp", ["/usr/sbin/postfix", "-c", postfix_config(folder), "start-fg"])
 
 
 SERVERS = {

@@ -6,7 +6,6 @@
 namespace lvs::cluster {
 namespace {
 
-constexpr std::string_view kDigits = "0123456789abcdef";
 constexpr std::size_t kChecksumSize = 16;
 
 std::string checksum_of(std::string_view bytes) {
@@ -14,14 +13,6 @@ std::string checksum_of(std::string_view bytes) {
 }
 
 }  // namespace
-
-std::optional<std::string> from_hex(std::string_view text) {
-    if (text.size() % 2 != 0 || text.find_first_not_of(kDigits) != std::string_view::npos) return std::nullopt;
-    std::string out;
-    for (std::size_t i = 0; i < text.size(); i += 2)
-        out.push_back(static_cast<char>(kDigits.find(text[i]) * 16 + kDigits.find(text[i + 1])));
-    return out;
-}
 
 std::string with_checksum(const std::string& bytes) {
     return checksum_of(bytes) + bytes;

@@ -48,9 +48,6 @@ struct UnknownFields {
     return std::max(now - then, Duration{});
 }
 
-// Returns the bytes that pairs of lower-case hexadecimal digits stand for; absent if the text is anything else.
-[[nodiscard]] std::optional<std::string> from_hex(std::string_view text);
-
 // Returns a checksum followed by the bytes, as a file stores them.
 [[nodiscard]] std::string with_checksum(const std::string& bytes);
 

@@ -8,6 +8,7 @@
 
 #include "lvsd/base/io/clock.hpp"
 #include "lvsd/base/io/socket_address.hpp"
+#include "lvsd/base/text.hpp"
 
 namespace lvs::providers {
 namespace {
@@ -217,11 +218,8 @@ bool HttpConnection::take_head(const http::Head& head) {
         return false;
     }
 
-    for (const auto& field : head.fields.all()) {
-        std::string name(field.name);
-        std::ranges::transform(name, name.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-        result_.fields.emplace(std::move(name), field.value);
-    }
+    for (const auto& field : head.fields.all())
+        result_.fields.emplace(lower_case(std::string(field.name)), field.value);
     server_closes_ = head.closes;
     start_timeout(request_.body_timeout);
     return true;

@@ -8,6 +8,7 @@
 #include <array>
 #include <charconv>
 
+#include "lvsd/base/text.hpp"
 #include "lvsd/tools/import/keepalived.hpp"
 
 namespace lvs::import_from {
@@ -31,17 +32,14 @@ constexpr std::array<Defaults, 10> kKinds{{{"TCP_CHECK", "tcp"},
                                            {"FILE_CHECK", ""},
                                            {"BFD_CHECK", ""}}};
 
-// "70 69 6e67". Returns nullopt unless these are pairs of digits for ASCII characters.
-std::optional<std::string> text_of_hex(std::string_view digits) {
-    std::string out;
-    for (digits = trim(digits); !digits.empty(); digits = trim(digits.substr(2))) {
-        unsigned char byte = 0;
-        if (digits.size() < 2 || std::from_chars(digits.data(), digits.data() + 2, byte, 16).ptr != digits.data() + 2 ||
-            byte >= 0x80)
-            return std::nullopt;
-        out += static_cast<char>(byte);
-    }
-    return out;
+// Joins the arguments of a statement, as in `payload 70 69 6e67`. Returns nothing unless they are pairs of `digits`.
+std::optional<std::string> hex_in(const Statement& s, std::string_view digits) {
+    std::string joined;
+    for (std::size_t i = 1; i < s.size(); ++i)
+        joined += lower_case(s.take(i));
+    std::erase(joined, ' ');
+    if (joined.size() % 2 != 0 || joined.find_first_not_of(digits) != std::string::npos) return std::nullopt;
+    return joined;
 }
 
 // Where a check connects: the block of the check, or a `host` block of SMTP_CHECK.
@@ -233,11 +231,7 @@ private:
 
         if (!is("udp")) return {};
         return {{"payload", [this](const Statement& s) { set_payload(s); }},
-                {"require_reply", [this](const Statement& s) {
-                     params_.insert_or_assign("reply", true);
-                     if (s.size() > 1)
-                         scope_.drop(s, true, "any response will do: the bytes of require_reply are not compared");
-                 }}};
+                {"require_reply", [this](const Statement& s) { set_reply(s); }}};
     }
 
     void set_record_type(const Statement& s) {
@@ -254,13 +248,29 @@ private:
     }
 
     void set_payload(const Statement& s) {
-        std::string digits;
-        for (std::size_t i = 1; i < s.size(); ++i)
-            digits += s.take(i) + " ";
-        if (const auto text = text_of_hex(digits))
-            params_.insert_or_assign("send", *text);
+        const auto digits = hex_in(s, "0123456789abcdef");
+        if (!digits) {
+            scope_.leave_out(s, "expected pairs of hexadecimal digits; the check sends an empty datagram");
+            return;
+        }
+
+        const auto bytes = from_hex(*digits).value();
+        const auto is_text = [](char c) { return (c >= ' ' && c <= '~') || c == '\r' || c == '\n'; };
+        params_.erase("send");
+        params_.erase("send_hex");
+        if (std::ranges::all_of(bytes, is_text))
+            params_.emplace("send", bytes);
         else
-            scope_.leave_out(s, "it is no text, so the check sends an empty datagram");
+            params_.emplace("send_hex", *digits);
+    }
+
+    void set_reply(const Statement& s) {
+        params_.insert_or_assign("reply", true);
+        const auto digits = hex_in(s, "0123456789abcdefx");
+        if (!digits)
+            scope_.drop(s, true, "expected pairs of hexadecimal digits or XX; any response will do");
+        else if (!digits->empty())
+            params_.insert_or_assign("expect_hex", *digits);
     }
 
     // Adds keepalived's defaults. False: keepalived ignores the check.

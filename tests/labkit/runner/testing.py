@@ -193,7 +193,7 @@ class _Run:
         if self.is_plain:
             layer.ensure("features", "ipvs")
         elif self.jobs:
-            slow = ("servers", "proftpd", "browser", "site", "host-programs") if self._has_slow_tests() else ()
+            slow = ("servers", "media", "proftpd", "browser", "site", "host-programs") if self._has_slow_tests() else ()
             layer.ensure("test", "ipvs", *slow)
         for kernel, *options in {job.machine for job in self.jobs if job.machine}:
             if kernel in kernels.DEBIAN:

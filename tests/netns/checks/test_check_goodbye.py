@@ -20,7 +20,7 @@ from labkit.director import Director
 from labkit.waiting import wait_for
 
 READ, START_TLS = "read", "start TLS"
-WITHOUT_TCP = {"udp", "icmp", "script", "file"}
+WITHOUT_TCP = {"udp", "radius", "quic", "icmp", "script", "file"}
 
 
 @dataclass
@@ -51,6 +51,7 @@ WITH_OPTIONAL_TLS = [
     Protocol("mqtt", [READ, b"\x20\2\0\0"], b"\xe0\0"),
     Protocol("imap", [b"* OK\r\n"], b"LOGOUT\r\n"),
     Protocol("pop3", [b"+OK\r\n"], b"QUIT\r\n"),
+    Protocol("rtsp", [READ, b"RTSP/1.0 200 OK\r\n\r\n"]),
 ]
 PROTOCOLS = [
     Protocol("tcp", [b"hello\n"]),
@@ -58,6 +59,8 @@ PROTOCOLS = [
     Protocol("tcp", [READ, b"hello\n"], keys='send = "hello",'),
     Protocol("agent", [b"up\n"]),
     Protocol("dns", [READ, b"\0\x0c" + bytes(12)], keys='name = "example.org", protocol = "tcp",'),
+    Protocol("sip", [READ, b"no SIP\r\n\r\n"], keys='protocol = "tcp",'),
+    Protocol("stun", [READ, bytes(20)], keys='protocol = "tcp",'),
     Protocol("ssh", [b"SSH-2.0-test\r\n", READ, bytes(8)]),
     Protocol("ftp", [b"220 hello\r\n"], b"QUIT\r\n"),
     Protocol("smtp", SMTP, b"QUIT\r\n"),

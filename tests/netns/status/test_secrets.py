@@ -49,6 +49,8 @@ def valid_secrets(generation: str) -> list:
             ("_defaults", "_settings")
         ):  # these repeat the rows of other tables
             text = FORMS.get(key, "@").replace("@", f"{MARK}{generation}{len(found)}")
+            if key.endswith("_hex"):
+                text = text.encode().hex()
             found.append(
                 (place, key, ["/absent", text] if key in PROGRAMS else [text] if about.get("type") == "array" else text)
             )

@@ -3,7 +3,7 @@ find_package(OpenSSL 3 REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
 lvs_test(unit_checkers LIBS lvs_checkers OpenSSL::SSL PkgConfig::NGHTTP2 SOURCES http2_test.cpp http2_server.cpp
-    database_test.cpp sql_test.cpp depth_test.cpp dialog_test.cpp tls_test.cpp tls_server.cpp health_test.cpp tcp_test.cpp http_test.cpp kinds_test.cpp watch_test.cpp wire_test.cpp)
+    database_test.cpp sql_test.cpp depth_test.cpp dialog_test.cpp media_test.cpp tls_test.cpp tls_server.cpp health_test.cpp tcp_test.cpp http_test.cpp kinds_test.cpp watch_test.cpp wire_test.cpp)
 lvs_test(unit_checkers_io LIBS lvs_checkers_io SOURCES closer_test.cpp driver_test.cpp hostile_test.cpp server.cpp)
 lvs_test(unit_checkers_client LIBS lvs_checkers_client lvs_checkers_io OpenSSL::SSL
     SOURCES client_test.cpp runner_checks_test.cpp made_socket_test.cpp server.cpp tls_server.cpp)

@@ -46,7 +46,7 @@ std::vector<Kind> kinds_over_tcp() {
         {"https", {}, kHello, std::string(4096, 'z')},
         {"https", {{"http", "2"s}}, "\x16\x03\x03"s, "\x16\x03\x03\x00\x00"s},
         {"tls", {}, kHello, std::string(4096, '\0')},
-        {"smtp", {}, "220-mx\r\n", "220-and more\r\n"},
+        {"smtp", {{"greeting_wait", Duration(100ms)}}, "220-mx\r\n", "220-and more\r\n"},
         {"smtp", {{"starttls", true}}, "220 mx\r\n250 STARTTLS\r\n", "250-x\r\n"},
         {"dns", {{"name", "example.org"s}, {"protocol", "tcp"s}}, "\0\x0c"s, "\0\x0c\xff\xff\x80\0\0\1\0\0\0\0\0\0"s},
         {"agent", {}, "u", "p"},

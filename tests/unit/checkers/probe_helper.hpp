@@ -76,7 +76,12 @@ private:
         if (step.verdict) verdict_ = std::move(step.verdict);
         return *this;
     }
-    [[nodiscard]] Progress progress() const { return {connected_, received_, std::chrono::milliseconds(500)}; }
+    [[nodiscard]] Progress progress() const {
+        return {.connected = connected_,
+                .received = received_,
+                .timeout = std::chrono::milliseconds(500),
+                .is_datagram = plan_->transport() == Transport::udp};
+    }
 
     PlanPtr plan_;
     std::unique_ptr<Probe> probe_;

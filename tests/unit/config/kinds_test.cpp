@@ -66,7 +66,7 @@ TEST(Kinds, EveryExampleIsAccepted) {
             for (const auto& other : kind.keys)
                 if (other.required || other.key == key.key || (other.key == "tls" && key.key != "starttls"))
                     keys += fmt::format(", {} = {}", other.key, other.example);
-            if (key.type == ValueType::file && !key.key.ends_with("password_file"))
+            if (key.type == ValueType::file && !key.key.ends_with("password_file") && key.key != "secret_file")
                 EXPECT_THAT(errors_of(check_with(keys)),
                             testing::AnyOf(testing::HasSubstr("PEM"), testing::HasSubstr("needs certificate")));
             else

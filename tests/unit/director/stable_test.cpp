@@ -11,6 +11,7 @@
 #include "lvsd/balancing/clients/blocks.hpp"
 #include "lvsd/balancing/servers/primaries.hpp"
 #include "lvsd/base/codec.hpp"
+#include "lvsd/base/text.hpp"
 #include "lvsd/cluster/cluster_status.hpp"
 #include "lvsd/cluster/heartbeat/message.hpp"
 #include "lvsd/cluster/replication/store.hpp"
@@ -35,7 +36,7 @@ struct Rules {
 std::string recorded(const std::string& name, std::string_view present) {
     std::ifstream file(LVSD_STABLE_BYTES);
     for (std::string key, hex; file >> key >> hex;)
-        if (key == name + ":") return cluster::from_hex(hex).value();
+        if (key == name + ":") return from_hex(hex).value();
     ADD_FAILURE() << "not recorded:\n" << name << ": " << to_hex(present);
     return std::string(present);
 }

@@ -5,6 +5,7 @@
 #include <ctime>
 #include <utility>
 
+#include "lvsd/base/text.hpp"
 #include "lvsd/tools/ctl/events/timeline.hpp"
 
 namespace lvs::ctl {
@@ -68,7 +69,7 @@ std::optional<std::time_t> parse_seconds(const std::string& text, std::time_t no
 }  // namespace
 
 std::optional<status::WallTime> parse_past_time(std::string text, status::WallTime now) {
-    std::ranges::transform(text, text.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+    text = lower_case(std::move(text));
     if (text == "now") return now;
     const auto time = parse_seconds(text, now.time_since_epoch() / std::chrono::seconds(1));
     if (!time || text.empty()) return std::nullopt;
