@@ -40,6 +40,7 @@ nav:
           - databases.md
           - lists.md
           - kubernetes.md
+          - sessions.md
           - dns.md
           - ftp.md
           - ipv6.md

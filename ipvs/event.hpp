@@ -27,7 +27,7 @@ inline constexpr std::string_view kSloppy = "sloppy_tcp", kConntrack = "conntrac
 // The wanted values of the sysctls with these names in net.ipv4.vs.
 struct DesiredSysctls {
     bool expire_nodest_conn = true;
-    bool expire_quiescent_template = true;
+    bool expire_quiescent_template = false;
     bool sloppy_tcp = false;  // false: left as it was found
     bool conntrack = false;   // false: left as it is, because open connections may still need it
     friend bool operator==(const DesiredSysctls&, const DesiredSysctls&) = default;

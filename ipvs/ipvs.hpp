@@ -72,9 +72,13 @@ inline constexpr std::uint32_t kLateClosed = 0x10000000;
 inline constexpr std::uint32_t kSyncLasting = 0x20000000;
 // A flag of our module for full NAT: a packet of either direction may reach any director.
 inline constexpr std::uint32_t kAllActive = 0x40000000;
+// A flag of our module: a persistence template and its connections are one session, and schedulers count these.
+inline constexpr std::uint32_t kSessions = 0x00800000;
+// A flag of our module: a UDP flow is synchronised with its first datagram.
+inline constexpr std::uint32_t kSyncFlows = 0x00400000;
 inline constexpr std::uint32_t kSettableFlags = kPersistent | kOnePacket | kSched1 | kSched2 | kSched3 | kNoRetry |
                                                 kFastNever | kFastAlways | kLate | kLateClosed | kSyncLasting |
-                                                kAllActive;
+                                                kAllActive | kSessions | kSyncFlows;
 
 struct Counters {  // cumulative, and current rates per second
     std::uint64_t connections = 0, in_packets = 0, out_packets = 0, in_bytes = 0, out_bytes = 0;

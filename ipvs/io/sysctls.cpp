@@ -42,11 +42,18 @@ void Sysctls::reconcile(std::string_view name, bool wanted, std::vector<SysctlCh
     if (kept.was != kept.is && (!kept.error || kept.error != before)) out.push_back(std::move(kept));
 }
 
-std::optional<SysctlChange> Sysctls::set_sync_refresh_period() {
-    const SysctlChange kept{.name = "sync_refresh_period", .was = "0", .is = "10", .error = {}};
-    if (read_file(path_of(kept.name)) != kept.was + "\n" || write(kept.name, kept.is)) return std::nullopt;
-    found_.try_emplace(std::string(kept.name), kept.was);
-    return kept;
+std::vector<SysctlChange> Sysctls::synchronise_by_time(bool from_first_packet) {
+    std::vector<SysctlChange> changes;
+    replace_default({.name = "sync_refresh_period", .was = "0", .is = "10", .error = {}}, changes);
+    if (from_first_packet)
+        replace_default({.name = "sync_threshold", .was = "3\t50", .is = "0 0", .error = {}}, changes);
+    return changes;
+}
+
+void Sysctls::replace_default(const SysctlChange& change, std::vector<SysctlChange>& out) {
+    if (read_file(path_of(change.name)) != change.was + "\n" || write(change.name, change.is)) return;
+    found_.try_emplace(std::string(change.name), change.was);
+    out.push_back(change);
 }
 
 bool Sysctls::turn_off_early_demux() {

@@ -29,10 +29,12 @@ public:
     // Returns the error of the last reconcile(). It is empty if that has worked.
     [[nodiscard]] const std::string& failure() const { return failure_; }
 
-    // The kernel's own module sends a sync record for every packet of a persistent service unless sync_refresh_period
-    // is set. If that sysctl is 0, this function sets it and returns the change. The new value is 10 seconds. Absent:
-    // it was not 0, or cannot be read or written.
-    [[nodiscard]] std::optional<SysctlChange> set_sync_refresh_period();
+    // Makes the kernel's own module synchronise by time, and not by the count of packets. It would otherwise send a record
+    // for every packet of a persistent service, and none before the third packet of a UDP flow.
+    //
+    // It sets sync_refresh_period to 10 seconds, and with `from_first_packet` sync_threshold to "0 0". Returns the changes.
+    // A sysctl stays as it is if it does not have the kernel's default, or cannot be read or written.
+    [[nodiscard]] std::vector<SysctlChange> synchronise_by_time(bool from_first_packet);
 
     // Sets net.ipv4.tcp_early_demux to 0. Returns false if it stays on, and true if it is off or cannot be read.
     // With it, the kernel drops a server's packet for a transparent socket before our module sees it
@@ -54,6 +56,7 @@ private:
     static constexpr std::string_view kEarlyDemux = "tcp_early_demux";  // in the parent of the directory
 
     void reconcile(std::string_view name, bool wanted, std::vector<SysctlChange>& out);
+    void replace_default(const SysctlChange& change, std::vector<SysctlChange>& out);
     [[nodiscard]] std::string path_of(std::string_view name) const;
     [[nodiscard]] std::error_code write(std::string_view name, const std::string& value) const;
 

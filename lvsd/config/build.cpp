@@ -42,8 +42,8 @@ private:
         if (!draft.fields.given("persistence_prefix") || draft.fields.is_wrong("persistence_prefix"))
             draft.service.persistence_prefix = draft.service.family == Family::ipv4 ? 32 : 128;
         settle(draft.service.tunnel);
-        if (draft.fields.given("routes") && !draft.fields.given("scheduler"))
-            draft.service.scheduler = Pool().scheduler;
+        if (!draft.fields.given("scheduler"))
+            draft.service.scheduler = model::default_scheduler(draft.fields.given("routes"), draft.service.one_packet);
         RouteValues(draft.fields, files_, report_).read(draft.service);
 
         const bool has_address = std::holds_alternative<Endpoint>(draft.service.match);

@@ -564,7 +564,7 @@ private:
         defaults.persistence_prefix = service.family == Family::ipv4 ? 32 : 128;
         defaults.on_failure = model::usual_on_failure(service, templates_expire_);
         if (service.runs_on(Planes::tcp)) defaults.proxy.stream_timeout = {};
-        if (service.runs_on(Planes::layer7)) defaults.scheduler = Pool().scheduler;
+        defaults.scheduler = model::default_scheduler(service.runs_on(Planes::layer7), service.one_packet);
         return defaults;
     }
 

@@ -210,11 +210,11 @@ private:
                                  "a UDP client that keeps its port stays with a failed server while that has weight 0; "
                                  "remove `on_failure` or choose \"remove\"");
                 break;
-            case ZeroHarm::keeps_persistent_ones:
-                report_.warn(place,
-                             "with `expire_quiescent_template = false` in [global], persistent clients stay with "
-                             "a failed server while that has weight 0; remove `on_failure` or choose "
-                             "\"remove\"");
+            case ZeroHarm::keeps_sessions:
+                if (service.runs_on(Planes::ipvs))
+                    report_.warn(place,
+                                 "with `persistence`, lvsd removes a failed server all the same, because its sessions "
+                                 "would stay with it; remove `on_failure`");
                 break;
             case ZeroHarm::none:
                 break;

@@ -73,9 +73,9 @@ std::string tls_name(const Stream& stream, const Member& server) {
 }
 
 // Whether the present lvsd would keep this request from the server.
-bool is_withdrawn(const SharedMemory& memory, const Member& server, const Stream& stream) {
+bool is_withdrawn(const SharedMemory& memory, const Member& server, bool is_of_session) {
     const SharedMemory::Use use = memory.uses[server.slots.own];
-    if (use == SharedMemory::Use::sessions) return stream.destination().sticky != stats_key(server.address);
+    if (use == SharedMemory::Use::sessions) return !is_of_session;
     return use == SharedMemory::Use::none;
 }
 
@@ -164,7 +164,7 @@ bool Balancer::serve(Exchange& exchange, Time rank) {
         if (chosen == nullptr) chosen = scheduler.choose(*memory_, from, avoided, stream.destination().hash);
         if (chosen == nullptr) break;
 
-        if (end_ && exchange.queued && is_withdrawn(*memory_, *chosen, stream)) {
+        if (end_ && exchange.queued && is_withdrawn(*memory_, *chosen, pinned != nullptr)) {
             avoided.push_back(chosen->address);
         } else if (!take_place(exchange, *chosen, rank)) {
             full.push_back(chosen);

@@ -34,9 +34,13 @@ public:
                 entry_ = &each;
                 seen_ = word;
             }
-            if (is_own && word >> 36U >= second_of(now)) slot_ = static_cast<std::uint16_t>(word);
+            if (is_own) slot_ = slot_in(word, now);
             if (is_own) break;
         }
+    }
+    // Returns the slot that an entry names, or kNoSlot if it has expired.
+    static std::uint16_t slot_in(std::uint64_t word, Time now) {
+        return word >> 36U >= second_of(now) ? static_cast<std::uint16_t>(word) : SharedMemory::kNoSlot;
     }
     [[nodiscard]] std::uint16_t slot() const { return slot_; }
     // False: another worker has changed the entry meanwhile.
@@ -59,6 +63,10 @@ void Scheduler::configure(const Scheduling& scheduling, std::vector<Member> memb
     keys_.clear();
     ends_.clear();
     stride_ = 1;
+
+    draining_.clear();
+    for (const auto& member : members_)
+        if (member.weight == 0 && member.has_sessions) draining_.push_back(member);
     std::erase_if(members_, [](const Member& member) { return member.weight == 0; });
 
     std::uint32_t divisor = 0;
@@ -121,7 +129,8 @@ const Member* Scheduler::least_used(const SharedMemory& memory, std::uint64_t tu
     for (std::size_t i = 0; i < members_.size(); ++i) {
         const auto& member = members_[(turn + i) % members_.size()];
         if (is_avoided(member, avoided)) continue;
-        const auto count = memory.count(member.slots.widest());
+        const auto slot = member.slots.widest();
+        const auto count = scheduling_.persistence != Duration{} ? memory.sessions[slot].load() : memory.count(slot);
         if (best == nullptr || count * best->weight < least * member.weight) {
             best = &member;
             least = count;
@@ -147,10 +156,24 @@ const Member* Scheduler::by_hash(std::uint64_t key, Avoided avoided) const {
 
 // ---- persistence --------------------------------------------------------------------------------------------
 
+void count_sessions(SharedMemory& memory, Time now) {
+    std::vector<std::uint32_t> counts(SharedMemory::kSlots);
+    for (const auto& bucket : memory.clients)
+        for (const auto& entry : bucket)
+            ++counts[Pin::slot_in(entry.load(std::memory_order_relaxed), now)];
+
+    const auto last_slot = std::min<std::size_t>(memory.last_slot, SharedMemory::kSlots - 1);
+    for (std::size_t slot = 1; slot <= last_slot; ++slot)
+        memory.sessions[slot] = counts[slot];
+}
+
 const Member* Scheduler::usable(std::uint16_t slot, Avoided avoided) const {
     if (slot == SharedMemory::kNoSlot) return nullptr;
-    const auto found = std::ranges::find(members_, slot, [](const Member& each) { return each.slots.widest(); });
-    return found == members_.end() || is_avoided(*found, avoided) ? nullptr : &*found;
+    for (const auto* servers : {&members_, &draining_}) {
+        const auto found = std::ranges::find(*servers, slot, [](const Member& each) { return each.slots.widest(); });
+        if (found != servers->end()) return is_avoided(*found, avoided) ? nullptr : &*found;
+    }
+    return nullptr;
 }
 
 const Member* Scheduler::pinned(SharedMemory& memory, Time now, const IpAddress& client, Avoided avoided) const {
@@ -160,10 +183,15 @@ const Member* Scheduler::pinned(SharedMemory& memory, Time now, const IpAddress&
 
 bool Scheduler::pin(SharedMemory& memory, Time now, const IpAddress& client, const Member& server,
                     Avoided avoided) const {
+    const auto slot = server.slots.widest();
     while (scheduling_.persistence != Duration{}) {
         Pin entry(memory, scheduling_, now, client);
-        if (entry.slot() != server.slots.widest() && usable(entry.slot(), avoided) != nullptr) return false;
-        if (entry.set(server.slots.widest())) break;
+        const bool is_new = entry.slot() != slot;
+        if (is_new && usable(entry.slot(), avoided) != nullptr) return false;
+        if (!entry.set(slot)) continue;
+
+        if (is_new) ++memory.sessions[slot];
+        break;
     }
     return true;
 }

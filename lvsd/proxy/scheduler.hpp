@@ -5,6 +5,7 @@
 //
 //   rr, wrr   in turn. In each round a server of wrr gets as many turns as its weight says, spread over the round.
 //   lc, wlc   the server with the fewest connections, for wlc in relation to its weight. Equal ones take turns.
+//             With persistence they count sessions.
 //   hash      for sh and mh: weighted rendezvous hashing of the client's address. It depends only on the addresses and
 //             weights of the servers, so all directors agree. If a server leaves, only its own clients move.
 //   fo        the server with the highest weight, and of equal ones the first.
@@ -35,6 +36,9 @@ struct Scheduling {
     friend bool operator==(const Scheduling&, const Scheduling&) = default;
 };
 
+// Sets SharedMemory::sessions to the clients of each slot whose entries have not expired. It reads all 4 MiB of entries.
+void count_sessions(SharedMemory& memory, Time now);
+
 class Scheduler {
 public:
     using Avoided = std::span<const Endpoint>;  // servers that have failed for this connection, or are full
@@ -42,7 +46,7 @@ public:
     Scheduler() = default;
     Scheduler(const Scheduling& scheduling, std::vector<Member> members) { configure(scheduling, std::move(members)); }
 
-    // Replaces the settings and the members, and ignores those with weight 0. The round goes on.
+    // Replaces the settings and the members, and chooses none with weight 0. The round goes on.
     void configure(const Scheduling& scheduling, std::vector<Member> members);
 
     // Returns the next server by the method, without regard to persistence. Returns null if no server is left. With a
@@ -51,7 +55,7 @@ public:
                                        std::optional<std::uint64_t> key = {});
 
     // Returns the server of a persistent client. Returns null without persistence, if the client has no entry or an
-    // expired one, or if its server is avoided or has weight 0.
+    // expired one, or if its server is avoided or no longer in use.
     [[nodiscard]] const Member* pinned(SharedMemory& memory, Time now, const IpAddress& client, Avoided avoided) const;
 
     // Pins a client to the server, and returns true. Without persistence it only returns true. Returns false if the
@@ -71,7 +75,8 @@ private:
     [[nodiscard]] const Member* usable(std::uint16_t slot, Avoided avoided) const;
 
     Scheduling scheduling_;
-    std::vector<Member> members_;
+    std::vector<Member> members_;      // with a weight
+    std::vector<Member> draining_;     // without a weight, but with sessions
     std::vector<std::uint64_t> keys_;  // stats_key() of each member
     std::vector<std::uint64_t> ends_;  // each member has the places of a round up to here
     std::uint64_t stride_ = 1;         // from one turn's place to the next

@@ -16,6 +16,7 @@
 //
 //   cells     a process writes only its own row, so lvsd can clear the row of one that has died (limits.hpp).
 //   clients   the servers of persistent clients (scheduler.hpp).
+//   sessions  for each slot: how many of these clients it has. A worker adds a new one, and lvsd counts anew each second.
 //   rates, connections   the counts of each client (client_limits.hpp).
 //   turns, overloads   for each pool, by its first slot: the position of its round robin, and its Overload.
 //   loads     for each row: how many clients the process has (client_share.hpp).
@@ -110,6 +111,7 @@ struct SharedMemory {
     std::array<Overload, kSlots> overloads;
     std::array<Load, kRows> loads;
     std::array<ClientTable, kRows> heaviest;
+    std::array<std::atomic<std::uint32_t>, kSlots> sessions;
 };
 static_assert(std::atomic<Time>::is_always_lock_free);
 

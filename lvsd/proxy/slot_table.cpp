@@ -22,6 +22,14 @@ std::string owner_name(const std::string& group) {
     return "[" + group + "]";
 }
 
+std::set<std::string> session_owners_of(const Service& service) {
+    std::set<std::string> owners;
+    for (const auto& pool : service.pools)
+        if (pool.scheduling.persistence != Duration{})
+            owners.insert(pool.group.empty() ? service.name : owner_name(pool.group));
+    return owners;
+}
+
 }  // namespace
 
 SlotTable::SlotTable(SharedMemory& memory, Time now)
@@ -60,7 +68,7 @@ void SlotTable::follow(const std::vector<Service>& services, const std::map<std:
         after.push_back(hashed_identity(service));
         for (const auto key : after.back().keys)
             by_address.emplace(key, owners_.size());
-        owners_.push_back({after.back(), service.drain_timeout});
+        owners_.push_back({after.back(), service.drain_timeout, {}, session_owners_of(service)});
     }
     for (const auto& [name, servers] : groups) {
         by_name_.emplace(name, owners_.size());
@@ -215,6 +223,23 @@ std::optional<std::uint64_t> SlotTable::count(const std::string& service, std::u
     for (auto [each, end] = owners_[found->second].servers.equal_range(server); each != end; ++each)
         out = out.value_or(0) + memory_.count(each->second.slot);
     return out;
+}
+
+void SlotTable::count_sessions(Time now) {
+    const auto has_sessions = [](const Owner& owner) { return !owner.session_owners.empty(); };
+    if (std::ranges::any_of(owners_, has_sessions)) proxy::count_sessions(memory_, now);
+}
+
+std::uint32_t SlotTable::sessions(const std::string& service, std::uint64_t server) const {
+    const auto found = by_name_.find(service);
+    if (found == by_name_.end()) return 0;
+
+    std::uint32_t sum = 0;
+    for (const auto& owner : owners_[found->second].session_owners) {
+        const auto slot = by_name_.contains(owner) ? slot_of(owner, server) : SharedMemory::kNoSlot;
+        if (slot != SharedMemory::kNoSlot) sum += memory_.sessions[slot];
+    }
+    return sum;
 }
 
 // ---- rows ---------------------------------------------------------------------------------------------------

@@ -13,6 +13,7 @@
 
 #include <deque>
 #include <map>
+#include <set>
 #include <span>
 
 #include "lvsd/config/model/identity.hpp"
@@ -43,6 +44,12 @@ public:
     // The connections or requests of a server (its stats_key()) in all processes. Absent: it has no slot.
     [[nodiscard]] std::optional<std::uint64_t> count(const std::string& service, std::uint64_t server) const;
 
+    // Counts the sessions of all servers anew, if a service has persistence. Call it every second.
+    void count_sessions(Time now);
+
+    // The persistent clients of a server (its stats_key()), with those that other services of its groups have brought.
+    [[nodiscard]] std::uint32_t sessions(const std::string& service, std::uint64_t server) const;
+
     // Returns a row for this process. If none is free, processes share the last one.
     [[nodiscard]] std::uint32_t take_row(std::uint32_t pid);
 
@@ -61,6 +68,7 @@ private:
         model::Identity<std::uint64_t> identity{};
         Duration drain_timeout{};
         std::multimap<std::uint64_t, Held> servers{};  // a server has several after two services have become one
+        std::set<std::string> session_owners{};        // the persistent clients of a service name slots of these
     };
     using Deadlines = std::map<std::uint64_t, Time>;
     void follow(const std::vector<Service>& services, const std::map<std::string, Deadlines>& groups);

@@ -76,7 +76,7 @@ StatsTable::Total StatsTable::total(Time now, std::uint64_t part) const {
     constexpr Duration kFresh = std::chrono::milliseconds(1500);  // a worker without traffic reports nothing
     const auto found = entries_.find(part);
     if (found == entries_.end()) return {};
-    Total out{found->second.sum, 0, {}};
+    Total out{found->second.sum, 0, 0, {}};
     for (const auto& [worker, share] : found->second.workers) {
         out.active += share.active;
         if (now - share.at < kFresh) out.rate.add(share.latest);

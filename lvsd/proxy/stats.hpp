@@ -70,7 +70,8 @@ class StatsTable {
 public:
     struct Total : Counts {
         std::uint64_t active = 0;
-        Flow rate;  // per second
+        std::uint32_t sessions = 0;  // the persistent clients of a server; the SlotTable counts them
+        Flow rate;                   // per second
     };
 
     // Sets the routes and servers that exist. Counts for other parts are dropped, but a removed server stays as long as

@@ -40,6 +40,7 @@ Totals totals_of(const Services& services) {
 
         sum.active_connections += service.active_connections;
         if (service.mode != ServiceMode::ipvs) sum.proxied_connections += service.active_connections;
+        sum.udp_flows += service.udp_flows;
         sum.connection_rate += service.traffic.connection_rate;
         sum.in_byte_rate += service.traffic.in_byte_rate;
         sum.out_byte_rate += service.traffic.out_byte_rate;

@@ -141,6 +141,7 @@ void fields(V& visit, S& s) {
     visit("servers_up", s.servers_up);
     visit("overrides", s.overrides);
     visit("proxied_connections", s.proxied_connections);
+    visit("udp_flows", s.udp_flows);
     visit("active_connections", s.active_connections);
     visit("connection_rate", s.connection_rate);
     visit("in_byte_rate", s.in_byte_rate);
@@ -406,6 +407,7 @@ void fields(V& visit, S& s) {
     visit("active_connections", s.active_connections, gauge("active_connections", "Active connections now.", kSilent));
     visit("inactive_connections", s.inactive_connections,
           gauge("inactive_connections", "Inactive connections now.", kSilent));
+    visit("sessions", s.sessions, gauge("sessions", "Clients that persistence keeps on a server now.", kSilent));
     visit("upper_threshold", s.upper_threshold);
     visit("lower_threshold", s.lower_threshold);
     visit("traffic", s.traffic, kServerTraffic);
@@ -523,6 +525,8 @@ void fields(V& visit, S& s) {
     visit("active_connections", s.active_connections, gauge("active_connections", "Active connections now.", kSilent));
     visit("inactive_connections", s.inactive_connections,
           gauge("inactive_connections", "Inactive connections now.", kSilent));
+    visit("sessions", s.sessions, gauge("sessions", "Clients that persistence keeps on a server now.", kSilent));
+    visit("udp_flows", s.udp_flows, kSilent);
     visit("traffic", s.traffic, kUnprefixed);
     visit("recent_rates", s.recent_rates, kSilent);
     visit("fast_path", s.fast_path, kSilent);

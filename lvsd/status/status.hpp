@@ -150,7 +150,12 @@ struct Totals {  // sums over all services
     std::uint64_t active_connections = 0;
     std::uint64_t connection_rate = 0, in_byte_rate = 0, out_byte_rate = 0;  // per second
     std::uint64_t proxied_connections = 0;  // the part of active_connections that is in lvsd-proxy
-    [[nodiscard]] std::uint64_t ipvs_connections() const { return active_connections - proxied_connections; }
+    std::uint64_t udp_flows = 0;
+
+    // Returns how many entries of IPVS a backup should have, too.
+    [[nodiscard]] std::uint64_t ipvs_connections() const {
+        return active_connections - proxied_connections + udp_flows;
+    }
     friend bool operator==(const Totals&, const Totals&) = default;
 };
 
@@ -491,6 +496,7 @@ struct Server {
     std::string forward;                 // "nat", "dr", "tun"
     std::uint32_t active_connections = 0;
     std::uint32_t inactive_connections = 0;
+    std::uint32_t sessions = 0;                              // its clients with `persistence`
     std::uint32_t upper_threshold = 0, lower_threshold = 0;  // in the kernel; model::RealServer explains them
     Traffic traffic;
     std::uint64_t unanswered = 0;             // the clients of the Stall that names it
@@ -653,6 +659,8 @@ struct Service {
     bool has_quorum = false;
     std::uint64_t active_connections = 0;
     std::uint64_t inactive_connections = 0;
+    std::uint64_t sessions = 0;   // its clients with `persistence`
+    std::uint64_t udp_flows = 0;  // the flows that all directors should have; with `one_packet`, its sessions
     Traffic traffic;
     // New connections per second, or requests in the mode http; the oldest first. Empty: all are 0.
     std::vector<std::uint64_t> recent_rates;

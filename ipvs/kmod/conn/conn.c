@@ -35,7 +35,7 @@ static void lvs_conn_unbind(struct lvs_conn *cp)
 	if (!dest)
 		return;
 	if (cp->flags & IP_VS_CONN_F_TEMPLATE) {
-		atomic_dec(&dest->persistent);
+		lvs_dest_count_template(dest, -1);
 		return;
 	}
 	lvs_conn_count_unconfirmed(cp, -1);
@@ -46,11 +46,31 @@ static void lvs_conn_unbind(struct lvs_conn *cp)
 	lvs_dest_counts(dest, cp->flags & LVS_CONN_ACTIVE, true);
 }
 
+/* Lets the template of @cp last for the persistence time after the last packet of @cp. */
+static noinline void lvs_session_extend(const struct lvs_conn *cp)
+{
+	const struct lvs_service *svc = rcu_dereference(cp->dest->svc);
+	u32 lastuse = READ_ONCE(cp->lastuse), timeout;
+	struct lvs_conn *tmpl = cp->control;
+
+	if (!svc || (READ_ONCE(tmpl->flags) & (IP_VS_CONN_F_TEMPLATE | LVS_CONN_INVALID)) != IP_VS_CONN_F_TEMPLATE)
+		return;
+	timeout = READ_ONCE(svc->timeout);
+	spin_lock_bh(&tmpl->lock);
+	if ((s32)(lastuse + timeout - tmpl->lastuse - tmpl->timeout) > 0) {
+		WRITE_ONCE(tmpl->lastuse, lastuse);
+		WRITE_ONCE(tmpl->timeout, timeout);
+	}
+	spin_unlock_bh(&tmpl->lock);
+}
+
 /* Drops the connection's references and removes it from all counts. */
 static void lvs_conn_release(struct lvs_conn *cp)
 {
 	if (unlikely(cp->flags & LVS_CONN_FULLNAT) && lvs_fullnat(cp)->pool)
 		lvs_linger_begin(cp);
+	if (cp->control && cp->dest && lvs_server_has_sessions(&cp->dest->server))
+		lvs_session_extend(cp);
 	lvs_conn_count_kind(cp, -1);
 	lvs_conn_unbind(cp);
 	if (cp->control)
@@ -133,6 +153,20 @@ struct lvs_conn *lvs_template_publish(struct lvs_conn *tmpl)
 	if (tmpl->flags & LVS_CONN_EXTRA)
 		hash ^= lvs_extra(tmpl)->salt;
 	return lvs_conn_publish(tmpl, hash);
+}
+
+void lvs_template_invalidate(struct lvs_conn *tmpl)
+{
+	lvs_assert_packet();
+
+	lvs_conn_table_invalidate(&tmpl->ns->conns, tmpl);
+	if (!tmpl->dest || !lvs_server_has_sessions(&tmpl->dest->server))
+		return;
+	spin_lock_bh(&tmpl->lock);
+	WRITE_ONCE(tmpl->timeout, 0);
+	if (!(tmpl->flags & LVS_CONN_DEAD))
+		lvs_conn_update_expiry(tmpl);
+	spin_unlock_bh(&tmpl->lock);
 }
 
 /* ----------------------------------------------------------------- ageing -- */
@@ -365,7 +399,7 @@ noinline void lvs_conn_move_gate(struct lvs_conn *cp, u32 ack)
 
 	WRITE_ONCE(lvs_conn_gate(cp)->seq, ack);
 	if (lvs_sync_is_master(cp->ns))
-		cp->ns->sync_ops->gate_moved(cp);
+		cp->ns->sync_ops->send(cp);
 }
 
 static bool lvs_state_assures(u8 proto, u8 state, enum lvs_dir dir)

@@ -62,6 +62,8 @@ lvs_conn_find_out(struct lvs_netns *ns, u8 af, u8 proto, const __be32 *saddr, __
  */
 struct lvs_conn *lvs_conn_publish(struct lvs_conn *cp, u32 hash);
 struct lvs_conn *lvs_template_publish(struct lvs_conn *tmpl);
+/* [packet] Hides @tmpl from new connections.  If it is a session, it ends with the last of its present ones. */
+void lvs_template_invalidate(struct lvs_conn *tmpl);
 /* [packet] Removes @cp now.  False: another caller is removing it.  @cp must not control other connections. */
 bool lvs_conn_kill(struct lvs_conn *cp);
 /* [packet] Destroys a connection that was never published. */

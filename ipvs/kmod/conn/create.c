@@ -13,7 +13,7 @@ static void lvs_conn_bind(struct lvs_conn *cp, struct lvs_dest *dest)
 	if (!dest)
 		return;
 	if (cp->flags & IP_VS_CONN_F_TEMPLATE) {
-		atomic_inc(&dest->persistent);
+		lvs_dest_count_template(dest, 1);
 		return;
 	}
 	cp->flags |= LVS_CONN_COUNTED;

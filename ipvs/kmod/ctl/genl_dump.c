@@ -126,7 +126,7 @@ static int lvs_fill_dest_conns(struct sk_buff *skb, const struct lvs_dest *d)
 
 	if (nla_put_u32(skb, IPVS_DEST_ATTR_ACTIVE_CONNS, (u32)atomic_read(&s->active)) ||
 	    nla_put_u32(skb, IPVS_DEST_ATTR_INACT_CONNS, (u32)max(lvs_server_inactive(s), 0)) ||
-	    nla_put_u32(skb, IPVS_DEST_ATTR_PERSIST_CONNS, (u32)atomic_read(&d->persistent)))
+	    nla_put_u32(skb, IPVS_DEST_ATTR_PERSIST_CONNS, (u32)atomic_read(&s->templates)))
 		return -EMSGSIZE;
 	return 0;
 }

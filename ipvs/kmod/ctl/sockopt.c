@@ -78,7 +78,7 @@ static void lvs_sockopt_dest(struct ip_vs_dest_entry *to, struct lvs_dest *dest)
 	to->l_threshold = dest->l_threshold;
 	to->activeconns = (u32)atomic_read(&s->active);
 	to->inactconns = (u32)max(lvs_server_inactive(s), 0);
-	to->persistconns = (u32)atomic_read(&dest->persistent);
+	to->persistconns = (u32)atomic_read(&s->templates);
 	lvs_dest_stats(dest, &stats);
 	lvs_sockopt_stats(&to->stats, &stats);
 }

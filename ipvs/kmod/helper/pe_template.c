@@ -43,7 +43,7 @@ static struct lvs_conn *lvs_pe_template(struct lvs_ctx *x, struct lvs_service *s
 	lvs_apply_netmask(&client, &x->pkt.daddr, x->pkt.af, READ_ONCE(svc->netmask));
 	tmpl = lvs_conn_table_find(&x->ns->conns, &s);
 	if (tmpl && tmpl->dest != dest) {
-		lvs_conn_table_invalidate(&tmpl->ns->conns, tmpl);
+		lvs_template_invalidate(tmpl);
 		tmpl = NULL;
 	}
 	if (!tmpl)
@@ -75,7 +75,8 @@ bool lvs_pe_reply(struct lvs_ctx *x, unsigned int *verdict)
 	struct lvs_pe_key call;
 	struct lvs_conn *cp;
 
-	if (x->pkt.proto != IPPROTO_UDP)
+	/* A datagram for this host is no call.  It may answer a health check. */
+	if (x->pkt.proto != IPPROTO_UDP || x->hook == NF_INET_LOCAL_IN)
 		return false;
 	svc = lvs_pe_service(x, &s.dest);
 	pe = svc ? rcu_dereference(svc->pe) : NULL;

@@ -334,15 +334,15 @@ static bool lvs_template_usable(const struct lvs_ctx *x, const struct lvs_servic
 	       READ_ONCE(dest->server.weight) != 0;
 }
 
-/* The key of a template of @svc for @x's client. */
-static void lvs_template_spec(struct lvs_ctx *x, struct lvs_service *svc,
+/* The key of a template of @svc for the client that has sent @pkt. */
+static void lvs_template_spec(const struct lvs_pkt *pkt, const struct lvs_service *svc,
 			      struct lvs_conn_spec *s, union nf_inet_addr *client,
 			      union nf_inet_addr *virt)
 {
 	memset(s, 0, sizeof(*s));
-	lvs_apply_netmask(client, &x->pkt.saddr, x->pkt.af, READ_ONCE(svc->netmask));
-	*virt = x->pkt.daddr;
-	s->af = x->pkt.af;
+	lvs_apply_netmask(client, &pkt->saddr, pkt->af, READ_ONCE(svc->netmask));
+	*virt = pkt->daddr;
+	s->af = pkt->af;
 	s->caddr = client->ip6;
 	s->vaddr = virt->ip6;
 	s->flags = IP_VS_CONN_F_TEMPLATE;
@@ -352,30 +352,53 @@ static void lvs_template_spec(struct lvs_ctx *x, struct lvs_service *svc,
 		virt->ip = htonl(svc->key.fwmark);
 		s->proto = IPPROTO_IP;
 	} else {
-		s->proto = x->pkt.proto;
+		s->proto = pkt->proto;
 		/* One template for all ports: port 0 and FTP. */
-		if (svc->key.port == x->pkt.dport && x->pkt.dport != htons(21))
-			s->vport = x->pkt.dport;
+		if (svc->key.port == pkt->dport && pkt->dport != htons(21))
+			s->vport = pkt->dport;
 	}
+}
+
+/* Creates and inserts the template of @spec for @dest; or returns an error. */
+static struct lvs_conn *lvs_template_add(struct lvs_conn_spec *spec, struct lvs_dest *dest)
+{
+	struct lvs_conn *tmpl;
+
+	spec->dest = dest;
+	spec->dport = spec->vport ? dest->server.port ?: spec->vport : 0;
+	spec->flags |= READ_ONCE(dest->conn_flags) & IP_VS_CONN_F_FWD_MASK;
+	tmpl = lvs_conn_new(dest->ns, spec);
+	return tmpl ? lvs_template_publish(tmpl) : ERR_PTR(-ENOMEM);
 }
 
 static struct lvs_conn *lvs_template_make(struct lvs_ctx *x, struct lvs_service *svc,
 					  struct lvs_conn_spec *spec)
 {
-	struct lvs_conn *tmpl;
 	struct lvs_server *s;
 	struct lvs_pick p;
 
 	lvs_pick_of(x, &p);
 	p.flags |= LVS_PICK_TEMPLATE;
 	s = lvs_choose(x, svc, &p);
-	if (!s)
+	return s ? lvs_template_add(spec, lvs_dest_of(s)) : NULL;
+}
+
+struct lvs_conn *lvs_session_join(const struct lvs_pkt *request, struct lvs_dest *dest)
+{
+	const struct lvs_service *svc = rcu_dereference(dest->svc);
+	union nf_inet_addr client, virt;
+	struct lvs_conn_spec spec;
+	struct lvs_conn *tmpl;
+
+	lvs_assert_packet();
+
+	/* Only the datagrams themselves have the key of a persistence engine. */
+	if (!svc || (request->proto == IPPROTO_UDP && rcu_access_pointer(svc->pe)))
 		return NULL;
-	spec->dest = lvs_dest_of(s);
-	spec->dport = spec->vport ? s->port ?: spec->vport : 0;
-	spec->flags |= READ_ONCE(spec->dest->conn_flags) & IP_VS_CONN_F_FWD_MASK;
-	tmpl = lvs_conn_new(x->ns, spec);
-	return tmpl ? lvs_template_publish(tmpl) : ERR_PTR(-ENOMEM);
+	lvs_template_spec(request, svc, &spec, &client, &virt);
+	spec.flags |= IP_VS_CONN_F_SYNC;
+	tmpl = lvs_conn_table_find(&dest->ns->conns, &spec) ?: lvs_template_add(&spec, dest);
+	return !IS_ERR(tmpl) && tmpl->dest == dest && lvs_control_get(tmpl, spec.timeout) ? tmpl : NULL;
 }
 
 /* The template of @x's client, with the new connection under its control. */
@@ -396,11 +419,11 @@ static struct lvs_conn *lvs_template_get(struct lvs_ctx *x, struct lvs_service *
 
 	/* If the template is just being removed, try again with a new one. */
 	for (tries = 0; tries < LVS_TEMPLATE_TRIES; tries++) {
-		lvs_template_spec(x, svc, &spec, &client, &virt);
+		lvs_template_spec(&x->pkt, svc, &spec, &client, &virt);
 		spec.call = pe ? &call : NULL;
 		tmpl = lvs_conn_table_find(&x->ns->conns, &spec);
 		if (tmpl && !lvs_template_usable(x, svc, tmpl)) {
-			lvs_conn_table_invalidate(&x->ns->conns, tmpl);
+			lvs_template_invalidate(tmpl);
 			tmpl = NULL;
 		}
 		if (!tmpl)
@@ -548,5 +571,9 @@ noinline struct lvs_conn *lvs_schedule_in(struct lvs_ctx *x, struct lvs_service 
 		*verdict = lvs_not_begun(x, PTR_ERR(cp));
 		return NULL;
 	}
-	return cp ?: lvs_leave(x, svc, verdict);
+	if (!cp)
+		return lvs_leave(x, svc, verdict);
+	if (x->pkt.proto == IPPROTO_UDP && READ_ONCE(svc->flags) & LVSD_IPVS_SVC_F_SYNC_FLOWS && lvs_sync_is_master(x->ns))
+		x->ns->sync_ops->send(cp);
+	return cp;
 }

@@ -33,6 +33,7 @@ enum {
 	LVS_SERVER_OVERLOAD = 1U << 1,	/* at its upper threshold */
 	/* It has missed an ARP or ND probe.  Schedulers still pick it; see lvs_sched_fallback(). */
 	LVS_SERVER_SILENT = 1U << 2,
+	LVS_SERVER_SESSIONS = 1U << 3,	/* its service has LVSD_IPVS_SVC_F_SESSIONS */
 };
 
 struct lvs_server {
@@ -49,6 +50,7 @@ struct lvs_server {
 	atomic_t active;		/* connections in an active state */
 	atomic_t total;			/* all connections but templates */
 	atomic_t active_unconfirmed;	/* the part of @active with LVS_CONN_UNCONFIRMED */
+	atomic_t templates;		/* with @total, the reference count of its dest */
 };
 
 /* Tunables a scheduler may read at any time. */
@@ -87,7 +89,7 @@ struct lvs_sched_ops {
 	char name[IP_VS_SCHEDNAME_MAXLEN];
 	u16 inst_size;			/* bytes of inst->priv */
 	u16 node_size;			/* bytes of server->node[slot], may be 0 */
-	bool wants_active;		/* call counts_changed when active moves */
+	bool wants_active;		/* call counts_changed when the active load moves */
 	bool wants_total;		/* and when total does */
 	/* The pool's list is complete, nodes are allocated and zero. */
 	int (*start)(struct lvs_sched_inst *inst);
@@ -145,12 +147,25 @@ static inline int lvs_server_inactive(const struct lvs_server *s)
 /* Beyond it (33 million active connections on one server) all loads are equal. */
 #define LVS_LOAD_MAX ((1ULL << 33) - 1)
 
-/* 256 * active + inactive, the measure of lc, wlc, lblc and lblcr. */
+static inline bool lvs_server_has_sessions(const struct lvs_server *s)
+{
+	return unlikely(READ_ONCE(s->flags) & LVS_SERVER_SESSIONS);
+}
+
+/* Its sessions, or else its active connections: the measure of sed and nq. */
+static inline u64 lvs_server_active_load(const struct lvs_server *s)
+{
+	return (u64)max(atomic_read(lvs_server_has_sessions(s) ? &s->templates : &s->active), 0);
+}
+
+/* Its sessions, or else 256 * active + inactive: the measure of lc, wlc, twos, lblc and lblcr. */
 static inline u64 lvs_server_overhead(const struct lvs_server *s)
 {
 	int active = atomic_read(&s->active);
 	int inactive = atomic_read(&s->total) - active;
 
+	if (lvs_server_has_sessions(s))
+		return lvs_server_active_load(s);
 	return min(((u64)max(active, 0) << 8) + (u64)max(inactive, 0), LVS_LOAD_MAX);
 }
 

@@ -80,11 +80,6 @@ static inline struct lvs_load lvs_load_wlc(const struct lvs_server *s)
 	return l;
 }
 
-static inline u64 lvs_server_active_load(const struct lvs_server *s)
-{
-	return (u64)max(atomic_read(&s->active), 0);
-}
-
 #define LVS_SCHED_TOURNAMENT(name_, start_, active_, total_)                  \
 	const struct lvs_sched_ops lvs_sched_##name_ = {                      \
 		.name = #name_,                                               \

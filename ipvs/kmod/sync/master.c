@@ -153,7 +153,7 @@ static void lvs_sync_seqadj_changed(struct lvs_conn *cp)
 	lvs_sync_conn_and_template(cp->ns, cp, true);
 }
 
-static void lvs_sync_gate_moved(struct lvs_conn *cp)
+static void lvs_sync_send_record(struct lvs_conn *cp)
 {
 	lvs_sync_conn_and_template(cp->ns, cp, false);
 }
@@ -163,7 +163,7 @@ const struct lvs_sync_ops lvs_master_ops = {
 	.used = lvs_sync_used,
 	.template_used = lvs_sync_template_used,
 	.seqadj_changed = lvs_sync_seqadj_changed,
-	.gate_moved = lvs_sync_gate_moved,
+	.send = lvs_sync_send_record,
 	.relay_to = lvs_peers_relay_to,
 	.relay_onward = lvs_peers_relay_onward,
 };

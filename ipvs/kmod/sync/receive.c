@@ -18,6 +18,7 @@
 #include "helper/pe_key.h"
 #include "late/late.h"
 #include "packet/fullnat.h"
+#include "packet/new_conn.h"
 #include "packet/relay.h"
 #include "packet/source.h"
 #include "sync/receive.h"
@@ -178,14 +179,28 @@ static noinline bool lvs_rx_is_forwarded(const struct lvs_conn *cp)
 	       lvs_addr_is_local(cp->ns->net, cp->af, lvs_conn_addr(cp, LVS_VIRTUAL));
 }
 
+/* The headers of a request of the connection of @r. */
+static struct lvs_pkt lvs_rx_request(const struct lvs_sync_record *r)
+{
+	return (struct lvs_pkt){
+		.af = r->af, .proto = r->proto, .saddr = r->caddr, .daddr = r->vaddr, .sport = r->cport, .dport = r->vport,
+	};
+}
+
 /* A client of late binding has no entry in the table until its server has answered. */
 static noinline bool lvs_rx_is_waiting(struct lvs_netns *ns, const struct lvs_sync_record *r)
 {
-	const struct lvs_pkt request = {
-		.af = r->af, .proto = r->proto, .saddr = r->caddr, .daddr = r->vaddr, .sport = r->cport, .dport = r->vport,
-	};
+	const struct lvs_pkt request = lvs_rx_request(r);
 
 	return lvs_late_waits(ns, &request);
+}
+
+/* A silent connection causes no records.  Its template must not expire here meanwhile, or a failover would split the session. */
+static noinline struct lvs_conn *lvs_rx_join_session(const struct lvs_sync_record *r, struct lvs_dest *dest)
+{
+	const struct lvs_pkt request = lvs_rx_request(r);
+
+	return r->flags & IP_VS_CONN_F_TEMPLATE ? NULL : lvs_session_join(&request, dest);
 }
 
 /*
@@ -248,9 +263,13 @@ static __always_inline struct lvs_conn *lvs_rx_new(const struct lvs_sync_rx *h, 
 	s->timeout = lvs_rx_timeout(r, s->dest);
 	if (!h->is_authentic)
 		s->flags |= LVS_CONN_UNCONFIRMED;
+	else if (lvs_server_has_sessions(&s->dest->server))
+		s->control = lvs_rx_join_session(r, s->dest);
 	cp = lvs_conn_new(h->ns, s);
 	if (cp)
 		lvs_conn_apply_state(cp, r->state, s->timeout, lastuse);
+	else if (s->control)
+		lvs_control_put(s->control);
 	return cp;
 }
 
@@ -298,7 +317,7 @@ static bool lvs_rx_remove(struct lvs_conn *cp)
 {
 	if (!(READ_ONCE(cp->flags) & IP_VS_CONN_F_TEMPLATE))
 		return lvs_conn_kill(cp);
-	lvs_conn_table_invalidate(&cp->ns->conns, cp);
+	lvs_template_invalidate(cp);
 	return true;
 }
 

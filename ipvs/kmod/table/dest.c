@@ -588,7 +588,7 @@ static void lvs_trash_put(struct lvs_dest *dest)
 
 static bool lvs_dest_held(const struct lvs_dest *dest)
 {
-	return atomic_read(&dest->server.total) > 0 || atomic_read(&dest->persistent) > 0;
+	return atomic_read(&dest->server.total) > 0 || atomic_read(&dest->server.templates) > 0;
 }
 
 void lvs_trash_work(struct work_struct *work)
@@ -641,6 +641,7 @@ static void lvs_dest_link(struct lvs_service *svc, struct lvs_dest *dest)
 	dest->svc_id = svc->id;
 	dest->svc_key = svc->key;
 	dest->server.id = svc->next_dest_id++;
+	lvs_server_flag(&dest->server, LVS_SERVER_SESSIONS, lvs_service_has_sessions(svc));
 	lvs_server_flag(&dest->server, LVS_SERVER_AVAILABLE, true);
 	lvs_htable_insert(&ns->dests, &dest->node, lvs_dest_hash(ns, &w), NULL, NULL);
 	rcu_assign_pointer(dest->svc, svc);

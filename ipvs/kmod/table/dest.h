@@ -64,6 +64,14 @@ bool lvs_server_flag(struct lvs_server *s, u32 flag, bool on);
 /* [packet] Updates the thresholds and the scheduler after a connection count of @dest has changed. */
 void lvs_dest_counts(struct lvs_dest *dest, bool active, bool total);
 
+/* [packet] Adds @by to the templates of @dest. */
+static inline void lvs_dest_count_template(struct lvs_dest *dest, int by)
+{
+	atomic_add(by, &dest->server.templates);
+	if (lvs_server_has_sessions(&dest->server))
+		lvs_dest_counts(dest, true, false);
+}
+
 int lvs_dest_cache_init(void);
 void lvs_dest_cache_exit(void);
 int lvs_dest_tables_init(struct lvs_netns *ns);

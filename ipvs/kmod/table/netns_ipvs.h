@@ -130,8 +130,8 @@ struct lvs_sync_ops {
 	void (*template_used)(struct lvs_conn *tmpl);
 	/* A helper has changed the length of a reply, which has not left yet. */
 	void (*seqadj_changed)(struct lvs_conn *cp);
-	/* The gate of full NAT has another number. */
-	void (*gate_moved)(struct lvs_conn *cp);
+	/* The peers need a record of @cp: its UDP flow has begun, or its gate of full NAT has another number. */
+	void (*send)(struct lvs_conn *cp);
 	/* Sends a copy of the packet to the peer with this share of the ports.  False: there is no session with it. */
 	bool (*relay_to)(struct lvs_ctx *x, u32 rank);
 	/* The same for the next peer in turn.  False: all directors have had the packet. */

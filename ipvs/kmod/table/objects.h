@@ -89,7 +89,6 @@ static inline bool lvs_sources_have(const struct lvs_sources *s, u8 af, const __
 
 struct lvs_dest {
 	struct lvs_server server;	/* key, weight, counts: the scheduler's view */
-	atomic_t persistent;		/* templates; with server.total, the reference count */
 	atomic_t unconfirmed;		/* connections in server.total with LVS_CONN_UNCONFIRMED */
 	spinlock_t route_lock;
 	struct lvs_node node;		/* ns->dests, or ns->trash_keys */
@@ -144,6 +143,13 @@ static __always_inline u32 lvs_state_timeout(const struct lvs_netns *ns, const s
 	if (unlikely(own) && (proto == IPPROTO_UDP || state == (proto == IPPROTO_TCP ? LVS_TCP_ESTABLISHED : LVS_SCTP_ESTABLISHED)))
 		return own;
 	return READ_ONCE(ns->timeout[lvs_proto_row(proto)][state]);
+}
+
+static inline bool lvs_service_has_sessions(const struct lvs_service *svc)
+{
+	enum { BOTH = IP_VS_SVC_F_PERSISTENT | LVSD_IPVS_SVC_F_SESSIONS };
+
+	return (READ_ONCE(svc->flags) & BOTH) == BOTH;
 }
 
 /* @svc may be NULL. */

@@ -345,6 +345,16 @@ put:
 	return err;
 }
 
+/* The load of a server changes if its service begins or ceases to count sessions. */
+static void lvs_svc_update_servers(struct lvs_service *svc)
+{
+	struct lvs_server *s;
+
+	list_for_each_entry(s, &svc->pool.servers, list)
+		if (lvs_server_flag(s, LVS_SERVER_SESSIONS, lvs_service_has_sessions(svc)))
+			lvs_sched_edited(&svc->pool, s);
+}
+
 int lvs_service_edit(struct lvs_service *svc, const struct lvs_svc_cfg *cfg)
 {
 	const struct lvs_sched_ops *ops;
@@ -362,6 +372,7 @@ int lvs_service_edit(struct lvs_service *svc, const struct lvs_svc_cfg *cfg)
 	}
 	lvs_svc_set_pe(svc, pe);
 	lvs_svc_fill(svc, cfg);
+	lvs_svc_update_servers(svc);
 	lvs_sched_edited(&svc->pool, NULL);
 	lvs_changed(svc->ns, LVS_EV_SERVICE_CHANGED, svc, NULL);
 	return 0;

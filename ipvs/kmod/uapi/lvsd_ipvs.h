@@ -335,6 +335,15 @@ struct lvsd_ipvs_permit {		/* the connections that it covers */
 #define LVSD_IPVS_SVC_F_SYNC_LASTING 0x20000000
 /* Full NAT: all peers have the virtual and the source addresses, and relay packets to each other.  It needs SHARES. */
 #define LVSD_IPVS_SVC_F_ALL_ACTIVE 0x40000000
+/*
+ * A persistent service counts sessions.  A session is a template with its connections:
+ *  - The schedulers that compare loads count templates in place of connections.
+ *  - A template lasts for the persistence time after the last packet of its connections.
+ *  - A connection from a peer with the key keeps its template alive on this director, too.
+ */
+#define LVSD_IPVS_SVC_F_SESSIONS 0x00800000
+/* A UDP flow and its template are synchronised with the first datagram.  Without the flag, single queries are not. */
+#define LVSD_IPVS_SVC_F_SYNC_FLOWS 0x00400000
 
 /* Further attributes in the nest of a server, behind IPVS_DEST_ATTR_*; the kernel's own module ignores them. */
 enum lvsd_ipvs_dest_attr {

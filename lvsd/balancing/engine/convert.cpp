@@ -51,6 +51,7 @@ ipvs::ServiceSettings service_settings(const model::VirtualService& service) {
         settings.flags |= ipvs::kSched3 | (service.persistence ? 0 : ipvs::kSyncLasting);
     if (service.shares_sources) settings.flags |= ipvs::kAllActive;
     if (service.one_packet) settings.flags |= ipvs::kOnePacket;
+    if (model::has_lasting_flows(service)) settings.flags |= ipvs::kSyncFlows;
     if (!service.retry) settings.flags |= ipvs::kNoRetry;
     if (service.fast_path == model::FastPath::always) settings.flags |= ipvs::kFastAlways;
     if (service.fast_path == model::FastPath::never) settings.flags |= ipvs::kFastNever;
@@ -64,7 +65,7 @@ ipvs::ServiceSettings service_settings(const model::VirtualService& service) {
     }
 
     if (!service.persistence) return settings;
-    settings.flags |= ipvs::kPersistent;
+    settings.flags |= ipvs::kPersistent | ipvs::kSessions;
     settings.persistence_seconds =
         static_cast<std::uint32_t>(std::chrono::duration_cast<std::chrono::seconds>(*service.persistence).count());
     settings.netmask = v4 ? v4_mask(service.persistence_prefix) : service.persistence_prefix;

@@ -22,8 +22,9 @@ bool is_connection_oriented(const Service& service) {
 }
 
 struct Count {
-    std::uint32_t active = 0, all = 0;
-    bool is_quiet = true;  // takes no new ones: weight 0, or not in the table
+    std::uint32_t active = 0, all = 0, sessions = 0;
+    std::uint64_t total = 0;  // all connections that have ever begun
+    bool is_quiet = true;     // takes no new ones: weight 0, or not in the table
 };
 
 void add_count(Count& count, const ipvs::Table& table, const ipvs::ServiceKey& key, const ServerStatus& server) {
@@ -33,7 +34,22 @@ void add_count(Count& count, const ipvs::Table& table, const ipvs::ServiceKey& k
     if (dest == service->second.dests.end()) return;
     count.active += dest->second.active_connections;
     count.all += dest->second.active_connections + dest->second.inactive_connections;
+    count.sessions += dest->second.persistent_connections;
+    count.total += dest->second.counters.connections;
     count.is_quiet = count.is_quiet && dest->second.settings.weight == 0;
+}
+
+// Takes a new count of a draining server. Nobody can count the sessions of a cookie, so only their silence ends them.
+void update_sessions(Time now, Service& service, std::size_t index, const Engine::RequestCount& count) {
+    const auto& config = *service.status.config;
+    auto& sessions = service.servers[index].sessions;
+    if (sessions.requests != count.total || count.active != 0) sessions.last_request = now;
+    sessions.requests = count.total;
+
+    const auto has_cookie = [](const model::HttpRoute& route) { return !sticky_cookie(route.action).empty(); };
+    const bool are_gone = count.sessions == 0 && std::ranges::none_of(config.routes, has_cookie);
+    const bool are_silent = now - sessions.last_request >= config.drain_timeout;
+    if (are_gone || (are_silent && !service.status.servers[index].drain->deadline)) sessions.have_ended = true;
 }
 
 // A removed server that followed the service's ports can share one of its entries with a configured server.
@@ -77,6 +93,8 @@ bool has_sessions(const Service& service, std::size_t index) {
     const auto& server = service.servers[index];
     if (!is_draining(service.status.servers[index], server)) return false;
     if (server.sessions.have_ended || server.health == Health::down) return false;
+    if (service.status.config->runs_on(model::Planes::layer4))
+        return !service.status.sticky_pools.empty() && !service.status.servers[index].is_displaced;
     return std::ranges::any_of(pools_of(service, index),
                                [&service](std::size_t pool) { return service.status.sticky_pools.contains(pool); });
 }
@@ -86,7 +104,7 @@ bool drain_is_over(Time now, const Service& service, std::size_t index) {
     const auto& server = service.servers[index];
     if (!is_draining(status, server)) return false;
     if (status.drain->deadline && now >= *status.drain->deadline) return true;
-    if (has_sessions(service, index)) return false;  // a session has no request while its user reads a page
+    if (has_sessions(service, index)) return false;  // a session can be without a connection for a while
     if (status.drain->connections == 0U) return true;
     return server.quiet_since && now - *server.quiet_since >= kQuietTime;
 }
@@ -145,8 +163,14 @@ void Engine::Impl::on_kernel(Time now, const ipvs::Table& table, Changes& out, c
                 add_count(count, table, key, status);
             if (!count.is_quiet) continue;  // read before the weight was written
 
-            if (service->status.config->runs_on(model::Planes::ipvs))
+            if (service->status.config->runs_on(model::Planes::ipvs)) {
                 server.proxied = 0;  // a reload may have removed the routes
+
+                // A backup sees a short connection only as one more entry.
+                const bool has_new_entry = count.all > status.drain->connections.value_or(count.all);
+                const auto open = is_connection_oriented(*service) && !has_new_entry ? count.active : count.all;
+                update_sessions(now, *service, i, {.active = open, .total = count.total, .sessions = count.sessions});
+            }
             status.drain->connections = count.all + server.proxied;
 
             const bool quiet = is_connection_oriented(*service) && count.active + server.proxied == 0;
@@ -168,17 +192,12 @@ bool Engine::on_proxy(Time now, const Requests& requests, Changes& out) {
             auto& server = service->servers[i];
             if (!is_draining(status, server)) continue;
 
-            const auto [active, total] = requests(service->status.config->name, status.address);
-            server.proxied = active;
+            const auto count = requests(service->status.config->name, status.address);
+            server.proxied = count.active;
+            if (now - status.drain->since < kReported) continue;
 
-            auto& sessions = server.sessions;
-            if (sessions.requests != total || active != 0) sessions.last_request = now;
-            sessions.requests = total;
-            sessions.have_ended |=
-                !status.drain->deadline && now - sessions.last_request >= service->status.config->drain_timeout;
-
-            if (!service->status.uses_ipvs() && now - status.drain->since >= kReported)
-                status.drain->connections = server.proxied;
+            update_sessions(now, *service, i, count);
+            if (!service->status.uses_ipvs()) status.drain->connections = server.proxied;
         }
         impl_->reselect(now, *service, out);
     }
@@ -278,8 +297,10 @@ void Engine::Impl::finish_drains(Time now, Service& service, Changes& out) {
         out.emplace_back(ServerChanged{service.status.config->name, statuses[i].address, false, ServerState::draining,
                                        ServerState::down,
                                        "removed from the configuration" + connections_left(statuses[i])});
+        const auto checks = std::move(statuses[i].checks);
         service.servers.erase(service.servers.begin() + static_cast<std::ptrdiff_t>(i));
         statuses.erase(statuses.begin() + static_cast<std::ptrdiff_t>(i));
+        release_checks(service, checks);
     }
 }
 

@@ -25,6 +25,8 @@ void Engine::Impl::on_verdict(Time now, CheckId id, const Verdict& verdict, Chan
         after_verdict(now, *service, user.second, former_evidence, out);
         time_ramps(now, *service);
     }
+    for (const auto& [serial, service] : slot.leaving_users)
+        selector().update_all(now, *service, out);
 }
 
 void Engine::Impl::on_reason(CheckId id, bool up, std::string_view reason) {

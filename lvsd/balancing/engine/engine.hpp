@@ -44,7 +44,12 @@
 // A deposed server is a standby, whatever it says, and so is a primary with the wrong data (positions.cpp). If an obstacle
 // hides the stored choice from the first run on, that server has its stored health.
 //
-// Sessions. With on_failure = remove, a server that is gone or wrong leaves the table at once. Any other doubtful server
+// Sessions. With `persistence` or `sticky_cookie`, the connections of a client are one session. Weight 0 stops only new
+// sessions, so a failed server with `persistence` leaves the table. A drain waits for the sessions until its deadline;
+// without a deadline, until the server has had no connection for `drain_timeout`. A removed server keeps its checks
+// meanwhile, as it does in a service with UDP flows.
+//
+// Sparing. With on_failure = remove, a server that is gone or wrong leaves the table at once. Any other doubtful server
 // is spared: it stays with weight 0 until another one is chosen, or has passed its checks since the failure.
 //
 // lvsd-proxy serves a service with routes. Such a service has health, weights and states like any other, but no entry
@@ -54,8 +59,7 @@
 //
 // Each pool has its own quorum and tiers, and can have its own checks. A server is up if it passes the checks of one of
 // its pools, and serves if one of its pools needs it. The quorum of the service
-// still counts all servers, so one failed pool moves no address. A draining server of a route with `sticky_cookie`
-// has sessions until the deadline of the drain; without a deadline, until it has had no request for `drain_timeout`.
+// still counts all servers, so one failed pool moves no address.
 //
 // A check with `via = "service"` has a via entry in desired(): an IPVS service for a firewall mark, with only the
 // checked server and the forwarding method of that server (via.hpp). Via entries also exist while the service is not
@@ -334,7 +338,7 @@ struct ServerStatus {
     bool is_healthy = false;                // by its checks, whatever its state
     bool is_last_resort = false;            // a stopgap that answers its checks, so it counts as ready
     bool is_displaced = false;  // its service selects one server, and this is another: it must have no connections
-    bool has_sessions = false;  // it drains, and still gets the requests that have its sticky cookie
+    bool has_sessions = false;  // it drains, and still gets the connections and requests of its sessions
     std::optional<DrainStatus> drain;
     Overrides overrides;
 
@@ -395,7 +399,7 @@ struct ServiceStatus {
     std::vector<ServerStatus> servers;  // in file order, then the sorry server, then removed servers that drain
     std::vector<PoolStatus> pools;      // parallel to config->pools
     std::vector<std::vector<std::size_t>> pool_servers;  // for each pool, the positions in `servers`
-    std::set<std::size_t> sticky_pools;                  // a route with `sticky_cookie` uses them
+    std::set<std::size_t> sticky_pools;                  // they have sessions; a service without routes is pool 0
     bool has_sorry_pools = false;                        // the sorry server takes the pools without a quorum
     std::uint64_t generation = 0;                        // rises when it or one of its servers may have changed
 
@@ -510,7 +514,8 @@ public:
 
     struct RequestCount {
         std::uint32_t active = 0;
-        std::uint64_t total = 0;  // all that have ever begun
+        std::uint64_t total = 0;     // all that have ever begun
+        std::uint32_t sessions = 0;  // its clients with `persistence`
     };
     using Requests = std::function<RequestCount(const std::string& service, const Endpoint& server)>;
 

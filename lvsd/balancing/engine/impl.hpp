@@ -52,8 +52,8 @@ struct Failures {  // failed connections, as our kernel module reports them
     std::optional<Time> disproved;  // when a check disproved a report
 };
 
-struct Sessions {                // the sticky sessions of a draining server
-    std::uint64_t requests = 0;  // Engine::RequestCount::total at `last_request`
+struct Sessions {                // the sessions of a draining server
+    std::uint64_t requests = 0;  // all its connections or requests so far, as counted at `last_request`
     Time last_request{};
     bool have_ended = false;
 };
@@ -88,6 +88,7 @@ struct Server {
     Health health = Health::unknown;
     std::string reason;       // the reason from the deciding check
     bool is_assumed = false;  // that check has not run yet
+    bool says_no = false;     // that check gets an answer, but the wrong one
     bool serves = false;
     bool drained = false;
     std::optional<Time> quiet_since;  // draining, and no established connections
@@ -205,6 +206,7 @@ struct CheckSlot {
     bool is_unanswered = false;                                       // only an obstacle speaks against the server
     std::optional<Time> hurried;                                      // when the engine last made it run at once
     std::map<std::pair<std::uint64_t, std::size_t>, Service*> users;  // by serial and index
+    std::map<std::uint64_t, Service*> leaving_users;  // by serial: services in which a removed server still has it
 };
 
 using Slots = std::map<CheckId, CheckSlot>;
@@ -280,7 +282,7 @@ void end_drain(ServerStatus& status, Server& server);
 // Returns whether the server has a drain that has not finished.
 [[nodiscard]] bool is_draining(const ServerStatus& status, const Server& server);
 
-// Returns whether a draining server still gets the requests that have its sticky cookie.
+// Returns whether a draining server still gets the connections and requests of its sessions.
 [[nodiscard]] bool has_sessions(const Service& service, std::size_t index);
 
 // Returns whether the server drains, and has reached its deadline or has no clients left.
@@ -315,7 +317,7 @@ void apply_findings(const Slots& slots, Service& service, std::size_t index);
 // Returns whether the server is doubtful, but not gone. It may still serve the sessions that it has.
 [[nodiscard]] bool may_be_spared(const Server& server);
 
-// Decides whether a failed server keeps its sessions for now (engine.hpp, "Sessions"), and records that in
+// Decides whether a failed server keeps its sessions for now (engine.hpp, "Sparing"), and records that in
 // Server::spared_since and Service::spared.
 void update_spared(Time now, Service& service, std::size_t index);
 
@@ -355,6 +357,9 @@ void take_position(Time now, CheckSlot& slot, const std::optional<model::Positio
 // Returns the kind of the check with the reason of its last verdict, such as "tcp: connection refused".
 [[nodiscard]] std::string reason_of(const CheckSlot& slot);
 
+// Returns whether a failed server leaves the table, in place of getting weight 0.
+[[nodiscard]] bool removes_failed(const Service& service);
+
 // Returns whether the service has a sorry server that could serve.
 [[nodiscard]] bool is_sorry_ready(const Service& service);
 
@@ -385,6 +390,9 @@ void take_position(Time now, CheckSlot& slot, const std::optional<model::Positio
 [[nodiscard]] bool is_choice(const Service& service, std::size_t index);
 
 // pools.cpp
+
+// Returns the positions of the pools whose sessions outlast weight 0, for ServiceStatus::sticky_pools.
+[[nodiscard]] std::set<std::size_t> sticky_pools_of(const model::VirtualService& service, const model::Global& global);
 
 // Fills the indices of a new service in both directions: from each pool to its servers, and from each server to its
 // pools. A pool keeps the quorum that its namesake has in `before`, which may be null.
@@ -611,6 +619,16 @@ struct Engine::Impl : EngineState {
     // Unregisters the service's servers from their slots. It removes the slots that no other server uses, and the via
     // entries that no check needs any more.
     void drop_checks(Service& service, const Keys& live);
+
+    // Removes the check with its via entry, unless a server uses it. The check may be gone already.
+    void drop_if_unused(CheckId id, const Keys& live);
+
+    // Lets the removed server that was added last keep the checks `former`, if weight 0 keeps clients with it. So these
+    // move if it fails while it drains.
+    void inherit_checks(Service& service, const std::vector<CheckId>& former) const;
+
+    // Ends the checks of a removed server that has drained, and is no longer in the service.
+    void release_checks(Service& service, const std::vector<CheckId>& checks);
 
     void settle(Time now, Service& service);  // updates `timers` and `draining`; call it after a service has changed
 

@@ -6,12 +6,13 @@
 #include <algorithm>
 
 #include "lvsd/balancing/engine/impl.hpp"
+#include "lvsd/config/model/weight_zero.hpp"
 
 namespace lvs::engine {
 namespace {
 
 bool has_connections(const ipvs::Dest& dest) {
-    return dest.active_connections + dest.inactive_connections != 0;
+    return dest.active_connections + dest.inactive_connections + dest.persistent_connections != 0;
 }
 
 // Adds a leaving server that is known only from a table.
@@ -51,6 +52,7 @@ std::unique_ptr<Service> found_service(Time now, const ipvs::ServiceKey& key, co
     service->status.key = key;
     service->status.is_leaving = true;
     service->status.since = now;
+    if ((entry.settings.flags & ipvs::kSessions) != 0) service->status.sticky_pools = {0};
     service->found = entry.settings;
     if ((entry.settings.flags & ipvs::kLate) != 0) service->found->flags |= ipvs::kLateClosed;
 
@@ -85,6 +87,28 @@ void add_leaving(Time now, Service& service, const ServerStatus& status, const S
     kept.failures = {};
     kept.ramp_since.reset();
     service.status.servers.push_back(std::move(left));
+}
+
+// A check through the service belongs to the configuration, because it needs an entry and a mark of its own.
+void Engine::Impl::inherit_checks(Service& service, const std::vector<CheckId>& former) const {
+    const auto& of = *service.status.config;
+    const bool keeps_clients = model::has_flows(of) || !service.status.sticky_pools.empty();
+    if (!keeps_clients || !of.runs_on(model::Planes::layer4) || selects_one(service)) return;
+
+    const auto is_direct = [this](CheckId id) { return !slots.at(id).via; };
+    if (std::ranges::all_of(former, is_direct)) service.status.servers.back().checks = former;
+}
+
+void Engine::Impl::release_checks(Service& service, const std::vector<CheckId>& checks) {
+    for (const auto id : checks) {
+        const auto still_needs_it = [id](const ServerStatus& server) {
+            return server.is_leaving && std::ranges::count(server.checks, id) != 0;
+        };
+        if (std::ranges::any_of(service.status.servers, still_needs_it)) continue;
+
+        slots.at(id).leaving_users.erase(service.serial);
+        drop_if_unused(id, {});
+    }
 }
 
 // A server that becomes the sorry server keeps its connections as long as a removed one. An override has priority.
@@ -184,6 +208,7 @@ std::unique_ptr<Service> Engine::Impl::leave(Time now, const Service& before, co
     service->status.is_leaving = true;
     service->status.since = now;
     service->status.is_active = before.status.is_active;
+    if (before.status.config->runs_on(model::Planes::ipvs)) service->status.sticky_pools = before.status.sticky_pools;
     service->status.late = before.status.late == Late::no ? Late::no : Late::closed;
 
     const auto timeout = drain_time(before.status, service->status);

@@ -51,6 +51,18 @@ std::int32_t weight_in_pool(const model::PoolServer& use, const ServerStatus& se
     return static_cast<std::int32_t>(std::clamp<std::int64_t>(weight * own / server.weight, 1, Weight::kMax));
 }
 
+std::set<std::size_t> sticky_pools_of(const model::VirtualService& service, const model::Global& global) {
+    std::set<std::size_t> pools;
+    for (const auto& route : service.routes)
+        if (!sticky_cookie(route.action).empty()) pools.insert(std::get<model::ToPool>(route.action).pool);
+    if (global.expire_quiescent_template) return pools;
+
+    if (service.runs_on(model::Planes::layer4) && is_persistent(service)) pools.insert(0);
+    for (std::size_t i = 0; i < service.pools.size(); ++i)
+        if (service.persistence || service.pools[i].group.persistence) pools.insert(i);
+    return pools;
+}
+
 // A pool keeps its quorum across a reload, because of the hysteresis.
 void index_pools(Service& service, const Service* before) {
     const auto& pools = service.status.config->pools;
@@ -59,10 +71,6 @@ void index_pools(Service& service, const Service* before) {
     std::set<std::string> had_quorum;
     for (std::size_t i = 0; before != nullptr && i < before->status.pools.size(); ++i)
         if (before->status.pools[i].has_quorum) had_quorum.insert(before->status.config->pools[i].name);
-
-    for (const auto& route : service.status.config->routes)
-        if (!sticky_cookie(route.action).empty())
-            service.status.sticky_pools.insert(std::get<model::ToPool>(route.action).pool);
 
     service.pools.pools_of.resize(service.configured);
     for (std::size_t i = 0; i < pools.size(); ++i) {

@@ -49,6 +49,8 @@ Engine::Impl::Impl(const Impl& other) : EngineState(other) {
         by_check.insert(&slot);
         for (auto& [user, service] : slot.users)
             service = twins.at(service);
+        for (auto& [serial, service] : slot.leaving_users)
+            service = twins.at(service);
     }
     for (auto& [due, service] : timers)
         service = twins.at(service);

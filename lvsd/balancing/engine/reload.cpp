@@ -133,6 +133,7 @@ std::unique_ptr<Service> Engine::Impl::build(Time now, const model::VirtualServi
     service->status.key = service->status.keys.front();
     service->status.since = now;
     service->status.is_active = is_active(of);
+    service->status.sticky_pools = sticky_pools_of(of, config.global);
     service->status.late = late_of(of, before == nullptr ? Late::no : before->status.late);
 
     service->configured = of.servers.size();
@@ -169,10 +170,12 @@ void Engine::Impl::take_over(Time now, Service& service, const Service& before) 
                            service.status.servers[found->second].is_sorry == old_status.is_sorry;
         if (!stays) {
             if (!shares_key || timeout <= Duration{} || !has_traffic(desired, before, i)) continue;
-            if (found == service.index.end())
+            if (found == service.index.end()) {
                 add_leaving(now, service, old_status, before.servers[i], timeout);
-            else if (service.sorry == found->second)
+                inherit_checks(service, old_status.checks);
+            } else if (service.sorry == found->second) {
                 drain_sorry(now, service, timeout);
+            }
             continue;
         }
 
@@ -298,21 +301,34 @@ void Engine::Impl::intern_checks(Service& service) {
         for (const auto& check : server_at(of, index).checks)
             add_check(index, check, std::nullopt);
     }
+
+    for (const auto& server : service.status.servers)
+        for (const auto id : server.checks)
+            if (server.is_leaving) slots.at(id).leaving_users.emplace(service.serial, &service);
 }
 
 void Engine::Impl::drop_checks(Service& service, const Keys& live) {
     for (std::size_t i = 0; i < service.servers.size(); ++i)
         for (const auto id : service.status.servers[i].checks) {
-            auto& slot = slots.at(id);
-            slot.users.erase({service.serial, i});
-            if (!slot.users.empty()) continue;
-
-            if (slot.state == Health::unknown) --unknown_checks;
-            if (slot.via) leave_via(*slot.via, live);
-            by_check.erase(&slot);
-            slots.erase(id);
-            changed_checks.insert(id);
+            slots.at(id).users.erase({service.serial, i});
+            slots.at(id).leaving_users.erase(service.serial);
         }
+
+    for (const auto& server : service.status.servers)
+        for (const auto id : server.checks)
+            drop_if_unused(id, live);
+}
+
+void Engine::Impl::drop_if_unused(CheckId id, const Keys& live) {
+    const auto found = slots.find(id);
+    if (found == slots.end() || !found->second.users.empty() || !found->second.leaving_users.empty()) return;
+
+    auto& slot = found->second;
+    if (slot.state == Health::unknown) --unknown_checks;
+    if (slot.via) leave_via(*slot.via, live);
+    by_check.erase(&slot);
+    slots.erase(found);
+    changed_checks.insert(id);
 }
 
 // ---- the reload -------------------------------------------------------------------------------------------
@@ -399,7 +415,8 @@ void Engine::Impl::configure(Time now, const model::Config& before, model::Confi
         auto* predecessor = predecessors[i] && !is_first ? old[*predecessors[i]].get() : nullptr;
         auto* status = predecessor == nullptr ? nullptr : &predecessor->status;
         const bool stays_as_it_is = status != nullptr && is_unchanged(*status->config, of, same_marks) &&
-                                    is_active(of) == status->is_active && late_of(of, status->late) == status->late;
+                                    is_active(of) == status->is_active && late_of(of, status->late) == status->late &&
+                                    sticky_pools_of(of, config.global) == status->sticky_pools;
         if (stays_as_it_is) {
             status->config = &of;
             services.push_back(std::move(old[*predecessors[i]]));

@@ -154,12 +154,22 @@ bool should_serve(const Service& service, std::size_t index) {
     return is_chosen(service, service.mode, index) && !is_avoided(service, index);
 }
 
-// Whether a failed or ejected server must leave the table, because with weight 0 it would keep its UDP flows.
-bool strands_flows(const Service& service, std::size_t index) {
-    const auto& config = *service.status.config;
-    const bool fails = service.servers[index].health == Health::down || is_avoided(service, index);
-    return fails && !service.status.servers[index].is_leaving && config.on_failure == model::OnFailure::remove &&
-           model::has_flows(config);
+// Whether a server that drains fails its checks only by saying "no", as it does during a graceful stop.
+bool stops_gracefully(const Service& service, std::size_t index) {
+    const auto& status = service.status.servers[index];
+    const bool awaits_clients = status.is_leaving || (status.drain && !service.status.sticky_pools.empty());
+    return awaits_clients && service.servers[index].says_no;
+}
+
+// Whether a failed or ejected server must leave the table, because with weight 0 it would keep its UDP flows or the new
+// connections of its sessions. An ejection is too little proof to cut connections.
+bool strands_clients(const Service& service, std::size_t index) {
+    if (!removes_failed(service)) return false;
+
+    const auto& server = service.servers[index];
+    const bool has_failed = server.health == Health::down && !stops_gracefully(service, index);
+    if (model::has_flows(*service.status.config)) return has_failed || is_avoided(service, index);
+    return has_failed && !service.status.sticky_pools.empty() && !server.spared_since;
 }
 
 // Whether a server that gets no new connections stays in the kernel's table with weight 0, to keep its connections.
@@ -167,12 +177,12 @@ bool stays(const Service& service, std::size_t index) {
     const auto& status = service.status.servers[index];
     const auto& server = service.servers[index];
     const auto& config = *service.status.config;
-    if (status.is_displaced || strands_flows(service, index)) return false;
+    if (status.is_displaced || strands_clients(service, index)) return false;
 
     const bool returns_with_sessions = server.unconfirmed && server.health != Health::down && server.may_have_sessions;
     if (!server.serves && !is_draining(status, server) && !returns_with_sessions) {
         if (server.eligibility == Eligibility::out || status.is_sorry) return false;
-        if (server.eligibility != Eligibility::ready && config.on_failure == model::OnFailure::weight0) return true;
+        if (server.eligibility != Eligibility::ready && !removes_failed(service)) return true;
         if (server.eligibility != Eligibility::ready && !server.is_back && !server.spared_since) return false;
     }
     return !model::refuses_at_zero(config);
@@ -268,6 +278,13 @@ std::string reason_of(const CheckSlot& slot) {
     return fmt::format("{}{}: {}", slot.wanted.check->kind, how, slot.reason);
 }
 
+// IPVS cannot end the sessions of a server in any other way.
+bool removes_failed(const Service& service) {
+    const auto& config = *service.status.config;
+    const bool has_templates = config.runs_on(model::Planes::ipvs) && !service.status.sticky_pools.empty();
+    return has_templates || config.on_failure == model::OnFailure::remove;
+}
+
 bool is_sorry_ready(const Service& service) {
     if (!service.sorry) return false;
     const auto eligibility = service.servers[*service.sorry].eligibility;
@@ -339,6 +356,7 @@ void ServerSelector::update_health(std::span<const CheckId> checks, ServerStatus
     server.reason = decides == nullptr ? "not checked" : reason_of(*decides);
     server.health = decides == nullptr ? Health::up : decides->state;
     server.is_assumed = decides != nullptr && decides->is_assumed;
+    server.says_no = decides != nullptr && decides->finding.condition == model::ServerCondition::unfit;
     status.role = Role::unknown;
     if (server.health == Health::down && decides->role == Role::other) status.role = Role::other;
     if (server.health == Health::up && is_primary) status.role = Role::primary;
@@ -394,7 +412,10 @@ void ServerSelector::update_eligibility(Service& service, std::size_t index) {
     auto& status = service.status.servers[index];
     auto& server = service.servers[index];
     server.unconfirmed.reset();
-    if (!status.is_leaving) {
+    if (status.is_leaving && !status.checks.empty()) {
+        update_health(service, index);
+        status.is_healthy = server.health == Health::up;
+    } else if (!status.is_leaving) {
         update_health(service, index);
         apply_findings(slots_, service, index);
         if (status.overrides.returned)

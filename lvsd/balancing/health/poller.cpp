@@ -42,7 +42,8 @@ void Poller::count_drains(Time now, const Observed& observed) {
     if (!handoff_.owned.empty()) out_.add(ReadServices{engine_.draining()});
     const auto requests = [&observed](const std::string& service, const Endpoint& server) {
         const auto total = observed.proxy_totals(service, proxy::stats_key(server));
-        return engine::Engine::RequestCount{static_cast<std::uint32_t>(total.active), total.flow.opened};
+        return engine::Engine::RequestCount{
+            .active = static_cast<std::uint32_t>(total.active), .total = total.flow.opened, .sessions = total.sessions};
     };
     if (!observed.has_former_proxy) (void)engine_.on_proxy(now, requests, out_.changes());
 }

@@ -18,6 +18,7 @@ struct KernelSettings {
     ipvs::SyncDaemons sync_daemons{};
     std::optional<std::vector<std::uint16_t>> helper_ports{};  // absent: no service needs the FTP helper
     bool has_persistence = false;
+    bool has_lasting_flows = false;                    // model::has_lasting_flows() holds for a service
     std::optional<ipvs::SourceNat> source_nat{};       // absent: no table in nftables
     std::vector<ipvs::ClientFilter> client_filters{};  // empty: no table in nftables
     friend bool operator==(const KernelSettings&, const KernelSettings&) = default;

@@ -175,6 +175,7 @@ void TableWriter::derive_settings() {
                      .sync_daemons = ipvs::desired_sync(config, binds_late),
                      .helper_ports = helper_ports(config),
                      .has_persistence = std::ranges::any_of(config.services, is_persistent),
+                     .has_lasting_flows = std::ranges::any_of(config.services, model::has_lasting_flows),
                      .source_nat = uses_nftables ? std::optional(source_nat) : std::nullopt,
                      .client_filters = client_filters_});
 }

@@ -70,19 +70,21 @@ constexpr KeySpec kLower{.key = "lower_threshold",
 bool has_address(const VirtualService& service) {
     return std::holds_alternative<Endpoint>(service.match);
 }
-bool is_persistent(const VirtualService& service) {
+bool has_persistence(const VirtualService& service) {
     return service.persistence.has_value();
 }
 bool lacks_our_module(const VirtualService& service) {
     return fallback_of(service.plane) == Fallback::stock_module;
 }
-// Bound connections, the sessions of a cookie, and the servers that leave a list drain.
+// Bound connections, sessions, and the servers that leave a list drain.
 bool drains_pools(const VirtualService& service) {
     for (const auto& pool : service.pools)
         for (const auto& server : pool.servers)
             if (!server.host.empty()) return true;
     const auto is_sticky = [](const HttpRoute& route) { return !sticky_cookie(route.action).empty(); };
-    return decides_once(service) || std::ranges::any_of(service.routes, is_sticky);
+    const auto is_persistent_pool = [](const Pool& pool) { return pool.group.persistence.has_value(); };
+    return decides_once(service) || std::ranges::any_of(service.routes, is_sticky) || service.persistence ||
+           std::ranges::any_of(service.pools, is_persistent_pool);
 }
 
 constexpr std::array kService{
@@ -130,7 +132,9 @@ constexpr std::array kService{
                 .choices = kSchedulers,
                 .doc = "The scheduler, which chooses a server for each new connection. The names are those of "
                        "ipvsadm(8). `forward = \"proxy\"` has `rr`, `wrr`, `lc`, `wlc`, `sh`, `mh` and `fo`. So has a "
-                       "service with `routes`; there it is the default of the routes, and is `wrr` unless it is given.",
+                       "service with `routes`; there it is the default of the routes, and is `wrr` unless it is given. "
+                       "With `one_packet` the default is `wrr`, too. With `persistence`, the schedulers that compare "
+                       "loads count sessions, except in the kernel's own IPVS module.",
                 .example = R"("mh")"})),
     KeyRow(used_on(Planes::layer4), Audience::everybody, Impact::visible,
            member<&VirtualService::scheduler_flags>(
@@ -246,17 +250,18 @@ constexpr std::array kService{
                        "rule. The counters that iptables gives to every rule with a target do not prevent it. "
                        "`always`: whatever the rules do. `never`: all packets pass the IP layer.",
                 .example = R"("always")"})),
-    KeyRow(
-        used_on(Planes::any).no_late_binding(), Audience::everybody, Impact::visible,
-        member<&VirtualService::persistence>({.key = "persistence",
-                                              .min = kSecond,
-                                              .max = 31 * kDay,
-                                              .doc = "For this time all connections of a client go to the same server.",
-                                              .example = R"("5m")",
-                                              .step = kSecond,
-                                              .otherwise = "off"})),
+    KeyRow(used_on(Planes::any).no_late_binding(), Audience::everybody, Impact::visible,
+           member<&VirtualService::persistence>(
+               {.key = "persistence",
+                .min = kSecond,
+                .max = 31 * kDay,
+                .doc = "All connections of a client go to the same server, until it has had none for this "
+                       "time. They are one session: a drain waits for it, and it moves as a whole if its server fails.",
+                .example = R"("5m")",
+                .step = kSecond,
+                .otherwise = "off"})),
     KeyRow(used_on(Planes::any), Audience::everybody, Impact::visible,
-           only_where<VirtualService, is_persistent>(inherited(
+           only_where<VirtualService, has_persistence>(inherited(
                "the whole address, 32 or 128", member<&VirtualService::persistence_prefix>(
                                                    {.key = "persistence_prefix",
                                                     .min = 1,
@@ -348,9 +353,11 @@ constexpr std::array kService{
             {.key = "drain_timeout",
              .min = 0,
              .max = 31 * kDay,
-             .doc = "When a reload removes a server or a service, its connections can go on for at most this time. The "
-                    "removed servers get no new connections. With \"0s\" lvsd removes them at once. With "
-                    "`sticky_cookie`, a drain without a timeout ends when the server has had no request for this time.",
+             .doc =
+                 "When a reload removes a server or a service, its connections can go on for at most this time. The "
+                 "removed servers get no new connections. With \"0s\" lvsd removes them at once. With "
+                 "`persistence` or `sticky_cookie`, a drain without a timeout waits for the sessions until the server "
+                 "has had no connection or request for this time.",
              .example = R"("10m")"})),
     KeyRow(used_on(Planes::any), Audience::everybody, Impact::none,
            brief(member<&VirtualService::may_drain>(

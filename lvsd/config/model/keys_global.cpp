@@ -136,10 +136,10 @@ constexpr std::array kGlobal{
     member<&Global::expire_quiescent_template>(
         {.key = "expire_quiescent_template",
          .doc =
-             "Controls clients with `persistence` whose server has weight 0, because it failed or is draining. With "
-             "`true` their next connection goes to another server. With `false` they stay until the persistence time "
-             "is over. lvsd sets net.ipv4.vs.expire_quiescent_template in the same way as `expire_nodest_conn`.",
-         .example = "false"}),
+             "With `true`, a client with `persistence` loses its server as soon as that gets no new clients, as in a "
+             "drain. Its open connections stay there, so its session is split. lvsd sets "
+             "net.ipv4.vs.expire_quiescent_template in the same way as `expire_nodest_conn`.",
+         .example = "true"}),
     with_impact(
         Impact::none,
         member<&Global::restart_lease>(

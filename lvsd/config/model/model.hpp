@@ -218,16 +218,38 @@ struct VirtualService {
     return out;
 }
 
-// Returns how long IPVS keeps a silent flow of this service: its `idle_timeout`, or by default 15 seconds for a UDP
-// service that has only the ports 53 and 123. Absent: the timeout of the network namespace applies. It is always absent
-// for a service in lvsd-proxy.
-[[nodiscard]] inline std::optional<Duration> ipvs_idle_timeout(const VirtualService& service) {
-    if (service.runs_on(Planes::proxy)) return std::nullopt;
-    if (service.proxy.idle_timeout || service.protocol != Protocol::udp) return service.proxy.idle_timeout;
+// Whether the service has only UDP on the ports of DNS and NTP, where a flow ends with its first answer.
+[[nodiscard]] inline bool has_single_queries(const VirtualService& service) {
+    if (service.protocol != Protocol::udp) return false;
     const auto addresses = addresses_of(service);
     const auto is_dns_or_ntp = [](const Endpoint& each) { return each.port == 53 || each.port == 123; };
-    if (addresses.empty() || !std::ranges::all_of(addresses, is_dns_or_ntp)) return std::nullopt;
+    return !addresses.empty() && std::ranges::all_of(addresses, is_dns_or_ntp);
+}
+
+// Whether the service may carry UDP flows that must outlast a failover from their first datagram on. A phone sends one
+// REGISTER, and then waits for its server.
+[[nodiscard]] inline bool has_lasting_flows(const VirtualService& service) {
+    const bool may_have_udp = service.protocol == Protocol::udp || std::holds_alternative<Fwmark>(service.match);
+    const bool has_entries = !service.one_packet || service.persistence;
+    return may_have_udp && has_entries && !has_single_queries(service);
+}
+
+// Returns how long IPVS keeps a silent flow of this service: its `idle_timeout`, or by default 15 seconds for single
+// queries. Absent: the timeout of the network namespace applies. It is always absent for a service in lvsd-proxy.
+[[nodiscard]] inline std::optional<Duration> ipvs_idle_timeout(const VirtualService& service) {
+    if (service.runs_on(Planes::proxy)) return std::nullopt;
+    if (service.proxy.idle_timeout || !has_single_queries(service)) return service.proxy.idle_timeout;
     return std::chrono::seconds(15);
+}
+
+// Returns the scheduler of a service whose file names none. One-packet scheduling leaves no connections to count.
+[[nodiscard]] inline std::string default_scheduler(bool has_routes, bool one_packet) {
+    return has_routes || one_packet ? "wrr" : "wlc";
+}
+
+// Whether the clients of a service without routes have sessions: the service or its group has `persistence`.
+[[nodiscard]] inline bool is_persistent(const VirtualService& service) {
+    return service.persistence || service.group.persistence;
 }
 
 // ---- the configuration ------------------------------------------------------------------------------------
@@ -238,14 +260,14 @@ struct Global {
     std::string checker_user = "lvsd-check";                 // the worker drops to this user; nobody if absent
     std::uint32_t checker_workers = 1;                       // processes that share the checks
     std::uint32_t workers = 0;                               // processes of lvsd-proxy; 0 = one for each processor
-    std::uint32_t garp_rate = 200'000;      // gratuitous ARPs and neighbour adverts per second and interface
-    std::uint32_t garp_burst = 2'000;       // the most of these packets in one burst
-    std::uint32_t check_mark = 0x1000000;   // the first firewall mark of checks through services
-    std::uint8_t max_removed_percent = 50;  // a reload that removes a larger share of the servers must be forced
-    bool track_self_check = true;           // a director that cannot balance leaves the addresses to one that can
-    bool script_sandbox = true;             // false: the operator's programs run as under keepalived
-    bool expire_nodest_conn = true;         // lvsd keeps the IPVS sysctl at this value
-    bool expire_quiescent_template = true;  // lvsd keeps the IPVS sysctl at this value
+    std::uint32_t garp_rate = 200'000;       // gratuitous ARPs and neighbour adverts per second and interface
+    std::uint32_t garp_burst = 2'000;        // the most of these packets in one burst
+    std::uint32_t check_mark = 0x1000000;    // the first firewall mark of checks through services
+    std::uint8_t max_removed_percent = 50;   // a reload that removes a larger share of the servers must be forced
+    bool track_self_check = true;            // a director that cannot balance leaves the addresses to one that can
+    bool script_sandbox = true;              // false: the operator's programs run as under keepalived
+    bool expire_nodest_conn = true;          // lvsd keeps the IPVS sysctl at this value
+    bool expire_quiescent_template = false;  // lvsd keeps the IPVS sysctl at this value
     Duration restart_lease = std::chrono::seconds(10);  // how long the kernel's state waits for the next lvsd
     // Longer than a restart by systemd after a crash. A failover after it is within the default master-down interval.
     Duration proxy_restart_lease = std::chrono::milliseconds(2500);

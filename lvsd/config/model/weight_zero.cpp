@@ -21,9 +21,9 @@ bool has_flows(const VirtualService& service) {
 }
 
 ZeroHarm harm_of_weight0(const VirtualService& service, bool templates_expire) {
+    if (service.runs_on(Planes::layer4) && is_persistent(service) && !templates_expire) return ZeroHarm::keeps_sessions;
     if (refuses_at_zero(service)) return ZeroHarm::refuses_clients;
     if (has_flows(service)) return ZeroHarm::keeps_flows;
-    if (service.persistence && !templates_expire) return ZeroHarm::keeps_persistent_ones;
     return ZeroHarm::none;
 }
 

@@ -16,9 +16,9 @@ namespace lvs::model {
 
 enum class ZeroHarm : std::uint8_t {
     none,
-    refuses_clients,        // `dh` refuses the clients that it assigns to the server
-    keeps_flows,            // a client without a connection stays with the server as long as it sends packets
-    keeps_persistent_ones,  // a client of a persistent service stays as long as it opens connections
+    refuses_clients,  // `dh` refuses the clients that it assigns to the server
+    keeps_flows,      // a client without a connection stays with the server as long as it sends packets
+    keeps_sessions,   // a client of a persistent service stays as long as it opens connections
 };
 
 // Returns how weight 0 would harm the clients of the service. `templates_expire` is Global::expire_quiescent_template.

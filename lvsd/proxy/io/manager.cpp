@@ -390,6 +390,7 @@ void ProxyManager::renew(std::vector<std::uint32_t> former) {
     former_ = std::move(former);
     if (!memory_) return;
     memory_->renewed = monotonic_now();
+    slots_->count_sessions(monotonic_now());
     retain_rows();
 }
 
@@ -413,6 +414,7 @@ StatsTable::Total ProxyManager::total(const std::string& service, std::uint64_t 
     StatsTable::Total out{};
     if (const auto found = sent_.by_name().find(service); found != sent_.by_name().end()) {
         out = stats_.at(found->second.id).total(now, part);
+        if (slots_) out.sessions = slots_->sessions(service, part);
         if (part != kWholeService) out.active += dropped_.total(now, part).active;
         if (found->second.mode != Mode::tcp || part == pool_key("")) return out;
     }

@@ -207,6 +207,14 @@ Time deadline_of(const engine::ServerStatus& server) {
     return server.is_leaving && server.drain ? server.drain->deadline.value_or(Time::max()) : Time::max();
 }
 
+// A server that has left the configuration has the defaults.
+const model::RealServer& settings_of(const model::VirtualService& config, const engine::ServerStatus& server,
+                                     std::size_t index) {
+    static const model::RealServer kDefaults;
+    if (server.is_leaving) return kDefaults;
+    return server.is_sorry ? *config.sorry_server : config.servers.at(index);
+}
+
 // The servers of a service with `forward = "proxy"`.
 void set_tcp_servers(proxy::Service& out, const engine::ServiceStatus& status) {
     const auto& config = *status.config;
@@ -218,9 +226,14 @@ void set_tcp_servers(proxy::Service& out, const engine::ServiceStatus& status) {
         const auto& server = status.servers[i];
         auto& deadline = out.deadlines[proxy::stats_key(server.address)];
         deadline = std::max(deadline, deadline_of(server));
-        if (server.is_leaving) continue;
-        const auto& of = server.is_sorry ? *config.sorry_server : config.servers.at(i);
-        members.emplace_back(member_of(of, server, server.effective_weight)).follows_port = server.follows_port;
+
+        // As in IPVS, a server keeps its sessions as long as it keeps its connections and has not failed.
+        const bool has_sessions = !status.sticky_pools.empty() && server.may_have_connections && server.is_healthy;
+        if (server.is_leaving && !has_sessions) continue;
+
+        auto& member = members.emplace_back(member_of(settings_of(config, server, i), server, server.effective_weight));
+        member.follows_port = server.follows_port;
+        member.has_sessions = has_sessions && member.weight == 0;
     }
 }
 
@@ -400,11 +413,15 @@ std::optional<proxy::PoolChanges> update_pools(std::vector<proxy::Service>& serv
         if (pools.empty()) continue;
         if (service.is_starting != awaits_first_server(*status)) return std::nullopt;
 
-        if (service.mode == proxy::Mode::tcp)
+        if (service.mode == proxy::Mode::tcp) {
+            const auto former_size = service.pools.front().servers.size();
             set_tcp_servers(service, *status);
-        else
+            const bool has_lost_leaving_server = service.pools.front().servers.size() != former_size;
+            if (has_lost_leaving_server) return std::nullopt;
+        } else {
             for (const auto pool : pools)
                 service.pools.at(pool).servers = pool_members(*status, pool, outliers);
+        }
         changes.emplace(position, pools);
     }
 
@@ -428,6 +445,8 @@ void show_routes(const engine::ServiceStatus& status, const ProxyTotals& total_o
         const auto total = total_of(config.name, proxy::stats_key(server.address));
         add_traffic(server.traffic, total);
         server.active_connections += static_cast<std::uint32_t>(total.active);
+        server.sessions += total.sessions;
+        out.sessions += total.sessions;
         to_servers += total.active;
     }
 

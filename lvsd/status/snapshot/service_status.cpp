@@ -181,8 +181,14 @@ private:
             for (const auto& [key, dest] : entry->second.dests) {
                 service.active_connections += dest.active_connections;
                 service.inactive_connections += dest.inactive_connections;
+                service.sessions += dest.persistent_connections;
             }
         }
+
+        // IPVS counts every UDP flow as inactive.
+        const bool is_on_all = config_.active == model::Active::always && !config_.shares_sources;
+        if (is_on_all && config_.protocol == model::Protocol::udp && model::has_lasting_flows(config_))
+            service.udp_flows = config_.one_packet ? service.sessions : service.inactive_connections;
 
         service.traffic = traffic(counters);
         if (readings_.fast_shares != nullptr) service.fast_path = readings_.fast_shares->of(status_.keys);
@@ -259,6 +265,7 @@ private:
 
             server.active_connections += dest->second.active_connections;
             server.inactive_connections += dest->second.inactive_connections;
+            server.sessions += dest->second.persistent_connections;
             server.upper_threshold = dest->second.settings.upper_threshold;
             server.lower_threshold = dest->second.settings.lower_threshold;
             add(counters, dest->second.counters);

@@ -193,4 +193,9 @@ std::string short_span(Duration span) {
     return "0s";
 }
 
+std::string with_sessions(std::uint64_t sessions, const std::string& reason) {
+    if (sessions == 0) return reason;
+    return fmt::format("{} session{}; {}", sessions, sessions == 1 ? "" : "s", reason);
+}
+
 }  // namespace lvs::ctl

@@ -107,6 +107,9 @@ template <class E>
 // Returns one row for each queue of the service, with its waiting, total, rejected and abandoned counts.
 [[nodiscard]] Table table_of_queues(const status::Service& service);
 
+// Returns the reason of a service or a server, behind a text such as "12 sessions; " if it has any.
+[[nodiscard]] std::string with_sessions(std::uint64_t sessions, const std::string& reason);
+
 [[nodiscard]] inline bool reads_http(const status::Service& service) {
     return service.mode == status::ServiceMode::http;
 }

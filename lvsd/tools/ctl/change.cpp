@@ -93,6 +93,11 @@ int wait_until_drained(const Context& context, const std::string& target, bool i
             if (each.at("state") == "draining")
                 line += fmt::format(", {} connections on {}", json::serialize(each.at("connections")),
                                     text_of(each.at("name")));
+
+        const auto has_only_sessions = [](const auto& each) {
+            return each.at("state") == "draining" && each.at("connections") == 0;
+        };
+        if (std::ranges::any_of(directors, has_only_sessions)) line += ", but sessions are left";
         if (const auto names = names_in(directors, "counting"); !names.empty()) line += ", no count yet on " + names;
 
         const auto silent = names_in(directors, "unknown");
@@ -275,7 +280,7 @@ public:
     void declare(CLI::App& app) override {
         declare_server(app);
         declare_override(app);
-        app.add_flag("--wait", waits_, "return when the server has no connection on any director");
+        app.add_flag("--wait", waits_, "return when the server has no connection or session on any director");
         auto* now = app.add_flag("--now", cuts_at_once_, "cut its connections at once");
         app.add_option("--timeout", timeout_, "cut connections that are still open after this time; default: never")
             ->check(is_duration())

@@ -164,7 +164,7 @@ std::string servers_table(const Snapshot& snapshot, const Filter& filter, const 
                    {rate_text(server.traffic.in_byte_rate), Style::dim},
                    {rate_text(server.traffic.out_byte_rate), Style::dim},
                    {overrides_text(server, view.now), server.overrides.empty() ? Style::dim : Style::warn},
-                   {server.reason, Style::dim}});
+                   {with_sessions(server.sessions, server.reason), Style::dim}});
     });
     return table.render(view.color, view.width) + tail;
 }

@@ -35,10 +35,12 @@ std::string with_commas(std::uint64_t number) {
     return number < 1000 ? std::to_string(number) : fmt::format("{},{:03}", with_commas(number / 1000), number % 1000);
 }
 
-// The directors count at different moments, so counts within 10 % are in sync.
-Cell connections_cell(std::uint64_t here, const Peer& peer) {
+// The directors count at different moments, so counts within 10 % are in sync. The copy of a UDP flow also outlasts its
+// original by an eighth of the timeout.
+Cell connections_cell(const status::Totals& totals, const Peer& peer) {
+    const auto here = totals.ipvs_connections();
     const auto [fewer, more] = std::minmax(here, *peer.connections);
-    const bool is_in_step = more - fewer <= more / 10;
+    const bool is_in_step = more - fewer <= more / 10 + totals.udp_flows / 8;
     return {fmt::format("connections: {} here, {} at {}, {}", with_commas(here), with_commas(*peer.connections),
                         peer.name, is_in_step ? "in sync" : "not in sync when last counted"),
             is_in_step ? Style::plain : Style::warn};
@@ -57,7 +59,7 @@ void append_directors(Lines& out, const Snapshot& snapshot, const View& view) {
 
     for (const auto& peer : cluster.peers()) {
         wrap(out, peer_cell(peer, view.now), view.width);
-        if (peer.connections) wrap(out, connections_cell(daemon.totals.ipvs_connections(), peer), view.width);
+        if (peer.connections) wrap(out, connections_cell(daemon.totals, peer), view.width);
     }
 
     wrap(out,
@@ -196,7 +198,7 @@ void add_service(Table& table, const Service& service, const View& view) {
                number_cell(service.inactive_connections),
                number_cell(service.traffic.connection_rate),
                {rate_text(service.traffic.in_byte_rate), Style::dim},
-               {service.reason, Style::dim}});
+               {with_sessions(service.sessions, service.reason), Style::dim}});
 }
 
 // Adds a warning to the reason if a certificate of the server expires soon.
@@ -223,7 +225,8 @@ void add_server(Table& table, const Server& server, const View& view) {
                number_cell(server.inactive_connections),
                number_cell(server.traffic.connection_rate),
                {rate_text(server.traffic.in_byte_rate), Style::dim},
-               {reason_text(server) + (server.is_added ? " [added at run time]" : ""), Style::dim}});
+               {with_sessions(server.sessions, reason_text(server)) + (server.is_added ? " [added at run time]" : ""),
+                Style::dim}});
 }
 
 std::string services_text(const status::Services& services, const View& view) {

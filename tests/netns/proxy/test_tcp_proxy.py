@@ -231,6 +231,8 @@ def test_all_workers_schedule_as_one(rig):
     rig.wait_up()
     assert servers() == pinned
     rig.lvsctl("drain", f"{S1}:5432")
+    assert servers() == pinned
+    rig.lvsctl("drain", "--now", f"{S1}:5432")
     moved = servers()
     assert all(now != "s1" and before in (now, "s1") for before, now in zip(pinned, moved))
     rig.lvsctl("enable", f"{S1}:5432")

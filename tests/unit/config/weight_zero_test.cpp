@@ -43,7 +43,7 @@ TEST(WeightZero, KeepsFlowsAndPersistentClients) {
     auto persistent = service("rr");
     persistent.persistence = std::chrono::seconds(60);
     EXPECT_EQ(harm_of_weight0(persistent, true), ZeroHarm::none);
-    EXPECT_EQ(harm_of_weight0(persistent, false), ZeroHarm::keeps_persistent_ones);
+    EXPECT_EQ(harm_of_weight0(persistent, false), ZeroHarm::keeps_sessions);
 }
 
 Loaded load_service(std::string_view keys, std::string_view global = "") {
@@ -66,9 +66,9 @@ TEST(WeightZero, IsTheDefaultWhereItHarmsNobody) {
     EXPECT_EQ(chosen("fwmark = 7"), OnFailure::remove);
     EXPECT_EQ(chosen(fmt::format("{}scheduler = 'mh'", kTcp)), OnFailure::weight0);
     EXPECT_EQ(chosen(fmt::format("{}scheduler = 'dh'", kTcp)), OnFailure::remove);
-    EXPECT_EQ(chosen(fmt::format("{}persistence = '1m'", kTcp)), OnFailure::weight0);
-    EXPECT_EQ(chosen(fmt::format("{}persistence = '1m'", kTcp), "expire_quiescent_template = false"),
-              OnFailure::remove);
+    EXPECT_EQ(chosen(fmt::format("{}persistence = '1m'", kTcp)), OnFailure::remove);
+    EXPECT_EQ(chosen(fmt::format("{}persistence = '1m'", kTcp), "expire_quiescent_template = true"),
+              OnFailure::weight0);
 }
 
 std::string warnings(std::string_view keys, std::string_view global = "") {
@@ -89,10 +89,9 @@ TEST(WeightZero, IsWarnedOfWhereItHarms) {
     EXPECT_EQ(warnings("address = '192.0.2.1:80'\nscheduler = 'dh'\non_failure = 'weight0'"),
               "f:6:14: scheduler \"dh\" refuses the clients of a server with weight 0; remove `on_failure` or choose "
               "\"remove\"\n");
-    EXPECT_EQ(warnings("address = '192.0.2.1:80'\npersistence = '1m'\non_failure = 'weight0'",
-                       "expire_quiescent_template = false"),
-              "f:6:14: with `expire_quiescent_template = false` in [global], persistent clients stay with a failed "
-              "server while that has weight 0; remove `on_failure` or choose \"remove\"\n");
+    EXPECT_EQ(warnings("address = '192.0.2.1:80'\npersistence = '1m'\non_failure = 'weight0'"),
+              "f:6:14: with `persistence`, lvsd removes a failed server all the same, because its sessions would stay "
+              "with it; remove `on_failure`\n");
     EXPECT_EQ(
         warnings(kUdp, "expire_nodest_conn = false"),
         "f:3:1: with `expire_nodest_conn = false` in [global], UDP clients of a server that fails get no response "

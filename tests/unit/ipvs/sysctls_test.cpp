@@ -42,7 +42,7 @@ protected:
         fs::create_symlink("/proc/sys/kernel/cap_last_cap", path(name));
     }
     [[nodiscard]] std::string get(const char* name) const { return read_file(path(name)).value_or("?"); }
-    std::string reconcile(const DesiredSysctls& wanted = {}) {
+    std::string reconcile(const DesiredSysctls& wanted = {.expire_quiescent_template = true}) {
         std::string out;
         for (const auto& kept : settings_.reconcile(wanted))
             out += describe(kept) + "\n";

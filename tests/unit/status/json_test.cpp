@@ -43,7 +43,7 @@ TEST(StateJson, ReadsAsDocumented) {
         R"("limit":{"connections":0,"max":0,"refused":0,"displaced":0,"delayed":0,"last_refused_us":0}},)"
         R"("vrrp":{"realtime":false,"memory_locked":false,"wakeups":0,)"
         R"("late_wakeups":0,"worst_lateness_us":0,"events_lost":0,"ignored":{}},)"
-        R"("totals":{"services":0,"services_up":0,"servers":0,"servers_up":0,"overrides":0,"proxied_connections":0,)"
+        R"("totals":{"services":0,"services_up":0,"servers":0,"servers_up":0,"overrides":0,"proxied_connections":0,"udp_flows":0,)"
         R"("active_connections":0,"connection_rate":0,"in_byte_rate":0,"out_byte_rate":0},"alerts":[],)"
         R"("absent_overrides":[],"notes":[],)"
         R"("state_dir":""},)"

@@ -32,7 +32,8 @@ def wait_settings(node, *wanted):
 
 def test_the_settings_of_ipvs_are_kept(cluster):
     d1 = cluster["d1"]
-    text = config(cluster)
+    usual = config(cluster)
+    text = usual.replace("[global]", "[global]\nexpire_quiescent_template = true")
     d1.run(["ipvsadm", "-Ln"])  # brings the module
     director = Director(d1, text.partition("[virtual_service")[0]).start()
     director.wait_routers("master")
@@ -45,7 +46,7 @@ def test_the_settings_of_ipvs_are_kept(cluster):
         d1.run(["sysctl", "-qw", f"{name}=0"])
         wait_settings(d1, "1", "1")
         wait_for(lambda: director.log().count(told) == 2, 20, "the log follows the repair")
-    director.accept(text.replace("[global]", "[global]\nexpire_quiescent_template = false"))
+    director.accept(usual)
     wait_settings(d1, "1", "0")
     assert director.stop() == 0
     assert settings(d1) == ["0", "0"], "a stop puts back what was there"
@@ -123,15 +124,12 @@ def test_a_client_port_of_a_dead_server_is_answered_by_another(cluster):
 def test_persistent_clients_of_a_dead_server_get_another(cluster):
     d1, client = cluster["d1"], cluster["c1"]
     text = config(cluster, extra='persistence = "10m"\n')
-    director = Director(d1, text.replace("[global]", "[global]\nexpire_quiescent_template = false")).start()
+    director = Director(d1, text).start()
     wait_table(d1, up(cluster, "s1", "s2"))
     director.wait_routers("master")
     mine = ask(client)
     other = {"s1": "s2", "s2": "s1"}[mine]
     assert ask(client) == mine
     stop_web(cluster[mine])
-    wait_table(d1, {f"{VIP}:{PORT}": {address(cluster, mine): 0, address(cluster, other): 1}})
-    assert ask(client) is None, "as the kernel does it by itself"
-    director.accept(text)
-    wait_settings(d1, "1", "1")
+    wait_table(d1, up(cluster, other))
     assert ask(client) == other

@@ -18,7 +18,7 @@ LAB = {"systemd": True, "kernels": ["6.1"], "timeout": 900}
 
 CONFIG = Path("/etc/lvsd/lvsd.toml")
 VIP = "10.88.0.100"
-SETTINGS = ["net.ipv4.vs.expire_nodest_conn", "net.ipv4.vs.expire_quiescent_template"]
+SETTINGS = {"net.ipv4.vs.expire_nodest_conn": 1, "net.ipv4.vs.expire_quiescent_template": 0}
 GOOD = f"""
 [virtual_router.web]
 interface = "dummy88"
@@ -88,7 +88,7 @@ def installed():
     web = subprocess.Popen(["lab-load", "echo", "--listen", "10.88.0.1:8088", "--id", "here"])
     yield
     web.kill()
-    run("sysctl", "-qw", *(f"{name}=0" for name in SETTINGS))
+    run("sysctl", "-qw", *(f"{name}={1 - value}" for name, value in SETTINGS.items()))
 
 
 @pytest.fixture
@@ -144,11 +144,14 @@ def test_host_names_are_looked_up_from_within_the_unit(service):
 
 def test_the_settings_of_ipvs_are_set_from_within_the_unit(service):
     """Where /proc/sys is read-only but for the network's."""
-    for name in SETTINGS:
-        run("sysctl", "-qw", f"{name}=0")
-    wait_for(lambda: run("sysctl", "-n", *SETTINGS).stdout.split() == ["1", "1"], 30, "both are 1")
+    for name, value in SETTINGS.items():
+        run("sysctl", "-qw", f"{name}={1 - value}")
+    wait_for(lambda: run("sysctl", "-n", *SETTINGS).stdout.split() == ["1", "0"], 30, "both are set")
     told = run("journalctl", "-u", "lvsd", "--no-pager", "LVSD_EVENT=ipvs-setting").stdout
-    assert all(f"{name} is now 1; it was 0" in told for name in SETTINGS) and "cannot be" not in told
+    assert (
+        all(f"{name} is now {value}; it was {1 - value}" in told for name, value in SETTINGS.items())
+        and "cannot be" not in told
+    )
     other = run("nsenter", "-m", "-t", show("MainPID"), "sh", "-c", "echo 9 > /proc/sys/kernel/panic", check=False)
     assert "Read-only file system" in other.stdout, other.stdout
 

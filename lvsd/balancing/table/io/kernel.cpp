@@ -113,9 +113,11 @@ void KernelDriver::reconcile_settings() {
         helper_.reconcile(*ports, [this](const std::string& failure) { callbacks_.emit(helper_event(failure)); });
 }
 
-void KernelDriver::set_sync_refresh_period() {
-    if (status().module != "stock" || !desired_.kernel.value.has_persistence) return;
-    if (const auto kept = settings_.set_sync_refresh_period()) callbacks_.emit(event_of(*kept));
+void KernelDriver::tune_stock_sync() {
+    const auto& wanted = desired_.kernel.value;
+    if (status().module != "stock" || !(wanted.has_persistence || wanted.has_lasting_flows)) return;
+    for (const auto& change : settings_.synchronise_by_time(wanted.has_lasting_flows))
+        callbacks_.emit(event_of(change));
 }
 
 void KernelDriver::on_event(const ipvs::ReconcileEvent& event) {

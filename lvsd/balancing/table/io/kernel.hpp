@@ -50,9 +50,8 @@ public:
     // Reads the kernel's whole table, and answers later with TableFound. After an error that has an empty table.
     void read_table();
 
-    // Calls ipvs::Sysctls::set_sync_refresh_period(), but only with the kernel's own module and a persistent service.
-    // Call it while a synchronisation daemon runs.
-    void set_sync_refresh_period();
+    // Calls ipvs::Sysctls::synchronise_by_time() if the kernel's own module is loaded, and a service needs that.
+    void tune_stock_sync();
 
     // lvsctl gets the last counters and their age at once. This starts a new read for its next request.
     // It does nothing if IPVS is unused or fails, or if the last such read was too recent.

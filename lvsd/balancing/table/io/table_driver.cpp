@@ -59,7 +59,7 @@ void TableDriver::on_available() {
         return member.state == heartbeat::PeerState::present && member.last_report.conn_sync.is_on;
     };
     if (std::ranges::any_of(channel_.members(), compares_connections)) kernel_.reconciler().want_counters();
-    if (conn_sync_.runs_a_daemon()) kernel_.set_sync_refresh_period();
+    if (conn_sync_.runs_a_daemon()) kernel_.tune_stock_sync();
     callbacks_.wake();  // the handoff names the daemons and the sysctls
 }
 

@@ -252,7 +252,7 @@ Traced trace(const Client& client, const Service& service, const Tables& tables,
     for (const auto& row : tables.connections) {
         const auto* server = find(entry, row.server);
         const bool is_usable = server != nullptr && (server->weight != 0 || !tables.expires_quiescent_template);
-        if (entry.persistence && is_usable && is_persistence_of(row, service) &&
+        if (entry.persistence && is_usable && !row.has_call && is_persistence_of(row, service) &&
             contains({row.client.address, *entry.persistence}, client.address))
             kept = &row;
         else if (row.client.address == client.address && is_connection_to(row, service, entry))

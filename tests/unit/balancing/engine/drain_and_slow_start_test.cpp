@@ -43,13 +43,15 @@ public:
         return step([&](Changes& out) { engine.set_weight(now, {"web", *parse_endpoint(server)}, given, out); });
     }
     // The kernel has what is desired, with so many connections on one server.
-    std::vector<std::string> kernel(const std::string& server, std::uint32_t active, std::uint32_t inactive) {
+    std::vector<std::string> kernel(const std::string& server, std::uint32_t active, std::uint32_t inactive,
+                                    std::uint32_t sessions = 0) {
         auto table = engine.desired();
         for (auto& [key, service] : table)
             for (auto& [dest, value] : service.dests)
                 if (to_string(dest.address) == server) {
                     value.active_connections = active;
                     value.inactive_connections = inactive;
+                    value.persistent_connections = sessions;
                 }
         return step([&](Changes& out) { engine.on_kernel(now, table, out); });
     }
@@ -593,6 +595,47 @@ TEST(EngineWeightZero, ADrainedServerThatFailsLeavesItsFlows) {
     EXPECT_EQ(table(), "10.0.0.1:80=0 10.0.0.2:80=1");
     story.verdict("10.0.0.1:80", false);
     EXPECT_EQ(table(), "10.0.0.2:80=1");
+}
+
+model::VirtualService persistent_service() {
+    auto web = service("web", kVip, {server("10.0.0.1:80"), server("10.0.0.2:80")});
+    web.persistence = 1h;
+    web.drain_timeout = 10s;
+    return web;
+}
+
+TEST(Sessions, ABackupSeesShortConnectionsAsNewEntries) {
+    Story story({persistent_service()});
+    story.verdict("10.0.0.1:80", true);
+    story.admin("10.0.0.1:80", AdminOverride{});
+
+    std::uint32_t closed = 0;
+    for (; closed < 30; ++closed) {
+        story.kernel("10.0.0.1:80", 0, closed, 1);
+        story.wait(1s);
+    }
+    EXPECT_EQ(story.server("10.0.0.1:80").state, ServerState::draining);
+
+    for (int second = 0; second < 12; ++second) {
+        story.kernel("10.0.0.1:80", 0, closed, 1);
+        story.wait(1s);
+    }
+    EXPECT_EQ(story.server("10.0.0.1:80").state, ServerState::drained);
+}
+
+TEST(Sessions, ADrainingServerLosesThemOnlyIfItDoesNotAnswer) {
+    for (const auto condition : {model::ServerCondition::unfit, model::ServerCondition::gone}) {
+        Story story({persistent_service()});
+        story.verdict("10.0.0.1:80", true);
+        story.verdict("10.0.0.2:80", true);
+        story.admin("10.0.0.1:80", AdminOverride{});
+
+        Changes changes;
+        const auto check = story.server("10.0.0.1:80").checks.at(0);
+        story.engine.on_verdict(story.now, check, {.up = false, .reason = "", .finding = {.condition = condition}},
+                                changes);
+        EXPECT_EQ(story.table().contains("10.0.0.1"), condition == model::ServerCondition::unfit);
+    }
 }
 
 }  // namespace

@@ -471,7 +471,7 @@ TEST(Engine, SettingsReachTheKernelsWords) {
     const auto& [key, wanted] = *engine.desired().begin();
     EXPECT_EQ(ipvs::to_string(key), "TCP 192.0.2.10:80");
     EXPECT_EQ(wanted.settings.scheduler, "sh");
-    EXPECT_EQ(wanted.settings.flags, ipvs::kPersistent | ipvs::kSched1 | ipvs::kSched2);
+    EXPECT_EQ(wanted.settings.flags, ipvs::kPersistent | ipvs::kSessions | ipvs::kSched1 | ipvs::kSched2);
     EXPECT_EQ(wanted.settings.persistence_seconds, 300U);
     EXPECT_EQ(wanted.settings.netmask, 0xffffff00U);
     EXPECT_EQ(wanted.dests.begin()->second.settings.forward, ipvs::Forward::dr);
