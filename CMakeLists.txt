@@ -1,8 +1,15 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG" CACHE STRING "the flags of a release")
 project(lvsd LANGUAGES C CXX)
 set(LVSD_VERSION 1.0.0-rc2) # project() takes only numbers
+
+set(OLDEST_GNU 16)
+set(OLDEST_Clang 22)
+if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS "${OLDEST_${CMAKE_CXX_COMPILER_ID}}")
+    message(FATAL_ERROR "lvsd needs GCC 16, or clang 22 with the C++ library of GCC 16. ${CMAKE_CXX_COMPILER} has version "
+        "${CMAKE_CXX_COMPILER_VERSION}. Put a newer one first in PATH, and run cmake --fresh.")
+endif()
 
 if(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)
     set(CMAKE_BUILD_TYPE Release CACHE STRING "Release or Debug" FORCE)
@@ -21,6 +28,7 @@ find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
 find_package(fmt REQUIRED)
 
+set(CMAKE_C_STANDARD 11) # the only C here is that of the kernel module, and Linux is written in gnu11
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
@@ -42,6 +50,17 @@ else()
     set(LVSD_USR_LIB lib)
 endif()
 
+# Debian's C++ library is older than the compiler. So the programs bring the compiler's library, and run on any director.
+find_library(LIBSTDCXX libstdc++.so.6 PATHS ${CMAKE_CXX_IMPLICIT_LINK_DIRECTORIES} NO_DEFAULT_PATH NO_CMAKE_FIND_ROOT_PATH REQUIRED)
+set(CMAKE_BUILD_RPATH ${PROJECT_BINARY_DIR}/lib)
+set(CMAKE_INSTALL_RPATH ${CMAKE_INSTALL_PREFIX}/lib/lvsd)
+if(${LIBSTDCXX} IS_NEWER_THAN ${CMAKE_BUILD_RPATH}/libstdc++.so.6)
+    file(MAKE_DIRECTORY ${CMAKE_BUILD_RPATH})
+    execute_process(COMMAND ${CMAKE_STRIP} --strip-unneeded -o ${CMAKE_BUILD_RPATH}/libstdc++.so.6 ${LIBSTDCXX}
+        COMMAND_ERROR_IS_FATAL ANY)
+endif()
+install(FILES ${CMAKE_BUILD_RPATH}/libstdc++.so.6 DESTINATION lib/lvsd)
+
 find_program(CCACHE ccache)
 if(CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
     # g++ honours "#pragma once" in a precompiled header only if the file has the same bytes, comments included. So
@@ -59,9 +78,8 @@ add_library(lvs_options INTERFACE)
 target_include_directories(lvs_options INTERFACE ${PROJECT_SOURCE_DIR})
 target_compile_options(lvs_options INTERFACE
     -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Werror -fno-strict-aliasing -fstack-protector-strong
-    $<$<CXX_COMPILER_ID:GNU>:-fno-coroutines> # g++ 12.2 miscompiles co_await: make its use an error
-    $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=524288> # KiB; g++ collects its garbage less often
-    $<$<CXX_COMPILER_ID:Clang>:-Wno-deprecated-declarations>) # std::stable_sort of libstdc++ 12 under clang 19
+    $<$<CXX_COMPILER_ID:GNU>:-fno-coroutines> # lvsd uses none, and Asio compiles faster without
+    $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=524288>) # KiB; g++ collects its garbage less often
 target_compile_definitions(lvs_options INTERFACE LVSD_VERSION="${LVSD_VERSION}")
 if(CMAKE_UNITY_BUILD)
     # g++ takes the joined files for headers, and warns of their private types.

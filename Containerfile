@@ -1,17 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# The image of lvsd: `podman build -t lvsd .` or `docker build -t lvsd -f Containerfile .`; see docs/containers.md.
+# The image of lvsd. The context of the build is a folder with lvsd's package; see docs/containers.md.
 ARG BASE=docker.io/library/debian:12-slim
 
-FROM $BASE AS build
-COPY . /lvsd
-RUN /lvsd/tests/lab packages --on bookworm /packages
-
-# If you have the package already: --build-context packages=build/apt/bookworm
-FROM scratch AS packages
-COPY --from=build /packages/bookworm/ /
-
 FROM $BASE
-COPY --from=packages /lvsd_*.deb /tmp/
+COPY lvsd_*.deb /tmp/
 RUN apt-get update \
     && apt-get install -y --no-install-recommends systemd-standalone-sysusers systemd-standalone-tmpfiles \
         ca-certificates curl iproute2 ipvsadm nftables procps uacme /tmp/lvsd_*.deb \

@@ -10,6 +10,7 @@ It needs only Python's standard library, except for terminal.py and the client o
         locking.py, priority.py   one lab at a time, and whose work waits
         host.py, preflight.py what it may use here, and what it says before it begins
         packages.py, layer.py what it installs, and what it only unpacks
+        toolchain.py          GCC and CMake, which come from the host
         conda.py              programs that Debian lacks
         build.py, progress.py compiles the tree, and how long that will take
         repository.py         `tests/lab packages`

@@ -70,10 +70,10 @@ GROUPS = {
         "libgtest-dev",
         "libgmock-dev",
     ),  # lvsd, its tests and the lab's tools
-    "clang": ("clang-19", "lld-19"),
-    "sanitized": ("libclang-rt-19-dev",),
-    "coverage": ("llvm-19",),
-    "vm": ("g++", "kmod", "zstd"),
+    "clang": ("clang-22", "lld-22"),
+    "sanitized": ("libclang-rt-22-dev",),
+    "coverage": ("llvm-22",),
+    "vm": ("binutils", "libc6-dev", "kmod", "zstd"),
     "cluster": ("iproute2", "iputils-ping", "procps", "netbase"),
     "module": ("perl", "make", "gcc", "gcc-12", "kmod", "xz-utils", "libelf-dev"),
     "debug-kernel": ("make", "gcc-12", "bison", "flex", "bc", "libelf-dev", "libssl-dev", "kmod", "xz-utils", "perl"),
@@ -100,7 +100,7 @@ GROUPS = {
         "default-jre-headless",
     ),  # for test_late_binding_clients.py and test_moves.py
     "ansible": ("ansible-core", "openssh-client"),  # release/test_ansible.py
-    "arm64": ("g++-aarch64-linux-gnu", "qemu-user", "python3"),  # machine/arm64.py
+    "arm64": ("gcc-aarch64-linux-gnu", "qemu-user", "python3"),  # machine/arm64.py
     "xdp": ("clang", "libbpf-dev"),
     "pytest": (  # the modules that the tests import, and the tools of the tests that run outside the layer
         "python3-pytest",
@@ -118,7 +118,7 @@ GROUPS = {
         "nftables",
     ),
     "lint": ("clang-format-14", "black", "flake8", "shellcheck", "git", "perl", "xz-utils"),
-    "tidy": ("clang-tidy-19",),
+    "tidy": ("clang-tidy-22",),
     "features": FOR_FEATURES,
     "test": (
         *FOR_FEATURES,
@@ -134,7 +134,6 @@ GROUPS = {
         "pebble",
         "apache2-bin",
         "nghttp2-server",
-        "nodejs",
         "acl",
     ),
     "servers": (  # only for the full and the long tests

@@ -6,7 +6,7 @@ tests/lab has checked the distribution already, because another one may lack a P
 
 import math
 
-from . import build, host, packages, releases
+from . import build, host, packages, releases, toolchain
 from .paths import CACHE
 from .say import say
 
@@ -23,6 +23,7 @@ def begin(presets: list[str], groups: list[str], seconds: float) -> None:
     cold = [preset for preset in presets if not build.is_built(preset)]
     is_first = not (CACHE / "qemu").exists()
     host.check(disk=(1 + 2 * len(cold) + 3 * is_first) * host.GIB)
+    toolchain.check()
     say(f"Debian {releases.here()}; processors: {host.processors()}; memory: {host.memory() / host.GIB:.0f} GiB")
     if seconds:
         seconds += (sum(FIRST_BUILD[preset] for preset in cold) + FIRST_USE * is_first) / min(host.compilers(), 6)

@@ -8,7 +8,7 @@ kernel, not on an older one, and its makefiles want that release's compiler.
 
 from pathlib import Path
 
-from . import packages, releases, roots
+from . import packages, releases, roots, toolchain
 from .locking import one_at_a_time
 from .paths import BUILD, CACHE, ROOT
 
@@ -48,4 +48,6 @@ def _ensure(release: str, groups: tuple[str, ...]) -> Path:
             work.rename(place)
         with packages.no_services(place):
             roots.install(place, packages.names(groups, release))
+        if "build" in groups:
+            toolchain.lend(place)
     return place

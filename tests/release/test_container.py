@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from labkit import packages, releases, roots
+from labkit import packages, releases, roots, toolchain
 from labkit.paths import LOGS, ROOT
 
 LAB = {"size": "long"}
@@ -34,6 +34,7 @@ DAEMONS = ("systemd", "dbus", "dbus-daemon", "polkitd", *packages.SERVICES)
 def root(request, tmp_path):
     made = tmp_path / request.param
     roots.bootstrap(request.param, (), made)
+    toolchain.lend(made)
     shutil.rmtree(made / "var/lib/apt/lists")
     (made / "etc/hosts").write_text("127.0.0.1 localhost\n::1 localhost\n")
     shutil.copytree(
@@ -53,7 +54,7 @@ def lab(root, command: str) -> str:
         "-C",
         "/lvsd",
         "HOME=/root",
-        "PATH=/usr/sbin:/usr/bin",
+        f"PATH={toolchain.PATH}",
     ]
     log = LOGS / f"container-{root.name}-{command}.log"
     with log.open("w") as output:

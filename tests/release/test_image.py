@@ -41,11 +41,11 @@ def image(tmp_path_factory):
         "docker",
         "--build-arg",
         "BASE=localhost/base",
-        "--build-context",
-        f"packages={work / 'packages'}",
+        "-f",
+        paths.ROOT / "Containerfile",
         "-t",
         "localhost/lvsd",
-        paths.ROOT,
+        work / "packages",
     )
     yield buildah("mount", buildah("from", "localhost/lvsd")), json.loads(buildah("inspect", "localhost/lvsd"))[
         "Docker"

@@ -16,7 +16,7 @@ from contextlib import ExitStack
 
 import pytest
 
-from labkit import packages, releases, roots
+from labkit import packages, releases, roots, toolchain
 from labkit.cluster import Cluster
 from labkit.guides.page import text_of
 from labkit.paths import ROOT
@@ -64,7 +64,7 @@ def as_root(director, *command: str) -> list[str]:
         "-i",
         "-C",
         "/root",
-        "PATH=/usr/sbin:/usr/bin",
+        f"PATH={toolchain.PATH}",
         "DEBIAN_FRONTEND=noninteractive",
         *command,
     ]
@@ -110,6 +110,7 @@ def answers(client, address: str) -> set[str]:
 
 
 def install_from_sources(director) -> str:
+    toolchain.lend(director.root)
     shutil.copytree(
         ROOT,
         director.root / "root/lvsd",

@@ -136,6 +136,7 @@ def machine(request, mirror, tmp_path):
                 "etc/apt/sources.list": "deb [trusted=yes] file:/srv/mirror ./\n",
                 "usr/local/bin/chroot": CHROOT,
                 "srv/my tree/packaging/install": (ROOT / "packaging/install").read_text(),
+                "srv/my tree/packaging/toolchain": "#!/bin/sh\n",
                 "srv/my tree/packaging/build-depends": "compiler\n",
             },
         )
@@ -150,6 +151,7 @@ def machine(request, mirror, tmp_path):
     "file, text, reason",
     [
         ("usr/lib/os-release", "ID=ubuntu PRETTY_NAME=Ubuntu", "docs/distributions.md"),
+        ("srv/my tree/packaging/toolchain", (ROOT / "packaging/toolchain").read_text(), "needs GCC 16"),
         ("usr/local/bin/df", "echo 100", "TMPDIR"),
         ("etc/apt/sources.list", "deb file:/gone ./", "/gone"),
         ("srv/at/ninja", "echo out of memory; exit 1", "out of memory"),
@@ -157,7 +159,7 @@ def machine(request, mirror, tmp_path):
         ("srv/at/cpack", "rm /srv/mirror/library_*", "library_"),
         ("srv/at/postinst", "echo no such user; exit 1", "no such user"),
     ],
-    ids=["ubuntu", "disk", "mirror", "compiler", "cpack", "dependency", "postinst"],
+    ids=["ubuntu", "toolchain", "disk", "mirror", "compiler", "cpack", "dependency", "postinst"],
 )
 def test_a_failure_shows_its_reason_and_changes_nothing(machine, file, text, reason):
     write(machine.root, {file: text})

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The only file that includes Asio. Include it in few files: it takes seconds to compile. It has the loop, timers,
-// descriptors, local sockets and signals; no coroutines (g++ 12 miscompiles them), no resolver, no TLS.
+// descriptors, local sockets and signals; no coroutines, no resolver, no TLS.
 // Handlers take an error_code and do not throw.
 #pragma once
 

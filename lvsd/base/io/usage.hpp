@@ -15,8 +15,10 @@ namespace lvs {
 
 // Returns the innermost command that the parser has recognized, or `program` itself.
 [[nodiscard]] inline const CLI::App& innermost_command(const CLI::App& program) {
-    const auto chosen = program.get_subcommands();
-    return chosen.empty() ? program : innermost_command(*chosen.front());
+    const auto* command = &program;
+    while (!command->get_subcommands().empty())
+        command = command->get_subcommands().front();
+    return *command;
 }
 
 // Returns the long options that --help shows for `command` and for the commands above it.

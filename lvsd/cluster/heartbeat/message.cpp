@@ -297,8 +297,10 @@ std::string derive_key(std::string_view key, std::string_view use) {
 }
 
 std::vector<std::uint8_t> write(const Message& message, std::string_view key) {
-    std::vector<std::uint8_t> bytes(kMagic.begin(), kMagic.end());
+    std::vector<std::uint8_t> bytes;
     WireWriter header(bytes);
+    for (const auto letter : kMagic)
+        header.number(letter);
     header.number(kFormat);
     header.number(static_cast<std::uint8_t>(message.kind));
     header.number<std::uint16_t>(0);

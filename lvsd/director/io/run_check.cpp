@@ -91,8 +91,7 @@ int run_check(const Options& options, model::Config config, const CheckToRun& wh
         fmt::print(stderr, "{}: {}\n", options.config_path, wanted.error());
     }
 
-    const Desired nothing;  // g++ 12 warns falsely of a temporary
-    checks.stop(nothing);
+    checks.stop(Desired{});
 
     if (!wanted) return 2;
     return result && result->first ? 0 : 1;

@@ -27,7 +27,7 @@ def run(pattern: str) -> int:
         raise LabError("no program has run, so there is no coverage")
     say("adding up the counters")
     merged = FOLDER / "merged.profdata"
-    subprocess.run(["llvm-profdata-19", "merge", "-sparse", "-o", merged, *profiles], check=True)
+    subprocess.run(["llvm-profdata-22", "merge", "-sparse", "-o", merged, *profiles], check=True)
     subjects = [
         f"-instr-profile={merged}",
         *(f"-object={program}" for program in (FOLDER / "bin").iterdir()),
@@ -36,7 +36,7 @@ def run(pattern: str) -> int:
     ]
     subprocess.run(
         [
-            "llvm-cov-19",
+            "llvm-cov-22",
             "show",
             "-format=html",
             "-show-directory-coverage",
@@ -46,7 +46,7 @@ def run(pattern: str) -> int:
         ],
         check=True,
     )
-    exported = json.loads(subprocess.check_output(["llvm-cov-19", "export", "-summary-only", *subjects]))
+    exported = json.loads(subprocess.check_output(["llvm-cov-22", "export", "-summary-only", *subjects]))
     print(
         report(
             {

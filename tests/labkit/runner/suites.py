@@ -10,7 +10,7 @@ import threading
 from pathlib import Path
 from xml.etree import ElementTree
 
-from .. import host
+from .. import host, toolchain
 from ..child import reading, side_by_side
 from ..paths import LOGS, ROOT, bin_dir
 from . import gtest
@@ -216,7 +216,7 @@ class Watchdog:
 
 
 def environment() -> dict[str, str]:
-    path = f"{bin_dir()}:/usr/sbin:/usr/bin:/sbin:/bin:{os.environ.get('PATH', '')}"
+    path = f"{bin_dir()}:{toolchain.commands()}:/usr/sbin:/usr/bin:/sbin:/bin:{os.environ.get('PATH', '')}"
     return dict(os.environ, PATH=path, TMPDIR="/tmp")  # other users may not enter root's own TMPDIR
 
 

@@ -22,7 +22,7 @@ from .tally import Result, Tally
 
 FOLDER = BUILD / "tidy"
 CLANG_TIDY = (
-    "clang-tidy-19",
+    "clang-tidy-22",
     "--quiet",
     f"-p={FOLDER}",
     # The compile commands are those of g++.

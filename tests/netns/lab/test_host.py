@@ -32,7 +32,7 @@ def test_another_distribution_gets_the_line_for_a_container(tmp_path, system):
     (tmp_path / "release").write_text(f"ID={system}\n")
     reason, line = lab_after("mount --bind release /etc/os-release", tmp_path, "test", "--short").splitlines()
     assert system.split()[0] in reason
-    assert line.split()[:2] == ["docker", "run"] and line.endswith("debian:12 tests/lab test --short")
+    assert line.split()[:2] == ["docker", "run"] and line.endswith("IMAGE tests/lab test --short")
 
 
 @pytest.mark.parametrize(
@@ -120,7 +120,7 @@ def test_a_copied_tree_builds_itself_and_not_the_original(tmp_path, monkeypatch)
     (first := tmp_path / "first").mkdir()
     shutil.copy(ROOT / "CMakePresets.json", first)
     (first / "CMakeLists.txt").write_text(
-        "project(toy NONE)\nfile(WRITE ${CMAKE_BINARY_DIR}/source ${CMAKE_SOURCE_DIR})"
+        "cmake_minimum_required(VERSION 4.4)\nproject(toy NONE)\nfile(WRITE ${CMAKE_BINARY_DIR}/source ${CMAKE_SOURCE_DIR})"
     )
     assert built(first) == str(first)
     assert built(shutil.copytree(first, tmp_path / "second")) == str(tmp_path / "second")

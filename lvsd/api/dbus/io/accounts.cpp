@@ -51,8 +51,7 @@ int read_group_ids(sd_bus_message* answer, std::vector<gid_t>& out) {
     int r = sd_bus_message_enter_container(answer, 'v', "au");
     if (r >= 0) r = sd_bus_message_read_array(answer, 'u', &ids, &bytes);
     if (r < 0) return r;
-    const auto* first = static_cast<const gid_t*>(ids);
-    out.assign(first, first + bytes / sizeof(gid_t));
+    out.assign_range(std::span(static_cast<const gid_t*>(ids), bytes / sizeof(gid_t)));
     return sd_bus_message_exit_container(answer);
 }
 
