@@ -40,6 +40,7 @@ nav:
           - databases.md
           - lists.md
           - kubernetes.md
+          - ports.md
           - sessions.md
           - dns.md
           - ftp.md

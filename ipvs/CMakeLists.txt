@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 lvs_library(lvs_ipvs table.cpp event.cpp diff.cpp reconcile.cpp sync.cpp sync_records.cpp proc.cpp resets.cpp
-            client_filter.cpp source_nat.cpp)
+            client_filter.cpp port_marks.cpp source_nat.cpp)
 target_link_libraries(lvs_ipvs PUBLIC lvs_model)
 
 lvs_library(lvs_ipvs_io io/encode.cpp io/decode.cpp io/extension.cpp io/transport.cpp io/watch.cpp io/session.cpp

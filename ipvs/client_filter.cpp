@@ -3,7 +3,10 @@
 
 #include <fmt/format.h>
 
-#include <utility>
+#include <algorithm>
+#include <array>
+
+#include "ipvs/port_marks.hpp"
 
 namespace lvs::ipvs {
 namespace {
@@ -20,21 +23,16 @@ std::string set_of(const model::Networks& networks, Family family) {
     return out.empty() ? out : out + " }";
 }
 
-std::string nft_match(const ServiceKey& key) {
-    const auto family = family_of(key);
-    if (const auto* mark = std::get_if<FwmarkKey>(&key))
-        return fmt::format("meta nfproto {} meta mark {}", family == Family::ipv4 ? "ipv4" : "ipv6", mark->mark);
-    const auto& [protocol, at] = std::get<AddressKey>(key);
-    return fmt::format("{} daddr {} meta l4proto {}{}", word_of(family), to_string(at.address),
-                       std::to_underlying(protocol), at.port != 0 ? fmt::format(" th dport {}", at.port) : "");
-}
-
 std::string chain_of(const ClientFilter& service, std::size_t number) {
-    const auto family = family_of(service.keys.front());
-    const auto denied = set_of(service.deny, family), allowed = set_of(service.allow, family);
     auto out = fmt::format("chain service_{} {{\n", number);
-    if (!denied.empty()) out += fmt::format("{} saddr {} drop\n", word_of(family), denied);
-    if (!allowed.empty()) out += fmt::format("{} saddr {} accept\n", word_of(family), allowed);
+    for (const auto family : model::kBothFamilies) {
+        const auto is_of_family = [family](const ServiceMatch& each) { return family_of(each.key) == family; };
+        if (std::ranges::none_of(service.matches, is_of_family)) continue;
+
+        const auto denied = set_of(service.deny, family), allowed = set_of(service.allow, family);
+        if (!denied.empty()) out += fmt::format("{} saddr {} drop\n", word_of(family), denied);
+        if (!allowed.empty()) out += fmt::format("{} saddr {} accept\n", word_of(family), allowed);
+    }
     return out + (service.allow.is_given() ? "drop\n}\n" : "accept\n}\n");
 }
 
@@ -45,10 +43,10 @@ std::string nft_table(const std::vector<ClientFilter>& services) {
     std::array<std::string, 3> rules;  // in the order in which IPVS looks for a service: mark, port, all ports
     for (std::size_t i = 0; i < services.size(); ++i) {
         chains += chain_of(services[i], i);
-        for (const auto& key : services[i].keys) {
+        for (const auto& match : services[i].matches) {
             std::size_t place = 0;
-            if (const auto* service = std::get_if<AddressKey>(&key)) place = service->address.port != 0 ? 1 : 2;
-            rules[place] += fmt::format("{} goto service_{}\n", nft_match(key), i);
+            if (const auto* service = std::get_if<AddressKey>(&match.key)) place = service->address.port != 0 ? 1 : 2;
+            rules[place] += fmt::format("{} goto service_{}\n", nft_match(match), i);
         }
     }
 
@@ -59,8 +57,8 @@ std::string nft_table(const std::vector<ClientFilter>& services) {
 
 std::string block_table(const BlockedClients& blocked) {
     std::string table = "chain blocked {\n";
-    for (const auto& key : blocked.keys)
-        table += nft_match(key) + " drop\n";
+    for (const auto& match : blocked.matches)
+        table += nft_match(match) + " drop\n";
 
     table += "}\nchain input {\ntype filter hook input priority 89;\n";
     for (const auto family : {Family::ipv4, Family::ipv6})

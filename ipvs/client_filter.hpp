@@ -14,7 +14,7 @@ inline constexpr std::string_view kClientFilterTable = "inet lvsd_clients";
 
 // The networks whose clients may and may not reach one virtual service.
 struct ClientFilter {
-    std::vector<ServiceKey> keys{};  // all belong to one service, so they have one family
+    std::vector<ServiceMatch> matches{};  // all belong to one service
     model::Networks allow{}, deny{};
     friend bool operator==(const ClientFilter&, const ClientFilter&) = default;
 };
@@ -28,7 +28,7 @@ inline constexpr std::string_view kBlockTable = "inet lvsd_blocks";
 // The networks that `lvsctl block` has blocked, and the services that they must not reach.
 struct BlockedClients {
     model::Networks networks{};
-    std::vector<ServiceKey> keys{};  // the services in IPVS; empty: no table in nftables
+    std::vector<ServiceMatch> matches{};  // the services in IPVS; empty: no table in nftables
     friend bool operator==(const BlockedClients&, const BlockedClients&) = default;
 };
 

@@ -53,6 +53,17 @@ using ServiceKey = std::variant<AddressKey, FwmarkKey>;
 
 [[nodiscard]] Family family_of(const ServiceKey& key);
 
+[[nodiscard]] inline AddressKey key_of(const model::VirtualPorts& ports) {
+    return {ports.protocol, ports.first};
+}
+
+// The packets that a service takes. Its key has only the first port of a range.
+struct ServiceMatch {
+    ServiceKey key;
+    std::uint16_t last_port = 0;  // 0: it has no range
+    friend bool operator==(const ServiceMatch&, const ServiceMatch&) = default;
+};
+
 // Service flags, the uapi bits.
 inline constexpr std::uint32_t kPersistent = 0x1;
 inline constexpr std::uint32_t kOnePacket = 0x4;
@@ -76,9 +87,11 @@ inline constexpr std::uint32_t kAllActive = 0x40000000;
 inline constexpr std::uint32_t kSessions = 0x00800000;
 // A flag of our module: a UDP flow is synchronised with its first datagram.
 inline constexpr std::uint32_t kSyncFlows = 0x00400000;
+// A flag of our module: with NAT, a UDP flow that a server begins from a port of the service leaves from its address.
+inline constexpr std::uint32_t kServerFirst = 0x00200000;
 inline constexpr std::uint32_t kSettableFlags = kPersistent | kOnePacket | kSched1 | kSched2 | kSched3 | kNoRetry |
                                                 kFastNever | kFastAlways | kLate | kLateClosed | kSyncLasting |
-                                                kAllActive | kSessions | kSyncFlows;
+                                                kAllActive | kSessions | kSyncFlows | kServerFirst;
 
 struct Counters {  // cumulative, and current rates per second
     std::uint64_t connections = 0, in_packets = 0, out_packets = 0, in_bytes = 0, out_bytes = 0;
@@ -117,6 +130,8 @@ struct ServiceSettings {  // compared by diff()
     std::uint32_t persistence_seconds = 0;
     std::uint32_t netmask = 0xffffffff;  // IPv4: mask in host order; IPv6: prefix length
     std::string persistence_engine;
+    std::uint16_t last_port = 0;           // our module: it takes the range from the port of its key to this one
+    std::optional<AddressKey> sessions{};  // our module: this other service has its sessions
     friend bool operator==(const ServiceSettings&, const ServiceSettings&) = default;
 };
 

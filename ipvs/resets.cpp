@@ -66,8 +66,11 @@ void tickle(const Endpoint& from, const Endpoint& to, std::vector<Segment>& out)
 }  // namespace
 
 SessionList::SessionList(Departures departures) : departures_(std::move(departures)) {
-    for (const auto& [departure, forward] : departures_)
-        if (std::holds_alternative<FwmarkKey>(departure.first)) marked_.emplace(departure.second, forward);
+    for (const auto& [key, departure] : departures_) {
+        const auto& [service, server] = key;
+        if (std::holds_alternative<FwmarkKey>(service)) on_any_port_.emplace(server, departure.forward);
+        if (departure.has_range) on_any_port_.emplace(Endpoint{server.address, 0}, departure.forward);
+    }
 }
 
 // A client in its handshake sends again by itself. Port 0 in the table stands for every port.
@@ -78,11 +81,11 @@ bool SessionList::add(std::string_view line) {
 
     std::optional<Forward> forward;
     for (const auto& server : {row->server, Endpoint{row->server.address, 0}}) {
-        if (const auto found = marked_.find(server); found != marked_.end()) forward = found->second;
+        if (const auto found = on_any_port_.find(server); found != on_any_port_.end()) forward = found->second;
         for (const auto& service : {row->service, Endpoint{row->service.address, 0}})
             if (const auto found = departures_.find({AddressKey{Protocol::tcp, service}, server});
                 found != departures_.end())
-                forward = found->second;
+                forward = found->second.forward;
     }
 
     if (forward)

@@ -25,7 +25,11 @@
 
 namespace lvs::ipvs {
 
-using Departures = std::map<std::pair<ServiceKey, Endpoint>, Forward>;  // servers that leave their services
+struct Departure {
+    Forward forward = Forward::nat;
+    bool has_range = false;  // the service has further ports
+};
+using Departures = std::map<std::pair<ServiceKey, Endpoint>, Departure>;  // servers that leave their services
 
 struct TcpSession {
     Endpoint client, service, server;
@@ -36,7 +40,7 @@ struct TcpSession {
 };
 
 // Collects the sessions of departing servers from the lines of /proc/net/ip_vs_conn, and then their sources. For a
-// firewall mark it takes all sessions of the server.
+// firewall mark or a range it takes all sessions of the server.
 class SessionList {
 public:
     static constexpr std::size_t kMax = 100'000;
@@ -64,7 +68,7 @@ private:
     void set_source(const Endpoint& client, const Endpoint& service, const Endpoint& server, const Endpoint& source);
 
     Departures departures_;
-    std::map<Endpoint, Forward> marked_;  // the servers of services with a firewall mark
+    std::map<Endpoint, Forward> on_any_port_;  // the servers of services with a firewall mark or a range
     std::map<std::pair<Endpoint, Endpoint>, TcpSession> sessions_;
 };
 

@@ -138,6 +138,10 @@ std::string dispatch(const SourceNat& desired, NamedSets& named, auto chain_of, 
         const auto [fields, values] = match_of(service);
         last_rules[fields].push_back(values);
     }
+    for (const auto mark : desired.marks_for_any_server) {
+        const auto [fields, values] = match_of(FwmarkKey{.mark = mark});
+        last_rules[fields].push_back(values);
+    }
 
     std::string text;
     for (const auto& [fields, elements] : rules)

@@ -10,7 +10,7 @@ namespace {
 
 bool is_mixed(const model::VirtualService& service) {
     const auto differs = [&service](const model::RealServer& server) {
-        return server.address.address.family() != service.family;
+        return !service.has(server.address.address.family());
     };
     return service.runs_on(model::Planes::ipvs) &&
            (std::ranges::any_of(service.servers, differs) || (service.sorry_server && differs(*service.sorry_server)));

@@ -48,6 +48,11 @@ ServiceSettings parse_settings(const ServiceNest& nest, Family family) {
     out.persistence_seconds = nest.number<std::uint32_t>(IPVS_SVC_ATTR_TIMEOUT).value_or(0);
     const auto netmask = nest.number<std::uint32_t>(IPVS_SVC_ATTR_NETMASK).value_or(0);
     out.netmask = family == Family::ipv4 ? ntohl(netmask) : netmask;
+
+    out.last_port = ntohs(nest.number<std::uint16_t>(LVSD_IPVS_SVC_ATTR_LAST_PORT).value_or(0));
+    if (const auto* sessions = nest.get(LVSD_IPVS_SVC_ATTR_SESSIONS))
+        if (const auto key = parse_key(ServiceNest(sessions), family); key && std::holds_alternative<AddressKey>(*key))
+            out.sessions = std::get<AddressKey>(*key);
     return out;
 }
 

@@ -14,6 +14,7 @@
 #include <cstring>
 
 #include "ipvs/io/codec.hpp"
+#include "ipvs/kmod/uapi/lvsd_ipvs.h"
 
 namespace lvs::ipvs::codec {
 
@@ -70,7 +71,7 @@ private:
     std::array<const nlattr*, Max + 1> table_{};
 };
 
-using ServiceNest = Attributes<IPVS_SVC_ATTR_MAX>;
+using ServiceNest = Attributes<LVSD_IPVS_SVC_ATTR_END - 1>;
 
 // Converts AF_INET or AF_INET6. Returns nothing for any other number, and for none.
 inline std::optional<Family> family_from(std::optional<std::uint16_t> number) {

@@ -109,6 +109,12 @@ inline void put_service_settings(Writer& out, const ServiceSettings& settings, F
     out.bytes(IPVS_SVC_ATTR_FLAGS, &flags, sizeof flags);
     out.u32(IPVS_SVC_ATTR_TIMEOUT, settings.persistence_seconds);
     out.u32(IPVS_SVC_ATTR_NETMASK, family == Family::ipv4 ? htonl(settings.netmask) : settings.netmask);
+
+    if (settings.last_port != 0) out.u16(LVSD_IPVS_SVC_ATTR_LAST_PORT, htons(settings.last_port));
+    if (!settings.sessions) return;
+    const auto nest = out.begin(LVSD_IPVS_SVC_ATTR_SESSIONS);
+    put_key(out, *settings.sessions);
+    out.end(nest);
 }
 
 // Appends the address, the port and the family of a server.

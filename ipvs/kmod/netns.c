@@ -45,13 +45,18 @@ static int lvs_netns_tables_init(struct lvs_netns *ns)
 	err = lvs_htable_init(&ns->services, 4, 20);
 	if (err)
 		return err;
-	err = lvs_dest_tables_init(ns);
+	err = lvs_htable_init(&ns->ranges, 3, 20);
 	if (err)
 		goto free_services;
+	err = lvs_dest_tables_init(ns);
+	if (err)
+		goto free_ranges;
 	err = lvs_conn_net_init(ns);
 	if (!err)
 		return 0;
 	lvs_dest_tables_free(ns);
+free_ranges:
+	lvs_htable_free(&ns->ranges);
 free_services:
 	lvs_htable_free(&ns->services);
 	return err;
@@ -62,6 +67,7 @@ static void lvs_netns_tables_free(struct lvs_netns *ns)
 	lvs_htable_free(&ns->conns.tab);
 	lvs_htable_free(&ns->conns.pools);
 	lvs_dest_tables_free(ns);
+	lvs_htable_free(&ns->ranges);
 	lvs_htable_free(&ns->services);
 	xa_destroy(&ns->service_ids);
 	free_percpu(ns->stats);

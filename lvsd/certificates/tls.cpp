@@ -63,8 +63,9 @@ proxy::Service challenge_service(const model::Config& config) {
 
     std::vector<Endpoint> taken;
     for (const auto& service : config.services)
-        for (const auto& address : addresses_of(service))
-            if (address.port == model::kChallengePort && service.protocol == model::Protocol::tcp)
+        for (const auto& ports : service.ports)
+            if (const Endpoint address{ports.first.address, model::kChallengePort};
+                ports.contains(model::Protocol::tcp, address))
                 taken.push_back(address);
 
     std::set<std::string> hosts;

@@ -138,7 +138,7 @@ Result<void> AddedServerRules::validate(const Endpoint& address) const {
     server.address = address;
     if (auto valid = validate_added(service_, server, kinds_); !valid) return valid;
 
-    const bool changes_plane = address.address.family() != service_.family &&
+    const bool changes_plane = !service_.has(address.address.family()) &&
                                !service_.runs_on(kind_of(resolve_plane(service_, {.has_other_family = true})));
     if (!changes_plane) return {};
     return refuse_server(

@@ -46,10 +46,11 @@ private:
             draft.service.scheduler = model::default_scheduler(draft.fields.given("routes"), draft.service.one_packet);
         RouteValues(draft.fields, files_, report_).read(draft.service);
 
-        const bool has_address = std::holds_alternative<Endpoint>(draft.service.match);
-        checks_.follow(has_address ? to_string(draft.service.protocol) : "");
+        const auto& ports = draft.service.ports;
+        checks_.follow(ports.empty() ? "" : to_string(ports.front().protocol));
         draft.checks = checks_.read(draft.fields, where_).value_or(std::vector<CheckDraft>{});
         read_servers(draft);
+        draft.service.maps_range = draft.service.has_range() && has_server_with_port(draft);
 
         draft.service.plane = plane_of(draft);
         if (draft.service.runs_on(Planes::tcp) && !draft.fields.given("stream_timeout"))
@@ -58,18 +59,23 @@ private:
         return draft;
     }
 
+    static bool has_server_with_port(const ServiceDraft& draft) {
+        const auto has_port = [](const ServerDraft& each) { return each.address_known && !each.server.follows_port; };
+        return std::ranges::any_of(draft.servers, has_port) || (draft.sorry_server && has_port(*draft.sorry_server));
+    }
+
     static DataPlane plane_of(const ServiceDraft& draft) {
         if (draft.fields.given("routes") && draft.routes.empty()) return HttpPlane{};  // they could not be read
 
         model::ServerTraits traits;
         const auto add = [&](const ServerDraft& each) {
-            traits.has_other_family |=
-                each.address_known && each.server.address.address.family() != draft.service.family;
+            traits.has_other_family |= each.address_known && !draft.service.has(each.server.address.address.family());
             traits.has_other_method |= each.server.forward != forward_of(draft.service);
         };
         std::ranges::for_each(draft.servers, add);
         if (draft.sorry_server) add(*draft.sorry_server);
         add(draft.added_servers);
+        traits.has_other_family |= family_without_servers(draft).has_value();
         return resolve_plane(draft.service, traits);
     }
 
@@ -95,53 +101,52 @@ private:
                         fmt::format("`{}` works with `{}` only; remove it", misplaced, address ? "fwmark" : "address"));
 
         if (const auto* endpoint = fields.get<Endpoint>("address")) {
-            out.service.match = *endpoint;
+            const auto& text = std::get<std::string>(find(*fields.table, "address")->value.data);
+            set_addresses(out.service,
+                          as_ipv4_wildcard(text) ? model::wildcards(endpoint->port) : std::vector{*endpoint});
             out.service.family = endpoint->address.family();
             out.match_known = true;
-            if (as_ipv4_wildcard(std::get<std::string>(find(*fields.table, "address")->value.data)))
-                out.service.more = {model::wildcards(endpoint->port).back()};
         }
         if (fields.get<std::vector<std::string>>("addresses")) read_addresses(out);
         if (const auto* number = fields.get<std::int64_t>("fwmark")) read_mark(out, *number);
     }
 
-    static std::optional<std::vector<Endpoint>> read_range(const std::string& text, std::size_t max) {
+    using PortList = std::vector<model::VirtualPorts>;
+
+    static std::optional<PortList> read_ports(const std::string& text, Protocol usual, std::size_t max) {
         const auto wildcard = as_ipv4_wildcard(text);
-        if (!wildcard) return parse_endpoint_range(text, max);
-        const auto ports = parse_endpoint_range(*wildcard, max / 2);
-        if (!ports) return std::nullopt;
-        std::vector<Endpoint> out;
-        for (const auto& each : *ports)
-            std::ranges::copy(model::wildcards(each.port), std::back_inserter(out));
-        return out;
+        if (!wildcard) return parse_virtual_ports(text, usual, max);
+
+        auto both = parse_virtual_ports(*wildcard, usual, max / 2);
+        if (!both) return std::nullopt;
+        auto of_ipv6 = both->front();
+        of_ipv6.first = model::wildcards(of_ipv6.first.port).back();
+        both->push_back(of_ipv6);
+        return both;
     }
 
     void read_addresses(ServiceDraft& out) {
-        std::vector<Endpoint> all;
+        PortList all;
         for (const auto& item : std::get<List>(find(*out.fields.table, "addresses")->value.data)) {
             const auto& text = std::get<std::string>(item.data);
-            const auto range = read_range(text, kMaxAddresses - all.size());
-            const bool mixes_families = range && !all.empty() && !range->front().address.is_unspecified() &&
-                                        range->front().address.family() != all.front().address.family();
-            if (!range || mixes_families) {
-                report_.add(
-                    item.place,
-                    fmt::format("`addresses` contains {}, expected an address with port or a range such as "
-                                "\"192.0.2.1-192.0.2.4:80-82\"; all must be of one family, and {} in total are allowed",
-                                in_quotes(text), kMaxAddresses));
+            const auto ports = read_ports(text, out.service.default_protocol, model::kMaxEntries - all.size());
+            if (!ports) {
+                report_.add(item.place,
+                            fmt::format("`addresses` contains {}, expected an address with port or a range such as "
+                                        "\"192.0.2.1-192.0.2.4:80-82/udp\"; {} in total are allowed",
+                                        in_quotes(text), model::kMaxEntries));
                 return;
             }
-            all.insert(all.end(), range->begin(), range->end());
+            all.insert(all.end(), ports->begin(), ports->end());
         }
 
-        out.service.match = all.front();
-        out.service.family = all.front().address.family();
-        out.service.more.assign(all.begin() + 1, all.end());
+        out.service.family = all.front().first.address.family();
+        out.service.ports = std::move(all);
         out.match_known = true;
     }
 
     static void read_mark(ServiceDraft& out, std::int64_t number) {
-        out.service.match = Fwmark::make(number).value();
+        out.service.fwmark = Fwmark::make(number).value();
         const auto* family = out.fields.get<std::string>("family");
         out.match_known = family || !out.fields.given("family");
         out.service.family = family && *family == "ipv6" ? Family::ipv6 : Family::ipv4;
@@ -377,7 +382,7 @@ private:
     static void fill_address(ServerDraft& out, const std::optional<ParamValue>& address, const ServiceDraft& service) {
         const auto* with_port = address ? std::get_if<Endpoint>(&*address) : nullptr;
         const auto* without = address ? std::get_if<IpAddress>(&*address) : nullptr;
-        const auto* virtual_address = std::get_if<Endpoint>(&service.service.match);
+        const auto* virtual_address = service.service.first_address();
         if (with_port) out.server.address = *with_port;
         if (without) out.server.address = {*without, virtual_address ? virtual_address->port : std::uint16_t{0}};
         out.server.follows_port = without && ports_differ(service.service);
@@ -385,9 +390,9 @@ private:
     }
 
     static bool ports_differ(const VirtualService& service) {
-        const auto* first = std::get_if<Endpoint>(&service.match);
-        return first != nullptr &&
-               std::ranges::any_of(service.more, [first](const Endpoint& other) { return other.port != first->port; });
+        return std::ranges::any_of(service.ports, [&service](const model::VirtualPorts& each) {
+            return each.is_range() || each.first.port != service.first_address()->port;
+        });
     }
 
     ServerGroups groups_;

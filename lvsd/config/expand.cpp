@@ -344,7 +344,17 @@ Value expand(std::vector<Value> files, Report& report) {
     return Expander(report).run(std::move(files));
 }
 
-std::optional<std::vector<Endpoint>> parse_endpoint_range(std::string_view text, std::size_t max) {
+std::optional<std::vector<model::VirtualPorts>> parse_virtual_ports(std::string_view text, model::Protocol usual,
+                                                                    std::size_t max) {
+    auto protocol = usual;
+    if (const auto slash = text.rfind('/'); slash != std::string_view::npos) {
+        const auto named =
+            std::ranges::find(model::kProtocols, text.substr(slash + 1), [](const auto& word) { return word.text; });
+        if (named == model::kProtocols.end()) return std::nullopt;
+        protocol = named->value;
+        text = text.substr(0, slash);
+    }
+
     const auto colon = text.rfind(':');
     if (colon == std::string_view::npos) return std::nullopt;
     auto hosts = text.substr(0, colon);
@@ -362,16 +372,17 @@ std::optional<std::vector<Endpoint>> parse_endpoint_range(std::string_view text,
     if (!first || !last || !low || !high || *high > 65535 || *low > *high) return std::nullopt;
     if (first->family() != last->family() || *last < *first) return std::nullopt;
     if (first->is_v6() != text.starts_with('[')) return std::nullopt;
+    if (*low == 0 && *high != 0) return std::nullopt;
 
-    std::vector<Endpoint> endpoints;
-    for (std::uint32_t i = 0;; ++i) {
+    const auto first_port = static_cast<std::uint16_t>(*low);
+    const auto last_port = static_cast<std::uint16_t>(*high == *low ? 0 : *high);
+    std::vector<model::VirtualPorts> all;
+    for (std::uint32_t i = 0; i < max; ++i) {
         const auto address = plus(*first, i);
-        for (auto port = *low; port <= *high; ++port) {
-            if (endpoints.size() == max) return std::nullopt;
-            endpoints.push_back({address, static_cast<std::uint16_t>(port)});
-        }
-        if (address == *last) return endpoints;
+        all.push_back({{address, first_port}, protocol, last_port});
+        if (address == *last) return all;
     }
+    return std::nullopt;
 }
 
 }  // namespace lvs::config

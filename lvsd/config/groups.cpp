@@ -34,6 +34,42 @@ void warn_of_unshared_limits(const Draft& draft, Report& report) {
     }
 }
 
+void warn_of_unshared_sessions(const Draft& draft, Report& report) {
+    std::set<std::string> proxied;
+    for (const auto& each : draft.services)
+        if (each.service.runs_on(Planes::proxy)) proxied.merge(group_names(each));
+
+    for (const auto& each : draft.services) {
+        const auto& group = each.service.group;
+        if (each.service.runs_on(Planes::ipvs) && group.persistence && proxied.contains(group.name))
+            report.warn(each.fields.place_of("groups"),
+                        fmt::format("IPVS shares no sessions with the users of [server_group.{}] in lvsd-proxy; see "
+                                    "`forward = \"proxy\"`",
+                                    group.name));
+    }
+}
+
+// In IPVS, the first user of a group chooses the server of each session.
+void warn_of_unshared_servers(const Draft& draft, Report& report) {
+    std::map<std::pair<std::string, Family>, std::pair<std::set<ServerReference>, std::string>> first_users;
+    for (const auto& each : draft.services) {
+        const auto& service = each.service;
+        if (!service.runs_on(Planes::ipvs) || !service.group.persistence) continue;
+
+        std::set<ServerReference> hosts;
+        for (const auto& server : each.servers)
+            hosts.emplace(server.server.host, Endpoint{server.server.address.address, 0});
+
+        const std::pair key(service.group.name, service.family);
+        const auto& [first_hosts, first_name] = first_users.try_emplace(key, hosts, service.name).first->second;
+        if (hosts != first_hosts)
+            report.warn(each.fields.place_of("groups"),
+                        fmt::format("[server_group.{}] has `persistence`, so sessions use only servers that "
+                                    "[virtual_service.{}] has, too; write all servers into the group",
+                                    service.group.name, first_name));
+    }
+}
+
 }  // namespace
 
 ServerGroups read_groups(const Value& root) {
@@ -61,18 +97,20 @@ void take_group(ServiceDraft& draft, const ServerGroups& groups, Report& report)
         report.add(draft.fields.place_of("persistence"),
                    fmt::format("[server_group.{}] has another `persistence`; remove one of them", group.name));
 
-    if (draft.service.runs_on(Planes::proxy))
-        draft.service.group = group;
-    else if (group.persistence || group.queue_timeout)
+    const bool is_proxied = draft.service.runs_on(Planes::proxy);
+    if (is_proxied || group.persistence) draft.service.group = group;
+    if (!is_proxied && group.queue_timeout)
         report.warn(draft.fields.place_of("groups"),
-                    fmt::format("IPVS has no queue, and shares no persistent clients with other users of "
-                                "[server_group.{}]; see `forward = \"proxy\"`",
+                    fmt::format("IPVS has no queue, so `queue_timeout` of [server_group.{}] has no effect here; see "
+                                "`forward = \"proxy\"`",
                                 group.name));
 }
 
 // A client has one entry for the group. A user that lacks the server in it would replace it.
 void validate_groups(const Draft& draft, Report& report) {
     warn_of_unshared_limits(draft, report);
+    warn_of_unshared_sessions(draft, report);
+    warn_of_unshared_servers(draft, report);
 
     using Servers = std::set<ServerReference>;
     std::map<std::pair<std::string, Family>, std::pair<Servers, Place>> first_users;
@@ -86,7 +124,7 @@ void validate_groups(const Draft& draft, Report& report) {
                                           group.name, report.where(first.second, place)));
         };
 
-        if (service.group.persistence) {
+        if (service.group.persistence && service.runs_on(Planes::proxy)) {
             Servers servers;
             for (const auto& server : each.servers)
                 servers.emplace(server.server.host, server.server.address);

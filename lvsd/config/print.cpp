@@ -275,6 +275,15 @@ std::string own_family(const VirtualService& service, const RealServer& server) 
     return family == Family::ipv4 ? R"("ipv4")" : R"("ipv6")";
 }
 
+// Returns the value of `address`. Empty: the service needs `addresses`, or has a firewall mark.
+std::string single_address(const VirtualService& service) {
+    if (!service.has_only(service.default_protocol) || service.has_range()) return {};
+
+    const auto& first = *service.first_address();
+    if (service.ports.size() == 1) return toml_text_of(first);
+    return addresses_of(service) == model::wildcards(first.port) ? fmt::format("\"*:{}\"", first.port) : "";
+}
+
 // Returns the key that says where a server of the file is.
 std::string_view address_key(const RealServer& server) {
     if (server.source == model::ServerSource::srv) return "srv";
@@ -615,17 +624,14 @@ private:
     }
 
     std::string part_of_service(const VirtualService& service, std::string_view key) {
-        const auto* mark = std::get_if<Fwmark>(&service.match);
-        if (key == "fwmark") return mark != nullptr ? fmt::format("{}", mark->value()) : "";
-        if (key == "family" && mark != nullptr && (!is_brief() || service.family == Family::ipv6))
+        if (key == "fwmark") return service.fwmark ? fmt::format("{}", service.fwmark->value()) : "";
+        if (key == "family" && service.fwmark && (!is_brief() || service.family == Family::ipv6))
             return service.family == Family::ipv4 ? R"("ipv4")" : R"("ipv6")";
-        if (key.starts_with("address") && service.more.size() == 1 &&
-            addresses_of(service) == model::wildcards(service.more.front().port))
-            return key == "address" ? fmt::format("\"*:{}\"", service.more.front().port) : "";
-        if (key == "address" && mark == nullptr && service.more.empty())
-            return toml_text_of(std::get<Endpoint>(service.match));
-        if (key == "addresses" && !service.more.empty())
-            return toml_list(addresses_of(service), toml_text_of<Endpoint>);
+        if (key == "address") return single_address(service);
+        if (key == "addresses" && !service.ports.empty() && single_address(service).empty())
+            return toml_list(service.ports, [&service](const model::VirtualPorts& ports) {
+                return toml_text(to_string(ports, service.default_protocol));
+            });
 
         if (key.starts_with("check") && share_checks(service)) return checks_of(service.servers.front().checks, key);
         if (key == "groups" && !service.group.name.empty()) return fmt::format("[{}]", toml_text(service.group.name));

@@ -34,27 +34,25 @@ public:
         check_passive(draft);
         check_policy(draft);
         check_answers(draft);
+        check_dual_stack(draft);
 
-        const auto* endpoint = std::get_if<Endpoint>(&draft.service.match);
-        const bool protocol_known = !draft.fields.is_wrong("protocol");
-        if (draft.service.one_packet && endpoint && protocol_known && draft.service.protocol != Protocol::udp)
+        const auto& service = draft.service;
+        const bool has_known_protocols = !service.ports.empty() && !draft.fields.is_wrong("protocol");
+        if (service.one_packet && has_known_protocols && !service.has(Protocol::udp))
             report_.add(draft.fields.place_of("one_packet"),
                         fmt::format("`one_packet` needs `protocol = \"udp\"`, but `protocol` is \"{}\"",
-                                    to_string(draft.service.protocol)));
+                                    to_string(service.ports.front().protocol)));
 
         validate_plane(draft, report_);
         check_servers(draft);
     }
 
 private:
-    using Key = std::tuple<bool, int, Endpoint, std::int64_t>;
+    struct Claim {
+        model::VirtualPorts ports;
+        const ServiceDraft* owner = nullptr;
+    };
     using Seen = std::map<std::pair<std::string_view, Endpoint>, Place>;  // by host name and address
-
-    static Key key_of(const VirtualService& service) {
-        if (const auto* mark = std::get_if<Fwmark>(&service.match))
-            return {true, static_cast<int>(service.family), {}, mark->value()};
-        return {false, static_cast<int>(service.protocol), std::get<Endpoint>(service.match), 0};
-    }
 
     static Place place_of_address(const ServiceDraft& draft) {
         return draft.fields.place_of(draft.fields.given("address") ? "address" : "addresses");
@@ -64,21 +62,17 @@ private:
         const auto& service = draft.service;
         if (!draft.match_known) return;
 
-        const auto* endpoint = std::get_if<Endpoint>(&service.match);
-        const auto place = draft.fields.place_of(endpoint ? "address" : "fwmark");
-        if (endpoint) check_address(draft, *endpoint, place_of_address(draft));
-        for (const auto& address : service.more)
-            check_address(draft, address, place_of_address(draft));
+        for (const auto& ports : service.ports)
+            check_address(draft, ports.first, place_of_address(draft));
+        if (const auto why = why_ranges_split(service); !why.empty() && count_ports(service) > model::kMaxEntries)
+            report_.add(place_of_address(draft),
+                        fmt::format("`addresses` has {} ports, but this service can have only {}, because {}",
+                                    count_ports(service), model::kMaxEntries, why));
 
         if (draft.fields.is_wrong("protocol")) return;
-        check_unique(draft, service, place);
-        for (const auto& address : service.more) {
-            VirtualService other;
-            other.match = address;
-            other.protocol = service.protocol;
-            other.family = service.family;
-            check_unique(draft, other, place_of_address(draft));
-        }
+        if (service.fwmark) claim_mark(draft);
+        for (const auto& ports : service.ports)
+            claim_ports(draft, ports);
     }
 
     void check_address(const ServiceDraft& draft, const Endpoint& endpoint, Place place) {
@@ -99,12 +93,62 @@ private:
                 "port 0 means every port and needs `persistence`; add `persistence` or choose a port from 1 to 65535");
     }
 
-    void check_unique(const ServiceDraft& draft, const VirtualService& service, Place place) {
-        const auto [at, fresh] = matches_.try_emplace(key_of(service), &draft);
-        if (!fresh)
-            report_.add(place, fmt::format("{} already belongs to [virtual_service.{}] ({}); use it only once",
-                                           describe(service), at->second->service.name,
-                                           report_.where(at->second->fields.place, place)));
+    void report_taken(const std::string& what, const ServiceDraft& owner, Place place) {
+        report_.add(place, fmt::format("{} already belongs to [virtual_service.{}] ({}); use it only once", what,
+                                       owner.service.name, report_.where(owner.fields.place, place)));
+    }
+
+    void claim_mark(const ServiceDraft& draft) {
+        const auto& service = draft.service;
+        const auto [owner, is_new] = mark_owners_.try_emplace({service.family, *service.fwmark}, &draft);
+        if (!is_new)
+            report_taken(fmt::format("firewall mark {} for {}", service.fwmark->value(), to_string(service.family)),
+                         *owner->second, draft.fields.place_of("fwmark"));
+    }
+
+    // The claimed ports never overlap. So only the last ones that begin at or below the end of `ports` can overlap these.
+    void claim_ports(const ServiceDraft& draft, const model::VirtualPorts& ports) {
+        auto& claimed = port_owners_[{ports.protocol, ports.first.address}];
+        const auto above = claimed.upper_bound(std::max(ports.first.port, ports.last_port));
+        const auto* other = above == claimed.begin() ? nullptr : &std::prev(above)->second;
+        if (other == nullptr || std::max(other->ports.first.port, other->ports.last_port) < ports.first.port) {
+            claimed.emplace(ports.first.port, Claim{ports, &draft});
+            return;
+        }
+
+        const auto place = place_of_address(draft);
+        if (other->ports == ports) {
+            report_taken(describe(ports), *other->owner, place);
+            return;
+        }
+        report_.add(place, fmt::format("{} of [virtual_service.{}] overlaps {} of [virtual_service.{}] ({}); use each "
+                                       "port only once",
+                                       describe(ports), draft.service.name, describe(other->ports),
+                                       other->owner->service.name, report_.where(other->owner->fields.place, place)));
+    }
+
+    // lvsd judges the servers of a service together. These keys would leave the clients of one family without servers.
+    void check_dual_stack(const ServiceDraft& draft) {
+        const auto& service = draft.service;
+        if (!service.is_dual_stack()) return;
+
+        const auto refuse = [&](std::string_view what, Place place) {
+            report_.add(place, fmt::format("{} needs `addresses` of one IP version; write a service for each", what));
+        };
+        if (service.active == Active::master) refuse("`active = \"master\"`", draft.fields.place_of("active"));
+        if (!service.runs_on(Planes::ipvs)) return;
+
+        if (service.select == model::Select::one) refuse("`select = \"one\"`", draft.fields.place_of("select"));
+        if (service.announce != Announce::never) refuse("`announce`", draft.fields.place_of("announce"));
+        if (draft.sorry_server) refuse("`sorry_server`", draft.sorry_server->place);
+        for (const auto& each : draft.servers)
+            if (each.server.tier != 0) refuse("`tier`", each.place);
+
+        if (const auto family = family_without_servers(draft))
+            report_.add(
+                place_of_address(draft),
+                fmt::format("`addresses` has an {0} address, but no server is {0}; add one, or remove that address",
+                            to_string(*family)));
     }
 
     void check_policy(const ServiceDraft& draft) {
@@ -118,7 +162,8 @@ private:
         if (fields.given("router") && service.active == Active::always)
             report_.add(fields.place_of("router"),
                         "`router` has no effect without `active = \"master\"`; add that or remove `router`");
-        if (fields.given("helper") && (service.forward != Forward::nat || service.protocol != Protocol::tcp))
+        const bool has_other_protocol = service.has(Protocol::udp) || service.has(Protocol::sctp);
+        if (fields.given("helper") && (service.forward != Forward::nat || has_other_protocol))
             report_.add(fields.place_of("helper"),
                         "`helper` works with TCP and `forward = \"nat\"` only; for FTP with another method remove "
                         "`helper` and add `persistence`");
@@ -127,10 +172,8 @@ private:
                         "`persistence_engine` has no effect without `persistence`; add `persistence` or remove it");
     }
 
-    static std::string describe(const VirtualService& service) {
-        if (const auto* mark = std::get_if<Fwmark>(&service.match))
-            return fmt::format("firewall mark {} for {}", mark->value(), to_string(service.family));
-        return fmt::format("{} {}", to_string(service.protocol), to_string(std::get<Endpoint>(service.match)));
+    static std::string describe(const model::VirtualPorts& ports) {
+        return fmt::format("{} {}", to_string(ports.protocol), to_string(ports, ports.protocol));
     }
 
     void check_persistence(const ServiceDraft& draft) {
@@ -188,7 +231,7 @@ private:
     // because it may carry only TCP.
     void check_on_failure(const ServiceDraft& draft) {
         const auto& service = draft.service;
-        const bool is_udp = std::holds_alternative<Endpoint>(service.match) && has_flows(service);
+        const bool is_udp = service.has(Protocol::udp) && has_flows(service);
         if (is_udp && !global_.expire_nodest_conn && !warned_of_nodest_) {
             warned_of_nodest_ = true;
             report_.warn(draft.fields.place,
@@ -252,8 +295,7 @@ private:
                          "with `one_packet` and NAT, IPVS forgets the client before the server answers, "
                          "so clients get no response; remove `one_packet`, or set `forward` to \"dr\" or \"tun\"");
 
-        if (!draft.match_known || !std::holds_alternative<Endpoint>(service.match) || service.protocol != Protocol::tcp)
-            return;
+        if (!draft.match_known || !service.has_only(Protocol::tcp)) return;
         check_speech(draft.checks);
         for (const auto& server : draft.servers)
             if (server.checks) check_speech(*server.checks);
@@ -351,13 +393,13 @@ private:
         }
 
         const auto family = server.address.address.family();
-        if (family != service.family && server.forward != Forward::tun && server.forward != Forward::fullnat)
+        if (!service.has(family) && server.forward != Forward::tun && server.forward != Forward::fullnat)
             report_.add(place, fmt::format("server {} is {}, but its service is {}, expected an {} address, or "
                                            "\"fullnat\" or \"tun\" as `forward`",
                                            to_string(server.address), to_string(family), to_string(service.family),
                                            to_string(service.family)));
 
-        const auto* endpoint = std::get_if<Endpoint>(&service.match);
+        const auto* endpoint = service.first_address();
         const std::uint16_t expected = endpoint ? endpoint->port : std::uint16_t{0};
         const auto port = server.address.port;
         if (!is_nat(server.forward) && has_other_port(service, port) && !server.follows_port) {
@@ -376,7 +418,10 @@ private:
     }
 
     static bool has_other_port(const VirtualService& service, std::uint16_t port) {
-        return std::ranges::any_of(service.more, [port](const Endpoint& at) { return at.port != port; });
+        const auto is_other = [port](const model::VirtualPorts& each) {
+            return each.is_range() || each.first.port != port;
+        };
+        return count_ports(service) > 1 && std::ranges::any_of(service.ports, is_other);
     }
 
     void check_ports(const std::vector<CheckDraft>& checks) {
@@ -391,7 +436,8 @@ private:
     const Global& global_;
     Report& report_;
     bool warned_of_nodest_ = false;
-    std::map<Key, const ServiceDraft*> matches_;
+    std::map<std::pair<Family, Fwmark>, const ServiceDraft*> mark_owners_;
+    std::map<std::pair<Protocol, IpAddress>, std::map<std::uint16_t, Claim>> port_owners_;  // by their first port
     std::set<Place> reported_;  // checks already reported: thousands of servers can share one
 };
 
@@ -426,7 +472,7 @@ void check_announced(const Draft& draft, Report& report) {
     for (const auto& each : draft.services) {
         if (each.service.announce == Announce::never || !each.match_known) continue;
         const auto place = each.fields.place_of("announce");
-        if (std::holds_alternative<Fwmark>(each.service.match))
+        if (each.service.fwmark)
             report.add(place, "`announce` needs a service with `address` or `addresses`; this one has `fwmark`");
         else if (!draft.config.announcing.table)
             report.add(place, "`announce` needs `table` in [announce], such as `table = 112`");
@@ -452,6 +498,18 @@ void check_metrics_port(const Draft& draft, Report& report) {
 
 }  // namespace
 
+std::optional<Family> family_without_servers(const ServiceDraft& draft) {
+    if (!draft.service.is_dual_stack()) return std::nullopt;
+
+    for (const auto family : model::kBothFamilies) {
+        const auto has_it = [family](const ServerDraft& each) {
+            return each.server.address.address.family() == family;
+        };
+        if (std::ranges::none_of(draft.servers, has_it)) return family;
+    }
+    return std::nullopt;
+}
+
 void find_routers(Draft& draft) {
     std::map<IpAddress, std::string_view> holders;
     for (const auto& router : draft.routers)
@@ -460,7 +518,7 @@ void find_routers(Draft& draft) {
 
     for (auto& each : draft.services) {
         auto& service = each.service;
-        const auto* endpoint = std::get_if<Endpoint>(&service.match);
+        const auto* endpoint = service.first_address();
         if (service.active != Active::master || !service.router.empty() || endpoint == nullptr) continue;
         const auto found = holders.find(endpoint->address);
         if (found != holders.end()) service.router = found->second;

@@ -42,7 +42,7 @@ void check_challenge_port(const Draft& draft, const ServiceDraft& own, Report& r
         const auto& other = each.service;
         const bool answers =
             other.runs_on(Planes::http) && !other.ends_tls() && other.late_binding != model::LateBindingMode::on;
-        if (!answers && other.protocol == Protocol::tcp && std::ranges::any_of(addresses_of(other), is_wanted))
+        if (!answers && other.has(Protocol::tcp) && std::ranges::any_of(addresses_of(other), is_wanted))
             report.warn(own.fields.place_of("acme"),
                         fmt::format("[virtual_service.{}] has port 80 and cannot answer the certificate authority; "
                                     "give it `routes` without TLS and late binding, or use `challenge = \"dns-01\"`",

@@ -24,7 +24,7 @@ void check_source_addresses(const ServiceDraft& draft, const model::MovingAddres
             report.add(item.place, fmt::format("`source_addresses` contains {}{}", in_quotes(text), why));
         };
 
-        const bool is_usable = address && address->family() == draft.service.family && !address->is_unspecified() &&
+        const bool is_usable = address && draft.service.has(address->family()) && !address->is_unspecified() &&
                                !address->is_multicast() && !address->is_loopback() && !address->is_link_local();
         if (!is_usable)
             refuse(fmt::format(", expected a unicast {} address of the director, without a length",
@@ -65,8 +65,7 @@ void check_full_nat(const ServiceDraft& draft, Report& report) {
 
         if (kernel_header_of(service.plane) != ProxyProtocol::off && !is_full)
             report.add(each.place, fmt::format("server {} would get no PROXY header; remove its `forward`", name));
-        if ((is_full || is_whole) && each.server.address.address.family() != service.family &&
-            !(is_whole && suits_proxy))
+        if ((is_full || is_whole) && !service.has(each.server.address.address.family()) && !(is_whole && suits_proxy))
             report.add(each.place,
                        fmt::format("server {} has another IP version than its service; that needs TCP, an `address` "
                                    "with a port, and `forward = \"fullnat\"` for the whole service",
@@ -75,7 +74,7 @@ void check_full_nat(const ServiceDraft& draft, Report& report) {
     std::ranges::for_each(draft.servers, check);
     if (draft.sorry_server) check(*draft.sorry_server);
 
-    if (is_used && service.protocol == Protocol::sctp)
+    if (is_used && service.has(Protocol::sctp))
         report.add(fields.place_of("protocol"),
                    "full NAT works with TCP and UDP only; set `forward` to \"nat\", \"dr\" or \"tun\"");
     if (is_used && !is_whole && fields.given("helper"))

@@ -160,8 +160,10 @@ private:
                 fields.place_of("fwmark"),
                 fmt::format("{} needs `address` instead of `fwmark`, because clients connect to lvsd-proxy itself",
                             setting));
-        if (draft_.service.protocol != Protocol::tcp)
-            report_.add(fields.place_of("protocol"),
+        const auto& service = draft_.service;
+        const bool is_default_tcp = service.default_protocol == Protocol::tcp;
+        if (service.ports.empty() ? !is_default_tcp : !service.has_only(Protocol::tcp))
+            report_.add(fields.place_of(is_default_tcp ? "addresses" : "protocol"),
                         fmt::format("{} works with `protocol = \"tcp\"` only; remove one of them", setting));
     }
 

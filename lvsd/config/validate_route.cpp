@@ -548,7 +548,7 @@ void warn_of_unguarded_hosts(const ServiceDraft& draft, Report& report) {
 void warn_of_other_protocol(const ServiceDraft& draft, Report& report) {
     static const std::map<std::uint16_t, std::string_view> kByPort{
         {22, "SSH"}, {25, "SMTP"}, {389, "LDAP"}, {3306, "MySQL"}, {5432, "PostgreSQL"}, {6379, "Redis"}};
-    const auto* address = std::get_if<Endpoint>(&draft.service.match);
+    const auto* address = draft.service.first_address();
     const auto found = address == nullptr ? kByPort.end() : kByPort.find(address->port);
     if (found == kByPort.end() || draft.routes.empty() || draft.service.runs_on(Planes::tls)) return;
     report.warn(draft.routes.front().place,
@@ -576,7 +576,7 @@ void warn_of_plain_http_to_tls_port(const ServiceDraft& draft, Report& report) {
 // A proxy in front may have ended TLS, or may use TLS for a client that does not.
 void warn_of_wrong_scheme(const ServiceDraft& draft, Report& report) {
     const auto& service = draft.service;
-    const auto* address = std::get_if<Endpoint>(&service.match);
+    const auto* address = service.first_address();
     if (address == nullptr || address->port != kHttpsPort || draft.routes.empty() || service.runs_on(Planes::tls) ||
         !service.proxy.trusted_proxies.written.empty())
         return;

@@ -41,7 +41,7 @@ private:
         if (by_via == checks.end()) return;
         ++servers_;
         const auto family = server.server.address.address.family();
-        if (server.address_known && server.server.forward == Forward::tun && family != service.service.family)
+        if (server.address_known && server.server.forward == Forward::tun && !service.service.has(family))
             report_.add(by_via->place,
                         fmt::format("`via = \"service\"` needs servers of the same family as the service, but {} is {}",
                                     to_string(server.server.address.address), to_string(family)));
@@ -63,7 +63,7 @@ private:
                                     check.fwmark ? "fwmark" : "interface"));
 
         if (!service.match_known) return;
-        if (!std::holds_alternative<Endpoint>(service.service.match)) {
+        if (service.service.fwmark) {
             report_.add(draft.place,
                         "`via = \"service\"` needs a service with an `address`; a `fwmark` does not say where "
                         "clients connect to");
@@ -72,7 +72,7 @@ private:
 
         const auto kind = std::ranges::find(kinds_, std::string_view(check.kind), &KindSpec::kind);
         if (kind == kinds_.end()) return;
-        const auto protocol = to_string(service.service.protocol);
+        const auto protocol = to_string(service.service.ports.front().protocol);
         if (kind->speaks == nullptr)
             report_.add(draft.place,
                         fmt::format("a check of kind \"{}\" cannot go through a service; remove `via`", check.kind));
@@ -85,8 +85,8 @@ private:
     void check_marks() {
         const std::uint64_t from = draft_.config.global.check_mark;
         for (const auto& service : draft_.services) {
-            const auto* mark = std::get_if<Fwmark>(&service.service.match);
-            if (mark == nullptr || mark->value() < from || mark->value() >= from + kCheckMarks) continue;
+            const auto& mark = service.service.fwmark;
+            if (!mark || mark->value() < from || mark->value() >= from + kCheckMarks) continue;
             report_.add(service.fields.place_of("fwmark"),
                         fmt::format("firewall mark {} is reserved for checks through services; use none from {} to {}, "
                                     "or change `check_mark` in [global]",

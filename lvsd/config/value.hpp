@@ -516,15 +516,16 @@ using ForeignWord = std::pair<std::string_view, std::string_view>;  // theirs, o
 // first. Errors go to `report`, and it still returns a value.
 [[nodiscard]] Value expand(std::vector<Value> files, Report& report);
 
-// Expands "192.0.2.10-192.0.2.13:80" or "[2001:db8::1]:80-82" to all its endpoints, ordered by address and then by
-// port. Returns nothing if the text is invalid or has more than `max` endpoints.
-[[nodiscard]] std::optional<std::vector<Endpoint>> parse_endpoint_range(std::string_view text, std::size_t max);
+// Expands an item of `addresses`, such as "192.0.2.10-192.0.2.13:80" or "[2001:db8::1]:80-82/udp", to the ports of each
+// of its addresses, in their order. `usual` is the protocol if the text names none. Returns nothing if the text is
+// invalid or has more than `max` addresses.
+[[nodiscard]] std::optional<std::vector<model::VirtualPorts>> parse_virtual_ports(std::string_view text,
+                                                                                  model::Protocol usual,
+                                                                                  std::size_t max);
 
 // Returns "0.0.0.0:80" for ":80" and "*:80", which mean all addresses of both families. Returns nothing for a text that
 // names an address. It does not check the port.
 [[nodiscard]] std::optional<std::string> as_ipv4_wildcard(std::string_view text);
-
-inline constexpr std::size_t kMaxAddresses = 4096;  // per service
 
 // "web-1.example.org:80" or the name alone. A text that looks like a mistyped IPv4 address is no host name.
 struct HostName {
@@ -561,6 +562,9 @@ void set_added_servers(VirtualService& service, RealServer settings);
 // Gives each service with `active = "master"` and no `router` the router that has its address.
 // `router` stays empty if no router has the first address, or if the service has a firewall mark.
 void find_routers(Draft& draft);
+
+// Returns the IP version of a dual-stack service that none of its servers has, if there is one.
+[[nodiscard]] std::optional<Family> family_without_servers(const ServiceDraft& draft);
 
 // Gives each service without `on_failure` the default from usual_on_failure().
 void choose_on_failure(Draft& draft);

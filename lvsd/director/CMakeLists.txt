@@ -12,7 +12,7 @@ set(parts
     balancing/servers/primaries.cpp balancing/servers/server_commands.cpp balancing/servers/server_guard.cpp
     balancing/servers/server_orders.cpp balancing/table/closing.cpp balancing/table/failed_clients.cpp
     balancing/table/full_nat.cpp balancing/table/kernel_status.cpp balancing/table/table_writer.cpp
-    balancing/table/traffic.cpp
+    balancing/table/port_sets.cpp balancing/table/traffic.cpp
     certificates/acme_orders.cpp certificates/acme_pauses.cpp certificates/certificates.cpp
     certificates/shared_files.cpp certificates/ticket_keys.cpp certificates/tls.cpp certificates/tls_agent.cpp
     cluster/cluster_agent.cpp cluster/cluster_requests.cpp cluster/cluster_status.cpp cluster/items.cpp

@@ -30,7 +30,7 @@ auto kinds_of_servers(const model::VirtualService& service) {
 }
 
 bool has_same_shape(const model::VirtualService& a, const model::VirtualService& b) {
-    return a.plane == b.plane && a.shares_sources == b.shares_sources &&
+    return a.plane == b.plane && a.shares_sources == b.shares_sources && a.port_set == b.port_set &&
            a.sorry_server.has_value() == b.sorry_server.has_value() && kinds_of_servers(a) == kinds_of_servers(b);
 }
 

@@ -157,6 +157,7 @@ bool Balancer::serve(Exchange& exchange, Time rank) {
     auto& scheduler = pool.scheduler();
     const Endpoint from{stream.request().sender().address(), client.origin.source.port};
     auto avoided = stream.attempts().failed();
+    std::ranges::copy(pool.closed_on(client.local.port), std::back_inserter(avoided));
     std::vector<const Member*> full;
     while (stream.attempts().failed().empty() || may_try_again(stream)) {
         const auto* pinned = pinned_server(exchange, avoided);

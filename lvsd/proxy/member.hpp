@@ -28,11 +28,12 @@ struct Member {
     std::uint32_t weight = 1;  // 0: no scheduler chooses it
     std::uint32_t limit = 0;   // requests or connections at a time, in each of its slots; 0: any number
     Slots slots{};
-    bool has_sessions = false;             // it drains, and still gets the requests of its sessions
-    bool follows_port = false;             // gets a TCP connection on the port that the client has connected to
-    std::string name{}, host{}, cookie{};  // copied from its model::RealServer
-    bool has_own_count = false;            // `limit` holds only for the slot of its group
-    bool is_last_resort = false;           // it is the sorry server, or serves although it has failed
+    bool has_sessions = false;                  // it drains, and still gets the requests of its sessions
+    bool follows_port = false;                  // gets a TCP connection on the port that the client has connected to
+    std::string name{}, host{}, cookie{};       // copied from its model::RealServer
+    bool has_own_count = false;                 // `limit` holds only for the slot of its group
+    bool is_last_resort = false;                // it is the sorry server, or serves although it has failed
+    std::vector<std::uint16_t> closed_ports{};  // it is down on these ports of the service, and another server is not
 
     // Returns the limit for the slot of its service. It is 0, which means no limit, with `has_own_count`.
     [[nodiscard]] std::uint32_t limit_in_service() const { return has_own_count ? 0 : limit; }

@@ -49,10 +49,13 @@ Overload& Pool::overload(SharedMemory& memory) {
 
 void Pool::index() {
     keys_.clear();
+    closed_.clear();
     servers_up_ = 0;
     first_slot_ = SharedMemory::kNoSlot;
     for (const auto& server : config_.servers) {
         keys_.push_back(stats_key(server.address));
+        for (const auto port : server.closed_ports)
+            closed_[port].push_back(server.address);
         if (server.weight != 0 && !server.is_last_resort) ++servers_up_;
         if (first_slot_ == SharedMemory::kNoSlot) first_slot_ = server.slots.widest();
     }
@@ -62,6 +65,11 @@ void Pool::index() {
     const bool had_server = has_server_;
     has_server_ = std::ranges::any_of(config_.servers, [](const Member& each) { return each.weight != 0; });
     if (had_server || has_server_) outage_.reset();
+}
+
+std::span<const Endpoint> Pool::closed_on(std::uint16_t port) const {
+    const auto found = closed_.find(port);
+    return found == closed_.end() ? std::span<const Endpoint>() : found->second;
 }
 
 const Member* Pool::find(std::uint64_t server) const {

@@ -12,6 +12,7 @@
 #pragma once
 
 #include <list>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -79,6 +80,9 @@ public:
     [[nodiscard]] Scheduler& scheduler() { return scheduler_; }
     [[nodiscard]] std::size_t servers_up() const { return servers_up_; }  // healthy, and in use for new requests
 
+    // Returns the servers that must get no connection to this port of the service.
+    [[nodiscard]] std::span<const Endpoint> closed_on(std::uint16_t port) const;
+
     // Returns the server with this stats_key(), in use or not, or null if the pool does not have it.
     [[nodiscard]] const Member* find(std::uint64_t server) const;
 
@@ -97,7 +101,8 @@ private:
     void index();
 
     PoolConfig config_;
-    std::vector<std::uint64_t> keys_;  // stats_key() of each server
+    std::vector<std::uint64_t> keys_;                        // stats_key() of each server
+    std::map<std::uint16_t, std::vector<Endpoint>> closed_;  // the servers by their Member::closed_ports
     Scheduler scheduler_;
     std::size_t servers_up_ = 0;
     bool has_server_ = false;

@@ -509,6 +509,7 @@ template <class V, Either<Service> S>
 void fields(V& visit, S& s) {
     visit("name", s.name, kConstant);
     visit("addresses", s.addresses);
+    visit("ports", s.ports);
     visit("fwmark", s.fwmark);
     visit("family", s.family);
     visit("protocol", s.protocol);

@@ -644,6 +644,7 @@ struct FullNatStatus {
 struct Service {
     std::string name;                 // unique
     std::vector<Endpoint> addresses;  // empty = matched by firewall mark
+    std::vector<std::string> ports;   // as the file has them: `addresses` shows no ranges and no other protocols
     std::uint32_t fwmark = 0;         // 0 = matched by address
     Family family = Family::ipv4;
     std::string protocol;  // "tcp", "udp", "sctp"; empty with a firewall mark

@@ -29,7 +29,7 @@ model::Config make_config() {
     auto& service = out.services.emplace_back();
     service.plane = model::HttpPlane{};
     service.name = "site";
-    service.match = *parse_endpoint("192.0.2.1:443");
+    set_addresses(service, {*parse_endpoint("192.0.2.1:443")});
     service.acme = true;
     service.certificates = {"/tls/*.pem"};
     for (const auto* host : {"bad.example.org", "shop.example.org", "www.example.org"})

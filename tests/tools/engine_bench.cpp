@@ -20,7 +20,7 @@ model::Config make(unsigned services, unsigned servers, std::int64_t weight_of_f
     for (unsigned i = 0; i < services; ++i) {
         model::VirtualService service;
         service.name = fmt::format("service-{}", i);
-        service.match = Endpoint{IpAddress::from_v4(0x0a640000U + i), 80};
+        set_addresses(service, {Endpoint{IpAddress::from_v4(0x0a640000U + i), 80}});
         for (unsigned j = 0; j < servers; ++j) {
             model::RealServer server;
             server.address = {IpAddress::from_v4(0x0b000000U + i * servers + j), 80};

@@ -19,6 +19,7 @@
 #include "ctl/ext_events.h"
 #include "ctl/genl_family.h"
 #include "table/dest.h"
+#include "table/port_set.h"
 #include "table/service.h"
 
 enum lvs_undo_op { LVS_UNDO_SVC_ADD, LVS_UNDO_SVC_EDIT, LVS_UNDO_DEST_ADD, LVS_UNDO_DEST_EDIT };
@@ -44,6 +45,8 @@ static void lvs_svc_cfg_of(const struct lvs_service *svc, struct lvs_svc_cfg *cf
 	cfg->netmask = svc->netmask;
 	strscpy(cfg->sched, lvs_sched_name(&svc->pool), sizeof(cfg->sched));
 	strscpy(cfg->pe, lvs_service_pe(svc), sizeof(cfg->pe));
+	cfg->last_port = svc->last_port;
+	cfg->sessions = *lvs_service_sessions(svc);
 }
 
 /* True if @svc already has the settings @cfg. */
@@ -53,7 +56,7 @@ static bool lvs_svc_has_cfg(const struct lvs_service *svc, const struct lvs_svc_
 
 	return (flags | IP_VS_SVC_F_HASHED) == svc->flags && cfg->netmask == svc->netmask &&
 	       cfg->timeout == svc->timeout / HZ && !strcmp(cfg->pe, lvs_service_pe(svc)) &&
-	       !strcmp(cfg->sched, lvs_sched_name(&svc->pool));
+	       !strcmp(cfg->sched, lvs_sched_name(&svc->pool)) && lvs_port_set_equals(svc, cfg);
 }
 
 static void lvs_dest_cfg_of(const struct lvs_dest *d, struct lvs_dest_cfg *cfg)

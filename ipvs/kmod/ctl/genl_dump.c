@@ -11,6 +11,7 @@
 #include "ctl/genl_parse.h"
 #include "sync/daemon.h"
 #include "table/dest.h"
+#include "table/port_set.h"
 #include "table/service.h"
 #include "table/stats.h"
 
@@ -84,6 +85,22 @@ static int lvs_fill_svc_cfg(struct sk_buff *skb, const struct lvs_service *svc)
 	return 0;
 }
 
+static int lvs_fill_port_set(struct sk_buff *skb, const struct lvs_service *svc)
+{
+	const struct lvs_svc_key *sessions = lvs_service_sessions(svc);
+	struct nlattr *nest;
+
+	if (svc->last_port && nla_put_be16(skb, LVSD_IPVS_SVC_ATTR_LAST_PORT, htons(svc->last_port)))
+		return -EMSGSIZE;
+	if (!sessions->af)
+		return 0;
+	nest = nla_nest_start_noflag(skb, LVSD_IPVS_SVC_ATTR_SESSIONS);
+	if (!nest || lvs_fill_key(skb, sessions))
+		return -EMSGSIZE;
+	nla_nest_end(skb, nest);
+	return 0;
+}
+
 int lvs_fill_service(struct sk_buff *skb, int attr, struct lvs_service *svc, bool stats)
 {
 	struct nlattr *nest = nla_nest_start_noflag(skb, attr);
@@ -91,7 +108,7 @@ int lvs_fill_service(struct sk_buff *skb, int attr, struct lvs_service *svc, boo
 
 	lockdep_assert_held(&svc->ns->lock);
 
-	if (!nest || lvs_fill_key(skb, &svc->key) || lvs_fill_svc_cfg(skb, svc))
+	if (!nest || lvs_fill_key(skb, &svc->key) || lvs_fill_svc_cfg(skb, svc) || lvs_fill_port_set(skb, svc))
 		return -EMSGSIZE;
 	if (stats) {
 		lvs_service_stats(svc, &s);

@@ -17,7 +17,7 @@ const struct nla_policy lvs_cmd_policy[IPVS_CMD_ATTR_MAX + 1] = {
 	[IPVS_CMD_ATTR_TIMEOUT_UDP] = { .type = NLA_U32 },
 };
 
-static const struct nla_policy lvs_svc_policy[IPVS_SVC_ATTR_MAX + 1] = {
+static const struct nla_policy lvs_svc_policy[LVSD_IPVS_SVC_ATTR_END] = {
 	[IPVS_SVC_ATTR_AF] = { .type = NLA_U16 },
 	[IPVS_SVC_ATTR_PROTOCOL] = { .type = NLA_U16 },
 	[IPVS_SVC_ATTR_ADDR] = { .type = NLA_BINARY, .len = sizeof(union nf_inet_addr) },
@@ -30,6 +30,8 @@ static const struct nla_policy lvs_svc_policy[IPVS_SVC_ATTR_MAX + 1] = {
 	[IPVS_SVC_ATTR_NETMASK] = { .type = NLA_U32 },
 	[IPVS_SVC_ATTR_STATS] = { .type = NLA_NESTED },
 	[IPVS_SVC_ATTR_PE_NAME] = { .type = NLA_NUL_STRING, .len = IP_VS_PENAME_MAXLEN },
+	[LVSD_IPVS_SVC_ATTR_LAST_PORT] = { .type = NLA_U16 },
+	[LVSD_IPVS_SVC_ATTR_SESSIONS] = { .type = NLA_NESTED },
 };
 
 static const struct nla_policy lvs_dest_policy[LVSD_IPVS_DEST_ATTR_END] = {
@@ -95,12 +97,10 @@ static int lvs_parse_svc_cfg(struct nlattr *const *tb, struct lvs_svc_cfg *cfg)
 	return 0;
 }
 
-int lvs_parse_service(const struct nlattr *nest, struct lvs_svc_key *key,
-		      struct lvs_svc_cfg *cfg)
+/* Fills @tb, which has LVSD_IPVS_SVC_ATTR_END elements, with the attributes of @nest. */
+static int lvs_parse_svc_key(const struct nlattr *nest, struct nlattr **tb, struct lvs_svc_key *key)
 {
-	struct nlattr *tb[IPVS_SVC_ATTR_MAX + 1];
-
-	if (!nest || nla_parse_nested_deprecated(tb, IPVS_SVC_ATTR_MAX, nest, lvs_svc_policy, NULL))
+	if (!nest || nla_parse_nested_deprecated(tb, LVSD_IPVS_SVC_ATTR_END - 1, nest, lvs_svc_policy, NULL))
 		return -EINVAL;
 	if (!tb[IPVS_SVC_ATTR_AF])
 		return -EINVAL;
@@ -121,7 +121,37 @@ int lvs_parse_service(const struct nlattr *nest, struct lvs_svc_key *key,
 		key->port = nla_get_be16(tb[IPVS_SVC_ATTR_PORT]);
 		lvs_get_addr(tb[IPVS_SVC_ATTR_ADDR], key->af, &key->addr);
 	}
-	return cfg ? lvs_parse_svc_cfg(tb, cfg) : 0;
+	return 0;
+}
+
+static int lvs_parse_port_set(struct nlattr *const *tb, const struct lvs_svc_key *key, struct lvs_svc_cfg *cfg)
+{
+	const struct nlattr *last_port = tb[LVSD_IPVS_SVC_ATTR_LAST_PORT], *sessions = tb[LVSD_IPVS_SVC_ATTR_SESSIONS];
+	struct nlattr *inner[LVSD_IPVS_SVC_ATTR_END];
+
+	if ((last_port || sessions) && !key->port)
+		return -EINVAL;
+	if (last_port) {
+		cfg->last_port = ntohs(nla_get_be16(last_port));
+		if (cfg->last_port <= ntohs(key->port))
+			return -EINVAL;
+	}
+	if (!sessions)
+		return 0;
+	if (lvs_parse_svc_key(sessions, inner, &cfg->sessions))
+		return -EINVAL;
+	return cfg->sessions.af == key->af && cfg->sessions.port ? 0 : -EINVAL;
+}
+
+int lvs_parse_service(const struct nlattr *nest, struct lvs_svc_key *key,
+		      struct lvs_svc_cfg *cfg)
+{
+	struct nlattr *tb[LVSD_IPVS_SVC_ATTR_END];
+	int err = lvs_parse_svc_key(nest, tb, key);
+
+	if (err || !cfg)
+		return err;
+	return lvs_parse_svc_cfg(tb, cfg) ?: lvs_parse_port_set(tb, key, cfg);
 }
 
 static int lvs_parse_sources(struct nlattr *const *tb, struct lvs_dest_cfg *cfg)

@@ -116,7 +116,7 @@ bool lvs_firewall_covers(struct lvs_fast *f, const struct lvs_service *svc, cons
 	/* A connection can be older than the sysctl or the method, and FTP has other ports than its service. */
 	if (!(flags & IP_VS_CONN_F_NFCT) != !(sysctls & LVSD_IPVS_FIREWALL_TRACKED) ||
 	    !(flags & LVS_CONN_FULLNAT) != !(READ_ONCE(dest->permit.flags) & LVSD_IPVS_PERMIT_FULLNAT) ||
-	    lvs_conn_fwd(cp) != READ_ONCE(dest->permit.method) || (svc->key.port && svc->key.port != cp->vport))
+	    lvs_conn_fwd(cp) != READ_ONCE(dest->permit.method) || (svc->key.port && !lvs_dest_has_vport(dest, cp->vport)))
 		return false;
 	if (flags & LVS_CONN_FULLNAT && !lvs_source_is_permitted(cp))
 		return false;

@@ -17,12 +17,22 @@ struct lvs_svc_key {
 	union nf_inet_addr addr;	/* unused bytes zero */
 };
 
+static inline bool lvs_same_service(const struct lvs_svc_key *a, const struct lvs_svc_key *b)
+{
+	if (a->af != b->af || a->fwmark != b->fwmark)
+		return false;
+	return a->fwmark || (a->proto == b->proto && a->port == b->port &&
+			     !memcmp(&a->addr, &b->addr, sizeof(a->addr)));
+}
+
 struct lvs_svc_cfg {
 	u32 flags, flags_mask;		/* as in the FLAGS attribute */
 	u32 timeout;			/* seconds */
 	u32 netmask;			/* raw: be32 mask (IPv4), prefix length (IPv6) */
 	char sched[IP_VS_SCHEDNAME_MAXLEN];	/* "none": none */
 	char pe[IP_VS_PENAME_MAXLEN + 1];	/* "": none */
+	u16 last_port;			/* ends a range; 0: the service has one port */
+	struct lvs_svc_key sessions;	/* the service whose sessions it shares; all 0: none */
 };
 
 struct lvs_dest_key {

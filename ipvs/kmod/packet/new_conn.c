@@ -13,6 +13,7 @@
 #include "packet/retry.h"
 #include "packet/segment.h"
 #include "packet/source.h"
+#include "table/dest.h"
 #include "table/health.h"
 #include "table/route.h"
 #include "table/service.h"
@@ -278,7 +279,7 @@ static noinline struct lvs_conn *lvs_begin_elsewhere(struct lvs_ctx *x, struct l
 		s = lvs_sched_fallback(&svc->pool, p, &tried);
 		if (!s)
 			break;
-		cp = lvs_begin(x, svc, lvs_dest_of(s), s->port ?: x->pkt.dport, NULL);
+		cp = lvs_begin(x, svc, lvs_dest_of(s), lvs_dest_port_for(lvs_dest_of(s), x->pkt.dport), NULL);
 	}
 	return cp;
 }
@@ -289,7 +290,7 @@ static struct lvs_conn *lvs_schedule_plain(struct lvs_ctx *x, struct lvs_service
 	struct lvs_conn *cp;
 	struct lvs_pick p;
 
-	if (!svc->key.fwmark && svc->key.port != x->pkt.dport) {
+	if (!svc->key.fwmark && !lvs_port_is_in(&svc->key, READ_ONCE(svc->last_port), x->pkt.dport)) {
 		if (!svc->key.port)
 			net_err_ratelimited("IPVS: port zero works in persistent services only\n");
 		return NULL;
@@ -298,7 +299,7 @@ static struct lvs_conn *lvs_schedule_plain(struct lvs_ctx *x, struct lvs_service
 	s = lvs_choose(x, svc, &p);
 	if (!s)
 		return NULL;
-	cp = lvs_begin(x, svc, lvs_dest_of(s), s->port ?: x->pkt.dport, NULL);
+	cp = lvs_begin(x, svc, lvs_dest_of(s), lvs_dest_port_for(lvs_dest_of(s), x->pkt.dport), NULL);
 	return unlikely(cp == ERR_PTR(-EADDRINUSE)) && lvs_retries(x->ns, svc) ? lvs_begin_elsewhere(x, svc, &p, s) : cp;
 }
 
@@ -315,14 +316,21 @@ void lvs_apply_netmask(union nf_inet_addr *to, const union nf_inet_addr *from, u
 #endif
 }
 
-static bool lvs_template_usable(const struct lvs_ctx *x, const struct lvs_service *svc,
-				const struct lvs_conn *tmpl)
+/* The dest in @svc of the server that has the session @tmpl of @owner; or NULL. */
+static struct lvs_dest *lvs_session_dest(struct lvs_service *svc, const struct lvs_service *owner, const struct lvs_conn *tmpl)
+{
+	if (!tmpl->dest || !(READ_ONCE(tmpl->dest->server.flags) & LVS_SERVER_AVAILABLE))
+		return NULL;
+	return owner == svc ? tmpl->dest : lvs_dest_counterpart(svc, tmpl->dest);
+}
+
+/* May a session send @x's connection to @dest, which may be NULL? */
+static bool lvs_session_may_use(const struct lvs_ctx *x, const struct lvs_service *svc, struct lvs_dest *dest)
 {
 	const struct lvs_netns *ns = x->ns;
-	struct lvs_dest *dest = tmpl->dest;
 	struct lvs_tried tried;
 
-	if (!dest || !(READ_ONCE(dest->server.flags) & LVS_SERVER_AVAILABLE))
+	if (!dest)
 		return false;
 	/* If the server has failed, replace the template, so that the client's connections move together. */
 	if (lvs_retries(ns, svc) && unlikely(x->moved || lvs_dest_is_silent(dest))) {
@@ -334,14 +342,14 @@ static bool lvs_template_usable(const struct lvs_ctx *x, const struct lvs_servic
 	       READ_ONCE(dest->server.weight) != 0;
 }
 
-/* The key of a template of @svc for the client that has sent @pkt. */
+/* The key of a template of @svc for the client that has sent @pkt, to this service or to one that shares its sessions. */
 static void lvs_template_spec(const struct lvs_pkt *pkt, const struct lvs_service *svc,
 			      struct lvs_conn_spec *s, union nf_inet_addr *client,
 			      union nf_inet_addr *virt)
 {
 	memset(s, 0, sizeof(*s));
 	lvs_apply_netmask(client, &pkt->saddr, pkt->af, READ_ONCE(svc->netmask));
-	*virt = pkt->daddr;
+	*virt = svc->key.addr;
 	s->af = pkt->af;
 	s->caddr = client->ip6;
 	s->vaddr = virt->ip6;
@@ -352,10 +360,10 @@ static void lvs_template_spec(const struct lvs_pkt *pkt, const struct lvs_servic
 		virt->ip = htonl(svc->key.fwmark);
 		s->proto = IPPROTO_IP;
 	} else {
-		s->proto = pkt->proto;
+		s->proto = (u8)svc->key.proto;
 		/* One template for all ports: port 0 and FTP. */
-		if (svc->key.port == pkt->dport && pkt->dport != htons(21))
-			s->vport = pkt->dport;
+		if (svc->key.port != htons(21))
+			s->vport = svc->key.port;
 	}
 }
 
@@ -371,23 +379,45 @@ static struct lvs_conn *lvs_template_add(struct lvs_conn_spec *spec, struct lvs_
 	return tmpl ? lvs_template_publish(tmpl) : ERR_PTR(-ENOMEM);
 }
 
-static struct lvs_conn *lvs_template_make(struct lvs_ctx *x, struct lvs_service *svc,
-					  struct lvs_conn_spec *spec)
+/* Could @svc give a new session to the server of @owned, which is a dest of the service that has its sessions? */
+static bool lvs_takes_session(const struct lvs_ctx *x, struct lvs_service *svc, struct lvs_dest *owned)
 {
-	struct lvs_server *s;
+	struct lvs_dest *dest = lvs_dest_counterpart(svc, owned);
+
+	return lvs_session_may_use(x, svc, dest) && lvs_server_eligible(&dest->server) && !lvs_dest_is_silent(dest);
+}
+
+/* Lets @owner choose among its servers that @svc can use, too. */
+static noinline struct lvs_server *lvs_choose_shared(const struct lvs_ctx *x, struct lvs_service *svc,
+						     struct lvs_service *owner, const struct lvs_pick *p)
+{
+	struct lvs_server *s = lvs_sched_pick(&owner->pool, p);
+	struct lvs_tried passed = {};
+
+	while (s && !lvs_takes_session(x, svc, lvs_dest_of(s))) {
+		if (passed.n == LVS_TRIED_MAX)
+			return NULL;
+		passed.id[passed.n++] = s->id;
+		s = lvs_sched_fallback(&owner->pool, p, &passed);
+	}
+	return s;
+}
+
+static struct lvs_server *lvs_choose_for_session(const struct lvs_ctx *x, struct lvs_service *svc, struct lvs_service *owner)
+{
 	struct lvs_pick p;
 
 	lvs_pick_of(x, &p);
 	p.flags |= LVS_PICK_TEMPLATE;
-	s = lvs_choose(x, svc, &p);
-	return s ? lvs_template_add(spec, lvs_dest_of(s)) : NULL;
+	return owner == svc ? lvs_choose(x, svc, &p) : lvs_choose_shared(x, svc, owner, &p);
 }
 
-struct lvs_conn *lvs_session_join(const struct lvs_pkt *request, struct lvs_dest *dest)
+struct lvs_conn *lvs_session_join(const struct lvs_pkt *request, struct lvs_dest *dest, u32 flags)
 {
-	const struct lvs_service *svc = rcu_dereference(dest->svc);
+	struct lvs_service *svc = rcu_dereference(dest->svc), *owner;
 	union nf_inet_addr client, virt;
 	struct lvs_conn_spec spec;
+	struct lvs_dest *owned;
 	struct lvs_conn *tmpl;
 
 	lvs_assert_packet();
@@ -395,20 +425,30 @@ struct lvs_conn *lvs_session_join(const struct lvs_pkt *request, struct lvs_dest
 	/* Only the datagrams themselves have the key of a persistence engine. */
 	if (!svc || (request->proto == IPPROTO_UDP && rcu_access_pointer(svc->pe)))
 		return NULL;
-	lvs_template_spec(request, svc, &spec, &client, &virt);
-	spec.flags |= IP_VS_CONN_F_SYNC;
-	tmpl = lvs_conn_table_find(&dest->ns->conns, &spec) ?: lvs_template_add(&spec, dest);
-	return !IS_ERR(tmpl) && tmpl->dest == dest && lvs_control_get(tmpl, spec.timeout) ? tmpl : NULL;
+	owner = lvs_session_owner(svc);
+	owned = lvs_dest_counterpart(owner, dest);
+	if (!owned)
+		return NULL;
+
+	lvs_template_spec(request, owner, &spec, &client, &virt);
+	spec.flags |= flags;
+	tmpl = lvs_conn_table_find(&dest->ns->conns, &spec) ?: lvs_template_add(&spec, owned);
+	return !IS_ERR(tmpl) && tmpl->dest == owned && lvs_control_get(tmpl, spec.timeout) ? tmpl : NULL;
 }
 
-/* The template of @x's client, with the new connection under its control. */
-static struct lvs_conn *lvs_template_get(struct lvs_ctx *x, struct lvs_service *svc)
+/*
+ * The template that @owner has for @x's client, with the new connection under its control.  *@dest is its server in @svc.
+ * NULL: the two services have no server in common for this connection.
+ */
+static struct lvs_conn *lvs_template_get(struct lvs_ctx *x, struct lvs_service *svc, struct lvs_service *owner,
+					 struct lvs_dest **dest)
 {
 	union nf_inet_addr client, virt;
 	const struct lvs_pe *pe = rcu_dereference(svc->pe);
 	struct lvs_conn_spec spec;
 	struct lvs_conn *tmpl;
 	struct lvs_pe_key call;
+	struct lvs_server *s;
 	unsigned int tries;
 
 	/* With TCP the server is chosen before any data arrives, so persistence goes by address. */
@@ -417,18 +457,24 @@ static struct lvs_conn *lvs_template_get(struct lvs_ctx *x, struct lvs_service *
 	if (unlikely(pe) && !lvs_pe_key_find(x, pe, &call))
 		return ERR_PTR(-EINVAL);
 
-	/* If the template is just being removed, try again with a new one. */
+	/* If the template or its server is just being removed, try again with a new one. */
 	for (tries = 0; tries < LVS_TEMPLATE_TRIES; tries++) {
-		lvs_template_spec(&x->pkt, svc, &spec, &client, &virt);
+		lvs_template_spec(&x->pkt, owner, &spec, &client, &virt);
 		spec.call = pe ? &call : NULL;
 		tmpl = lvs_conn_table_find(&x->ns->conns, &spec);
-		if (tmpl && !lvs_template_usable(x, svc, tmpl)) {
-			lvs_template_invalidate(tmpl);
-			tmpl = NULL;
+		*dest = tmpl ? lvs_session_dest(svc, owner, tmpl) : NULL;
+
+		if (!lvs_session_may_use(x, svc, *dest)) {
+			s = lvs_choose_for_session(x, svc, owner);
+			/* A port that no server has is no reason to end the session on the other ports. */
+			if (tmpl && (s || owner == svc))
+				lvs_template_invalidate(tmpl);
+			tmpl = s ? lvs_template_add(&spec, lvs_dest_of(s)) : NULL;
+			if (IS_ERR_OR_NULL(tmpl))
+				return tmpl;
+			*dest = lvs_session_dest(svc, owner, tmpl);
 		}
-		if (!tmpl)
-			tmpl = lvs_template_make(x, svc, &spec);
-		if (IS_ERR_OR_NULL(tmpl) || lvs_control_get(tmpl, READ_ONCE(svc->timeout)))
+		if (*dest && lvs_control_get(tmpl, spec.timeout))
 			return tmpl;
 	}
 	return ERR_PTR(-EAGAIN);
@@ -436,20 +482,23 @@ static struct lvs_conn *lvs_template_get(struct lvs_ctx *x, struct lvs_service *
 
 static struct lvs_conn *lvs_schedule_persistent(struct lvs_ctx *x, struct lvs_service *svc)
 {
-	struct lvs_conn *tmpl = lvs_template_get(x, svc);
+	struct lvs_service *owner = lvs_session_owner(svc);
 	struct lvs_dest *dest;
-	__be16 dport;
+	struct lvs_conn *tmpl = lvs_template_get(x, svc, owner, &dest);
+	__be16 dport = x->pkt.dport;
 
+	/* A port is served even if the service with its sessions has no server for it. */
+	if (!tmpl && owner != svc)
+		tmpl = lvs_template_get(x, svc, svc, &dest);
 	if (IS_ERR_OR_NULL(tmpl))
 		return tmpl;
+
 	/* Short UDP flows and one-packet scheduling cause no records that the template could go with. */
 	if (lvs_sync_is_master(x->ns) && x->pkt.proto == IPPROTO_UDP && READ_ONCE(tmpl->packets) > 1)
 		x->ns->sync_ops->template_used(tmpl);
-	dest = tmpl->dest;
-	/* A template for all ports does not store the server's port. */
-	dport = x->pkt.dport;
-	if (dport == svc->key.port && dest->server.port)
-		dport = dest->server.port;
+	/* A service that takes other ports than its own leaves them as they are. */
+	if (lvs_dest_has_vport(dest, dport))
+		dport = lvs_dest_port_for(dest, dport);
 	return lvs_begin(x, svc, dest, dport, tmpl);
 }
 
@@ -538,6 +587,14 @@ static noinline unsigned int lvs_not_begun(struct lvs_ctx *x, long err)
 	return lvs_drop(x, lvs_not_begun_reason(err));
 }
 
+void lvs_sync_new_flow(const struct lvs_service *svc, struct lvs_conn *cp)
+{
+	lvs_assert_packet();
+
+	if (cp->proto == IPPROTO_UDP && READ_ONCE(svc->flags) & LVSD_IPVS_SVC_F_SYNC_FLOWS && lvs_sync_is_master(svc->ns))
+		svc->ns->sync_ops->send(cp);
+}
+
 struct lvs_service *lvs_service_to_begin(const struct lvs_ctx *x, unsigned int *verdict)
 {
 	struct lvs_service *svc;
@@ -573,7 +630,6 @@ noinline struct lvs_conn *lvs_schedule_in(struct lvs_ctx *x, struct lvs_service 
 	}
 	if (!cp)
 		return lvs_leave(x, svc, verdict);
-	if (x->pkt.proto == IPPROTO_UDP && READ_ONCE(svc->flags) & LVSD_IPVS_SVC_F_SYNC_FLOWS && lvs_sync_is_master(x->ns))
-		x->ns->sync_ops->send(cp);
+	lvs_sync_new_flow(svc, cp);
 	return cp;
 }

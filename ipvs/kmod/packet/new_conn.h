@@ -23,11 +23,13 @@ static inline struct lvs_conn *lvs_schedule(struct lvs_ctx *x, unsigned int *ver
 u32 lvs_conn_flags(const struct lvs_service *svc, const struct lvs_dest *dest, u8 proto);
 /* Applies the persistence netmask of a service to a client address. */
 void lvs_apply_netmask(union nf_inet_addr *to, const union nf_inet_addr *from, u16 af, u32 netmask);
+/* [packet] Sends the new connection @cp to the other directors at once, if it is a UDP flow and @svc asks for that. */
+void lvs_sync_new_flow(const struct lvs_service *svc, struct lvs_conn *cp);
 /*
- * [packet] Adds a connection of another director to the template of its client, and creates that template if it is missing.
- * The caller must make it the connection's control, or call lvs_control_put().  NULL: the client has another server than @dest,
- * or there is no room.
+ * [packet] Adds a connection that already has its server to the template of its client.  A missing template is created with
+ * @flags.  The caller must make it the connection's control, or call lvs_control_put().  NULL: the client has another server
+ * than @dest, or there is no room.
  */
-struct lvs_conn *lvs_session_join(const struct lvs_pkt *request, struct lvs_dest *dest);
+struct lvs_conn *lvs_session_join(const struct lvs_pkt *request, struct lvs_dest *dest, u32 flags);
 
 #endif

@@ -432,8 +432,16 @@ static void lvs_count_refusal(const struct lvs_conn *cp, enum lvs_failure why)
 {
 	const struct lvs_svc_key *key = &cp->dest->svc_key;
 
-	if (!(READ_ONCE(cp->flags) & (LVS_CONN_JOIN | LVS_CONN_REFUSED)) && (key->fwmark || key->port == cp->vport))
+	if (READ_ONCE(cp->flags) & (LVS_CONN_JOIN | LVS_CONN_REFUSED) || READ_ONCE(cp->dest->last_port))
+		return;
+	if (key->fwmark || key->port == cp->vport)
 		lvs_dest_failed(cp->dest, why);
+}
+
+/* Does the session @tmpl have other ports than that of its connection @cp?  A template without a port is for all. */
+static bool lvs_has_other_ports(const struct lvs_conn *tmpl, const struct lvs_conn *cp)
+{
+	return !tmpl->vport || tmpl->dest != cp->dest || READ_ONCE(cp->dest->last_port);
 }
 
 /* @is_new: the refused packet is the first of its flow. */
@@ -443,8 +451,7 @@ static bool lvs_may_move(struct lvs_conn *cp, enum lvs_sender sender, bool is_ne
 	struct lvs_refusal r = {
 		.sender = sender,
 		.in_use = tmpl || !is_new,
-		/* A template without a port is for all ports. */
-		.partial = tmpl && (!tmpl->vport || READ_ONCE(cp->flags) & LVS_CONN_JOIN),
+		.partial = tmpl && (lvs_has_other_ports(tmpl, cp) || READ_ONCE(cp->flags) & LVS_CONN_JOIN),
 	};
 
 	r.dead = r.in_use && lvs_dest_is_dead(cp->dest);

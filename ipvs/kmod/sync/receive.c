@@ -59,7 +59,7 @@ static struct lvs_dest *lvs_rx_dest_of(struct lvs_service *svc, const struct lvs
 	dest = lvs_dest_find(svc, &key);
 	if (dest)
 		return dest;
-	/* FTP's data connections go to other ports of the server. */
+	/* A range and FTP's data connections go to other ports of the server. */
 	key.port = svc->key.port;
 	dest = key.port ? lvs_dest_find(svc, &key) : NULL;
 	if (dest)
@@ -109,10 +109,10 @@ static noinline bool lvs_rx_fits(const struct lvs_sync_rx *h, const struct lvs_d
 
 	if (r->flags & IP_VS_CONN_F_TEMPLATE)
 		return lvs_rx_is_template_of(key, r);
-	if ((key->fwmark || r->vport == key->port) && r->dport == (dest->server.port ?: r->vport))
+	if ((key->fwmark || lvs_dest_has_vport(dest, r->vport)) && r->dport == lvs_dest_port_for(dest, r->vport))
 		return true;
 	/* A persistent service that takes other ports leaves them as they are. */
-	if (r->vport != key->port && r->dport == r->vport && svc && READ_ONCE(svc->flags) & IP_VS_SVC_F_PERSISTENT)
+	if (!lvs_dest_has_vport(dest, r->vport) && r->dport == r->vport && svc && READ_ONCE(svc->flags) & IP_VS_SVC_F_PERSISTENT)
 		return true;
 	/* Only the director that has read an FTP session knows the ports of its data connections. */
 	return h->is_authentic && r->proto == IPPROTO_TCP && rcu_access_pointer(lvs_helper);
@@ -200,7 +200,7 @@ static noinline struct lvs_conn *lvs_rx_join_session(const struct lvs_sync_recor
 {
 	const struct lvs_pkt request = lvs_rx_request(r);
 
-	return r->flags & IP_VS_CONN_F_TEMPLATE ? NULL : lvs_session_join(&request, dest);
+	return r->flags & IP_VS_CONN_F_TEMPLATE ? NULL : lvs_session_join(&request, dest, IP_VS_CONN_F_SYNC);
 }
 
 /*

@@ -72,6 +72,22 @@ struct lvs_dest *lvs_dest_find(struct lvs_service *svc, const struct lvs_dest_ke
 	return found;
 }
 
+struct lvs_dest *lvs_dest_counterpart(struct lvs_service *svc, struct lvs_dest *dest)
+{
+	struct lvs_dest_key key = { .af = dest->server.af, .port = dest->server.port, .addr = dest->server.addr };
+	struct lvs_dest *found;
+
+	lvs_assert_rcu();
+
+	if (dest->svc_id == svc->id)
+		return dest;
+	found = lvs_dest_find(svc, &key);
+	if (found || key.port != dest->svc_key.port)
+		return found;
+	key.port = svc->key.port;
+	return lvs_dest_find(svc, &key);
+}
+
 struct lvs_dest *lvs_dest_next(struct lvs_service *svc, u32 *id)
 {
 	struct lvs_server *s;
@@ -94,6 +110,18 @@ static u32 lvs_real_hash(const struct lvs_netns *ns, u16 af, u8 proto, const __b
 			     (u32)proto << 16 | (__force u16)port);
 }
 
+/* The port under which ns->real has @dest.  0: it answers from many ports. */
+static __be16 lvs_real_port(const struct lvs_dest *dest)
+{
+	return lvs_dest_follows_range(dest) ? 0 : dest->server.port;
+}
+
+static bool lvs_real_is(const struct lvs_dest *dest, u16 af, u8 proto, const __be32 *addr, __be16 port)
+{
+	return dest->server.af == af && lvs_real_port(dest) == port && dest->proto == proto &&
+	       !memcmp(&dest->server.addr, addr, lvs_addr_size(af));
+}
+
 static bool lvs_dest_has_engine(const struct lvs_dest *d)
 {
 	const struct lvs_service *svc = rcu_dereference(d->svc);
@@ -113,15 +141,13 @@ static struct lvs_dest *lvs_real_find(struct lvs_netns *ns, u16 af, u8 proto, co
 				      __be16 port, bool engine, const __be32 *source)
 {
 	u32 hash = lvs_real_hash(ns, af, proto, addr, port);
-	size_t len = af == AF_INET ? sizeof(__be32) : sizeof(struct in6_addr);
 	const struct lvs_buckets *b;
 	struct lvs_node *n;
 
 	for (n = lvs_htable_first(&ns->real, hash, &b); n; n = lvs_htable_next(n, hash, &b)) {
 		struct lvs_dest *d = container_of(n, struct lvs_dest, real);
 
-		if (d->server.af == af && d->server.port == port && d->proto == proto &&
-		    !memcmp(&d->server.addr, addr, len) && lvs_dest_answers_to(d, source) &&
+		if (lvs_real_is(d, af, proto, addr, port) && lvs_dest_answers_to(d, source) &&
 		    (!engine || lvs_dest_has_engine(d)))
 			return d;
 	}
@@ -151,6 +177,37 @@ bool lvs_real_answers_all_active(struct lvs_netns *ns, const struct lvs_pkt *p)
 	       lvs_real_find(ns, p->af, p->proto, p->saddr.ip6, 0, false, p->daddr.ip6);
 }
 
+static bool lvs_dest_may_send_first(const struct lvs_dest *dest, __be16 sport)
+{
+	const struct lvs_service *svc = rcu_dereference(dest->svc);
+
+	if (!svc || !(READ_ONCE(svc->flags) & LVSD_IPVS_SVC_F_SERVER_FIRST) || !svc->key.port || rcu_access_pointer(dest->sources))
+		return false;
+	return lvs_dest_follows_range(dest) ? lvs_dest_has_vport(dest, sport) : dest->server.port == sport;
+}
+
+static struct lvs_dest *lvs_real_find_sender_at(struct lvs_netns *ns, const struct lvs_pkt *p, __be16 port)
+{
+	u32 hash = lvs_real_hash(ns, p->af, p->proto, p->saddr.ip6, port);
+	const struct lvs_buckets *b;
+	struct lvs_node *n;
+
+	for (n = lvs_htable_first(&ns->real, hash, &b); n; n = lvs_htable_next(n, hash, &b)) {
+		struct lvs_dest *d = container_of(n, struct lvs_dest, real);
+
+		if (lvs_real_is(d, p->af, p->proto, p->saddr.ip6, port) && lvs_dest_may_send_first(d, p->sport))
+			return d;
+	}
+	return NULL;
+}
+
+struct lvs_dest *lvs_real_find_sender(struct lvs_netns *ns, const struct lvs_pkt *p)
+{
+	lvs_assert_rcu();
+
+	return p->sport ? lvs_real_find_sender_at(ns, p, p->sport) ?: lvs_real_find_sender_at(ns, p, 0) : NULL;
+}
+
 /* Only servers behind NAT send their replies through the director. */
 static void lvs_real_set(struct lvs_dest *dest, bool in)
 {
@@ -161,10 +218,28 @@ static void lvs_real_set(struct lvs_dest *dest, bool in)
 	dest->in_real = in;
 	if (in)
 		lvs_htable_insert(&dest->ns->real, &dest->real,
-				  lvs_real_hash(dest->ns, s->af, dest->proto, s->addr.ip6, s->port),
+				  lvs_real_hash(dest->ns, s->af, dest->proto, s->addr.ip6, lvs_real_port(dest)),
 				  NULL, NULL);
 	else
 		lvs_htable_remove(&dest->ns->real, &dest->real);
+}
+
+void lvs_dest_set_range(struct lvs_dest *dest, u16 last_port)
+{
+	bool is_real = dest->in_real;
+
+	lockdep_assert_held(&dest->ns->lock);
+
+	if (last_port == dest->last_port)
+		return;
+	lvs_real_set(dest, false);
+	WRITE_ONCE(dest->last_port, last_port);
+	lvs_real_set(dest, is_real);
+
+	/* lvsd has judged the firewall only for the former ports. */
+	WRITE_ONCE(dest->permit_serial, 0);
+	/* Records that did not fit before may fit now. */
+	smp_store_release(&dest->ns->servers_added, dest->ns->servers_added + 1);
 }
 
 int lvs_dest_tables_init(struct lvs_netns *ns)
@@ -529,14 +604,6 @@ static u32 lvs_trash_hash(const struct lvs_netns *ns, const struct lvs_dest_key 
 					svc->addr.all[0] ^ (u32)(__force u16)svc->port << 16));
 }
 
-static bool lvs_same_service(const struct lvs_svc_key *a, const struct lvs_svc_key *b)
-{
-	if (a->af != b->af || a->fwmark != b->fwmark)
-		return false;
-	return a->fwmark || (a->proto == b->proto && a->port == b->port &&
-			     !memcmp(&a->addr, &b->addr, sizeof(a->addr)));
-}
-
 static void lvs_trash_remove(struct lvs_dest *dest)
 {
 	lvs_htable_remove(&dest->ns->trash_keys, &dest->node);
@@ -700,6 +767,7 @@ int lvs_dest_add_new(struct lvs_service *svc, const struct lvs_dest_key *given,
 		dest = lvs_dest_alloc(svc, &key);
 	if (!dest)
 		return -ENOMEM;
+	lvs_dest_set_range(dest, svc->last_port);
 	lvs_dest_fill(dest, cfg);
 	lvs_dest_link(svc, dest);
 	err = lvs_sched_server_added(&svc->pool, &dest->server);

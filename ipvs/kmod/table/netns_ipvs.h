@@ -177,10 +177,12 @@ struct lvs_netns {
 	struct lvs_fast *fast;		/* from the first service on; NULL: no memory for it */
 	struct lvs_conn_table conns;
 	struct lvs_htable services;
+	struct lvs_htable ranges;	/* the services with a range of ports, by protocol and address */
 	struct lvs_hash_key key;
 	u32 n_services[LVS_FAMILIES];	/* hooks are registered while it is not 0 */
 	u32 n_fwmark, n_port0, n_ftp;	/* services of these kinds; 0 saves a lookup */
 	u32 n_pe;			/* with a persistence engine */
+	u32 n_ranges, n_server_first;	/* with a range of ports; with LVSD_IPVS_SVC_F_SERVER_FIRST */
 	u32 timeout[LVS_ROWS][LVS_MAX_STATES];	/* jiffies */
 	struct lvs_sysctl sysctl;
 	struct lvs_defense defense;

@@ -6,12 +6,21 @@
 #include "table/netns_ipvs.h"
 #include "table/pe.h"
 
+/* The key of the service that has the sessions of another one.  It never changes; an edit replaces it. */
+struct lvs_shared_sessions {
+	struct lvs_svc_key key;
+	struct rcu_head rcu;
+};
+
 struct lvs_service {
 	struct lvs_node node;		/* ns->services */
 	struct lvs_svc_key key;
 	u32 flags;			/* IP_VS_SVC_F_* with HASHED; READ_ONCE */
 	u32 timeout;			/* jiffies */
 	u32 netmask;			/* IPv4: the be32 mask; IPv6: prefix length */
+	u16 last_port;			/* ends a range; 0: it has one port; READ_ONCE */
+	struct lvs_node range;		/* ns->ranges, while it has @last_port */
+	struct lvs_shared_sessions __rcu *sessions;	/* NULL: it has its own */
 	struct lvs_pool pool;
 	const struct lvs_pe __rcu *pe;	/* NULL: persistence is by address */
 	struct lvs_netns *ns;
@@ -115,6 +124,7 @@ struct lvs_dest {
 	struct lvs_counts zero;
 	struct lvs_stats_block *cells;	/* the block that contains @stats */
 	struct lvs_svc_key svc_key;	/* to recognise it in the trash */
+	u16 last_port;			/* the service's; READ_ONCE */
 	u32 svc_id;
 	u32 permit_serial;		/* see fastpath/firewall.c; 0: no permit */
 	struct lvsd_ipvs_permit permit;
@@ -133,6 +143,30 @@ lvs_assert_apart(struct lvs_dest, tun_flags, health);
 static inline struct lvs_dest *lvs_dest_of(struct lvs_server *s)
 {
 	return container_of(s, struct lvs_dest, server);
+}
+
+/* Is @port the port of @key, or in the range from there to @last_port? */
+static __always_inline bool lvs_port_is_in(const struct lvs_svc_key *key, u16 last_port, __be16 port)
+{
+	return port == key->port || (ntohs(port) > ntohs(key->port) && ntohs(port) <= last_port);
+}
+
+/* Is @vport a port of the service of @dest?  That service may take others, too: with a mark, port 0 or FTP. */
+static __always_inline bool lvs_dest_has_vport(const struct lvs_dest *dest, __be16 vport)
+{
+	return lvs_port_is_in(&dest->svc_key, READ_ONCE(dest->last_port), vport);
+}
+
+/* Is @dest in a service for a range, and gets each connection on the port that the client has used? */
+static __always_inline bool lvs_dest_follows_range(const struct lvs_dest *dest)
+{
+	return unlikely(READ_ONCE(dest->last_port)) && dest->server.port == dest->svc_key.port;
+}
+
+/* The port on which @dest gets a connection to @vport. */
+static __always_inline __be16 lvs_dest_port_for(const struct lvs_dest *dest, __be16 vport)
+{
+	return !dest->server.port || lvs_dest_follows_range(dest) ? vport : dest->server.port;
 }
 
 /* The jiffies for which a connection to @dest may be idle in @state.  @dest may be NULL. */

@@ -8,6 +8,7 @@
 #include "table/dest.h"
 #include "table/family.h"
 #include "table/pe.h"
+#include "table/port_set.h"
 #include "table/service.h"
 #include "table/stats.h"
 
@@ -75,7 +76,10 @@ struct lvs_service *lvs_service_find(struct lvs_netns *ns, const struct lvs_svc_
 	return svc;
 }
 
-/* Stock's order: mark, exact, the FTP control service, port 0. */
+/*
+ * Stock's order: mark, exact, the FTP control service, port 0.  A range comes right after the mark, because lvsd lets the
+ * former service for one of its ports drain.
+ */
 struct lvs_service *lvs_service_for(struct lvs_netns *ns, u16 af, u32 fwmark, u16 proto,
 				    const __be32 *addr, __be16 port)
 {
@@ -90,6 +94,11 @@ struct lvs_service *lvs_service_for(struct lvs_netns *ns, u16 af, u32 fwmark, u1
 		if (svc)
 			return svc;
 		w.fwmark = 0;
+	}
+	if (unlikely(READ_ONCE(ns->n_ranges))) {
+		svc = lvs_range_find(ns, af, proto, addr, port);
+		if (svc)
+			return svc;
 	}
 	w.proto = proto;
 	w.port = port;
@@ -106,6 +115,19 @@ struct lvs_service *lvs_service_for(struct lvs_netns *ns, u16 af, u32 fwmark, u1
 	return svc;
 }
 
+struct lvs_service *lvs_session_owner(struct lvs_service *svc)
+{
+	const struct lvs_shared_sessions *sessions = rcu_dereference(svc->sessions);
+	struct lvs_service *owner = sessions ? lvs_service_find(svc->ns, &sessions->key) : NULL;
+
+	lvs_assert_rcu();
+
+	/* Only the datagrams of its own service have the key of a persistence engine. */
+	if (!owner || rcu_access_pointer(owner->pe) || rcu_access_pointer(svc->pe))
+		return svc;
+	return READ_ONCE(owner->flags) & IP_VS_SVC_F_PERSISTENT ? owner : svc;
+}
+
 struct lvs_service *lvs_service_next(struct lvs_netns *ns, u32 *id)
 {
 	unsigned long at = *id;
@@ -118,7 +140,7 @@ struct lvs_service *lvs_service_next(struct lvs_netns *ns, u32 *id)
 	return svc;
 }
 
-/* Counts services by kind.  lvs_service_for() searches only for kinds that exist. */
+/* Counts services by kind.  Packets search only for kinds that exist. */
 static void lvs_svc_count_kind(struct lvs_netns *ns, const struct lvs_svc_key *k, int by)
 {
 	if (k->fwmark)
@@ -127,6 +149,14 @@ static void lvs_svc_count_kind(struct lvs_netns *ns, const struct lvs_svc_key *k
 		WRITE_ONCE(ns->n_port0, ns->n_port0 + by);
 	else if (k->port == htons(21) && k->proto == IPPROTO_TCP)
 		WRITE_ONCE(ns->n_ftp, ns->n_ftp + by);
+}
+
+/* Likewise, after the flags of a service have changed from @before to @after. */
+static void lvs_svc_count_flags(struct lvs_netns *ns, u32 before, u32 after)
+{
+	enum { FLAG = LVSD_IPVS_SVC_F_SERVER_FIRST };
+
+	WRITE_ONCE(ns->n_server_first, ns->n_server_first + !!(after & FLAG) - !!(before & FLAG));
 }
 
 /*
@@ -329,6 +359,8 @@ int lvs_service_add(struct lvs_netns *ns, const struct lvs_svc_key *key,
 	err = lvs_svc_publish(ns, svc);
 	if (err)
 		goto unbind;
+	lvs_svc_count_flags(ns, 0, svc->flags);
+	lvs_port_set_fill(svc, cfg);
 	lvs_changed(ns, LVS_EV_SERVICE_ADDED, svc, NULL);
 	if (out)
 		*out = svc;
@@ -360,6 +392,7 @@ int lvs_service_edit(struct lvs_service *svc, const struct lvs_svc_cfg *cfg)
 	const struct lvs_sched_ops *ops;
 	const struct lvs_pe *pe;
 	int err = lvs_svc_check(svc->key.af, cfg, &ops, &pe);
+	u32 former_flags = svc->flags;
 
 	lockdep_assert_held(&svc->ns->lock);
 
@@ -372,6 +405,8 @@ int lvs_service_edit(struct lvs_service *svc, const struct lvs_svc_cfg *cfg)
 	}
 	lvs_svc_set_pe(svc, pe);
 	lvs_svc_fill(svc, cfg);
+	lvs_svc_count_flags(svc->ns, former_flags, svc->flags);
+	lvs_port_set_fill(svc, cfg);
 	lvs_svc_update_servers(svc);
 	lvs_sched_edited(&svc->pool, NULL);
 	lvs_changed(svc->ns, LVS_EV_SERVICE_CHANGED, svc, NULL);
@@ -397,6 +432,8 @@ void lvs_service_del(struct lvs_service *svc)
 	lvs_htable_remove(&ns->services, &svc->node);
 	xa_erase(&ns->service_ids, svc->id);
 	lvs_svc_count_kind(ns, &svc->key, -1);
+	lvs_svc_count_flags(ns, svc->flags, 0);
+	lvs_port_set_clear(svc);
 	lvs_svc_set_pe(svc, NULL);
 	svc->ending = lvs_sched_detach(&svc->pool);
 	list_for_each_entry_safe(s, next, &svc->pool.servers, list)

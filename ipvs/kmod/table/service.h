@@ -32,6 +32,9 @@ struct lvs_service *lvs_service_next(struct lvs_netns *ns, u32 *id);
 struct lvs_service *lvs_service_for(struct lvs_netns *ns, u16 af, u32 fwmark, u16 proto,
 				    const __be32 *addr, __be16 port);	/* [packet] */
 
+/* [rcu] The service that has the templates of the persistent service @svc.  That is @svc, unless it shares those of another. */
+struct lvs_service *lvs_session_owner(struct lvs_service *svc);
+
 /* [config] Allocates the expiry lists; call it before the first connection. */
 int lvs_timers_alloc(struct lvs_netns *ns);
 /* [config] Is there a server of another family than its service? */

@@ -164,6 +164,12 @@
  * Idle timeout.  A server of any method may have DEST_ATTR_IDLE_TIMEOUT in its nest, from 1 to 2,000,000 (else EINVAL).
  * It replaces the namespace's timeout for UDP flows and for established connections, from their next packet on.
  *
+ * Sets of ports.  A service with an address and a port may have these in its nest (else EINVAL):
+ *   SVC_ATTR_LAST_PORT  It takes all ports from its own to this higher one, before any service for one of these ports.  A server
+ *                       with the port of the service gets each connection on the port that the client has used.
+ *   SVC_ATTR_SESSIONS   The key of another persistent service of its family.  That service chooses the server of a new session,
+ *                       and has the template.  The server is the one with the same address here.
+ *
  * Every other command needs CAP_NET_ADMIN, as in IPVS; so do the groups.
  */
 #ifndef LVSD_IPVS_H
@@ -172,7 +178,7 @@
 #include <linux/types.h>
 
 #define LVSD_IPVS_GENL_NAME "LVSD_IPVS"
-#define LVSD_IPVS_GENL_VERSION 3	/* 1 has no full NAT, 2 no idle timeout */
+#define LVSD_IPVS_GENL_VERSION 4	/* 1 has no full NAT, 2 no idle timeout, 3 no sets of ports */
 #define LVSD_IPVS_GROUP_EVENTS "events"
 #define LVSD_IPVS_GROUP_HEALTH "health"
 
@@ -344,6 +350,15 @@ struct lvsd_ipvs_permit {		/* the connections that it covers */
 #define LVSD_IPVS_SVC_F_SESSIONS 0x00800000
 /* A UDP flow and its template are synchronised with the first datagram.  Without the flag, single queries are not. */
 #define LVSD_IPVS_SVC_F_SYNC_FLOWS 0x00400000
+/* With NAT, a server may begin a UDP flow from a port of the service.  It leaves from the virtual address. */
+#define LVSD_IPVS_SVC_F_SERVER_FIRST 0x00200000
+
+/* Further attributes in the nest of a service, behind IPVS_SVC_ATTR_*; the kernel's own module ignores them. */
+enum lvsd_ipvs_svc_attr {
+	LVSD_IPVS_SVC_ATTR_LAST_PORT = 32,	/* be16 */
+	LVSD_IPVS_SVC_ATTR_SESSIONS,		/* nest: IPVS_SVC_ATTR_AF, _PROTOCOL, _ADDR and _PORT */
+	LVSD_IPVS_SVC_ATTR_END,
+};
 
 /* Further attributes in the nest of a server, behind IPVS_DEST_ATTR_*; the kernel's own module ignores them. */
 enum lvsd_ipvs_dest_attr {

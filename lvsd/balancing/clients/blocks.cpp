@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lvsd/balancing/engine/convert.hpp"
 #include "lvsd/base/mapped_address.hpp"
 #include "lvsd/base/messages.hpp"
 #include "lvsd/base/text.hpp"
@@ -122,7 +123,7 @@ void Blocks::derive(Time now) {
         for (const auto* service : config_.engine().service_list()) {
             const auto& config = *service->config;
             if (config.runs_on(model::Planes::ipvs) || (desired.kernel.value.is_used && may_bind_late(config)))
-                next.keys.insert(next.keys.end(), service->keys.begin(), service->keys.end());
+                std::ranges::copy(engine::service_matches(config, service->keys), std::back_inserter(next.matches));
         }
 
     // The first value is always new, because the former lvsd may have left other blocks.

@@ -15,6 +15,9 @@ std::optional<std::uint64_t> ClientCounter::service_of(const ipvs::proc::ClientR
     if (row.protocol == "TCP") protocol = tcp;
     if (row.protocol == "UDP") protocol = udp;
 
+    for (const auto& [range, service] : wanted_.ranges)
+        if (range.contains(protocol, *address)) return service;
+
     auto found = wanted_.services.find({protocol, *address});
     if (found == wanted_.services.end()) found = wanted_.services.find({protocol, {address->address, 0}});
     return found == wanted_.services.end() ? wanted_.marked : found->second;

@@ -17,8 +17,9 @@
 
 namespace lvs::director {
 
-struct CountClients {                                      // an effect; only one runs at a time
-    std::map<ipvs::AddressKey, std::uint64_t> services{};  // the services in IPVS, each with the hash of its name
+struct CountClients {                                       // an effect; only one runs at a time
+    std::map<ipvs::AddressKey, std::uint64_t> services{};   // the services in IPVS, each with the hash of its name
+    std::map<model::VirtualPorts, std::uint64_t> ranges{};  // likewise, for the other ports of their ranges
     std::optional<std::uint64_t> marked{};  // the hash for all other connections, if a service has a firewall mark
     std::uint64_t seed = 0;                 // random
 };

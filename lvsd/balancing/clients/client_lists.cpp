@@ -6,6 +6,7 @@
 #include <functional>
 
 #include "lvsd/api/commands/replies.hpp"
+#include "lvsd/balancing/engine/convert.hpp"
 
 namespace lvs::director {
 namespace {
@@ -40,7 +41,7 @@ std::vector<ClientCount> top_clients(const std::vector<ClientCount>& all, std::s
 
 // A connection does not show its mark. So the services with one are counted together, under the empty name.
 std::string counted_name(const model::VirtualService& service) {
-    return std::holds_alternative<Endpoint>(service.match) ? service.name : "";
+    return service.fwmark ? "" : service.name;
 }
 
 boost::json::array blocks_as_json(Time now, const Blocks& blocks) {
@@ -73,15 +74,18 @@ void ClientLists::run(Time now, const Call& call, const dbus::ListClients& comma
     if (waiting_.size() > 1) return;
 
     CountClients count{.seed = replica_.random()};
-    for (const auto* service : engine_.service_list())
-        for (const auto& key : service->keys) {
+    for (const auto* service : engine_.service_list()) {
+        const auto name = hash_of(counted_name(*service->config));
+        for (const auto& [key, last_port] : engine::service_matches(*service->config, service->keys)) {
             if (!engine_.desired().contains(key)) continue;
-            const auto name = hash_of(counted_name(*service->config));
-            if (const auto* address = std::get_if<ipvs::AddressKey>(&key))
-                count.services.emplace(*address, name);
-            else
-                count.marked = name;
+
+            const auto* address = std::get_if<ipvs::AddressKey>(&key);
+            if (service->config->fwmark) count.marked = name;
+            if (address != nullptr) count.services.emplace(*address, name);
+            if (last_port != 0)
+                count.ranges.emplace(model::VirtualPorts{address->address, address->protocol, last_port}, name);
         }
+    }
     out_.add(std::move(count));
 }
 

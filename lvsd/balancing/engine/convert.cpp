@@ -29,18 +29,68 @@ std::uint32_t v4_mask(std::uint8_t prefix) {
     return prefix == 0 ? 0 : ~std::uint32_t{0} << (32U - prefix);
 }
 
+// A single port is left out, because its servers may also answer clients that ask them directly. With several virtual
+// addresses, the flows leave from the first of their family.
+bool lets_servers_send_first(const model::VirtualService& service, const ipvs::AddressKey& key) {
+    const auto& address = key.address.address;
+    return key.protocol == model::Protocol::udp && address == service.first_ports(address.family())->first.address &&
+           count_ports(service) > 1 && model::has_lasting_flows(service) && !service.one_packet;
+}
+
+void add_port_set(const model::VirtualService& service, const ipvs::ServiceMatch& entry,
+                  ipvs::ServiceSettings& settings) {
+    const auto* key = std::get_if<ipvs::AddressKey>(&entry.key);
+    if (!service.port_set.is_in_module || key == nullptr || key->address.port == 0) return;
+
+    settings.last_port = entry.last_port;
+    if (lets_servers_send_first(service, *key)) settings.flags |= ipvs::kServerFirst;
+    for (const auto& port : service.port_set.session_ports)
+        if (port.first.address.family() == ipvs::family_of(*key) && ipvs::key_of(port) != *key)
+            settings.sessions = ipvs::key_of(port);
+}
+
 }  // namespace
 
 std::vector<ipvs::ServiceKey> service_keys(const model::VirtualService& service) {
-    if (const auto* mark = std::get_if<Fwmark>(&service.match)) return {ipvs::FwmarkKey{service.family, mark->value()}};
-    std::vector<ipvs::ServiceKey> out{ipvs::AddressKey{service.protocol, std::get<Endpoint>(service.match)}};
-    for (const auto& address : service.more)
-        out.emplace_back(ipvs::AddressKey{service.protocol, address});
-    return out;
+    std::vector<ipvs::ServiceKey> keys;
+    for (const auto& entry : entries_of(service))
+        keys.emplace_back(ipvs::key_of(entry));
+
+    const auto mark = service.fwmark ? service.fwmark : service.port_set.mark;
+    for (const auto family : model::kBothFamilies)
+        if (mark && service.has(family)) keys.emplace_back(ipvs::FwmarkKey{family, mark->value()});
+    return keys;
 }
 
-ipvs::ServiceSettings service_settings(const model::VirtualService& service) {
-    const bool v4 = service.family == Family::ipv4;
+std::vector<ipvs::ServiceMatch> service_matches(const model::VirtualService& service,
+                                                const std::vector<ipvs::ServiceKey>& keys) {
+    std::map<ipvs::ServiceKey, std::uint16_t> last_ports;
+    for (const auto& entry : entries_of(service))
+        if (entry.is_range()) last_ports.emplace(ipvs::key_of(entry), entry.last_port);
+
+    std::vector<ipvs::ServiceMatch> matches;
+    for (const auto& key : keys) {
+        const auto range = last_ports.find(key);
+        matches.push_back({key, range == last_ports.end() ? std::uint16_t{0} : range->second});
+    }
+    return matches;
+}
+
+const model::VirtualService* service_with_range(const model::Config& config, const ipvs::ServiceKey& key) {
+    const auto* entry = std::get_if<ipvs::AddressKey>(&key);
+    if (entry == nullptr) return nullptr;
+
+    for (const auto& service : config.services)
+        for (const auto& ports : service.ports)
+            if (ports.is_range() && ports.contains(entry->protocol, entry->address) &&
+                service.runs_on(model::Planes::ipvs))
+                return &service;
+    return nullptr;
+}
+
+ipvs::ServiceSettings service_settings(const model::VirtualService& service, const ipvs::ServiceMatch& entry) {
+    const auto family = ipvs::family_of(entry.key);
+    const bool v4 = family == Family::ipv4;
     ipvs::ServiceSettings settings;
     settings.scheduler = service.scheduler;
 
@@ -64,11 +114,13 @@ ipvs::ServiceSettings service_settings(const model::VirtualService& service) {
         return {.scheduler = "none", .flags = settings.flags, .netmask = settings.netmask, .persistence_engine = {}};
     }
 
+    add_port_set(service, entry, settings);
     if (!service.persistence) return settings;
     settings.flags |= ipvs::kPersistent | ipvs::kSessions;
     settings.persistence_seconds =
         static_cast<std::uint32_t>(std::chrono::duration_cast<std::chrono::seconds>(*service.persistence).count());
-    settings.netmask = v4 ? v4_mask(service.persistence_prefix) : service.persistence_prefix;
+    if (family == service.family)
+        settings.netmask = v4 ? v4_mask(service.persistence_prefix) : service.persistence_prefix;
     return settings;
 }
 

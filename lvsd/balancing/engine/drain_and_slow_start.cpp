@@ -17,8 +17,8 @@ void sooner(std::optional<Time>& due, Time time) {
 
 // With TCP and SCTP, a drain need not wait for inactive connections: they are closing.
 bool is_connection_oriented(const Service& service) {
-    const auto* key = std::get_if<ipvs::AddressKey>(&service.status.key);
-    return key != nullptr && key->protocol != ipvs::Protocol::udp;
+    const auto& config = *service.status.config;
+    return !config.fwmark && !config.has(model::Protocol::udp);
 }
 
 struct Count {
@@ -66,10 +66,10 @@ bool is_replaced(const Service& service, const ipvs::ServiceKey& key, const Serv
 }  // namespace
 
 ipvs::DestKey dest_key(const ipvs::ServiceKey& key, const ServerStatus& server) {
-    ipvs::DestKey out{server.address};
-    if (const auto* of = std::get_if<ipvs::AddressKey>(&key); of != nullptr && server.follows_port)
-        out.address.port = of->address.port;
-    return out;
+    if (!server.follows_port) return {server.address};
+
+    const auto* of = std::get_if<ipvs::AddressKey>(&key);
+    return {{server.address.address, of != nullptr ? of->address.port : std::uint16_t{0}}};
 }
 
 void begin_drain(Time now, ServerStatus& status, Server& server, std::optional<Time> deadline) {

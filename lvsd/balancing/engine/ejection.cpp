@@ -34,11 +34,11 @@ void note(Time now, Failures& failures, const ipvs::FailureReport& report) {
     failures.reason = describe(now, failures, report.failure);
 }
 
-// With `require = "any"`, one check says too little.
+// With `require = "any"`, one check says too little. So does one port, if each has its own health.
 bool may_eject_by_watch(const Service& service, std::size_t index) {
     const auto& server = service.servers[index];
     const bool has_other_checks = server.needs_any && service.status.servers[index].checks.size() > 1;
-    return server.eligibility == Eligibility::ready && !has_other_checks &&
+    return server.eligibility == Eligibility::ready && !has_other_checks && server.port_checks.empty() &&
            service.status.config->runs_on(model::Planes::ipvs) && !selects_one(service);
 }
 
@@ -79,8 +79,9 @@ std::vector<CheckId> Engine::Impl::on_failure(Time now, const ipvs::FailureRepor
     const bool comes_from_server = report.failure != ipvs::Failure::unanswered;
     const bool is_passive =
         of.passive_check && of.runs_on(model::Planes::ipvs) && !selects_one(*service);  // no effect there
+    const bool has_one_health = !status.checks.empty() && server.port_checks.empty();
     const bool becomes_ejected =
-        is_passive && comes_from_server && is_believed && !status.checks.empty() && !server.failures.ejection;
+        is_passive && comes_from_server && is_believed && has_one_health && !server.failures.ejection;
     if (becomes_ejected)
         selector().set_ejection(now, *service, index, Ejection{now, status.checks, false}, out);
     else if (server.failures.ejection)

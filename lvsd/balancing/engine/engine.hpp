@@ -61,6 +61,11 @@
 // its pools, and serves if one of its pools needs it. The quorum of the service
 // still counts all servers, so one failed pool moves no address.
 //
+// Ports. If a server follows several listed ports, and a check connects to one of them, each has a health of its own.
+// TCP ports that no check names get an implied one. The server is up while one port passes the checks of the file. If
+// these only find nobody listening, a port that takes connections is enough. A port that is down leaves its own entry as
+// a failed server would, unless it is down on all servers in use. Ranges follow the server.
+//
 // A check with `via = "service"` has a via entry in desired(): an IPVS service for a firewall mark, with only the
 // checked server and the forwarding method of that server (via.hpp). Via entries also exist while the service is not
 // active, so a backup knows the health of the servers when it takes over.
@@ -94,7 +99,7 @@
 // timers), overrides.cpp and override_plan.cpp (overrides), ejection.cpp (failed connections), convert.cpp (IPVS keys
 // and settings), choice.cpp (`select = "one"`), pools.cpp (quorum and tiers of pools), findings.cpp (roles, sessions),
 // fitness.cpp (stopgaps), positions.cpp (histories and lag of databases), returns.cpp (servers that return),
-// path_checks.cpp.
+// path_checks.cpp, ports.cpp (the health of each listed port).
 //
 // Owner: the director.
 #pragma once
@@ -322,8 +327,10 @@ struct ServerStatus {
     bool follows_port = false;          // uses the port that the client connected to
     bool may_have_connections = false;  // only with `forward = "proxy"`: IPVS would have it in the table
     std::vector<CheckId> checks;
-    std::map<std::size_t, PoolFault> failed_pools;  // it is up, but the checks of these pools do not pass
-    std::optional<std::uint16_t> asked_percent;     // the percentage of its weight that its checks request
+    std::map<std::size_t, PoolFault> failed_pools;      // it is up, but the checks of these pools do not pass
+    std::map<std::uint16_t, std::string> failed_ports;  // it is up, but these listed ports are down, for this reason
+    std::set<std::uint16_t> closed_ports;        // ports that are down here, and whose clients go to another server
+    std::optional<std::uint16_t> asked_percent;  // the percentage of its weight that its checks request
     Role role = Role::unknown;
     PrimaryEvidence evidence = PrimaryEvidence::none;
     // If the last run has found this: a time at which it was true.
@@ -353,7 +360,7 @@ struct ServerStatus {
 };
 
 // Returns the key of the server in the IPVS service `key`. That is its address, but with the port of `key` if the
-// server follows the service's port.
+// server follows the service's port. A firewall mark has port 0.
 [[nodiscard]] ipvs::DestKey dest_key(const ipvs::ServiceKey& key, const ServerStatus& server);
 
 // The state of a service's late binding. With `closed` the entry stays, and lvsd-proxy gets all new connections.
@@ -378,9 +385,16 @@ struct DataLoss {
 };
 inline constexpr Duration kDataLossShown = std::chrono::minutes(15);
 
+// A listed port that is down on all servers in use.
+struct DeadPort {
+    std::uint16_t port = 0;
+    std::optional<Family> family;  // set in a service of both families: only these servers are meant
+    friend bool operator==(const DeadPort&, const DeadPort&) = default;
+};
+
 struct ServiceStatus {
     const model::VirtualService* config = nullptr;  // valid until the next configure()
-    std::vector<ipvs::ServiceKey> keys;             // one for each of its addresses
+    std::vector<ipvs::ServiceKey> keys;             // see service_keys()
     ipvs::ServiceKey key;                           // the first of them
     ServiceState state = ServiceState::down;
     std::string reason;
@@ -401,7 +415,8 @@ struct ServiceStatus {
     std::vector<std::vector<std::size_t>> pool_servers;  // for each pool, the positions in `servers`
     std::set<std::size_t> sticky_pools;                  // they have sessions; a service without routes is pool 0
     bool has_sorry_pools = false;                        // the sorry server takes the pools without a quorum
-    std::uint64_t generation = 0;                        // rises when it or one of its servers may have changed
+    std::vector<DeadPort> dead_ports;
+    std::uint64_t generation = 0;  // rises when it or one of its servers may have changed
 
     // Returns whether IPVS forwards for this service, alone or by late binding. It need not be active.
     [[nodiscard]] bool uses_ipvs() const { return config->runs_on(model::Planes::ipvs) || late != Late::no; }

@@ -75,8 +75,11 @@ bool is_refuge(const Slots& slots, const Service& service, std::size_t other, Ti
         const auto from = std::max(failed, recovered + check.interval * check.fall);
         return slot.last_run && slot.last_run->passed && slot.last_run->began >= from;
     };
-    return std::ranges::all_of(status.checks, has_passed) ||
-           (server.needs_any && std::ranges::any_of(status.checks, has_passed));
+
+    auto checks = status.checks;
+    for (const auto& each : server.port_checks)
+        if (status.failed_ports.contains(each.port)) std::erase(checks, each.id);
+    return std::ranges::all_of(checks, has_passed) || (server.needs_any && std::ranges::any_of(checks, has_passed));
 }
 
 struct Fault {

@@ -63,6 +63,13 @@ struct PoolChecks {
     Health health = Health::unknown;
 };
 
+// A check that connects to one of the listed ports of its service.
+struct PortCheck {
+    CheckId id{};
+    std::uint16_t port = 0;
+    bool is_implied = false;  // lvsd has added it, because no check of the file has this port
+};
+
 // A server is good, wrong, or doubtful in one of the four ways between them. A later value is worse.
 enum class Fitness : std::uint8_t {
     good,      // no check speaks against it
@@ -96,6 +103,7 @@ struct Server {
     std::uint32_t proxied = 0;  // draining, with late binding: its requests in lvsd-proxy
     Sessions sessions;
     std::map<std::size_t, PoolChecks> pool_checks;  // by pool; empty unless its pools check it differently
+    std::vector<PortCheck> port_checks;             // empty unless its ports have a health of their own
     Failures failures;
     Fitness fitness = Fitness::good;
     bool is_wavering = false;                      // the last run of a check has failed
@@ -127,6 +135,14 @@ struct Sums {
     std::size_t usable = 0;                // good servers that have a weight
     std::size_t primaries = 0, named = 0;  // usable servers with at least this PrimaryEvidence
     std::array<std::int64_t, kTiers> ready_weight{};
+    std::map<std::uint16_t, std::size_t> failed_ports;  // by port: the ready servers on which it is down, at least one
+};
+
+// The listed ports of the servers that share the same clients.
+struct PortSupply {
+    std::set<std::uint16_t> dead_ports;  // they are down on all servers in use
+    bool has_whole_server = false;       // a server on which no port is down can serve
+    friend bool operator==(const PortSupply&, const PortSupply&) = default;
 };
 
 // The decisions about a whole service, from which the use of each server follows.
@@ -136,7 +152,8 @@ struct Mode {
     bool sorry = false;
     bool sorry_pools = false;  // ServiceStatus::has_sorry_pools
     std::size_t last_tier = 0;
-    bool avoids_ejected = false;  // a server that is not ejected can serve
+    bool avoids_ejected = false;                        // a server that is not ejected can serve
+    std::map<std::optional<Family>, PortSupply> ports;  // by only_family(); empty while no port is down
     friend bool operator==(const Mode&, const Mode&) = default;
 };
 
@@ -332,6 +349,25 @@ void update_spared(Time now, Service& service, std::size_t index);
 // Returns the positions of the doubtful servers that must serve (engine.hpp, "Fitness"). It takes constant time if the
 // service has enough good ones.
 [[nodiscard]] std::set<std::size_t> find_stopgaps(const Service& service);
+
+// ports.cpp
+
+// Returns the listed ports that have a health of their own on this server, or none. See "Ports" in engine.hpp.
+[[nodiscard]] std::set<std::uint16_t> checked_ports(const model::VirtualService& service,
+                                                    const model::RealServer& server);
+
+// Returns the port of `ports` to which this check of the server connects, if there is one.
+[[nodiscard]] std::optional<std::uint16_t> port_of(const model::Check& check, const model::RealServer& server,
+                                                   const std::set<std::uint16_t>& ports);
+
+// Returns a `tcp` check for each TCP port of `ports` that no check of the server has. `ports` is from checked_ports().
+[[nodiscard]] std::vector<model::Check> implied_checks(const model::VirtualService& service,
+                                                       const model::RealServer& server,
+                                                       const std::set<std::uint16_t>& ports);
+
+// Sets `failed_ports` of the status. Returns the checks that decide about the server as a whole: all but those that have
+// only taken a port away.
+[[nodiscard]] std::vector<CheckId> find_failed_ports(const Slots& slots, const Server& server, ServerStatus& status);
 
 // positions.cpp
 
@@ -555,6 +591,9 @@ struct Engine::Impl : EngineState {
     // Makes leaving services for the entries of the former lvsd that still have connections and are not in `live`.
     void leave_former(Time now, const Keys& live, Changes& out);
 
+    // Gives each server of a leaving service a deadline, unless a range of the configuration still leads to it.
+    void update_leaving_deadlines(Time now);
+
     // Adds the service to `leaving` and writes its entries. If it has no servers, this removes its entries instead.
     void add_to_leaving(Time now, std::unique_ptr<Service> service, Changes& out);
 
@@ -624,8 +663,8 @@ struct Engine::Impl : EngineState {
     void drop_if_unused(CheckId id, const Keys& live);
 
     // Lets the removed server that was added last keep the checks `former`, if weight 0 keeps clients with it. So these
-    // move if it fails while it drains.
-    void inherit_checks(Service& service, const std::vector<CheckId>& former) const;
+    // move if it fails while it drains. `before` is its state in the former service.
+    void inherit_checks(Service& service, const std::vector<CheckId>& former, const Server& before) const;
 
     // Ends the checks of a removed server that has drained, and is no longer in the service.
     void release_checks(Service& service, const std::vector<CheckId>& checks);

@@ -5,6 +5,7 @@
 #include <fmt/core.h>
 #include <algorithm>
 
+#include "lvsd/balancing/engine/convert.hpp"
 #include "lvsd/balancing/engine/impl.hpp"
 #include "lvsd/config/model/weight_zero.hpp"
 
@@ -13,6 +14,10 @@ namespace {
 
 bool has_connections(const ipvs::Dest& dest) {
     return dest.active_connections + dest.inactive_connections + dest.persistent_connections != 0;
+}
+
+bool has_host(const model::VirtualService& service, const IpAddress& host) {
+    return std::ranges::contains(service.servers, host, [](const auto& server) { return server.address.address; });
 }
 
 // Adds a leaving server that is known only from a table.
@@ -40,10 +45,9 @@ std::unique_ptr<Service> found_service(Time now, const ipvs::ServiceKey& key, co
     config->scheduler = entry.settings.scheduler;
     config->fallback = false;  // all servers leave, so cutting the connections of one would help no client
     if (const auto* address = std::get_if<ipvs::AddressKey>(&key)) {
-        config->match = address->address;
-        config->protocol = address->protocol;
+        config->ports = {{address->address, address->protocol}};
     } else if (const auto mark = Fwmark::make(std::get<ipvs::FwmarkKey>(key).mark)) {
-        config->match = *mark;
+        config->fwmark = *mark;
     }
 
     auto service = std::make_unique<Service>();
@@ -54,6 +58,7 @@ std::unique_ptr<Service> found_service(Time now, const ipvs::ServiceKey& key, co
     service->status.since = now;
     if ((entry.settings.flags & ipvs::kSessions) != 0) service->status.sticky_pools = {0};
     service->found = entry.settings;
+    service->found->last_port = 0;  // other services may have got the ports of its range
     if ((entry.settings.flags & ipvs::kLate) != 0) service->found->flags |= ipvs::kLateClosed;
 
     for (const auto& [at, dest] : entry.dests)
@@ -77,6 +82,7 @@ void add_leaving(Time now, Service& service, const ServerStatus& status, const S
     left.is_leaving = true;
     left.is_sorry = false;
     left.checks.clear();
+    left.failed_ports.clear();
     left.overrides = {};
     left.asked_percent.reset();
 
@@ -85,18 +91,22 @@ void add_leaving(Time now, Service& service, const ServerStatus& status, const S
     if (!left.drain->deadline) left.drain->deadline = now + timeout;
     kept.serves = false;
     kept.failures = {};
+    kept.port_checks.clear();
     kept.ramp_since.reset();
     service.status.servers.push_back(std::move(left));
 }
 
 // A check through the service belongs to the configuration, because it needs an entry and a mark of its own.
-void Engine::Impl::inherit_checks(Service& service, const std::vector<CheckId>& former) const {
+void Engine::Impl::inherit_checks(Service& service, const std::vector<CheckId>& former, const Server& before) const {
     const auto& of = *service.status.config;
     const bool keeps_clients = model::has_flows(of) || !service.status.sticky_pools.empty();
     if (!keeps_clients || !of.runs_on(model::Planes::layer4) || selects_one(service)) return;
 
     const auto is_direct = [this](CheckId id) { return !slots.at(id).via; };
-    if (std::ranges::all_of(former, is_direct)) service.status.servers.back().checks = former;
+    if (!std::ranges::all_of(former, is_direct)) return;
+
+    service.status.servers.back().checks = former;
+    service.servers.back().port_checks = before.port_checks;
 }
 
 void Engine::Impl::release_checks(Service& service, const std::vector<CheckId>& checks) {
@@ -170,8 +180,9 @@ void Engine::Impl::drain_remains(Time now, Service& service, const Service* befo
         for (const auto& [at, dest] : remains) {
             if (is_first && keys.size() == 1 && !has_connections(dest)) continue;
             const auto* address = std::get_if<ipvs::AddressKey>(&key);
-            const bool follows_port = address != nullptr && address->address.port == at.address.port &&
-                                      other != table.end() && !other->second.dests.contains(at);
+            const auto own_port = address != nullptr ? address->address.port : std::uint16_t{0};
+            const bool follows_port =
+                own_port == at.address.port && other != table.end() && !other->second.dests.contains(at);
             add_found(now, service, at, dest, follows_port, timeout);
         }
     }
@@ -203,6 +214,8 @@ std::unique_ptr<Service> Engine::Impl::leave(Time now, const Service& before, co
     auto was = std::make_unique<model::VirtualService>(*before.status.config);
     was->servers.clear();
     was->sorry_server.reset();
+    for (auto& ports : was->ports)
+        ports.last_port = 0;  // other services may have got the ports of its range
     service->status.config = was.get();
     service->leaving = std::move(was);
     service->status.is_leaving = true;
@@ -259,6 +272,30 @@ void Engine::Impl::add_to_leaving(Time now, std::unique_ptr<Service> service, Ch
     selector().update_all(now, *service, out);
     settle(now, *service);
     leaving.push_back(std::move(service));
+}
+
+// If a range has taken the place of single ports, their entries leave, but their servers do not. Their connections have no
+// deadline as long as the configuration would allow them.
+void Engine::Impl::update_leaving_deadlines(Time now) {
+    for (const auto& service : leaving) {
+        std::vector<const model::VirtualService*> successors;
+        for (const auto& key : service->status.keys)
+            successors.push_back(service_with_range(config, key));
+
+        for (auto& server : service->status.servers) {
+            if (!server.drain) continue;
+            const auto has_server = [&server](const model::VirtualService* successor) {
+                return successor != nullptr && has_host(*successor, server.address.address);
+            };
+
+            auto& deadline = server.drain->deadline;
+            if (std::ranges::all_of(successors, has_server))
+                deadline.reset();
+            else if (!deadline)
+                deadline = now + service->status.config->drain_timeout;
+        }
+        settle(now, *service);
+    }
 }
 
 // Names are unique. A leaving service whose name is taken gets its address as a suffix: "web@TCP 192.0.2.10:80".

@@ -12,9 +12,18 @@
 namespace lvs::engine {
 namespace {
 
-// As in HAProxy, a check of another address or port does not take the header of the service. With `via`, IPVS adds it.
-std::optional<model::ProxyProtocol> header_of(const model::VirtualService& service, const model::Check& check) {
-    const bool inherits = !check.address && !check.port && check.via == model::Via::server;
+// Whether clients reach the server on this port, because it follows the ports of the service.
+bool follows_to(const model::VirtualService& service, const model::RealServer& server, std::uint16_t port) {
+    return server.follows_port && std::ranges::any_of(service.ports, [port](const model::VirtualPorts& each) {
+               return each.contains(model::Protocol::tcp, {each.first.address, port});
+           });
+}
+
+// A check of an address or port that gets no clients does not take the header of the service. With `via`, IPVS adds it.
+std::optional<model::ProxyProtocol> header_of(const model::VirtualService& service, const model::RealServer& server,
+                                              const model::Check& check) {
+    const bool has_port_of_clients = !check.port || follows_to(service, server, *check.port);
+    const bool inherits = !check.address && has_port_of_clients && check.via == model::Via::server;
     const auto version =
         check.proxy_protocol.value_or(inherits ? service.proxy.proxy_protocol : model::ProxyProtocol::off);
     return version == model::ProxyProtocol::off ? std::nullopt : std::optional(version);
@@ -172,7 +181,7 @@ void Engine::Impl::take_over(Time now, Service& service, const Service& before) 
             if (!shares_key || timeout <= Duration{} || !has_traffic(desired, before, i)) continue;
             if (found == service.index.end()) {
                 add_leaving(now, service, old_status, before.servers[i], timeout);
-                inherit_checks(service, old_status.checks);
+                inherit_checks(service, old_status.checks, before.servers[i]);
             } else if (service.sorry == found->second) {
                 drain_sorry(now, service, timeout);
             }
@@ -221,7 +230,7 @@ CheckSlot Engine::Impl::prepare(const model::VirtualService& of, const model::Re
     settings = check;
     settings.address.reset();
     settings.port.reset();
-    settings.proxy_protocol = header_of(of, check);
+    settings.proxy_protocol = header_of(of, server, check);
 
     // A connection with a PROXY header ends in order. The checker cannot know of a header that the service adds.
     if (via && check.kind == "tcp" && of.proxy.proxy_protocol != model::ProxyProtocol::off)
@@ -297,9 +306,19 @@ void Engine::Impl::intern_checks(Service& service) {
     }
 
     for (std::size_t index = 0; index < of.servers.size() + (of.sorry_server ? 1 : 0); ++index) {
+        auto& port_checks = service.servers[index].port_checks;
+        port_checks.clear();
         if (!pools_of(service, index).empty()) continue;
-        for (const auto& check : server_at(of, index).checks)
-            add_check(index, check, std::nullopt);
+
+        const auto& server = server_at(of, index);
+        const auto ports = checked_ports(of, server);
+        for (const auto& check : server.checks) {
+            const auto id = add_check(index, check, std::nullopt);
+            if (const auto port = port_of(check, server, ports)) port_checks.push_back({id, *port});
+        }
+        for (const auto& check : implied_checks(of, server, ports))
+            port_checks.push_back(
+                {.id = add_check(index, check, std::nullopt), .port = *check.port, .is_implied = true});
     }
 
     for (const auto& server : service.status.servers)
@@ -388,6 +407,7 @@ void Engine::Impl::set_servers(Time now, model::VirtualService next, Changes& ou
     by_key.clear();
 
     leave_all(now, gone, Keys(named->status.keys.begin(), named->status.keys.end()), out);
+    update_leaving_deadlines(now);
     update_returns(now, out);
 }
 
@@ -428,6 +448,7 @@ void Engine::Impl::configure(Time now, const model::Config& before, model::Confi
     std::erase(old, nullptr);
     leave_all(now, old, live, out);
     leave_former(now, live, out);
+    update_leaving_deadlines(now);
 
     by_name.clear();
     for (auto& service : services)

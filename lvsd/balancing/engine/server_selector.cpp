@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <ranges>
 #include <utility>
 
 #include "lvsd/balancing/engine/convert.hpp"
@@ -47,6 +48,10 @@ void count(Service& service, std::size_t index, bool in) {
                               return each.second.health == Health::down;
                           }));
     add(sums.ejected, ready && is_ejected(service, index));
+    for (const auto& [port, reason] : status.failed_ports) {
+        add(sums.failed_ports[port], ready);
+        if (sums.failed_ports[port] == 0) sums.failed_ports.erase(port);
+    }
 
     const bool is_usable = is_good(server) && wanted_weight(status) > 0 && status.asked_percent != 0;
     add(sums.usable, is_usable);
@@ -112,12 +117,47 @@ bool is_chosen(const Service& service, const Mode& mode, std::size_t index) {
     return is_tier_needed(service, mode, index) && !yields_to_sorry_pools(service, mode, index);
 }
 
-bool has_others(const Service& service, const Mode& mode) {
+bool takes_clients(const Service& service, const Mode& mode, std::size_t index) {
+    const auto& status = service.status.servers[index];
+    return wanted_weight(status) > 0 && status.asked_percent != 0 && is_chosen(service, mode, index);
+}
+
+// Whether `mode` gives clients to a server whose position `fits`.
+bool has_chosen(const Service& service, const Mode& mode, auto fits) {
     for (std::size_t i = 0; i < service.servers.size(); ++i)
-        if (!is_ejected(service, i) && wanted_weight(service.status.servers[i]) > 0 &&
-            service.status.servers[i].asked_percent != 0 && is_chosen(service, mode, i))
-            return true;
+        if (fits(i) && takes_clients(service, mode, i)) return true;
     return false;
+}
+
+// Returns the family of the server, if it can serve only a part of the clients: IPVS does not translate between families.
+std::optional<Family> only_family(const Service& service, std::size_t index) {
+    const auto& config = *service.status.config;
+    if (!config.is_dual_stack() || !config.runs_on(model::Planes::ipvs)) return std::nullopt;
+    return service.status.servers[index].address.address.family();
+}
+
+void find_dead_ports(const Service& service, Mode& mode) {
+    const auto& servers = service.status.servers;
+    const bool sorry_lacks_port = service.sorry && !servers[*service.sorry].failed_ports.empty();
+    if (service.sums.failed_ports.empty() && !sorry_lacks_port) return;
+
+    for (std::size_t i = 0; i < servers.size(); ++i) {
+        if (!takes_clients(service, mode, i)) continue;
+
+        const auto& failed = servers[i].failed_ports;
+        const auto [at, is_first] = mode.ports.try_emplace(only_family(service, i));
+        auto& supply = at->second;
+        if (is_first) supply.dead_ports.insert_range(failed | std::views::keys);
+        std::erase_if(supply.dead_ports, [&failed](std::uint16_t port) { return !failed.contains(port); });
+        supply.has_whole_server |= failed.empty();
+    }
+}
+
+// Returns the supply of the servers that share their clients with this one.
+const PortSupply& supply_beside(const Service& service, std::size_t index) {
+    static const PortSupply kNone;
+    const auto found = service.mode.ports.find(only_family(service, index));
+    return found == service.mode.ports.end() ? kNone : found->second;
 }
 
 Mode mode_of(const Service& service) {
@@ -131,7 +171,10 @@ Mode mode_of(const Service& service) {
     mode.sorry = !mode.quorum && !mode.panic && is_sorry_ready(service);
     mode.sorry_pools = service.pools.without_quorum != 0 && !mode.panic && is_sorry_ready(service);
     mode.last_tier = last_tier_of(config, sums.ready_weight);
-    mode.avoids_ejected = sums.ejected != 0 && !mode.panic && has_others(service, mode);
+
+    const auto is_not_ejected = [&service](std::size_t index) { return !is_ejected(service, index); };
+    mode.avoids_ejected = sums.ejected != 0 && !mode.panic && has_chosen(service, mode, is_not_ejected);
+    find_dead_ports(service, mode);
     return mode;
 }
 
@@ -186,6 +229,16 @@ bool stays(const Service& service, std::size_t index) {
         if (server.eligibility != Eligibility::ready && !server.is_back && !server.spared_since) return false;
     }
     return !model::refuses_at_zero(config);
+}
+
+// Whether the entry `key` must not send clients to a server that is up, because one of its ports is down. The mark of a
+// set with sessions stands for all ports.
+bool lacks_port_of(const ipvs::ServiceKey& key, const Service& service, std::size_t index) {
+    const auto& server = service.status.servers[index];
+    if (const auto* entry = std::get_if<ipvs::AddressKey>(&key))
+        return server.closed_ports.contains(entry->address.port);
+    return !server.closed_ports.empty() && service.status.config->persistence &&
+           supply_beside(service, index).has_whole_server;
 }
 
 struct Shown {
@@ -258,6 +311,8 @@ Shown shown(const Service& service, std::size_t index) {
     for (const auto& [pool, fault] : service.status.servers[index].failed_pools)
         if (result.state == ServerState::up && !service.status.servers[index].is_leaving)
             result.reason += fmt::format("; not in pool {}: {}", service.status.config->pools[pool].name, fault.reason);
+    for (const auto& [port, reason] : service.status.servers[index].failed_ports)
+        result.reason += fmt::format("; port {} is down: {}", port, reason);
     if (const auto& successor = service.status.servers[index].deposed_by) {
         const bool has_own_reason = is_wrong(service.status.servers[index].lineage);
         result.reason +=
@@ -369,6 +424,12 @@ void ServerSelector::update_health(Service& service, std::size_t index) const {
     auto& status = service.status.servers[index];
     auto& server = service.servers[index];
     status.failed_pools.clear();
+    status.failed_ports.clear();
+    if (!server.port_checks.empty()) {
+        update_health(find_failed_ports(slots_, server, status), status, server);
+        if (server.health == Health::down) status.failed_ports.clear();
+        return;
+    }
     if (server.pool_checks.empty()) {
         update_health(status.checks, status, server);
         return;
@@ -486,6 +547,10 @@ void ServerSelector::update(Time now, Service& service, std::size_t index, bool 
     server.may_have_sessions = service.status.is_active && (status.effective_weight != 0 || stays(service, index));
     status.may_have_connections = config.runs_on(model::Planes::tcp) && server.may_have_sessions;
     status.has_sessions = has_sessions(service, index);
+
+    status.closed_ports.clear();
+    for (const auto& [port, reason] : status.failed_ports)
+        if (!supply_beside(service, index).dead_ports.contains(port)) status.closed_ports.insert(port);
     mark_pools(service, index);
     show_server(now, service, index, out);
 }
@@ -601,6 +666,11 @@ void ServerSelector::show_service(Time now, Service& service, Changes& out) {
     status.has_quorum = service.mode.quorum;
     status.panics = service.mode.panic;
     status.has_sorry_pools = service.mode.sorry_pools;
+    status.dead_ports.clear();
+    for (const auto& [family, supply] : service.mode.ports)
+        for (const auto port : supply.dead_ports)
+            status.dead_ports.push_back({port, family});
+
     const auto avoided = ejected_and_down(service);
     status.servers_up = static_cast<std::uint32_t>(sums.up + sums.other_role - std::min(sums.up, avoided));
 
@@ -610,6 +680,8 @@ void ServerSelector::show_service(Time now, Service& service, Changes& out) {
     if (unchecked != 0 && status.servers_up == 0)
         status.reason = fmt::format("{} of {} servers stay in use until their first check", unchecked, sums.total);
     if (sums.partly_down != 0) status.reason += fmt::format(", {} not in all their pools", sums.partly_down);
+    for (const auto& [port, servers] : sums.failed_ports)
+        status.reason += fmt::format(", port {} is down on {}", port, servers);
     if (!service.mode.quorum && sums.ready != 0)
         status.reason += fmt::format(", no quorum: weight {}, needs {}", weight_of(sums), quorum_of(*status.config));
     if (const auto pools = service.pools.without_quorum; service.mode.quorum && pools != 0)
@@ -628,7 +700,7 @@ void ServerSelector::show_service(Time now, Service& service, Changes& out) {
     if (status.is_leaving) status.reason = "removed from the configuration";
 
     const bool is_complete = sums.ready + sums.other_role == sums.total && sums.ready != 0 && avoided == 0 &&
-                             sums.partly_down == 0 && sums.good == sums.ready;
+                             sums.partly_down == 0 && sums.failed_ports.empty() && sums.good == sums.ready;
     const bool is_up = !needs_servers(service) || (is_complete && (sums.serving != 0 || !selects_one(service)));
     // Nothing shows that a silent stopgap serves its clients.
     const bool has_served_clients = sums.serving != 0 && (sums.ready != 0 || service.mode.panic);
@@ -669,11 +741,16 @@ bool ServerSelector::write_server(const ipvs::ServiceKey& key, ipvs::Service& en
     const bool is_only_proxied =
         service.status.late != Late::no &&
         (!is_nat(status.forward) || status.address.address.family() != service.status.config->family);
-    if (is_only_proxied || (status.effective_weight == 0 && !stays(service, index)))
+    const bool is_of_other_family = status.address.address.family() != ipvs::family_of(key);
+    if (is_of_other_family && service.status.config->is_dual_stack()) return false;
+
+    const bool lacks_port = lacks_port_of(key, service, index);
+    if (is_only_proxied || (status.effective_weight == 0 && !stays(service, index)) ||
+        (lacks_port && removes_failed(service)))
         return entry.dests.erase(dest) != 0;
 
     auto settings = server.dest;
-    settings.weight = status.effective_weight;
+    settings.weight = lacks_port ? 0 : status.effective_weight;
     const auto [at, is_new] = entry.dests.try_emplace(dest);
     if (!is_new && at->second.settings == settings) return false;
     at->second.settings = settings;
@@ -687,14 +764,16 @@ void ServerSelector::write(Service& service, std::size_t index) {
 }
 
 void ServerSelector::write_all(Service& service) {
-    for (const auto& key : service.status.keys) {
+    const auto& config = *service.status.config;
+    for (const auto& match : service_matches(config, service.status.keys)) {
+        const auto& key = match.key;
         if (!service.status.is_active || !service.status.uses_ipvs()) {
             remove(key);
             continue;
         }
 
         auto& entry = desired_.try_emplace(desired_.end(), key)->second;
-        entry.settings = service.found ? *service.found : service_settings(*service.status.config);
+        entry.settings = service.found ? *service.found : service_settings(config, match);
         if (service.status.late == Late::closed) entry.settings.flags |= ipvs::kLateClosed;
         entry.dests.clear();
         write_servers(key, entry, service);

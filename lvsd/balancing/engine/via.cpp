@@ -19,8 +19,8 @@ Endpoint target_of(const Endpoint& service, const model::RealServer& server, con
 
 // IPVS remembers the connection of a UDP check for minutes and would send a later check from the same port to the same
 // server, whatever its mark. If IPVS does not have to translate the answer, one-packet scheduling avoids that.
-std::uint32_t flags_of(const model::VirtualService& service, const model::RealServer& server) {
-    const bool forgets = service.protocol == model::Protocol::udp && !is_nat(server.forward);
+std::uint32_t flags_of(const model::VirtualPorts& ports, const model::RealServer& server) {
+    const bool forgets = ports.protocol == model::Protocol::udp && !is_nat(server.forward);
     return forgets ? ipvs::kOnePacket : 0;
 }
 
@@ -28,21 +28,22 @@ std::uint32_t flags_of(const model::VirtualService& service, const model::RealSe
 
 std::optional<ViaEntry> via_of(std::uint32_t base, const model::VirtualService& service,
                                const model::RealServer& server, const model::Check& check) {
-    const auto* address = std::get_if<Endpoint>(&service.match);
-    if (check.via != model::Via::service || address == nullptr) return std::nullopt;
+    if (check.via != model::Via::service || service.ports.empty()) return std::nullopt;
+    const auto* of_family = service.first_ports(server.address.address.family());
+    const auto& ports = of_family != nullptr ? *of_family : service.ports.front();
 
     ViaEntry via;
-    via.target = target_of(*address, server, check);
+    via.target = target_of(ports.first, server, check);
     via.key.base = base;
-    via.key.service = service_keys(service).front();
+    via.key.service = ipvs::key_of(ports);
     via.key.server = {server.address.address, via.target.port};
     if (is_nat(server.forward)) via.key.server.port = check.port.value_or(server.address.port);
     via.forward = server.forward;
     via.label = fmt::format("the check of {} through {}", to_string(server.address), service.name);
 
     via.entry.settings.scheduler = "rr";
-    via.entry.settings.flags = flags_of(service, server);
-    via.entry.settings.netmask = service.family == Family::ipv4 ? 0xffffffff : 128;
+    via.entry.settings.flags = flags_of(ports, server);
+    via.entry.settings.netmask = ports.first.address.is_v4() ? 0xffffffff : 128;
 
     auto settings = dest_settings(service, server, 1);
     if (!settings.sources.empty() && check.source) settings.sources = {*check.source};  // a backup has it, too

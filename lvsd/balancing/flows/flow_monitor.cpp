@@ -37,23 +37,25 @@ std::vector<IpAddress> virtual_addresses(const model::Config& config, Family fam
     return addresses;
 }
 
-// A sample can judge TCP, and UDP if it sees the answers.
+// A sample can judge TCP, and UDP if it sees the answers. Media on a range of UDP ports need none.
 std::vector<flows::Target> targets_of(const model::Config& config, const model::VirtualService& service) {
-    const bool is_udp = service.protocol == model::Protocol::udp;
-    if (is_udp ? !answers_pass_director(service) : service.protocol != model::Protocol::tcp) return {};
-
     std::vector<flows::Target> targets;
-    const auto add_virtual_addresses = [&](Family family, std::uint16_t port) {
+    const auto add_virtual_addresses = [&](Family family, std::uint16_t port, bool is_udp) {
         for (const auto& address : virtual_addresses(config, family))
             targets.push_back({{address, port}, is_udp});
     };
 
-    if (std::holds_alternative<Fwmark>(service.match)) add_virtual_addresses(service.family, 0);
-    for (const auto& each : addresses_of(service)) {
-        if (each.address.is_unspecified())
-            add_virtual_addresses(each.address.family(), each.port);
+    if (service.fwmark) add_virtual_addresses(service.family, 0, false);
+
+    const bool sees_udp_answers = service.has(model::Protocol::udp) && answers_pass_director(service);
+    for (const auto& entry : entries_of(service)) {
+        const bool is_udp = entry.protocol == model::Protocol::udp;
+        if (is_udp ? !sees_udp_answers || entry.is_range() : entry.protocol != model::Protocol::tcp) continue;
+
+        if (entry.first.address.is_unspecified())
+            add_virtual_addresses(entry.first.address.family(), entry.first.port, is_udp);
         else
-            targets.push_back({each, is_udp});
+            targets.push_back({entry.first, is_udp});
     }
     return targets;
 }

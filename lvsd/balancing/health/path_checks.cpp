@@ -22,7 +22,7 @@ constexpr Duration kShortestUdpInterval = 5s;
 constexpr Duration kLongestSilence = 1min;  // then a check without a response is given up
 
 bool is_permanent(const model::VirtualService& service) {
-    return service.protocol == model::Protocol::udp;
+    return !service.ports.empty() && service.ports.front().protocol == model::Protocol::udp;
 }
 
 bool has_own_check_via_service(const model::RealServer& server) {
@@ -53,13 +53,12 @@ std::optional<model::Check> udp_check_of(const model::RealServer& server) {
 std::optional<model::Check> path_check_of(const model::VirtualService& service, const model::RealServer& server) {
     if (!service.check_paths) return std::nullopt;
 
-    const auto* address = std::get_if<Endpoint>(&service.match);
-    if (address == nullptr || address->port == 0 || !service.runs_on(model::Planes::ipvs)) return std::nullopt;
-    if (server.forward == model::Forward::fullnat || server.address.address.family() != service.family)
-        return std::nullopt;
+    const auto* ports = service.first_ports(server.address.address.family());
+    if (ports == nullptr || ports->first.port == 0 || !service.runs_on(model::Planes::ipvs)) return std::nullopt;
+    if (server.forward == model::Forward::fullnat) return std::nullopt;
 
-    if (service.protocol == model::Protocol::udp) return udp_check_of(server);
-    if (service.protocol != model::Protocol::tcp) return std::nullopt;
+    if (ports->protocol == model::Protocol::udp) return udp_check_of(server);
+    if (ports->protocol != model::Protocol::tcp) return std::nullopt;
     return model::Check{.kind = "tcp", .interval = 1s, .timeout = kTcpTimeout, .via = model::Via::service};
 }
 
@@ -144,7 +143,8 @@ void PathChecks::follow_service(const model::VirtualService& service, const std:
         if (model::is_nat(server.forward) || has_own_check_via_service(server)) continue;
         if (!path_check_of(service, server)) continue;
 
-        const DirectPath path{server.address, std::get<Endpoint>(service.match), server.forward};
+        const DirectPath path{server.address, service.first_ports(server.address.address.family())->first,
+                              server.forward};
         direct_paths_[service.name].insert(path);
         if (is_permanent(service) || (!is_start && !known.contains(path)))
             comparisons_[{service.name, server.forward}].waiting.insert(server.address);

@@ -15,12 +15,12 @@ bool can_have_sessions(const ipvs::ServiceKey& key, std::uint32_t check_mark) {
 
 }  // namespace
 
-bool Closing::stays(Time now, const ipvs::ServiceKey& key, const ipvs::DestKey& server, const ipvs::Dest& dest) {
+bool Closing::stays(Time now, const ipvs::ServiceKey& key, const ipvs::DestKey& server, ipvs::Departure how) {
     const std::pair departure{key, server.address};
     if (listed_.contains(departure)) return false;
     if (listing_.contains(departure)) return true;
     if (waiting_.empty()) list_by_ = now + kKernelPatience;
-    waiting_.emplace(departure, dest.settings.forward);
+    waiting_.emplace(departure, how);
     return true;
 }
 
@@ -31,9 +31,10 @@ void Closing::hold_back(Time now, engine::Patch& patch, const ipvs::Table& sent,
         if (before == sent.end() || !can_have_sessions(key, check_mark)) continue;
 
         const auto& had = before->second.dests;
+        const bool has_range = before->second.settings.last_port != 0;
         std::map<ipvs::DestKey, ipvs::Dest> staying;
         for (const auto& [server, dest] : had)
-            if ((!next || !next->dests.contains(server)) && stays(now, key, server, dest))
+            if ((!next || !next->dests.contains(server)) && stays(now, key, server, {dest.settings.forward, has_range}))
                 staying.emplace(server, dest);
         if (staying.empty()) continue;
 
@@ -58,7 +59,7 @@ void Closing::hold_back(Time now, engine::Patch& patch, const ipvs::Table& sent,
 
 std::set<ipvs::ServiceKey> Closing::released() const {
     std::set<ipvs::ServiceKey> out;
-    for (const auto& [departure, forward] : listed_)
+    for (const auto& [departure, how] : listed_)
         out.insert(departure.first);
     return out;
 }

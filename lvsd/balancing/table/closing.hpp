@@ -48,7 +48,7 @@ public:
 private:
     [[nodiscard]] bool can_list() const { return !waiting_.empty() && listing_.empty() && listed_.empty(); }
     // True: the server must stay for now.
-    bool stays(Time now, const ipvs::ServiceKey& key, const ipvs::DestKey& server, const ipvs::Dest& dest);
+    bool stays(Time now, const ipvs::ServiceKey& key, const ipvs::DestKey& server, ipvs::Departure how);
 
     ipvs::Departures waiting_, listing_, listed_;
     Time list_by_{};  // the next step comes by then, even if the kernel is not settled

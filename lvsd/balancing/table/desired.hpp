@@ -5,6 +5,7 @@
 
 #include <variant>
 #include "ipvs/client_filter.hpp"
+#include "ipvs/port_marks.hpp"
 #include "ipvs/resets.hpp"
 #include "lvsd/director/input.hpp"
 #include "lvsd/director/versioned.hpp"
@@ -21,6 +22,7 @@ struct KernelSettings {
     bool has_lasting_flows = false;                    // model::has_lasting_flows() holds for a service
     std::optional<ipvs::SourceNat> source_nat{};       // absent: no table in nftables
     std::vector<ipvs::ClientFilter> client_filters{};  // empty: no table in nftables
+    ipvs::PortMarks port_marks{};
     friend bool operator==(const KernelSettings&, const KernelSettings&) = default;
 };
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "lvsd/balancing/engine/convert.hpp"
+#include "lvsd/balancing/table/port_sets.hpp"
 #include "lvsd/base/text.hpp"
 #include "lvsd/config/model/late_binding.hpp"
 #include "lvsd/config/model/moving_addresses.hpp"
@@ -42,13 +43,12 @@ bool bypasses_ipsec(const Path& path, const IpAddress& source) {
 // The rules 2 to 4 of full_nat.hpp.
 std::optional<IpAddress> choose_source(const model::VirtualService& service, const IpAddress& server, const Path* path,
                                        std::vector<model::VirtualAddress> moving) {
+    std::erase_if(moving, [&server](const Prefix& each) { return each.address.family() != server.family(); });
     if (path != nullptr)
         std::erase_if(moving, [path](const Prefix& each) { return bypasses_ipsec(*path, each.address); });
 
-    const auto* address = std::get_if<Endpoint>(&service.match);
-    const auto is_own = [address](const Prefix& each) {
-        return address != nullptr && each.address == address->address;
-    };
+    const auto* own = service.first_ports(server.family());
+    const auto is_own = [own](const Prefix& each) { return own != nullptr && each.address == own->first.address; };
     const auto next_hop = path != nullptr ? path->gateway.value_or(server) : server;
     const auto rank = [&](const model::VirtualAddress& each) {
         const bool is_on_link =
@@ -71,6 +71,7 @@ public:
     void resolve(model::VirtualService& service, const std::set<Endpoint>& proxied) {
         choose_plane(service, proxied);
         resolve_fallback(service);
+        resolve_port_set(service);
         if (may_use_full_nat(service)) resolve_sources(service);
         resolve_idle_timeout(service);
     }
@@ -98,8 +99,9 @@ private:
             if (sources.empty()) return;
 
             used.insert(sources.begin(), sources.end());
+            const auto& address = server.address.address;
             for (const auto& key : keys)
-                out_.source_nat.sources[{key, server.address.address}] = sources;
+                if (ipvs::family_of(key) == address.family()) out_.source_nat.sources[{key, address}] = sources;
         });
 
         if (facts_.is_stock()) add_rule_for_any_server(service);
@@ -139,6 +141,14 @@ private:
         });
     }
 
+    void resolve_port_set(model::VirtualService& service) {
+        if (facts_.module == Module::unknown) return;
+
+        const PortSets sets(config_, facts_.has_port_sets, facts_.abilities.has_nftables);
+        if (const auto limit = sets.resolve(service); !limit.empty())
+            notes_[{"`persistence`", std::string(limit)}].push_back(service.name);
+    }
+
     void resolve_idle_timeout(model::VirtualService& service) {
         const auto timeout = model::ipvs_idle_timeout(service);
         if (!timeout || facts_.module == Module::unknown) return;
@@ -148,8 +158,7 @@ private:
         }
 
         const bool has_ports =
-            facts_.is_stock() && may_use_full_nat(service) &&
-            (service.protocol == model::Protocol::udp || std::holds_alternative<Fwmark>(service.match));
+            facts_.is_stock() && may_use_full_nat(service) && (service.has(model::Protocol::udp) || service.fwmark);
         if (has_ports)
             for (const auto& key : engine::service_keys(service))
                 out_.source_nat.udp_timeouts[key] = std::chrono::duration_cast<std::chrono::seconds>(*timeout);
@@ -198,6 +207,7 @@ private:
         const auto found = paths_.find(address);
         const auto* path = found == paths_.end() ? nullptr : &found->second;
         auto sources = service.source_addresses;
+        std::erase_if(sources, [&address](const IpAddress& source) { return source.family() != address.family(); });
         if (const auto chosen = choose_source(service, address, path, moving); chosen && sources.empty())
             sources = {*chosen};
 
@@ -216,6 +226,8 @@ private:
         bool is_all = !service.servers.empty();
         with_each_server(service, [&is_all](const auto& server) { is_all &= server.forward == Forward::fullnat; });
         if (!is_all) return;
+
+        if (service.port_set.mark) out_.source_nat.marks_for_any_server.insert(service.port_set.mark->value());
         for (const auto& key : engine::service_keys(service))
             if (const auto* address = std::get_if<ipvs::AddressKey>(&key);
                 address != nullptr && address->address.port != 0)
@@ -250,7 +262,7 @@ private:
         else if (is_fixed && !facts_.is_stock() && can_fail_over(service))
             add_limit(service, FullNatLimit::fixed_source,
                       "the source address is fixed, so connections will not survive a failover (see fullnat.md)");
-        if (service.shares_sources && service.protocol == model::Protocol::udp)
+        if (service.shares_sources && service.has(model::Protocol::udp))
             add_limit(service, FullNatLimit::fixed_source,
                       "unless the module has `share_udp`, UDP comes from the fixed address, and a flow that moves "
                       "begins anew (see announce.md)");
@@ -282,7 +294,8 @@ private:
 
 bool depends_on_module(const model::VirtualService& service) {
     return may_use_full_nat(service) || is_ipvs_optional(service.plane) ||
-           fallback_of(service.plane) != model::Fallback::none || model::ipvs_idle_timeout(service);
+           fallback_of(service.plane) != model::Fallback::none || model::ipvs_idle_timeout(service) ||
+           is_port_set(service);
 }
 
 std::set<IpAddress> full_nat_servers(const model::VirtualService& service) {

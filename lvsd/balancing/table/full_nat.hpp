@@ -45,6 +45,7 @@ struct FullNatFacts {
     using Module = model::IpvsModule;  // an old module of ours counts as stock
     Module module = Module::unknown;   // the last one that was loaded
     bool has_idle_timeout = false;     // that module takes a timeout for each server
+    bool has_port_sets = false;        // it takes ranges of ports, and shares sessions among services
     model::HostAbilities abilities{};
     [[nodiscard]] bool is_stock() const { return module == Module::stock; }
     friend bool operator==(const FullNatFacts&, const FullNatFacts&) = default;

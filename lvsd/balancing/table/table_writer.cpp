@@ -5,6 +5,8 @@
 #include <iterator>
 #include <utility>
 
+#include "lvsd/balancing/engine/convert.hpp"
+#include "lvsd/balancing/table/port_sets.hpp"
 #include "lvsd/config/model/late_binding.hpp"
 
 namespace lvs::director {
@@ -48,14 +50,22 @@ std::vector<ipvs::ClientFilter> client_filters(const engine::Engine& engine) {
             if (each.port == 0) with_all_ports.insert(each.address);
 
     const auto is_beside = [&with_all_ports](const Endpoint& each) { return with_all_ports.contains(each.address); };
+    const auto is_in_range = [&engine](const ipvs::ServiceKey& key) {
+        return engine::service_with_range(engine.config(), key) != nullptr;
+    };
+
     std::vector<ipvs::ClientFilter> result;
     for (const auto* service : all) {
         const auto& config = *service->config;
-        if (filters(service) && !service->keys.empty())
-            result.push_back({service->keys, config.proxy.rules.allow, config.proxy.rules.deny});
+        auto keys = service->keys;
+        if (service->is_leaving) std::erase_if(keys, is_in_range);
+
+        if (filters(service) && !keys.empty())
+            result.push_back(
+                {engine::service_matches(config, keys), config.proxy.rules.allow, config.proxy.rules.deny});
         else if (!with_all_ports.empty() && config.runs_on(model::Planes::ipvs) &&
                  std::ranges::any_of(addresses_of(config), is_beside))
-            result.push_back({service->keys});
+            result.push_back({engine::service_matches(config, keys)});
     }
     return result;
 }
@@ -177,7 +187,8 @@ void TableWriter::derive_settings() {
                      .has_persistence = std::ranges::any_of(config.services, is_persistent),
                      .has_lasting_flows = std::ranges::any_of(config.services, model::has_lasting_flows),
                      .source_nat = uses_nftables ? std::optional(source_nat) : std::nullopt,
-                     .client_filters = client_filters_});
+                     .client_filters = client_filters_,
+                     .port_marks = port_marks_of(config)});
 }
 
 // ---- handoff and status -----------------------------------------------------------------------------------
@@ -189,6 +200,7 @@ void TableWriter::record(const Observed& observed) {
     else if (has_driver_all_patches)
         handoff_.forget_retired(engine_.desired(), observed.owned);
     if (config_.reloads() != 0) handoff_.set(&Handoff::filters_clients, !client_filters_.empty());
+    if (config_.reloads() != 0) handoff_.set(&Handoff::marks_ports, !own_.kernel.value.port_marks.sets.empty());
     handoff_.set(&Handoff::sync_daemons, observed.sync_daemons);
     handoff_.set(&Handoff::sysctls, observed.sysctls);
 }

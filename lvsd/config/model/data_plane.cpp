@@ -30,7 +30,8 @@ Fallback full_nat_blocker(const VirtualService& service, IpvsModule module, cons
     // The kernel's module does only NAT. nftables replaces the source, and the responses are forwarded.
     if (has_loopback_server(service)) return Fallback::loopback_server;
     if (!host.has_nftables) return Fallback::no_nftables;
-    const bool forwards = service.family == Family::ipv4 ? host.forwards4 : host.forwards6;
+    const bool forwards =
+        (host.forwards4 || !service.has(Family::ipv4)) && (host.forwards6 || !service.has(Family::ipv6));
     return forwards ? Fallback::none : Fallback::no_forwarding;
 }
 
@@ -68,9 +69,9 @@ DataPlane with_stock_module(const DataPlane& plane) {
 }
 
 bool suits_proxy(const VirtualService& service) {
-    const auto addresses = addresses_of(service);
-    return service.protocol == Protocol::tcp && !addresses.empty() &&
-           std::ranges::count(addresses, 0, &Endpoint::port) == 0;
+    const auto has_all_ports = [](const VirtualPorts& each) { return each.first.port == 0; };
+    return service.has_only(Protocol::tcp) && std::ranges::none_of(service.ports, has_all_ports) &&
+           count_ports(service) <= kMaxEntries;
 }
 
 std::vector<std::string_view> ignored_ipvs_keys(const VirtualService& service) {

@@ -79,7 +79,7 @@ struct VirtualService;
 
 // The properties of a service's servers that decide its data plane.
 struct ServerTraits {
-    bool has_other_family = false;  // a server has another IP version than the service
+    bool has_other_family = false;  // the servers do not have exactly the IP versions of the service
     bool has_other_method = false;  // a server has another `forward` than the service
 };
 

@@ -68,7 +68,7 @@ constexpr KeySpec kLower{.key = "lower_threshold",
                          .example = "8000"};
 
 bool has_address(const VirtualService& service) {
-    return std::holds_alternative<Endpoint>(service.match);
+    return !service.fwmark;
 }
 bool has_persistence(const VirtualService& service) {
     return service.persistence.has_value();
@@ -104,9 +104,11 @@ constexpr std::array kService{
                       .type = ValueType::strings,
                       .min = 1,
                       .max = 1024,
-                      .doc = "Instead of `address`: a list of addresses, which can be ranges of addresses or ports, up "
-                             "to 4096 in total. They share servers, checks and state. If a server has no port, it "
-                             "receives each connection on the port the client connected to.",
+                      .doc = "Instead of `address`: a set of ports of both IP versions, with ranges. \"/tcp\" or "
+                             "\"/udp\" behind an item overrides `protocol`. They share servers and state, and with "
+                             "`persistence` a client has one server on all of them. If a server has no port, it "
+                             "receives each connection on the port the client connected to. There may be 4096 "
+                             "in total; in IPVS a range of ports counts once. See ports.md.",
                       .example = R"(["192.0.2.10-192.0.2.13:80", "192.0.2.20:8000-8003"])"})),
     KeyRow(used_on(Planes::ipvs), Audience::everybody, Impact::computed,
            plain_key({.key = "fwmark",
@@ -123,8 +125,10 @@ constexpr std::array kService{
                       .example = R"("ipv6")",
                       .otherwise = "\"ipv4\""})),
     KeyRow(used_on(Planes::any), Audience::everybody, Impact::computed,
-           only_where<VirtualService, has_address>(member<&VirtualService::protocol>(
-               {.key = "protocol", .doc = "Only with `address`: the transport protocol.", .example = R"("udp")"}))),
+           only_where<VirtualService, has_address>(member<&VirtualService::default_protocol>(
+               {.key = "protocol",
+                .doc = "The transport protocol of `address`, and the default for `addresses`.",
+                .example = R"("udp")"}))),
     KeyRow(used_on(Planes::any), Audience::everybody, Impact::visible,
            member<&VirtualService::scheduler>(
                {.key = "scheduler",
@@ -240,6 +244,14 @@ constexpr std::array kService{
                        "and uses \"dr\" or \"tun\". It takes the server out if that fails while another one passes. "
                        "Write `false` if a firewall stops these checks for only some of the servers.",
                 .example = "false"})),
+    KeyRow(
+        used_on(Planes::layer4), Audience::everybody, Impact::visible,
+        member<&VirtualService::check_ports>(
+            {.key = "check_ports",
+             .doc = "Each listed port of `addresses` has its own health: a check of such a port stops only that one, "
+                    "and lvsd connects to the TCP ports that no check names. With `false`, a server that fails any "
+                    "check loses all ports, and lvsd adds no checks. See ports.md.",
+             .example = "false"})),
     KeyRow(used_on(Planes::ipvs).or_if(decides_once), Audience::everybody, Impact::none,
            member<&VirtualService::fast_path>(
                {.key = "fast_path",

@@ -38,6 +38,7 @@ std::string late_binding_blocker(const VirtualService& service) {
 
     const auto has_limit = [](const RealServer& server) { return server.upper_threshold != 0; };
     if (has_wildcard(service)) return "\"*\" as its address";
+    if (service.is_dual_stack()) return "addresses of both IP versions";
     if (std::ranges::any_of(service.servers, has_limit)) return "`upper_threshold`";
     if (const auto key = blocker_in(service, service.proxy.rules); !key.empty()) return std::string(key);
 

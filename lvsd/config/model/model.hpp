@@ -23,6 +23,7 @@
 #include "lvsd/config/model/route_match.hpp"
 #include "lvsd/config/model/router.hpp"
 #include "lvsd/config/model/server_list.hpp"
+#include "lvsd/config/model/virtual_ports.hpp"
 #include "lvsd/config/model/words.hpp"
 
 namespace lvs::model {
@@ -144,10 +145,12 @@ struct HttpRoute {
 
 struct VirtualService {
     std::string name;
-    std::variant<Endpoint, Fwmark> match = Endpoint{};  // the virtual address, or packets with a firewall mark
-    std::vector<Endpoint> more;                         // further virtual addresses with the same servers, same family
-    Protocol protocol = Protocol::tcp;                  // unused with a firewall mark
-    Family family = Family::ipv4;                       // family of the address; with a firewall mark: of the servers
+    std::vector<VirtualPorts> ports;            // in the order of the file; empty with `fwmark`
+    std::optional<Fwmark> fwmark;               // it takes the packets with this firewall mark
+    Protocol default_protocol = Protocol::tcp;  // for `addresses` that name none; `ports` has the protocols
+    Family family = Family::ipv4;               // the first address has it, or with a firewall mark the servers
+    bool maps_range = false;                    // it has a range, and a server of the file has a port of its own
+    PortSet port_set;
     std::string scheduler = "wlc";
     std::vector<std::string> scheduler_flags;  // "flag-1", "sh-port", "sh-fallback", "mh-port", "mh-fallback"
     bool fallback = true;                      // sh, mh, dh: another server for clients whose server has weight 0
@@ -161,6 +164,7 @@ struct VirtualService {
     bool retry = true;                         // our module: a connection that fails goes to another server
     bool passive_check = false;                // our module: a server that refuses connections is taken out
     bool check_paths = true;                   // lvsd may add checks through the service
+    bool check_ports = true;                   // each listed port has a health of its own
     FastPath fast_path = FastPath::automatic;  // our module: packets bypass the kernel's IP layer
     std::optional<Duration> persistence;       // whole seconds
     std::uint8_t persistence_prefix = 32;      // client addresses with this many equal bits share a server
@@ -189,7 +193,7 @@ struct VirtualService {
     RouteSettings route_settings;                         // default of its routes
     std::vector<HttpRoute> routes;                        // empty on Planes::layer4
     std::vector<Pool> pools;                              // in the order in which the routes first use them
-    ServerGroup group;                                    // on Planes::tcp: its only group
+    ServerGroup group;                                    // on Planes::layer4: its only group
     std::vector<RealServer> servers;                      // with routes: the servers of all pools, each once
     std::optional<RealServer> sorry_server;               // serves while the service has no quorum
     std::optional<RealServer> added_servers;              // absent: see config::add_own_list()
@@ -199,6 +203,30 @@ struct VirtualService {
     // Whether the data plane of the service is one of `planes`.
     [[nodiscard]] bool runs_on(Planes planes) const { return intersect(kind_of(plane), planes); }
 
+    // Returns the address and the port that the file names first. It is null with a firewall mark.
+    [[nodiscard]] const Endpoint* first_address() const { return ports.empty() ? nullptr : &ports.front().first; }
+
+    // Returns the first ports of this family. It is null if there are none, or if they are those of a wildcard.
+    [[nodiscard]] const VirtualPorts* first_ports(Family of) const {
+        const auto is_it = [of](const VirtualPorts& each) { return each.first.address.family() == of; };
+        const auto found = std::ranges::find_if(ports, is_it);
+        return found == ports.end() || found->first.address.is_unspecified() ? nullptr : &*found;
+    }
+
+    // In IPVS, the clients of each family of a dual-stack service get the servers of that family.
+    [[nodiscard]] bool has(Family of) const { return of == family || first_ports(of) != nullptr; }
+    [[nodiscard]] bool is_dual_stack() const { return has(Family::ipv4) && has(Family::ipv6); }
+
+    // These two are false with a firewall mark, which does not say its protocols.
+    [[nodiscard]] bool has(Protocol protocol) const {
+        return std::ranges::find(ports, protocol, &VirtualPorts::protocol) != ports.end();
+    }
+    [[nodiscard]] bool has_only(Protocol protocol) const {
+        const auto is_it = [protocol](const VirtualPorts& each) { return each.protocol == protocol; };
+        return !ports.empty() && std::ranges::all_of(ports, is_it);
+    }
+
+    [[nodiscard]] bool has_range() const { return std::ranges::any_of(ports, &VirtualPorts::is_range); }
     [[nodiscard]] bool ends_tls() const { return acme || !certificates.empty(); }
     friend bool operator==(const VirtualService&, const VirtualService&) = default;
 };
@@ -209,27 +237,37 @@ struct VirtualService {
     return service.forward.value_or(Forward::fullnat);
 }
 
-// Returns the virtual addresses in the order of the file. A service with a firewall mark has none.
-[[nodiscard]] inline std::vector<Endpoint> addresses_of(const VirtualService& service) {
-    const auto* first = std::get_if<Endpoint>(&service.match);
-    if (first == nullptr) return {};
-    std::vector<Endpoint> out{*first};
-    out.insert(out.end(), service.more.begin(), service.more.end());
-    return out;
-}
+// Replaces the ports of the service by these listed ones, of its default protocol.
+void set_addresses(VirtualService& service, const std::vector<Endpoint>& addresses);
 
-// Whether the service has only UDP on the ports of DNS and NTP, where a flow ends with its first answer.
+// Gives this protocol to all ports that the service has, and makes it the default.
+void set_protocol(VirtualService& service, Protocol protocol);
+
+// Returns why each port of a range needs an entry or a listener of its own, as a clause. Empty: a range stays whole.
+[[nodiscard]] std::string_view why_ranges_split(const VirtualService& service);
+
+// Returns the number of its ports, with each one of a range.
+[[nodiscard]] std::size_t count_ports(const VirtualService& service);
+
+// Returns the ports of each entry of IPVS or listener of lvsd-proxy, in the order of the file. There are at most
+// kMaxEntries, and none with a firewall mark.
+[[nodiscard]] std::vector<VirtualPorts> entries_of(const VirtualService& service);
+
+// Returns the address and the first port of each of those.
+[[nodiscard]] std::vector<Endpoint> addresses_of(const VirtualService& service);
+
+// Whether the service has UDP, and only the ports of DNS and NTP. There a flow ends with its first answer.
 [[nodiscard]] inline bool has_single_queries(const VirtualService& service) {
-    if (service.protocol != Protocol::udp) return false;
-    const auto addresses = addresses_of(service);
-    const auto is_dns_or_ntp = [](const Endpoint& each) { return each.port == 53 || each.port == 123; };
-    return !addresses.empty() && std::ranges::all_of(addresses, is_dns_or_ntp);
+    const auto is_dns_or_ntp = [](const VirtualPorts& each) {
+        return !each.is_range() && (each.first.port == 53 || each.first.port == 123);
+    };
+    return service.has(Protocol::udp) && std::ranges::all_of(service.ports, is_dns_or_ntp);
 }
 
 // Whether the service may carry UDP flows that must outlast a failover from their first datagram on. A phone sends one
 // REGISTER, and then waits for its server.
 [[nodiscard]] inline bool has_lasting_flows(const VirtualService& service) {
-    const bool may_have_udp = service.protocol == Protocol::udp || std::holds_alternative<Fwmark>(service.match);
+    const bool may_have_udp = service.has(Protocol::udp) || service.fwmark;
     const bool has_entries = !service.one_packet || service.persistence;
     return may_have_udp && has_entries && !has_single_queries(service);
 }

@@ -33,7 +33,7 @@ std::vector<VirtualAddress> MovingAddresses::of(const VirtualService& service) c
     if (masters.size() == 1 && groups_.contains(*masters.begin()))
         std::ranges::copy_if(groups_.at(*masters.begin()), std::back_inserter(addresses),
                              [&service](const Prefix& each) {
-                                 return each.address.family() == service.family && !each.address.is_link_local();
+                                 return service.has(each.address.family()) && !each.address.is_link_local();
                              });
     return addresses;
 }

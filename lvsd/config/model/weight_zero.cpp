@@ -16,8 +16,7 @@ bool refuses_at_zero(const VirtualService& service) {
 }
 
 bool has_flows(const VirtualService& service) {
-    const bool is_marked = std::holds_alternative<Fwmark>(service.match);
-    return (is_marked || service.protocol == Protocol::udp) && !service.one_packet;
+    return (service.fwmark || service.has(Protocol::udp)) && !service.one_packet;
 }
 
 ZeroHarm harm_of_weight0(const VirtualService& service, bool templates_expire) {

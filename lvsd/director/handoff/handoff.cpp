@@ -79,7 +79,7 @@ LVS_PROTO_FIELDS(director::Process, pid, started);
 LVS_PROTO_FIELDS(director::SavedElectionState, group, default_routes, claim_fails);
 LVS_PROTO_FIELDS(director::Handoff, serial, overrides, orders, orders_taken, passed_over, held, has_left, services,
                  routers, choices, owned, timers, departed, sync_daemons, sysctls, proxies, notified, is_forced,
-                 filters_clients, proxied, witness_hosts, groups, failed_paths);
+                 filters_clients, proxied, witness_hosts, groups, failed_paths, marks_ports);
 
 }  // namespace lvs::protobuf
 

@@ -64,6 +64,7 @@ struct Handoff {
 
     bool is_forced = false;        // by lvsctl takeover --force
     bool filters_clients = false;  // nftables may have the table for `allow` and `deny`
+    bool marks_ports = false;      // it may have the table for sets of ports
     std::set<Endpoint> proxied;    // FullNat::proxied; it counts only in the warden's copy, so a stop ends it
     std::map<std::string, std::set<IpAddress>> witness_hosts;  // the addresses of the host names of etcd
     std::vector<SavedElectionState> groups;                    // without those that have only defaults

@@ -47,7 +47,7 @@ void validate_checks(const model::Config& config, const std::string& path, std::
     };
 
     const auto validate_server = [&](const model::VirtualService& service, const model::RealServer& server) {
-        const auto* vip = std::get_if<Endpoint>(&service.match);
+        const auto* vip = service.first_address();
         for (const auto& check : server.checks) {
             const bool goes_to_vip = check.via == model::Via::service && vip != nullptr;
             validate(check, goes_to_vip ? *vip : target_of(check, server.address), server.host);

@@ -16,9 +16,9 @@ bool is_announced(const engine::ServiceStatus& status) {
 }
 
 std::vector<IpAddress> announced_addresses(const model::VirtualService& service) {
-    std::vector<IpAddress> out{std::get<Endpoint>(service.match).address};
-    for (const auto& more : service.more)
-        out.push_back(more.address);
+    std::vector<IpAddress> out;
+    for (const auto& ports : service.ports)
+        out.push_back(ports.first.address);
     if (service.shares_sources) out.insert(out.end(), service.source_addresses.begin(), service.source_addresses.end());
     return out;
 }
@@ -90,7 +90,7 @@ bool adopts_connections(const model::Config& config) {
     const auto adopts = [](const model::VirtualService& service) {
         const auto bypasses = [](const model::RealServer& server) { return !is_nat(server.forward); };
         return service.announce != model::Announce::never && service.scheduler == "mh" &&
-               service.runs_on(model::Planes::ipvs) && service.protocol == model::Protocol::tcp &&
+               service.runs_on(model::Planes::ipvs) && service.has(model::Protocol::tcp) &&
                std::ranges::any_of(service.servers, bypasses);
     };
     return config.announcing.sloppy_tcp && std::ranges::any_of(config.services, adopts);

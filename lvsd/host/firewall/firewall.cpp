@@ -194,8 +194,12 @@ public:
     Traversal(const Path& path, std::uint32_t states, std::uint16_t least_port, const std::optional<End>& source) {
         const auto* key = std::get_if<ipvs::AddressKey>(&path.service);
         const End client{.least_port = least_port};
-        const End service = key != nullptr ? End{key->address.address, key->address.port} : End{};
-        const End server{path.server.address, path.server.port};
+        const auto end_at = [&](const Endpoint& at) {
+            const bool is_any_of_range = path.is_range && at.port == key->address.port;
+            return is_any_of_range ? End{.address = at.address, .least_port = at.port} : End{at.address, at.port};
+        };
+        const End service = key != nullptr ? end_at(key->address) : End{};
+        const End server = end_at(path.server);
 
         const Packet in{.family = ipvs::family_of(path.service),
                         .protocol = key != nullptr ? static_cast<std::uint8_t>(key->protocol) : std::uint8_t{0},
@@ -472,7 +476,8 @@ std::vector<Path> paths_of(const ipvs::Table& table, const ipvs::Owned& owned) {
         for (const auto& [server, dest] : service.dests)
             out.push_back({key, server.address,
                            dest.settings.sources.empty() ? dest.settings.forward : model::Forward::fullnat,
-                           dest.settings.tunnel.type, dest.settings.tunnel.port, dest.settings.sources});
+                           dest.settings.tunnel.type, dest.settings.tunnel.port, dest.settings.sources,
+                           service.settings.last_port != 0});
     }
     return out;
 }

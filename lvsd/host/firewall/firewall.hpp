@@ -65,6 +65,7 @@ struct Path {
     model::TunnelType tunnel = model::TunnelType::ipip;
     std::uint16_t tunnel_port = 0;
     std::vector<IpAddress> sources{};  // with full NAT; empty: any address, with any port from 1024 on
+    bool is_range = false;             // the service also takes higher ports than that of its key
     friend auto operator<=>(const Path&, const Path&) = default;
 };
 

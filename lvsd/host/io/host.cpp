@@ -45,6 +45,7 @@ void detect_module(FullNatFacts& facts) {
     if (may_be_ours && version == 0 && facts.module == ours) return;
     facts.module = version >= 2 ? ours : stock;
     facts.has_idle_timeout = version >= 3;
+    facts.has_port_sets = version >= 4;
 }
 
 // An ability is never taken back, because a read that fails once would move services to lvsd-proxy and cut their

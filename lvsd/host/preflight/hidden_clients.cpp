@@ -55,11 +55,15 @@ std::vector<const model::RealServer*> servers_behind_source_nat(const model::Vir
 
 bool carries(const model::VirtualService& service, const std::vector<const model::RealServer*>& servers,
              const TrustingProtocol& protocol) {
-    if (protocol.needs_tcp && service.protocol != model::Protocol::tcp) return false;
+    if (protocol.needs_tcp && !service.fwmark && !service.has(model::Protocol::tcp)) return false;
 
     // A service with port 0 takes all ports.
-    for (const auto& address : addresses_of(service))
-        if (address.port == 0 || protocol.ports.contains(address.port)) return true;
+    for (const auto& own : service.ports) {
+        const auto is_own = [&own](std::uint16_t port) {
+            return own.contains(own.protocol, {own.first.address, port});
+        };
+        if (own.first.port == 0 || std::ranges::any_of(protocol.ports, is_own)) return true;
+    }
 
     return std::ranges::any_of(servers, [&protocol](const model::RealServer* server) {
         return protocol.ports.contains(server->address.port) ||
@@ -78,8 +82,7 @@ std::optional<std::string> hidden_clients_warning(const model::VirtualService& s
         if (carries(service, servers, protocol)) dangers.push_back(protocol.danger);
     if (dangers.empty()) return std::nullopt;
 
-    const auto* address = std::get_if<Endpoint>(&service.match);
-    const bool can_send_header = service.protocol == model::Protocol::tcp && address != nullptr && address->port != 0;
+    const bool can_send_header = suits_proxy(service);
     return fmt::format(
         "[virtual_service.{}]: the servers see the director's address for all clients, and {}; "
         "{}, or name the clients in `allow`; see forwarding.md",

@@ -492,16 +492,23 @@ std::vector<Way> ways_of(const model::Config& config) {
     const auto holders = holders_of(config);
     std::vector<Way> ways;
     for (const auto& service : config.services) {
-        Way way{service.name, service.family, service.protocol, service.plane, service.source_addresses};
-        for (const auto& at : addresses_of(service))
-            way.entrances.push_back({at, holders.contains(at.address) ? holders.at(at.address) : ""});
+        const auto protocol = service.fwmark ? model::Protocol::tcp : service.ports.front().protocol;
+        Way way{service.name, service.family, protocol, service.plane, service.source_addresses};
+        const bool has_way_per_family = service.is_dual_stack() && service.runs_on(model::Planes::ipvs);
+        const auto is_on_way = [&](const IpAddress& at) { return !has_way_per_family || at.family() == way.family; };
+
+        for (const auto& entry : entries_of(service)) {
+            const auto holder = holders.find(entry.first.address);
+            if (entry.protocol == protocol && is_on_way(entry.first.address))
+                way.entrances.push_back({entry.first, holder != holders.end() ? holder->second : ""});
+        }
 
         const auto is_virtual = [&holders](const IpAddress& source) { return holders.contains(source); };
         if (!way.entrances.empty() && !has_router(way) && std::ranges::any_of(way.sources, is_virtual))
             way.sources.clear();  // a backup lacks them, and that is no fault
 
         for (const auto& server : service.servers)
-            way.servers.push_back(way_to(server, service.protocol));
+            if (is_on_way(server.address.address)) way.servers.push_back(way_to(server, protocol));
         ways.push_back(std::move(way));
     }
     return ways;

@@ -63,7 +63,7 @@ struct Way {
     };
     std::string service;
     Family family = Family::ipv4;
-    model::Protocol protocol = model::Protocol::tcp;
+    model::Protocol protocol = model::Protocol::tcp;  // its first port and all `entrances` have it
     model::DataPlane plane{};
     std::vector<IpAddress> sources{};   // `source_addresses`
     std::vector<Entrance> entrances{};  // empty: a firewall mark

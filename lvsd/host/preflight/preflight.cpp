@@ -308,11 +308,13 @@ private:
         const bool misses_beginning = !facts_.picks_up && !sync_daemons().empty();
         for (const auto& service : config_.services) {
             const auto which = invalid_packets(service, misses_beginning);
-            const auto all = addresses_of(service);
-            if (all.empty() || which.empty() || service.protocol != model::Protocol::tcp) continue;
+            const auto tcp = std::ranges::find(service.ports, model::Protocol::tcp, &model::VirtualPorts::protocol);
+            if (tcp == service.ports.end() || which.empty()) continue;
 
-            firewall::Arrival packet{
-                .family = service.family, .protocol = kTcp, .port = all[0].port, .destination = all[0].address};
+            firewall::Arrival packet{.family = tcp->first.address.family(),
+                                     .protocol = kTcp,
+                                     .port = tcp->first.port,
+                                     .destination = tcp->first.address};
             if (packet.port == 0 || dropping_chain(packet)) continue;
             packet.is_invalid = true;
             const auto chain = dropping_chain(packet);
@@ -346,11 +348,12 @@ private:
         };
         std::map<std::string, Dropped> by_chain;
         for (const auto& service : config_.services)
-            for (const auto& at : addresses_of(service)) {
+            for (const auto& entry : entries_of(service)) {
+                const auto& at = entry.first;
                 if (at.port == 0 || !holders_.contains(at.address)) continue;
-                const std::string protocol(to_string(service.protocol));
+                const std::string protocol(to_string(entry.protocol));
                 const auto chain = dropping_chain({.family = at.address.family(),
-                                                   .protocol = static_cast<std::uint8_t>(service.protocol),
+                                                   .protocol = static_cast<std::uint8_t>(entry.protocol),
                                                    .port = at.port,
                                                    .destination = at.address,
                                                    .interface = client_interface(at.address)});
@@ -360,7 +363,9 @@ private:
                 ++dropped.count;
                 if (dropped.count > 1) continue;
                 dropped.service = service.name;
-                dropped.command = fmt::format("nft insert rule {} {} dport {} accept", *chain, protocol, at.port);
+                const auto rest = entry.is_range() ? fmt::format("-{}", entry.last_port) : "";
+                dropped.command =
+                    fmt::format("nft insert rule {} {} dport {}{} accept", *chain, protocol, at.port, rest);
             }
 
         for (const auto& [chain, dropped] : by_chain) {
@@ -375,7 +380,7 @@ private:
         for (const auto& service : config_.services) {
             const auto all = addresses_of(service);
             const bool is_ftp = std::ranges::any_of(all, [](const Endpoint& at) { return at.port == kFtp; });
-            if (service.persistence && service.protocol == model::Protocol::tcp && is_ftp)
+            if (service.persistence && service.has(model::Protocol::tcp) && is_ftp)
                 add(fmt::format(
                     "[virtual_service.{}]: with `persistence` and TCP port 21, IPVS takes every connection to a "
                     "port from 1024 on of this address, because FTP uses such ports; programs of this director "
@@ -398,7 +403,7 @@ private:
             const auto needs = [&](const model::VirtualService& service) {
                 // Our module does full NAT without forwarding, and lvsd-proxy stands in for the kernel's own.
                 const bool is_full_exempt = facts_.has_our_module || with_stock_module(service.plane) != service.plane;
-                return uses_nat(service) && service.family == family &&
+                return uses_nat(service) && service.has(family) &&
                        std::ranges::any_of(service.servers, [&](const auto& server) {
                            const auto& address = server.address.address;
                            return is_nat(server.forward) && address.family() == family && !address.is_loopback() &&
@@ -485,7 +490,7 @@ std::vector<std::string> hints(const model::Config& config, const HostFacts& hos
 
     for (const auto& service : config.services)
         for (const auto& server : service.servers) {
-            if (service.protocol != model::Protocol::udp || server.forward != model::Forward::fullnat) continue;
+            if (!service.has(model::Protocol::udp) || server.forward != model::Forward::fullnat) continue;
             if (const auto need = needs.extract(server.address.port))
                 sentences.push_back(fmt::format("[virtual_service.{}]: with full NAT, {}; see fullnat.md", service.name,
                                                 need.mapped()));

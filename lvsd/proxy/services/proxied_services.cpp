@@ -79,7 +79,7 @@ proxy::Scheduling::Method method_of(const std::string& name) {
 proxy::PoolConfig pool_config(const model::VirtualService& config, const model::Pool& pool) {
     using enum proxy::Scheduling::Method;
     const auto& group = pool.group;
-    const auto first = std::get<Endpoint>(config.match);
+    const auto first = *config.first_address();
 
     proxy::PoolConfig configured;
     configured.part = proxy::pool_key(pool.name);
@@ -233,6 +233,7 @@ void set_tcp_servers(proxy::Service& out, const engine::ServiceStatus& status) {
 
         auto& member = members.emplace_back(member_of(settings_of(config, server, i), server, server.effective_weight));
         member.follows_port = server.follows_port;
+        member.closed_ports.assign(server.closed_ports.begin(), server.closed_ports.end());
         member.has_sessions = has_sessions && member.weight == 0;
     }
 }

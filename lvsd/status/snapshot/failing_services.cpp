@@ -69,6 +69,26 @@ Failure failure_of_certificates(const model::VirtualService& service, const Read
     return why;
 }
 
+std::string describe(const engine::DeadPort& dead) {
+    if (!dead.family) return fmt::format("port {} is down on all servers", dead.port);
+    return fmt::format("port {} is down on all {} servers", dead.port, to_string(*dead.family));
+}
+
+// The engine judges a service by all its servers, but IPVS gives a client only those of its family.
+Failure failure_of_family(const engine::ServiceStatus& service) {
+    if (!service.config->is_dual_stack() || service.state == engine::ServiceState::down) return std::nullopt;
+
+    for (const auto family : model::kBothFamilies) {
+        const auto may_serve = [family](const engine::ServerStatus& server) {
+            const bool is_in_use = server.effective_weight != 0 || server.state == engine::ServerState::starting;
+            return is_in_use && server.address.address.family() == family;
+        };
+        if (std::ranges::none_of(service.servers, may_serve))
+            return fmt::format("no {} server is in use", to_string(family));
+    }
+    return std::nullopt;
+}
+
 // A director without others has no self-check, but it can lack IPVS, too.
 Failure failure_in_kernel(const model::VirtualService& service, const Readings& readings) {
     if (readings.lacks_ipvs) return "the kernel has no IPVS";
@@ -100,9 +120,11 @@ std::optional<std::string> find_failure(const engine::ServiceStatus& service, co
     auto of_certificates = is_proxied ? failure_of_certificates(config, readings, problems) : std::nullopt;
 
     if (of_ipsec) return of_ipsec;
+    if (!service.dead_ports.empty()) return describe(service.dead_ports.front());
     if (has_problem(readings, status::Cause::path_checks, config.name))
         return "none passes a check through the service";
-    if (!is_proxied) return failure_in_kernel(config, readings);
+    if (!is_proxied)
+        return failure_in_kernel(config, readings).or_else([&service] { return failure_of_family(service); });
     if (auto failure = failure_in_proxy(config, readings)) return failure;
     return of_certificates;
 }

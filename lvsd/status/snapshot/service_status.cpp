@@ -141,12 +141,11 @@ public:
 private:
     void add_settings(status::Service& service) const {
         service.name = config_.name;
-        if (std::holds_alternative<Endpoint>(config_.match)) {
-            service.addresses = addresses_of(config_);
-            service.protocol = model::to_string(config_.protocol);
-        } else {
-            service.fwmark = std::get<Fwmark>(config_.match).value();
-        }
+        service.addresses = addresses_of(config_);
+        if (config_.fwmark) service.fwmark = config_.fwmark->value();
+        if (!config_.ports.empty()) service.protocol = model::to_string(config_.ports.front().protocol);
+        for (const auto& ports : config_.ports)
+            service.ports.push_back(to_string(ports, config_.ports.front().protocol));
 
         service.family = config_.family;
         service.mode = std::visit(ModeOfPlane{}, config_.plane);
@@ -176,19 +175,24 @@ private:
 
     void add_kernel_counters(status::Service& service) const {
         ipvs::Counters counters;
+        std::uint64_t udp_flows = 0;  // IPVS counts every one as inactive
         for (const auto* entry : entries_) {
+            const auto* key = std::get_if<ipvs::AddressKey>(&entry->first);
+            const bool is_udp =
+                key != nullptr ? key->protocol == model::Protocol::udp : config_.has_only(model::Protocol::udp);
+
             add(counters, entry->second.counters);
-            for (const auto& [key, dest] : entry->second.dests) {
+            for (const auto& [server, dest] : entry->second.dests) {
+                if (is_udp) udp_flows += dest.inactive_connections;
                 service.active_connections += dest.active_connections;
                 service.inactive_connections += dest.inactive_connections;
                 service.sessions += dest.persistent_connections;
             }
         }
 
-        // IPVS counts every UDP flow as inactive.
         const bool is_on_all = config_.active == model::Active::always && !config_.shares_sources;
-        if (is_on_all && config_.protocol == model::Protocol::udp && model::has_lasting_flows(config_))
-            service.udp_flows = config_.one_packet ? service.sessions : service.inactive_connections;
+        if (is_on_all && config_.has(model::Protocol::udp) && model::has_lasting_flows(config_))
+            service.udp_flows = config_.one_packet ? service.sessions : udp_flows;
 
         service.traffic = traffic(counters);
         if (readings_.fast_shares != nullptr) service.fast_path = readings_.fast_shares->of(status_.keys);

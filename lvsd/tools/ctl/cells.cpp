@@ -108,8 +108,9 @@ std::string rate_text(std::uint64_t bytes_per_second) {
 std::string match_text(const Service& service) {
     if (service.addresses.empty()) return fmt::format("fwmark {} {}", service.fwmark, to_string(service.family));
     const auto& first = service.addresses.front();
-    if (first.address.is_unspecified()) return fmt::format("{} *:{}", service.protocol, first.port);
-    return fmt::format("{} {}", service.protocol, to_string(first));
+    const auto text = service.ports.empty() ? to_string(first) : service.ports.front();
+    if (first.address.is_unspecified()) return fmt::format("{} *{}", service.protocol, text.substr(text.rfind(':')));
+    return fmt::format("{} {}", service.protocol, text);
 }
 
 std::string scheduler_text(const Service& service) {

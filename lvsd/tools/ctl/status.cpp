@@ -409,12 +409,7 @@ std::string render_brief(const Overview& overview, const View& view) {
 std::string render_service(const Service& service, const View& view) {
     Lines head;
     wrap(head, {service_text(service, view.now), style_of(service.state)}, view.width);
-    if (service.addresses.size() > 1) {
-        std::string all;
-        for (const auto& address : service.addresses)
-            all += ' ' + to_string(address);
-        wrap(head, {"addresses:" + all}, view.width);
-    }
+    if (service.ports.size() > 1) wrap(head, {fmt::format("addresses: {}", fmt::join(service.ports, " "))}, view.width);
     if (service.unassigned_address)
         wrap(head, {"no virtual router and no interface has " + to_string(*service.unassigned_address), Style::bad},
              view.width);

@@ -53,9 +53,8 @@ std::string Draft::service_name(const model::VirtualService& service) {
                                                                                  {6379, "redis"},
                                                                                  {6443, "kube-api"}}};
 
-    if (const auto* mark = std::get_if<Fwmark>(&service.match))
-        return name("virtual_service", fmt::format("mark-{}", mark->value()));
-    const auto port = std::get<Endpoint>(service.match).port;
+    if (service.fwmark) return name("virtual_service", fmt::format("mark-{}", service.fwmark->value()));
+    const auto port = service.ports.front().first.port;
     const auto known = std::ranges::find(kNames, port, [](const auto& entry) { return entry.first; });
     return name("virtual_service", known != kNames.end() ? std::string(known->second) : fmt::format("port-{}", port));
 }

@@ -39,17 +39,17 @@ bool read_match(const Statement& line, std::size_t& at, TableLine& out) {
     }
     if (is_among(option, "-f --fwmark-service")) {
         const auto mark = Fwmark::make(parse_integer(line.take(++at)).value_or(0));
-        if (mark) service.match = *mark;
+        service.fwmark = mark;
         out.has_match = mark.has_value();
         return out.has_match;
     }
 
     const auto endpoint = endpoint_in(line.take(++at));
     if (!endpoint) return false;
-    service.match = *endpoint;
+    set_addresses(service, {*endpoint});
     service.family = endpoint->address.family();
-    service.protocol = is_among(option, "-t --tcp-service") ? model::Protocol::tcp : model::Protocol::udp;
-    if (option == "--sctp-service") service.protocol = model::Protocol::sctp;
+    set_protocol(service, is_among(option, "-t --tcp-service") ? model::Protocol::tcp : model::Protocol::udp);
+    if (option == "--sctp-service") set_protocol(service, model::Protocol::sctp);
     out.has_match = true;
     return true;
 }
@@ -144,7 +144,7 @@ void add_table_server(const Statement& line, TableLine& read, Draft& draft) {
     const auto& key = read.service;
     auto& server = read.server;
     const auto service = std::ranges::find_if(draft.config.services, [&key](const VirtualService& other) {
-        return other.match == key.match && other.family == key.family && other.protocol == key.protocol;
+        return other.ports == key.ports && other.fwmark == key.fwmark && other.family == key.family;
     });
     if (service == draft.config.services.end()) {
         Scope(draft).leave_out(line, "its service is not above it");
@@ -152,7 +152,7 @@ void add_table_server(const Statement& line, TableLine& read, Draft& draft) {
     }
 
     if (service->servers.empty()) service->forward = server.forward;
-    const auto* endpoint = std::get_if<Endpoint>(&service->match);
+    const auto* endpoint = service->first_address();
     const std::uint16_t own = endpoint != nullptr ? endpoint->port : std::uint16_t{0};
     if (server.forward != model::Forward::nat && server.address.port != 0 && server.address.port != own)
         draft.note(line.place, {"virtual_service." + service->name, "servers"},

@@ -151,24 +151,25 @@ private:
     }
 
     [[nodiscard]] std::uint16_t own_port() const {
-        const auto* endpoint = std::get_if<Endpoint>(&service_.match);
+        const auto* endpoint = service_.first_address();
         return endpoint != nullptr ? endpoint->port : std::uint16_t{0};
     }
 
     bool read_address() {
         service_.family = source_.take(0) == "virtual6" ? Family::ipv6 : Family::ipv4;
         if (const auto mark = Fwmark::make(parse_integer(source_.take()).value_or(0))) {
-            service_.match = *mark;
+            service_.fwmark = mark;
             (void)text("protocol", "fwm");
             return true;
         }
 
         const auto endpoint = endpoint_in(source_.peek());
         if (!endpoint) return false;
-        service_.match = *endpoint;
+        set_addresses(service_, {*endpoint});
         service_.family = endpoint->address.family();
         const auto protocol = text("protocol", "tcp udp");
-        if (protocol == "udp" || (protocol.empty() && endpoint->port == 53)) service_.protocol = model::Protocol::udp;
+        if (protocol == "udp" || (protocol.empty() && endpoint->port == 53))
+            set_protocol(service_, model::Protocol::udp);
         return true;
     }
 
@@ -194,7 +195,7 @@ private:
             service_.persistence_prefix = *parse_mask(text("netmask"));
 
         service_.one_packet = text("ops", "yes no") == "yes";
-        if (service_.protocol != model::Protocol::udp && service_.one_packet) {
+        if (!service_.has(model::Protocol::udp) && service_.one_packet) {
             service_.one_packet = false;
             scope_.note(source_.place, "ops has no effect without UDP");
         }
@@ -215,7 +216,7 @@ private:
         if (!is_among(type, "connect ping external external-perl")) type = "negotiate";
 
         model::Check check;
-        if (type == "ping" || (type == "connect" && service_.protocol == model::Protocol::udp)) {
+        if (type == "ping" || (type == "connect" && service_.has(model::Protocol::udp))) {
             check.kind = "icmp";
             if (number(find("checkcount"), 1000).value_or(1) != 1)
                 scope_.warn(source_.place, "checkcount: a check sends one ping; raise `fall`");
@@ -251,7 +252,7 @@ private:
 
     void set_command(model::Check& out) const {
         out.kind = "script";
-        const auto* endpoint = std::get_if<Endpoint>(&service_.match);
+        const auto* endpoint = service_.first_address();
         const auto address = endpoint != nullptr ? to_string(endpoint->address) : source_.peek();
         const auto command = text("checkcommand");
         out.params["command"] =
@@ -300,7 +301,7 @@ private:
             return;
         }
 
-        if (service_.protocol == model::Protocol::udp) out.kind = "udp";
+        if (service_.has(model::Protocol::udp)) out.kind = "udp";
         for (auto at = request.find("\\n"); at != std::string::npos; at = request.find("\\n", at + 1))
             request.replace(at, 2, "\n");
         if (!request.empty()) out.params["send"] = request;

@@ -131,12 +131,11 @@ public:
 
         std::vector<VirtualService> services;
         if (!matches_.endpoints.empty()) {
-            services.emplace_back().match = matches_.endpoints.front();
-            services.back().more.assign(matches_.endpoints.begin() + 1, matches_.endpoints.end());
+            set_addresses(services.emplace_back(), matches_.endpoints);
             family_ = matches_.endpoints.front().address.family();
         }
         for (const auto& [mark, family] : matches_.marks)
-            services.emplace_back().match = mark;
+            services.emplace_back().fwmark = mark;
         for (auto& service : services)
             service.name = draft_.service_name(service);
 
@@ -145,7 +144,7 @@ public:
 
         auto mark = matches_.marks.begin();
         for (auto& service : services) {
-            const auto own = std::holds_alternative<Fwmark>(service.match) ? (mark++)->second : std::nullopt;
+            const auto own = service.fwmark ? (mark++)->second : std::nullopt;
             service.family = own.value_or(family_.value_or(Family::ipv4));
             add(service);
         }
@@ -352,7 +351,7 @@ private:
 
     // Only NAT changes the port of a packet.
     [[nodiscard]] RealServer server_for(const VirtualService& service, const ServerBlock& block) const {
-        const auto* endpoint = std::get_if<Endpoint>(&service.match);
+        const auto* endpoint = service.first_address();
         const std::uint16_t own = endpoint != nullptr ? endpoint->port : std::uint16_t{0};
         RealServer server;
         server.forward = method_of(block).forward;
@@ -364,9 +363,10 @@ private:
             scope_.at("servers").note(
                 block.statement->place,
                 "only NAT changes the port of a packet; the port of a server counts for its checks");
-        server.follows_port = !has_own_port && std::ranges::any_of(service.more, [own](const Endpoint& other) {
-            return other.port != own;
-        });
+        server.follows_port =
+            !has_own_port && std::ranges::any_of(service.ports, [own](const model::VirtualPorts& other) {
+                return other.first.port != own;
+            });
 
         server.upper_threshold = block.upper_threshold;
         server.lower_threshold = block.lower_threshold;
@@ -477,10 +477,9 @@ private:
     // `match` has the name, the addresses or the mark, and the family.
     void add(const VirtualService& match) {
         auto service = service_;
-        std::tie(service.name, service.match, service.more, service.family) =
-            std::tie(match.name, match.match, match.more, match.family);
-        if (std::holds_alternative<Endpoint>(service.match))
-            service.protocol = protocol_.value_or(model::Protocol::udp);
+        std::tie(service.name, service.ports, service.fwmark, service.family) =
+            std::tie(match.name, match.ports, match.fwmark, match.family);
+        if (!service.fwmark) set_protocol(service, protocol_.value_or(model::Protocol::udp));
         service.forward = method_.value_or(Method()).forward;
         service.tunnel = method_.value_or(Method()).tunnel;
         service.persistence_prefix = prefix_for(service.family);
@@ -489,6 +488,9 @@ private:
         const bool has_router = add_quorum_router();
         auto programs = has_router ? Programs() : programs_;
         add_servers(service, programs);
+
+        // In keepalived, a server that fails one check leaves all ports of its group.
+        service.check_ports = std::ranges::none_of(service.servers, &RealServer::follows_port);
         if (globals_.mail != nullptr) add_mail(service, globals_.mail->only);
         if (omega_ != nullptr)
             scope_.drop(*omega_,

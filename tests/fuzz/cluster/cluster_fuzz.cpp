@@ -30,6 +30,7 @@ void receive(const std::string& bytes) {
     engine::Changes changes;
     model::Config config;
     config.services.emplace_back().name = "web";
+    set_addresses(config.services.back(), {*parse_endpoint("192.0.2.10:80")});
     (void)director::added_lists(config, replica.overrides().all<director::AddedServer>());
     engine.configure(kNow, std::move(config), changes);
     (void)director::ServerOrders(replica, engine, changes).update(kNow);

@@ -89,7 +89,7 @@ private:
                                                    std::initializer_list<std::size_t> servers) {
         model::VirtualService service;
         service.name = name;
-        service.match = Endpoint{world_.config_.routers.front().addresses.front().address, port};
+        set_addresses(service, {Endpoint{world_.config_.routers.front().addresses.front().address, port}});
         service.forward = random_.chance(30) ? model::Forward::proxy : model::Forward::nat;
         for (const auto number : servers) {
             auto& server = service.servers.emplace_back();

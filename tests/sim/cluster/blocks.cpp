@@ -37,7 +37,8 @@ void check_blocks(const World& world, const Host& host, const BlockEnds& ends) {
     if (host.blocked.networks.sorted.empty()) return;
     for (const auto& service : host.daemon->desired().config->services)
         for (const auto& key : engine::service_keys(service))
-            if (service.runs_on(model::Planes::ipvs) && std::ranges::count(host.blocked.keys, key) == 0)
+            if (service.runs_on(model::Planes::ipvs) &&
+                std::ranges::count(host.blocked.matches, key, &ipvs::ServiceMatch::key) == 0)
                 world.fail(host, "blocked clients reach " + service.name);
 }
 
@@ -86,7 +87,7 @@ void World::run_blocks() {
         if (trouble == Trouble::apply) {
             auto added = config_.services.back();
             added.name += "x";
-            ++std::get<Endpoint>(added.match).port;
+            ++added.ports.front().first.port;
             config_.services.push_back(added);
             if (!parsed(config_).config) config_.services.pop_back();
             apply_new_files(host);

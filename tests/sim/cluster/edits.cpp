@@ -35,7 +35,7 @@ model::RealServer new_server(Random& random) {
 model::VirtualService new_service(Random& random) {
     model::VirtualService out;
     out.name = pick(random, kNames);
-    out.match = virtual_address(random.between(0, 5));
+    set_addresses(out, {virtual_address(random.between(0, 5))});
     out.servers = {new_server(random)};
     out.forward = model::Forward::nat;
     out.drain_timeout = 20s;
@@ -169,10 +169,11 @@ void rename(model::Config& config, model::VirtualService& service, const std::st
 std::string edit_service(model::Config& config, model::VirtualService& service, Random& random) {
     const auto choice = random.between(0, 5);
     if (choice == 0) rename(config, service, pick(random, kNames));
-    if (choice == 1) service.match = virtual_address(random.between(0, 5));
-    if (choice == 2)
-        service.more =
-            service.more.empty() ? std::vector{virtual_address(random.between(0, 5))} : std::vector<Endpoint>();
+    if (choice == 1) service.ports.front().first = virtual_address(random.between(0, 5));
+    if (choice == 2 && service.ports.size() == 1)
+        service.ports.push_back({virtual_address(random.between(0, 5)), service.default_protocol});
+    else if (choice == 2)
+        service.ports.resize(1);
     if (choice == 3 && !service.routes.empty()) {
         service.routes.clear();
         service.pools.clear();
@@ -182,7 +183,10 @@ std::string edit_service(model::Config& config, model::VirtualService& service, 
     } else if (choice == 3) {
         add_routes(service, random);
     }
-    if (choice == 4) pick(random, config.services).more.push_back(std::get<Endpoint>(service.match));
+    if (choice == 4) {
+        auto& heir = pick(random, config.services);
+        heir.ports.push_back({*service.first_address(), heir.default_protocol});
+    }
     if (choice >= 4) config.services.erase(config.services.begin() + (&service - config.services.data()));
     return std::array{"name",   "address", "more addresses", "routes or proxy", "another service takes the address",
                       "removal"}
@@ -242,7 +246,7 @@ model::Config first_config(Random& random) {
     for (const auto* name : {"a", "b"}) {
         auto& service = config.services.emplace_back(new_service(random));
         service.name = name;
-        service.match = virtual_address(std::ssize(config.services));
+        set_addresses(service, {virtual_address(std::ssize(config.services))});
         service.servers = {new_server(1, false), new_server(std::ssize(config.services) + 1, random.chance(30))};
         for (auto& server : service.servers)
             server.forward = forward_of(service);

@@ -162,7 +162,7 @@ Proxy::Outcome Proxy::request(const Endpoint& address, const std::string& path) 
 // Whenever a caller can see a service, lvsd listens for it.
 void World::check_listeners(Host& host) {
     for (const auto& service : host.daemon->desired().config->services) {
-        if (service.runs_on(model::Planes::ipvs) || service.protocol != model::Protocol::tcp) continue;
+        if (service.runs_on(model::Planes::ipvs) || !service.has_only(model::Protocol::tcp)) continue;
         if (service.ends_tls()) continue;  // without a certificate it does not listen
         for (const auto& address : addresses_of(service))
             if (!host.daemon->worker().listens_on(address))

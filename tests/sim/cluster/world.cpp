@@ -21,6 +21,7 @@ director::FullNatFacts full_nat_facts(const Host& host) {
     using enum model::IpvsModule;
     return {.module = host.has_our_module ? ours : stock,
             .has_idle_timeout = host.has_our_module,
+            .has_port_sets = host.has_our_module,
             .abilities = {.may_use_ipvs = true, .has_nftables = true, .forwards4 = host.forwards}};
 }
 

@@ -38,7 +38,7 @@ model::Config site(std::vector<std::string> patterns) {
     auto& service = out.services.emplace_back();
     service.plane = model::HttpPlane{};
     service.name = "site";
-    service.match = *parse_endpoint("192.0.2.1:443");
+    set_addresses(service, {*parse_endpoint("192.0.2.1:443")});
     service.acme = patterns.empty();
     service.certificates = std::move(patterns);
     service.routes.emplace_back().match.hosts = {"a.example.org"};

@@ -201,11 +201,11 @@ TEST(ClientNetwork, IsWhereTheAddressOfAServiceLives) {
     router.addresses = {*parse_prefix("192.0.2.10/24"), *parse_prefix("10.0.0.1/24")};
     router.addresses[0].device = "eth0";
     router.addresses[1].device = "eth1";
-    config.services.emplace_back().match = *parse_endpoint("192.0.2.10:80");
+    set_addresses(config.services.emplace_back(), {*parse_endpoint("192.0.2.10:80")});
     EXPECT_EQ(faces_clients(config, "eth0"), true);
     EXPECT_EQ(faces_clients(config, "eth1"), false);
     EXPECT_EQ(faces_clients(config, "eth2"), false);
-    config.services.emplace_back().match = *parse_endpoint("198.51.100.10:80");
+    set_addresses(config.services.emplace_back(), {*parse_endpoint("198.51.100.10:80")});
     EXPECT_EQ(faces_clients(config, "eth1"), std::nullopt);
     EXPECT_EQ(faces_clients(config, "eth2"), true) << "the default interface, and clients that may be anywhere";
 }

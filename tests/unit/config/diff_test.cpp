@@ -14,7 +14,7 @@ using testing::ElementsAre;
 VirtualService service(std::string name, int mark) {
     VirtualService out;
     out.name = std::move(name);
-    out.match = Fwmark::make(mark).value();
+    out.fwmark = Fwmark::make(mark).value();
     return out;
 }
 

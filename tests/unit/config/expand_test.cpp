@@ -161,11 +161,10 @@ addresses = ["192.0.2.254-192.0.3.1:80", "192.0.2.9:8000-8001"]
 servers = ["10.0.0.1"]
 )");
     const auto& service = config.services.at(0);
-    EXPECT_EQ(to_string(std::get<Endpoint>(service.match)), "192.0.2.254:80");
-    std::string more;
-    for (const auto& address : service.more)
-        more += to_string(address) + " ";
-    EXPECT_EQ(more, "192.0.2.255:80 192.0.3.0:80 192.0.3.1:80 192.0.2.9:8000 192.0.2.9:8001 ");
+    std::string all;
+    for (const auto& ports : service.ports)
+        all += to_string(ports, service.default_protocol) + " ";
+    EXPECT_EQ(all, "192.0.2.254:80 192.0.2.255:80 192.0.3.0:80 192.0.3.1:80 192.0.2.9:8000-8001 ");
     EXPECT_TRUE(service.servers.at(0).follows_port);
     EXPECT_EQ(parse(print_effective(config, test::kKinds), "f", test::kKinds).config, config);
 }
@@ -185,13 +184,13 @@ TEST(Expand, APortAloneMeansAllAddresses) {
 }
 
 TEST(Expand, RangesHaveABound) {
-    EXPECT_TRUE(parse_endpoint_range("10.0.0.0-10.0.15.255:80", 4096));
-    EXPECT_FALSE(parse_endpoint_range("10.0.0.0-10.0.16.0:80", 4096));
-    EXPECT_FALSE(parse_endpoint_range("10.0.0.2-10.0.0.1:80", 4096));
-    EXPECT_FALSE(parse_endpoint_range("10.0.0.1:81-80", 4096));
-    EXPECT_FALSE(parse_endpoint_range("2001:db8::1-2001:db8::2:80", 4096));
-    EXPECT_FALSE(parse_endpoint_range("::-ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff:80", 4096));
-    EXPECT_EQ(parse_endpoint_range("[2001:db8::ffff-2001:db8::1:0]:80", 4096)->size(), 2U);
+    EXPECT_TRUE(parse_virtual_ports("10.0.0.0-10.0.15.255:80", model::Protocol::tcp, 4096));
+    EXPECT_FALSE(parse_virtual_ports("10.0.0.0-10.0.16.0:80", model::Protocol::tcp, 4096));
+    EXPECT_FALSE(parse_virtual_ports("10.0.0.2-10.0.0.1:80", model::Protocol::tcp, 4096));
+    EXPECT_FALSE(parse_virtual_ports("10.0.0.1:81-80", model::Protocol::tcp, 4096));
+    EXPECT_FALSE(parse_virtual_ports("2001:db8::1-2001:db8::2:80", model::Protocol::tcp, 4096));
+    EXPECT_FALSE(parse_virtual_ports("::-ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff:80", model::Protocol::tcp, 4096));
+    EXPECT_EQ(parse_virtual_ports("[2001:db8::ffff-2001:db8::1:0]:80", model::Protocol::tcp, 4096)->size(), 2U);
 }
 
 TEST(Expand, AServiceThatFollowsARouterFindsTheOneWithItsAddress) {

@@ -67,7 +67,7 @@ servers = [{ address = "10.0.0.1:80", check = "tcp" }]
     server.forward = Forward::fullnat;
     VirtualService expected;
     expected.name = "s";
-    expected.match = endpoint("192.0.2.10:80");
+    set_addresses(expected, {endpoint("192.0.2.10:80")});
     expected.servers = {server};
     expected.added_servers = RealServer{};  // the check is not the service's
     expected.added_servers->forward = Forward::fullnat;
@@ -145,7 +145,7 @@ one_packet = true
 servers = ["10.0.0.11:80", { address = "[2001:db8::12]:80", weight = 0 }, { address = "10.0.0.13:8080", forward = "nat" }]
 sorry_server = { address = "10.0.0.99:80", weight = 7, check = "tcp" }
 )");
-    EXPECT_EQ(web.protocol, Protocol::udp);
+    EXPECT_TRUE(web.has_only(Protocol::udp));
     EXPECT_EQ(web.scheduler, "sh");
     EXPECT_THAT(web.scheduler_flags, testing::ElementsAre("sh-port", "flag-3"));
     EXPECT_EQ(web.on_failure, OnFailure::remove);
@@ -171,7 +171,7 @@ TEST(Parse, ServerWithoutPortUsesThatOfTheService) {
 
 TEST(Parse, FirewallMarks) {
     const auto four = service("fwmark = 4294967295\nservers = ['10.0.0.11']\n");
-    EXPECT_EQ(std::get<Fwmark>(four.match).value(), 4294967295U);
+    EXPECT_EQ(four.fwmark->value(), 4294967295U);
     EXPECT_EQ(four.family, Family::ipv4);
     EXPECT_EQ(four.servers.at(0).address, endpoint("10.0.0.11:0"));
     EXPECT_EQ(four.persistence_prefix, 32);

@@ -73,6 +73,7 @@ on_failure = "weight0"
 retry = true
 passive_check = false
 check_paths = true
+check_ports = true
 fast_path = "auto"
 one_packet = false
 active = "always"

@@ -201,7 +201,7 @@ private:
 
     void policy(VirtualService& out) {
         if (out.persistence && flip()) out.persistence_engine = "sip";
-        if (out.forward == Forward::nat && out.protocol == Protocol::tcp && flip()) out.helper = "ftp";
+        if (out.forward == Forward::nat && out.default_protocol == Protocol::tcp && flip()) out.helper = "ftp";
         out.quorum = static_cast<std::uint32_t>(number(0, 100));
         out.quorum_hysteresis = static_cast<std::uint32_t>(number(0, std::max<std::int64_t>(out.quorum, 1) - 1));
         out.panic_threshold = static_cast<std::uint8_t>(number(0, 100));
@@ -212,15 +212,15 @@ private:
 
     void match(VirtualService& out) {
         if (flip()) {
-            out.match = Fwmark::make(static_cast<std::int64_t>(++count_)).value();
+            out.fwmark = Fwmark::make(static_cast<std::int64_t>(++count_)).value();
             out.one_packet = flip();
             return;
         }
-        out.protocol = pick(std::array{Protocol::tcp, Protocol::udp, Protocol::sctp});
-        out.one_packet = out.protocol == Protocol::udp && flip();
+        set_protocol(out, pick(std::array{Protocol::tcp, Protocol::udp, Protocol::sctp}));
+        out.one_packet = out.default_protocol == Protocol::udp && flip();
         auto virtual_address = endpoint(out.family);
         if (out.persistence && flip()) virtual_address.port = 0;
-        out.match = virtual_address;
+        set_addresses(out, {virtual_address});
     }
 
     void servers(VirtualService& out) {
@@ -239,7 +239,7 @@ private:
         RealServer out;
         out.forward = flip() ? forward_of(service) : pick(std::array{Forward::nat, Forward::dr, Forward::tun});
         out.address = endpoint(out.forward == Forward::tun ? family() : service.family);
-        const auto* virtual_address = std::get_if<Endpoint>(&service.match);
+        const auto* virtual_address = service.first_address();
         if (out.forward != Forward::nat) out.address.port = virtual_address ? virtual_address->port : std::uint16_t{0};
         if (flip() && out.address.address.family() == service.family) {
             out.host = fmt::format("web-{}.example.org", ++count_);

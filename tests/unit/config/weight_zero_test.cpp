@@ -17,7 +17,7 @@ using test::kKinds;
 VirtualService service(std::string_view scheduler, Protocol protocol = Protocol::tcp) {
     VirtualService out;
     out.scheduler = scheduler;
-    out.protocol = protocol;
+    out.ports = {{*parse_endpoint("192.0.2.10:80"), protocol}};
     return out;
 }
 
@@ -38,7 +38,8 @@ TEST(WeightZero, KeepsFlowsAndPersistentClients) {
     udp.one_packet = true;
     EXPECT_EQ(harm_of_weight0(udp, true), ZeroHarm::none);
     auto marked = service("rr");
-    marked.match = Fwmark::of(7);
+    marked.ports.clear();
+    marked.fwmark = Fwmark::of(7);
     EXPECT_EQ(harm_of_weight0(marked, true), ZeroHarm::keeps_flows);
     auto persistent = service("rr");
     persistent.persistence = std::chrono::seconds(60);

@@ -36,14 +36,14 @@ const std::set<std::string> kOfDrivers{"cluster.channel",
                                        "notify.user",
                                        "service.notify"};
 // These act only in other situations: a stop or a leave, a removal, a check through the service, a host name, our module,
-// an address that flaps, a server that is added while lvsd runs, a command.
+// an address that flaps, a server that is added while lvsd runs, a command, several ports.
 const std::set<std::string> kOfSituations{
     "global.on_stop",        "announce.leave_timeout", "global.max_removed_percent",
     "service.drain_timeout", "global.check_mark",      "server.resolve",
     "service.resolve",       "service.late_binding",   "service.passive_check",
     "announce.hold_down",    "service.added_servers",  "server.name_servers",
     "service.name_servers",  "service.may_drain",      "service.check_paths",
-    "service.networks"};
+    "service.networks",      "service.check_ports"};
 // These cannot change alone: they name other sections, or need other servers.
 const std::set<std::string> kNotAlone{"route.group", "server.family",  "server.srv",
                                       "server.from", "service.family", "service.groups"};

@@ -225,7 +225,7 @@ TEST_F(Machine, AServiceOnAnAddressThatNobodyHas) {
     for (const auto* name : {"b", "c"}) {
         auto other = config_.services.front();
         other.name = name;
-        other.match = *parse_endpoint(name[0] == 'b' ? "192.0.2.11:80" : "192.0.2.11:81");
+        set_addresses(other, {*parse_endpoint(name[0] == 'b' ? "192.0.2.11:80" : "192.0.2.11:81")});
         config_.services.push_back(other);
     }
     EXPECT_THAT(texts(warnings_for()),

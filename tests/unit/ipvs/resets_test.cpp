@@ -9,7 +9,7 @@ namespace lvs::ipvs {
 namespace {
 
 std::vector<TcpSession> sessions_of(const char* service, const char* server) {
-    SessionList list({{{*parse_service_key(service), *parse_endpoint(server)}, Forward::nat}});
+    SessionList list({{{*parse_service_key(service), *parse_endpoint(server)}, {Forward::nat}}});
     for (const auto* line : {"Pro FromIP   FPrt ToIP     TPrt DestIP   DPrt State       Expires PEName PEData",
                              "TCP C6336407 0001 C000020A 0050 0A000001 0050 ESTABLISHED 896",
                              "TCP C6336407 0002 C000020A 0050 0A000001 0050 ESTABLISHED 896",
@@ -29,9 +29,17 @@ TEST(Resets, OnlyTheSessionsOfTheDepartingServerAreListed) {
     EXPECT_EQ(sessions_of("FWM 7 IPv4", "10.0.0.1:0").size(), 3U);
 }
 
+TEST(Resets, ARangeHasSessionsOnAllItsPorts) {
+    SessionList list(
+        {{{*parse_service_key("TCP 192.0.2.10:80"), *parse_endpoint("10.0.0.1:80")}, {.has_range = true}}});
+    EXPECT_TRUE(list.add("TCP C6336407 0002 C000020A 0051 0A000001 0051 ESTABLISHED 896"));
+    EXPECT_TRUE(list.add("TCP C6336407 0003 C000020A 0051 0A000002 0051 ESTABLISHED 896"));
+    EXPECT_EQ(list.take().size(), 1U);
+}
+
 TEST(Resets, ConnectionTrackingNamesTheSourceWithTheKernelsModule) {
     const auto source_with = [](const std::string& reply) {
-        SessionList list({{{FwmarkKey{Family::ipv4, 7}, *parse_endpoint("10.0.0.1:80")}, Forward::nat}});
+        SessionList list({{{FwmarkKey{Family::ipv4, 7}, *parse_endpoint("10.0.0.1:80")}, {Forward::nat}}});
         EXPECT_TRUE(list.add("TCP C6336407 0002 C000020A 0050 0A000001 0050 ESTABLISHED 896"));
         list.add_tracked_source(
             "ipv4     2 tcp      6 431999 ESTABLISHED src=198.51.100.7 dst=192.0.2.10 sport=2 dport=80 " + reply);

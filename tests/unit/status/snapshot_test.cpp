@@ -20,7 +20,7 @@ TEST(SteadyOffset, StaysUntilTheClockIsSet) {
 
 TEST(Snapshot, CountsOfAServiceAreThoseOfAllItsAddresses) {
     auto web = engine::service("web", "192.0.2.10:80", {engine::server("10.0.0.1:80", 1, {})});
-    web.more = {*parse_endpoint("192.0.2.10:443")};
+    web.ports.push_back({*parse_endpoint("192.0.2.10:443")});
     web.servers.front().follows_port = true;
     engine::Engine engine;
     engine::Changes changes;

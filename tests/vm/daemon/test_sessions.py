@@ -21,6 +21,7 @@ LAB = {"kernels": ["6.1"], "memory": 2048, "timeout": 1200}
 NETWORK = topology.nat(directors=2, servers=3)
 SERVERS = ("s1", "s2", "s3")
 PORTS = (5060, 7000, 7002)
+SET = [f"{NETWORK.vip}:5060", f"{NETWORK.vip}:7000-17000"]
 HEALTH_PORT = 81
 TCP, UDP = socket.SOCK_STREAM, socket.SOCK_DGRAM
 
@@ -28,10 +29,11 @@ TCP, UDP = socket.SOCK_STREAM, socket.SOCK_DGRAM
 PLANES = {
     "ipvs-tcp": (f'address = "{NETWORK.vip}:5060"\nforward = "nat"', TCP, PORTS[:1]),
     "ipvs-udp": (f'address = "{NETWORK.vip}:0"\nforward = "nat"\nprotocol = "udp"', UDP, PORTS),
+    "ipvs-set": (f'addresses = {SET}\nforward = "nat"\nprotocol = "udp"', UDP, PORTS),
     "proxy": (f'address = "{NETWORK.vip}:5060"\nforward = "proxy"', TCP, PORTS[:1]),
     "sip": (f'address = "{NETWORK.vip}:5060"\nforward = "nat"\nprotocol = "udp"', UDP, PORTS[:1]),
 }
-on_each_plane = pytest.mark.parametrize("plane", ["ipvs-tcp", "ipvs-udp", "proxy"])
+on_each_plane = pytest.mark.parametrize("plane", ["ipvs-tcp", "ipvs-udp", "ipvs-set", "proxy"])
 
 
 def has_our_module() -> bool:
@@ -52,6 +54,7 @@ class Server:
 
     def __init__(self, node):
         self.node, self.name = node, node.name.encode()
+        self.last_sender = None
         self.sockets = [self.bind(TCP, PORTS[0])]
         in_background(self.accept, self.sockets[0])
         self.datagrams = {port: self.bind(UDP, port) for port in PORTS}
@@ -79,6 +82,7 @@ class Server:
 
     def answer_datagrams(self, bound) -> None:
         while sender := bound.recvfrom(100)[1]:
+            self.last_sender = sender[0]
             bound.sendto(self.name, sender)
 
     def fail(self) -> None:
@@ -188,7 +192,7 @@ check = {{ kind = "tcp", port = {HEALTH_PORT}, interval = "500ms", timeout = "5s
             return True
         table = director.node.run(["ipvsadm", "-Ln"]).stdout.splitlines()
         weights = [int(line.split()[3]) for line in table if f"{self.cluster[name].address()}:" in line]
-        return sum(weights) == self.shown(name, director)["effective_weight"]
+        return (set(weights) or {0}) == {self.shown(name, director)["effective_weight"]}
 
     def command(self, verb: str, name: str, *words) -> None:
         self.master.lvsctl(verb, self.cluster[name].address(), *words)
@@ -342,12 +346,13 @@ def test_a_server_reaches_its_silent_clients_after_a_failover(make_site, keys):
 
 
 @pytest.mark.timeout(900)
-def test_no_history_splits_or_ends_a_session(make_site):
+@pytest.mark.parametrize("plane", ["ipvs-udp", "ipvs-set"])
+def test_no_history_splits_or_ends_a_session(make_site, plane):
     """LVSD_SEED chooses another history."""
     seed = int(os.environ.get("LVSD_SEED", 1))
     print("LVSD_SEED is", seed)
     chance = random.Random(seed)
-    site = make_site("ipvs-udp", 'persistence = "1h"\ndrain_timeout = "1h"', directors=2)
+    site = make_site(plane, 'persistence = "1h"\ndrain_timeout = "1h"', directors=2)
     for director in site.directors:
         director.node.run(["ipvsadm", "--set", "0", "0", "3600"])
     site.new_sessions(6)

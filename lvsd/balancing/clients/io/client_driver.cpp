@@ -47,7 +47,7 @@ void ClientDriver::reconcile(const Desired& desired) {
 
     // With this wait the block usually holds here when lvsctl returns on another member.
     constexpr Duration kBeforeReply = std::chrono::milliseconds(250);
-    const bool has_rules = !blocked.keys.empty();
+    const bool has_rules = !blocked.matches.empty();
     table_.reconcile(has_rules ? std::optional(block_table(blocked)) : std::nullopt, has_rules, kBeforeReply);
 }
 

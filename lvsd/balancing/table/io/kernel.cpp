@@ -24,7 +24,10 @@ KernelDriver::KernelDriver(asio::io_context& loop, const Desired& desired, metri
       source_nat_(loop, {ipvs::kSourceNatTable, "full NAT"}, desired.handoff->sysctls.contains(ipvs::kConntrack),
                   [this](ipvs::NftTable::News news) { on_nft_table(source_nat_, news); }),
       client_filter_(loop, {ipvs::kClientFilterTable, "`allow` or `deny`"}, desired.handoff->filters_clients,
-                     [this](ipvs::NftTable::News news) { on_nft_table(client_filter_, news); }) {
+                     [this](ipvs::NftTable::News news) { on_nft_table(client_filter_, news); }),
+      port_marks_(loop, {ipvs::kPortMarkTable, "a range of ports with the kernel's IPVS module"},
+                  desired.handoff->marks_ports,
+                  [this](ipvs::NftTable::News news) { on_nft_table(port_marks_, news); }) {
     settings_.inherit(desired.handoff->sysctls);
     reconciler_.on_table([this](const ipvs::Scope& scope) {
         callbacks_.handle(KernelRead{&reconciler_.table(), scope, preflight::read_ipsec_drops()});
@@ -50,6 +53,8 @@ void KernelDriver::on_settings() {
     source_nat_.reconcile(nat ? std::optional(nft_table(*nat)) : std::nullopt, nat && !nat->sources.empty());
     client_filter_.reconcile(filters.empty() ? std::nullopt : std::optional(nft_table(filters)), !filters.empty(),
                              kFilterFirst);
+    const bool has_marks = !wanted.port_marks.sets.empty();
+    port_marks_.reconcile(has_marks ? std::optional(nft_table(wanted.port_marks)) : std::nullopt, has_marks);
 
     if (wanted.sysctls.conntrack && wanted.is_used) reconcile_settings();  // before the first packet of a new service
     const bool has_new_sysctls = last_sysctls_ != wanted.sysctls;
@@ -61,6 +66,7 @@ void KernelDriver::stop() {
     if (!desired_.ending.keeps_table) {
         settings_.restore();
         source_nat_.remove();
+        port_marks_.remove();
     }
 
     if (!desired_.ending.stops_table) return;

@@ -72,9 +72,10 @@ public:
 
     [[nodiscard]] const status::IpvsStatus& status() const { return status_.status(); }
 
-    // Returns whether the IPVS table and the nftables tables for full NAT and client filters are all as desired.
+    // Returns whether the IPVS table and the tables in nftables are all as desired.
     [[nodiscard]] bool is_settled() const {
-        return reconciler_.is_settled() && source_nat_.is_settled() && client_filter_.is_settled();
+        return reconciler_.is_settled() && source_nat_.is_settled() && client_filter_.is_settled() &&
+               port_marks_.is_settled();
     }
 
     // Returns whether IPVS has no error and its table is as desired. nftables does not count.
@@ -84,7 +85,8 @@ public:
     // way.
     [[nodiscard]] const std::string& error() const {
         if (status_.has_failed()) return status().last_error;
-        return source_nat_.error().empty() ? client_filter_.error() : source_nat_.error();
+        if (!source_nat_.error().empty()) return source_nat_.error();
+        return client_filter_.error().empty() ? port_marks_.error() : client_filter_.error();
     }
 
     // Returns why a sysctl could not be set. It is empty if none has failed, or if lvsd does not use IPVS.
@@ -121,7 +123,7 @@ private:
     ipvs::DesiredSysctls last_sysctls_;
     ipvs::FtpHelper helper_;
     firewall::Permits permits_;
-    ipvs::NftTable source_nat_, client_filter_;
+    ipvs::NftTable source_nat_, client_filter_, port_marks_;
     KernelStatus status_;
     RepeatedDrift drift_;
     FastShares fast_shares_;

@@ -138,6 +138,7 @@ private:
                 if (address != wanted && !is_wildcard) continue;
                 found = each;
                 found->addresses = {address};
+                found->ports.clear();
                 found->family = address.address.family();
                 if (!is_wildcard) return found;
             }

@@ -131,8 +131,7 @@ public:
             return std::nullopt;
         }
 
-        out_.match = bind_.addresses.front();
-        out_.more.assign(bind_.addresses.begin() + 1, bind_.addresses.end());
+        set_addresses(out_, bind_.addresses);
         out_.family = bind_.addresses.front().address.family();
         out_.certificates = bind_.certificates;
         out_.tls = bind_.tls;
@@ -427,6 +426,7 @@ private:
             if (backend.cookie.empty() || !backend.is_http) server.cookie.clear();
 
             server.follows_port = server.address.port == 0 && has_ports && out_.runs_on(model::Planes::tcp);
+            if (server.follows_port) out_.check_ports = false;  // in HAProxy, a server has one health
             if (server.address.port == 0 && has_ports && !server.follows_port)
                 unsafe(backend, "a server of a route of lvsd has one port");
             if (server.address.port == 0) server.address.port = bind_.addresses.front().port;

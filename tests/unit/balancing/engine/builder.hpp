@@ -41,7 +41,7 @@ inline model::VirtualService service(const std::string& name, const std::string&
                                      std::vector<model::RealServer> servers) {
     model::VirtualService out;
     out.name = name;
-    out.match = *parse_endpoint(address);
+    set_addresses(out, {*parse_endpoint(address)});
     out.forward = model::Forward::nat;
     out.servers = std::move(servers);
     return out;

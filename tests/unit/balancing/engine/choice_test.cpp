@@ -179,7 +179,7 @@ TEST_F(OneServer, ARealFailureCountsMoreThanTheRole) {
 
 TEST_F(OneServer, AFormerAddressKeepsNoSession) {
     start();
-    of.match = *parse_endpoint("192.0.2.99:80");
+    set_addresses(of, {*parse_endpoint("192.0.2.99:80")});
     EXPECT_THAT(notice(), testing::HasSubstr("the sessions on TCP "));
     configure();
     EXPECT_EQ(engine.desired().size(), 1U);

@@ -288,14 +288,14 @@ TEST(EngineDrain, GoesOnWhenTheServiceGetsAnotherFirstAddress) {
     Story story({web(unchecked(2))});
     story.reload({web(unchecked(1))});
     auto both = service("web", "192.0.2.9:80", unchecked(1));
-    both.more = {*parse_endpoint(kVip)};
+    both.ports.push_back({*parse_endpoint(kVip)});
     story.reload({both});
     EXPECT_EQ(story.table(), "10.0.0.1:80=1 10.0.0.2:80=0");
 }
 
 TEST(EngineDrain, OneAddressOfALeavingServiceIsTakenAndTheOtherDrainsOn) {
     auto both = web(unchecked(1));
-    both.more = {*parse_endpoint("192.0.2.11:80")};
+    both.ports.push_back({*parse_endpoint("192.0.2.11:80")});
     const auto other = service("other", "192.0.2.99:80", unchecked(1));
     Story story({both, other});
     story.reload({other});
@@ -492,7 +492,8 @@ TEST(EngineRole, AServiceThatFollowsARouterIsInTheKernelOnTheMasterOnly) {
 
 TEST(EngineAddresses, EveryAddressOfAServiceIsAnEntry) {
     auto of = web(unchecked(1));
-    of.more = {*parse_endpoint("192.0.2.11:80"), *parse_endpoint("192.0.2.10:8080")};
+    of.ports.push_back({*parse_endpoint("192.0.2.11:80")});
+    of.ports.push_back({*parse_endpoint("192.0.2.10:8080")});
     of.servers[0].follows_port = true;
     Story story({of});
     EXPECT_EQ(story.table(), "10.0.0.1:80=1");
@@ -585,7 +586,7 @@ TEST(EngineWeightZero, WithDhNoServerHasIt) {
 // Clients without connections stay with a server as long as it is in the table. While it is healthy that is a drain.
 TEST(EngineWeightZero, ADrainedServerThatFailsLeavesItsFlows) {
     auto of = web({server("10.0.0.1:80"), server("10.0.0.2:80")});
-    of.protocol = model::Protocol::udp;
+    set_protocol(of, model::Protocol::udp);
     of.on_failure = model::OnFailure::remove;
     Story story({of});
     const auto table = [&story] { return dests(story.engine, kVip, model::Protocol::udp); };

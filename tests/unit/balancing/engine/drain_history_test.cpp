@@ -139,7 +139,7 @@ struct Model {
     [[nodiscard]] bool stays(const ModelServer& s) const {
         const bool is_refusing = of.scheduler == "dh";
         const bool leaves_failed = of.on_failure == model::OnFailure::remove;
-        const bool has_flows = of.protocol == model::Protocol::udp;
+        const bool has_flows = of.default_protocol == model::Protocol::udp;
         if (s.admin)
             return s.drains && !s.drained && !is_refusing && !(has_flows && leaves_failed && s.healthy == false);
         if (s.returns && s.healthy != false) return s.is_in_table && !is_refusing;
@@ -205,7 +205,7 @@ private:
         of.slow_start = pick(2) == 0 ? 5s : 0s;
         of.on_failure = pick(2) == 0 ? model::OnFailure::remove : model::OnFailure::weight0;
         if (pick(4) == 0) of.scheduler = "dh";
-        if (pick(3) == 0) of.protocol = model::Protocol::udp;
+        if (pick(3) == 0) set_protocol(of, model::Protocol::udp);
         if (pick(2) == 0) of.sorry_server = server("10.0.0.99:80", 1, {});
         engine_.configure(now_, config_of({of}), changes_);
         model_.evaluate(now_);
@@ -278,7 +278,7 @@ private:
     }
 
     void compare() {
-        EXPECT_EQ(dests(engine_, kVip, model_.of.protocol), model_.table(now_));
+        EXPECT_EQ(dests(engine_, kVip, model_.of.default_protocol), model_.table(now_));
         EXPECT_EQ(engine_.service("s")->has_quorum, model_.quorum);
         seen["quorum"] += model_.quorum ? 1 : 0;
         seen["panic"] += model_.panic ? 1 : 0;

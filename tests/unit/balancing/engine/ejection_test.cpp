@@ -151,7 +151,7 @@ TEST(Ejections, LoseClientsOnlyAfterACheckHasFailed) {
     const auto persistent = [](model::VirtualService& of) { of.persistence = 1min; };
     const auto hashed = [](model::VirtualService& of) { of.scheduler = "dh"; };
     const auto datagrams = [](model::VirtualService& of) {
-        of.protocol = model::Protocol::udp;
+        set_protocol(of, model::Protocol::udp);
         of.on_failure = model::OnFailure::remove;
     };
     for (const auto change : std::array<Change, 3>{persistent, hashed, datagrams}) {

@@ -358,11 +358,11 @@ TEST(Engine, ASorryServerDrainsOnAnAddressWhereItWasARealServer) {
     const auto web = engine.config().services.at(0);
     auto other = web;
     other.name = "other";
-    other.match = *parse_endpoint("192.0.2.11:80");
+    set_addresses(other, {*parse_endpoint("192.0.2.11:80")});
     other.servers.clear();
     other.sorry_server = server("10.0.0.1:80", 1, {});
     (void)reloaded(engine, {web, other});
-    other.more = {*parse_endpoint(kVip)};
+    other.ports.push_back({*parse_endpoint(kVip)});
     other.servers = {server("10.0.0.3:80", 1, {})};
     EXPECT_EQ(reloaded(engine, {other}), "10.0.0.1:80=0 10.0.0.2:80=0 10.0.0.3:80=1");
 }
@@ -386,7 +386,7 @@ TEST(Engine, AServerWithoutAVerdictStaysUnderAnAddressThatComesBack) {
     auto table = former.desired();
     table.begin()->second.dests.begin()->second.active_connections = 1;
     auto moved = web;
-    moved.match = *parse_endpoint("192.0.2.11:80");
+    set_addresses(moved, {*parse_endpoint("192.0.2.11:80")});
     Engine engine;
     engine.restore(former.known_services(), {}, {table.begin()->first});
     engine.kernel_seen(table);
@@ -479,7 +479,8 @@ TEST(Engine, SettingsReachTheKernelsWords) {
 
 TEST(Engine, AFirewallMarkIsAKeyOfItsOwn) {
     auto web = service("web", "[::]:0", {server("[2001:db8::1]:80", 1, {})});
-    web.match = Fwmark::of(7);
+    web.ports.clear();
+    web.fwmark = Fwmark::of(7);
     web.family = Family::ipv6;
     Engine engine;
     Changes changes;

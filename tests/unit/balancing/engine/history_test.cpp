@@ -103,7 +103,7 @@ private:
             std::string text;
             for (const auto& [address, weight] : want)
                 text += (text.empty() ? "" : " ") + address + "=" + std::to_string(weight);
-            EXPECT_EQ(dests(engine_, to_string(std::get<Endpoint>(service.match))), text) << service.name;
+            EXPECT_EQ(dests(engine_, to_string(*service.first_address())), text) << service.name;
         }
         EXPECT_EQ(engine_.desired().size(), config_.services.size());
     }

@@ -215,8 +215,8 @@ TEST_F(AddressPlan, ANewNameIsOnlyALabel) {
 
 TEST_F(AddressPlan, AnotherPortProtocolOrVridIsNoticed) {
     auto port = before, udp = before, vrid = before;
-    port.services.front().match = *parse_endpoint("192.0.2.10:81");
-    udp.services.front().protocol = model::Protocol::udp;
+    set_addresses(port.services.front(), {*parse_endpoint("192.0.2.10:81")});
+    set_protocol(udp.services.front(), model::Protocol::udp);
     vrid.routers.front().vrid = Vrid::of(7);
     for (const auto& next : {port, udp})
         EXPECT_EQ(planned(next).notice, "Clients would notice: no new connections to TCP 192.0.2.10:80.");

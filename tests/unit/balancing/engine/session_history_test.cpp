@@ -91,7 +91,7 @@ private:
 
     void reload() {
         auto web = service("web", kVip, {});
-        web.protocol = protocol_;
+        set_protocol(web, protocol_);
         web.on_failure = on_failure_;
         web.persistence = 1h;
         web.drain_timeout = kDrainTimeout;

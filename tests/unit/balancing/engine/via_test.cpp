@@ -143,7 +143,8 @@ TEST_F(ThroughTest, AnotherBaseMovesEveryMark) {
 TEST_F(ThroughTest, AServiceAndAViaEntryCanExchangeAMarkInOneReload) {
     const auto checked = service("web", kVip, {far_server("10.0.0.1:80")});
     auto marked = service("marked", kVip, {server("10.0.0.2:80", 1, {})});
-    marked.match = Fwmark::of(500);
+    marked.ports.clear();
+    marked.fwmark = Fwmark::of(500);
     configure({checked}, 500);
     configure({checked, marked});
     EXPECT_TRUE(engine.desired().contains(ipvs::FwmarkKey{Family::ipv4, 500}));
@@ -166,7 +167,7 @@ TEST_F(ThroughTest, AWayIsThereOnABackup) {
 TEST_F(ThroughTest, DatagramsAreForgottenWhereTheAnswerDoesNotComeBackThroughIpvs) {
     auto dns =
         service("dns", "192.0.2.10:53", {far_server("10.0.0.1:53", model::Forward::dr), far_server("10.0.0.2:53")});
-    dns.protocol = model::Protocol::udp;
+    set_protocol(dns, model::Protocol::udp);
     configure({dns});
     EXPECT_EQ(engine.desired().at(ipvs::FwmarkKey{Family::ipv4, kBase}).settings.flags, ipvs::kOnePacket);
     EXPECT_EQ(engine.desired().at(ipvs::FwmarkKey{Family::ipv4, kBase + 1}).settings.flags, 0U);

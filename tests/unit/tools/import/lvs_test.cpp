@@ -27,7 +27,7 @@ model::Check check(const std::string& text) {
 
 TEST(ImportService, Defaults) {
     const auto one = service("virtual_server 192.0.2.10 53 {\nreal_server 10.0.0.1 53 {\n}\n}\n");
-    EXPECT_EQ(one.protocol, model::Protocol::udp);
+    EXPECT_TRUE(one.has_only(model::Protocol::udp));
     EXPECT_EQ(one.scheduler, "wlc");
     EXPECT_EQ(one.forward, model::Forward::nat);
     EXPECT_EQ(one.on_failure, model::OnFailure::remove);
@@ -75,10 +75,11 @@ TEST(ImportService, GroupsAndMarks) {
                          "virtual_server group G {\nprotocol TCP\nreal_server 10.0.0.1 {\n}\n}\n"
                          "virtual_server fwmark 9 {\nlb_kind DR\nreal_server 10.0.0.1 {\n}\n}\n"));
     ASSERT_EQ(config.services.size(), 3U);
-    EXPECT_EQ(config.services[0].more.size(), 4U);
+    EXPECT_EQ(config.services[0].ports.size(), 5U);
     EXPECT_TRUE(config.services[0].servers.at(0).follows_port);
-    EXPECT_EQ(std::get<Fwmark>(config.services[1].match).value(), 7U);
-    EXPECT_EQ(std::get<Fwmark>(config.services[2].match).value(), 9U);
+    EXPECT_FALSE(config.services[0].check_ports);
+    EXPECT_EQ(config.services[1].fwmark->value(), 7U);
+    EXPECT_EQ(config.services[2].fwmark->value(), 9U);
 }
 
 TEST(ImportService, ValuesThatKeepalivedRejectsOrLowers) {

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The health of each listed port of a server. engine.hpp has the rules, under "Ports".
+#include <algorithm>
+
+#include "lvsd/balancing/engine/impl.hpp"
+
+namespace lvs::engine {
+namespace {
+
+constexpr std::array<std::string_view, 3> kKindsWithoutPort{"file", "icmp", "script"};
+
+// The checks of one port, summed up.
+struct PortHealth {
+    const CheckSlot* failure = nullptr;
+    bool passes = true;  // false: a check has failed, or has no result yet
+    bool is_implied = false;
+};
+
+std::map<std::uint16_t, PortHealth> health_by_port(const Slots& slots, const Server& server) {
+    std::map<std::uint16_t, PortHealth> ports;
+    for (const auto& check : server.port_checks) {
+        const auto& slot = slots.at(check.id);
+        auto& port = ports[check.port];
+        port.is_implied = check.is_implied;
+        port.passes &= slot.state == Health::up;
+        if (slot.state == Health::down && !slot.is_assumed) port.failure = &slot;
+    }
+    return ports;
+}
+
+// A port that only takes connections proves little. It counts unless a check of the file has found a fault in the server.
+bool has_working_port(const std::map<std::uint16_t, PortHealth>& ports) {
+    bool takes_connections = false;
+    bool has_fault = false;
+    for (const auto& [number, port] : ports) {
+        if (port.is_implied) {
+            takes_connections |= port.passes;
+        } else if (port.failure == nullptr) {
+            return true;
+        } else {
+            has_fault |= port.failure->finding.condition != model::ServerCondition::gone;
+        }
+    }
+    return takes_connections && !has_fault;
+}
+
+}  // namespace
+
+std::set<std::uint16_t> checked_ports(const model::VirtualService& service, const model::RealServer& server) {
+    const bool may_differ = service.check_ports && service.runs_on(model::Planes::layer4) &&
+                            service.select == model::Select::all && server.require == model::Require::all;
+    if (!may_differ || !server.follows_port) return {};
+
+    std::set<std::uint16_t> ports;
+    for (const auto& each : service.ports)
+        if (!each.is_range() && each.first.port != 0) ports.insert(each.first.port);
+
+    // Without a check of one of them, nothing shows that this director can reach the ports of the server.
+    const auto has_port = [&](const model::Check& check) { return port_of(check, server, ports).has_value(); };
+    if (ports.size() < 2 || std::ranges::none_of(server.checks, has_port)) return {};
+    return ports;
+}
+
+std::optional<std::uint16_t> port_of(const model::Check& check, const model::RealServer& server,
+                                     const std::set<std::uint16_t>& ports) {
+    const bool connects = check.via == model::Via::server && std::ranges::count(kKindsWithoutPort, check.kind) == 0;
+    const auto [address, port] = model::target_of(check, server.address);
+    if (!connects || address != server.address.address || !ports.contains(port)) return std::nullopt;
+    return port;
+}
+
+std::vector<model::Check> implied_checks(const model::VirtualService& service, const model::RealServer& server,
+                                         const std::set<std::uint16_t>& ports) {
+    auto unchecked = ports;
+    const model::Check* pattern = nullptr;
+    for (const auto& check : server.checks) {
+        const auto port = port_of(check, server, ports);
+        if (!port) continue;
+        unchecked.erase(*port);
+        if (pattern == nullptr) pattern = &check;
+    }
+
+    std::vector<model::Check> checks;
+    for (const auto& each : service.ports) {
+        if (each.protocol != model::Protocol::tcp || each.is_range() || unchecked.erase(each.first.port) == 0) continue;
+
+        auto& check = checks.emplace_back(*pattern);  // for its times and its way to the server
+        check.kind = "tcp";
+        check.params = {};
+        check.port = each.first.port;
+        check.start = Health::unknown;
+    }
+    return checks;
+}
+
+std::vector<CheckId> find_failed_ports(const Slots& slots, const Server& server, ServerStatus& status) {
+    const auto ports = health_by_port(slots, server);
+    auto deciding = status.checks;
+    if (!has_working_port(ports)) return deciding;
+
+    for (const auto& check : server.port_checks) {
+        const auto* failure = ports.at(check.port).failure;
+        if (failure == nullptr) continue;
+        status.failed_ports[check.port] = reason_of(*failure);
+        std::erase(deciding, check.id);
+    }
+    return deciding;
+}
+
+}  // namespace lvs::engine
