@@ -40,6 +40,9 @@ nav:
           - databases.md
           - lists.md
           - kubernetes.md
+          - mail-servers.md
+          - voip.md
+          - media.md
           - ports.md
           - sessions.md
           - dns.md

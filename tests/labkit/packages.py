@@ -168,13 +168,16 @@ GROUPS = {
         "socat",
     ),  # bench/databases.py
     "host-programs": ("radvd", "dnsmasq-base", "ntpsec"),  # netns/vrrp/test_host_programs.py, test_gateways.py
-    "media": (  # netns/checks/test_check_media.py
+    "media": (  # netns/checks/test_check_media.py, vm/docs/test_workloads.py
         "kamailio",
         "coturn",
         "freeradius",
         "caddy",
         "gir1.2-gst-rtsp-server-1.0",
         "python3-gi",
+        "gstreamer1.0-tools",
+        "gstreamer1.0-plugins-good",
+        "ngtcp2-client",
     ),
     "proftpd": ("proftpd-core",),  # it conflicts with vsftpd
     "postfix": (

@@ -40,6 +40,10 @@ case "$*" in
     until [[ -S /run/lvsd/lvsd.sock && $(lvsctl history --json 2>&1) == *number* ]]; do pause; done ;;
 "stop lvsd") read -r pid < /run/lvsd/pid; kill $pid; while [ -e /proc/$pid/exe ]; do pause; done ;;
 "restart haproxy") haproxy -D -f /etc/haproxy/haproxy.cfg ;;
+"restart postfix") postfix start ;;
+"restart kamailio") kamailio -f /etc/kamailio/kamailio.cfg -Y "$PWD" -P "$PWD/kamailio.pid" >kamailio.log 2>&1 ;;
+"restart coturn") setsid turnserver -c /etc/turnserver.conf --db turn.db --pidfile turn.pid -l stdout >coturn.log 2>&1 & ;;
+"restart caddy") HOME=$PWD setsid caddy run --config /etc/caddy/Caddyfile >caddy.log 2>&1 & ;;
 "restart unbound") unbound -p -c /etc/unbound/unbound.conf.d/lvs.conf ;;
 "stop unbound") pkill --ns $$ --nslist net -x unbound ;;
 *) echo "this stand-in does not know: systemctl $*" >&2; exit 1 ;;

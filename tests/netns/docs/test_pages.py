@@ -15,6 +15,7 @@ README = (ROOT / "README.md").read_text()
 CARRIED_OUT_BY = {
     "netns/docs/test_backup_guide.py": "backup",
     "vm/docs/test_guides.py": "dns dr ftp fullnat ipv6 nat operations troubleshooting tun",
+    "vm/docs/test_workloads.py": "mail-servers media voip",
     "netns/docs/test_guides.py": "address-only layer7 lists routes tcp-proxy",
     "netns/proxy/test_certificates.py": "certificates first-pair",
     "netns/daemon/test_run.py": "try",
