@@ -54,6 +54,7 @@ std::vector<std::string> World::run_twin(const std::vector<Action>& actions, boo
     if (std::ranges::any_of(host.daemon->desired().handoff->overrides, expires))
         return {};  // a slow start follows that
     dns_fails = delays_.chance(30);
+    denies_names = false;  // a denial is news, and a new lvsd would rightly learn it before its twin
     host.downtime = 50ms;
     if (restarts) {
         say(nullptr, "restart of d0, which its twin does not have");
