@@ -204,7 +204,9 @@ void History::record(Time now, Revision revision, const Blob& files) {
 void History::record_start(Time now, Revision revision, const Blob& files) {
     const bool is_proposed =
         !entries_.empty() && head(now)->files->hash != files->hash && files->hash == disk_.proposed;
+    if (is_proposed && entries_.back().files->hash == files->hash) on_written(entries_.back());  // it has lapsed
     if (is_proposed || is_outdated(now, files)) return;
+
     if (std::ranges::count(base(now), files->hash, &Ancestor::files) != 0) revision.is_reload = false;
     record(now, std::move(revision), files);
 }

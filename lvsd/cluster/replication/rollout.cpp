@@ -128,8 +128,13 @@ void Rollout::check_written(Time now, const Replica& replica) {
         const auto is_due = [&](const auto& due) {
             return due.value.director == each.id && due.value.revision == revision().id;
         };
-        if (each.result == Outcome::switched && std::ranges::none_of(dues, is_due)) each.result = Outcome::written;
-        waits |= each.result == Outcome::switched && !each.plan.cannot_write && replica.epoch(each.id) == each.epoch;
+        // A director that has started again may have another disk.
+        if (each.result != Outcome::switched || replica.epoch(each.id) != each.epoch) continue;
+
+        if (std::ranges::none_of(dues, is_due))
+            each.result = Outcome::written;
+        else
+            waits |= !each.plan.cannot_write;
     }
     if (!waits || now >= deadline_) stage_ = Stage::ended;
 }

@@ -81,6 +81,15 @@ TEST_F(HistoryTest, AnEditIsConfirmedTogetherWithItsRevisionOnAnyMember) {
     }
 }
 
+TEST_F(HistoryTest, AStartReplacesFilesThatHaveLapsedBeforeLvsdWroteThem) {
+    history.propose(make_blob("second")->hash);
+    roll_out(2, "second", 3s);
+
+    history.record_start(now + 10s, {.id = 5}, make_blob("second"));
+    EXPECT_EQ(head(10s), "first");
+    EXPECT_FALSE(history.is_written(now + 10s));
+}
+
 TEST_F(HistoryTest, AStartTakesOnlyAnEditForANewRevision) {
     roll_out(2, "second");
     history.propose(make_blob("proposed")->hash);
