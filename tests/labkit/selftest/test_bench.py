@@ -22,6 +22,7 @@ SHORT = {
     "active_fullnat": {},
     "active_moves": {},
     "availability": {"LVSD_BENCH_ROUNDS": "1", "LVSD_BENCH_STALLS": "1"},
+    "calls": {},
     "checks": {"LVSD_BENCH_PARTS": "native", "LVSD_BENCH_SECONDS": "1"},
     "cluster": {},
     "control": {"LVSD_BENCH_SERVICES": "100", "LVSD_BENCH_SKIP": "vm"},
