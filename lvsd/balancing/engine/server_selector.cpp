@@ -122,10 +122,10 @@ bool takes_clients(const Service& service, const Mode& mode, std::size_t index) 
     return wanted_weight(status) > 0 && status.asked_percent != 0 && is_chosen(service, mode, index);
 }
 
-// Whether `mode` gives clients to a server whose position `fits`.
-bool has_chosen(const Service& service, const Mode& mode, auto fits) {
+// Whether `mode` gives clients to a server that is not ejected.
+bool has_others(const Service& service, const Mode& mode) {
     for (std::size_t i = 0; i < service.servers.size(); ++i)
-        if (fits(i) && takes_clients(service, mode, i)) return true;
+        if (!is_ejected(service, i) && takes_clients(service, mode, i)) return true;
     return false;
 }
 
@@ -172,8 +172,7 @@ Mode mode_of(const Service& service) {
     mode.sorry_pools = service.pools.without_quorum != 0 && !mode.panic && is_sorry_ready(service);
     mode.last_tier = last_tier_of(config, sums.ready_weight);
 
-    const auto is_not_ejected = [&service](std::size_t index) { return !is_ejected(service, index); };
-    mode.avoids_ejected = sums.ejected != 0 && !mode.panic && has_chosen(service, mode, is_not_ejected);
+    mode.avoids_ejected = sums.ejected != 0 && !mode.panic && has_others(service, mode);
     find_dead_ports(service, mode);
     return mode;
 }
